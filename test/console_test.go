@@ -24,7 +24,7 @@ func TestConsoleInChromium(t *testing.T) {
 	first := c.Nodes[0]
 	env := append(nodeEnv(t, c.Nodes[1].statuswire), "STATUSWIRE_ADMIN="+first.Admin, "STATUSWIRE_OTHER_WS="+c.Nodes[2].WS)
 	runNodeTests(t, "page", env, "configured/console.mjs")
-	if want := "console    " + first.Admin + "/console/\n"; !strings.Contains(first.Log(), want) {
+	if want := "console    " + first.Admin + "/console/\n"; !strings.Contains(first.logWithBanner(t), want) {
 		t.Errorf("the start banner lacks %q", want)
 	}
 	wantNoConsole(t, first.statuswire)
@@ -34,7 +34,7 @@ func TestConsoleIsDisabledOnSharedListener(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--admin-http", "http")
 	wantNoConsole(t, s)
-	if strings.Contains(s.Log(), "/console/") {
+	if strings.Contains(s.logWithBanner(t), "/console/") {
 		t.Errorf("the start banner names a console:\n%s", s.Log())
 	}
 }

@@ -79,7 +79,7 @@ type statuswire struct {
 	CA             string // path of the CA certificate; "" without TLS
 
 	cmd    *exec.Cmd
-	log    *logtest.Log
+	log    fmt.Stringer
 	exited chan struct{} // closed when the process exits
 	err    error         // result of Wait; set before exited is closed
 }
@@ -128,13 +128,15 @@ func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...stri
 	if err := os.Remove(endpoints); err != nil && !errors.Is(err, os.ErrNotExist) {
 		t.Fatal(err) // an old file would name the addresses of an earlier server
 	}
-	s := &statuswire{Bin: binary(t), DataDir: dataDir, log: &logtest.Log{}, exited: make(chan struct{})}
+	log, err := logtest.NewPipe()
+	testkit.Must(t, err)
+	s := &statuswire{Bin: binary(t), DataDir: dataDir, log: log, exited: make(chan struct{})}
 	// Use a fixed NATS address, so that it stays the same if the embedded server restarts.
 	args := append(slices.Clone(wrapper), s.Bin, "serve", "--data", dataDir, "--http", "127.0.0.1:0", "--nats-listen", freeAddress(t))
 	args = append(args, flags...)
 	s.cmd = exec.Command(args[0], args[1:]...)
 	s.cmd.Dir = t.TempDir() // so that no statuswire.conf is picked up
-	s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
+	s.cmd.Stdout, s.cmd.Stderr = log.File, log.File
 	killOnTestExit(s.cmd)
 	started := make(chan error)
 	go func() { // exits with the process
@@ -145,8 +147,9 @@ func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...stri
 		started <- err
 		if err == nil {
 			s.err = s.cmd.Wait()
-			close(s.exited)
 		}
+		log.Close()
+		close(s.exited)
 	}()
 	if err := <-started; err != nil {
 		t.Fatal(err)
@@ -221,6 +224,13 @@ func (s *statuswire) Kill() {
 
 // Log returns the server's output so far.
 func (s *statuswire) Log() string { return s.log.String() }
+
+// logWithBanner waits for the start banner, which may follow the first successful /readyz.
+func (s *statuswire) logWithBanner(t testing.TB) string {
+	t.Helper()
+	testkit.Eventually(t, "the banner is printed", func() bool { return strings.Contains(s.Log(), "\nready\n") })
+	return s.Log()
+}
 
 // run runs a CLI command that must succeed, with the server's data directory, and returns its
 // trimmed standard output.

@@ -80,12 +80,9 @@ var demoSnippetPattern = regexp.MustCompile(`(?m)^  import (.*\n)(  .*\n)+`)
 func TestDemoSnippetRuns(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--demo")
-	var snippet string // may be printed after /readyz succeeds
-	for deadline := time.Now().Add(testkit.WaitLimit); snippet == ""; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no snippet in\n%s", s.Log())
-		}
-		snippet = demoSnippetPattern.FindString(s.Log())
+	snippet := demoSnippetPattern.FindString(s.logWithBanner(t))
+	if snippet == "" {
+		t.Fatal("the banner has no snippet")
 	}
 	dir, err := os.MkdirTemp("node", "snippet-") // where nats-core is installed
 	if err != nil {

@@ -26,10 +26,11 @@ func TestServeSurvivesClosedOutput(t *testing.T) {
 	for _, closed := range []string{"stdout", "stderr", "both"} {
 		t.Run(closed, func(t *testing.T) {
 			t.Parallel()
-			s := &statuswire{Bin: binary(t), DataDir: t.TempDir(), log: &logtest.Log{}, exited: make(chan struct{})}
+			log := &logtest.Log{}
+			s := &statuswire{Bin: binary(t), DataDir: t.TempDir(), log: log, exited: make(chan struct{})}
 			s.cmd = exec.Command(s.Bin, "serve", "--data", s.DataDir, "--http", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0")
 			s.cmd.Dir = t.TempDir()
-			s.cmd.Stdout, s.cmd.Stderr = s.log, s.log
+			s.cmd.Stdout, s.cmd.Stderr = log, log
 			if closed != "stderr" {
 				s.cmd.Stdout = brokenPipe(t)
 			}

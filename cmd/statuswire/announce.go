@@ -44,14 +44,20 @@ endpoint, and its origin must be listed in allowed_origins:
 ready
 `))
 
-// announce prints the server's addresses and, in demo mode, example commands.
+// announce prints the server's addresses and, in demo mode, example commands. It writes them at
+// once, so that no log line lands inside a command.
 func (c *serveCommand) announce(w io.Writer, e app.Endpoints) error {
-	return announcement.Execute(w, struct {
+	var text strings.Builder
+	err := announcement.Execute(&text, struct {
 		app.Endpoints
 		Data, Quoted string
 		Demo         bool
 		Conversation status.ConversationID
 	}{e, c.Data, shellQuote(c.Data), c.Demo, demo.Conversation})
+	if err == nil {
+		_, err = io.WriteString(w, text.String())
+	}
+	return err
 }
 
 // shellQuote quotes a word for a POSIX shell if necessary.
