@@ -176,6 +176,30 @@ def test_django_under_gevent(server, sw, c):
     assert (done.stdout, stored.state, stored.parts) == ("ran\n", "completed", {"answer": "7"})
 
 
+GEVENT_EXIT = """
+import gevent, os, signal, statuswire, sys
+
+stop = []
+gevent.signal_handler(signal.SIGTERM, stop.append, True)
+with statuswire.Client().run(sys.argv[1], id="r"):
+    os.kill(os.getpid(), signal.SIGTERM)
+    while not stop:
+        gevent.sleep(0.01)
+    sys.exit(0)
+"""
+
+
+@pytest.mark.parametrize("patch", ["from gevent import monkey; monkey.patch_all()", ""])
+def test_an_exit_under_gevent_is_no_success(server, sw, c, patch):
+    server.script(patch + GEVENT_EXIT, c)
+    assert sw.get_run(c, "r").state == "failed"
+
+
+def test_an_exit_completes_the_run_if_gevent_is_only_imported(server, sw, c):
+    server.script("import gevent, statuswire, sys\nwith statuswire.Client().run(sys.argv[1], id='r'): sys.exit()", c)
+    assert sw.get_run(c, "r").state == "completed"
+
+
 LAZY = """
 from django.utils.translation import gettext_lazy, override
 

@@ -1,15 +1,18 @@
 """A run's end says what happened to the work."""
 
 import asyncio
+import copy
+import pickle
 import signal
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
 from server import until
 
 import statuswire
-from statuswire import AsyncClient, RunCancelledError
+from statuswire import AsyncClient, Client, RunCancelledError, RunStoppedError, StatuswireError
 
 
 @pytest.fixture
@@ -71,6 +74,69 @@ def test_work_that_sees_the_cancel_and_returns_is_cancelled(sw, c, in_block, can
     assert (done, stored.state, stored.error) == ([0], "cancelled", None)
 
 
+SIGHTINGS = {
+    "get": lambda sw, run: run.get().cancel_requested,
+    "user": lambda sw, run: run.get(parts=False).cancelled_by,
+    "question": lambda sw, run: run.get().questions["q"].state == "closed",
+    "get_run": lambda sw, run: sw.get_run(run.conversation, run.id).cancel_requested,
+    "list_runs": lambda sw, run: sw.list_runs(run.conversation).runs[0].cancel_requested,
+    "thread": lambda sw, run: in_thread(lambda: run.get().cancel_requested),
+}
+
+
+def in_thread(function):
+    with ThreadPoolExecutor() as pool:
+        return pool.submit(function).result()
+
+
+@pytest.mark.parametrize("how", SIGHTINGS)
+def test_work_that_reads_the_cancel_and_returns_is_cancelled(server, sw, c, how):
+    with Client(server.url, server.token) as other, sw.run(c, id="r") as run:
+        run.ask_without_waiting("Go?", id="q")
+        assert not SIGHTINGS[how](other, run)
+        sw.cancel_run(c, "r", user="alice")
+        assert SIGHTINGS[how](other, run)
+    assert (run.state, sw.get_run(c, "r").error) == ("cancelled", None)
+
+
+@pytest.mark.parametrize("how", ["get", "get_run"])
+def test_a_task_that_reads_the_cancel_and_returns_is_cancelled(server, sw, c, how):
+    async def main():
+        async with AsyncClient(server.url, server.token) as asw:
+            run = await asw.run(c, id="r")  # without a block, nothing interrupts the task
+            await asw.cancel_run(c, "r", user="alice")
+            assert (await (run.get() if how == "get" else asw.get_run(c, "r"))).cancel_requested
+            return await run.end()
+
+    assert asyncio.run(main()) == "cancelled"
+
+
+def test_work_that_follows_its_cancel_and_returns_is_cancelled(sw, alice, c):
+    with alice.follow(c) as statuses, sw.run(c, id="r") as run:
+        alice.cancel_run(c, "r")
+        next(status for status in statuses if status.metadata.get("run_event") == "cancel_requested")
+    assert run.state == "cancelled"
+
+
+def test_a_step_that_sees_the_cancel_of_its_job_is_cancelled(sw, c, cancel):
+    with sw.run(c, id="job") as job, job.step(id="step") as step:
+        cancel(job)
+        assert job.cancelled
+    assert (job.state, step.state) == ("cancelled", "cancelled")
+
+
+def test_work_that_reads_only_its_text_after_a_cancel_is_completed(sw, alice, c, cancel):
+    with sw.run(c, id="r") as run:
+        run.write("all")
+        cancel(run)
+        stored = run.get()
+        assert stored.parts == {"answer": "all"}
+        assert in_thread(lambda: alice.get_run(c, "r").cancel_requested)  # a page, not the work
+    assert run.state == "completed"
+    assert stored == copy.deepcopy(stored) == pickle.loads(pickle.dumps(stored))
+    assert repr(stored).startswith("StoredRun(")
+
+
 @pytest.mark.parametrize("noticed", [False, True])
 def test_an_error_after_a_cancel_is_kept(sw, c, in_block, cancel, noticed):
     def work(run):
@@ -109,6 +175,53 @@ def test_a_loop_cannot_swallow_a_cancel(sw, c, in_block, cancel):
     assert (done, undone, stored.state, stored.error) == ([0, 1], [0, 1], "cancelled", None)
 
 
+@pytest.mark.parametrize("caught", [RunCancelledError, RunStoppedError, StatuswireError])
+def test_a_rollback_that_catches_each_cancel_finishes(sw, c, in_block, cancel, caught):
+    undone = []
+
+    def work(run):
+        cancel(run)
+        for n in range(5):
+            try:
+                run.write(f"undo {n}")
+            except caught as error:
+                undone.append(error.code)
+
+    in_block(work)
+    assert (undone, sw.get_run(c, "r").state) == (["run_cancelled"] * 5, "cancelled")
+
+
+def test_a_rollback_handles_the_cancel_that_has_left_a_loop(sw, c, in_block, cancel):
+    undone = []
+
+    def work(run):
+        cancel(run)
+        try:
+            for _ in range(100):
+                with suppress(Exception):
+                    run.write("more")
+        except RunCancelledError:
+            for n in range(5):
+                with suppress(Exception):
+                    run.write("undo")
+                undone.append(n)
+
+    in_block(work)
+    assert (undone, sw.get_run(c, "r").state) == ([0, 1, 2, 3, 4], "cancelled")
+
+
+def test_the_cancel_is_an_ordinary_exception_outside_the_block(c, in_block, cancel):
+    def work(run):
+        cancel(run)
+        for _ in range(100):
+            with suppress(Exception):
+                run.check()
+
+    with pytest.raises(RunCancelledError) as caught:
+        in_block(work)
+    assert isinstance(caught.value, Exception)
+
+
 @pytest.mark.parametrize(("code", "state"), [(0, "completed"), (None, "completed"), (3, "failed"), ("no", "failed")])
 def test_an_exit_code_decides(sw, c, in_block, code, state):
     with pytest.raises(SystemExit):
@@ -127,6 +240,58 @@ def test_a_signal_handlers_exit_is_no_success(sw, c, handler):
     finally:
         signal.signal(signal.SIGUSR1, before)
     assert (done, sw.get_run(c, "r").state) == ([], "failed")
+
+
+@pytest.mark.parametrize("removed", [False, True])
+@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
+def test_an_exit_after_a_signal_handlers_flag_is_no_success(sw, c, in_block, caplog, number, removed):
+    def work(run):
+        signal.signal(number, lambda *_: flags.append(True))
+        run.write("half")
+        signal.raise_signal(number)
+        if removed:
+            signal.signal(number, before)
+        if flags:
+            sys.exit(0)
+
+    before, flags = signal.getsignal(number), []
+    try:
+        with pytest.raises(SystemExit):
+            in_block(work)
+    finally:
+        signal.signal(number, before)
+    assert (sw.get_run(c, "r").state, number.name in caplog.text) == ("failed", True)
+
+
+@pytest.mark.parametrize(
+    ("error", "state"), [(KeyboardInterrupt, "failed"), (BrokenPipeError, "failed"), (StopIteration, "completed")]
+)
+def test_an_exit_that_hides_an_exception_is_no_success(sw, c, error, state):
+    with pytest.raises(SystemExit), sw.run(c, id="r") as run:
+        try:
+            raise error
+        except error:
+            sys.exit(0)
+    assert run.state == state
+
+
+def test_an_exit_in_a_thread_is_no_success(sw, c):
+    def work():
+        with sw.run(c, id="r"):
+            sys.exit(0)
+
+    with pytest.raises(SystemExit):
+        in_thread(work)
+    assert sw.get_run(c, "r").state == "failed"
+
+
+def test_an_exception_outside_the_block_has_not_interrupted_it(sw, c):
+    try:
+        raise FileNotFoundError
+    except FileNotFoundError:
+        with pytest.raises(SystemExit), sw.run(c, id="r") as run:
+            sys.exit(0)
+    assert run.state == "completed"
 
 
 def test_closing_the_client_stops_and_fails_open_blocks(server, sw, c):

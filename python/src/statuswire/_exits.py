@@ -1,20 +1,26 @@
-"""Tells apart the exceptions that leave a block: a cancel, an exit with success, or a failure."""
+"""Tells apart the exceptions that leave a block: a cancel, an exit with code 0, or a failure."""
 
 import asyncio
 import builtins
-import sys
 from collections.abc import Iterator
 
-from ._errors import RunCancelledError
+from ._errors import RunCancelledError, TaskCancelledError
 
 _Group: type[BaseException] | tuple[()] = getattr(builtins, "BaseExceptionGroup", ())
 
 
-class Unwinding(BaseException):
-    """A cancel that `except Exception` does not catch. The run's block turns it into RunCancelledError."""
+class _WithoutException(type):
+    """An `except` clause goes by the method resolution order, so leaving a base out of it evades that clause."""
+
+    def mro(cls) -> list[type]:
+        return [base for base in super().mro() if base is not Exception]
 
 
-class TaskUnwinding(Unwinding, asyncio.CancelledError):
+class Unwinding(RunCancelledError, metaclass=_WithoutException):
+    """A RunCancelledError that `except Exception` does not catch. The run's block turns it into an ordinary one."""
+
+
+class TaskUnwinding(Unwinding, TaskCancelledError):
     """The same in a task."""
 
 
@@ -27,45 +33,28 @@ def leaves_of(error: BaseException) -> Iterator[BaseException]:
         yield error
 
 
-def is_cancel(error: BaseException) -> bool:
-    return isinstance(error, RunCancelledError | Unwinding)
-
-
-def is_from_clean_up(raised: BaseException) -> bool:
-    """Reports whether an exception was raised in an `except` or `finally` clause that a cancel has led to."""
-    error = raised.__context__
-    while error and not any(is_cancel(one) or isinstance(one, asyncio.CancelledError) for one in leaves_of(error)):
+def chain_of(error: BaseException | None) -> Iterator[BaseException]:
+    """Yields the exception, then the one that was being handled when it was raised, and so on."""
+    while error is not None:
+        yield error
         error = error.__context__
-    return error is not None
 
 
-def call_site() -> object:
-    """Identifies the application's call into this package: its line, and the method."""
-    frame = sys._getframe()
-    while frame.f_back and frame.f_back.f_globals.get("__package__") in (__package__, f"{__package__}._chat"):
-        frame = frame.f_back
-    return frame.f_code, frame.f_back and (frame.f_back.f_code, frame.f_back.f_lineno)
+def is_cancel(error: BaseException) -> bool:
+    return isinstance(error, RunCancelledError)
 
 
-def is_success(error: BaseException) -> bool:
-    """Recognizes `sys.exit(0)`, and the same in Click and Typer. A signal handler's exit interrupts the work."""
+def is_clean_up(handled: BaseException | None) -> bool:
+    """Reports whether a cancel has led to the `except` or `finally` clause that handles this exception."""
+    leaves = (leaf for error in chain_of(handled) for leaf in leaves_of(error))
+    return any(isinstance(leaf, RunCancelledError | asyncio.CancelledError) for leaf in leaves)
+
+
+def is_zero_exit(error: BaseException) -> bool:
+    """Recognizes `sys.exit(0)`, and the same in Click and Typer."""
     if isinstance(error, SystemExit):
-        succeeded = error.code in (0, None)
-    else:
-        succeeded = type(error).__name__ == "Exit" and getattr(error, "exit_code", None) == 0
-    return succeeded and not _is_from_signal_handler(error)
-
-
-def _is_from_signal_handler(error: BaseException) -> bool:
-    """A signal handler gets the frame that it has interrupted as an argument."""
-    step = error.__traceback__
-    while step and step.tb_next:
-        values = list(step.tb_next.tb_frame.f_locals.values())
-        values += [item for value in values if type(value) is tuple for item in value[:3]]  # *args
-        if any(value is step.tb_frame for value in values):
-            return True
-        step = step.tb_next
-    return False
+        return error.code in (0, None)
+    return type(error).__name__ == "Exit" and getattr(error, "exit_code", None) == 0
 
 
 def describe(error: BaseException) -> str:

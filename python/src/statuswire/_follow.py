@@ -8,7 +8,7 @@ from datetime import datetime
 from urllib.parse import urlencode
 
 from ._api import backoff, check_token
-from ._arguments import Id, Priority, conversation_path, ids_of
+from ._arguments import Id, Priority, conversation_path, id_of, ids_of
 from ._background import Call, background
 from ._errors import AuthenticationError, BadRequestError, StatuswireError, UnavailableError, error_in, log
 from ._json import Object, decode, fields_of, given
@@ -54,18 +54,18 @@ def follow(
         snapshot="true" if snapshot else None,
         min_priority=min_priority,
     )
-    path = f"{conversation_path(conversation)}/events"
-    return Follower(self, path, query, self.api.token if token is None else token).start()
+    return Follower(self, conversation, query, self.api.token if token is None else token).start()
 
 
 class Follower:
     """`unread` is for any thread, and the rest for the background thread."""
 
-    def __init__(self, session: Session, path: str, query: Object, token: str | Callable[[], str]) -> None:
+    def __init__(self, session: Session, conversation: Id, query: Object, token: str | Callable[[], str]) -> None:
+        self.conversation = id_of("conversation", conversation)
         self.unread: deque[Status] = deque()
         self.background = background()
         self._session = session
-        self._path = path
+        self._path = f"{conversation_path(conversation)}/events"
         self._query = query
         self._token = token
         self._newest: dict[tuple[str, str], int] = {}  # the sequence, by epoch and category

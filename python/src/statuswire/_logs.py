@@ -12,9 +12,9 @@ from ._errors import BadRequestError, StatuswireError, log
 from ._hard_exit import flush_before_hard_exit
 from ._json import cut_text
 from ._outbox import Outbox
-from ._scope import Scope, current_worker
+from ._scope import Scope
 from ._session import EXIT_SECONDS, Session, is_exiting
-from ._worker import Worker
+from ._worker import Worker, current_worker
 
 
 class LogHandler(logging.Handler):

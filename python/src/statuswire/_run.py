@@ -1,6 +1,7 @@
 """The application's side of a run."""
 
 from collections.abc import AsyncIterable, Awaitable, Iterable
+from functools import partial
 from typing import Any, TypeVar
 
 from ._arguments import Duration, Id, seconds_of
@@ -12,6 +13,7 @@ from ._opening import Opening, handled
 from ._progress import Edges, Tracked
 from ._questions import Questions, question_of
 from ._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
+from ._sightings import watched
 from ._starts import Attempt, settings_of, start
 from ._worker import Worker
 
@@ -48,7 +50,8 @@ class _BaseRun(Scope):
         interval: Duration = 0.25,
     ) -> Tracked[T]:
         """Yields the items, and publishes `progress` at the start, at most every `interval`, and at the end."""
-        return Tracked(self._core, self._edges, self.check, iterable, desc, total, seconds_of("interval", interval))
+        check = partial(self._check, "track")
+        return Tracked(self._core, self._edges, check, iterable, desc, total, seconds_of("interval", interval))
 
     def _start_step(
         self, id: Id | None, settings: Object, attempt: Attempt | None, resume: bool, category: str
@@ -65,6 +68,9 @@ class _BaseRun(Scope):
             parent=self._core,
         )
 
+    def _get(self, parts: bool) -> Call[StoredRun]:
+        return handled(self._core.get(parts), partial(watched, self._core.session))
+
     def _release(self) -> Call[RunState]:
         return self._core.release(self._questions.restore)
 
@@ -74,13 +80,13 @@ class Run(_BaseRun, SyncScope):
 
     def write(self, text: str | None, *, part: Id = "answer", category: str | None = None) -> None:
         """Appends text of any length to a part; None counts as empty. It waits only while the buffer is full."""
-        self.check()
+        self._check("write")
         self._core.write(text_of(text), part, category)
         self._wait_for_space()
 
     def replace(self, text: str, *, part: Id = "answer", category: str | None = None) -> None:
         """Like `write`, but replaces the part. The run must have been started with `replace=True`."""
-        self.check()
+        self._check("replace")
         self._core.write(text_of(text), part, category, replace=True)
         self._wait_for_space()
 
@@ -114,7 +120,7 @@ class Run(_BaseRun, SyncScope):
     ) -> "Run":
         """Starts a step of this run, with the options of Client.run. It inherits `best_effort` and the controllers."""
         settings = settings_of(title=title, timeout=timeout, cancelable=cancelable, metadata=metadata, replace=replace)
-        return self._wait(lambda: handled(self._start_step(id, settings, attempt, resume, category), Run))
+        return self._wait("step", lambda: handled(self._start_step(id, settings, attempt, resume, category), Run))
 
     def ask(
         self,
@@ -138,7 +144,7 @@ class Run(_BaseRun, SyncScope):
             needs_worker: The run times out if this process dies, although the question is open.
         """
         question = question_of(text, options, timeout, metadata, approvers, needs_worker)
-        return self._wait(lambda: self._questions.ask(id, question))
+        return self._wait("ask", lambda: self._questions.ask(id, question))
 
     def ask_without_waiting(
         self,
@@ -153,22 +159,22 @@ class Run(_BaseRun, SyncScope):
     ) -> Question:
         """Asks the users, and returns the question as it is now. To wait without a worker, call `release` next."""
         question = question_of(text, options, timeout, metadata, approvers, needs_worker)
-        return self._wait(lambda: self._questions.ask_without_waiting(id, question))
+        return self._wait("ask_without_waiting", lambda: self._questions.ask_without_waiting(id, question))
 
     def withdraw(self, id: Id) -> Question:
         """Closes a question, and returns it. Its state is `answered` if an answer came first."""
-        return self._wait(lambda: self._questions.withdraw(id))
+        return self._wait("withdraw", lambda: self._questions.withdraw(id))
 
     def point_of_no_return(self) -> None:
         """Call it before a commit. If it returns, no cancel was or will be accepted in this attempt.
 
         Raises RunCancelledError if a cancel came first. After any error, do not commit.
         """
-        self._wait(self._core.pass_point_of_no_return)
+        self._wait("point_of_no_return", self._core.pass_point_of_no_return)
 
     def get(self, *, parts: bool = True) -> StoredRun:
         """Returns the stored run, with the text written so far and, after a resume, by earlier attempts."""
-        return self._wait(lambda: self._core.get(parts))
+        return self._wait("get", lambda: self._get(parts))
 
 
 class AsyncRun(_BaseRun, AsyncScope):
@@ -176,13 +182,13 @@ class AsyncRun(_BaseRun, AsyncScope):
 
     def write(self, text: str | None, *, part: Id = "answer", category: str | None = None) -> Awaitable[None]:
         """See Run.write. The call queues the text; awaiting its result waits while the buffer is full."""
-        self.check()
+        self._check("write")
         self._core.write(text_of(text), part, category)
         return Space(self)
 
     def replace(self, text: str, *, part: Id = "answer", category: str | None = None) -> Awaitable[None]:
         """See Run.replace."""
-        self.check()
+        self._check("replace")
         self._core.write(text_of(text), part, category, replace=True)
         return Space(self)
 
@@ -209,7 +215,9 @@ class AsyncRun(_BaseRun, AsyncScope):
     ) -> "Opening[AsyncRun]":
         """See Run.step."""
         settings = settings_of(title=title, timeout=timeout, cancelable=cancelable, metadata=metadata, replace=replace)
-        return Opening(self._wait(lambda: handled(self._start_step(id, settings, attempt, resume, category), AsyncRun)))
+        return Opening(
+            self._wait("step", lambda: handled(self._start_step(id, settings, attempt, resume, category), AsyncRun))
+        )
 
     async def ask(
         self,
@@ -224,7 +232,7 @@ class AsyncRun(_BaseRun, AsyncScope):
     ) -> Any:
         """See Run.ask."""
         question = question_of(text, options, timeout, metadata, approvers, needs_worker)
-        return await self._wait(lambda: self._questions.ask(id, question))
+        return await self._wait("ask", lambda: self._questions.ask(id, question))
 
     async def ask_without_waiting(
         self,
@@ -239,16 +247,16 @@ class AsyncRun(_BaseRun, AsyncScope):
     ) -> Question:
         """See Run.ask_without_waiting."""
         question = question_of(text, options, timeout, metadata, approvers, needs_worker)
-        return await self._wait(lambda: self._questions.ask_without_waiting(id, question))
+        return await self._wait("ask_without_waiting", lambda: self._questions.ask_without_waiting(id, question))
 
     async def withdraw(self, id: Id) -> Question:
         """See Run.withdraw."""
-        return await self._wait(lambda: self._questions.withdraw(id))
+        return await self._wait("withdraw", lambda: self._questions.withdraw(id))
 
     async def point_of_no_return(self) -> None:
         """See Run.point_of_no_return."""
-        await self._wait(self._core.pass_point_of_no_return)
+        await self._wait("point_of_no_return", self._core.pass_point_of_no_return)
 
     async def get(self, *, parts: bool = True) -> StoredRun:
         """See Run.get."""
-        return await self._wait(lambda: self._core.get(parts))
+        return await self._wait("get", lambda: self._get(parts))

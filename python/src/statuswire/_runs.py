@@ -1,6 +1,7 @@
 """A client's operations on runs."""
 
 from collections.abc import Iterable
+from functools import partial
 from typing import Literal
 from urllib.parse import urlencode
 
@@ -11,13 +12,15 @@ from ._exits import describe
 from ._json import Object, fitting, given
 from ._models import RunPage, RunState, StoredRun, read_run, read_run_page
 from ._session import Session
+from ._sightings import watched
 
 EndState = Literal["completed", "failed", "cancelled"]
 StateFilter = RunState | Literal["queued"]
 
 
 def get_run(self: Session, conversation: Id, id: Id, *, parts: bool = True) -> Call[StoredRun]:
-    return self.api.call(read_run, "GET", run_path(conversation, id) + ("" if parts else "?parts=false"))
+    path = run_path(conversation, id) + ("" if parts else "?parts=false")
+    return self.api.call(lambda reply: watched(self, read_run(reply)), "GET", path)
 
 
 def list_runs(
@@ -34,7 +37,12 @@ def list_runs(
     state = ",".join(ids_of("state", states) or []) or None
     family = given(parent=None if parent is None else id_of("parent", parent), steps=None if steps else "false")
     query = urlencode(given(state=state, exclusive=exclusive, limit=limit, cursor=cursor) | family)
-    return self.api.call(read_run_page, "GET", f"{conversation_path(conversation)}/runs?{query}")
+    return self.api.call(partial(_read_watched_page, self), "GET", f"{conversation_path(conversation)}/runs?{query}")
+
+
+def _read_watched_page(session: Session, reply: Object) -> RunPage:
+    page = read_run_page(reply)
+    return RunPage(runs=[watched(session, run) for run in page.runs], next=page.next)
 
 
 def answer_run(

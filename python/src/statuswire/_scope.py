@@ -8,7 +8,6 @@ import weakref
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
 from datetime import datetime
 from functools import partial
 from typing import Any, TypeVar
@@ -24,16 +23,16 @@ from ._errors import (
     TaskCancelledError,
     log,
 )
-from ._exits import TaskUnwinding, Unwinding, call_site, describe, is_cancel, is_from_clean_up, is_success, leaves_of
+from ._exits import TaskUnwinding, Unwinding, describe, is_cancel, is_clean_up, is_zero_exit, leaves_of
+from ._interruptions import Interruptions
 from ._json import Object, plain
 from ._models import Acknowledgement, RunState
-from ._worker import Worker
+from ._sightings import saw_cancel
+from ._worker import Worker, current_worker
 
 T = TypeVar("T")
 S = TypeVar("S", bound="SyncScope")
 A = TypeVar("A", bound="AsyncScope")
-
-current_worker: ContextVar[Worker | None] = ContextVar("statuswire_worker", default=None)
 
 
 def _leave_forgotten(worker: Worker) -> None:
@@ -50,7 +49,8 @@ class Scope:
         self._outer: Worker | None = None
         self._closed = False
         self._thread: int | None = None  # while it is in the block
-        self._told: set[object] = set()  # the call sites that have raised the cancel
+        self._told: set[str] = set()  # the methods that have raised the cancel
+        self._interruptions = Interruptions()
         self._finalizer = weakref.finalize(self, _leave_forgotten, worker)
         self._finalizer.atexit = False  # type: ignore[misc]  # the session closes it
 
@@ -79,29 +79,40 @@ class Scope:
     @property
     def cancelled(self) -> bool:
         """Whether the work must stop because of a cancel. Once this was true, the run ends as cancelled."""
-        return self._core.notice_cancel()
+        self._interruptions.look()
+        if cancelled := self._core.notice_cancel():
+            saw_cancel(self.conversation, self.id, self._core.session)
+        return cancelled
 
     def check(self) -> None:
         """Raises if the work must stop. Call it in loops that make no other call to the run."""
-        try:
-            self._core.check()
-        except StatuswireError as error:
-            self._deliver(error)
-            raise
+        self._check("check")
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.id!r} in {self.conversation!r}, attempt {self.attempt}, {self.state}>"
 
-    def _deliver(self, error: StatuswireError) -> None:
-        """A call that gets the cancel twice is in a loop that swallows it, as `except Exception` does."""
-        if (
-            isinstance(error, RunCancelledError)
-            and self._thread == threading.get_ident()
-            and not is_from_clean_up(error)
-        ):
-            if (site := call_site()) in self._told:
+    def _check(self, method: str) -> None:
+        self._interruptions.look()
+        handled = sys.exc_info()[1]
+        try:
+            self._core.check()
+        except StatuswireError as error:
+            self._deliver(error, method, handled)
+            raise
+
+    def _deliver(self, error: StatuswireError, method: str, handled: BaseException | None) -> None:
+        """A method that gets the cancel twice, and not in a clean-up, is in a loop that swallows it.
+
+        `handled` is the exception that the caller was handling.
+        """
+        if not isinstance(error, RunCancelledError):
+            return
+        self._core.stopped_by_cancel = True  # also by the cancel of a run around this one
+        saw_cancel(self.conversation, self.id, self._core.session)
+        if self._thread == threading.get_ident() and not is_clean_up(handled):
+            if method in self._told:
                 raise self._unwinding(str(error)) from None
-            self._told.add(site)
+            self._told.add(method)
 
     def _end_call(self, result: object, error: object, is_exception: bool) -> Call[RunState]:
         return self._core.end(result, error)
@@ -125,7 +136,7 @@ class Scope:
         return self._close(lambda: self._end_call(result, error, is_exception))
 
     def _failure_in(self, error: BaseException) -> str | None:
-        """Returns the text of what is neither a cancel nor an exit with success."""
+        """Returns the text of what is neither a cancel nor an exit after finished work."""
         leaves = list(leaves_of(error))
         was_told = any(worker.stopped_by_cancel for worker in (self._core, *self._core.enclosing()))
         others = [
@@ -134,13 +145,19 @@ class Scope:
         if len(others) < len(leaves):  # also the cancel of a run around or inside this one
             self._core.stopped_by_cancel = True
             return "; ".join(map(describe, others)) or None
-        return None if is_success(error) else "; ".join(map(describe, leaves))
+        if is_zero_exit(error):
+            if self._core.stopped_by_cancel or not (doubt := self._interruptions.doubt_about(error)):
+                return None
+            advice = "if it has finished, leave the block or call end() before the exit"
+            log.warning("the work of the run %r may have been interrupted, because %s: %s", self.id, doubt, advice)
+        return "; ".join(map(describe, leaves))
 
     def _enter(self) -> None:
         self._outer = outer = current_worker.get()
         if not self._core.in_block:
             self._core.outer = outer if outer and not outer.background.inherited else None
         self._thread, self._core.in_block = threading.get_ident(), True
+        self._interruptions.begin()
         current_worker.set(self._core)
 
     @contextmanager
@@ -156,7 +173,7 @@ class Scope:
                 end = self._close(self._core.leave) if self._core.joined else self._end(None, error)
             yield end if can_wait() else None
         except StatuswireError as failure:
-            if error is None or is_success(error):
+            if error is None or (is_zero_exit(error) and not self._interruptions.doubt_about(error)):
                 raise
             if not self._core.reason and not isinstance(error, StatuswireError):
                 log.warning("could not end the run %r: %s", self.id, failure)
@@ -172,7 +189,7 @@ class Scope:
 class SyncScope(Scope):
     def flush(self) -> None:
         """Waits until everything written so far is stored."""
-        self._wait(self._core.flush)
+        self._wait("flush", self._core.flush)
 
     def publish(
         self,
@@ -189,7 +206,7 @@ class SyncScope(Scope):
         With `best_effort`, it does not wait, and the acknowledgement's `sequence` is 0.
         """
         status = partial(status_of, category, text, metadata, priority, id, timestamp)
-        return self._wait(lambda: self._core.publish(status))
+        return self._wait("publish", lambda: self._core.publish(status))
 
     def __enter__(self: S) -> S:
         self._enter()
@@ -199,14 +216,18 @@ class SyncScope(Scope):
         with self._leaving(error) as end:
             if end:
                 end.result()
-        if (cancel := self._cancel_in(error)) and not isinstance(error, RunCancelledError):
+        if (cancel := self._cancel_in(error)) and (
+            isinstance(error, Unwinding) or not isinstance(error, RunCancelledError)
+        ):
             raise copy.copy(cancel) from None
 
-    def _wait(self, start: Callable[[], Call[T]]) -> T:
+    def _wait(self, method: str, start: Callable[[], Call[T]]) -> T:
+        self._interruptions.look()
+        handled = sys.exc_info()[1]
         try:
             return wait(start())
         except StatuswireError as error:
-            self._deliver(error)
+            self._deliver(error, method, handled)
             raise
 
     def _wait_for_space(self) -> None:
@@ -244,7 +265,7 @@ class AsyncScope(Scope):
 
     async def flush(self) -> None:
         """See Run.flush."""
-        await self._wait(self._core.flush)
+        await self._wait("flush", self._core.flush)
 
     async def publish(
         self,
@@ -258,7 +279,7 @@ class AsyncScope(Scope):
     ) -> Acknowledgement:
         """See Run.publish."""
         status = partial(status_of, category, text, metadata, priority, id, timestamp)
-        return await self._wait(lambda: self._core.publish(status))
+        return await self._wait("publish", lambda: self._core.publish(status))
 
     async def __aenter__(self: A) -> A:
         self._enter()
@@ -285,16 +306,18 @@ class AsyncScope(Scope):
         if (reason := self._core.reason) and (stopped or (self._cancel_in(error) and kind is not TaskCancelledError)):
             raise _for_task(reason) from None
 
-    async def _wait(self, start: Callable[[], Call[T]]) -> T:
+    async def _wait(self, method: str, start: Callable[[], Call[T]]) -> T:
+        self._interruptions.look()
+        handled = sys.exc_info()[1]
         try:
             return await wait_async(start())
         except StatuswireError as error:
-            self._deliver(error)
+            self._deliver(error, method, handled)
             raise
 
-    def _deliver(self, error: StatuswireError) -> None:
+    def _deliver(self, error: StatuswireError, method: str, handled: BaseException | None) -> None:
         """A task that learns of the stop from a call is not also cancelled, which would interrupt its clean-up."""
-        super()._deliver(error)
+        super()._deliver(error, method, handled)
         reason = self._core.stop_reason or (error if isinstance(error, RunReplacedError | RunEndedError) else None)
         with suppress(RuntimeError):  # this thread has no event loop
             if reason and self._task and asyncio.current_task() is self._task:

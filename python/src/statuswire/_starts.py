@@ -11,9 +11,8 @@ from ._best_effort import BestEffortWorker
 from ._errors import BadRequestError, RunCancelledError, RunDoneError, RunEndedError, RunReplacedError
 from ._json import Object, encode, fields_of, fitting, given, plain
 from ._models import StoredRun, read_run
-from ._scope import current_worker
 from ._session import Session
-from ._worker import Worker
+from ._worker import Worker, current_worker
 
 Attempt = int | Literal["next"]
 

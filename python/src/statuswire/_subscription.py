@@ -5,6 +5,7 @@ import weakref
 from ._background import submit, wait, wait_async
 from ._errors import ClosedError
 from ._follow import Follower, Status
+from ._sightings import saw_cancel
 
 
 def _close(follower: Follower) -> None:
@@ -22,6 +23,12 @@ class _BaseSubscription:
             raise ClosedError("a subscription belongs to the process that opened it: open it after the fork")
         return bool(self._follower.unread)
 
+    def _take(self) -> Status:
+        status = self._follower.unread.popleft()
+        if status.run and status.metadata.get("run_event") == "cancel_requested":
+            saw_cancel(self._follower.conversation, status.run)
+        return status
+
 
 class Subscription(_BaseSubscription):
     """The statuses of a conversation, for one reader. Any thread may close it."""
@@ -31,7 +38,7 @@ class Subscription(_BaseSubscription):
 
     def __next__(self) -> Status:
         if self._close.alive and (self._has_unread() or wait(self._follower.wait())):
-            return self._follower.unread.popleft()
+            return self._take()
         raise StopIteration
 
     def close(self) -> None:
@@ -52,7 +59,7 @@ class AsyncSubscription(_BaseSubscription):
 
     async def __anext__(self) -> Status:
         if self._close.alive and (self._has_unread() or await wait_async(self._follower.wait())):
-            return self._follower.unread.popleft()
+            return self._take()
         raise StopAsyncIteration
 
     async def aclose(self) -> None:

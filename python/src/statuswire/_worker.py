@@ -7,6 +7,7 @@ import asyncio
 import copy
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from contextvars import ContextVar
 from typing import Any
 
 from ._api import backoff
@@ -35,6 +36,7 @@ _MAX_ERROR_BYTES = 4_096
 _MAX_LOG_BYTES = 1 << 20  # leaves most of the default `runs.text` to the other parts
 
 open_workers: ProcessLocal[set["Worker"]] = ProcessLocal(set)
+current_worker: ContextVar["Worker | None"] = ContextVar("statuswire_worker", default=None)
 
 
 class Worker:
@@ -55,6 +57,8 @@ class Worker:
         """Why the application must stop its work."""
         self.stopped_by_cancel = False
         """The application has learned of a cancel. Without that, work that ends without an error has finished."""
+        self.saw_cancel = False
+        """The application has seen a cancel of this run or its parent. That counts if the cancel applies here."""
         self.committing: set[Worker] = set()
         """The workers, such as inner ones past their point of no return, that this run's cancel must wait for."""
         self.on_stop: Callable[[], None] | None = None
@@ -288,8 +292,9 @@ class Worker:
     async def _end(self, result: object, error: object) -> None:
         try:
             await self.outbox.flush()
-            if error is None and not self.stopped_by_cancel and (self.has_steps or self.run.cancel_requested):
-                self.stopped_by_cancel = await self._were_steps_cancelled()
+            may_be_stopped = self.saw_cancel or self.has_steps or self.run.cancel_requested
+            if error is None and not self.stopped_by_cancel and may_be_stopped:
+                self.stopped_by_cancel = await self._has_cancel_stopped_work()
             if isinstance(result, BadRequestError):  # it has no JSON form
                 raise result
             await self.request("POST", "/end", self._outcome(result, error))
@@ -298,9 +303,11 @@ class Worker:
             if not self.run.cancel_requested and self.run.state != "cancelled":
                 raise
 
-    async def _were_steps_cancelled(self) -> bool:
-        """The work has not finished if a cancel stopped a step, even though this block did not notice it."""
+    async def _has_cancel_stopped_work(self) -> bool:
+        """The work has not finished if it saw the cancel elsewhere, or if the cancel stopped a step."""
         await self.refresh()
+        if self.saw_cancel and (self.run.cancel_requested or self.run.cancelable):  # a step gets it after its parent
+            return True
         steps = self.run.children
         return bool(self.run.cancel_requested and steps and (steps.cancelled or steps.running))
 

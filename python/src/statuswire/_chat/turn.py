@@ -84,7 +84,7 @@ class _BaseTurn(Scope):
         self._answer = answer
 
     def _write(self, event: object) -> None:
-        self.check()
+        self._check("write")
         fields = fields_of(json_form(event))
         if not isinstance(fields.get("type"), str):
             raise BadRequestError(
