@@ -33,7 +33,7 @@ type group struct {
 	children chan os.Signal // SIGCHLD
 	terminal *terminal      // nil without a controlling terminal
 	ptys     []*pseudoTerminal
-	ending   bool // the command was told to end
+	ending   bool // this process has got one of endingSignals
 	exited   bool
 	exit     Exit
 
@@ -190,7 +190,8 @@ func (g *group) forward(s syscall.Signal) {
 }
 
 func (g *group) terminate(grace time.Duration) (graceEnded <-chan time.Time) {
-	g.ending, g.exit.Stopped, g.exit.Interrupted = true, true, g.tree.terminate()
+	g.exit.Stopped = true
+	g.exit.Signalled, g.exit.Interrupted = g.tree.terminate()
 	return time.After(grace)
 }
 
@@ -225,7 +226,7 @@ func (g *group) findsAll() bool { return g.tree.count().complete }
 // awaitOutput waits for finished. It gives up, and returns false, if this process was told to end
 // and the reader of its output is stuck.
 func (g *group) awaitOutput(finished <-chan struct{}) bool {
-	for !g.ending {
+	for !g.ending && !g.exit.Stopped {
 		select {
 		case <-finished:
 			return true
@@ -234,6 +235,14 @@ func (g *group) awaitOutput(finished <-chan struct{}) bool {
 		}
 	}
 	return !pause.For(finished, blockedOutputTimeout)
+}
+
+// wasToldToEnd also counts a signal that the command has got directly, and exited on first.
+func (g *group) wasToldToEnd() bool {
+	for len(g.signals) > 0 {
+		g.ending = slices.Contains(endingSignals, <-g.signals) || g.ending
+	}
+	return g.ending
 }
 
 func (g *group) close() {

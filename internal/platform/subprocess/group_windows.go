@@ -70,4 +70,7 @@ func (g *group) awaitOutput(finished <-chan struct{}) bool {
 	}
 }
 
+// wasToldToEnd is false, because a stop on Windows is no signal.
+func (g *group) wasToldToEnd() bool { return false }
+
 func (g *group) close() { signal.Stop(g.interrupts) }

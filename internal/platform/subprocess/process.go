@@ -45,6 +45,8 @@ type Exit struct {
 	Code int
 	// Stopped means that Wait was asked to stop the command while it was running.
 	Stopped bool
+	// Signalled means that the stop's SIGTERM has reached a process that does not ignore it.
+	Signalled bool
 	// Interrupted means that the stop is known to have killed one of the command's processes.
 	Interrupted bool
 	// Survivors is set if the stop has left processes of the command running.
@@ -170,6 +172,10 @@ func (p *Process) StopRest() (survivors error) {
 	}
 	return p.group.stopRest(p.grace)
 }
+
+// WasToldToEnd reports whether this process has got a signal such as SIGTERM, which the command
+// gets too. It must follow Wait.
+func (p *Process) WasToldToEnd() bool { return p.group.wasToldToEnd() }
 
 // Close releases the terminal. If Ctrl-C killed the command, it kills this process the same way,
 // because only then does a shell abort its script or loop.

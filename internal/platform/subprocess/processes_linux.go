@@ -66,10 +66,11 @@ func readProcess(name string) (p process, ok bool) {
 		n, _ := strconv.Atoi(fields[number-3])
 		return n
 	}
-	blockedIgnoredOrCaught := field(32) | field(33) | field(34)
+	const term = 1 << (unix.SIGTERM - 1)
+	blocked, ignored, caught := field(32)&term != 0, field(33)&term != 0, field(34)&term != 0
 	return process{
 		identity: identity{pid, fields[22-3]}, parent: field(4), group: field(5), session: field(6), name: string(stat[open+1 : end]),
-		zombie: fields[0] == "Z", suspended: fields[0] == "T", diesOfTerm: blockedIgnoredOrCaught&(1<<(unix.SIGTERM-1)) == 0,
+		zombie: fields[0] == "Z", suspended: fields[0] == "T", diesOfTerm: !blocked && !ignored && !caught, ignoresTerm: ignored && !blocked,
 	}, true
 }
 

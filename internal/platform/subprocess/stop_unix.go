@@ -39,18 +39,22 @@ func (t *tree) freeze() (c census, frozen []int) {
 	return c, frozen
 }
 
-// terminate sends SIGTERM to the command's processes, and reports whether that is certain to end
-// one. Processes that they start afterwards, to clean up, do not get it.
-func (t *tree) terminate() (fatal bool) {
+// terminate sends SIGTERM to the command's processes. It reports whether one can notice that, and
+// whether it is certain to end one. Processes that they start afterwards, to clean up, do not get it.
+func (t *tree) terminate() (noticed, fatal bool) {
 	c, frozen := t.freeze()
-	fatal = slices.ContainsFunc(c.members, func(p process) bool { return p.diesOfTerm && !p.zombie && kill(p.pid, 0) })
+	for _, p := range c.members {
+		if !p.zombie && kill(p.pid, 0) {
+			noticed, fatal = noticed || !p.ignoresTerm, fatal || p.diesOfTerm
+		}
+	}
 	for _, target := range c.targets {
 		kill(target, syscall.SIGTERM)
 	}
 	for _, target := range slices.Backward(frozen) { // so that no parent finds its child suspended
 		kill(target, syscall.SIGCONT)
 	}
-	return fatal
+	return noticed, fatal
 }
 
 // kill sends SIGKILL until the command has no processes, and calls reap in between. It reports

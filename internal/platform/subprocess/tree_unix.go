@@ -24,10 +24,10 @@ type identity struct {
 
 type process struct {
 	identity
-	parent, group, session int
-	name                   string
-	zombie, suspended      bool
-	diesOfTerm             bool // false if it is unknown
+	parent, group, session  int
+	name                    string
+	zombie, suspended       bool
+	diesOfTerm, ignoresTerm bool // false if it is unknown
 }
 
 // tree finds the processes of the command, in whichever group or session they are.
