@@ -86,7 +86,9 @@ func TestShellExecReportsHowCancelledCommandEnded(t *testing.T) {
 		state       status.RunState
 		reason      string
 	}{
-		{"finishes", `python3 -c 'import signal as s; s.pthread_sigmask(s.SIG_BLOCK,[15]); print("up",flush=True); s.sigwait([15]); open("done","w")'`, 0, status.RunCompleted, ""},
+		{"handles-it", `node -e 'process.on("SIGTERM", () => process.exit(0)); console.log("up"); setInterval(() => {}, 1000)'`, 0, status.RunCancelled, ""},
+		{"waits-for-it", `python3 -c 'import signal as s; s.pthread_sigmask(s.SIG_BLOCK,[15]); print("up",flush=True); s.sigwait([15])'`, 0, status.RunCancelled, ""},
+		{"ignores-it", `python3 -c 'import signal as s; s.signal(15,s.SIG_IGN); s.pthread_sigmask(s.SIG_BLOCK,[s.SIGCONT]); print("up",flush=True); s.sigwait([s.SIGCONT]); open("done","w")'`, 0, status.RunCompleted, ""},
 		{"cleanup-fails", `sh -c 'trap "exit 3" TERM; sh -c "echo up; exec sleep 999" & wait; touch done'`, 3, status.RunCancelled, `"exit code 3"`},
 		{"hides-it", `sh -c 'trap "exit 0" TERM; sh -c "echo up; exec sleep 999" & wait; touch done'`, 0, status.RunCancelled,
 			`"the command exited with 0, but the cancel had killed some of its processes"`},
@@ -100,6 +102,37 @@ func TestShellExecReportsHowCancelledCommandEnded(t *testing.T) {
 			t.Errorf("%s: the error is %s, want %s", tt.id, got, tt.reason)
 		}
 	}
+}
+
+// The inner command gets the outer exec's SIGTERM, maybe before its own exec knows of a cancel.
+func TestShellCancelOfEnclosingRunIsNoCompletion(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	for id, flags := range map[string]string{"step": "--parent outer-step", "nested": ""} {
+		job := r.start(t, `$EXEC --grace 1h --id outer-`+id+` -- $EXEC --grace 1h --id `+id+` `+flags+` -- sh -c 'trap "exit 0" TERM; echo up; read -r line'`)
+		awaitPrinted(t, &job.out, "up")
+		r.awaitRun(t, id, status.RunRunning)
+		r.awaitRun(t, "outer-"+id, status.RunRunning)
+		r.cancel(t, "outer-"+id)
+		job.wait(t, 0)
+		for _, run := range []string{id, "outer-" + id} {
+			r.wantRunReply(t, "", "GET runs/"+run, "", `"state":"cancelled"`)
+		}
+	}
+}
+
+// The command has exited, but exec still waits for the reader of its output.
+func TestShellCommandThatFinishedBeforeCancelIsCompleted(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	job := r.start(t, `mkfifo gate; $EXEC --id r -- sh -c 'echo $$ >pid; exec head -c 100000 /dev/zero' | { read -r line <gate; wc -c; } &
+		until [ -s pid ] && [ ! -e /proc/$(cat pid) ]; do sleep 0.05; done; echo exited; read -r line; echo >gate; wait $!`)
+	awaitPrinted(t, &job.out, "exited")
+	r.awaitRun(t, "r", status.RunRunning)
+	r.cancel(t, "r")
+	job.send(t, "read\n")
+	job.want(t, 0, "exited\n100000\n", "")
+	r.awaitRun(t, "r", status.RunCompleted)
 }
 
 func TestShellCommandGoesOnAfterFailedEndUntilCancel(t *testing.T) {

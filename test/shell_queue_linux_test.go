@@ -5,8 +5,14 @@
 package test
 
 import (
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
 	"testing"
 
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,11 +54,17 @@ func TestShellExecSkipsCancelledWork(t *testing.T) {
 	r.start(t, `statuswire queue c1 --id job`).wait(t, 0)
 	r.cancel(t, "job")
 	r.start(t, `$EXEC --id plain -- true`).wait(t, 0)
+	r.start(t, `$EXEC --id failed -- false`).wait(t, 1)
+	r.cancel(t, "failed")
+	r.wantRunReply(t, "", "PUT runs/open", "", "running")
+	r.cancel(t, "open")
 	for flags, want := range map[string]struct {
 		code   int
 		stderr string
 	}{
 		`--id job`:                {143, `run "job" was cancelled`},
+		`--id failed`:             {143, `run "failed" was cancelled`},
+		`--id open`:               {143, `run "open" was cancelled`},
 		`--parent job`:            {143, "was cancelled"},
 		`--parent none`:           {1, "cannot claim its run"},
 		`--id plain --claim`:      {0, "already completed"},
@@ -62,6 +74,45 @@ func TestShellExecSkipsCancelledWork(t *testing.T) {
 		job.want(t, want.code, "", want.stderr)
 		job.wantFile(t, "ran", false)
 	}
+}
+
+func TestShellExecReportsRepeatOfCompletedRun(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.start(t, `$EXEC --id r --controller alice -- echo first`).wait(t, 0)
+	job := r.start(t, `$EXEC --id r -- sh -c 'echo $STATUSWIRE_RUN; exit 3'`).wait(t, 3)
+	id := strings.TrimSpace(job.out.String())
+	wantContains(t, "stderr", job.err.String(), `run "r" is already completed: the command is reported as run "`+id+`"`)
+	r.wantOutput(t, id, status.RunFailed, id+"\n")
+	r.wantRunReply(t, "", "GET runs/"+id, "", `"controllers":["alice"]`)
+	r.wantOutput(t, "r", status.RunCompleted, "first\n")
+}
+
+func TestShellExecStopsCommandWhenCancelIsFoundLate(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.start(t, `$EXEC --id r -- false`).wait(t, 1)
+	r.cancel(t, "r")
+	target, err := url.Parse(r.HTTP)
+	testkit.Must(t, err)
+	proxy, up := httputil.NewSingleHostReverseProxy(target), make(chan struct{})
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		select {
+		case <-up:
+			proxy.ServeHTTP(w, request)
+		default:
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	defer front.Close()
+	job := r.start(t, `STATUSWIRE_URL=`+front.URL+` STATUSWIRE_TOKEN=$SERVICE $EXEC --id r -- sh -c 'echo began; read -r line'`)
+	awaitPrinted(t, &job.out, "began")
+	close(up)
+	_, id, found := strings.Cut(job.wait(t, 143).err.String(), `run "r" is already cancelled: the command is reported as run "`)
+	if !found {
+		t.Fatal("no run reports the command")
+	}
+	r.wantOutput(t, strings.TrimSuffix(id, "\"\n"), status.RunCancelled, "began\n")
 }
 
 func TestShellNestedExecIsStep(t *testing.T) {

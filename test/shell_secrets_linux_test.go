@@ -52,6 +52,42 @@ func TestShellExecHidesSecretVariables(t *testing.T) {
 	r.start(t, `$EXEC --mask-env 4711 -- true`).want(t, 0, "", "matches no variable")
 }
 
+func TestShellExecHidesEncodedAndColouredSecrets(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.start(t, `export DB_PASSWORD='S3cret!pass@word(1)' CONNECTION="host=db password='two words here' user=app"
+		$EXEC --id r -- bash -c '
+			node -p "encodeURIComponent(process.env.DB_PASSWORD)"
+			echo $CONNECTION
+			echo $DB_PASSWORD | GREP_COLORS=mt=1:ne grep --color=always pass
+			echo $DB_PASSWORD | GREP_COLORS=mt=1:ne grep --color=always S3 | statuswire publish c1 info'`).wait(t, 0)
+	r.wantOutput(t, "r", status.RunCompleted, "[hidden]\nhost=db password='[hidden]' user=app\n[hidden]\x1b[1m\x1b[m\n")
+	wantContains(t, "statuses", r.texts(t, "info"), "\x1b[1m[hidden]\x1b[m\n")
+}
+
+func TestShellCommandsNameHiddenVariables(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	job := r.start(t, `export S3_KEY=exports/may.csv CACHE_KEY=linux-amd64 A_TOKEN=printed B_TOKEN=asked-for C_TOKEN=logged D_TOKEN=unused
+		$EXEC --id r -- bash -c '
+			echo $A_TOKEN
+			for n in 1 2; do statuswire publish c1 info "https://files/$S3_KEY $CACHE_KEY"; done
+			statuswire ask $B_TOKEN --timeout 100ms 2>/dev/null
+			statuswire publish c1 info $C_TOKEN 2>log; grep -o C_TOKEN log | head -1'`).wait(t, 0)
+	r.wantOutput(t, "r", status.RunCompleted, "[hidden]\nC_TOKEN\n")
+	wantContains(t, "statuses", r.texts(t, "info"), "https://files/exports/may.csv [hidden]\n")
+	for name, want := range map[string]int{"A_TOKEN": 1, "CACHE_KEY": 1, "B_TOKEN": 1, "D_TOKEN": 0, "S3_KEY": 0} {
+		if got := job.err.Count("--no-mask-env " + name); got != want {
+			t.Errorf("%s is named %d times, want %d", name, got, want)
+		}
+	}
+	for _, secret := range []string{"printed", "linux-amd64", "asked-for"} {
+		if job.err.Count(secret) > 0 {
+			t.Errorf("a warning has the value %s", secret)
+		}
+	}
+}
+
 func TestShellCommandsPublishNoCredential(t *testing.T) {
 	t.Parallel()
 	r := newShellRig(t)

@@ -29,7 +29,7 @@ func (c *askCommand) Run(ctx context.Context, std streams) error {
 	}
 	target := c.target()
 	question := runexec.Question{ID: target.credentials().ID(string(c.ID)), Text: c.Text, Options: c.Option, Timeout: c.Timeout, Approvers: users(c.Approver)}
-	answer, err := parent.Ask(ctx, target.client(parent.Conversation), target.secrets(), question)
+	answer, err := parent.Ask(ctx, target.client(parent.Conversation), target.secrets(std), question)
 	if err != nil {
 		return err
 	}

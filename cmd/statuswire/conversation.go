@@ -88,7 +88,7 @@ func (c *createCommand) Run(ctx context.Context, std streams) error {
 		created, err := client.Create(ctx, admin.CreateRequest{
 			ID:         status.ConversationID(c.ID),
 			Owner:      status.UserID(c.Owner),
-			Title:      c.secrets().Text(c.Title),
+			Title:      c.secrets(std).Text(c.Title),
 			Members:    users(c.Member),
 			Categories: categories(c.Category),
 		})

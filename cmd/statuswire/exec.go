@@ -61,7 +61,7 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 		Args: command, Env: append(target.environment(), c.maskFlags.environment()), Secrets: c.addVariables(target.credentials()),
 		ID: target.credentials().ID(string(c.ID)), Title: c.Title, Category: status.Category(c.Category), Controllers: users(c.Controller),
 		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
-		Parent: target.credentials().ID(string(c.Parent)), Claim: c.Claim, NoTerminal: c.NoPTY,
+		Parent: target.credentials().ID(string(c.Parent)), Claim: c.Claim, NoTerminal: c.NoPTY, NameHidden: c.hiddenWarner(std),
 		ShowQuestion: func(line string) {
 			fmt.Fprintf(std.err, "statuswire: question %s\n", strings.ReplaceAll(termtext.Text(line), "\n", "\n    "))
 		},

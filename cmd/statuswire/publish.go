@@ -26,7 +26,7 @@ type publishCommand struct {
 // Run publishes the text or the lines.
 func (c *publishCommand) Run(ctx context.Context, std streams) error {
 	target, id := c.target(), status.ConversationID(c.Conversation)
-	secrets := target.secrets()
+	secrets := target.secrets(std)
 	c.Metadata, c.ID = secrets.JSON(c.Metadata), target.credentials().ID(c.ID)
 	template, err := c.template()
 	if err != nil {

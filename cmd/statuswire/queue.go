@@ -49,7 +49,7 @@ func (c *queueCommand) Run(ctx context.Context, std streams) error {
 	credentials := target.credentials()
 	request := status.RunRequest{
 		Op: runop.Start, Run: cmp.Or(credentials.ID(string(c.ID)), runexec.RandomID()), Parent: credentials.ID(string(c.Parent)),
-		Title: target.secrets().Text(c.Title), Controllers: users(c.Controller), Queued: true, QueueTimeout: c.QueueTimeout.String(),
+		Title: target.secrets(std).Text(c.Title), Controllers: users(c.Controller), Queued: true, QueueTimeout: c.QueueTimeout.String(),
 	}
 	if err := runexec.AwaitEnclosingRun(ctx, status.ConversationID(c.Conversation), request.Parent); err != nil {
 		return err
@@ -79,12 +79,12 @@ type endCommand struct {
 }
 
 // Run ends a run that no worker holds.
-func (c *endCommand) Run(ctx context.Context) error {
+func (c *endCommand) Run(ctx context.Context, std streams) error {
 	if c.Result != "" && !json.Valid([]byte(c.Result)) {
 		return &usageError{`--result is not valid JSON: write a value such as '{"rows":3}'`}
 	}
 	target := c.target()
-	secrets := target.secrets()
+	secrets := target.secrets(std)
 	request := status.RunRequest{
 		Op: runop.End, Run: target.credentials().ID(string(c.RunID)), State: status.RunState(c.State), Result: json.RawMessage(secrets.JSON(c.Result)),
 	}

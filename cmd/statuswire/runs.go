@@ -157,7 +157,7 @@ type runEndCommand struct {
 // Run ends the run.
 func (c *runEndCommand) Run(ctx context.Context, std streams) error {
 	return c.withClient(func(client *adminclient.Client) error {
-		r, err := client.EndRun(ctx, status.ConversationID(c.ID), c.RunID, status.RunState(c.State), c.secrets().Text(c.Reason))
+		r, err := client.EndRun(ctx, status.ConversationID(c.ID), c.RunID, status.RunState(c.State), c.secrets(std).Text(c.Reason))
 		if err != nil {
 			return err
 		}

@@ -2,12 +2,16 @@ package main
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io"
 	"net/url"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/ops/runexec"
@@ -37,8 +41,7 @@ func (f maskFlags) addVariables(s *redact.Secrets) *redact.Secrets {
 	names := f.inherited()
 	for name, value := range variables {
 		if matchesAny(names["add"], name) {
-			s.Add(value)
-			s.AddEmbedded(value)
+			s.AddSecretVariable(name, value)
 		} else if !matchesAny(names["exempt"], name) {
 			s.AddVariable(name, value)
 		}
@@ -74,14 +77,43 @@ func variables(yield func(name, value string) bool) {
 }
 
 // secrets returns what to hide in text that users will see.
-func (t shellTarget) secrets() *redact.Secrets { return withExecSecrets(t.credentials()) }
+func (t shellTarget) secrets(std streams) *redact.Secrets { return forText(t.credentials(), std) }
 
-func (a adminFlags) secrets() *redact.Secrets {
-	return withExecSecrets(credentials(a.Data, a.TokenFile))
+func (a adminFlags) secrets(std streams) *redact.Secrets {
+	return forText(credentials(a.Data, a.TokenFile), std)
 }
 
-// withExecSecrets adds what an enclosing exec hides.
-func withExecSecrets(s *redact.Secrets) *redact.Secrets {
+// hiddenWarner returns a function that warns once of each variable whose secret was hidden. Inside
+// exec it leaves that to exec, unless the script keeps this command's warnings in a file.
+func (f maskFlags) hiddenWarner(std streams) func(variable string) {
+	var named sync.Map
+	return func(variable string) {
+		if _, isNamed := named.LoadOrStore(variable, nil); isNamed {
+			return
+		}
+		if parent, nested := runexec.FindParent(); nested && !isRegularFile(std.err) && parent.NameHidden(variable) {
+			return
+		}
+		warning := fmt.Sprintf("a value from the variable %s is published as %s", variable, redact.Hidden)
+		if !strings.HasPrefix(variable, "STATUSWIRE_") && !matchesAny(f.inherited()["add"], variable) {
+			warning += ": if it is no secret, give exec --no-mask-env " + variable
+		}
+		std.warn(errors.New(warning))
+	}
+}
+
+func isRegularFile(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode().IsRegular()
+}
+
+// forText adds what an enclosing exec hides, and the warnings.
+func forText(s *redact.Secrets, std streams) *redact.Secrets {
+	s.OnHidden = maskFlags{}.hiddenWarner(std)
 	if _, nested := runexec.FindParent(); nested {
 		return maskFlags{}.addVariables(s)
 	}

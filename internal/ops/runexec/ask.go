@@ -93,13 +93,13 @@ func (p Parent) store(waiting context.Context, disconnect func(), client *apicli
 	defer cancel()
 	defer context.AfterFunc(ctx, disconnect)()
 	line := fmt.Sprintf("%s: %s [%s]", q.ID, shorten.Text(q.Text, maxShownBytes), cmp.Or(strings.Join(q.Options, "/"), "any answer"))
-	notice, _ := json.Marshal(askNotice{q.ID, line}) // strings always encode
-	reply, err := p.connect(waiting, questionPath, notice)
+	body, _ := json.Marshal(notice{ID: q.ID, Line: line}) // strings always encode
+	reply, err := p.connect(waiting, questionPath, body)
 	if err != nil {
 		return run, err
 	}
 	request := status.RunRequest{
-		Op: runop.Ask, Run: p.run, Attempt: reply.Attempt, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: q.Timeout.String(),
+		Op: runop.Ask, Run: reply.Run, Attempt: reply.Attempt, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: q.Timeout.String(),
 		Approvers: q.Approvers, NeedsWorker: true,
 	}
 	err = apiclient.Retry(ctx, nil, func() (err error) {

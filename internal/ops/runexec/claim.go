@@ -32,9 +32,9 @@ func isCancelled(run status.Run) bool { return run.CancelRequested || run.State 
 // isQueuedOrStep reports whether the run is a step, or has ever been queued.
 func isQueuedOrStep(run status.Run) bool { return run.QueueTimeout != "" || run.Parent != "" }
 
-// admit decides whether the command starts. If not, the result is the exit that takes its place.
-// It has Stopped set if this process must still end the run.
-func (r *reporter) admit() *subprocess.Exit {
+// admit returns the run, if the server has replied in time, and decides whether the command starts.
+// If not, the exit takes its place. It has Stopped set if this process must still end the run.
+func (r *reporter) admit() (status.Run, *subprocess.Exit) {
 	limit, failed := min(lookTimeout, r.job.FlushTimeout), r.startFailed
 	if r.job.Claim {
 		limit, failed = claimTimeout, nil
@@ -50,17 +50,46 @@ func (r *reporter) admit() *subprocess.Exit {
 			reply.err = apiclient.ErrNoReply
 		}
 	}
-	switch run, strict := reply.run, r.job.Claim || isQueuedOrStep(reply.run); {
+	run, strict := reply.run, r.job.Claim || isQueuedOrStep(reply.run)
+	switch {
 	case strict && run.State == status.RunCompleted:
-		return &subprocess.Exit{Err: fmt.Errorf("the command is skipped: run %q is already completed", run.ID)}
+		return run, &subprocess.Exit{Err: fmt.Errorf("the command is skipped: run %q is already completed", run.ID)}
 	case strict && isCancelled(run):
-		return &subprocess.Exit{Code: exitTerminated, Err: fmt.Errorf("the command is skipped: run %q was cancelled", run.ID)}
+		return run, &subprocess.Exit{Code: exitTerminated, Err: fmt.Errorf("the command is skipped: run %q was cancelled", run.ID)}
+	case isCancelled(run):
+		err := fmt.Errorf("the command is skipped: run %q was cancelled; to run it again, use another --id", run.ID)
+		return run, &subprocess.Exit{Code: exitTerminated, Stopped: reply.err == nil, Err: err}
 	case strict && reply.err != nil:
-		return &subprocess.Exit{Code: 1, Err: fmt.Errorf("the command is not started: cannot claim its run: %w", reply.err)}
-	case reply.err == nil && run.CancelRequested:
-		return &subprocess.Exit{Code: exitTerminated, Stopped: true}
+		return run, &subprocess.Exit{Code: 1, Err: fmt.Errorf("the command is not started: cannot claim its run: %w", reply.err)}
 	}
-	return nil
+	return run, nil
+}
+
+// begin starts the run. If that has ended and the command starts all the same, it starts another
+// run, so that neither says something untrue about the command.
+func (r *reporter) begin(ctx context.Context) (status.Run, error) {
+	run, err := r.start(ctx)
+	r.started <- startReply{run, err}
+	if !run.State.Ended() {
+		return run, err
+	}
+	select {
+	case <-r.admitted:
+	case <-ctx.Done():
+		return run, err
+	}
+	if isCancelled(run) { // the reply has come too late for admit
+		r.stop()
+	}
+	if run.Parent != "" { // another run would escape the parent's cancel
+		return run, err
+	}
+	r.job.Warn(fmt.Errorf("run %q is already %s: the command is reported as run %q", run.ID, run.State, r.spareID))
+	r.job.ID = r.spareID
+	if len(r.job.Controllers) == 0 {
+		r.job.Controllers = run.Controllers
+	}
+	return r.start(ctx)
 }
 
 // AwaitEnclosingRun waits for the start of a step's parent, if an enclosing Exec reports that.

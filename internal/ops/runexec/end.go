@@ -35,7 +35,7 @@ func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt statu
 	}{r.exit.Code, outputIncomplete})
 	var reason error
 	began := time.Now()
-	if request.State, reason = r.settle(run); reason != nil {
+	if request.State, reason = r.settle(ctx, run); reason != nil {
 		request.Error, _ = json.Marshal(r.job.Secrets.Text(reason.Error())) // strings always encode
 	}
 	deadline = deadline.Add(time.Since(began))
@@ -47,16 +47,18 @@ func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt statu
 
 // settle returns the run's final state and error. A nested command can notice a cancel, and make
 // the command exit, before watch does. Then settle stops what the command has left behind.
-func (r *reporter) settle(run status.Run) (status.RunState, error) {
+func (r *reporter) settle(ctx context.Context, run status.Run) (status.RunState, error) {
 	exit := r.exit
-	refused := r.currentState().refused || run.CancelRequested && r.questions.closedByCancel(run)
+	refused := r.currentState().refused || run.CancelRequested && (r.questions.closedByCancel(run) || hasCancelledStep(run))
+	// A program that handles SIGTERM often stops early with 0.
+	signalled := exit.Signalled || exit.Code == 0 && r.process.WasToldToEnd() && (run.CancelRequested || isEnclosingCancelled(ctx))
 	failure := cmp.Or(exit.Err, fmt.Errorf("exit code %d", exit.Code))
 	switch {
-	case exit.Code == 0 && !exit.Interrupted && !refused && exit.Survivors == nil:
+	case exit.Code == 0 && !signalled && !exit.Interrupted && !refused && exit.Survivors == nil:
 		return status.RunCompleted, nil
 	case exit.Stopped:
-	case run.CancelRequested, refused:
-		exit.Survivors = r.stopRest()
+	case run.CancelRequested, refused, signalled:
+		exit.Survivors = r.process.StopRest()
 	default:
 		return status.RunFailed, failure
 	}
@@ -66,10 +68,25 @@ func (r *reporter) settle(run status.Run) (status.RunState, error) {
 	case run.NoReturnAttempt != 0:
 		return status.RunFailed, fmt.Errorf("a cancel stopped the command, but attempt %d may have committed its work", run.NoReturnAttempt)
 	case exit.Err != nil:
-	case exit.Code == exitTerminated, exit.Code == exitKilled, refused && exit.Code <= 1:
+	case exit.Code == exitTerminated, exit.Code == exitKilled, refused && exit.Code <= 1, exit.Code == 0 && !exit.Interrupted:
 		failure = nil // it only repeats the cancel
 	case exit.Code == 0:
 		failure = errors.New("the command exited with 0, but the cancel had killed some of its processes")
 	}
 	return status.RunCancelled, failure
+}
+
+func hasCancelledStep(run status.Run) bool { return run.Children != nil && run.Children.Cancelled > 0 }
+
+// isEnclosingCancelled reports whether an enclosing Exec is stopping its command, and so this
+// process, for a cancel.
+func isEnclosingCancelled(ctx context.Context) bool {
+	enclosing, nested := FindParent()
+	if !nested {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, enclosingTimeout)
+	defer cancel()
+	reply, _ := enclosing.call(ctx, cancelledPath) // one that has gone stops nothing
+	return reply.Cancelled
 }

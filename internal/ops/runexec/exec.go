@@ -50,9 +50,11 @@ type Job struct {
 	Grace time.Duration
 	// FlushTimeout is how long to wait, after the command's exit, for a server that makes no progress.
 	FlushTimeout time.Duration
-	// Warn and ShowQuestion must be safe for concurrent use.
+	// The functions must be safe for concurrent use.
 	Warn         func(error)
 	ShowQuestion func(string)
+	// NameHidden gets each variable whose secret was hidden, maybe more than once.
+	NameHidden func(variable string)
 }
 
 // Exec runs the command with this process's standard streams.
@@ -69,6 +71,8 @@ func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exi
 		defer listener.Close()
 	}
 	parent.AddSecretTo(job.Secrets)
+	var hidden sync.Map // named at the end, because a warning would land inside the command's output
+	job.Secrets.OnHidden = func(variable string) { hidden.Store(variable, nil) }
 	r := newReporter(client, job)
 	parent.run = r.job.ID
 
@@ -81,14 +85,19 @@ func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exi
 		reported <- err
 	}()
 	if job.Claim || !r.isNew {
-		if exit := r.admit(); exit != nil {
+		run, exit := r.admit()
+		if exit != nil {
 			if exit.Stopped {
-				r.commandExited(*exit, nil)
+				r.commandExited(subprocess.Exit{Code: exit.Code, Stopped: true}, nil)
 				r.awaitReport(ctx, reported)
 			}
 			return *exit
 		}
+		if run.State.Ended() {
+			parent.run = r.spareID
+		}
 	}
+	close(r.admitted)
 	process, flush := r.startCommand(parent)
 	defer process.Close()
 	if listener != nil {
@@ -102,8 +111,11 @@ func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exi
 	if exit.Survivors != nil {
 		job.Warn(exit.Survivors)
 	}
-	r.commandExited(exit, process.StopRest)
+	r.commandExited(exit, process)
 	reporting.Wait()
+	for variable := range hidden.Range {
+		job.NameHidden(variable.(string))
+	}
 	return exit
 }
 
@@ -137,7 +149,7 @@ func (r *reporter) startCommand(parent Parent) (process *subprocess.Process, flu
 func (r *reporter) awaitReport(ctx context.Context, reported <-chan error) {
 	if err := <-reported; err != nil {
 		r.job.Warn(fmt.Errorf("the command's result is not reported: %w", err))
-		if r.currentState().attempt != 0 {
+		if r.currentState().attempt != 0 || !r.isNew {
 			r.watchUnreported(ctx)
 		}
 	}

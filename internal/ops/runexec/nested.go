@@ -28,12 +28,24 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 	r, ctx, path := h.reporter, request.Context(), request.URL.Path
-	var asked askNotice
+	var sent notice
 	body, _ := io.ReadAll(io.LimitReader(request.Body, runop.MaxServiceRequestBytes)) // only then is a disconnect noticed
-	_ = json.Unmarshal(body, &asked)                                                  // other requests have no body
+	_ = json.Unmarshal(body, &sent)                                                   // other requests have no body
+	switch path {
+	case cancelledPath:
+		_ = json.NewEncoder(w).Encode(syncReply{Cancelled: r.mustStop() || isEnclosingCancelled(ctx)})
+		return
+	case hiddenPath:
+		unlessBlocked(func() { r.job.NameHidden(sent.Hidden) })
+		_ = json.NewEncoder(w).Encode(syncReply{Named: true})
+		return
+	}
 	unlessBlocked(h.flush)
 	attempt, err := r.sync(ctx, path == questionPath)
 	reply := syncReply{Attempt: attempt}
+	if err == nil {
+		reply.Run = r.job.ID // it no longer changes
+	}
 	switch {
 	case err != nil:
 	case path == noReturnPath:
@@ -41,14 +53,14 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		if reply.Passed, reply.Cancelled = err == nil, errors.Is(err, errCancelled); reply.Cancelled {
 			r.setState(func(s *state) { s.refused = true })
 		}
-	case asked.ID != "":
-		release := r.questions.hold(asked.ID)
+	case sent.ID != "":
+		release := r.questions.hold(sent.ID)
 		defer func() {
 			_ = http.NewResponseController(w).Flush() // fails if `ask` has gone
 			<-ctx.Done()
 			release()
 		}()
-		unlessBlocked(func() { r.job.ShowQuestion(asked.Line) })
+		unlessBlocked(func() { r.job.ShowQuestion(sent.Line) })
 	}
 	if err != nil {
 		reply.Error = err.Error()

@@ -2,6 +2,7 @@ package runexec
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -12,6 +13,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/net/netutil"
 
@@ -31,6 +33,11 @@ const (
 	questionPath = "/question"
 	statusPath   = "/status"
 	noReturnPath = "/no-return"
+	// The replies to these two do not wait for the output.
+	cancelledPath = "/cancelled"
+	hiddenPath    = "/hidden"
+	// enclosingTimeout limits the wait for such a reply.
+	enclosingTimeout = 10 * time.Second
 	// maxNestedCommands bounds the connections that are served at once. Others wait. Each waiting
 	// `ask` holds one.
 	maxNestedCommands = 512
@@ -65,23 +72,38 @@ func (p Parent) Run(ctx context.Context) (string, status.Attempt, error) {
 	reply, err := p.call(ctx, statusPath)
 	switch {
 	case err == nil:
-		return p.run, reply.Attempt, nil
+		return reply.Run, reply.Attempt, nil
 	case ctx.Err() != nil:
 		return "", 0, err
 	}
 	return "", 0, nil
 }
 
-// askNotice tells Exec which question an `ask` waits for, and how to show it.
-type askNotice struct {
+// NameHidden has Exec name a variable whose secret this process has hidden, and reports whether it
+// did. This process's own standard error would be part of the run's output.
+func (p Parent) NameHidden(variable string) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), enclosingTimeout)
+	defer cancel()
+	body, _ := json.Marshal(notice{Hidden: variable}) // strings always encode
+	reply, _ := p.connect(ctx, hiddenPath, body)      // the caller names it instead
+	return reply.Named
+}
+
+// notice is what a nested command has Exec show.
+type notice struct {
+	// The question that an `ask` waits for.
 	ID   string `json:"id"`
 	Line string `json:"line"`
+	// Hidden is the name of a variable.
+	Hidden string `json:"hidden,omitempty"`
 }
 
 type syncReply struct {
+	Run     string         `json:"run,omitempty"`
 	Attempt status.Attempt `json:"attempt,omitempty"`
 	Error   string         `json:"error,omitempty"`
-	// The outcome of a point of no return.
+	Named   bool           `json:"named,omitempty"`
+	// The outcome of a point of no return. Cancelled is also the reply for cancelledPath.
 	Passed    bool `json:"passed,omitempty"`
 	Cancelled bool `json:"cancelled,omitempty"`
 }
@@ -113,6 +135,7 @@ func (p Parent) connect(ctx context.Context, path string, body []byte) (reply sy
 	case reply.Error != "":
 		return reply, errors.New(reply.Error)
 	}
+	reply.Run = cmp.Or(reply.Run, p.run) // an Exec up to 0.5 does not send it
 	return reply, nil
 }
 

@@ -16,11 +16,16 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/subprocess"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/status"
 )
 
-// unreportedInterval is the time between two looks at a run that this attempt can no longer write to.
-const unreportedInterval = 2 * time.Second
+const (
+	// unreportedInterval is the time between two looks at a run that this attempt cannot write to.
+	unreportedInterval = 2 * time.Second
+	// maxSparePrefixBytes leaves room in a run's id for a random ending.
+	maxSparePrefixBytes = 200
+)
 
 // reporter is the worker of the run. Once the command has started, it never waits for the reporter.
 type reporter struct {
@@ -30,11 +35,13 @@ type reporter struct {
 	questions *questions
 	program   string // the default title
 	isNew     bool   // the id is random
+	spareID   string // for the command if its run has ended
 
 	started     chan startReply
-	startFailed chan error   // gets the start's first temporary failure
-	stop        func()       // closes cancelled
-	stopRest    func() error // ends what the command has left behind; set with exit
+	startFailed chan error          // gets the start's first temporary failure
+	stop        func()              // closes cancelled
+	admitted    chan struct{}       // closed when the command starts
+	process     *subprocess.Process // set with exit; nil if the command is skipped
 
 	cancelled  chan struct{} // closed when the command must stop
 	exited     chan struct{} // closed when exit and exitedAt are set
@@ -53,23 +60,28 @@ func newReporter(client *apiclient.Client, job Job) *reporter {
 	r := &reporter{
 		client: client, job: job, output: newBuffer(bufferBytes), questions: newQuestions(), outages: rate.Sometimes{Interval: 10 * time.Minute},
 		program: filepath.Base(job.Secrets.Text(job.Args[0])), isNew: job.ID == "",
-		started: make(chan startReply, 1), startFailed: make(chan error, 1),
+		started: make(chan startReply, 1), startFailed: make(chan error, 1), admitted: make(chan struct{}),
 		cancelled: make(chan struct{}), exited: make(chan struct{}), changed: make(chan struct{}),
 		progressed: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),
 	}
 	r.job.ID, r.job.Title = cmp.Or(job.ID, RandomID()), job.Secrets.Text(job.Title)
+	r.spareID = shorten.Text(r.job.ID, maxSparePrefixBytes) + "-" + RandomID()
 	r.stop = sync.OnceFunc(func() { close(r.cancelled) })
 	return r
 }
 
-func (r *reporter) commandExited(exit subprocess.Exit, stopRest func() error) {
-	r.exit, r.exitedAt, r.stopRest = exit, time.Now(), stopRest
+func (r *reporter) commandExited(exit subprocess.Exit, process *subprocess.Process) {
+	r.exit, r.exitedAt, r.process = exit, time.Now(), process
 	close(r.exited)
 }
 
-func (r *reporter) hasExited() bool {
+func (r *reporter) hasExited() bool { return isClosed(r.exited) }
+
+func (r *reporter) mustStop() bool { return isClosed(r.cancelled) }
+
+func isClosed(c <-chan struct{}) bool {
 	select {
-	case <-r.exited:
+	case <-c:
 		return true
 	default:
 		return false
@@ -93,10 +105,7 @@ func (r *reporter) report(ctx context.Context) error {
 		giveUp()
 	})
 
-	run, err := r.start(sending)
-	if r.started <- (startReply{run, err}); isQueuedOrStep(run) && isCancelled(run) {
-		r.stop() // the reply may have come too late for admit
-	}
+	run, err := r.begin(sending)
 	if err != nil {
 		return err
 	}
@@ -152,7 +161,10 @@ func (r *reporter) start(ctx context.Context) (run status.Run, err error) {
 		Attempt: status.NextAttempt, Worker: rand.Text(), Replace: true,
 	}
 	onOutage := func(err error) {
-		r.startFailed <- err
+		select {
+		case r.startFailed <- err:
+		default:
+		}
 		r.warnOfOutage(err)
 	}
 	hasTitle := false
@@ -205,8 +217,8 @@ func (r *reporter) watch(ctx context.Context, run status.Run) error {
 	})
 }
 
-// watchUnreported stops the command if its run is cancelled after this attempt has failed, timed out
-// or been replaced. It returns when the command has exited, or nothing can cancel the run any more.
+// watchUnreported stops the command if its run is cancelled although this attempt was rejected, has
+// ended or was replaced. It returns when the command has exited, or nothing can cancel the run any more.
 func (r *reporter) watchUnreported(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -1,72 +1,106 @@
 package redact
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
+	"sync"
 )
 
 // minValueBytes is the length below which a value is too likely to occur in ordinary text.
 const minValueBytes = 6
 
-// A key's token is recognized by its form too, because it may be created or rotated later.
-const (
-	tokenPrefix                  = "swk_"
-	minTokenBytes, maxTokenBytes = len(tokenPrefix) + 24, 256
-)
-
 // Secrets hides known values, and keys' tokens, in text that is about to be published. Unlike
 // Credentials, it leaves all other text alone. After the last Add it is safe for concurrent use.
 type Secrets struct {
-	byFirstByte [256][][]byte
+	// OnHidden, unless nil, gets a variable's name when a secret from it is first hidden.
+	OnHidden func(variable string)
+
+	byText      map[string]*secret
+	characters  map[string]*character
+	byFirstByte [256][]*secret
 	beginnings  [256][256]bool // the first two bytes, which rule out most positions
 	shortest    int
+	named       sync.Map // the variables that OnHidden has got
 }
 
 // NewSecrets returns a set that hides only keys' tokens.
 func NewSecrets() *Secrets {
-	s := &Secrets{shortest: minTokenBytes}
-	s.beginnings[tokenPrefix[0]][tokenPrefix[1]] = true
+	s := &Secrets{byText: map[string]*secret{}, characters: map[string]*character{}, shortest: minTokenBytes}
+	s.beginnings[tokenPrefix[0]][tokenPrefix[1]], s.beginnings[tokenPrefix[0]][escape] = true, true
 	return s
 }
 
-// Add hides a value of any length, and each of its lines that is not trivial, as they are and as
-// JSON, URLs and shells escape them. Surrounding white space does not count.
-func (s *Secrets) Add(value string) {
-	value = strings.TrimSpace(value)
-	forms := escapedForms(value)
+// Add hides a value of any length, and each of its lines that is not trivial. They may be escaped
+// as in JSON, URLs, HTML and shells, and have terminal codes in between. A value that is not trivial
+// is also hidden in Base64. Surrounding white space does not count.
+func (s *Secrets) Add(value string) { s.add("", value) }
+
+// AddUnlessTrivial is Add, except for values such as 1 or true.
+func (s *Secrets) AddUnlessTrivial(value string) { s.addUnlessTrivial("", value) }
+
+func (s *Secrets) addUnlessTrivial(variable, value string) {
+	if !isTrivial(strings.TrimSpace(value)) {
+		s.add(variable, value)
+	}
+}
+
+func (s *Secrets) add(variable, value string) {
+	if value = strings.TrimSpace(value); value == "" {
+		return
+	}
+	texts := []string{value}
+	if !isTrivial(value) {
+		texts = append(texts, base64Forms(value)...)
+	}
 	for line := range strings.FieldsFuncSeq(value, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		if line = strings.TrimSpace(line); line != value && !isTrivial(line) {
-			forms = append(forms, escapedForms(line)...)
+		if line = strings.TrimSpace(line); !isTrivial(line) {
+			texts = append(texts, line)
 		}
 	}
-	for _, form := range forms {
-		if form == "" || slices.ContainsFunc(s.byFirstByte[form[0]], func(known []byte) bool { return string(known) == form }) {
-			continue
+	for _, text := range texts {
+		if s.byText[text] == nil {
+			s.byText[text] = s.newSecret(text)
 		}
-		s.byFirstByte[form[0]] = append(s.byFirstByte[form[0]], []byte(form))
-		s.shortest = min(s.shortest, len(form))
-		for second := range 256 {
-			if len(form) == 1 || form[1] == byte(second) {
-				s.beginnings[form[0]][second] = true
-			}
+		if known := s.byText[text]; variable != "" && !slices.Contains(known.variables, variable) {
+			known.variables = append(known.variables, variable)
 		}
 	}
 }
 
-// AddUnlessTrivial is Add, except for values such as 1 or true.
-func (s *Secrets) AddUnlessTrivial(value string) {
-	if !isTrivial(strings.TrimSpace(value)) {
-		s.Add(value)
+func (s *Secrets) newSecret(text string) *secret {
+	added := new(secret)
+	for literal := range strings.SplitSeq(text, "") {
+		if s.characters[literal] == nil {
+			s.characters[literal] = newCharacter(literal)
+		}
+		added.characters = append(added.characters, s.characters[literal])
 	}
+	s.shortest = min(s.shortest, len(text))
+	for _, spelling := range added.characters[0].spellings {
+		first := spelling[0]
+		if !slices.Contains(s.byFirstByte[first], added) {
+			s.byFirstByte[first] = append(s.byFirstByte[first], added)
+		}
+		seconds := &s.beginnings[first]
+		seconds[escape] = true
+		switch {
+		case len(spelling) > 1:
+			seconds[spelling[1]], seconds[spelling[1]&^('a'-'A')] = true, true
+		case len(added.characters) > 1:
+			for _, next := range added.characters[1].spellings {
+				seconds[next[0]] = true
+			}
+		default:
+			for second := range seconds {
+				seconds[second] = true
+			}
+		}
+	}
+	return added
 }
 
 var settingWords = []string{"always", "default", "disable", "disabled", "enable", "enabled", "optional", "required", "undefined"}
@@ -75,84 +109,33 @@ func isTrivial(value string) bool {
 	return len(value) < minValueBytes || slices.Contains(settingWords, strings.ToLower(value))
 }
 
-var (
-	unescapeHTML   = strings.NewReplacer(`\\`, `\\`, `\u003c`, "<", `\u003e`, ">", `\u0026`, "&")
-	inDoubleQuotes = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
-	shellSpecial   = regexp.MustCompile("[][ !\"$&'()*,;<>?\\\\^`{|}]")
-)
-
-func escapedForms(value string) []string {
-	unquoted := func(s string) string { return s[1 : len(s)-1] }
-	encoded, _ := json.Marshal(value) // strings always encode
-	inJSON := unescapeHTML.Replace(unquoted(string(encoded)))
-	return []string{
-		value,
-		inJSON,
-		unquoted(string(encoded)), // by Go
-		asciiJSON(inJSON),         // by Python
-		strings.ReplaceAll(asciiJSON(inJSON), "/", `\/`), // by PHP
-		unquoted(strconv.Quote(value)),
-		url.QueryEscape(value),
-		strings.ReplaceAll(url.QueryEscape(value), "+", "%20"),
-		strings.ReplaceAll(value, "'", `'\''`),      // by bash's set -x
-		strings.ReplaceAll(value, "'", `'"'"'`),     // by dash's set
-		inDoubleQuotes.Replace(value),               // by export -p
-		shellSpecial.ReplaceAllString(value, `\$0`), // by printf %q
-		ansiQuoted(value),
+// find returns the longest match at the beginning of a text, and names the variables that it
+// hides. If the text is final, a long beginning of a secret counts.
+func (s *Secrets) find(text []byte, final bool) (longest match) {
+	consider := func(m match, variables []string) {
+		if final && m.begun >= minCutCharacters {
+			m.length = len(text)
+		}
+		if m.length > 0 {
+			s.name(variables)
+		}
+		longest.merge(m)
 	}
+	for _, candidate := range s.byFirstByte[text[0]] {
+		consider(candidate.match(text), candidate.variables)
+	}
+	if text[0] == tokenPrefix[0] && longest.length < minTokenBytes {
+		consider(matchToken(text), nil)
+	}
+	return longest
 }
 
-func asciiJSON(text string) string {
-	var b strings.Builder
-	for _, unit := range utf16.Encode([]rune(text)) {
-		if unit < utf8.RuneSelf {
-			b.WriteByte(byte(unit))
-		} else {
-			fmt.Fprintf(&b, `\u%04x`, unit)
+func (s *Secrets) name(variables []string) {
+	for _, variable := range variables {
+		if _, isNamed := s.named.LoadOrStore(variable, nil); !isNamed && s.OnHidden != nil {
+			s.OnHidden(variable)
 		}
 	}
-	return b.String()
-}
-
-// ansiQuoted returns text as bash writes it inside $'…' in the C locale.
-func ansiQuoted(text string) string {
-	var b strings.Builder
-	for _, c := range []byte(text) {
-		if c < utf8.RuneSelf {
-			quoted := strconv.QuoteRune(rune(c))
-			b.WriteString(quoted[1 : len(quoted)-1])
-		} else {
-			fmt.Fprintf(&b, `\%03o`, c)
-		}
-	}
-	return b.String()
-}
-
-// match returns the length of the longest secret that text begins with, and whether more text
-// could make a longer one.
-func (s *Secrets) match(text []byte) (length int, incomplete bool) {
-	for _, secret := range s.byFirstByte[text[0]] {
-		if bytes.HasPrefix(text, secret) {
-			length = max(length, len(secret))
-		} else if bytes.HasPrefix(secret, text) {
-			incomplete = true
-		}
-	}
-	n := min(len(text), len(tokenPrefix))
-	if length >= minTokenBytes || string(text[:n]) != tokenPrefix[:n] {
-		return length, incomplete
-	}
-	for n < min(len(text), maxTokenBytes) && isTokenByte(text[n]) {
-		n++
-	}
-	if n >= minTokenBytes {
-		length = n
-	}
-	return length, incomplete || n == len(text)
-}
-
-func isTokenByte(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '_' || c == '-'
 }
 
 // Text replaces each secret with Hidden. Call it before the text is cut to a limit.

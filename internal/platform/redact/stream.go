@@ -1,13 +1,19 @@
 package redact
 
-import "io"
+import (
+	"io"
+	"regexp"
+)
 
 const (
 	// maxReleasedBytes is the most of a secret's beginning that Release can reveal.
 	maxReleasedBytes = 3
-	// minCutBytes is the length from which the beginning of a secret at the very end is hidden.
-	minCutBytes = 16
+	// minCutCharacters is the length from which the beginning of a secret at the very end is hidden.
+	minCutCharacters = 16
 )
+
+// styleCode sets a colour or a style, or clears the line, which grep does after each colour.
+var styleCode = regexp.MustCompile(`\x1b(\[[0-9;:]*[mK]|\(B)`)
 
 // Stream is Secrets.Text for text that arrives in pieces. It holds back only an end that may be
 // the beginning of a secret. A result is valid until the next call.
@@ -34,7 +40,7 @@ func (s *Stream) End() []byte { return s.scan(true) }
 // Release returns what is held back if that is only a few bytes, such as the last letter of a
 // prompt. Call it when the text pauses. If they do begin a secret, its remainder is still hidden.
 func (s *Stream) Release() []byte {
-	if len(s.pending) > min(maxReleasedBytes, s.secrets.shortest/2) {
+	if len(styleCode.ReplaceAll(s.pending, nil)) > min(maxReleasedBytes, s.secrets.shortest/2) {
 		return nil
 	}
 	rest := s.pending[max(s.hidden, s.released):]
@@ -49,20 +55,20 @@ func (s *Stream) scan(final bool) []byte {
 		if i+1 < len(text) && !s.secrets.beginnings[text[i]][text[i+1]] {
 			continue
 		}
-		length, incomplete := s.secrets.match(text[i:])
-		if incomplete && !final {
+		found := s.secrets.find(text[i:], final)
+		if found.incomplete && !final {
 			break
 		}
-		if incomplete && len(text)-i >= minCutBytes {
-			length = len(text) - i
-		}
-		if length == 0 {
+		if found.length == 0 {
 			continue
 		}
 		if i >= s.hidden { // overlapping secrets share one Hidden
 			out = append(append(out, text[min(done, i):i]...), Hidden...)
 		}
-		s.hidden = max(s.hidden, i+length)
+		s.hidden = max(s.hidden, i+found.length)
+		for _, code := range styleCode.FindAll(text[min(max(done, i), s.hidden):s.hidden], -1) {
+			out = append(out, code...) // the text after the secret keeps its colour
+		}
 		done = max(done, s.hidden)
 	}
 	s.out = append(out, text[min(done, i):i]...)

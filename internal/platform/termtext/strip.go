@@ -67,3 +67,14 @@ func (s *Stripper) consume(b byte) bool {
 
 // Strip removes the escape sequences from a complete text.
 func Strip(text string) string { return new(Stripper).Next(text) }
+
+// SequencesLength returns how many bytes at the beginning of text belong to escape sequences.
+func SequencesLength(text []byte) int {
+	var s Stripper
+	for i, b := range text {
+		if !s.consume(b) {
+			return i
+		}
+	}
+	return len(text)
+}
