@@ -41,12 +41,11 @@ for (const client of clients) {
           }
         }
       };
-      const asking = [];
-      for (let i = 0; i < 12; i++) {
-        const { nc } = await open(t, client, token);
-        for (let j = 0; j < 16; j++) asking.push(ask(nc));
-      }
+      // All connect first: once this process is busy with the crowd's replies, a handshake can miss its deadline.
+      const crowd = [];
+      for (let i = 0; i < 12; i++) crowd.push((await open(t, client, token)).nc);
       const { nc } = await open(t, client, other.token);
+      const asking = crowd.flatMap((member) => Array.from({ length: 16 }, () => ask(member)));
       const enough = AbortSignal.timeout(60_000);
       for (let i = 0; i < 10 || ((answers === 0 || !refused.has(20123)) && !enough.aborted); i++) {
         await setTimeout(60); // a connection may ask a hundred times a second

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, nkeyAuthenticator } from "@nats-io/transport-node";
 import { noteSecret } from "./ledger.mjs";
-import { until } from "./until.mjs";
+import { RETRY_LOGIN, until } from "./until.mjs";
 
 function required(name) {
   const value = process.env[name];
@@ -62,7 +62,7 @@ export const inSeconds = (seconds) => Math.floor(Date.now() / 1000) + seconds;
 export async function connectAs(name) {
   const seed = (await readFile(join(data, "keys", `${name}.nk`), "utf8")).trim();
   const inboxPrefix = name === "service" ? undefined : `_INBOX_${name}`;
-  return connect({ servers: nats, authenticator: nkeyAuthenticator(new TextEncoder().encode(seed)), inboxPrefix });
+  return connect({ servers: nats, authenticator: nkeyAuthenticator(new TextEncoder().encode(seed)), inboxPrefix, ...RETRY_LOGIN });
 }
 
 /** A backend service: it connects with its nkey and publishes. */

@@ -11,7 +11,7 @@ import { jetstream } from "@nats-io/jetstream";
 import { connect as connectService, nkeyAuthenticator } from "@nats-io/transport-node";
 import WebSocket from "ws";
 import * as statuswire from "../../../client/dist/mod.js";
-import { until } from "../until.mjs";
+import { RETRY_LOGIN, until } from "../until.mjs";
 import { freePort } from "./port.mjs";
 
 const bin = process.env.STATUSWIRE_BIN;
@@ -154,11 +154,11 @@ export class Server {
   /** What a service logs in with, as options of its connection. */
   async serviceKey() {
     const seed = (await readFile(join(this.#data, "keys", "service.nk"), "utf8")).trim();
-    return { authenticator: nkeyAuthenticator(new TextEncoder().encode(seed)) };
+    return { authenticator: nkeyAuthenticator(new TextEncoder().encode(seed)), ...RETRY_LOGIN };
   }
 
   async #connectService() {
-    const nc = await connectService({ servers: this.#endpoints.nats, ...(await this.serviceKey()), maxReconnectAttempts: -1, reconnectTimeWait: 100 });
+    const nc = await connectService({ servers: this.#endpoints.nats, ...(await this.serviceKey()), maxReconnectAttempts: -1 });
     this.#services.push(nc);
     return nc;
   }
