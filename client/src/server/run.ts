@@ -11,7 +11,7 @@ import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./
 import { timeoutOf } from "./durations.ts";
 import { checkBufferOptions, type PartWriter } from "./outbox.ts";
 import type { EndState, Outcome } from "./outcome.ts";
-import { getRun, readStoredRun, type StoredRun } from "./stored.ts";
+import { readStoredRun, type StoredRun } from "./stored.ts";
 import { maxTextBytes, shortened } from "./text.ts";
 import { type Answer, type AskOptions, Worker, type WorkerOptions } from "./worker.ts";
 
@@ -164,7 +164,7 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
     askWithoutWaiting: (text, askOptions = {}) => worker.openQuestion(text, askOptions),
     async get({ parts = true } = {}) {
       await worker.outbox.flush();
-      return getRun(api, path, parts);
+      return readStoredRun(await worker.get(parts));
     },
     withdraw: (question) => worker.withdraw(question),
     pointOfNoReturn: () => worker.pointOfNoReturn(),

@@ -51,7 +51,7 @@ const forBackEnd = <T extends RunSummary>({ canControl: _canControl, ...run }: T
 
 export const readStoredRun = (reply: unknown): StoredRun => forBackEnd(readRun(reply));
 
-export const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> => readStoredRun(await api.call("GET", withParts ? path : `${path}?parts=false`));
+const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> => readStoredRun(await api.call("GET", withParts ? path : `${path}?parts=false`));
 
 export const runCalls = (api: Api): RunCalls => ({
   getRun: async (conversation, id, { parts = true } = {}) => getRun(api, runPath(conversation, id), parts),

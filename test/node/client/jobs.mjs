@@ -1,6 +1,7 @@
 // A job from its queue to its deletion, against the real server: `@statuswire/client/server` as the
 // application and its workers, and `@statuswire/client/runs` as the viewers.
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -17,11 +18,13 @@ const idsOf = ({ runs }) => runs.map(({ id }) => id).join();
 
 describe("jobs", { concurrency: true }, () => {
   let server;
+  let service;
   let publisher;
   let manager;
   before(async () => {
     server = await Server.start();
-    publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
+    service = { url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") };
+    publisher = createPublisher(service);
     manager = createPublisher({ url: server.http, token: await server.run("key", "create", "manager", "--role", "service", "--bearer", "--manage-conversations") });
   });
   after(() => server.close());
@@ -96,6 +99,41 @@ describe("jobs", { concurrency: true }, () => {
     assert.equal((await alice.get("stopped")).error, "the rollback failed");
     assert.equal((await held(job.step({ attempt: 1 }))).alreadyEnded, "cancelled");
     assert.equal(await job.end(), "cancelled");
+  });
+
+  test("work that learns of a cancel before its long poll does is cancelled", MAY_HANG, async (t) => {
+    const { c, held, alice } = await begin(t);
+    const stalled = (url, init) => (url.includes("wait=") ? once(init.signal, "abort").then(() => Promise.reject(new Error("aborted"))) : fetch(url, init));
+    const slow = createPublisher({ ...service, fetch: stalled });
+    const ways = { own: (run) => run.get(), publisher: ({ id }) => publisher.getRun(c, id), viewer: ({ id }) => alice.get(id) };
+    for (const [way, read] of Object.entries(ways)) {
+      for (const outcome of [undefined, { error: "stopped" }]) {
+        const run = await held(slow.startRun(c, { timeout: "1h" }));
+        await alice.cancel(run.id);
+        assert.equal((await read(run)).cancelRequested, true);
+        assert.deepEqual([run.signal.aborted, await run.end(outcome)], [way === "own", "cancelled"], way);
+      }
+    }
+    const finished = await held(slow.startRun(c, { timeout: "1h" }));
+    await alice.cancel(finished.id);
+    assert.equal(await finished.end({ state: "completed" }), "completed");
+  });
+
+  test("an end is no error after the server has ended the run for a cancel", MAY_HANG, async (t) => {
+    const { c, held, alice } = await begin(t);
+    const leaves = { released: (run) => run.release(), failed: ({ id }) => publisher.endRun(c, id, { error: "lost", attempt: 1 }) };
+    for (const [how, leave] of Object.entries(leaves)) {
+      for (const outcome of [{}, { state: "completed" }, { state: "cancelled" }, { error: "late" }]) {
+        const run = await held(publisher.startRun(c, { attempt: 1 }));
+        await leave(run);
+        await alice.cancel(run.id);
+        // A worker that has seen the failure reports that.
+        assert.match(await run.end(outcome), how === "failed" ? /^(cancelled|failed)$/ : /^cancelled$/);
+        const later = [await publisher.startRun(c, { id: run.id }), await publisher.startRun(c, { id: run.id, attempt: 2 })];
+        const ends = await Promise.all([...later.map((one) => one.end(outcome)), publisher.endRun(c, run.id, outcome), publisher.endRun(c, run.id, { ...outcome, attempt: 1 })]);
+        assert.deepEqual(ends, Array(4).fill("cancelled"), how);
+      }
+    }
   });
 
   test("a question that nobody waits for takes no answer", MAY_HANG, async (t) => {
