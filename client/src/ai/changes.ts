@@ -2,8 +2,8 @@
 // branch switch: docs/reference/chat-format.md. A turn otherwise stores only the last message. Pure.
 
 import type { UIMessage } from "ai";
-import { type ChatChanges, isChanges } from "../turns/changes.ts";
-import { newRunId } from "../turns/turn.ts";
+import { type ChatChanges, isChanges, isCutId, isEditId, namesMessage } from "../turns/changes.ts";
+import type { StoredRequest } from "./replay.ts";
 
 const isSame = (a: UIMessage | undefined, b: UIMessage | undefined): boolean => a === b || (a?.id === b?.id && JSON.stringify(a) === JSON.stringify(b));
 
@@ -20,31 +20,35 @@ export function changesOf(shown: readonly UIMessage[], sent: readonly UIMessage[
   return { removed: removed.map(({ id }) => id), order: tail.map(({ id }) => id), changed: changed.map(({ id }) => id) };
 }
 
-const cutPrefix = "chat-ed17ed00";
-
-/** The prefix, and the 32-bit FNV-1a hash of the id's UTF-16 code units. */
-function markOf(id: string): string {
-  let hash = 0x811c9dc5;
-  for (let index = 0; index < id.length; index++) hash = Math.imul(hash ^ id.charCodeAt(index), 0x01000193);
-  return cutPrefix + (hash >>> 0).toString(16).padStart(8, "0");
+/** The messages that were cut from the end. */
+function cutOf(shown: readonly UIMessage[], changes: ChatChanges | undefined): readonly UIMessage[] {
+  return shown.slice(shown.findLastIndex(({ id }) => !changes?.removed.includes(id)) + 1);
 }
 
-/** The id for a request's run. It names the first of the messages that were cut from the end, because every back end stores the id. */
-export function runIdFor(shown: readonly UIMessage[], changes: ChatChanges | undefined): string {
-  const id = newRunId();
-  const last = shown.findLastIndex((message) => changes?.removed.includes(message.id));
-  const first = shown[shown.findLastIndex((message, index) => index < last && !changes?.removed.includes(message.id)) + 1];
-  const mark = last >= 0 && last === shown.length - 1 && first !== undefined ? markOf(first.id) : "";
-  return mark + id.slice(mark.length);
+/** What shows that a cut is an edit with a new id. Any other cut is a removal, which needs the back end's consent. */
+export interface EditEvidence {
+  /** The page has cut and sent in one step, as assistant-ui's edit does. */
+  readonly isOneStep: boolean;
+  /** The ids of the user messages that this tab has sent. */
+  readonly own: ReadonlySet<string>;
 }
 
-/** The messages that a turn's own follows. `stored` are the earlier messages in its input. */
-export function withChanges(messages: readonly UIMessage[], runId: string, changes: unknown, stored: readonly UIMessage[]): UIMessage[] {
+/** The user message that the request's last one replaces under a new id, if any. */
+export function editedOf(shown: readonly UIMessage[], changes: ChatChanges | undefined, { isOneStep, own }: EditEvidence): UIMessage | undefined {
+  const cut = cutOf(shown, changes);
+  const isOwn = cut.length < shown.length && cut.every(({ id, role }) => role !== "user" || own.has(id));
+  return cut[0]?.role === "user" && (isOneStep || isOwn) ? cut[0] : undefined;
+}
+
+/** The messages that a turn's own follows. */
+export function withChanges(messages: readonly UIMessage[], runId: string, { sent, changes, earlier }: StoredRequest): UIMessage[] {
   if (!isChanges(changes)) {
-    const cut = runId.startsWith(cutPrefix) ? messages.findLastIndex(({ id }) => runId.startsWith(markOf(id))) : -1;
-    return messages.slice(0, cut < 0 ? undefined : cut);
+    const cut = isCutId(runId) ? messages.findLastIndex(({ id }) => namesMessage(runId, id)) : -1;
+    // An edit with a new id may do no more than one that keeps the id.
+    const isValid = cut >= 0 && (!isEditId(runId) || (messages[cut]?.role === "user" && sent?.role === "user"));
+    return messages.slice(0, isValid ? cut : undefined);
   }
-  const known = new Map([...messages, ...stored].map((message) => [message.id, message]));
+  const known = new Map([...messages, ...earlier].map((message) => [message.id, message]));
   const moved = new Set([...changes.removed, ...changes.order]);
   return [...messages.filter(({ id }) => !moved.has(id)), ...[...new Set(changes.order)].flatMap((id) => known.get(id) ?? [])];
 }

@@ -14,10 +14,10 @@ import { fieldsOf } from "../status.ts";
 import { cancelOnceStarted, cancelRun } from "../turns/cancel.ts";
 import { TurnFollower, type TurnsView } from "../turns/follower.ts";
 import { requestTurn } from "../turns/request.ts";
-import { approvalIdsOf, approvalRunOf, inputOf, isTurnRefusal, refusalOf } from "../turns/turn.ts";
+import { approvalIdsOf, approvalRunOf, inputOf, isTurnRefusal, newRunId, refusalOf } from "../turns/turn.ts";
 import { answerOf, type ToolPart, toolPartsOf } from "./approvals.ts";
-import type { ChatChanges } from "../turns/changes.ts";
-import { changesOf, runIdFor } from "./changes.ts";
+import { type ChatChanges, newEditId } from "../turns/changes.ts";
+import { changesOf, editedOf } from "./changes.ts";
 import { chatFormat } from "./format.ts";
 import { onAbort } from "./output.ts";
 import { approvalIdOf, concluded, responded, withAnswers, withToolParts } from "./parts.ts";
@@ -71,6 +71,7 @@ export class Session<M extends UIMessage> {
   #error: Error | undefined; // of what this tab did last
   #attempt: string | undefined; // the newest that was shown
   #dismissed: string | undefined; // the attempt whose error was cleared
+  readonly #sent = new Set<string>(); // the user messages of this tab
   readonly #stopped = new Set<string>(); // runs
   #cancelling: Promise<unknown> = Promise.resolve();
   /** What this tab knows about the last message, until the next turn stores it. */
@@ -98,13 +99,15 @@ export class Session<M extends UIMessage> {
     clearTimeout(this.#continuing);
   }
 
-  async send(request: SdkRequest<M>): Promise<ReadableStream<UIMessageChunk>> {
+  /** `isOneStep`: the page has changed the messages and sent this request in one step. */
+  async send(request: SdkRequest<M>, isOneStep: boolean): Promise<ReadableStream<UIMessageChunk>> {
     const left = new AbortController();
     for (const signal of [request.abortSignal, this.#closed.signal]) onAbort(signal, () => left.abort(quietEnd()));
     const last = request.messages.at(-1);
     const isSecond = this.#requests++ > 0 && this.#own !== undefined && !this.#stopped.has(this.#own.runId);
     const changes = this.#after === undefined ? undefined : changesOf(this.#written, request.messages);
-    const own = { runId: runIdFor(this.#written, changes), isSent: false, message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined };
+    const edited = last?.role === "user" ? editedOf(this.#written, changes, { isOneStep, own: this.#sent }) : undefined;
+    const own = { runId: edited ? newEditId(edited.id) : newRunId(), isSent: false, message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined };
     const wasDecided = this.#isDecided(request.messages.at(-2)) && this.#local.continuations < maxContinuations && this.#turns.view.approvals?.canControl === true;
     this.#forgetError();
     try {
@@ -116,6 +119,7 @@ export class Session<M extends UIMessage> {
       const after = this.#after ?? null;
       const start = async (): Promise<unknown> => ((own.isSent = true), send({ ...request, messages, runId, after, ...(changes && { changes }) }));
       await requestTurn(this.#turns, { runId, after, hasDecisions: this.#isDecided(last), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: left.signal, stopped: this.#stopped });
+      if (own.message) this.#sent.add(own.message.id);
       this.#moveTo(runId);
       this.#attempt = attemptKeyOf(this.#turns.view);
       return streamTurn(this.#turns, runId, last?.role === "assistant" ? "continuation" : "new message", left.signal);

@@ -13,6 +13,8 @@ export interface Share<M extends UIMessage, C> {
   readonly chat: C;
   /** Follows the conversation until the result is called. */
   open(host: Host, onChange: (view: SharedChatView<M>) => void): () => void;
+  /** A request in the same task that follows a cut is an edit. */
+  expectEdit(): void;
 }
 
 /** Connects to nothing yet. Callbacks are taken from the options each time they are needed. */
@@ -24,6 +26,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
   check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
   let session: Session<M> | undefined;
   let failure: Error | undefined; // why there can be none
+  let expectsEdit = false;
   const senders: (Session<M> | undefined)[] = []; // of the requests that have not finished
   const chat = new Chat({
     ...init,
@@ -33,7 +36,7 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
         await Promise.resolve();
         senders.push(session);
         if (session === undefined) throw failure ?? new ClosedError("the chat is closed");
-        return session.send(request);
+        return session.send(request, expectsEdit);
       },
       reconnectToStream: async () => null,
     },
@@ -66,6 +69,10 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
   if ("dispose" in chat) chat.dispose = async () => session?.close();
   return {
     chat,
+    expectEdit() {
+      expectsEdit = true;
+      setTimeout(() => (expectsEdit = false));
+    },
     open(host, onChange) {
       try {
         session = new Session(host, chat, options, onChange);

@@ -48,7 +48,7 @@ export class Transcript<M extends UIMessage> {
       const { request, answer: { message } } = await this.#update(run);
       const sent = request?.sent;
       // An edit, a regeneration and a continuation each send a message that is there already.
-      if (sent !== undefined) messages = [...withChanges(messages.slice(0, indexOf(sent) < 0 ? undefined : indexOf(sent)), run.id, request?.changes, request?.earlier ?? []), sent];
+      if (request && sent) messages = [...withChanges(messages.slice(0, indexOf(sent) < 0 ? undefined : indexOf(sent)), run.id, request), sent];
       if (message === undefined || message.parts.every(({ type }) => type === "step-start")) continue;
       // Without an input, an old answer may be in the history under another id.
       const isMissing = sent !== undefined || this.#history.length === 0 || (run === last && (!hasEnded(run.state) || messages.at(-1)?.role === "user"));

@@ -4,7 +4,7 @@
 
 import { Chat, useChat, type UseChatHelpers } from "@ai-sdk/react";
 import type { UIMessage } from "ai";
-import { useEffect, useState } from "react";
+import { useCallback, useEffect, useState } from "react";
 import type { SharedChatOptions, SharedChatRequest, SharedChatView } from "../ai/session.ts";
 import { share } from "../ai/share.ts";
 import type { Site } from "../stores/site.ts";
@@ -30,5 +30,12 @@ export function useSharedChat<M extends UIMessage = UIMessage>(options: SharedCh
   const [told, tell] = useState<{ readonly shared: object; readonly view: SharedChatView<M> }>();
   useEffect(() => shared.update(options));
   useEffect(() => shared.open(shared.site, (view) => tell({ shared, view })), [shared]);
-  return { ...useChat({ chat: shared.chat }), ...(told?.shared === shared ? told.view : loading) };
+  const helpers = useChat({ chat: shared.chat });
+  const { setMessages: set } = helpers;
+  // assistant-ui edits a message by cutting the list with a function, and sending at once.
+  const setMessages = useCallback<typeof set>((messages) => {
+    if (typeof messages === "function") shared.expectEdit();
+    set(messages);
+  }, [shared, set]);
+  return { ...helpers, setMessages, ...(told?.shared === shared ? told.view : loading) };
 }

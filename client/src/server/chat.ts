@@ -1,7 +1,7 @@
 // The back end of the AI SDK's chats: writes a message stream to a run, as the next turn.
 
 import { decisionsOf, OpenApprovals } from "../ai/approvals.ts";
-import { type ChatChanges, isChanges } from "../turns/changes.ts";
+import { type ChatChanges, changesToStore, isChanges } from "../turns/changes.ts";
 import { type Chunk, chatFormat } from "../ai/format.ts";
 import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";
@@ -33,8 +33,8 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   /** From a shared chat's request: the newest turn that the user saw. */
   readonly after?: string | null | undefined;
   /**
-   * From a shared chat's request: what the user has done to earlier messages. The changed ones are stored too,
-   * so any member can rewrite what all see. Without it, only cutting messages from the end lasts.
+   * From a shared chat's request: what the user has done to earlier messages. Passing it is your consent:
+   * any member can then remove and rewrite what all see. Without it, only edits and regenerations last.
    */
   readonly changes?: ChatChanges | null | undefined;
   /**
@@ -106,7 +106,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   const { id, parts } = fieldsOf(last);
   if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) bad("the last of messages is no UIMessage: it needs an id and parts");
   const changed = messages?.slice(0, -1).filter((message) => isShown(message) && changes?.changed.includes(message.id)) ?? [];
-  const input = messages && (isShown(last) ? { messages: [...changed, last], changes: changes ?? undefined } : { messages: [] });
+  const input = messages && (isShown(last) ? { messages: [...changed, last], changes: changesToStore(String(runId), changes) } : { messages: [] });
   const claims = { decisions: decisionsOf(last), hasStrayApproval: hasStrayApproval(messages ?? []) };
   const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, ...claims, awaitsStop: takesTurns(options), category });
   if (messages !== undefined || after !== undefined) return asTurn();

@@ -43,12 +43,52 @@ describe("a shared chat", { concurrency: 4 }, () => {
       for (const messages of [history, plain(chat.messages)]) for (const turns of [1, 50]) await (await room.shared("bob", { messages, turns })).shows(["zero", "zero.", "50", "50."]);
       chat.messages = [];
       await chat.sendMessage({ text: "5" });
-      await tabs[1].shows(["5", "5."]);
+      const left = [...(passes ? [] : ["zero", "zero.", "50", "50."]), "5", "5."];
+      await tabs[1].shows(left);
       await tabs[1].chat.sendMessage({ text: "next" });
-      await room.converges(tabs, ["5", "5.", "next", "next."]);
-      assert.deepEqual(room.prompts.at(-1).map(({ content }) => content[0].text), ["5", "5.", "next"]);
+      await room.converges(tabs, [...left, "next", "next."]);
+      assert.deepEqual(room.prompts.at(-1).map(({ content }) => content[0].text), [...left, "next"]);
     });
   }
+
+  test("a member removes no turns unless the back end passes changes", MAY_HANG, async (t) => {
+    const room = await Room.create(t, { run: { changes: undefined } });
+    const tabs = [await room.shared("alice"), await room.shared("bob")];
+    const [alice, bob] = tabs;
+    const wanted = [];
+    const say = async ({ chat }, text) => {
+      await chat.sendMessage({ text });
+      wanted.push(text, `${text}.`);
+      for (const tab of tabs) await tab.shows(wanted);
+    };
+    for (const text of ["one", "two"]) await say(alice, text);
+    for (const kept of [0, 1, 2]) {
+      bob.chat.messages = bob.chat.messages.slice(0, kept);
+      await say(bob, `kept${kept}`);
+    }
+    await room.converges(tabs, wanted);
+  });
+
+  test("a run's id removes turns only as an edit of a user's message, or as release 0.5 has stored it", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const message = (id, role = "user") => ({ id, role, parts: [{ type: "text", text: id }] });
+    const idOf = (named, mark) => {
+      const hash = [...named].reduce((sum, character) => Math.imul(sum ^ character.charCodeAt(0), 0x01000193), 0x811c9dc5) >>> 0;
+      return `chat-ed17ed00${hash.toString(16).padStart(8, "0")}${mark}${randomBytes(6).toString("hex")}`;
+    };
+    const send = async (runId, last) => (await streamChat(publisher, { chatId: room.id, runId, messages: [last] }, () => ReadableStream.from([]))).finished;
+    await send("r1", message("first"));
+    await send("r2", message("reply", "assistant"));
+    await send(idOf("first", "0000"), message("cut"));
+    await send(idOf("reply", "ed17"), message("of a reply"));
+    await send(idOf("first", "ed17"), message("as assistant", "assistant"));
+    await room.converges([], ["first", "reply", "cut", "of a reply", "as assistant"]);
+
+    const stored = await publisher.startRun(room.id, { id: idOf("reply", "0000"), exclusive: "chat", metadata: { format: "ai-sdk" } });
+    stored.part("input").write(`\x1e${JSON.stringify({ type: "input", messages: [message("old")] })}\n`);
+    await stored.end();
+    await room.converges([], ["first", "old"]);
+  });
 
   test("earlier messages that were deleted, rewritten or added stay so after the next message", MAY_HANG, async (t) => {
     const room = await Room.create(t);
