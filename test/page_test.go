@@ -56,6 +56,21 @@ func TestElementInChromium(t *testing.T) {
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element.mjs")
 }
 
+// TestElementActsForThePersonAtTheScreen runs page/configured/element-user.mjs, in which the page's
+// user changes, and element-clicks.mjs, in which buttons appear and move under the pointer.
+//
+//test:tier check
+//test:browser
+func TestElementActsForThePersonAtTheScreen(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	for _, file := range []string{"element-user.mjs", "element-clicks.mjs"} {
+		t.Run(file, func(t *testing.T) {
+			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
+		})
+	}
+}
+
 // TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for
 // server, network, token and limit errors. It also saves screenshots.
 //

@@ -60,6 +60,7 @@ test("a run streams its text, survives a reload, and is approved and cancelled b
   const press = async (...keys) => {
     for (const key of keys) await page.keyboard.press(key);
   };
+  await card.getByRole("button", { name: "Approve", disabled: false }).waitFor();
   await text.focus();
   await press("Tab", "Enter");
   await has(card, /alice answered: Approve/);

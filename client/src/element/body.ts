@@ -1,11 +1,10 @@
 // What a followed run shows below its heading: progress, steps, text, questions and outcome.
 
-import type { RunView } from "../runs/follower.ts";
 import { hasEnded, type Question, type Run } from "../runs/run.ts";
 import { arrange, make, setText } from "./dom.ts";
 import { ProgressView } from "./progress.ts";
 import { QuestionView } from "./question.ts";
-import type { Scene, View } from "./scene.ts";
+import type { RunRequest, Scene, View } from "./scene.ts";
 import { PartView } from "./text.ts";
 import { countsOf, errorOf, outcomeOf, shorten } from "./words.ts";
 
@@ -21,7 +20,7 @@ export interface BodyOptions {
 export interface BodyActions {
   readonly makeSteps: () => View;
   /** Sends a request, and shows its refusal. */
-  readonly act: (request: () => Promise<void>) => void;
+  readonly act: (request: RunRequest) => void;
 }
 
 export class RunBody implements View {
@@ -38,7 +37,7 @@ export class RunBody implements View {
   #steps: View | undefined;
   #parts = new Map<string, PartView>();
   #questions = new Map<string, QuestionView>();
-  #view: RunView | undefined;
+  #run: Run | undefined;
 
   constructor(scene: Scene, actions: BodyActions) {
     this.#scene = scene;
@@ -48,9 +47,9 @@ export class RunBody implements View {
     this.element = make("div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList, this.#questionList, this.#error, this.#outcome);
   }
 
-  draw(run: Run, view: RunView, { isExpanded, isEnabled, isStale }: BodyOptions): void {
+  draw(run: Run, { isExpanded, isEnabled, isStale }: BodyOptions): void {
     const { labels } = this.#scene;
-    this.#view = view;
+    this.#run = run;
     const progress = hasEnded(run.state) ? undefined : run.progress;
     this.#progress.draw(shorten(progress?.text ?? "", 280), progress?.metadata.step, progress?.metadata.total_steps);
     this.#drawSteps(run, isExpanded);
@@ -87,7 +86,7 @@ export class RunBody implements View {
     for (const question of Object.values(run.questions).toSorted((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
       // An id can be asked again, and what the user typed or focused belongs to the earlier question.
       const key = JSON.stringify([question.id, question.askedAt, question.text, question.options]);
-      const view = known.get(key) ?? new QuestionView(question, this.#scene.labels, (value) => this.#answer(question, value));
+      const view = known.get(key) ?? new QuestionView(question, this.#scene.labels, (value) => this.#answer(key, question, value));
       view.draw(question, isEnabled);
       this.#questions.set(key, view);
       if (!known.has(key) && question.state === "open") added.push(question);
@@ -96,8 +95,13 @@ export class RunBody implements View {
     for (const question of added) queueMicrotask(() => this.#scene.emit("statuswire-question", { run, question }));
   }
 
-  #answer(question: Question, value: string): void {
-    const view = this.#view;
-    if (view?.run && this.#scene.emit("statuswire-answer", { run: view.run, question, value })) this.#actions.act(() => view.answer(question.id, value));
+  #answer(key: string, question: Question, value: string): void {
+    const run = this.#run;
+    if (!run || !this.#scene.emit("statuswire-answer", { run, question, value })) return;
+    this.#actions.act(async (runs) => {
+      // The check of the user has taken a moment.
+      if (!this.#questions.has(key)) throw new Error(this.#scene.labels.closed);
+      await runs.answer(run.id, question.id, value, run.attempt);
+    });
   }
 }

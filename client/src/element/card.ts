@@ -6,8 +6,9 @@ import { hasEnded, type RunSummary } from "../runs/run.ts";
 import { runOf } from "../stores/runs.ts";
 import { RunBody } from "./body.ts";
 import { keepingFocus, make, makeButton, setNames, setText } from "./dom.ts";
+import { Guard } from "./guard.ts";
 import { fill } from "./labels.ts";
-import { drawEach, type Scene, type View } from "./scene.ts";
+import { drawEach, type RunRequest, type Scene, type View } from "./scene.ts";
 import { sentence, shownStateOf, titleOf } from "./words.ts";
 
 /** `heading` needs only a list's entry. `brief` adds progress, questions and the outcome, and `full` the text and the steps. */
@@ -27,6 +28,7 @@ export class RunCard implements View {
   readonly #attempt = make("span", "note attempt");
   readonly #state = make("span", "state");
   readonly #cancel: HTMLElement;
+  readonly #cancelGuard: Guard;
   readonly #problem = make("p", "error refusal");
   #summary: RunSummary | undefined;
   #suggested: Detail = "heading";
@@ -43,6 +45,7 @@ export class RunCard implements View {
     if (placement !== "step") this.#state.setAttribute("role", "status");
     this.#problem.setAttribute("role", "alert");
     this.#cancel = makeButton("button cancel", scene.labels.cancel, () => this.#askToCancel());
+    this.#cancelGuard = new Guard(this.#cancel, { mayDrift: true });
     const head = make("div", "head", this.#title, this.#state, this.#attempt, this.#cancel);
     if (placement === "listed" && scene.runUrl !== undefined) head.append(Object.assign(make("a", "link", scene.labels.open), { href: fill(scene.runUrl, { run: encodeURIComponent(id) }) }));
     this.element = make("article", placement === "step" ? "step" : "run", head, this.#problem);
@@ -97,9 +100,9 @@ export class RunCard implements View {
       const isEnabled = !this.#isSending && view?.state !== "offline" && view?.state !== "ended";
       this.#drawHead(newest, detail);
       this.#cancel.hidden = !run || (this.#placement === "step" && detail !== "full") || hasEnded(newest.state) || !run.canControl || !run.cancelable || newest.cancelRequested;
-      this.#cancel.setAttribute("aria-disabled", `${!isEnabled}`);
+      this.#cancelGuard.draw(!this.#cancel.hidden, isEnabled, `${newest.attempt} ${titleOf(newest)}`);
       if (body && !run) body.element.hidden = true;
-      if (view && run) body?.draw(run, view, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });
+      if (run) body?.draw(run, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });
       const failure = this.#placement !== "alone" && view && (view.state === "ended" ? !run : view.reason instanceof LimitError) ? view.reason : undefined;
       setText(this.#problem, failure ? sentence(failure.message) : this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "");
     });
@@ -119,15 +122,15 @@ export class RunCard implements View {
 
   #askToCancel(): void {
     const view = this.#followed?.view;
-    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run })) void this.#act(view.cancel);
+    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run })) void this.#act((runs) => runs.cancel(this.#id));
   }
 
-  async #act(request: () => Promise<void>): Promise<void> {
+  async #act(request: RunRequest): Promise<void> {
     const attempt = this.#followed?.view?.run?.attempt;
     [this.#isSending, this.#refusal] = [true, undefined];
     this.#choose(true); // the user wants to see what follows
     try {
-      await request();
+      await this.#scene.send(request);
     } catch (error) {
       this.#refusal = { text: sentence((error as Error).message), attempt };
       this.#scene.emit("statuswire-error", { error: error as Error });

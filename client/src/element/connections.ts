@@ -1,66 +1,143 @@
-// One connection for all elements with the same server and the same way to log in.
+// One connection for all elements with the same server and the same way to log in. It is replaced
+// when the page's user changes.
 
 import type { Client } from "../client.ts";
-import { fieldsOf, parseJson } from "../status.ts";
-import { Site } from "../stores/site.ts";
+import { retryMillis } from "../context.ts";
+import type { Site } from "../stores/site.ts";
+import { clientLogin, cookieLogin, type Login, type Request, TokenLogin } from "./logins.ts";
 
 /** Without `tokenUrl`, the token is in a cookie that the server reads. */
 export type Source = { readonly client: Client } | { readonly server: string; readonly tokenUrl: string | undefined };
 
-interface Shared {
-  readonly site: Site;
-  /** Each makes an element call `share` again. */
-  readonly users: Set<() => void>;
+/** An element that uses a connection. */
+export interface Member {
+  readonly conversation: string;
+  /** Makes it call `share` again. */
+  restart(): void;
+  /** A check that began after it joined has found the same user, or has failed and will be repeated. */
+  checked(error?: Error): void;
 }
 
 export interface Share {
   readonly site: Site;
+  /** Whether the element may show the site at once. Otherwise it waits for `checked`. */
+  readonly isConfirmed: boolean;
+  /** Checks who the user is. */
+  check(): void;
+  /** Sends a request after such a check. Resolves with false, and sends nothing, if the user has changed. */
+  send(request: Request): Promise<boolean>;
   release(): void;
   /** Gives all its elements a new connection, with a new token. The application's own client is kept. */
   replace(): void;
 }
 
-const byAddress = new Map<string, Shared>();
-const byClient = new WeakMap<Client, Shared>();
+/** After each of these, somebody may have signed in or out: in another tab, or without a page load. */
+const windowEvents = ["focus", "pageshow", "popstate", "online"];
+const documentEvents = ["visibilitychange", "resume", "turbo:load", "turbo:render", "turbo:frame-load", "turbo:submit-end", "turbolinks:load", "htmx:afterRequest", "htmx:historyRestore"];
+/** A page that polls with htmx has such events all the time. */
+const checkGapMillis = 1_000;
 
-export function share(source: Source, restart: () => void): Share {
-  const key = "client" in source ? undefined : JSON.stringify(source);
-  const shared = ("client" in source ? byClient.get(source.client) : byAddress.get(key as string)) ?? { site: siteOf(source), users: new Set() };
-  if ("client" in source) byClient.set(source.client, shared);
-  else byAddress.set(key as string, shared);
-  shared.users.add(restart);
-  const unhold = shared.site.hold();
-  return {
-    site: shared.site,
-    release() {
-      shared.users.delete(restart);
+const byAddress = new Map<string, SharedLogin>();
+const byClient = new WeakMap<Client, SharedLogin>();
+
+class SharedLogin {
+  readonly #members = new Set<Member>();
+  readonly #source: Source;
+  readonly #login: Login;
+  /** Until the task that made it ends, the user cannot have changed. */
+  #isNew = true;
+  #listening: AbortController | undefined;
+  #due: { readonly at: number; readonly timer: ReturnType<typeof setTimeout> } | undefined;
+  #checkedAt = -Infinity;
+  #failures = 0;
+  isReplaced = false;
+
+  constructor(source: Source) {
+    this.#source = source;
+    if ("client" in source) this.#login = clientLogin(source.client);
+    else this.#login = source.tokenUrl === undefined ? cookieLogin(source.server) : new TokenLogin(source.server, source.tokenUrl, this.#replace);
+    setTimeout(() => (this.#isNew = false));
+  }
+
+  join(member: Member): Share {
+    const { site } = this.#login;
+    const isOwn = "server" in this.#source;
+    const isConfirmed = this.#isNew || !isOwn;
+    const unhold = site.hold();
+    this.#members.add(member);
+    if (isOwn) this.#listening ??= this.#listen();
+    if (!isConfirmed) this.#checkIn(0);
+    const release = (): void => {
+      this.#members.delete(member);
       unhold();
-    },
-    replace() {
-      if ("client" in source) byClient.delete(source.client);
-      else byAddress.delete(key as string);
-      for (const user of shared.users) user();
-    },
+      if (this.#members.size > 0) return;
+      this.#listening?.abort();
+      this.#listening = undefined;
+    };
+    return { site, isConfirmed, check: () => this.#checkIn(0), send: (request) => this.#confirm([member], request), release, replace: this.#replace };
+  }
+
+  readonly #replace = (): void => {
+    if (this.isReplaced) return;
+    this.isReplaced = true;
+    for (const member of this.#members) member.restart();
   };
+
+  #listen(): AbortController {
+    const listening = new AbortController();
+    const options = { signal: listening.signal };
+    const check = (): void => (document.hidden ? undefined : this.#checkIn(this.#checkedAt + checkGapMillis - performance.now()));
+    for (const type of windowEvents) addEventListener(type, (event) => (event as PageTransitionEvent).persisted === false || check(), options);
+    for (const type of documentEvents) document.addEventListener(type, check, options);
+    (globalThis as { navigation?: EventTarget }).navigation?.addEventListener("currententrychange", check, options); // a router's pushState
+    return listening;
+  }
+
+  /** Keeps a check that is due earlier. */
+  #checkIn(millis: number): void {
+    const at = performance.now() + Math.max(0, millis);
+    if (this.#due && this.#due.at <= at) return;
+    clearTimeout(this.#due?.timer);
+    this.#due = { at, timer: setTimeout(() => void this.#check(), Math.max(0, millis)) };
+  }
+
+  async #check(): Promise<void> {
+    const members = [...this.#members];
+    this.#due = undefined;
+    if (members.length === 0) return;
+    this.#checkedAt = performance.now();
+    let failure: Error | undefined;
+    try {
+      if (!(await this.#confirm(members))) return;
+      this.#failures = 0;
+    } catch (error) {
+      failure = error as Error;
+      this.#checkIn(retryMillis(this.#failures++, undefined));
+    }
+    for (const member of members) if (this.#members.has(member)) member.checked(failure);
+  }
+
+  async #confirm(members: readonly Member[], request?: Request): Promise<boolean> {
+    const unhold = this.#login.site.hold(); // a user may click and leave the page
+    try {
+      let isSame = false;
+      // Another check may have found a change meanwhile.
+      await this.#login.ifCurrent([...new Set(members.map(({ conversation }) => conversation))], async (client) => {
+        isSame = !this.isReplaced;
+        if (isSame) await request?.(client);
+      });
+      if (!isSame) this.#replace();
+      return isSame;
+    } finally {
+      unhold();
+    }
+  }
 }
 
-function siteOf(source: Source): Site {
-  if ("client" in source) return new Site(source);
-  const { server, tokenUrl } = source;
-  return new Site({ servers: server, name: "statuswire-element", ...(tokenUrl !== undefined && { token: () => fetchToken(tokenUrl) }) });
-}
-
-/** Null if the user is not signed in. An error has neither the reply nor the query, which may hold secrets. */
-async function fetchToken(url: string): Promise<string | null> {
-  const fail = (what: string, cause?: unknown): never => {
-    throw new Error(`token-url ${url.replace(/[?#].*/, "")} ${what}`, { cause });
-  };
-  const response = await fetch(url, { credentials: "include", cache: "no-store" }).catch((cause: unknown) => fail("is unreachable, or the browser blocks it", cause));
-  if (response.status === 401 || response.status === 403) return null;
-  if (!response.ok) fail(`replied with status ${response.status}`);
-  const text = (await response.text()).trim();
-  const json = /^["{]/.test(text) ? parseJson(text) : text;
-  const token = typeof json === "string" ? json : fieldsOf(json).token;
-  if (typeof token === "string" && /^[^\s<]+$/.test(token)) return token;
-  return response.redirected ? null : fail(`must reply with the token as text, or with {"token":"…"}`); // a redirect leads to a login page
+export function share(source: Source, member: Member): Share {
+  const known = "client" in source ? byClient.get(source.client) : byAddress.get(JSON.stringify(source));
+  const shared = known && !known.isReplaced ? known : new SharedLogin(source);
+  if ("client" in source) byClient.set(source.client, shared);
+  else byAddress.set(JSON.stringify(source), shared);
+  return shared.join(member);
 }

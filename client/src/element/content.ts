@@ -1,12 +1,13 @@
 // All that an element shows for one set of settings: a notice, and the run or the list.
 
+import { AuthenticationError } from "../errors.ts";
 import { maxPageSize } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
 import { type Connection, connectionOf } from "../stores/connection.ts";
 import { Following, type Standing } from "../stores/following.ts";
 import { runListOf, runOf } from "../stores/runs.ts";
 import type { Share } from "./connections.ts";
-import { keepingFocus, make, makeButton } from "./dom.ts";
+import { arrange, keepingFocus, make, makeButton } from "./dom.ts";
 import { type Emit, makeReporter } from "./events.ts";
 import { CardList, drawRuns, makeCard } from "./lists.ts";
 import { type Situation, noticeOf, NoticeView } from "./notice.ts";
@@ -33,10 +34,10 @@ export class Content implements View {
   #lastError = "";
 
   /** Throws if the server's address is invalid. */
-  constructor(settings: Settings, share: Share, emit: Emit) {
+  constructor(settings: Settings, share: Share, emit: Emit, send: Scene["send"]) {
     const { conversation, labels, runUrl, run } = settings;
     this.#settings = settings;
-    this.#scene = { site: share.site, conversation, labels, runUrl, emit };
+    this.#scene = { site: share.site, conversation, labels, runUrl, emit, send };
     this.#report = makeReporter(emit, run === undefined);
     this.#notice = new NoticeView(labels.retry, () => (this.#connection.state === "refused" ? share.replace() : this.#standing.retry()));
     this.element = make("div", "stack", this.#notice.element);
@@ -44,6 +45,7 @@ export class Content implements View {
     this.#stops.push(drawEach(connectionOf(share.site), (connection) => {
       this.#connection = connection;
       this.#wasConnected ||= connection.state === "connected";
+      if (connection.state === "refused" && connection.reason instanceof AuthenticationError) this.#clear();
       this.#drawNotice();
     }));
     if ("server" in settings.source) this.#watchPolicy(settings.source.server);
@@ -52,7 +54,14 @@ export class Content implements View {
   }
 
   stop(): void {
-    for (const stop of this.#stops) stop();
+    for (const stop of this.#stops.splice(0)) stop();
+  }
+
+  /** A user who is no longer signed in sees only the notice. */
+  #clear(): void {
+    this.stop();
+    this.runs = [];
+    keepingFocus(this.element, this.element, () => arrange(this.element, [this.#notice.element]));
   }
 
   /** To the client, a server that the page's policy blocks looks unreachable. */

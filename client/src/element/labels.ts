@@ -1,5 +1,10 @@
 // The element's own words, which a page can replace. `{name}` stands for a value.
 
+/** These are optional in the type, because a page may have written out all labels of an earlier release. */
+const laterLabels: { userChanged?: string } = {
+  userChanged: "Nothing was sent, because the signed-in user has changed.",
+};
+
 export const defaultLabels = {
   queued: "Queued",
   running: "Running",
@@ -42,6 +47,7 @@ export const defaultLabels = {
   disconnected: "Not connected.",
   signedOut: "You are not signed in.",
   retry: "Try again",
+  ...laterLabels,
 };
 
 export type Labels = Readonly<typeof defaultLabels>;

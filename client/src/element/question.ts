@@ -2,6 +2,7 @@
 
 import type { Question } from "../runs/run.ts";
 import { make, makeButton, setNames, setText } from "./dom.ts";
+import { Guard } from "./guard.ts";
 import type { Labels } from "./labels.ts";
 import { noteOf, shorten } from "./words.ts";
 
@@ -9,12 +10,15 @@ export class QuestionView {
   readonly element: HTMLElement;
   readonly #labels: Labels;
   readonly #controls: HTMLElement;
+  readonly #guards: readonly Guard[];
   readonly #note = make("bdi", "note");
 
   constructor({ text, options }: Question, labels: Labels, answer: (value: string) => void) {
     this.#labels = labels;
     const buttons = options.map((option, i) => makeButton(i === 0 ? "button primary" : "button", make("bdi", "", option), () => answer(option)));
     this.#controls = options.length > 0 ? make("div", "controls", ...buttons) : makeField(labels, answer);
+    const field = this.#controls.querySelector("input");
+    this.#guards = Array.from(this.#controls.querySelectorAll("button"), (button) => new Guard(button, field ? { field } : {}));
     this.element = make("div", "question", make("bdi", "question-text", text), this.#controls, this.#note);
     this.element.setAttribute("role", "group");
     this.element.setAttribute("aria-label", shorten(text, 200));
@@ -24,7 +28,7 @@ export class QuestionView {
   draw(question: Question, isEnabled: boolean): void {
     setNames(this.element, question.state === "open" ? "question open" : "question");
     this.#controls.hidden = question.state !== "open" || !question.canAnswer;
-    for (const button of this.#controls.querySelectorAll("button")) button.setAttribute("aria-disabled", `${!isEnabled}`);
+    for (const guard of this.#guards) guard.draw(!this.#controls.hidden, isEnabled);
     setText(this.#note, noteOf(question, this.#labels));
   }
 }

@@ -1,14 +1,17 @@
 // The custom element: it turns attributes and properties into content, and starts again when they change.
 
 import type { Client } from "../client.ts";
+import { RunRequests } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
 import { type Share, share } from "./connections.ts";
 import { Content } from "./content.ts";
 import type { Emit } from "./events.ts";
 import type { Labels } from "./labels.ts";
-import { NoticeView } from "./notice.ts";
-import { attributeNames, readSettings } from "./settings.ts";
+import { type Notice, NoticeView } from "./notice.ts";
+import type { RunRequest } from "./scene.ts";
+import { attributeNames, readSettings, type Settings } from "./settings.ts";
 import { styleSheet } from "./styles.ts";
+import { sentence } from "./words.ts";
 
 /** A server that renders pages can import this module, but has no DOM. */
 const Base = (globalThis.HTMLElement ?? Object) as typeof HTMLElement;
@@ -22,6 +25,8 @@ export class RunElement extends Base {
   #labels: Partial<Labels> | string | undefined;
   #share: Share | undefined;
   #content: Content | undefined;
+  /** Says that a click was not sent. It is set after the restart for the new user, and stays until the next click or restart. */
+  #unsent: HTMLElement | undefined;
   #isScheduled = false;
   #isOutdated = true;
 
@@ -63,7 +68,7 @@ export class RunElement extends Base {
     return this.#content?.runs ?? [];
   }
 
-  /** Gets a new token and connects again, for all elements that share the connection. Call it when the user changes. */
+  /** Gets a new token and connects again, for all elements that share the connection. Call it when the user changes and no event of the page tells. */
   reconnect(): void {
     this.#share?.replace();
   }
@@ -92,36 +97,78 @@ export class RunElement extends Base {
     this.#isScheduled = true;
     queueMicrotask(() => {
       this.#isScheduled = false;
-      if (this.isConnected && !this.#isOutdated) return;
+      // A page that keeps an element across a navigation moves it.
+      if (this.isConnected && !this.#isOutdated) return this.#share?.check();
       this.#isOutdated = !this.isConnected;
       this.#stop();
       if (this.isConnected) this.#start();
     });
   }
 
+  readonly #emit: Emit = (type, detail) =>
+    this.dispatchEvent(new CustomEvent(type, { detail, bubbles: true, composed: true, cancelable: type === "statuswire-cancel" || type === "statuswire-answer" }));
+
+  /** A connection that was there before may be a former user's, so the content waits for a check. */
   #start(): void {
-    const emit: Emit = (type, detail) => this.dispatchEvent(new CustomEvent(type, { detail, bubbles: true, composed: true, cancelable: type === "statuswire-cancel" || type === "statuswire-answer" }));
-    try {
+    this.#orShowMistake(() => {
       const settings = readSettings(this, { client: this.#client, labels: this.#labels });
-      this.#share = share(settings.source, this.#restart);
-      this.#content = new Content(settings, this.#share, emit);
-      this.#root.append(this.#content.element);
+      const { conversation, labels } = settings;
+      const checked = (error?: Error): void => {
+        if (this.#content) return;
+        if (error) this.#show(noticeOf({ kind: "temporary", text: `${labels.reconnecting} ${sentence(error.message)}` }));
+        else this.#orShowMistake(() => this.#showContent(settings, joined));
+      };
+      const joined = (this.#share = share(settings.source, { conversation, restart: this.#restart, checked }));
+      if (joined.isConfirmed) this.#showContent(settings, joined);
+      else this.#show(noticeOf({ kind: "loading", text: labels.loading }));
+    });
+  }
+
+  #showContent(settings: Settings, joined: Share): void {
+    const send = async (request: RunRequest): Promise<void> => {
+      this.#forgetUnsent();
+      if (await joined.send((client) => request(new RunRequests(client, settings.conversation)))) return;
+      const text = settings.labels.userChanged ?? "";
+      this.#root.prepend((this.#unsent ??= noticeOf({ kind: "problem", text })));
+      throw new Error(text);
+    };
+    this.#content = new Content(settings, joined, this.#emit, send);
+    this.#show(this.#content.element);
+  }
+
+  #orShowMistake(begin: () => void): void {
+    try {
+      begin();
     } catch (error) {
       this.#stop();
-      const notice = new NoticeView("", () => {});
-      notice.draw({ kind: "problem", text: `<${this.localName}>: ${(error as Error).message}` }, false);
-      this.#root.append(notice.element);
+      const notice = noticeOf({ kind: "problem", text: `<${this.localName}>: ${(error as Error).message}` });
+      this.#show(notice);
       // The page's scripts may run after this one, and add their listeners or set `client`.
-      const report = (): unknown => notice.element.isConnected && emit("statuswire-error", { error: error as Error });
+      const report = (): unknown => notice.isConnected && this.#emit("statuswire-error", { error: error as Error });
       if (performance.getEntriesByType("navigation").some((entry) => (entry as PerformanceNavigationTiming).domContentLoadedEventStart === 0)) document.addEventListener("DOMContentLoaded", report);
       else report();
     }
   }
 
+  #show(element: HTMLElement): void {
+    this.#root.replaceChildren(...(this.#unsent ? [this.#unsent] : []), element);
+  }
+
+  #forgetUnsent(): void {
+    this.#unsent?.remove();
+    this.#unsent = undefined;
+  }
+
   #stop(): void {
     this.#content?.stop();
     this.#share?.release();
-    this.#content = this.#share = undefined;
+    this.#content = this.#share = this.#unsent = undefined;
     this.#root.replaceChildren();
   }
+}
+
+function noticeOf(notice: Notice): HTMLElement {
+  const view = new NoticeView("", () => {});
+  view.draw(notice, false);
+  return view.element;
 }

@@ -1,9 +1,12 @@
 // What all views of one element have in common.
 
+import type { RunRequests } from "../runs/requests.ts";
 import type { Site } from "../stores/site.ts";
 import type { Store } from "../stores/store.ts";
 import type { Emit } from "./events.ts";
 import type { Labels } from "./labels.ts";
+
+export type RunRequest = (runs: RunRequests) => Promise<void>;
 
 export interface Scene {
   readonly site: Site;
@@ -12,6 +15,8 @@ export interface Scene {
   /** The address of a run's own page, with `{run}` for its id. */
   readonly runUrl: string | undefined;
   readonly emit: Emit;
+  /** Sends an answer or a cancel. Rejects, and sends nothing, unless the user is still the one who saw the run. */
+  readonly send: (request: RunRequest) => Promise<void>;
 }
 
 export interface View {

@@ -44,6 +44,7 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .button { font-weight: 600 }
 .button:hover { box-shadow: 0 0 0 1px var(--_muted) }
 .button[aria-disabled=true] { opacity: .5; cursor: default; box-shadow: none }
+.button[data-moved] { pointer-events: none }
 .primary { border-color: var(--_accent); background: var(--_accent); color: var(--_on-accent) }
 .cancel, .earlier, .more, .retry { justify-self: start; min-height: 2.2em; padding-block: 0; border-color: var(--_border); font-size: .875em }
 .cancel, .cancel[hidden] + .link, .count, .retry { margin-inline-start: auto }
@@ -66,6 +67,7 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .question-text { font-weight: 600 }
 .open, .temporary, .problem { --_tone: var(--_warning); border-color: color-mix(in srgb, var(--_tone) 45%, var(--_background)); background: color-mix(in srgb, var(--_tone) 7%, var(--_background)) }
 .problem { --_tone: var(--_danger) }
+:host > .notice:not(:last-child) { margin-bottom: .6em }
 .loading, .missing { color: var(--_muted) }
 @media (forced-colors: active) { .bar { appearance: auto; height: 1em } }
 `;

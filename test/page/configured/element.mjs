@@ -161,7 +161,7 @@ describe("the element", { concurrency: 2 }, () => {
     await stepOf(page, "s119").waitFor();
     await (await start("s77")).ask("q", "Overwrite?", ["Overwrite"]);
     await shows(page.locator(".step").first(), /^s77Waiting.*Overwrite\?/);
-    await button(page, "Overwrite").press("Enter");
+    await page.getByRole("button", { name: "Overwrite", disabled: false }).press("Enter");
     await shows(page.locator(".step").first(), /^s77Running.*answered: Overwrite/);
     assert.equal(await page.locator("button:focus").textContent(), "s77");
     await shows(card, /1 Running · 119 Queued/);

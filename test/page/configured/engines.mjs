@@ -166,7 +166,11 @@ for (const engine of engines) {
     }));
     await until(async () => (await read()).every(Boolean), "the run");
     assert.deepEqual(await read(), ["step rgb(23, 32, 43)", "done rgb(128, 221, 128)", "Go rgb(255, 255, 255)"]);
-    await tab.evaluate(() => document.querySelector("statuswire-run").shadowRoot.querySelector(".primary").click());
+    await until(() => tab.evaluate(() => {
+      const ready = document.querySelector("statuswire-run").shadowRoot.querySelector('.primary[aria-disabled="false"]:not([data-moved])');
+      ready?.click();
+      return ready !== null;
+    }), "the button to take clicks");
     await until(async () => (await worker.get()).questions.q.answer?.value === "Go", "the answer");
   });
 }
