@@ -119,12 +119,18 @@ export function Filters({ path, query, fields, submit, onSubmit }: FiltersProps)
   );
 }
 
+/** The double click or the held Enter that has opened a dialog must not confirm it too. */
+function ignoreRepeat(event: MouseEvent | KeyboardEvent): void {
+  const isRepeat = event instanceof KeyboardEvent ? event.repeat && event.key === "Enter" : event.detail > 1 && event.target instanceof HTMLButtonElement;
+  if (isRepeat) event.preventDefault();
+}
+
 export function Dialog({ title, onClose, children }: { title: string; onClose: () => void; children: (close: () => void) => ComponentChildren }): VNode {
   const [dialog, setDialog] = useState<HTMLDialogElement | null>(null);
   const id = useId();
   useLayoutEffect(() => dialog?.showModal(), [dialog]);
   return (
-    <dialog ref={setDialog} aria-labelledby={id} onClose={onClose}>
+    <dialog ref={setDialog} aria-labelledby={id} onClose={onClose} onClick={ignoreRepeat} onKeyDown={ignoreRepeat}>
       <h2 id={id}>{title}</h2>
       {children(() => dialog?.close())}
     </dialog>

@@ -288,7 +288,12 @@ test("deltas are joined by attempt and part, in colour, and a stuck run can be e
 
   await visit("runs", "Build");
   await shows(row("Build").locator("td"), /running\s+2\n.* ago\n.* ago/, patience);
-  await act(`End run ${run}`, { Reason: "stuck since noon" }, "End run");
+  await button(`End run ${run}`).click();
+  await dialog().evaluate((opened) => opened.addEventListener("submit", () => (opened.dataset.submitted = "true")));
+  await button("End run", dialog()).evaluate((confirm) => confirm.dispatchEvent(new MouseEvent("click", { detail: 2, bubbles: true, cancelable: true })));
+  assert.equal(await dialog().getAttribute("data-submitted"), null, "the second click of a double click confirms");
+  await dialog().getByLabel("Reason", { exact: true }).fill("stuck since noon");
+  await button("End run", dialog()).click();
   await row("Build").waitFor({ state: "detached" });
   await field("State").selectOption("cancelled");
   await link("Build").click();
