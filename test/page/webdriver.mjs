@@ -124,7 +124,7 @@ class Tab {
   }
 
   async press(name) {
-    await this.#call("POST", `${await this.#find(`//button[.="${name}"]`)}/click`, {});
+    await this.#call("POST", `${await this.#find(`//button[.="${name}" and not(@aria-disabled="true")]`)}/click`, {});
   }
 
   async type(label, text) {

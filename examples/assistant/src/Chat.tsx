@@ -1,6 +1,7 @@
-import { type FormEvent, useState } from "react";
+import { type FormEvent, Fragment, useState } from "react";
 import type { Message } from "./api.ts";
 import { useCaseChat } from "./statuswire.tsx";
+import { SteadyButton } from "./SteadyButton.tsx";
 
 type Part = Message["parts"][number];
 type Decide = (decision: { id: string; approved: boolean }) => unknown;
@@ -37,7 +38,7 @@ export function Chat({ id, user, history }: { id: string; user: string; history:
       {error && <p role="alert" className="error">{error.message} <button onClick={clearError}>Dismiss</button></p>}
       <form onSubmit={submit}>
         <input aria-label="Message" placeholder="Ask about an order" value={text} onChange={(event) => setDraft(event.target.value)} />
-        {isBusy && <button type="button" onClick={stop}>Stop</button>}
+        {isBusy && <SteadyButton key={messages.findLast(({ role }) => role === "user")?.id} onClick={stop}>Stop</SteadyButton>}
         <button className="primary">Send</button>
       </form>
     </>
@@ -53,10 +54,10 @@ function MessagePart({ part, decide }: { part: Part; decide: Decide }) {
     <div className="tool" data-call={part.toolCallId} data-state={part.state}>
       <span><b>Refund €{part.input?.amount?.toFixed(2)}</b>Order {part.input?.order}</span>
       {part.state === "approval-requested" ? (
-        <>
-          <button onClick={() => decide({ id: part.approval.id, approved: false })}>Deny</button>
-          <button className="primary" onClick={() => decide({ id: part.approval.id, approved: true })}>Approve</button>
-        </>
+        <Fragment key={part.approval.id}>
+          <SteadyButton onClick={() => decide({ id: part.approval.id, approved: false })}>Deny</SteadyButton>
+          <SteadyButton className="primary" onClick={() => decide({ id: part.approval.id, approved: true })}>Approve</SteadyButton>
+        </Fragment>
       ) : <span className="badge">{outcomes[part.state] ?? "Preparing"}</span>}
     </div>
   );

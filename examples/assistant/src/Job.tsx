@@ -1,6 +1,7 @@
 import { useState } from "react";
 import { api } from "./api.ts";
 import { useJob } from "./statuswire.tsx";
+import { SteadyButton } from "./SteadyButton.tsx";
 
 export function Job({ id }: { id: string }) {
   const job = useJob(id);
@@ -10,7 +11,7 @@ export function Job({ id }: { id: string }) {
     <div className="job">
       {error && <span role="alert">{error.message}</span>}
       {job && <label>{job.text}<progress value={job.fraction} /></label>}
-      {job ? <button onClick={() => attempt(job.cancel)}>Cancel</button> : <button onClick={() => attempt(() => api("POST", `cases/${id}/export`))}>Export orders</button>}
+      {job ? <SteadyButton key={job.id} onClick={() => attempt(job.cancel)}>Cancel</SteadyButton> : <button onClick={() => attempt(() => api("POST", `cases/${id}/export`))}>Export orders</button>}
     </div>
   );
 }

@@ -20,5 +20,5 @@ export const useCaseChat = (id: string, history: Message[]) =>
 export function useJob(id: string) {
   const { run, cancel } = useRun(id, useRuns(id, { exclusive: "job", states: ["running"] }).runs[0]?.id);
   const { step = 0, total_steps: total = 1 } = run?.progress?.metadata ?? {};
-  return run?.state === "running" && !run.cancelRequested ? { text: run.progress?.text ?? run.title, fraction: Number(step) / Number(total), cancel } : undefined;
+  return run?.state === "running" && !run.cancelRequested ? { id: run.id, text: run.progress?.text ?? run.title, fraction: Number(step) / Number(total), cancel } : undefined;
 }

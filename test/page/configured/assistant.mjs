@@ -65,10 +65,10 @@ class Tab {
     return this.id;
   }
 
-  /** Clicks a button if it is there now, and says whether it was. */
+  /** Clicks a button if it is there and enabled now, and says whether it was. */
   press(name, within = "main") {
     return this.page.evaluate(([text, selector]) => {
-      const button = [...document.querySelectorAll(`${selector} button`)].find(({ textContent }) => textContent === text);
+      const button = [...document.querySelectorAll(`${selector} button`)].find(({ textContent, ariaDisabled }) => textContent === text && ariaDisabled !== "true");
       button?.click();
       return button !== undefined;
     }, [name, within]);
@@ -231,6 +231,29 @@ describe("the assistant", { concurrency: true }, () => {
     assert.ok(approved.length > 0);
     assert.deepEqual((await application.refunds()).toSorted(), approved.toSorted());
     for (const cancel of cancels) assert.ok(cancels.filter((one) => one === cancel).length <= stops.filter((one) => one === cancel).length, `${cancel} was cancelled without Stop`);
+  });
+
+  test("a click on a button that has just appeared does nothing, and a tab follows a sign-out in another", slow, async (t) => {
+    const application = await Application.start(t, "start.js", await freePort(), { EXPORT_PAGES: 6_000 });
+    const tab = await Tab.open(t, application, "alice");
+    const { page } = tab;
+    const button = (name) => page.getByRole("button", { name, exact: true });
+    await page.evaluate(() => {
+      const clicked = new WeakSet();
+      new MutationObserver(() => {
+        for (const one of document.querySelectorAll("button")) if (/^(Approve|Cancel)$/.test(one.textContent) && !clicked.has(one) && clicked.add(one)) one.click();
+      }).observe(document.body, { subtree: true, childList: true, characterData: true });
+    });
+    await tab.create("Refund order 7");
+    await button("Export orders").click();
+    await shows(page.locator(".job"), /Exporting page ([4-9]|\d\d)/);
+    await button("Deny").click();
+    await shows(page.locator(".tool"), /Not refunded/);
+    assert.deepEqual(await application.refunds(), []);
+
+    await page.request.delete(`${application.url}api/session`);
+    await page.evaluate(() => dispatchEvent(new Event("focus")));
+    await button("Sign in as bob").waitFor();
   });
 
   test("one command starts it, it looks right, and 100 clicks through 20 conversations meet no limit", { ...slow, skip: isShort && "test-browser and check-python run it" }, async (t) => {
