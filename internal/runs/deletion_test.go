@@ -4,8 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -14,6 +17,11 @@ func (s *server) delete(run string, want *status.Error) string {
 	reply, refusal := s.DeleteRun(s.t.Context(), s.c, run)
 	s.check("delete "+run, refusal, want)
 	return string(reply)
+}
+
+func (s *server) countStatuses() (n int) {
+	testkit.Must(s.t, scan(s.t.Context(), s.client, "STATUS", status.ConversationSubjects(s.c), func(uint64, nats.Header, []byte) bool { n++; return true }))
+	return n
 }
 
 func TestLateStatusDoesNotBringDeletedTextBack(t *testing.T) {

@@ -28,7 +28,19 @@ func TestStepsHaveTheirOwnLimit(t *testing.T) {
 	if got := *s.get("job").Children; got != (status.StepCounts{Cancelled: state.MaxSteps}) {
 		t.Errorf("the steps are %+v", got)
 	}
-	s.delete("job", nil)
+	// One request deletes as many of the 3,000 statuses as its time allows, and the next continues.
+	for left := s.countStatuses(); ; {
+		_, refusal := s.DeleteRun(t.Context(), s.c, "job")
+		if refusal == nil {
+			break
+		}
+		before := left
+		left = s.countStatuses()
+		s.check("delete", refusal, status.ErrUnavailable)
+		if left >= before {
+			t.Fatalf("a request has deleted none of %d statuses", left)
+		}
+	}
 	if n := s.count("run.c.>"); n != state.MaxSteps+1 {
 		t.Errorf("%d messages are left in RUNS, want one tombstone for each run", n)
 	}
