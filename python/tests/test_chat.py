@@ -51,6 +51,14 @@ def ask(sw, c, **options):
     return sw.get_run(c, "1").result["approval_run"]
 
 
+@pytest.mark.parametrize(("ending", "is_cut"), [("0000000000", True), ("ed17000000", False)])
+def test_a_cut_that_is_no_edit_removes_nothing(sw, c, ending, is_cut):
+    id = f"chat-ed17ed0012345678{ending}"
+    sw.chat(c, message(id, None)).end()
+    stored = json.loads(sw.get_run(c, id).parts["input"].strip("\x1e\n"))
+    assert stored.get("changes") == ({"removed": [], "order": [], "changed": []} if is_cut else None)
+
+
 def test_one_turn_at_a_time(sw, c):
     with sw.chat(c, message("1", None)):
         assert outcome(sw.chat, c, message("1", None)) == "repeat"

@@ -1,5 +1,6 @@
 """Turns whose events are the AI SDK's UIMessageChunks."""
 
+import re
 from collections.abc import Iterable
 
 from .._arguments import Duration, Id, id_of, ids_of, random_id
@@ -18,6 +19,7 @@ from .turn import HIDDEN_ERROR, Answer
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
 _NULLABLE = ("data", "input", "output")
+_CUT_ID = re.compile("chat-ed17ed00(?!.{8}ed17)")  # names removed messages, and no edit: docs/reference/chat-format.md
 
 
 def chat(
@@ -40,11 +42,12 @@ def chat(
     last = messages[-1] if messages else {}
     if messages and not (isinstance(last.get("id"), str) and isinstance(last.get("parts"), list)):
         raise BadRequestError("the last of the messages is no UIMessage: it needs an id and parts")
+    id = id_of("runId", body.get("runId") or f"chat-{random_id()}")
     turn = TurnRequest(
         conversation=id_of("conversation", conversation),
-        id=id_of("runId", body.get("runId") or f"chat-{random_id()}"),
+        id=id,
         after=body.get("after", ...),
-        input={"messages": [last] if last.get("role") in ("user", "assistant") else []} if messages else None,
+        input=_input_of(id, last) if messages else None,
         decisions=_decisions_in(last),
         has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
         attempt=attempt,
@@ -59,6 +62,14 @@ def chat(
         return _Chunks(await start_turn(self, turn), turn.controllers, last, hide_errors)
 
     return start()
+
+
+def _input_of(id: str, last: Object) -> Object:
+    """Empty changes keep every page from applying a cut that is no edit."""
+    if last.get("role") not in ("user", "assistant"):
+        return {"messages": []}
+    changes: Object | None = {"removed": [], "order": [], "changed": []} if _CUT_ID.match(id) else None
+    return given(messages=[last], changes=changes)
 
 
 def _title_of(messages: list[Object]) -> str | None:
