@@ -92,12 +92,7 @@ func (runs storedRuns) check(t *testing.T, w worker) {
 		if !strings.Contains(list, `"id":"`+id+`"`) {
 			t.Errorf("run %s is not listed: %s", id, list)
 		}
-		got := w.get(id)
-		for path, value := range want {
-			if got[path] != value {
-				t.Errorf("run %s: %s is %#v, want %#v", id, path, got[path], value)
-			}
-		}
+		w.want(id, want)
 	}
 }
 

@@ -44,6 +44,9 @@ type fixture struct {
 
 	// Since 0.4.
 	chatRounds int
+
+	// Since 0.5.
+	jobs storedJobs
 }
 
 func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
@@ -113,6 +116,9 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 		f.bearer["chat"] = n.backEndKey(t)
 		n.call(t, 201, f.bearer["chat"], "PUT /v1/conversations/chat", `{"title":"Größe <b>","owner":"alice","members":["bob"]}`)
 		f.useSharedChat(t, n)
+	}
+	if r.atLeast("5a9b1c9") {
+		f.jobs = populateJobs(worker{t, n, f.bearer["service"]}, f.tokens)
 	}
 
 	service := n.connect(t, "service")
@@ -204,6 +210,9 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 	if f.release.atLeast("59c6670") {
 		checkAttempts(t, worker{t, n, f.bearer["service"]}, f.tokens["alice"])
 		f.useSharedChat(t, n)
+	}
+	if f.release.atLeast("5a9b1c9") {
+		f.jobs = f.jobs.checkAndContinue(worker{t, n, f.bearer["service"]}, f.tokens)
 	}
 }
 

@@ -23,6 +23,8 @@ var (
 	releasedDB59649 []byte
 	//go:embed released/59c6670.conf
 	released59C6670 []byte
+	//go:embed released/5a9b1c9.conf
+	released5A9B1C9 []byte
 )
 
 // original is a file that an operator may have copied.
@@ -39,6 +41,7 @@ var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
+	{release: "0.5", tree: parseOnce(released5A9B1C9)},
 	{release: "0.4", tree: parseOnce(released59C6670)},
 	{release: "0.3", tree: parseOnce(releasedDB59649)},
 	{release: "0.2", tree: parseOnce(released3B1B47A)},
