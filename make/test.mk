@@ -37,7 +37,7 @@ test-bench: postgresql ## test the benchmark programs
 	$(SELECT) $(GO_TEST)
 
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-queue $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client
+test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-queue $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
 	$(E2E_ENV) $(SELECT) $(GO_TEST) -v -timeout 25m -parallel 3
 
 .PHONY: test-web
@@ -72,9 +72,9 @@ check-stress test-stress: build node-deps postgresql curl
 	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 15m -p 1
 
 .PHONY: test-compat
-test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, library APIs; needs the git history
+test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, worker tests, library APIs; needs the git history
 	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl
-	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 15m -parallel $(E2E_PARALLEL)
+	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 25m -parallel $(E2E_PARALLEL)
 
 # test-e2e and check-e2e use Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)

@@ -63,6 +63,8 @@ func buildPrograms(t *testing.T, library string, targets ...*release) string {
 	return filepath.Join(dir, "programs")
 }
 
+const outsidePath = "example.com/outside"
+
 // outsideModule returns the directory of an empty module that requires the source tree.
 func outsideModule(t *testing.T, library string) string {
 	dir := t.TempDir()
@@ -70,7 +72,7 @@ func outsideModule(t *testing.T, library string) string {
 	for _, name := range []string{"go.mod", "go.sum"} {
 		writeFile(t, filepath.Join(dir, name), readFile(t, library, name))
 	}
-	_, err := output(dir, "go", "mod", "edit", "-module=example.com/outside", "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
+	_, err := output(dir, "go", "mod", "edit", "-module="+outsidePath, "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
 	testkit.Must(t, err)
 	return dir
 }

@@ -37,7 +37,7 @@ var homeStages = []goStage{
 	{"test-monitoring", tiers.Check, e2eTags, inGroup("monitoring")},
 	{"check-stress", tiers.Check, e2eTags, inGroup("stress")},
 
-	{"test-slow", tiers.Release, e2eTags, inGroup("")},
+	{"test-slow", tiers.Release, []string{"e2e", "compat"}, inGroup("")},
 	{"test-bench", tiers.Release, nil, inGroup("bench")},
 	{"test-stress", tiers.Release, e2eTags, inGroup("stress")},
 	{"test-frameworks", tiers.Release, e2eTags, inGroup("frameworks")},

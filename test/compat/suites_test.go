@@ -1,0 +1,198 @@
+//go:build compat && linux
+
+//test:tier check
+
+package compat
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// firstWithWorkerTests is the oldest release whose worker tests are run.
+const firstWithWorkerTests = "59c6670"
+
+// suite is a group of a release's test files in one language.
+type suite struct {
+	name  string
+	files []string // an older release may lack some
+}
+
+// The suites select the tests of what a worker or a back end can call. They leave out:
+//   - files about pages, or about a private module;
+//   - files that need a cluster, a browser, Redis or packages from conda-forge;
+//   - Go's TestStress functions, which measure real time.
+var (
+	workerSuites = []suite{
+		{"go", append(expand("app/runs_%s_test.go", "input library retry"), "broadcaster/publisher_buffer_test.go")},
+		{"scenarios", expand("test/worker_%s_test.go", "go_queue scenarios")},
+		{"exec", expand("test/shell_%s_linux_test.go", "ask cancel exec output publish queue secrets")},
+		{"npm", slices.Concat(expand("client/test/%s.test.ts", "ai publisher worker"), expand("test/node/client/%s.mjs", "attempts backend jobs late"))},
+		{"python", expand("python/tests/test_%s.py", "async best_effort logs outcome process queue run testing")},
+	}
+	// backEndSuites would double the time of workerSuites, so only `make test-release` runs them.
+	backEndSuites = []suite{
+		{"go", []string{"app/runs_jobs_test.go", "test/shell_server_linux_test.go"}},
+		{"npm", expand("test/node/client/%s.mjs", "batch released runs")},
+		{"npm-chats", expand("test/node/client/%s.mjs", "ag-ui ai before-turns chat-guards controllers saving turns")},
+		{"python", expand("python/tests/test_%s.py", "chat client")},
+	}
+)
+
+func expand(format, names string) (files []string) {
+	for name := range strings.FieldsSeq(names) {
+		files = append(files, fmt.Sprintf(format, name))
+	}
+	return files
+}
+
+// result is the outcome of one released test.
+type result struct {
+	file, name string
+	failed     bool
+	output     string
+}
+
+func TestReleasedWorkerTests(t *testing.T) {
+	t.Parallel()
+	runSuites(t, workerSuites)
+}
+
+//test:tier release
+func TestReleasedBackEndTests(t *testing.T) {
+	t.Parallel()
+	runSuites(t, backEndSuites)
+}
+
+// runSuites runs the releases' own tests with the current libraries and binary. Each must pass,
+// unless differencesFile says why it does not.
+func runSuites(t *testing.T, suites []suite) {
+	differences, err := parseDifferences(readFile(t, differencesFile))
+	testkit.Must(t, err)
+	goProgram := &goTests{suites: suites, dir: t.TempDir()}
+	runners := map[string]func(*testing.T, *release, []string) []result{".go": goProgram.run, ".ts": runNodeTests, ".mjs": runNodeTests, ".py": runPythonTests}
+	forEachReleaseSince(t, firstWithWorkerTests, func(t *testing.T, r *release) {
+		for _, s := range suites {
+			t.Run(s.name, func(t *testing.T) {
+				t.Parallel()
+				files := s.changedIn(t, r)
+				if len(files) == 0 {
+					t.Log("an earlier release has the same files")
+					return
+				}
+				results := runners[path.Ext(files[0])](t, r, files)
+				for _, problem := range differences.compare(r.Name, files, results) {
+					t.Error(problem)
+				}
+				t.Logf("%d tests in %q", len(results), files)
+			})
+		}
+	})
+	for _, d := range differences {
+		isRun := func(r *release) bool {
+			return r.Name == d.release && slices.Contains(r.testFiles(t, slices.Concat(workerSuites, backEndSuites)), d.file)
+		}
+		if !slices.ContainsFunc(releasesSince(firstWithWorkerTests), isRun) {
+			t.Errorf("%s lists %s %s, which is not run", differencesFile, d.release, d.file)
+		}
+	}
+}
+
+// testFiles returns the files of the suites that are run for the release.
+func (r *release) testFiles(t *testing.T, suites []suite) (files []string) {
+	for _, s := range suites {
+		files = append(files, s.changedIn(t, r)...)
+	}
+	return files
+}
+
+// changedIn returns the suite's files in the release, without those that the release before it has
+// with the same bytes.
+func (s suite) changedIn(t *testing.T, r *release) []string {
+	t.Helper()
+	textIn := func(r *release, file string) string {
+		text, err := os.ReadFile(filepath.Join(r.Source(t), file))
+		if !os.IsNotExist(err) {
+			testkit.Must(t, err)
+		}
+		return string(text)
+	}
+	files := slices.DeleteFunc(slices.Clone(s.files), func(file string) bool { return textIn(r, file) == "" })
+	if newest := r == releases[len(releases)-1]; len(files) == 0 || newest && len(files) < len(s.files) {
+		t.Fatalf("%s lacks %q: update the suites", r.Name, missingFrom(files, s.files))
+	}
+	if r.Name == firstWithWorkerTests {
+		return files
+	}
+	previous := releases[slices.Index(releases, r)-1]
+	return slices.DeleteFunc(files, func(file string) bool { return textIn(previous, file) == textIn(r, file) })
+}
+
+// stage returns a source tree that has the release's tests and the current libraries, at the paths
+// where those tests look for their own.
+func (r *release) stage(t *testing.T) string {
+	root := t.TempDir()
+	for _, dir := range []string{"client/test", "python/tests", "test/node", "test/workers"} {
+		testkit.Must(t, os.CopyFS(filepath.Join(root, dir), os.DirFS(filepath.Join(r.Source(t), dir))))
+	}
+	writeFile(t, filepath.Join(root, "python", "pyproject.toml"), r.file(t, "python/pyproject.toml"))
+	for link, target := range map[string]string{
+		"client/package.json":    "client/package.json",
+		"client/dist":            "client/dist",
+		"client/src":             "client/dist",
+		"client/node_modules":    "client/node_modules",
+		"test/node/node_modules": "test/node/node_modules",
+		"python/src":             "python/src",
+	} {
+		testkit.Must(t, os.Symlink(filepath.Join(repoRoot(t), target), filepath.Join(root, link)))
+	}
+	// Some tests run the examples of their manual.
+	for _, dir := range []string{"docs", "examples"} {
+		testkit.Must(t, os.Symlink(filepath.Join(r.Source(t), dir), filepath.Join(root, dir)))
+	}
+	return root
+}
+
+// runTestProgram runs tests in a directory of a staged tree, and returns what they printed.
+func runTestProgram(t *testing.T, root, dir string, command ...string) (out string, failed bool) {
+	ctx := t.Context()
+	if deadline, ok := t.Deadline(); ok { // a test that times out runs no cleanup
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-10*time.Second))
+		defer cancel()
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Dir = filepath.Join(root, dir)
+	testkit.Must(t, os.MkdirAll(cmd.Dir, 0o700))
+	cmd.Env = append(cmd.Environ(), "STATUSWIRE_BIN="+currentBinary(t), "STATUSWIRE_SHORT=1", "PYTHONPATH="+pythonPath(root),
+		"PYTHONDONTWRITEBYTECODE=1", "NODE_EXTRA_CA_CERTS=") // see OFFLINE in the Makefile
+	// A file instead of a pipe, which a server that a failed test has left behind would keep open.
+	log, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	testkit.Must(t, err)
+	defer log.Close()
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = log, log, &syscall.SysProcAttr{Setpgid: true}
+	testkit.Must(t, cmd.Start())
+	_ = cmd.Wait()
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // fails if nothing is left
+	out = readFile(t, log.Name())
+	// All three test runners exit with 1 after failed tests, and with another code if they stop early.
+	if code := cmd.ProcessState.ExitCode(); code != 0 && code != 1 {
+		t.Fatalf("%s: %s\n%s", path.Base(command[0]), cmd.ProcessState, endOf(out))
+	}
+	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	t.Logf("%s took %s of CPU time", path.Base(command[0]), cpu.Round(time.Second))
+	return out, !cmd.ProcessState.Success()
+}
+
+func endOf(out string) string { return out[max(0, len(out)-20_000):] }

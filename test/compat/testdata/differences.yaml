@@ -1,0 +1,51 @@
+# The released tests that fail with the current libraries and server; see suites_test.go.
+#
+# A failure belongs here only if the test uses a private interface, if it expects a wrong result, or if
+# releases disagree and no behaviour serves both. Any other failure is a break: fix the code.
+#
+#   reason     why the tests fail
+#   sometimes  true if they depend on timing, and may also pass
+#   test       the release, the file, and the name of the test
+#   with       a part of its output, so that the entry excuses no other failure
+
+- reason: >
+    Closing a Python client fails the runs of its open blocks. Release 0.4 left them running without
+    a worker, and raised at the end of the block.
+  tests:
+    - test: 59c6670 python/tests/test_run.py test_closing_the_client_sends_the_text_and_leaves_the_run_open
+      with: DID NOT RAISE
+
+- reason: >
+    `chatTransport` allows parallel answers, as in 0.3 and 0.5. Release 0.4 refused the second
+    message. A back end gets that behaviour with `parallel: false`.
+  tests:
+    - test: 59c6670 test/node/client/turns.mjs chatTransport with a back end that was written before turns > a second message is refused, and a reload shows the first answer
+      with: Cannot read properties of undefined (reading 'code')
+
+- reason: >
+    In a run that was started without `replace`, a field of that name is the worker's own data, as in
+    0.3 and 0.5. Release 0.4 rejected such a delta.
+  tests:
+    - test: 59c6670 app/runs_input_test.go TestRunInputAsWorkersSendIt/deltas_as_models_cut_them
+      with: want 400 with "stored":0
+
+- reason: >
+    Since 0.5, `exec` shows the question of a nested `ask` on standard error, which this test expects
+    to be empty. Standard output and the exit code are unchanged.
+  tests:
+    - test: 59c6670 test/shell_ask_linux_test.go TestShellAskPrintsOnlyTheAnswer
+      with: "stderr: statuswire: question q: Deploy? [yes, now/no]"
+
+- reason: >
+    A command that receives the SIGTERM of a cancel and exits with 0 is `cancelled`, as in 0.4.
+    Release 0.5 reported `completed`, also for a command that had stopped early.
+  tests:
+    - test: 5a9b1c9 test/shell_cancel_linux_test.go TestShellExecReportsHowCancelledCommandEnded
+      with: run finishes is completed
+
+- reason: >
+    Emptying a shared chat's messages removes its turns only if the back end passes `changes`, as in
+    0.4. In 0.5, any member could remove the others' transcript.
+  tests:
+    - test: 5a9b1c9 test/node/client/turns.mjs a shared chat > an edit that has a new id replaces the message, without changes in the back end
+      with: it shows zero,zero.,50,50.,5,5.
