@@ -199,7 +199,6 @@ export class Worker {
     this.outbox.close(new ClosedError("the run has ended"));
     try {
       await this.outbox.flush();
-      if (outcome.state === undefined) await this.#lookForCancel();
       return await this.#sendEnd(endRequestOf(outcome, { cancel: this.#cancel, stopsByThrowing: this.#stopsByThrowing, noReturnAttempt: this.#run.no_return_attempt }));
     } catch (failure) {
       if (hasCode(failure, "run_ended") && !this.#superseded) return this.#finalState();
@@ -207,18 +206,6 @@ export class Worker {
       // During an outage another attempt would only double the wait: the run times out.
       if (!isTemporary(failure)) await this.#sendEnd(endRequestOf({ state: "failed", error: failure })).catch(() => {});
       throw failure;
-    }
-  }
-
-  /** The work may have learnt of a cancel before the long poll did, in any way, and stopped for it. */
-  async #lookForCancel(): Promise<void> {
-    const { cancel_requested: isCancelled, state, no_return_attempt: noReturnAttempt } = this.#run;
-    const mayBeOutdated = isCancelled === false && !this.#cancel && !this.#superseded && !isFinal(state) && noReturnAttempt !== this.attempt;
-    if (!mayBeOutdated) return;
-    try {
-      await this.get(false);
-    } catch (error) {
-      if (isTemporary(error)) throw error; // the end reports any other
     }
   }
 

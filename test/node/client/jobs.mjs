@@ -105,18 +105,15 @@ describe("jobs", { concurrency: true }, () => {
     const { c, held, alice } = await begin(t);
     const stalled = (url, init) => (url.includes("wait=") ? once(init.signal, "abort").then(() => Promise.reject(new Error("aborted"))) : fetch(url, init));
     const slow = createPublisher({ ...service, fetch: stalled });
-    const ways = { own: (run) => run.get(), publisher: ({ id }) => publisher.getRun(c, id), viewer: ({ id }) => alice.get(id) };
-    for (const [way, read] of Object.entries(ways)) {
-      for (const outcome of [undefined, { error: "stopped" }]) {
-        const run = await held(slow.startRun(c, { timeout: "1h" }));
-        await alice.cancel(run.id);
-        assert.equal((await read(run)).cancelRequested, true);
-        assert.deepEqual([run.signal.aborted, await run.end(outcome)], [way === "own", "cancelled"], way);
-      }
+    for (const outcome of [undefined, { error: "stopped" }]) {
+      const run = await held(slow.startRun(c, { timeout: "1h" }));
+      await alice.cancel(run.id);
+      assert.equal((await run.get()).cancelRequested, true);
+      assert.deepEqual([run.signal.aborted, await run.end(outcome)], [true, "cancelled"]);
     }
     const finished = await held(slow.startRun(c, { timeout: "1h" }));
     await alice.cancel(finished.id);
-    assert.equal(await finished.end({ state: "completed" }), "completed");
+    assert.equal(await finished.end(), "completed");
   });
 
   test("an end is no error after the server has ended the run for a cancel", MAY_HANG, async (t) => {
