@@ -19,9 +19,11 @@ import (
 )
 
 // The followers copy a restored stream from its leader afterwards. The backup is large, so
-// that this outlasts the restore's other steps.
+// that this outlasts the restore's other steps. A route's pings wait behind that data, so on a
+// crowded machine the nodes would drop their routes.
+//
+//test:group stress
 func TestRestoredDataSurvivesLossOfLeader(t *testing.T) {
-	t.Parallel()
 	const statuses, conversations = 200_000, 25
 	one := startStatuswire(t)
 	service, err := jetstream.New(connectAs(t, one, "service"), jetstream.WithPublishAsyncMaxPending(500), jetstream.WithPublishAsyncTimeout(testkit.WaitLimit))

@@ -356,7 +356,8 @@ describe("turns", { concurrency: 4 }, () => {
     assert.ok((await room.stored()).length < 200_000, "5.4 MB of snapshots take more than 200 kB");
   });
 
-  test("screenshots reach an agent whose state holds its messages, in every later turn", MAY_HANG, async (t) => {
+  // Eight turns copy megabytes many times, beside the other tests of this process.
+  test("screenshots reach an agent whose state holds its messages, in every later turn", { timeout: 5 * MAY_HANG.timeout }, async (t) => {
     const room = await Room.create(t);
     const tab = await room.connected("alice");
     const images = [];

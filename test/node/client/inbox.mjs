@@ -69,38 +69,38 @@ const hasText = (c) => ({ timeline, latest, runs, run, turns }) =>
   timeline.statuses.some(({ text }) => text === `in ${c}`) && latest.latest.tool?.text === `in ${c}` && runs.runs.length === 1 && run.run?.parts.answer?.startsWith(c) && !turns.isLoading;
 const isLive = (values) => ["timeline", "latest", "runs", "run", "turns"].every((name) => values[name].state === "live");
 
-describe("an inbox", { concurrency: true }, () => {
-  let server;
-  let service;
-  let publish;
-  before(async () => {
-    server = await Server.start();
-    [service, publish] = [await server.service(), await server.publisher()];
-  });
-  after(() => server.close());
+let server;
+let service;
+let publish;
+before(async () => {
+  server = await Server.start();
+  [service, publish] = [await server.service(), await server.publisher()];
+});
+after(() => server.close());
 
-  /** A page of a new user. `limited` has the limits that the server refused it for. */
-  async function open(t, Socket = WebSocket, servers = server.ws) {
-    const { user, token } = await server.newUser();
-    const limited = [];
-    class Watched extends WebSocket {
-      constructor(url) {
-        super(url);
-        this.on("message", (data) => limited.push(...(Buffer.from(data).toString().match(/\[too_many_\w+/g) ?? [])));
-      }
+/** A page of a new user. `limited` has the limits that the server refused it for. */
+async function open(t, Socket = WebSocket, servers = server.ws) {
+  const { user, token } = await server.newUser();
+  const limited = [];
+  class Watched extends WebSocket {
+    constructor(url) {
+      super(url);
+      this.on("message", (data) => limited.push(...(Buffer.from(data).toString().match(/\[too_many_\w+/g) ?? [])));
     }
-    const site = new Site({ servers, token, WebSocket: Socket === WebSocket ? Watched : Socket });
-    t.after(() => site.client.close());
-    return { user, token, site, limited };
   }
+  const site = new Site({ servers, token, WebSocket: Socket === WebSocket ? Watched : Socket });
+  t.after(() => site.client.close());
+  return { user, token, site, limited };
+}
 
-  async function fill(c) {
-    await publish(c, "tool", `in ${c}`);
-    const run = await startRun(service, c, "r");
-    await run.append("answer", c);
-    return run;
-  }
+async function fill(c) {
+  await publish(c, "tool", `in ${c}`);
+  const run = await startRun(service, c, "r");
+  await run.append("answer", c);
+  return run;
+}
 
+describe("an inbox", { concurrency: true }, () => {
   for (const [pace, isPatient] of [["reading each", true], ["without waiting", false]]) {
     test(`100 clicks through 20 conversations, ${pace}, meet no limit and leave no presence behind`, patience, async (t) => {
       const { user, token, site, limited } = await open(t);
@@ -161,12 +161,12 @@ describe("an inbox", { concurrency: true }, () => {
     const c = await server.newConversation(user);
     await fill(c);
     await site.client.connected;
-    const raw = new WebSocket(server.ws);
+    const first = await site.client.conversation(c).subscribe(["info"]); // the first change is free
+    const [others, token] = [await server.newConversations(user, 32), await server.sign(user, 600)];
+    const raw = new WebSocket(server.ws); // last, because the server allows only seconds for the login
     t.after(() => raw.close());
     await new Promise((resolve) => raw.once("message", resolve));
-    const first = await site.client.conversation(c).subscribe(["info"]); // the first change is free
-    const others = await server.newConversations(user, 32);
-    raw.send(`CONNECT {"auth_token":"${await server.sign(user, 600)}"}\r\n${others.map((id, i) => `SUB presence.${id} ${i}\r\n`).join("")}PING\r\n`);
+    raw.send(`CONNECT {"auth_token":"${token}"}\r\n${others.map((id, i) => `SUB presence.${id} ${i}\r\n`).join("")}PING\r\n`);
     await until(async () => (await site.client.conversation(others.at(-1)).join()).members.length > 0, "the other connection to subscribe");
     await sleep(300); // a later change is not part of the first one
     raw.send(others.map((_, i) => `UNSUB ${i}\r\n`).join(""));
@@ -174,32 +174,6 @@ describe("an inbox", { concurrency: true }, () => {
     await show(site, c).reaches((values) => hasText(c)(values) && values.timeline.reason?.limit === "subscription_changes" && values.runs.state === "waiting");
     first.unsubscribe();
   });
-
-  for (const [name, Socket] of Object.entries({ ...transports, polling: httpFallback({ WebSocket: Blocked, patienceMillis: 2_000 }) })) {
-    test(`over ${name}, the sidebar has titles, previews and open runs`, patience, async (t) => {
-      const { user, site } = await open(t, Socket, name === "polling" ? (await startProxy(t, server.port, { holdsBack: true })).ws : server.ws);
-      const c = await server.newConversation(user, "--title", "Refund");
-      await publish(c, "error", "an old error");
-      const sidebar = conversationsOf(site, ["error"]);
-      t.after(sidebar.subscribe(() => {}));
-      const shows = (preview, runs) => {
-        const isThere = () => isDeepStrictEqual({ ...sidebar.get().conversations[0], status: undefined }, { id: c, status: undefined, title: "Refund", preview, runs });
-        return until(isThere, () => `${preview}; there is ${JSON.stringify(sidebar.get())}`);
-      };
-      await shows("an old error", []);
-      const [{ status }] = sidebar.get().conversations;
-      const worker = await startRun(service, c, "r", { title: "Reply" });
-      const run = { id: "r", state: "running", title: "Reply", canControl: true };
-      for (const text of ["Dear", " customer"]) await worker.append("answer", text);
-      await shows("Dear customer", [run]);
-      await worker.ask("q", "Send it?");
-      await publish(c, "tool", "after the question");
-      await shows("Send it?", [{ ...run, state: "waiting" }]);
-      await worker.end("cancelled");
-      await shows("after the question", []);
-      assert.equal(sidebar.get().conversations[0].status, status);
-    });
-  }
 
   for (const [name, Socket] of Object.entries(transports)) {
     test(`over ${name}, hooks wait for a conversation that comes much later`, patience, async (t) => {
@@ -244,6 +218,35 @@ describe("an inbox", { concurrency: true }, () => {
         }
         reloaded.leave();
       }
+    });
+  }
+});
+
+// The proxy runs in this process. Beside the clicks above, it can be slower than the client's timeouts.
+describe("a sidebar", { concurrency: true }, () => {
+  for (const [name, Socket] of Object.entries({ ...transports, polling: httpFallback({ WebSocket: Blocked, patienceMillis: 2_000 }) })) {
+    test(`over ${name}, the sidebar has titles, previews and open runs`, patience, async (t) => {
+      const { user, site } = await open(t, Socket, name === "polling" ? (await startProxy(t, server.port, { holdsBack: true })).ws : server.ws);
+      const c = await server.newConversation(user, "--title", "Refund");
+      await publish(c, "error", "an old error");
+      const sidebar = conversationsOf(site, ["error"]);
+      t.after(sidebar.subscribe(() => {}));
+      const shows = (preview, runs) => {
+        const isThere = () => isDeepStrictEqual({ ...sidebar.get().conversations[0], status: undefined }, { id: c, status: undefined, title: "Refund", preview, runs });
+        return until(isThere, () => `${preview}; there is ${JSON.stringify(sidebar.get())}`);
+      };
+      await shows("an old error", []);
+      const [{ status }] = sidebar.get().conversations;
+      const worker = await startRun(service, c, "r", { title: "Reply" });
+      const run = { id: "r", state: "running", title: "Reply", canControl: true };
+      for (const text of ["Dear", " customer"]) await worker.append("answer", text);
+      await shows("Dear customer", [run]);
+      await worker.ask("q", "Send it?");
+      await publish(c, "tool", "after the question");
+      await shows("Send it?", [{ ...run, state: "waiting" }]);
+      await worker.end("cancelled");
+      await shows("after the question", []);
+      assert.equal(sidebar.get().conversations[0].status, status);
     });
   }
 });
