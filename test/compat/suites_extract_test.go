@@ -27,7 +27,7 @@ import (
 //
 // The package uses the current public packages, and the release's own internal ones. No change to
 // the current internal packages can therefore break it. A function in testdata/helpers/DIRECTORY
-// replaces a released helper that passes internal types to a public package.
+// replaces the released helper of the same name, and its comment says why.
 func (r *release) extractTests(t *testing.T, module, dir string, files []string) map[string][]string {
 	positions := token.NewFileSet()
 	sources := parseExternalTests(t, positions, filepath.Join(r.Source(t), dir))
@@ -106,12 +106,16 @@ func parseExternalTests(t *testing.T, positions *token.FileSet, dir string) map[
 	return files
 }
 
-// functionName returns "" for a method, or for what is not a function.
+// functionName returns NAME for a function, (RECEIVER).NAME for a method, and otherwise "".
 func functionName(decl ast.Decl) string {
-	if f, ok := decl.(*ast.FuncDecl); ok && f.Recv == nil {
+	f, ok := decl.(*ast.FuncDecl)
+	switch {
+	case !ok:
+		return ""
+	case f.Recv == nil:
 		return f.Name.Name
 	}
-	return ""
+	return "(" + types.ExprString(f.Recv.List[0].Type) + ")." + f.Name.Name
 }
 
 // names holds what code refers to. "x" is declared in the package, "x." may be an import, and ".x"

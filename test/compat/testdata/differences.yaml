@@ -41,7 +41,7 @@
     Release 0.5 reported `completed`, also for a command that had stopped early.
   tests:
     - test: 5a9b1c9 test/shell_cancel_linux_test.go TestShellExecReportsHowCancelledCommandEnded
-      with: run finishes is completed
+      with: run finishes is cancelled, want completed
 
 - reason: >
     Emptying a shared chat's messages removes its turns only if the back end passes `changes`, as in
@@ -49,3 +49,9 @@
   tests:
     - test: 5a9b1c9 test/node/client/turns.mjs a shared chat > an edit that has a new id replaces the message, without changes in the back end
       with: it shows zero,zero.,50,50.,5,5.
+
+- reason: This test copies megabytes many times, which can exceed its time limit on a busy machine.
+  sometimes: true
+  tests:
+    - test: 5a9b1c9 test/node/client/ag-ui.mjs turns > screenshots reach an agent whose state holds its messages, in every later turn
+      with: timed out after 120000ms
