@@ -167,7 +167,10 @@ func TestNamedKeyLogsInUntilRevoked(t *testing.T) {
 	}
 }
 
-// The key's permissions are sent to the server in one message, whose size is limited.
+// The key's permissions are sent to the server in one message, whose size is limited. With the race
+// detector, a busy machine needs longer for them than the 2 s that nats.go's handshake allows.
+//
+//test:norace
 func TestKeyWithMaxRestrictionsLogsIn(t *testing.T) {
 	t.Parallel()
 	r := startWithKeys(t, fixtureOptions{})

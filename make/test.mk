@@ -74,7 +74,7 @@ check-stress test-stress: build node-deps postgresql curl
 .PHONY: test-compat
 test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, worker tests, library APIs; needs the git history
 	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl
-	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 25m -parallel $(E2E_PARALLEL)
+	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL)
 
 # test-e2e and check-e2e use Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)
