@@ -356,47 +356,6 @@ describe("turns", { concurrency: 4 }, () => {
     assert.ok((await room.stored()).length < 200_000, "5.4 MB of snapshots take more than 200 kB");
   });
 
-  // Eight turns copy megabytes many times, beside the other tests of this process.
-  test("screenshots reach an agent whose state holds its messages, in every later turn", { timeout: 5 * MAY_HANG.timeout }, async (t) => {
-    const room = await Room.create(t);
-    const tab = await room.connected("alice");
-    const images = [];
-    const imagesIn = ({ messages, state }) => [
-      messages.flatMap(({ content: parts }) => parts[0].source?.value ?? []),
-      state.messages.flatMap(({ content: parts }) => parts[0].url?.replace("data:image/png;base64,", "") ?? []),
-    ];
-    // As LangGraph does, it keeps the messages in the model's format, and ends with both snapshots.
-    const turn = async (id, value) => {
-      const number = room.calls.length + 1;
-      tab.addMessage({ id, role: "user", content: value ? [{ type: "image", source: { type: "data", value, mimeType: "image/png" } }] : id });
-      const done = tab.runAgent();
-      const { emit, request } = await room.call(number);
-      const messages = [...request.input.messages, { id: `a-${id}`, role: "assistant", content: "seen" }];
-      const own = messages.map(({ content: parts }) => ({ content: parts[0].source ? [{ url: `data:image/png;base64,${parts[0].source.value}` }] : parts }));
-      emit({ type: "STATE_SNAPSHOT", snapshot: { messages: own.slice(0, -1) } }, text(`a-${id}`, "seen"));
-      emit({ type: "STATE_DELTA", delta: [{ op: "replace", path: "/messages", value: own }] }, { type: "MESSAGES_SNAPSHOT", messages }, finished);
-      await done;
-      assert.equal((await room.states())[0], "completed");
-      return request.input;
-    };
-    for (const id of ["one", "two", "three"]) {
-      images.push(randomBytes(850_000).toString("base64"));
-      await turn(id, images.at(-1));
-      assert.ok(isDeepStrictEqual(imagesIn(await turn(`after-${id}`)), [images, images]), "the agent gets every image");
-    }
-    const late = await room.tab("bob");
-    const request = t.mock.method(late.client, "request");
-    await late.connectAgent();
-    assert.ok(isDeepStrictEqual(imagesIn(late), [images, images]), "a new tab has every image");
-    assert.equal(new Set(JSON.stringify(request.mock.calls.map((one) => one.arguments)).match(/chat-[0-9a-f]{32}/g)).size, 1, "it downloads them with one turn, and not six");
-
-    tab.addMessage({ id: "huge", role: "user", content: "x".repeat(1_000_000) });
-    await tab.runAgent().catch(() => {}); // the back end's refusal and the failed turn race
-    await eventually(() => !tab.isRunning && tab.messages.at(-1).id === "a-after-three");
-    assert.match(tab.events.at(-1).message, /runs\.text/);
-    assert.ok(isDeepStrictEqual(imagesIn(await turn("last")), [images, images]), "the thread goes on without the message that did not fit");
-  });
-
   for (const controllers of [undefined, ["alice"]]) {
     const askingFor = (responseSchema) => [...asking.slice(0, -1), { ...finished, outcome: { type: "interrupt", interrupts: [{ ...interrupt, responseSchema }] } }];
     const waiting = async (room) => (await publisher.listRuns(room.id, { states: ["waiting"] })).runs[0]?.id;
@@ -515,6 +474,47 @@ describe("turns", { concurrency: 4 }, () => {
     await run.end();
     assert.deepEqual((await room.agree([await room.connected("alice")], "Hi|Hello, world")).state, { step: 7 });
   });
+});
+
+// It runs alone: copying megabytes blocks this process for longer than an approval run waits for its turn.
+test("screenshots reach an agent whose state holds its messages, in every later turn", MAY_HANG, async (t) => {
+  const room = await Room.create(t);
+  const tab = await room.connected("alice");
+  const images = [];
+  const imagesIn = ({ messages, state }) => [
+    messages.flatMap(({ content: parts }) => parts[0].source?.value ?? []),
+    state.messages.flatMap(({ content: parts }) => parts[0].url?.replace("data:image/png;base64,", "") ?? []),
+  ];
+  // As LangGraph does, it keeps the messages in the model's format, and ends with both snapshots.
+  const turn = async (id, value) => {
+    const number = room.calls.length + 1;
+    tab.addMessage({ id, role: "user", content: value ? [{ type: "image", source: { type: "data", value, mimeType: "image/png" } }] : id });
+    const done = tab.runAgent();
+    const { emit, request } = await room.call(number);
+    const messages = [...request.input.messages, { id: `a-${id}`, role: "assistant", content: "seen" }];
+    const own = messages.map(({ content: parts }) => ({ content: parts[0].source ? [{ url: `data:image/png;base64,${parts[0].source.value}` }] : parts }));
+    emit({ type: "STATE_SNAPSHOT", snapshot: { messages: own.slice(0, -1) } }, text(`a-${id}`, "seen"));
+    emit({ type: "STATE_DELTA", delta: [{ op: "replace", path: "/messages", value: own }] }, { type: "MESSAGES_SNAPSHOT", messages }, finished);
+    await done;
+    assert.equal((await room.states())[0], "completed");
+    return request.input;
+  };
+  for (const id of ["one", "two", "three"]) {
+    images.push(randomBytes(850_000).toString("base64"));
+    await turn(id, images.at(-1));
+    assert.ok(isDeepStrictEqual(imagesIn(await turn(`after-${id}`)), [images, images]), "the agent gets every image");
+  }
+  const late = await room.tab("bob");
+  const request = t.mock.method(late.client, "request");
+  await late.connectAgent();
+  assert.ok(isDeepStrictEqual(imagesIn(late), [images, images]), "a new tab has every image");
+  assert.equal(new Set(JSON.stringify(request.mock.calls.map((one) => one.arguments)).match(/chat-[0-9a-f]{32}/g)).size, 1, "it downloads them with one turn, and not six");
+
+  tab.addMessage({ id: "huge", role: "user", content: "x".repeat(1_000_000) });
+  await tab.runAgent().catch(() => {}); // the back end's refusal and the failed turn race
+  await eventually(() => !tab.isRunning && tab.messages.at(-1).id === "a-after-three");
+  assert.match(tab.events.at(-1).message, /runs\.text/);
+  assert.ok(isDeepStrictEqual(imagesIn(await turn("last")), [images, images]), "the thread goes on without the message that did not fit");
 });
 
 test("the how-to, with an agent that sends server-sent events", MAY_HANG, async (t) => {
