@@ -146,7 +146,10 @@ func TestFirstTriesThatTimeOutAreNotRetriedBeforeLaterEvents(t *testing.T) {
 			hang(w, r, run, earlier)
 		}
 	})
-	s := open(t, startEngine(t), webhooks.Options{Timeout: 500 * time.Millisecond}, app.receiver())
+	// The first retries are due before the last first tries begin. With the other tests' delays of a few
+	// milliseconds, postponed retries would return faster than a busy machine can postpone them again.
+	opts := webhooks.Options{Timeout: time.Second, FirstRetry: 700 * time.Millisecond, MaxRetry: time.Minute}
+	s := open(t, startEngine(t), opts, app.receiver())
 	for i := range events {
 		s.enqueue(fmt.Sprint(i))
 	}
