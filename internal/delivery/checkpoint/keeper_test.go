@@ -133,27 +133,24 @@ func TestCrashLosesOnlyUnwrittenCheckpoints(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	store, k := s.startNode(checkpoint.Options{WriteEvery: 10 * time.Millisecond})
-	waitWritten := func(what string) {
+	write := func(what string, change func()) {
 		t.Helper()
-		before := k.Stats().Written
+		before := k.Stats().Written // the write can be over by the time change returns
+		change()
 		testkit.Eventually(t, what+" is written", func() bool { return k.Stats().Written > before })
 	}
 	a, b := mustOpen(t, store, key("alice", "1")), mustOpen(t, store, key("alice", "2"))
-	setSequence(a, engineSubject(1), 5)
-	waitWritten("a checkpoint")
-	setSequence(b, engineSubject(1), 6)
-	setSequence(b, engineSubject(2), 6)
-	waitWritten("another one")
-	setSequence(a, engineSubject(1), 7)
-	waitWritten("the first one again")
-	b.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
-	waitWritten("a deleted subject")
+	write("a checkpoint", func() { setSequence(a, engineSubject(1), 5) })
+	write("another one", func() { setSequence(b, engineSubject(1), 6) })
+	write("its second subject", func() { setSequence(b, engineSubject(2), 6) })
+	write("the first one again", func() { setSequence(a, engineSubject(1), 7) })
+	write("a deleted subject", func() { b.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}}) })
 	c := mustOpen(t, store, key("alice", "3"))
-	setSequence(c, engineSubject(1), 5)
-	waitWritten("a third")
-	c.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
-	c.Close()
-	waitWritten("an empty record")
+	write("a third", func() { setSequence(c, engineSubject(1), 5) })
+	write("an empty record", func() {
+		c.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}})
+		c.Close()
+	})
 	testkit.Eventually(t, "the key is dropped", func() bool { return store.Stats().Keys == 2 })
 
 	// Start the next process without stopping this one, as after a crash.
