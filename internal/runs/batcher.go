@@ -31,7 +31,8 @@ const (
 
 // batcher writes the journal and its checkpoints.
 type batcher struct {
-	*table
+	*term
+	table    *table
 	storage  *storage
 	pipeline *pipeline
 	running  sync.WaitGroup
@@ -80,8 +81,8 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 		}
 	}
 	active := b.active()
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.table.mu.Lock()
+	defer b.table.mu.Unlock()
 	b.dirty = b.dirty || len(entries) > 0
 	for _, f := range batch {
 		if f.run.awaitingJournal--; !active {
@@ -89,7 +90,7 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 		}
 		b.pipeline.finish(f, f.response)
 	}
-	switch streaming := len(b.busy); {
+	switch streaming := len(b.table.busy); {
 	case streaming >= crowdedRuns && len(entries) >= crowdedBatch:
 		window = crowdedWindow
 	case streaming >= batchingRuns:
@@ -99,8 +100,8 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 }
 
 func (b *batcher) nextBatch() (batch []*pendingStatus, entries []journal.Entry, more bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.table.mu.Lock()
+	defer b.table.mu.Unlock()
 	batch, b.pipeline.waiting = b.pipeline.waiting, nil
 	size := 0
 	entries = make([]journal.Entry, 0, min(len(batch), batchBytes/journal.EntryOverhead))
@@ -117,7 +118,7 @@ func (b *batcher) nextBatch() (batch []*pendingStatus, entries []journal.Entry, 
 	return batch, entries, false
 }
 
-// startCheckpoint starts a checkpoint in the background if one is due. The caller must hold mu.
+// startCheckpoint starts a checkpoint in the background if one is due. The caller must hold table.mu.
 func (b *batcher) startCheckpoint(now time.Time) {
 	if !b.dirty || b.checkpointing || now.Sub(b.checkpointedAt) < checkpointInterval {
 		return
@@ -125,8 +126,8 @@ func (b *batcher) startCheckpoint(now time.Time) {
 	b.dirty, b.checkpointing = false, true
 	b.running.Go(func() {
 		_ = b.checkpoint() // a failure has ended the term
-		b.mu.Lock()
-		defer b.mu.Unlock()
+		b.table.mu.Lock()
+		defer b.table.mu.Unlock()
 		b.checkpointing, b.checkpointedAt = false, time.Now()
 	})
 }
@@ -137,9 +138,9 @@ func (b *batcher) checkpoint() error {
 	b.writeMu.Lock()
 	upTo := b.last
 	b.writeMu.Unlock()
-	b.mu.Lock()
-	busy := slices.Collect(maps.Keys(b.busy))
-	b.mu.Unlock()
+	b.table.mu.Lock()
+	busy := slices.Collect(maps.Keys(b.table.busy))
+	b.table.mu.Unlock()
 	_ = journal.InParallel(busy, func(r *run) error {
 		r.writeMu.Lock()
 		defer r.writeMu.Unlock()

@@ -34,7 +34,7 @@ func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status
 
 // UsesAttempts reports whether the run exists and was started with an attempt.
 func (s *Service) UsesAttempts(ctx context.Context, c status.ConversationID, run string) (bool, *status.Error) {
-	if o := s.owner.Load(); o != nil && o.hasAttempt(c, run) {
+	if o := s.owner.Load(); o != nil && o.table.hasAttempt(c, run) {
 		return true, nil
 	}
 	rec, _, statusErr := s.readRecord(ctx, c, run)

@@ -67,12 +67,12 @@ func (s *sweeper) deleteAll(ctx context.Context, c status.ConversationID) error 
 }
 
 func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationID) (inJournal bool, err error) {
-	s.deleteMu.Lock() // no run can start between the check and the deletion
-	defer s.deleteMu.Unlock()
-	s.mu.Lock()
-	all := s.catalog.Of(c)
-	inJournal = slices.ContainsFunc(all, func(e *catalog.Entry) bool { return s.loaded[e] != nil })
-	s.mu.Unlock()
+	s.table.deleteMu.Lock() // no run can start between the check and the deletion
+	defer s.table.deleteMu.Unlock()
+	s.table.mu.Lock()
+	all := s.table.catalog.Of(c)
+	inJournal = slices.ContainsFunc(all, func(e *catalog.Entry) bool { return s.table.loaded[e] != nil })
+	s.table.mu.Unlock()
 	if len(all) > 0 {
 		if reused, err := s.deps.isReused(ctx, c); err != nil || reused {
 			return false, err

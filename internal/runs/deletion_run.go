@@ -45,8 +45,8 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
 		return deletedRun{}, err
 	}
-	s.deleteMu.Lock()
-	defer s.deleteMu.Unlock()
+	s.table.deleteMu.Lock()
+	defer s.table.deleteMu.Unlock()
 	reply, root := deletedRun{ID: id, Conversation: c}, entries[len(entries)-1]
 	var events []*state.Record
 	for _, e := range entries {
@@ -61,8 +61,8 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 	replace := func(e *catalog.Entry) {
 		keepsParent := e == root && e.Parent() != nil
 		s.writer.remove(e)
-		records[e] = new(records[e].AsTombstone(keepsParent, s.catalog.StartTime(time.Now())))
-		s.catalog.Add(catalog.NewEntry(records[e], 0))
+		records[e] = new(records[e].AsTombstone(keepsParent, s.table.catalog.StartTime(time.Now())))
+		s.table.catalog.Add(catalog.NewEntry(records[e], 0))
 	}
 	return reply, s.delete(entries, replace, func() error {
 		// Viewers get the run again after the event, so it must have left memory by then.
@@ -81,12 +81,12 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 
 // removeTombstone frees the id of a deleted run.
 func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
-	s.deleteMu.Lock()
-	defer s.deleteMu.Unlock()
-	s.mu.Lock()
-	e := s.catalog.Lookup(c, id)
+	s.table.deleteMu.Lock()
+	defer s.table.deleteMu.Unlock()
+	s.table.mu.Lock()
+	e := s.table.catalog.Lookup(c, id)
 	removable := e != nil && e.Tombstone && !e.Deleting
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if !removable {
 		return nil
 	}
@@ -95,11 +95,11 @@ func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
 
 // freeze returns the steps of an ended run, followed by the run, and keeps them from changing.
 func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, error) {
-	s.deleteMu.Lock() // waits for the starts in progress
-	defer s.deleteMu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e := s.catalog.Lookup(c, id)
+	s.table.deleteMu.Lock() // waits for the starts in progress
+	defer s.table.deleteMu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	e := s.table.catalog.Lookup(c, id)
 	switch {
 	case e == nil || e.Tombstone:
 		return nil, state.NotFoundError(id)
@@ -107,7 +107,7 @@ func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, 
 		return nil, status.ErrRunOpen.Withf("run %q is open: end it before you delete it", id)
 	case e.HasOpenSteps():
 		return nil, status.ErrRunOpen.Withf("run %q has open steps: end them before you delete it", id)
-	case s.awaitsSteps(e): // its last event is about to be published
+	case s.table.awaitsSteps(e): // its last event is about to be published
 		return nil, errUnavailable
 	}
 	entries := append(slices.Clone(e.Steps()), e)
@@ -121,8 +121,8 @@ func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, 
 }
 
 func (s *sweeper) unfreeze(entries []*catalog.Entry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	for _, e := range entries {
 		e.Deleting = false
 	}
@@ -139,14 +139,14 @@ func deletingError(id string) *status.Error {
 func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) (map[*catalog.Entry]*state.Record, error) {
 	records := map[*catalog.Entry]*state.Record{}
 	err := journal.InParallel(entries, func(e *catalog.Entry) error {
-		r, err := s.load(ctx, e)
+		r, err := s.table.load(ctx, e)
 		if err != nil {
 			return err
 		}
 		r.writeMu.Lock()
 		defer r.writeMu.Unlock()
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.table.mu.Lock()
+		defer s.table.mu.Unlock()
 		records[e] = new(r.rec.Removed(time.Now()))
 		return nil
 	})
@@ -186,8 +186,8 @@ func (s *sweeper) publishDeletion(rec *state.Record) error {
 		return err
 	}
 	seq, err := s.store.PublishAndWait(ctx, m)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lastSeq = max(s.lastSeq, seq) // a new run with the same id begins after it
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	s.table.lastSeq = max(s.table.lastSeq, seq) // a new run with the same id begins after it
 	return err
 }

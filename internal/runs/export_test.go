@@ -27,18 +27,18 @@ func (s *Service) Recovered() bool {
 // Elapse lets time pass for timeouts and for ended runs in memory.
 func (s *Service) Elapse(d time.Duration) {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.clock.Elapsed += d
-	o.archive(time.Now().Add(d))
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	o.table.clock.Elapsed += d
+	o.table.archive(time.Now().Add(d))
 }
 
 // ShortenQueueTimeout makes a queued run time out soon. Elapse does not affect that timeout.
 func (s *Service) ShortenQueueTimeout(c status.ConversationID, run string) {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if r := o.loaded[o.catalog.Lookup(c, run)]; r != nil {
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	if r := o.table.loaded[o.table.catalog.Lookup(c, run)]; r != nil {
 		rec := r.rec
 		rec.QueueTimeout = "100ms"
 		r.timer.SetTimeout(&rec)
@@ -48,8 +48,8 @@ func (s *Service) ShortenQueueTimeout(c status.ConversationID, run string) {
 // PostponeCheckpoints leaves the text of this term in the journal.
 func (s *Service) PostponeCheckpoints() {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
 	o.batcher.checkpointedAt = time.Now().Add(time.Hour)
 }
 
@@ -59,9 +59,9 @@ func (s *Service) Checkpoint() error { return s.owner.Load().batcher.checkpoint(
 // AwaitsWatermark reports whether the watermark lies before a sequence of STATUS.
 func (s *Service) AwaitsWatermark(seq uint64) bool {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.watermark < seq
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	return o.table.watermark < seq
 }
 
 // MoveWatermark moves the watermark to the end of STATUS.
@@ -73,9 +73,9 @@ const WatermarkLag = minWatermarkLag
 // Announced reports whether the term has told the nodes that any run may have changed.
 func (s *Service) Announced() bool {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.announced
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	return o.table.announced
 }
 
 // HoldTextReads delays the reads of whole texts until resume is called.
@@ -95,17 +95,17 @@ func (s *Service) HoldJournal() (resume func()) {
 // Victims counts the runs that an eviction would take now.
 func (s *Service) Victims() int {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.catalog.Victims(time.Now()))
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	return len(o.table.catalog.Victims(time.Now()))
 }
 
 // HoldWrites delays the run's writes to RUNS until resume is called.
 func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()) {
 	o := s.owner.Load()
-	o.mu.Lock()
-	r := o.loaded[o.catalog.Lookup(c, run)]
-	o.mu.Unlock()
+	o.table.mu.Lock()
+	r := o.table.loaded[o.table.catalog.Lookup(c, run)]
+	o.table.mu.Unlock()
 	r.writeMu.Lock()
 	return r.writeMu.Unlock
 }
@@ -113,17 +113,17 @@ func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()
 // InMemory counts the runs whose records are in memory.
 func (s *Service) InMemory() int {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.loaded)
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	return len(o.table.loaded)
 }
 
 // ScopedID returns the message id under which a run stores a status of the category engine.
 func (s *Service) ScopedID(c status.ConversationID, run, id string) string {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return string(c) + ".engine" + o.loaded[o.catalog.Lookup(c, run)].scope + "." + id
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	return string(c) + ".engine" + o.table.loaded[o.table.catalog.Lookup(c, run)].scope + "." + id
 }
 
 // Settle waits until both streams have processed what was sent on these connections.
@@ -138,24 +138,24 @@ const AckTimeout = ackTimeout
 // LoseAcknowledgements makes the owner ignore the acknowledgements that it is waiting for.
 func (s *Service) LoseAcknowledgements() {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
 	clear(o.pipeline.pending)
 }
 
 // AssumeRetention replaces the owner's copy of the age limit of STATUS, until it reads it again.
 func (s *Service) AssumeRetention(maxAge time.Duration) {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.catalog.StatusMaxAge = maxAge
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	o.table.catalog.StatusMaxAge = maxAge
 }
 
 // InFlight returns the bytes of the statuses that wait for storage, and their limit.
 func (s *Service) InFlight() (bytes, limit int) {
 	o := s.owner.Load()
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
 	return o.pipeline.inFlightBytes, maxInFlightBytes
 }
 
@@ -176,9 +176,9 @@ func (s *Service) AcceptLost() error {
 // FailWrites makes RUNS reject this term's writes of records and journal entries.
 func (s *Service) FailWrites() {
 	o := s.owner.Load()
-	o.mu.Lock()
-	all := slices.Collect(maps.Values(o.loaded))
-	o.mu.Unlock()
+	o.table.mu.Lock()
+	all := slices.Collect(maps.Values(o.table.loaded))
+	o.table.mu.Unlock()
 	for _, r := range all {
 		r.writeMu.Lock()
 		r.stateSeq++

@@ -113,7 +113,7 @@ func (f *forwarded) shed(queue *nats.Subscription, s *submission) *status.Error 
 		f.overloadLoggedAt = time.Now()
 		f.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some", "conversation", string(s.c))
 	}
-	f.heardRejected(s.c, s.fields)
+	f.table.heardRejected(s.c, s.fields)
 	return errOverloaded
 }
 

@@ -29,7 +29,8 @@ var errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_e
 
 // intake checks the statuses that name a run, and passes those of open runs to the pipeline.
 type intake struct {
-	*table
+	*term
+	table    *table
 	pipeline *pipeline
 	writer   *writer
 	relay    *relay
@@ -37,12 +38,12 @@ type intake struct {
 
 // submit is Service.Submit on the owner.
 func (in *intake) submit(s *submission) (bool, *status.Error) {
-	in.mu.Lock()
-	defer in.mu.Unlock()
+	in.table.mu.Lock()
+	defer in.table.mu.Unlock()
 	e, r := in.awaitRun(s.c, s.fields.Run)
 	if e == nil || !e.State.Ended() {
 		for _, id := range s.claims {
-			if in.catalog.Lookup(s.c, id) != nil {
+			if in.table.catalog.Lookup(s.c, id) != nil {
 				return false, errReserved
 			}
 		}
@@ -67,7 +68,7 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 	}
 	d, statusErr := text.Parse(s.cat, s.fields, id, m.Data, r.rec.Replace)
 	f := &pendingStatus{Delta: d, attempt: r.rec.LaterAttempt(), reply: m.Reply, sent: time.Now()}
-	in.recordHeartbeat(r, f.sent)
+	in.table.recordHeartbeat(r, f.sent)
 	switch seq, reused := r.text.RetryOf(&f.Delta); {
 	case seq != 0:
 		in.pipeline.replyAfterJournal(r, f, journal.DuplicateAck(seq))
@@ -106,7 +107,7 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 	if id != "" {
 		m.Header[status.HeaderMsgID] = []string{id}
 	}
-	in.reserve(r, &f.Delta)
+	in.table.reserve(r, &f.Delta)
 	in.pipeline.send(r, f, m)
 	if r.rec.Queued && r.rec.IsTakenByStatus(f.Part != "", r.Family()) {
 		r.written = true
@@ -116,22 +117,22 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 }
 
 // awaitRun returns the entry and the run, if any, once its text is loaded and it may send another
-// status. The caller must hold mu, which is released while waiting.
+// status. The caller must hold table.mu, which is released while waiting.
 func (in *intake) awaitRun(c status.ConversationID, id string) (*catalog.Entry, *run) {
 	for {
-		e := in.catalog.Lookup(c, id)
-		r := in.loaded[e]
+		e := in.table.catalog.Lookup(c, id)
+		r := in.table.loaded[e]
 		if r == nil || !r.unloaded && in.pipeline.hasRoom(r) || in.ctx.Err() != nil {
 			return e, r
 		}
 		unloaded := r.unloaded
-		in.mu.Unlock()
+		in.table.mu.Unlock()
 		if unloaded {
 			_ = in.writer.useText(r) // a failure has ended the term
 		} else {
 			pause.For(in.ctx.Done(), batchWindow)
 		}
-		in.mu.Lock()
+		in.table.mu.Lock()
 	}
 }
 
@@ -144,11 +145,11 @@ func (in *intake) checkLimits(r *run, f *pendingStatus) *status.Error {
 	case r.text.BytesWith(&f.Delta) > in.opts.TextBytes:
 		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.ID, in.opts.TextBytes)
 	}
-	return in.admit(r.Conversation, len(f.Text))
+	return in.table.admit(r.Conversation, len(f.Text))
 }
 
 // checkPart rejects a delta for a text part that its key may not extend. The caller must hold
-// mu.
+// table.mu.
 func (in *intake) checkPart(r *run, f *pendingStatus, key string) *status.Error {
 	for _, cat := range r.text.Parts[f.Part] {
 		if cat != f.Category && !in.deps.MayPublish(key, r.Conversation, f.Category, cat) {
@@ -158,7 +159,7 @@ func (in *intake) checkPart(r *run, f *pendingStatus, key string) *status.Error 
 	return nil
 }
 
-// canonical applies text.Text.Canonical. It does not modify m. The caller must hold mu.
+// canonical applies text.Text.Canonical. It does not modify m. The caller must hold table.mu.
 func (r *run) canonical(f *pendingStatus, fields status.RunFields, m *nats.Msg) *nats.Msg {
 	data, joined := r.text.Canonical(&f.Delta, fields, r.rec.Attempt, m.Data)
 	if data == nil {

@@ -13,7 +13,8 @@ import (
 
 // owner serves the runs for one term. Each of its parts uses only the ones above it.
 type owner struct {
-	*table
+	*term
+	table    *table
 	storage  *storage
 	pipeline *pipeline
 	batcher  *batcher
@@ -25,15 +26,16 @@ type owner struct {
 }
 
 func newOwner(s *Service) *owner {
-	t := newTable(newTerm(s))
-	o := &owner{table: t, storage: &storage{t, semaphore.NewWeighted(maxTextReads)}}
+	tm := newTerm(s)
+	t := newTable(tm)
+	o := &owner{term: tm, table: t, storage: &storage{tm, t, semaphore.NewWeighted(maxTextReads)}}
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
-	o.batcher = &batcher{table: t, storage: o.storage, pipeline: o.pipeline}
-	o.writer = &writer{t, o.storage, o.pipeline}
-	o.intake = &intake{t, o.pipeline, o.writer, &s.relay}
-	o.reader = &reader{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{table: t, storage: o.storage}}
-	o.sweeper = &sweeper{table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
-	o.marker = &watermarker{table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
+	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
+	o.writer = &writer{tm, t, o.storage, o.pipeline}
+	o.intake = &intake{tm, t, o.pipeline, o.writer, &s.relay}
+	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{term: tm, table: t, storage: o.storage}}
+	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
+	o.marker = &watermarker{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
 	return o
 }
 
@@ -42,7 +44,7 @@ func (o *owner) recover(first bool) error {
 	if err := o.pipeline.start(); err != nil {
 		return err
 	}
-	journalSeq, err := (&recovery{o.table, o.storage, o.writer}).recover(first)
+	journalSeq, err := (&recovery{o.term, o.table, o.storage, o.writer}).recover(first)
 	if err != nil {
 		return err
 	}
@@ -79,7 +81,7 @@ func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	case c.Request.Op == opDelete:
 		return o.sweeper.deleteRun(ctx, c.Conversation, c.Request.Run)
 	}
-	r, err := o.find(ctx, c)
+	r, err := o.table.find(ctx, c)
 	switch {
 	case err != nil:
 		return nil, err
@@ -109,30 +111,30 @@ func (o *owner) start(ctx context.Context, c call) (status.Run, error) {
 
 // tick starts the work that is due. Its goroutines exit when the term ends, at the latest.
 func (o *owner) tick() {
-	o.announceChanges()
+	o.table.announceChanges()
 	disrupted, contact := o.deps.Disruption()
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
 	now := time.Now()
-	o.clock.Advance(now, disrupted, contact)
-	for r := range o.busy {
+	o.table.clock.Advance(now, disrupted, contact)
+	for r := range o.table.busy {
 		if len(r.queue) > 0 {
 			o.pipeline.checkAckTimeout(r.queue[0], now)
 		}
 		if len(r.queue) == 0 && r.text.Drafts() == 0 && r.writeMu.TryLock() { // no write is in progress
 			r.writeMu.Unlock()
-			delete(o.busy, r)
+			delete(o.table.busy, r)
 		}
 	}
 	o.batcher.startCheckpoint(now)
 	o.marker.startMove(now)
 	o.writer.checkTimeouts()
-	o.startSilenceCheck(now)
-	o.archive(now)
+	o.table.startSilenceCheck(now)
+	o.table.archive(now)
 	o.reader.expirePages(now)
 	o.sweeper.startSweep(now)
-	if o.deps.Clustered && now.Sub(o.retentionReadAt) > time.Minute { // another node may change it
-		o.retentionReadAt = now
-		go func() { _, _ = o.readRetention() }()
+	if o.deps.Clustered && now.Sub(o.table.retentionReadAt) > time.Minute { // another node may change it
+		o.table.retentionReadAt = now
+		go func() { _, _ = o.table.readRetention() }()
 	}
 }

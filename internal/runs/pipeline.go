@@ -28,9 +28,10 @@ const (
 
 // pipeline follows each status of a run from its way to STATUS until its publisher has a reply.
 type pipeline struct {
-	*table
+	*term
+	table       *table
 	inbox       string        // subject prefix for acknowledgements
-	onFullChunk func(*run)    // called under mu
+	onFullChunk func(*run)    // called under table.mu
 	wake        chan struct{} // tells the batcher that statuses are waiting
 
 	// Guarded by table.mu.
@@ -56,7 +57,7 @@ type pendingStatus struct {
 }
 
 func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
-	return &pipeline{table: t, inbox: t.deps.Ingest.NewInbox() + ".", onFullChunk: onFullChunk, wake: make(chan struct{}, 1), pending: map[uint64]*pendingStatus{}}
+	return &pipeline{term: t.term, table: t, inbox: t.deps.Ingest.NewInbox() + ".", onFullChunk: onFullChunk, wake: make(chan struct{}, 1), pending: map[uint64]*pendingStatus{}}
 }
 
 func (p *pipeline) start() error {
@@ -72,7 +73,7 @@ func (p *pipeline) hasRoom(r *run) bool {
 	return n == 0 || n < maxInFlight && p.inFlightBytes < maxInFlightBytes
 }
 
-// track counts a status as in flight until finish. The caller must hold mu.
+// track counts a status as in flight until finish. The caller must hold table.mu.
 func (p *pipeline) track(f *pendingStatus) {
 	if f.tracked == 0 {
 		f.tracked = f.Size + statusOverhead
@@ -80,14 +81,14 @@ func (p *pipeline) track(f *pendingStatus) {
 	}
 }
 
-// send publishes to STATUS. The caller must hold mu, so that the queue has the same order as
+// send publishes to STATUS. The caller must hold table.mu, so that the queue has the same order as
 // the stream.
 func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
 	p.track(f)
 	p.token++
 	f.run, f.token = r, p.token
 	if len(r.queue) == 0 && !r.Deleted {
-		p.busy[r] = struct{}{}
+		p.table.busy[r] = struct{}{}
 	}
 	p.pending[f.token], r.queue = f, append(r.queue, f)
 	var digits [20]byte
@@ -99,7 +100,7 @@ func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
 
 // handleAck applies the statuses at the head of a run's queue, and replies to their publishers.
 // It runs in the read loop of Deps.Ingest, so no goroutine may wait for a reply while holding
-// mu.
+// table.mu.
 func (p *pipeline) handleAck(m *inproc.Msg) {
 	response := bytes.Clone(m.Data)
 	if len(response) == 0 { // no responders
@@ -107,8 +108,8 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	}
 	token, _ := strconv.ParseUint(string(m.Subject[len(p.inbox):]), 10, 64)
 	active := p.active()
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
 	f := p.pending[token]
 	if f == nil || !active || p.ctx.Err() != nil { // a deposed owner must not acknowledge
 		return
@@ -135,8 +136,8 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 			if r.append(&f.Delta, a.Seq); f.begins {
 				r.text.Begin(a.Seq)
 			}
-			if a.Seq > p.lastSeq {
-				p.lastSeq, p.stored, p.storedAt = a.Seq, f.token, p.clock.TickedAt
+			if a.Seq > p.table.lastSeq {
+				p.table.lastSeq, p.stored, p.storedAt = a.Seq, f.token, p.table.clock.TickedAt
 			}
 		} else {
 			p.release(r, f)
@@ -151,7 +152,7 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 }
 
 // release undoes reserve for a status that has left the queue without being stored. The caller
-// must hold mu.
+// must hold table.mu.
 func (p *pipeline) release(r *run, f *pendingStatus) {
 	r.text.Release(&f.Delta, func(yield func(*text.Delta) bool) {
 		for _, later := range r.queue {
@@ -160,7 +161,7 @@ func (p *pipeline) release(r *run, f *pendingStatus) {
 			}
 		}
 	})
-	p.catalog.ResizeText(r.Entry, -len(f.Text))
+	p.table.catalog.ResizeText(r.Entry, -len(f.Text))
 }
 
 func (p *pendingStatus) settle() {
@@ -172,14 +173,14 @@ func (p *pendingStatus) settle() {
 
 // drain waits for the statuses that the run has sent so far. The caller must hold r.writeMu.
 func (p *pipeline) drain(r *run) error {
-	p.mu.Lock()
+	p.table.mu.Lock()
 	if len(r.queue) == 0 {
-		p.mu.Unlock()
+		p.table.mu.Unlock()
 		return p.ctx.Err()
 	}
 	settled := make(chan struct{})
 	r.queue[len(r.queue)-1].settled = settled
-	p.mu.Unlock()
+	p.table.mu.Unlock()
 	var timeout <-chan time.Time
 	if p.recovering() { // after recovery, tick watches the queue
 		timeout = time.After(requestTimeout)
@@ -195,8 +196,8 @@ func (p *pipeline) drain(r *run) error {
 
 // closeAttempt is drain, and defers later statuses until replyToDeferred.
 func (p *pipeline) closeAttempt(r *run) error {
-	p.mu.Lock()
+	p.table.mu.Lock()
 	r.closing = true
-	p.mu.Unlock()
+	p.table.mu.Unlock()
 	return p.drain(r)
 }

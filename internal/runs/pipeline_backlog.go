@@ -28,11 +28,11 @@ type backlog struct {
 }
 
 // checkAckTimeout ends the term if the status's acknowledgement is lost. The caller must hold
-// mu.
+// table.mu.
 func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
 	waited, silence := now.Sub(f.sent), now.Sub(p.storedAt)
 	switch {
-	case waited > ackTimeout && now.Sub(p.clock.StalledAt) > time.Second && (p.stored > f.token || silence > ackTimeout):
+	case waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second && (p.stored > f.token || silence > ackTimeout):
 		p.fail(errNoAck)
 	case min(waited, silence) > probeInterval && !p.probing && f.token > p.probed:
 		p.probing, p.probed = true, p.token
@@ -40,15 +40,15 @@ func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
 			if err := p.store.Probe(p.ctx, probeInterval, p.recordProgress); err != nil {
 				p.fail(err)
 			}
-			p.mu.Lock()
-			defer p.mu.Unlock()
+			p.table.mu.Lock()
+			defer p.table.mu.Unlock()
 			p.probing = false
 		}()
 	}
 }
 
 func (p *pipeline) recordProgress() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
 	p.storedAt = time.Now()
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // replyAfterJournal sends the reply once RUNS has the run's text so far. The caller must hold
-// mu.
+// table.mu.
 func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
 	if f.Seq == 0 && r.awaitingJournal == 0 {
 		p.finish(f, response)
@@ -24,7 +24,7 @@ func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) 
 	pause.Wake(p.wake)
 }
 
-// finish replies to a status. The caller must hold mu, unless the status was never tracked.
+// finish replies to a status. The caller must hold table.mu, unless the status was never tracked.
 func (p *pipeline) finish(f *pendingStatus, response []byte) {
 	if f.tracked != 0 {
 		p.inFlightBytes, f.tracked = p.inFlightBytes-f.tracked, 0
@@ -45,7 +45,7 @@ func (p *pipeline) reject(c status.ConversationID, f *pendingStatus, reason *sta
 }
 
 // replyToDeferred replies to the statuses that arrived while the run ended or restarted. The caller
-// must hold mu.
+// must hold table.mu.
 func (p *pipeline) replyToDeferred(r *run) {
 	for _, f := range r.deferred {
 		switch seq, _ := r.text.RetryOf(&f.Delta); {
@@ -60,7 +60,7 @@ func (p *pipeline) replyToDeferred(r *run) {
 	r.deferred = nil
 }
 
-// abandon rejects the run's statuses that have no reply yet. The caller must hold mu.
+// abandon rejects the run's statuses that have no reply yet. The caller must hold table.mu.
 func (p *pipeline) abandon(r *run, reason *status.Error) {
 	for _, f := range slices.Concat(r.queue, r.deferred) {
 		delete(p.pending, f.token)
@@ -70,7 +70,7 @@ func (p *pipeline) abandon(r *run, reason *status.Error) {
 	r.queue, r.deferred = nil, nil
 }
 
-// reportUnstored is Lost for a status that the owner has taken. The caller must hold mu.
+// reportUnstored is Lost for a status that the owner has taken. The caller must hold table.mu.
 func (p *pipeline) reportUnstored(r *run, f *pendingStatus, reason *status.Error) {
 	if f.ChangesText() && countsAsLoss(f.reply, f.ID != 0, reason) {
 		p.losses.add(r.key(), loss{Attempt: f.attempt, Hash: f.ID, Unanswered: f.reply == ""})
@@ -79,13 +79,13 @@ func (p *pipeline) reportUnstored(r *run, f *pendingStatus, reason *status.Error
 
 // close rejects all statuses that have no reply yet, after the term has ended.
 func (p *pipeline) close() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
 	for _, f := range p.waiting {
 		p.finish(f, errUnavailable.Response())
 	}
 	p.waiting = nil
-	for r := range p.open {
+	for r := range p.table.open {
 		p.abandon(r, errUnavailable)
 	}
 }

@@ -19,14 +19,15 @@ const (
 // previewLoader finds the previews that the records of releases 0.3 and 0.4 lack. It reads one run
 // at a time in the background, because the feeds of a node share their requests for summaries.
 type previewLoader struct {
-	*table
+	*term
+	table   *table
 	storage *storage
 
 	// Guarded by table.mu.
 	wanted map[*catalog.Entry]struct{} // nil unless work is running
 }
 
-// request schedules the runs. The caller must hold mu.
+// request schedules the runs. The caller must hold table.mu.
 func (l *previewLoader) request(entries []*catalog.Entry) {
 	if l.wanted == nil {
 		l.wanted = map[*catalog.Entry]struct{}{}
@@ -42,23 +43,23 @@ func (l *previewLoader) work() {
 		var preview text.Preview
 		var err error
 		memory.Contain(func() { preview, err = l.read(e) })
-		l.mu.Lock()
+		l.table.mu.Lock()
 		switch delete(l.wanted, e); {
 		case errors.Is(err, status.ErrRunNotFound): // it has just expired
 		case e.Preview == nil:
-			if l.noteChange(e.Conversation); err == nil { // after an error, the feeds ask again
+			if l.table.noteChange(e.Conversation); err == nil { // after an error, the feeds ask again
 				e.Preview = &preview
 			}
 		}
-		l.mu.Unlock()
+		l.table.mu.Unlock()
 	}
 }
 
 // next returns any wanted run, so that one large inbox does not come before all others. After nil,
 // work must exit.
 func (l *previewLoader) next() *catalog.Entry {
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	l.table.mu.Lock()
+	defer l.table.mu.Unlock()
 	for e := range l.wanted {
 		if l.ctx.Err() == nil {
 			return e
@@ -69,13 +70,13 @@ func (l *previewLoader) next() *catalog.Entry {
 }
 
 func (l *previewLoader) read(e *catalog.Entry) (text.Preview, error) {
-	r, err := l.load(l.ctx, e)
+	r, err := l.table.load(l.ctx, e)
 	if err != nil {
 		return text.Preview{}, err
 	}
-	l.mu.Lock()
+	l.table.mu.Lock()
 	stored := newRun(e, r.rec)
-	l.mu.Unlock()
+	l.table.mu.Unlock()
 	if stored.rec.ChunkBytes <= maxPreviewBytes {
 		err = l.storage.loadText(stored, false)
 		return stored.text.Preview(stored.rec.Title), err

@@ -13,7 +13,8 @@ import (
 
 // reader serves get and list, and the summaries of the latest feed.
 type reader struct {
-	*table
+	*term
+	table    *table
 	storage  *storage
 	pipeline *pipeline
 	writer   *writer
@@ -26,7 +27,7 @@ type reader struct {
 
 // summary is like view, but omits the fields that can be large.
 func (rd *reader) summary(r *run, c call) status.Run {
-	v := rd.view(r, c)
+	v := rd.table.view(r, c)
 	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
 	return v
 }
@@ -34,10 +35,10 @@ func (rd *reader) summary(r *run, c call) status.Run {
 // await implements the long poll of a get request.
 func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
 	wait, _ := state.ParseWait(req.Wait)
-	rd.mu.Lock()
+	rd.table.mu.Lock()
 	done := r.State.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
 	changed := r.changed
-	rd.mu.Unlock()
+	rd.table.mu.Unlock()
 	if wait == 0 || done {
 		return
 	}
@@ -55,9 +56,9 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 		if _, err := fmt.Sscanf(cursor, "%d-%d", &after, &upTo); err != nil {
 			return status.Run{}, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
 		}
-		rd.mu.Lock()
+		rd.table.mu.Lock()
 		view := textView{r.generation, r.rec.Replace, upTo}
-		rd.mu.Unlock()
+		rd.table.mu.Unlock()
 		var err error
 		v := rd.summary(r, c)
 		v.Parts, v.More, err = rd.page(ctx, r, view, after, pageBytes)
@@ -103,11 +104,11 @@ func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (
 			err = rd.whyMissing(r)
 		}
 	}
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
 	v = r.viewFor(c)
 	// An ended run may be older than STATUS, if that was re-created.
-	v.Progress, v.UpToSeq, v.Epoch = r.text.Progress, max(min(seq, rd.lastSeq), last), rd.stream.Epoch
+	v.Progress, v.UpToSeq, v.Epoch = r.text.Progress, max(min(seq, rd.table.lastSeq), last), rd.stream.Epoch
 	return v, textView{r.generation, r.rec.Replace, r.textSeq}, err
 }
 
@@ -119,6 +120,6 @@ func (rd *reader) position(ctx context.Context, c status.ConversationID) (uint64
 	if err != nil || last != 0 {
 		return last, err
 	}
-	info, err := rd.readRetention()
+	info, err := rd.table.readRetention()
 	return info.LastSeq, err
 }

@@ -30,7 +30,7 @@ func (rd *reader) redact(ctx context.Context, r *run, c call, v *status.Run) err
 		return nil
 	}
 	all, err := rd.partsOf(ctx, r)
-	if rd.view(r, c).Attempt != v.Attempt { // these are the parts of another attempt
+	if rd.table.view(r, c).Attempt != v.Attempt { // these are the parts of another attempt
 		return errTextChanged
 	}
 	maps.DeleteFunc(v.Parts, func(name, _ string) bool { return all[name] == nil || slices.ContainsFunc(all[name], denied) })
@@ -50,13 +50,13 @@ func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
 		return nil, err
 	}
 	defer rd.storage.textReads.Release(1)
-	rd.mu.Lock()
+	rd.table.mu.Lock()
 	key, upTo := textKey{r.Entry, r.generation, r.rec.Rev}, r.seq
 	all := rd.endedParts[key]
 	if !r.State.Ended() && !r.unloaded {
 		all = maps.Clone(r.text.Parts)
 	}
-	rd.mu.Unlock()
+	rd.table.mu.Unlock()
 	if all != nil {
 		return all, nil
 	}
@@ -71,8 +71,8 @@ func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
 	if err != nil {
 		return nil, err
 	}
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
 	if rd.endedParts == nil || len(rd.endedParts) >= cachedParts {
 		rd.endedParts = map[textKey]text.Parts{}
 	}

@@ -20,9 +20,9 @@ type runCounts struct {
 
 // countRuns reads nothing from storage.
 func (rd *reader) countRuns() (n runCounts) {
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
-	for r := range rd.open {
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
+	for r := range rd.table.open {
 		switch {
 		case r.State == status.RunWaiting:
 			n.Waiting++
@@ -31,10 +31,10 @@ func (rd *reader) countRuns() (n runCounts) {
 		case r.rec.Queued:
 			n.Queued++
 		}
-		if n.Open++; rd.clock.Silent(&r.rec, r.timer) {
+		if n.Open++; rd.table.clock.Silent(&r.rec, r.timer) {
 			n.Silent++
 		}
 	}
-	n.Failed = rd.catalog.FailedSince(time.Now().Add(-failureWindow))
+	n.Failed = rd.table.catalog.FailedSince(time.Now().Add(-failureWindow))
 	return n
 }

@@ -24,14 +24,14 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	rd.mu.Lock()
-	found, next := rd.catalog.List(c.Conversation, c.Conversation == "" && c.Role == RoleOperator, query)
-	rd.mu.Unlock()
+	rd.table.mu.Lock()
+	found, next := rd.table.catalog.List(c.Conversation, c.Conversation == "" && c.Role == RoleOperator, query)
+	rd.table.mu.Unlock()
 	reply := listing{[]status.Run{}, next}
 	for _, e := range found {
 		var r *run
-		memory.Contain(func() { r, err = rd.load(ctx, e) }) // the records may lie between long texts
-		if errors.Is(err, status.ErrRunNotFound) {          // it has just expired
+		memory.Contain(func() { r, err = rd.table.load(ctx, e) }) // the records may lie between long texts
+		if errors.Is(err, status.ErrRunNotFound) {                // it has just expired
 			continue
 		}
 		if err != nil {
@@ -39,7 +39,7 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 		}
 		if v := rd.summary(r, c); query.Wants(v.State, v.Queued) {
 			if c.Role == RoleOperator {
-				whole := rd.view(r, c)
+				whole := rd.table.view(r, c)
 				v.Questions, v.Error = catalog.OldestOpenQuestion(whole.Questions), catalog.ErrorMessage(whole.Error)
 			}
 			reply.Runs = append(reply.Runs, v)
@@ -48,8 +48,8 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 	return reply, nil
 }
 
-// isSilent reports whether a run's worker has missed a heartbeat. The caller must hold mu.
+// isSilent reports whether a run's worker has missed a heartbeat. The caller must hold table.mu.
 func (rd *reader) isSilent(e *catalog.Entry) bool {
-	r := rd.loaded[e]
-	return r != nil && rd.clock.Silent(&r.rec, r.timer)
+	r := rd.table.loaded[e]
+	return r != nil && rd.table.clock.Silent(&r.rec, r.timer)
 }

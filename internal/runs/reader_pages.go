@@ -76,16 +76,16 @@ func (rd *reader) sharedPage(ctx context.Context, r *run, view textView, after u
 		return textPage{}, err
 	}
 	defer rd.storage.textReads.Release(1)
-	rd.mu.Lock()
+	rd.table.mu.Lock()
 	p, ok := rd.pages[key]
 	ok = ok && p.last <= view.upTo && !r.Evicted
-	rd.mu.Unlock()
+	rd.table.mu.Unlock()
 	if ok {
 		return p, nil
 	}
 	p, err := rd.readPage(ctx, r, view, after, maxBytes)
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
 	if err == nil && p.last < view.upTo {
 		if rd.pages == nil || len(rd.pages) >= cachedPages {
 			rd.pages = map[pageKey]textPage{}
@@ -95,7 +95,7 @@ func (rd *reader) sharedPage(ctx context.Context, r *run, view textView, after u
 	return p, err
 }
 
-// expirePages drops old pages from the cache. The caller must hold mu.
+// expirePages drops old pages from the cache. The caller must hold table.mu.
 func (rd *reader) expirePages(now time.Time) {
 	maps.DeleteFunc(rd.pages, func(_ pageKey, p textPage) bool { return now.Sub(p.readAt) > pageCacheTime })
 }
@@ -125,9 +125,9 @@ func (rd *reader) readPage(ctx context.Context, r *run, view textView, after uin
 
 // whyMissing returns the error for chunks that were purged while they were read.
 func (rd *reader) whyMissing(r *run) error {
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
-	if current := rd.loaded[r.Entry]; !r.Deleted && !r.Evicted && (r.generation != "" || current != nil && current.generation != "") {
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
+	if current := rd.table.loaded[r.Entry]; !r.Deleted && !r.Evicted && (r.generation != "" || current != nil && current.generation != "") {
 		return errTextChanged
 	}
 	return state.NotFoundError(r.ID)

@@ -60,10 +60,10 @@ func (rd *reader) summaries(c call) (all []catalog.Summary) {
 }
 
 func (rd *reader) summarize(c status.ConversationID, previews bool) catalog.Summary {
-	rd.mu.Lock()
-	defer rd.mu.Unlock()
-	s, unknown := rd.catalog.Summarize(c, func(e *catalog.Entry) (*state.Record, *text.Text, bool) {
-		r := rd.loaded[e]
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
+	s, unknown := rd.table.catalog.Summarize(c, func(e *catalog.Entry) (*state.Record, *text.Text, bool) {
+		r := rd.table.loaded[e]
 		return &r.rec, &r.text, !r.unloaded
 	})
 	if previews && unknown != nil {

@@ -13,7 +13,8 @@ import (
 
 // recovery fills the table from the two streams, at the beginning of a term.
 type recovery struct {
-	*table
+	*term
+	table   *table
 	storage *storage
 	writer  *writer
 }
@@ -30,8 +31,8 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	rc.lastSeq = rc.stream.LastSeq
-	if rc.watermark, err = rc.store.Watermark(rc.ctx, rc.stream); err != nil { // before the records, which it describes
+	rc.table.lastSeq = rc.stream.LastSeq
+	if rc.table.watermark, err = rc.store.Watermark(rc.ctx, rc.stream); err != nil { // before the records, which it describes
 		return 0, err
 	}
 	unfinished, err := rc.loadRecords()
@@ -48,13 +49,13 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	if err := rc.catchUp(unfinished, journaled, rc.stream.LastSeq); err != nil {
 		return 0, err
 	}
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
-	rc.catalog.StatusMaxAge, rc.retentionReadAt = rc.stream.MaxAge, time.Now()
-	if rc.catalog.FinishLoading() {
-		rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.catalog.Bytes())
+	rc.table.mu.Lock()
+	defer rc.table.mu.Unlock()
+	rc.table.catalog.StatusMaxAge, rc.table.retentionReadAt = rc.stream.MaxAge, time.Now()
+	if rc.table.catalog.FinishLoading() {
+		rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.table.catalog.Bytes())
 	}
-	rc.clock.Advance(time.Now(), true, time.Time{})
+	rc.table.clock.Advance(time.Now(), true, time.Time{})
 	return journalSeq, nil
 }
 
@@ -70,15 +71,15 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 		}
 		entries[journal.Key{Conversation: e.Conversation, Run: e.ID}] = e
 	})
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
+	rc.table.mu.Lock()
+	defer rc.table.mu.Unlock()
 	for _, e := range slices.SortedFunc(maps.Values(entries), func(a, b *catalog.Entry) int { return cmp.Compare(a.Started, b.Started) }) {
-		rc.catalog.Add(e)
+		rc.table.catalog.Add(e)
 		r := recent[e]
 		if r == nil {
 			continue
 		}
-		if rc.keep(r); e.State.Ended() && r.rec.Pending == nil {
+		if rc.table.keep(r); e.State.Ended() && r.rec.Pending == nil {
 			r.deferText(0)
 		} else {
 			unfinished = append(unfinished, r)
@@ -91,10 +92,10 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 func (rc *recovery) readJournal() (map[*run][]journal.Entry, uint64, error) {
 	all := map[*run][]journal.Entry{}
 	last, err := rc.store.Entries(rc.ctx, func(entries []journal.Entry) {
-		rc.mu.Lock()
-		defer rc.mu.Unlock()
+		rc.table.mu.Lock()
+		defer rc.table.mu.Unlock()
 		for _, e := range entries {
-			r := rc.loaded[rc.catalog.Lookup(e.Conversation, e.Run)]
+			r := rc.table.loaded[rc.table.catalog.Lookup(e.Conversation, e.Run)]
 			if r != nil && r.Started == e.Started && !r.State.Ended() && e.Attempt == r.rec.LaterAttempt() {
 				all[r] = append(all[r], e)
 			}
@@ -146,9 +147,9 @@ func (rc *recovery) recoverTexts(runs []*run, journaled map[*run][]journal.Entry
 	}
 	return journal.InParallel(loading, func(r *run) error {
 		err := rc.storage.finishLoading(r, !r.State.Ended())
-		rc.mu.Lock()
-		defer rc.mu.Unlock()
-		rc.catalog.ResizeText(r.Entry, r.chunkBytes-r.rec.ChunkBytes)
+		rc.table.mu.Lock()
+		defer rc.table.mu.Unlock()
+		rc.table.catalog.ResizeText(r.Entry, r.chunkBytes-r.rec.ChunkBytes)
 		return err
 	})
 }

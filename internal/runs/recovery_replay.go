@@ -42,7 +42,7 @@ func (rc *recovery) catchUp(runs []*run, journaled map[*run][]journal.Entry, las
 		p := &replay{run: r, next: r.rec, after: min(r.seq, last)}
 		p.missing = rc.applyJournal(r, journaled[r]) - r.text.Length
 		if p.missing <= 0 { // otherwise chunks were lost, whose text STATUS may still have
-			p.after = max(p.after, rc.watermark)
+			p.after = max(p.after, rc.table.watermark)
 		}
 		p.changed = r.seq > last || r.rec.Pending != nil // STATUS was re-created, or is from a backup
 		r.seq = min(r.seq, last)
@@ -65,12 +65,12 @@ func (rc *recovery) catchUp(runs []*run, journaled map[*run][]journal.Entry, las
 // applyJournal appends the entries that the run's chunks lack, up to the first that does not
 // continue its text. It returns the length that the text had after the last entry.
 func (rc *recovery) applyJournal(r *run, entries []journal.Entry) (length int) {
-	rc.mu.Lock()
-	defer rc.mu.Unlock()
+	rc.table.mu.Lock()
+	defer rc.table.mu.Unlock()
 	for _, e := range entries {
 		d := e.Delta()
 		if length = e.Offset + d.Length(); e.Offset == r.text.Length {
-			rc.reserve(r, d)
+			rc.table.reserve(r, d)
 			r.append(d, e.Seq)
 		}
 	}
@@ -148,7 +148,7 @@ func (rc *recovery) finishReplay(p *replay) error {
 	if err != nil {
 		return err
 	}
-	rc.mu.Lock()
+	rc.table.mu.Lock()
 	damaged := p.missing > 0 || p.interruption != "" // set while its text was loaded
 	switch lost := p.next.LostWrites(rc.stream.WritesLostAt); {
 	case p.outdated:
@@ -165,10 +165,10 @@ func (rc *recovery) finishReplay(p *replay) error {
 		rc.applyReplayed(p, m, gap || damaged || p.outdated)
 	}
 	if p.text.Drafts() > 0 {
-		rc.busy[p.run] = struct{}{} // the next checkpoint saves what the journal has
+		rc.table.busy[p.run] = struct{}{} // the next checkpoint saves what the journal has
 	}
 	mustSave, interrupted := p.text.Length > journaled, p.interruption != ""
-	rc.mu.Unlock()
+	rc.table.mu.Unlock()
 	if mustSave {
 		_, err = rc.storage.save(p.run)
 	}
@@ -182,7 +182,7 @@ func (rc *recovery) finishReplay(p *replay) error {
 }
 
 // applyReplayed applies a status, unless it would continue the run after a gap. The caller must
-// hold mu.
+// hold table.mu.
 func (rc *recovery) applyReplayed(p *replay, m replayedStatus, gap bool) {
 	switch e := m.change; {
 	case e != nil && e.Rev == p.next.Rev:
@@ -193,7 +193,7 @@ func (rc *recovery) applyReplayed(p *replay, m replayedStatus, gap bool) {
 		p.next.Pending = nil
 		p.next, p.changed = p.next.Apply(*e), true
 	}
-	rc.reserve(p.run, &m.Delta)
+	rc.table.reserve(p.run, &m.Delta)
 	p.append(&m.Delta, m.seq)
 }
 

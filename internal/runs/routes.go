@@ -179,7 +179,7 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	if sub.claims != nil {
 		run = sub.claims[0]
 	}
-	if o := s.latest.Load(); o != nil && o.knows(sub.c, run) { // retries must not slow its recovery
+	if o := s.latest.Load(); o != nil && o.table.knows(sub.c, run) { // retries must not slow its recovery
 		return false, errUnavailable
 	}
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)

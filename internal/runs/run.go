@@ -84,19 +84,19 @@ func (r *run) statusScope() string {
 	return r.scope
 }
 
-// interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold mu.
+// interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold table.mu.
 func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
 
-// append applies a status that STATUS has stored. The caller must hold mu.
+// append applies a status that STATUS has stored. The caller must hold table.mu.
 func (r *run) append(d *text.Delta, seq uint64) {
 	r.seq = max(r.seq, seq)
 	r.text.Append(d, seq, r.seq)
 }
 
-// stillMissing returns the deltas that the run lacks. The caller must hold mu.
+// stillMissing returns the deltas that the run lacks. The caller must hold table.mu.
 func (r *run) stillMissing() text.Missing { return r.missing.Remaining(&r.text) }
 
-// viewFor returns the run as the caller may see it. The caller must hold mu.
+// viewFor returns the run as the caller may see it. The caller must hold table.mu.
 func (r *run) viewFor(c call) status.Run { return r.view(r.rec, c) }
 
 // view is viewFor with a given record of the run.

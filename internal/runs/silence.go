@@ -12,18 +12,19 @@ import (
 
 // silenceCheck finds out whether overdue workers are silent, or the server has delayed them.
 type silenceCheck struct {
-	*table
+	*term
+	table   *table
 	runs    []*run
 	workers []liveness.Worker
 	askedAt time.Duration // a reading of the clock
 }
 
-// startSilenceCheck checks the overdue runs in the background. The caller must hold mu.
+// startSilenceCheck checks the overdue runs in the background. The caller must hold table.mu.
 func (t *table) startSilenceCheck(now time.Time) {
 	if t.checkingSilence || !t.clock.TakeUnconfirmed() {
 		return
 	}
-	c := silenceCheck{table: t, askedAt: t.clock.Elapsed}
+	c := silenceCheck{term: t.term, table: t, askedAt: t.clock.Elapsed}
 	for r := range t.open {
 		switch {
 		case !t.clock.Unconfirmed(&r.rec, r.timer):
@@ -41,16 +42,16 @@ func (t *table) startSilenceCheck(now time.Time) {
 
 func (c silenceCheck) run() {
 	reports := c.collect()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.checkingSilence = false; reports == nil { // the next tick tries again
+	c.table.mu.Lock()
+	defer c.table.mu.Unlock()
+	if c.table.checkingSilence = false; reports == nil { // the next tick tries again
 		return
 	}
 	now := time.Now()
 	for i, r := range c.runs {
 		report := reports[i/itemsPerMessage]
 		if silence, delayed := report.Silence[i%itemsPerMessage]; delayed {
-			c.clock.Heard(&r.timer, now, silence)
+			c.table.clock.Heard(&r.timer, now, silence)
 		}
 		r.timer.Confirm(c.askedAt - report.Lag)
 	}

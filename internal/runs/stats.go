@@ -47,9 +47,9 @@ func (s *Service) Stats() Stats {
 	s.counts.mu.Unlock()
 	stats.Limit, stats.Refused, stats.Evicted = s.opts.StorageBytes, s.counts.refused.Load(), s.counts.evicted.Load()
 	if o := s.owner.Load(); o != nil {
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		stats.Open, stats.Bytes = len(o.open), o.catalog.Bytes()
+		o.table.mu.Lock()
+		defer o.table.mu.Unlock()
+		stats.Open, stats.Bytes = len(o.table.open), o.table.catalog.Bytes()
 	}
 	return stats
 }

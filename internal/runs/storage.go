@@ -10,16 +10,17 @@ import (
 
 // storage copies the records and the text of runs between memory and RUNS.
 type storage struct {
-	*table
+	*term
+	table     *table
 	textReads *semaphore.Weighted // see maxTextReads
 }
 
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
 // sequence of STATUS. The caller must hold r.writeMu.
 func (s *storage) save(r *run) (seq uint64, err error) {
-	s.mu.Lock()
+	s.table.mu.Lock()
 	drafts, seq, gone := r.text.TakeDrafts(), r.seq, r.Deleted
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if gone {
 		return 0, state.NotFoundError(r.ID)
 	}
@@ -32,9 +33,9 @@ func (s *storage) save(r *run) (seq uint64, err error) {
 		}
 		size, reserved = size+n, reserved+d.Reserved
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.catalog.ResizeText(r.Entry, size-reserved)
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	s.table.catalog.ResizeText(r.Entry, size-reserved)
 	r.chunkBytes += size
 	if s.ctx.Err() != nil { // an earlier save may have failed
 		err = errUnavailable
@@ -47,7 +48,7 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 	if rec.Seq, err = s.save(r); err != nil {
 		return err
 	}
-	s.mu.Lock()
+	s.table.mu.Lock()
 	rec.ChunkBytes, rec.Progress, rec.Generation = r.chunkBytes, r.text.Progress, r.generation
 	switch {
 	case r.chunkBytes == 0:
@@ -62,23 +63,23 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 		rec.Missing = maps.Clone(r.stillMissing())
 	}
 	r.savedMissing = rec.Missing
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	var size int
 	if r.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, r.stateSeq, authorize); err != nil {
 		return s.failOn(err)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.catalog.ResizeRecord(r.Entry, size-r.recordBytes)
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	s.table.catalog.ResizeRecord(r.Entry, size-r.recordBytes)
 	r.recordBytes, r.recordedSeq = size, rec.Seq
 	return nil
 }
 
 // saveMissing stores the record if the missing deltas have changed. The caller must hold r.writeMu.
 func (s *storage) saveMissing(r *run) error {
-	s.mu.Lock()
+	s.table.mu.Lock()
 	saved, rec := r.State.Ended() || maps.Equal(r.stillMissing(), r.savedMissing), r.rec
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if saved {
 		return nil
 	}

@@ -17,9 +17,9 @@ const compactedIDs = maxInFlight
 // emptyText begins a generation without text. The caller must hold r.writeMu, have drained the
 // run, and store the record next.
 func (s *storage) emptyText(r *run) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.catalog.DropText(r.Entry)
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	s.table.catalog.DropText(r.Entry)
 	r.content = content{text: text.New(nil), generation: nuid.Next()}
 }
 
@@ -36,9 +36,9 @@ func (s *storage) saveAndCompact(r *run) error {
 	if _, err := s.save(r); err != nil {
 		return err
 	}
-	s.mu.Lock()
+	s.table.mu.Lock()
 	due := !r.State.Ended() && r.interruption == "" && r.text.NeedsCompaction()
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if !due {
 		return nil
 	}
@@ -62,12 +62,12 @@ func (s *storage) compact(r *run) (err error) {
 		}
 		size += n
 	}
-	s.mu.Lock()
-	s.catalog.ResizeText(r.Entry, size-r.chunkBytes)
+	s.table.mu.Lock()
+	s.table.catalog.ResizeText(r.Entry, size-r.chunkBytes)
 	r.generation, r.textSeq, r.chunkBytes = generation, seq, size
 	r.text.Compacted(textBytes)
 	rec := r.rec
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if err := s.writeRecord(r, &rec, nil); err != nil {
 		return err
 	}

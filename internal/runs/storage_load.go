@@ -22,14 +22,14 @@ func (s *storage) ensureText(r *run) error {
 		s.fail(err) // otherwise later deltas could overtake the one that is waiting
 		return errUnavailable
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	if !open { // it only has to recognize retries
 		r.text.TakeIDs(&loaded.text)
 		r.unloaded = false
 		return nil
 	}
-	s.catalog.ResizeText(r.Entry, loaded.chunkBytes-r.chunkBytes)
+	s.table.catalog.ResizeText(r.Entry, loaded.chunkBytes-r.chunkBytes)
 	r.content = loaded.content
 	r.interrupt(loaded.interruption)
 	return nil
@@ -39,17 +39,17 @@ func (s *storage) ensureText(r *run) error {
 func (s *storage) reloadText(r *run) error {
 	loaded := newRun(r.Entry, r.rec)
 	loaded.generation = r.generation
-	s.mu.Lock()
+	s.table.mu.Lock()
 	loaded.rec.ChunkBytes = max(loaded.rec.ChunkBytes, r.chunkBytes)
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if err := s.loadText(loaded, true); err != nil {
 		return err
 	}
 	if loaded.interruption != "" {
 		return state.NotResumableError(r.ID)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	loaded.text.Progress = r.text.Progress
 	r.content = loaded.content
 	return nil

@@ -12,7 +12,8 @@ import (
 
 // sweeper deletes runs: those that the catalog expires or evicts, and those of deleted conversations.
 type sweeper struct {
-	*table
+	*term
+	table   *table
 	storage *storage
 	batcher *batcher
 	writer  *writer
@@ -24,23 +25,23 @@ type sweeper struct {
 	evictionLoggedAt  time.Time
 }
 
-// startSweep deletes expired or evicted runs in the background. The caller must hold mu.
+// startSweep deletes expired or evicted runs in the background. The caller must hold table.mu.
 func (s *sweeper) startSweep(now time.Time) {
-	if !s.readingDeliveries && s.catalog.WantsDeliveries(now) {
+	if !s.readingDeliveries && s.table.catalog.WantsDeliveries(now) {
 		s.readingDeliveries = true
 		go s.readDeliveries()
 	}
 	if s.sweeping {
 		return
 	}
-	due, evicting := s.catalog.TakeDue(now)
+	due, evicting := s.table.catalog.TakeDue(now)
 	if due == nil {
 		return
 	}
 	if evicting && now.Sub(s.evictionLoggedAt) > logInterval {
 		s.evictionLoggedAt = now
 		s.deps.Logger.Warn("run storage is nearly full; deleting ended runs before they expire: raise runs.storage to keep them",
-			"conversation", string(due[0].Conversation), "bytes", s.catalog.Bytes(), "limit", s.catalog.Limit())
+			"conversation", string(due[0].Conversation), "bytes", s.table.catalog.Bytes(), "limit", s.table.catalog.Limit())
 	}
 	s.sweeping = true
 	go func() { // exits when the term ends, at the latest
@@ -50,28 +51,28 @@ func (s *sweeper) startSweep(now time.Time) {
 				return
 			}
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		s.table.mu.Lock()
+		defer s.table.mu.Unlock()
 		s.sweeping = false
 	}()
 }
 
 func (s *sweeper) readDeliveries() {
 	upTo, err := s.deps.DeliveredUpTo(s.ctx)
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
 	if s.readingDeliveries = false; err == nil { // otherwise the runs are kept, and the next tick retries
-		s.catalog.RecordDeliveries(upTo, time.Now())
+		s.table.catalog.RecordDeliveries(upTo, time.Now())
 	}
 }
 
 // sweep deletes an ended run. An eviction deletes only its text while the record is needed.
 func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
-	s.deleteMu.Lock()
-	defer s.deleteMu.Unlock()
-	s.mu.Lock()
-	evicted, keepsRecord, due := e.Evicted, e.KeepsRecord(), s.catalog.StillDue(e, evicting, time.Now())
-	s.mu.Unlock()
+	s.table.deleteMu.Lock()
+	defer s.table.deleteMu.Unlock()
+	s.table.mu.Lock()
+	evicted, keepsRecord, due := e.Evicted, e.KeepsRecord(), s.table.catalog.StillDue(e, evicting, time.Now())
+	s.table.mu.Unlock()
 	if !s.active() || !due {
 		return s.ctx.Err()
 	}
@@ -86,9 +87,9 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 
 // deleteWithSteps deletes a run and its steps without a trace. The caller must hold deleteMu.
 func (s *sweeper) deleteWithSteps(e *catalog.Entry) error {
-	s.mu.Lock()
+	s.table.mu.Lock()
 	entries := append(slices.Clone(e.Steps()), e)
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	return s.delete(entries, s.writer.remove, func() error { return stepsFirst(entries, s.purge) })
 }
 
@@ -110,33 +111,33 @@ func (s *sweeper) purge(e *catalog.Entry) error {
 // complete without its text. After a crash in between, the text is purged later with the
 // record. The caller must hold deleteMu.
 func (s *sweeper) evictText(e *catalog.Entry) error {
-	r, err := s.load(s.ctx, e)
+	r, err := s.table.load(s.ctx, e)
 	if err != nil {
 		return err
 	}
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
-	s.mu.Lock()
+	s.table.mu.Lock()
 	r.rec.Evicted, r.chunkBytes = true, 0
-	s.catalog.Update(e, &r.rec)
-	s.catalog.DropText(e)
-	s.noteChange(e.Conversation)
+	s.table.catalog.Update(e, &r.rec)
+	s.table.catalog.DropText(e)
+	s.table.noteChange(e.Conversation)
 	rec := r.rec
-	s.mu.Unlock()
+	s.table.mu.Unlock()
 	if err := s.storage.writeRecord(r, &rec, nil); err != nil {
 		return err
 	}
 	return s.store.PurgeText(s.ctx, r.key(), r.generation)
 }
 
-// delete reports the ends of open runs, calls remove under mu for each run, and then calls purge. The
+// delete reports the ends of open runs, calls remove under table.mu for each run, and then calls purge. The
 // caller must hold deleteMu.
 func (s *sweeper) delete(entries []*catalog.Entry, remove func(*catalog.Entry), purge func() error) error {
 	var open []state.Record
 	for _, e := range entries {
-		s.mu.Lock()
-		r := s.loaded[e]
-		s.mu.Unlock()
+		s.table.mu.Lock()
+		r := s.table.loaded[e]
+		s.table.mu.Unlock()
 		if r == nil {
 			continue
 		}
@@ -156,10 +157,10 @@ func (s *sweeper) delete(entries []*catalog.Entry, remove func(*catalog.Entry), 
 		s.counts.count(*rec.Deleted(time.Now()).Pending)
 	}
 	for _, e := range entries {
-		s.mu.Lock()
+		s.table.mu.Lock()
 		remove(e)
-		s.noteChange(e.Conversation)
-		s.mu.Unlock()
+		s.table.noteChange(e.Conversation)
+		s.table.mu.Unlock()
 	}
 	return s.failOn(purge())
 }

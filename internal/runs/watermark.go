@@ -27,7 +27,8 @@ const (
 
 // watermarker moves the watermark.
 type watermarker struct {
-	*table
+	*term
+	table    *table
 	storage  *storage
 	pipeline *pipeline
 	writer   *writer
@@ -40,10 +41,10 @@ type watermarker struct {
 	dueAt  time.Time
 }
 
-// startMove moves the watermark in the background if that may be due. The caller must hold mu.
+// startMove moves the watermark in the background if that may be due. The caller must hold table.mu.
 func (w *watermarker) startMove(now time.Time) {
-	obsolete := w.watermark != 0 && w.catalog.Bytes() == 0
-	if w.moving || now.Before(w.dueAt) || len(w.open) == 0 && !obsolete {
+	obsolete := w.table.watermark != 0 && w.table.catalog.Bytes() == 0
+	if w.moving || now.Before(w.dueAt) || len(w.table.open) == 0 && !obsolete {
 		return
 	}
 	w.moving = true
@@ -54,8 +55,8 @@ func (w *watermarker) startMove(now time.Time) {
 		} else {
 			moved = w.move(minWatermarkLag, lagPerRecord)
 		}
-		w.mu.Lock()
-		defer w.mu.Unlock()
+		w.table.mu.Lock()
+		defer w.table.mu.Unlock()
 		if w.moving = false; !moved {
 			w.dueAt = time.Now().Add(watermarkInterval)
 		}
@@ -67,9 +68,9 @@ func (w *watermarker) startMove(now time.Time) {
 func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 	w.moveMu.Lock()
 	defer w.moveMu.Unlock()
-	w.mu.Lock()
-	from, needed := w.watermark, len(w.open) > 0
-	w.mu.Unlock()
+	w.table.mu.Lock()
+	from, needed := w.table.watermark, len(w.table.open) > 0
+	w.table.mu.Unlock()
 	if !needed || w.deps.CheckWritable() != nil {
 		return false
 	}
@@ -86,19 +87,19 @@ func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 	if journal.InParallel(behind, w.updateRecord) != nil || !w.active() || w.store.WriteWatermark(w.ctx, end) != nil {
 		return false
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.watermark = end.LastSeq
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	w.table.watermark = end.LastSeq
 	return true
 }
 
 // runsBehind returns the runs whose stored records may lack statuses, and the size of the records.
 func (w *watermarker) runsBehind() (behind []*run, recordKiB uint64) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	behind = slices.Collect(maps.Keys(w.busy))
-	for r := range w.open {
-		if _, busy := w.busy[r]; !busy && r.seq > r.recordedSeq {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	behind = slices.Collect(maps.Keys(w.table.busy))
+	for r := range w.table.open {
+		if _, busy := w.table.busy[r]; !busy && r.seq > r.recordedSeq {
 			behind = append(behind, r)
 		}
 	}
@@ -116,9 +117,9 @@ func (w *watermarker) updateRecord(r *run) error {
 	if err := w.pipeline.drain(r); err != nil {
 		return err
 	}
-	w.mu.Lock()
+	w.table.mu.Lock()
 	current, interrupted, rec := r.Deleted || r.State.Ended() || r.seq <= r.recordedSeq, r.interruption != "", r.rec
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	switch {
 	case current:
 		return nil
@@ -133,8 +134,8 @@ func (w *watermarker) remove() {
 	w.moveMu.Lock()
 	defer w.moveMu.Unlock()
 	if w.store.PurgeWatermark(w.ctx) == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.watermark = 0
+		w.table.mu.Lock()
+		defer w.table.mu.Unlock()
+		w.table.watermark = 0
 	}
 }

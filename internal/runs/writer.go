@@ -13,37 +13,38 @@ import (
 // writer changes records. It asks package state for the next record, checks what that cannot
 // know, and stores and publishes the result.
 type writer struct {
-	*table
+	*term
+	table    *table
 	storage  *storage
 	pipeline *pipeline
 }
 
-// facts returns what the rules need besides a record. The caller must hold mu.
+// facts returns what the rules need besides a record. The caller must hold table.mu.
 func (w *writer) facts(f state.Family, now time.Time) state.Facts {
 	return state.Facts{Now: now, MaxQuestions: w.opts.Questions, PowerCut: w.stream.WritesLostAt, Family: f}
 }
 
-// factsAt is facts for a run of the catalog. The caller must hold mu.
+// factsAt is facts for a run of the catalog. The caller must hold table.mu.
 func (w *writer) factsAt(r *run, now time.Time) state.Facts {
 	facts := w.facts(r.Family(), now)
 	facts.Written = r.written
 	return facts
 }
 
-// factsOf is factsAt for a caller that does not hold mu.
+// factsOf is factsAt for a caller that does not hold table.mu.
 func (w *writer) factsOf(r *run) state.Facts {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
 	return w.factsAt(r, time.Now())
 }
 
 // heartbeat replies without waiting for the run's writes, unless it takes a released run. table.find
 // has recorded it.
 func (w *writer) heartbeat(ctx context.Context, r *run, c call) (status.Run, error) {
-	w.mu.Lock()
+	w.table.mu.Lock()
 	out, err := state.Decide(r.rec, c.request(), w.factsAt(r, time.Now()))
 	reply := r.viewFor(c)
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if out.Changed {
 		return w.change(ctx, r, c)
 	}
@@ -58,9 +59,9 @@ func (w *writer) change(ctx context.Context, r *run, c call) (status.Run, error)
 		return w.write(ctx, r, c)
 	}
 	r.writeMu.Unlock()
-	w.deleteMu.RLock()
-	defer w.deleteMu.RUnlock()
-	r, release, err := w.hold(ctx, r.Entry)
+	w.table.deleteMu.RLock()
+	defer w.table.deleteMu.RUnlock()
+	r, release, err := w.table.hold(ctx, r.Entry)
 	if err != nil {
 		return status.Run{}, err
 	}
@@ -101,8 +102,8 @@ func (w *writer) reply(r *run, rec state.Record, c call) (_ status.Run, err erro
 	if c.Request.Op != runop.Start || rec.Queued {
 		rec, err = w.followUp(r, rec)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
 	w.checkRun(r.Entry)
 	return r.view(rec, c), err
 }
@@ -137,12 +138,12 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 			return err
 		}
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
 	var refusal *status.Error
 	switch {
 	case e.Kind == state.EventAsked:
-		refusal = w.admit(r.Conversation, len(e.Text)+len(e.Metadata))
+		refusal = w.table.admit(r.Conversation, len(e.Text)+len(e.Metadata))
 	case e.Resume && r.missing.HasGap(&r.text):
 		refusal = state.NotResumableError(r.ID)
 	case e.Kind == state.EventRestarted, next.Exclusive != r.rec.Exclusive:
@@ -154,15 +155,15 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 	return nil
 }
 
-// remove drops a run from memory. The caller must hold mu.
+// remove drops a run from memory. The caller must hold table.mu.
 func (w *writer) remove(e *catalog.Entry) {
-	if r := w.loaded[e]; r != nil {
+	if r := w.table.loaded[e]; r != nil {
 		w.pipeline.abandon(r, deletedError(e.ID))
 		close(r.changed)
-		delete(w.open, r)
-		delete(w.awaitingSteps, r)
-		delete(w.busy, r)
-		delete(w.loaded, e)
+		delete(w.table.open, r)
+		delete(w.table.awaitingSteps, r)
+		delete(w.table.busy, r)
+		delete(w.table.loaded, e)
 	}
-	w.catalog.Remove(e)
+	w.table.catalog.Remove(e)
 }

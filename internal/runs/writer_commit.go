@@ -34,8 +34,8 @@ func (w *writer) commit(r *run, next state.Record, authorize permit) error {
 		return err
 	}
 	if e == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
+		w.table.mu.Lock()
+		defer w.table.mu.Unlock()
 		r.rec = next
 		return nil
 	}
@@ -64,25 +64,25 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 	}
 	f := &pendingStatus{sent: time.Now(), begins: m != nil && rec.Pending.BeginsAttempt()}
 	rec.Pending, rec.PendingKey = nil, ""
-	w.mu.Lock()
+	w.table.mu.Lock()
 	w.setRecord(r, rec)
 	if m != nil && w.ctx.Err() == nil {
 		w.pipeline.send(r, f, m)
 	}
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if err := w.pipeline.drain(r); err != nil {
 		return err
 	}
-	w.mu.Lock()
+	w.table.mu.Lock()
 	response := f.response
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if statusErr := journal.ParseAck(response).Error; m != nil && statusErr != nil {
 		return statusErr
 	}
 	return w.storage.writeRecord(r, &rec, nil)
 }
 
-// setRecord replaces the run's record in memory. The caller must hold r.writeMu and mu.
+// setRecord replaces the run's record in memory. The caller must hold r.writeMu and table.mu.
 func (w *writer) setRecord(r *run, rec state.Record) {
 	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
 	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
@@ -90,12 +90,12 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	r.rec, r.changed = rec, make(chan struct{})
 	r.written = r.written && rec.Queued
 	r.timer.SetTimeout(&r.rec)
-	w.catalog.Update(r.Entry, &r.rec)
-	w.trackAwaitingSteps(r)
+	w.table.catalog.Update(r.Entry, &r.rec)
+	w.table.trackAwaitingSteps(r)
 	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
-		w.clock.Restart(&r.timer, time.Now())
+		w.table.clock.Restart(&r.timer, time.Now())
 	}
-	w.clock.Watch(&r.rec, r.timer, r.Family())
+	w.table.clock.Watch(&r.rec, r.timer, r.Family())
 	if w.checkRun(r.Parent()); r.AsParent().Cancelled != wasCancelled {
 		for _, step := range r.Steps() {
 			w.checkRun(step)
@@ -106,12 +106,12 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 		w.pipeline.replyToDeferred(r)
 		r.closing, r.interruption, r.missing = false, "", nil
 		if before.Ended() {
-			r.seq = min(r.seq, w.lastSeq) // STATUS may have been re-created since the end
-			w.open[r] = struct{}{}
+			r.seq = min(r.seq, w.table.lastSeq) // STATUS may have been re-created since the end
+			w.table.open[r] = struct{}{}
 		}
 	case r.State.Ended() && !before.Ended():
 		w.pipeline.replyToDeferred(r)
-		delete(w.open, r)
+		delete(w.table.open, r)
 		r.Preview = new(r.text.Preview(rec.Title))
 		r.text.Close()
 	}

@@ -13,12 +13,12 @@ import (
 // This file has the changes that no request asks for: timeouts, what follows from a change of a
 // parent or a step, and the failure of a run that lacks some of its text.
 
-// checkTimeouts checks all runs that can change by themselves, if a timeout may be due. The caller must hold mu.
+// checkTimeouts checks all runs that can change by themselves, if a timeout may be due. The caller must hold table.mu.
 func (w *writer) checkTimeouts() {
-	if !w.clock.BeginScan() {
+	if !w.table.clock.BeginScan() {
 		return
 	}
-	for _, runs := range []map[*run]struct{}{w.open, w.awaitingSteps} {
+	for _, runs := range []map[*run]struct{}{w.table.open, w.table.awaitingSteps} {
 		for r := range runs {
 			if w.due(r) != nil {
 				w.scheduleMaintenance(r)
@@ -28,24 +28,24 @@ func (w *writer) checkTimeouts() {
 }
 
 // checkRun schedules maintenance if a run needs an event. e may be nil. After recovery, the first
-// checkTimeouts does that. The caller must hold mu.
+// checkTimeouts does that. The caller must hold table.mu.
 func (w *writer) checkRun(e *catalog.Entry) {
-	if r := w.loaded[e]; r != nil && !w.recovering() && w.due(r) != nil {
+	if r := w.table.loaded[e]; r != nil && !w.recovering() && w.due(r) != nil {
 		w.scheduleMaintenance(r)
 	}
 }
 
-// due returns the event that the run needs without a request, or nil. The caller must hold mu.
+// due returns the event that the run needs without a request, or nil. The caller must hold table.mu.
 func (w *writer) due(r *run) *state.Event {
-	facts := w.factsAt(r, w.clock.TickedAt)
+	facts := w.factsAt(r, w.table.clock.TickedAt)
 	if e := r.rec.FollowUp(facts); e != nil {
 		return e
 	}
-	return w.clock.Due(&r.rec, r.timer, facts.Family)
+	return w.table.clock.Due(&r.rec, r.timer, facts.Family)
 }
 
 // scheduleMaintenance saves the run's text and applies its interruption and timeouts in the
-// background. The caller must hold mu.
+// background. The caller must hold table.mu.
 func (w *writer) scheduleMaintenance(r *run) {
 	if r.maintenanceQueued {
 		return
@@ -54,9 +54,9 @@ func (w *writer) scheduleMaintenance(r *run) {
 	go func() {
 		r.writeMu.Lock()
 		defer r.writeMu.Unlock()
-		w.mu.Lock()
+		w.table.mu.Lock()
 		r.maintenanceQueued = false
-		w.mu.Unlock()
+		w.table.mu.Unlock()
 		err := w.storage.saveAndCompact(r)
 		if err == nil {
 			err = w.failIfInterrupted(r)
@@ -65,9 +65,9 @@ func (w *writer) scheduleMaintenance(r *run) {
 			err = w.storage.saveMissing(r)
 		}
 		for err == nil { // a failure has ended the term
-			w.mu.Lock()
+			w.table.mu.Lock()
 			e := w.due(r)
-			w.mu.Unlock()
+			w.table.mu.Unlock()
 			if e == nil {
 				return
 			}
@@ -85,9 +85,9 @@ func (w *writer) failIfInterrupted(r *run) error {
 	if err := w.storage.ensureText(r); err != nil {
 		return err
 	}
-	w.mu.Lock()
+	w.table.mu.Lock()
 	reason, deleted := r.interruption, r.Deleted
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if reason == "" || deleted {
 		return nil
 	}
@@ -107,13 +107,13 @@ func (w *writer) useText(r *run) error {
 
 // recordLosses adds the losses of a run's current attempt to its missing deltas.
 func (w *writer) recordLosses(key journal.Key, losses ...loss) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	e := w.catalog.Lookup(key.Conversation, key.Run)
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	e := w.table.catalog.Lookup(key.Conversation, key.Run)
 	if e == nil || e.State == "" || e.State.Ended() {
 		return
 	}
-	r := w.loaded[e]
+	r := w.table.loaded[e]
 	for _, l := range losses {
 		if l.ID != "" {
 			l.Hash = text.HashID(r.scopedID(l.Category, l.ID))
@@ -138,12 +138,12 @@ func (w *writer) failIfIncomplete(r *run) error {
 	}
 	key := r.key()
 	w.recordLosses(key, w.losses.peek(key, maxQueuedLosses)...)
-	w.mu.Lock()
+	w.table.mu.Lock()
 	if len(r.stillMissing()) > 0 {
 		r.interrupt(state.ReasonMissing)
 	}
 	reason := r.interruption
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if reason == "" {
 		return nil
 	}

@@ -14,27 +14,27 @@ import (
 var errTombstone = status.ErrUnavailable.Withf("a run with this id is being deleted: retry")
 
 func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
-	w.deleteMu.RLock()
-	defer w.deleteMu.RUnlock()
-	w.mu.Lock()
-	if e := w.catalog.Lookup(c.Conversation, c.Request.Run); e != nil && !e.Tombstone {
-		w.mu.Unlock()
+	w.table.deleteMu.RLock()
+	defer w.table.deleteMu.RUnlock()
+	w.table.mu.Lock()
+	if e := w.table.catalog.Lookup(c.Conversation, c.Request.Run); e != nil && !e.Tombstone {
+		w.table.mu.Unlock()
 		return w.startAgain(ctx, e, c)
 	}
 	r, out, err := w.add(c)
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if err != nil {
 		return status.Run{}, err
 	}
 	defer r.writeMu.Unlock()
 	err = w.commit(r, out.Record, w.permitFor(ctx, c))
-	w.mu.Lock()
+	w.table.mu.Lock()
 	if r.rec.Rev == 0 {
 		w.remove(r.Entry)
 	} else if !r.rec.Queued {
-		w.recordHeartbeat(r, time.Now())
+		w.table.recordHeartbeat(r, time.Now())
 	}
-	w.mu.Unlock()
+	w.table.mu.Unlock()
 	if err != nil {
 		return status.Run{}, err
 	}
@@ -42,39 +42,39 @@ func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 }
 
 // add reserves the id of a new run. It returns the run with writeMu locked, so that other starts
-// wait for this one. The caller must hold mu.
+// wait for this one. The caller must hold table.mu.
 func (w *writer) add(c call) (*run, state.Outcome, error) {
-	parent := w.catalog.Lookup(c.Conversation, c.Request.Parent)
+	parent := w.table.catalog.Lookup(c.Conversation, c.Request.Parent)
 	if parent != nil && parent.Deleting {
 		return nil, state.Outcome{}, deletingError(parent.ID)
 	}
 	family := state.Family{Parent: parent.AsParent()}
-	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, w.catalog.StartTime(time.Now())))
+	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, w.table.catalog.StartTime(time.Now())))
 	if err != nil {
 		return nil, out, err
 	}
-	refusal := cmp.Or(w.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.catalog.CheckOpenRuns(&out.Record))
+	refusal := cmp.Or(w.table.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.table.catalog.CheckOpenRuns(&out.Record))
 	if refusal == nil {
-		refusal = w.admit(c.Conversation, catalog.RunOverhead)
+		refusal = w.table.admit(c.Conversation, catalog.RunOverhead)
 	}
 	if refusal != nil {
 		return nil, out, refusal
 	}
-	if w.catalog.Lookup(c.Conversation, c.Request.Run) != nil {
+	if w.table.catalog.Lookup(c.Conversation, c.Request.Run) != nil {
 		return nil, out, errTombstone
 	}
 	unstarted := out.Record
-	unstarted.State, unstarted.Rev, unstarted.Pending, unstarted.Seq = "", 0, nil, w.lastSeq
+	unstarted.State, unstarted.Rev, unstarted.Pending, unstarted.Seq = "", 0, nil, w.table.lastSeq
 	r := newRun(catalog.NewEntry(&unstarted, 0), unstarted)
 	r.writeMu.Lock() // cannot block, so the lock order does not matter
-	w.catalog.Add(r.Entry)
-	w.keep(r)
+	w.table.catalog.Add(r.Entry)
+	w.table.keep(r)
 	return r, out, nil
 }
 
 // startAgain executes a start request for a run that is in the catalog.
 func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (status.Run, error) {
-	r, release, err := w.hold(ctx, e)
+	r, release, err := w.table.hold(ctx, e)
 	if err != nil {
 		return status.Run{}, err
 	}
@@ -85,21 +85,21 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 		return status.Run{}, errUnavailable
 	}
 	reply, err := w.write(ctx, r, c)
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
 	r.ReservedLabel = ""
 	if err == nil && !c.Request.Queued && (c.Request.Attempt == 0 || !r.rec.CancelRequested) { // a retry that skips the work is no heartbeat
-		w.recordHeartbeat(r, time.Now())
+		w.table.recordHeartbeat(r, time.Now())
 	}
 	return reply, err
 }
 
 // reserveStart checks the limits for another start of the run, and keeps other runs from taking
-// its label until startAgain returns. The caller must hold mu.
+// its label until startAgain returns. The caller must hold table.mu.
 func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
-	refusal := w.catalog.CheckExclusive(r.Conversation, label, req)
+	refusal := w.table.catalog.CheckExclusive(r.Conversation, label, req)
 	if refusal == nil && r.State.Ended() {
-		refusal = cmp.Or(w.catalog.CheckOpenRuns(&r.rec), w.admit(r.Conversation, 0))
+		refusal = cmp.Or(w.table.catalog.CheckOpenRuns(&r.rec), w.table.admit(r.Conversation, 0))
 	}
 	if refusal == nil {
 		r.ReservedLabel = label
