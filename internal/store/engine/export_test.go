@@ -42,3 +42,9 @@ var FaultOf = faultOf
 
 // StreamHealth exports streamHealth for tests.
 var StreamHealth = streamHealth
+
+// LocalState returns the state of this node's copy of a stream in account STATUS.
+func (e *Engine) LocalState(name string) server.StreamState {
+	detail, _ := detailOf(e.running(), stream{account: natsconf.AccountStatus, name: name})
+	return detail.State
+}

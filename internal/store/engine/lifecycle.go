@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/warmup"
 	"github.com/statuswire/statuswire/internal/store/writeback"
@@ -136,6 +137,9 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 	}
 	booted = make(chan struct{})
 	e.srv, e.log, e.booted, e.stopRepair = srv, log, booted, func() {}
+	if e.Stores() {
+		e.indexes = filestore.StartRepairer(srv, natsconf.AccountStatus, natsconf.AccountState)
+	}
 	if e.conf.Clustered() && e.Stores() {
 		e.stopRepair = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
 	}
@@ -215,6 +219,7 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 		return e.serverStopped
 	}
 	srv, load, booted, stopRepair, ended := e.srv, e.log.load, e.booted, e.stopRepair, make(chan struct{})
+	indexes := e.indexes
 	e.srv, e.log, e.booted, e.stopRepair, e.serverStopped = nil, nil, nil, nil, ended
 	go func() {
 		defer close(ended)
@@ -222,6 +227,9 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 		<-booted
 		srv.Shutdown()
 		srv.WaitForShutdown()
+		if indexes != nil { // only now, because the shutdown waits for writes
+			indexes.Stop()
+		}
 		load.finish()
 	}()
 	return ended
