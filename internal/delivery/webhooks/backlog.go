@@ -37,12 +37,13 @@ const (
 // backlog holds the events that one receiver has not accepted yet.
 type backlog struct {
 	*Service
-	receiver Receiver
-	name     string // of the consumer too
-	subject  string
-	endpoint *endpoint
-	slots    *slots
-	log      *slog.Logger
+	receiver   Receiver
+	name       string // of the consumer too
+	subject    string
+	endpoint   *endpoint
+	slots      *slots
+	overtaking overtaking
+	log        *slog.Logger
 
 	// Each kind of warning is logged at most once a minute.
 	warnFailed, warnExpired, warnFull, warnStream rate.Sometimes

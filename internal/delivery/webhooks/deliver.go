@@ -39,6 +39,7 @@ func (b *backlog) consume() {
 			continue
 		}
 		consumer = nil
+		b.overtaking.reset()
 		if backoff.Wait(ctx.Done()) {
 			b.warnStream.Do(func() { b.log.Warn("cannot read the backlog of a webhook receiver; retrying", "error", err) })
 		}
@@ -74,8 +75,13 @@ func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer) (jetstr
 	if err != nil {
 		return nil, err
 	}
+	empty := true
 	for m := range batch.Messages() {
+		empty = false
 		b.dispatch(m)
+	}
+	if empty { // another node may have taken the new event
+		b.overtaking.reset()
 	}
 	if err = batch.Error(); errors.Is(err, context.DeadlineExceeded) { // JetStream did not end the pull
 		return nil, nil
@@ -90,11 +96,12 @@ func (b *backlog) dispatch(m jetstream.Msg) {
 	if err != nil {
 		return
 	}
+	b.overtaking.observe(meta)
 	var taken *slot
 	if meta.NumDelivered == 1 {
 		taken = b.slots.takeFirst(b.requests.Context())
 	} else if taken = b.slots.takeRetry(b.requests.Context(), meta.NumPending); taken == nil {
-		_ = m.NakWithDelay(b.slots.postpone(b.opts.retryDelay(meta.NumDelivered, time.Since(meta.Timestamp))))
+		b.retryLater(m, b.slots.postpone(b.opts.retryDelay(meta.NumDelivered, time.Since(meta.Timestamp))))
 		return
 	}
 	b.requests.Go(func() {
@@ -116,7 +123,7 @@ func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *s
 		return
 	}
 	if taken.ctx.Err() != nil { // a shutdown or a first try has aborted it
-		_ = m.NakWithDelay(time.Millisecond) // one without a delay is forgotten at a restart (nats-server 2.15.3)
+		b.retryLater(m, time.Millisecond) // one without a delay is forgotten at a restart (nats-server 2.15.3)
 		return
 	}
 	var retryAfter time.Duration
@@ -129,7 +136,7 @@ func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *s
 		b.opts.OnFailed(b.name, m.Data(), httpStatus, err)
 	}
 	if age := time.Since(meta.Timestamp); age < b.opts.RetryFor {
-		_ = m.NakWithDelay(max(b.opts.retryDelay(meta.NumDelivered, age), retryAfter))
+		b.retryLater(m, max(b.opts.retryDelay(meta.NumDelivered, age), retryAfter))
 		b.warnFailed.Do(func() { b.log.Warn("a webhook failed and will be retried", "id", id, "error", err) })
 	} else {
 		b.settle(m)
@@ -147,6 +154,11 @@ func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *s
 		case <-b.loops.Done():
 		}
 	}
+}
+
+// retryLater gives an event back to JetStream for at least the delay.
+func (b *backlog) retryLater(m jetstream.Msg, delay time.Duration) {
+	_ = m.NakWithDelay(max(delay, b.overtaking.minDelay()))
 }
 
 // send makes the request, and meanwhile keeps JetStream from giving the event to another node.

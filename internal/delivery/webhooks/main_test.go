@@ -8,13 +8,16 @@ import (
 	"encoding/json"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"go.uber.org/goleak"
 
@@ -41,21 +44,51 @@ func startEngine(t *testing.T) *engine.Engine {
 // service is a webhooks.Service with its log.
 type service struct {
 	*webhooks.Service
-	t   *testing.T
-	log *logtest.Log
+	t      *testing.T
+	log    *logtest.Log
+	writes *slowWrites
 }
 
 // open returns a service that does not deliver yet. Its retries are quick by default.
 func open(t *testing.T, e *engine.Engine, opts webhooks.Options, receivers ...webhooks.Receiver) service {
 	t.Helper()
-	log := new(logtest.Log)
+	log, writes := new(logtest.Log), new(slowWrites)
 	if opts.Logger = slog.New(slog.NewTextHandler(log, nil)); opts.FirstRetry == 0 {
 		opts.FirstRetry, opts.MaxRetry = 10*time.Millisecond, 50*time.Millisecond
 	}
-	s, err := webhooks.New(enginetest.Connect(t, e, natsconf.ComponentWebhooks), receivers, opts)
+	nc := enginetest.Connect(t, e, natsconf.ComponentWebhooks, func(o *nats.Options) error {
+		writes.server, o.InProcessServer = o.InProcessServer, writes
+		return nil
+	})
+	s, err := webhooks.New(nc, receivers, opts)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, s.Stop(context.Background())) })
-	return service{s, t, log}
+	return service{s, t, log, writes}
+}
+
+// slowWrites can delay what a service sends to NATS, as a busy machine or a distant leader does.
+type slowWrites struct {
+	server  nats.InProcessConnProvider
+	enabled atomic.Bool
+	delayed atomic.Int64
+}
+
+func (w *slowWrites) InProcessConn() (net.Conn, error) {
+	conn, err := w.server.InProcessConn()
+	return slowConn{conn, w}, err
+}
+
+type slowConn struct {
+	net.Conn
+	writes *slowWrites
+}
+
+func (c slowConn) Write(p []byte) (int, error) {
+	if c.writes.enabled.Load() {
+		time.Sleep(20 * time.Millisecond)
+		c.writes.delayed.Add(1)
+	}
+	return c.Conn.Write(p)
 }
 
 func start(t *testing.T, e *engine.Engine, opts webhooks.Options, receivers ...webhooks.Receiver) service {
@@ -111,8 +144,9 @@ type request struct {
 // application is an HTTP server that records its requests.
 type application struct {
 	*httptest.Server
-	mu       sync.Mutex // guards requests
+	mu       sync.Mutex // guards the fields below
 	requests []request
+	byRun    map[string][]request
 }
 
 // replyFunc gets the event's run, and how many requests for it came earlier.
@@ -122,15 +156,18 @@ func accept(http.ResponseWriter, *http.Request, string, int) {}
 
 func hang(_ http.ResponseWriter, r *http.Request, _ string, _ int) { <-r.Context().Done() }
 
+func disconnect(http.ResponseWriter, *http.Request, string, int) { panic(http.ErrAbortHandler) }
+
 func newApplication(t *testing.T, reply replyFunc) *application {
-	a := new(application)
+	a := &application{byRun: map[string][]request{}}
 	a.Server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		var e webhooks.Event
 		_ = json.Unmarshal(body, &e) // tests check the run
-		earlier := len(a.of(e.Data.Run))
+		got := request{e.Data.Run, r.Header, body, time.Now()}
 		a.mu.Lock()
-		a.requests = append(a.requests, request{e.Data.Run, r.Header, body, time.Now()})
+		earlier := len(a.byRun[got.run])
+		a.requests, a.byRun[got.run] = append(a.requests, got), append(a.byRun[got.run], got)
 		a.mu.Unlock()
 		reply(w, r, e.Data.Run, earlier)
 	}))
@@ -155,7 +192,9 @@ func (a *application) all() []request {
 }
 
 func (a *application) of(run string) []request {
-	return slices.DeleteFunc(a.all(), func(r request) bool { return r.run != run })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.Clone(a.byRun[run])
 }
 
 // await returns the requests for a run once there are at least n.

@@ -125,10 +125,19 @@ func TestRetriesDoNotDelayFirstTries(t *testing.T) {
 	s, app, release := startWithHungRetries(t, events)
 	s.enqueue("good")
 	app.await(t, "good", 1)
-	for i := range webhooks.MaxRequests { // the second half displaces the retries
+	const last = webhooks.MaxRequests - 1
+	for i := range last { // the second half displaces the retries
 		s.enqueue(fmt.Sprint("held", i))
+	}
+	for i := range last {
 		app.await(t, fmt.Sprint("held", i), 1)
 	}
+	// Each pull now brings one event, and the retries become due faster than they can be pulled.
+	s.writes.enabled.Store(true)
+	testkit.Eventually(t, "the retries pile up", func() bool { return s.writes.delayed.Load() >= 10 })
+	s.enqueue(fmt.Sprint("held", last))
+	app.await(t, fmt.Sprint("held", last), 1)
+	s.writes.enabled.Store(false)
 	release()
 	s.await("the postponed and the aborted retries are delivered", func(st webhooks.Stats) bool {
 		return st.Delivered >= events+1+webhooks.MaxRequests && st.Backlog == 0
@@ -138,18 +147,21 @@ func TestRetriesDoNotDelayFirstTries(t *testing.T) {
 	}
 }
 
-func TestFirstTriesThatTimeOutAreNotRetriedBeforeLaterEvents(t *testing.T) {
+func TestFirstTriesWithoutReplyAreNotRetriedBeforeLaterEvents(t *testing.T) {
 	t.Parallel()
 	const events = 40
+	// The receiver ends the requests, because a short timeout could end one before it has arrived.
 	app := startApplication(t, func(w http.ResponseWriter, r *http.Request, run string, earlier int) {
-		if run != "good" {
+		switch {
+		case run == "good":
+		case earlier == 0:
+			time.Sleep(200 * time.Millisecond) // the earlier failures are due before this slot is free
+			disconnect(w, r, run, earlier)
+		default:
 			hang(w, r, run, earlier)
 		}
 	})
-	// The first retries are due before the last first tries begin. With the other tests' delays of a few
-	// milliseconds, postponed retries would return faster than a busy machine can postpone them again.
-	opts := webhooks.Options{Timeout: time.Second, FirstRetry: 700 * time.Millisecond, MaxRetry: time.Minute}
-	s := open(t, startEngine(t), opts, app.receiver())
+	s := open(t, startEngine(t), webhooks.Options{Timeout: time.Hour}, app.receiver())
 	for i := range events {
 		s.enqueue(fmt.Sprint(i))
 	}
@@ -180,28 +192,24 @@ func TestUnavailableReceiverIsNotFlooded(t *testing.T) {
 
 func TestRetryAfterAndSlowReplies(t *testing.T) {
 	t.Parallel()
-	app := startApplication(t, func(w http.ResponseWriter, r *http.Request, run string, earlier int) {
-		switch {
-		case earlier > 0:
-		case run == "limited":
+	e, hung := startEngine(t), startApplication(t, hang)
+	limited := startApplication(t, func(w http.ResponseWriter, _ *http.Request, _ string, earlier int) {
+		if earlier == 0 {
 			w.Header().Set("Retry-After", "1")
 			w.WriteHeader(http.StatusTooManyRequests)
-		default:
-			<-r.Context().Done()
 		}
 	})
-	s := start(t, startEngine(t), webhooks.Options{Timeout: time.Second}, app.receiver())
-	s.enqueue("limited", "hung")
-	app.await(t, "hung", 2)
-	if got := app.await(t, "limited", 2); got[1].at.Sub(got[0].at) < time.Second {
+	start(t, e, webhooks.Options{Timeout: time.Second}, hung.receiver()).enqueue("r")
+	start(t, e, webhooks.Options{Timeout: time.Hour}, limited.receiver()).enqueue("r") // its reply must not time out
+	hung.await(t, "r", 2)
+	if got := limited.await(t, "r", 2); got[1].at.Sub(got[0].at) < time.Second {
 		t.Errorf("retried after %v", got[1].at.Sub(got[0].at))
 	}
 }
 
 func TestEventIsDroppedWhenItFailsTooLong(t *testing.T) {
 	t.Parallel()
-	app := startApplication(t, accept)
-	app.Close()
+	app := startApplication(t, disconnect) // another test could get the port of a closed server
 	s := start(t, startEngine(t), webhooks.Options{RetryFor: 200 * time.Millisecond}, app.receiver())
 	s.enqueue("r")
 	s.await("it is dropped", func(st webhooks.Stats) bool {
