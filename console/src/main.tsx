@@ -3,6 +3,7 @@ import { useCallback, useEffect, useState } from "preact/hooks";
 import { ApiError, Client, toApiError } from "./api/client.ts";
 import { isTemporary } from "./api/hooks.ts";
 import type { Identity } from "./api/types.ts";
+import { protectInputFromRenders } from "./rendering.ts";
 import { storedToken, storeToken } from "./session.ts";
 import { Shell } from "./shell.tsx";
 import { Loading } from "./ui/states.tsx";
@@ -54,5 +55,6 @@ function App(): VNode {
   return <Shell api={state.api} identity={state.key} onSignOut={() => signOut("")} />;
 }
 
+protectInputFromRenders();
 const root = document.getElementById("app");
 if (root) render(<App />, root);

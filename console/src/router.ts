@@ -1,6 +1,6 @@
 // The address bar is the state of every view: its path selects the view, its query the filters.
 
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 /** The console's path: /console/, after any prefix of a proxy. The script is one directory below it. */
 export const base = new URL(import.meta.url).pathname.replace(/[^/]+\/[^/]+$/, "");
@@ -73,7 +73,7 @@ function followLink(event: MouseEvent): void {
 /** Returns the current route. Only the root component calls it. */
 export function useRoute(): Route {
   const [route, setRoute] = useState(currentRoute);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const listening = new AbortController();
     addEventListener("popstate", () => setRoute(currentRoute()), listening);
     addEventListener("click", followLink, listening);

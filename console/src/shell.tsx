@@ -1,7 +1,7 @@
 // The frame around every view: top bar, navigation and the result of the last action.
 
 import type { VNode } from "preact";
-import { useEffect, useErrorBoundary, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useErrorBoundary, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, type Client } from "./api/client.ts";
 import type { Identity } from "./api/types.ts";
 import { href, type Route, useRoute } from "./router.ts";
@@ -67,7 +67,8 @@ export function Shell({ api, identity, onSignOut }: { api: Client; identity: Ide
   const view = [current, current === "conversations" && route.path[1], current === "users" && route.query.get("user")].join("/");
   const shownRef = useRef(view);
 
-  useEffect(() => {
+  // A later effect would take the focus from a control that the user has already chosen in the new view.
+  useLayoutEffect(() => {
     if (shownRef.current === view) return;
     shownRef.current = view;
     mainRef.current?.focus({ preventScroll: true });

@@ -129,10 +129,17 @@ export function Dialog({ title, onClose, children }: { title: string; onClose: (
   const [dialog, setDialog] = useState<HTMLDialogElement | null>(null);
   const id = useId();
   useLayoutEffect(() => dialog?.showModal(), [dialog]);
+  // The browser sends the close event only with its next frame. By then the user may have pressed the button
+  // again, so closing is reported at once, and never by a dialog that has been removed.
+  const close = (): void => {
+    if (!dialog?.isConnected) return;
+    dialog.close();
+    onClose();
+  };
   return (
-    <dialog ref={setDialog} aria-labelledby={id} onClose={onClose} onClick={ignoreRepeat} onKeyDown={ignoreRepeat}>
+    <dialog ref={setDialog} aria-labelledby={id} onCancel={close} onClose={close} onClick={ignoreRepeat} onKeyDown={ignoreRepeat}>
       <h2 id={id}>{title}</h2>
-      {children(() => dialog?.close())}
+      {children(close)}
     </dialog>
   );
 }

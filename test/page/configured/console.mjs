@@ -486,7 +486,7 @@ const views = [
   ["blocked", "users/blocked", markup],
   ["revoked", "users/revoked", "carol"],
   ["why", `why?user=mallory&conversation=${conversation}`, "Access is denied"],
-  ["audit", "audit?user=bob", markup],
+  ["audit", "audit?user=spammer", markup],
   ["refusals", "audit/security", "mallory"],
   ["keys", "keys", "on-call"],
   ["missing", "conversations/none", "does not exist"],
@@ -572,6 +572,79 @@ test("an emptied later page does not say that the list is empty", async () => {
   await button("Next").click();
   await sees("Nothing is left on this page");
   await page.unrouteAll({ behavior: "ignoreErrors" });
+});
+
+test("a dialog opens again before the browser has reported that it closed", async () => {
+  await visit("users?user=nobody", "Not connected");
+  const closeEvents = await page.evaluateHandle(() => {
+    const [closed, holding] = [[], new AbortController()];
+    addEventListener("close", (event) => {
+      event.stopPropagation();
+      closed.push(event.target);
+    }, { capture: true, signal: holding.signal });
+    return { closed, holding };
+  });
+  try {
+    await button("Kick").press("Enter");
+    for (const close of [() => page.keyboard.press("Escape"), () => button("Cancel").press("Enter")]) {
+      await dialog().waitFor();
+      await close();
+      await dialog().waitFor({ state: "detached" });
+      await page.keyboard.press("Enter");
+    }
+    await dialog().waitFor();
+  } finally {
+    await closeEvents.evaluate(({ closed, holding }) => {
+      holding.abort();
+      for (const element of closed) element.dispatchEvent(new Event("close"));
+    });
+  }
+  await button("Cancel", dialog()).click(); // the late events have left it open
+});
+
+test("a new view does not take the focus from a field that the user has chosen", async () => {
+  await visit("keys", "on-call");
+  const focused = await page.evaluate(async () => {
+    document.querySelector("nav a[href$='/why']").click();
+    await Promise.resolve(); // rendered, but not drawn yet
+    document.querySelector("input[name=user]").focus();
+    while (!document.title.startsWith("Why")) await new Promise(requestAnimationFrame); // an effect sets it
+    return document.activeElement.getAttribute("name");
+  });
+  assert.equal(focused, "user");
+});
+
+test("a refresh that moves a row costs neither the focus nor a click", async (t) => {
+  let users = ["ann", "ben", "cy", "di"];
+  let requests = 0;
+  await page.route("**/v1/admin/users?*", (route) => {
+    requests++;
+    return route.fulfill({ json: { revocations: users.map((user) => ({ user })) } });
+  });
+  const oldBrowser = await page.evaluateHandle(() => {
+    const { moveBefore } = Element.prototype;
+    Element.prototype.moveBefore = undefined;
+    return { undo: () => void Object.assign(Element.prototype, { moveBefore }) };
+  });
+  t.after(async () => {
+    await oldBrowser.evaluate(({ undo }) => undo());
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  });
+  await visit("users/blocked", "ann");
+  await button("Unblock di").focus();
+  users = ["di", "ann", "ben", "cy"];
+  await hasTexts("tbody strong", users);
+  assert.equal(await page.evaluate(() => document.activeElement.ariaLabel), "Unblock di");
+
+  await button("Unblock ben").hover();
+  await page.mouse.down();
+  users = ["eve", ...users];
+  const second = requests + 2; // it is sent once the first reply has been handled
+  await until(() => requests >= second, "a refresh", patience);
+  await page.mouse.up();
+  await dialog().getByText("Unblock ben?").waitFor();
+  await hasTexts("tbody strong", users);
+  await button("Cancel").click();
 });
 
 test("Why keeps the spaces around a user id from a link", async () => {
