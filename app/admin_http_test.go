@@ -150,6 +150,7 @@ func TestAdminAPI(t *testing.T) {
 			{"GET /conversations/c1", "", 404, "conversation_not_found"},
 			{"POST /rpc/conversation.show", `{"id":"c1"}`, 404, "conversation_not_found"},
 			{"POST /imports", "id,owner\r\ni1,ida\r\ni2,ida\r\ni3,ida\r\ni.4,ida\r\n", 200, `"created":3,"updated":0,"unchanged":0,"failed":1`},
+			{"POST /imports", "id,owner\ni5,ida\n" + strings.Repeat(",", 1<<17), 400, "line 3: the row has more than 65536 cells"},
 		} {
 			manager.want(t, step.request, step.body, step.code, step.part)
 		}

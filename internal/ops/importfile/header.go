@@ -1,8 +1,8 @@
 package importfile
 
 import (
+	"bufio"
 	"bytes"
-	"encoding/csv"
 	"slices"
 	"strings"
 )
@@ -32,23 +32,24 @@ var columnNames = map[string]column{
 
 var withoutWordBreaks = strings.NewReplacer(" ", "", "_", "", "-", "")
 
+const separators = ",;\t|"
+
 // header is a table's header row.
 type header struct {
 	line, offset int // 1-based line number and byte offset of its start
 	separator    rune
-	names        []string
-	columns      []column
+	names        []string // as trimCells returns them
+	columns      []column // also the unnamed ones at the end
+	idColumn     int
 }
 
 // findHeader returns the first line that has the columns id and owner, with any of the usual
 // separators. Earlier lines, such as a title, are not part of the table.
 func findHeader(head []byte) (header, bool) {
-	h := header{line: 1}
+	h, buffer := header{line: 1}, bufio.NewReader(nil)
 	for line := range bytes.Lines(head) {
-		for _, h.separator = range ",;\t|" {
-			h.names, _ = newCSVReader(line, h.separator).Read() // a line that is not CSV has no columns
-			h.columns = columnsOf(h.names)
-			if slices.Contains(h.columns, columnID) && slices.Contains(h.columns, columnOwner) {
+		for _, h.separator = range separators {
+			if bytes.ContainsRune(line, h.separator) && h.parse(buffer, line) {
 				return h, true
 			}
 		}
@@ -57,20 +58,18 @@ func findHeader(head []byte) (header, bool) {
 	return header{}, false
 }
 
-func columnsOf(names []string) []column {
-	columns := make([]column, len(names))
-	for i, name := range names {
-		columns[i] = columnNames[withoutWordBreaks.Replace(strings.ToLower(strings.TrimSpace(name)))]
-	}
-	return columns
+// parse sets the columns from a line, and reports whether id and owner are among them.
+func (h *header) parse(buffer *bufio.Reader, line []byte) bool {
+	names, _, _ := newRows(buffer, line, h.line, h.separator).next() // a line that is not CSV has no columns
+	h.setColumns(names)
+	return h.idColumn >= 0 && slices.Contains(h.columns, columnOwner)
 }
 
-func newCSVReader(data []byte, separator rune) *csv.Reader {
-	r := csv.NewReader(bytes.NewReader(data))
-	r.Comma, r.FieldsPerRecord = separator, -1
-	r.TrimLeadingSpace = separator != '\t' // trimming tabs would drop empty cells
-	// Neither psql's tables nor COPY's text format quote cells, so an array such as {"Ann Lee"}
-	// has bare quotes.
-	r.LazyQuotes = separator == '|' || separator == '\t'
-	return r
+func (h *header) setColumns(names []string) {
+	h.columns = make([]column, len(names))
+	h.names = slices.Clone(trimCells(names))
+	for i, name := range h.names {
+		h.columns[i] = columnNames[withoutWordBreaks.Replace(strings.ToLower(name))]
+	}
+	h.idColumn = slices.Index(h.columns, columnID)
 }

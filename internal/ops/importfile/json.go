@@ -30,7 +30,7 @@ func isJSONDocument(start []byte) bool {
 func hasObjectLine(head []byte) bool {
 	for line := range bytes.Lines(head) {
 		var fields map[string]json.RawMessage
-		if json.Unmarshal(line, &fields) == nil && len(fields) > 0 {
+		if bytes.Contains(line, []byte("{")) && json.Unmarshal(line, &fields) == nil && len(fields) > 0 {
 			return true
 		}
 	}
@@ -53,7 +53,7 @@ func (r *reader) readLines(in *bufio.Reader) error {
 		if err == nil && len(line) == 0 {
 			continue
 		}
-		if err := r.emit(Record{Line: r.lines, JSON: line, Err: err}); err != nil {
+		if err := r.emitObject(Record{Line: r.lines, JSON: line, Err: err}); err != nil {
 			return err
 		}
 	}
@@ -92,23 +92,32 @@ func (r *reader) readDocument(data []byte) error {
 	return splitDocument(data, func(line int, value []byte) error {
 		var compact bytes.Buffer
 		_ = json.Compact(&compact, value) // the decoder has checked it
-		return r.emit(Record{Line: line, JSON: compact.Bytes()})
+		return r.emitObject(Record{Line: line, JSON: compact.Bytes()})
 	})
 }
 
-// splitDocument passes each value to visit, which must not keep it, up to the first error.
+// valueLength decodes any value to its length, without the copy that json.RawMessage makes.
+type valueLength int
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (n *valueLength) UnmarshalJSON(value []byte) error {
+	*n = valueLength(len(value))
+	return nil
+}
+
+// splitDocument passes each value to visit, up to the first error.
 func splitDocument(data []byte, visit func(line int, value []byte) error) error {
-	var raw json.RawMessage
+	var length valueLength
 	var visitErr error
 	d := json.NewDecoder(bytes.NewReader(data))
 	line, counted := 1, 0
 	readValue := func() error {
-		if err := d.Decode(&raw); err != nil {
+		if err := d.Decode(&length); err != nil {
 			return err
 		}
-		start := int(d.InputOffset()) - len(raw)
+		start := int(d.InputOffset()) - int(length)
 		line, counted = line+bytes.Count(data[counted:start], []byte("\n")), start
-		visitErr = visit(line, raw)
+		visitErr = visit(line, data[start:d.InputOffset()])
 		return visitErr
 	}
 	for {
@@ -144,7 +153,7 @@ func readArray(d *json.Decoder, readValue func() error) error {
 // syntaxError locates the error in the value that begins at start. It parses that value
 // again, because the offsets of a Decoder's errors leave out the tokens it has returned.
 func syntaxError(data []byte, start int) error {
-	err := json.Unmarshal(data[start:], new(json.RawMessage))
+	err := json.Unmarshal(data[start:], new(valueLength))
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		start += max(int(syntax.Offset)-1, 0)
 	}

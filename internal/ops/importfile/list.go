@@ -1,44 +1,60 @@
 package importfile
 
 import (
-	"encoding/json"
 	"errors"
 	"regexp"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
 var errBadList = errors.New(`the list is not understood: write it as a;b, {a,b} or ["a","b"]`)
 
-// splitList reads a cell that holds a JSON array, a PostgreSQL array, or items between
-// any of the separators. NULL items, which an outer join produces, are left out.
-func splitList(cell, separators string) ([]string, error) {
-	switch cell[0] {
-	case '[':
-		return splitJSONArray(cell)
-	case '{':
-		return splitPostgresArray(cell)
-	}
-	var items []string
-	for item := range strings.FieldsFuncSeq(cell, func(r rune) bool { return strings.ContainsRune(separators, r) }) {
-		if item = strings.TrimSpace(item); item != "" {
-			items = append(items, item)
-		}
-	}
-	return items, nil
+// packedList holds texts that each end with itemEnd. As a []string, short ones would take eight
+// times their size in the file.
+type packedList []byte
+
+// itemEnd does not occur in UTF-8.
+const itemEnd = "\xff"
+
+func (l *packedList) add(item string) { *l = append(append(*l, item...), itemEnd...) }
+
+func (l packedList) items() []string {
+	items := strings.Split(string(l), itemEnd)
+	return items[:len(items)-1]
 }
 
-func splitJSONArray(cell string) ([]string, error) {
-	var ids []ID
-	if json.Unmarshal([]byte(cell), &ids) != nil {
-		return nil, errBadList
+// splitList calls add for the items of a cell that holds a JSON array, a PostgreSQL array, or items
+// between any of the separators. NULL items, which an outer join produces, are left out.
+func splitList(cell, separators string, add func(string)) error {
+	switch cell[0] {
+	case '[':
+		return splitJSONArray([]byte(cell), add)
+	case '{':
+		return splitPostgresArray(cell, add)
 	}
-	var items []string
-	for _, id := range ids {
-		if id != "" {
-			items = append(items, string(id))
+	for item := range strings.FieldsFuncSeq(cell, func(r rune) bool { return strings.ContainsRune(separators, r) }) {
+		if item = strings.TrimSpace(item); item != "" {
+			add(item)
 		}
 	}
-	return items, nil
+	return nil
+}
+
+func splitJSONArray(cell []byte, add func(string)) error {
+	if !strictjson.IsList(cell) {
+		return errBadList
+	}
+	for _, item := range strictjson.Entries(cell) {
+		var id ID
+		if id.UnmarshalJSON(item) != nil {
+			return errBadList
+		}
+		if id != "" {
+			add(string(id))
+		}
+	}
+	return nil
 }
 
 var (
@@ -48,23 +64,22 @@ var (
 	escapedByte  = regexp.MustCompile(`(?s)\\(.)`)
 )
 
-func splitPostgresArray(cell string) ([]string, error) {
+func splitPostgresArray(cell string, add func(string)) error {
 	if !strings.HasSuffix(cell, "}") {
-		return nil, errBadList
+		return errBadList
 	}
-	var items []string
 	for rest := cell[1:]; rest != ""; {
 		m := postgresItem.FindStringSubmatch(rest)
 		if m == nil {
-			return nil, errBadList
+			return errBadList
 		}
 		switch quoted, bare := m[1], m[2]; {
 		case quoted != "":
-			items = append(items, escapedByte.ReplaceAllString(quoted, "$1"))
+			add(escapedByte.ReplaceAllString(quoted, "$1"))
 		case bare != "" && !strings.EqualFold(bare, "null"):
-			items = append(items, bare)
+			add(bare)
 		}
 		rest = rest[len(m[0]):]
 	}
-	return items, nil
+	return nil
 }

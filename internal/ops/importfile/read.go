@@ -122,13 +122,18 @@ func withNewlines(data []byte) []byte {
 	return bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 }
 
-// emit passes a record to the callback, and warns if it repeats an ID.
+// emit passes a record to the callback.
 func (r *reader) emit(record Record) error {
 	if len(record.JSON) > r.maxBytes {
 		record = Record{Line: record.Line, Err: ErrTooLong}
 	}
+	return r.each(record)
+}
+
+// emitObject is emit for a record of a JSON file. It warns if the record repeats an ID.
+func (r *reader) emitObject(record Record) error {
 	var c struct{ ID json.RawMessage }
-	if json.Unmarshal(record.JSON, &c) == nil && c.ID != nil {
+	if len(record.JSON) <= r.maxBytes && json.Unmarshal(record.JSON, &c) == nil && c.ID != nil {
 		id := string(c.ID)
 		_ = json.Unmarshal(c.ID, &id) // a numeric ID keeps its literal text
 		if earlier, repeated := r.lineOf[id]; repeated {
@@ -136,7 +141,7 @@ func (r *reader) emit(record Record) error {
 		}
 		r.lineOf[id] = record.Line
 	}
-	return r.each(record)
+	return r.emit(record)
 }
 
 func unknownFormat(head []byte) error {

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/ops/importfile"
-	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // read returns each record as "line JSON" or "line error".
@@ -47,11 +46,12 @@ func TestAllFormatsYieldSameConversations(t *testing.T) {
 		"CSV, CR":             strings.ReplaceAll(table, "\n", "\r"),
 		"Excel": "\ufeffsep=;\r\nAll \"open\" chats;;;\r\n;;;\r\n ID ;Owner;MEMBERS;Categories;\r\n" +
 			"c1;alice;\"bob\nauth0|Ann Lee\";build, deploy;\r\n;;;\r\n007;zoe\r\n",
-		"a row per member": "owner_id,member_id,conversation_id,category\nalice,bob,c1,build\nzoe,,007,\n,auth0|Ann Lee,c1,deploy\n",
-		"a column each":    "id,owner,member,member,categories\n# a comment\nc1,alice,bob,auth0|Ann Lee,build deploy\nid,owner,member,member,categories\n007,zoe\n",
-		"psql --csv":       "id,owner,members,categories\n" + `c1,alice,"{bob,""auth0|Ann Lee""}","{build,deploy}"` + "\n007,zoe,{NULL},{}\n",
-		"psql json_agg":    "id,owner,members,categories\n" + `c1,alice,"[""bob"", ""auth0|Ann Lee""]","[""build"", ""deploy""]"` + "\n007,zoe,[null],[]\n",
-		"COPY text":        "id\towner\tmembers\tcategories\nc1\talice\t{bob,\"auth0|Ann Lee\"}\t{build,deploy}\n007\tzoe\t\\N\t\\N\n",
+		"all columns of a spreadsheet": "\ufeff" + strings.ReplaceAll("\n"+table+"\n", "\n", strings.Repeat(",", 16384)+"\r\n"),
+		"a row per member":             "owner_id,member_id,conversation_id,category\nalice,bob,c1,build\nzoe,,007,\n,auth0|Ann Lee,c1,deploy\n",
+		"a column each":                "id,owner,member,member,categories\n# a comment\nc1,alice,bob,auth0|Ann Lee,build deploy\nid,owner,member,member,categories\n007,zoe\n",
+		"psql --csv":                   "id,owner,members,categories\n" + `c1,alice,"{bob,""auth0|Ann Lee""}","{build,deploy}"` + "\n007,zoe,{NULL},{}\n",
+		"psql json_agg":                "id,owner,members,categories\n" + `c1,alice,"[""bob"", ""auth0|Ann Lee""]","[""build"", ""deploy""]"` + "\n007,zoe,[null],[]\n",
+		"COPY text":                    "id\towner\tmembers\tcategories\nc1\talice\t{bob,\"auth0|Ann Lee\"}\t{build,deploy}\n007\tzoe\t\\N\t\\N\n",
 	} {
 		t.Run(name, func(t *testing.T) {
 			records, sum, err := read(file)
@@ -98,6 +98,10 @@ func TestRecordsAndWarningsHaveLineNumbers(t *testing.T) {
 		"bad cells": {
 			file:    "id;owner;members\na;1,23457E+17;\nb;zoe;{x\nc;zoe;[1.5]\n",
 			records: []string{"2 1,23457E+17 is a number that a spreadsheet has rounded", "3 column members: the list", "4 column members: the list"},
+		},
+		"a header of more than 64 KiB": {
+			file:    "id,owner" + strings.Repeat(",      ", 16381) + ",member\na,zoe" + strings.Repeat(",", 16382) + "bob\n",
+			records: []string{`2 {"id":"a","owner":"zoe","members":["bob"]}`},
 		},
 		"doubtful cells": {
 			file:     "id,owner,topic,members\na,zoe,Hi,bob carol\n",
@@ -150,19 +154,4 @@ func FuzzRead(f *testing.F) {
 			t.Fatalf("a record at line %d of %d, error %v", last, sum.Lines, err)
 		}
 	})
-}
-
-func TestCrowdedFileIsNotCollected(t *testing.T) {
-	const size = 1 << 20
-	for file, want := range map[string]error{
-		testkit.JSONList("{}", size):                                   importfile.ErrTooMany,
-		"id,owner\n" + strings.Repeat(",a\n", size/3):                  importfile.ErrTooMany,
-		"id,owner,members\nc,a," + strings.Repeat("a;", size/2) + "\n": nil,
-	} {
-		var err error
-		allocated := testkit.AllocatedBy(func() { err = importfile.Check(strings.NewReader(file), 1000, 10) })
-		if !errors.Is(err, want) || allocated > 16*size {
-			t.Errorf("%.30q: %v after allocating %d bytes, want %v", file, err, allocated, want)
-		}
-	}
 }

@@ -1,8 +1,8 @@
 package importfile
 
 import (
+	"bufio"
 	"cmp"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,17 +12,37 @@ import (
 	"strings"
 )
 
+// maxInvalid limits the invalid conversations of a table, each of which takes far more memory than
+// the shortest row.
+const maxInvalid = 100_000
+
+var errNoID = errors.New("the row has no id")
+
 // conversation merges all rows with the same ID.
 type conversation struct {
-	ID         string   `json:"id"`
-	Owner      string   `json:"owner"`
-	Members    []string `json:"members,omitempty"`
-	Categories []string `json:"categories,omitempty"`
-	Title      string   `json:"title,omitempty"`
+	id, owner, title    string
+	members, categories packedList
 
 	line      int // line of the first row, or of err
 	ownerLine int
 	err       error // of the first bad row, which fails the whole conversation
+}
+
+// size returns less than the length of its JSON.
+func (c *conversation) size() int { return len(c.title) + len(c.members) + len(c.categories) }
+
+func (c *conversation) record() Record {
+	if c.err != nil {
+		return Record{Line: c.line, Err: c.err}
+	}
+	data, err := json.Marshal(struct {
+		ID         string   `json:"id"`
+		Owner      string   `json:"owner"`
+		Members    []string `json:"members,omitempty"`
+		Categories []string `json:"categories,omitempty"`
+		Title      string   `json:"title,omitempty"`
+	}{c.id, c.owner, c.members.items(), c.categories.items(), c.title})
+	return Record{Line: c.line, JSON: data, Err: err}
 }
 
 // decoration matches the rows that psql puts around its data: a rule and a count.
@@ -30,67 +50,81 @@ var decoration = regexp.MustCompile(`^(-+(\+-+)+|\(\d+ rows?\))$`)
 
 // readTable reads the rows below h.
 func (r *reader) readTable(data []byte, h header) error {
-	if err := r.checkColumns(h); err != nil {
+	all, err := r.collect(data[h.offset:], h)
+	if err != nil {
 		return err
-	}
-	var all []*conversation
-	byID := map[string]*conversation{}
-	rows := newCSVReader(data[h.offset:], h.separator)
-	for {
-		cells, err := rows.Read()
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		var bad *csv.ParseError
-		if errors.As(err, &bad) { // after a stray quote, row boundaries are unknown
-			return fmt.Errorf("%w: line %d: invalid CSV: %w", ErrFormat, h.line+bad.StartLine-1, bad.Err)
-		}
-		if err != nil {
-			return err
-		}
-		line, _ := rows.FieldPos(0)
-		line += h.line - 1
-		if cells = trimCells(cells); !h.isData(cells) {
-			continue
-		}
-		id := h.id(cells)
-		c := byID[id]
-		if c == nil || id == "" {
-			c = &conversation{ID: id, line: line}
-			byID[id], all = c, append(all, c)
-		}
-		if len(all) > r.maxRecords {
-			return ErrTooMany
-		}
-		if c.err != nil {
-			continue
-		}
-		if c.err = r.addRow(c, h, cells, line); c.err != nil {
-			c.line = line
-		}
 	}
 	slices.SortStableFunc(all, func(a, b *conversation) int { return a.line - b.line })
 	for _, c := range all {
-		record := Record{Line: c.line, Err: c.err}
-		if c.err == nil {
-			record.JSON, record.Err = json.Marshal(c)
-		}
-		if err := r.emit(record); err != nil {
+		if err := r.emit(c.record()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// collect merges the rows of a table that starts with its header.
+func (r *reader) collect(table []byte, h header) (all []*conversation, err error) {
+	rows := newRows(bufio.NewReader(nil), table, h.line, h.separator)
+	names, _, err := rows.next()
+	if err != nil {
+		return nil, err
+	}
+	h.setColumns(names) // findHeader may have seen only the start of the row
+	if h.idColumn < 0 {
+		return nil, unknownFormat(nil)
+	}
+	if err := r.checkColumns(h); err != nil {
+		return nil, err
+	}
+	byID, invalid := map[string]*conversation{}, 0
+	for {
+		cells, line, err := rows.next()
+		if errors.Is(err, io.EOF) {
+			return all, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if cells = trimCells(cells); !h.isData(cells) {
+			continue
+		}
+		id := h.id(cells)
+		c := byID[id]
+		if c == nil || id == "" {
+			c = &conversation{id: id, line: line}
+			byID[id], all = c, append(all, c)
+		}
+		if len(all) > r.maxRecords {
+			return nil, ErrTooMany
+		}
+		if c.err != nil {
+			continue
+		}
+		if err := r.addRow(c, h, cells, line); err != nil {
+			*c = conversation{line: line, err: err}
+		}
+		if c.err != nil || id == "" {
+			invalid++
+		}
+		if invalid > maxInvalid {
+			return nil, fmt.Errorf("%w: line %d: more than %d conversations are invalid, such as this one: %v", ErrFormat, line, maxInvalid, cmp.Or(c.err, errNoID))
+		}
+	}
+}
+
 // checkColumns refuses an ambiguous header, and warns of the columns that are ignored.
 func (r *reader) checkColumns(h header) error {
-	for i, c := range h.columns {
-		name := strings.TrimSpace(h.names[i])
-		switch first := slices.Index(h.columns, c); {
-		case c == columnIgnored && name != "":
-			r.warnings.addf("line %d: column %.80q is ignored: the known columns are id, owner, member, members, categories and title", h.line, name)
-		case (c == columnID || c == columnOwner) && first < i:
-			return fmt.Errorf("%w: line %d: columns %q and %q mean the same: remove one", ErrFormat, h.line, strings.TrimSpace(h.names[first]), name)
+	for i, name := range h.names {
+		switch c := h.columns[i]; c {
+		case columnIgnored:
+			if name != "" {
+				r.warnings.addf("line %d: column %.80q is ignored: the known columns are id, owner, member, members, categories and title", h.line, name)
+			}
+		case columnID, columnOwner:
+			if first := slices.Index(h.columns, c); first < i {
+				return fmt.Errorf("%w: line %d: columns %.80q and %.80q mean the same: remove one", ErrFormat, h.line, h.names[first], name)
+			}
 		}
 	}
 	return nil
@@ -120,12 +154,12 @@ func (h header) isData(cells []string) bool {
 	case len(cells) == 1:
 		return !decoration.MatchString(cells[0])
 	}
-	return !slices.EqualFunc(cells, trimCells(slices.Clone(h.names)), strings.EqualFold)
+	return !slices.EqualFunc(cells, h.names, strings.EqualFold)
 }
 
 func (h header) id(cells []string) string {
-	if i := slices.Index(h.columns, columnID); i < len(cells) {
-		return cells[i]
+	if h.idColumn < len(cells) {
+		return cells[h.idColumn]
 	}
 	return ""
 }
@@ -140,38 +174,40 @@ func (r *reader) addRow(c *conversation, h header, cells []string, line int) err
 			continue
 		}
 		if h.columns[i] == columnTitle {
-			c.Title = cmp.Or(c.Title, cell)
+			c.title = cmp.Or(c.title, cell)
 			continue
 		}
-		if len(cell) > r.maxBytes || len(c.Members)+len(c.Categories) > r.maxBytes/len(`"a",`) {
+		if len(cell) > r.maxBytes || c.size() > r.maxBytes {
 			return ErrTooLong
 		}
 		if roundedNumber.MatchString(cell) {
-			return fmt.Errorf("%s is a number that a spreadsheet has rounded: format the column as text and export it again", cell)
+			return fmt.Errorf("%.80s is a number that a spreadsheet has rounded: format the column as text and export it again", cell)
 		}
-		var list []string
 		var err error
 		switch h.columns[i] {
 		case columnOwner:
-			if c.Owner != "" && c.Owner != cell {
-				return fmt.Errorf("the owner is %.80q, but line %d says %.80q: a conversation has one owner", cell, c.ownerLine, c.Owner)
+			if c.owner != "" && c.owner != cell {
+				return fmt.Errorf("the owner is %.80q, but line %d says %.80q: a conversation has one owner", cell, c.ownerLine, c.owner)
 			}
-			c.Owner, c.ownerLine = cell, line
+			c.owner, c.ownerLine = cell, line
 		case columnMember:
-			c.Members = append(c.Members, cell)
+			c.members.add(cell)
 		case columnMembers:
-			list, err = splitList(cell, ",;\r\n")
-			c.Members = append(c.Members, list...)
-			if len(list) == 1 && list[0] == cell && strings.Contains(cell, " ") {
-				r.warnings.addf("line %d: %.80q is read as one member: separate several members with , or ;", line, cell)
-			}
+			err = splitList(cell, ",;\r\n", func(member string) {
+				c.members.add(member)
+				if member == cell && strings.Contains(cell, " ") {
+					r.warnings.addf("line %d: %.80q is read as one member: separate several members with , or ;", line, cell)
+				}
+			})
 		case columnCategories:
-			list, err = splitList(cell, ",;| \r\n")
-			c.Categories = append(c.Categories, list...)
+			err = splitList(cell, ",;| \r\n", c.categories.add)
 		}
 		if err != nil {
-			return fmt.Errorf("column %s: %w", strings.TrimSpace(h.names[i]), err)
+			return fmt.Errorf("column %.80s: %w", h.names[i], err)
 		}
+	}
+	if c.size() > r.maxBytes {
+		return ErrTooLong
 	}
 	return nil
 }
