@@ -81,34 +81,66 @@ func (s *Store) write(ctx context.Context, subject string, last uint64, value an
 	if err != nil {
 		return 0, 0, err
 	}
+	id := nuid.Next()
 	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{
 		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
-		status.HeaderMsgID:                  {nuid.Next()},
+		status.HeaderMsgID:                  {id},
 	}}
 	if _, ok := value.(*state.Record); ok {
 		m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
-	retry := false
-	a, err := leader.RetryDuringElection(ctx, writeTimeout, func(ctx context.Context) (a Ack, err error) {
-		if retry && mayRetry != nil {
+	tries := 0
+	seq, err = leader.RetryDuringElection(ctx, writeTimeout, func(ctx context.Context) (uint64, error) {
+		tries++
+		if tries > 1 && mayRetry != nil {
 			if statusErr := mayRetry(); statusErr != nil {
-				return a, statusErr
+				return 0, statusErr
 			}
 		}
-		retry = true
 		reply, err := s.state.RequestMsgWithContext(ctx, m)
 		if err != nil {
-			return a, err
+			return 0, err
 		}
-		if a = ParseAck(reply.Data); a.Error != nil {
-			return a, a.Error
+		switch a := ParseAck(reply.Data); {
+		case a.Error == nil:
+			return a.Seq, nil
+		case tries > 1 && isConflict(a.Error):
+			return s.findEarlierTry(ctx, subject, id, a.Error)
+		default:
+			return 0, a.Error
 		}
-		return a, nil
 	})
 	if err != nil {
 		return 0, 0, fmt.Errorf("write %s: %w", subject, err)
 	}
-	return a.Seq, len(data), nil
+	return seq, len(data), nil
+}
+
+// A cluster rejects a write with these codes while another one with its subject or its id is being
+// replicated.
+const (
+	errCodeSubjectInFlight jetstream.ErrorCode = 10164
+	errCodeIDInFlight      jetstream.ErrorCode = 10158
+)
+
+func isConflict(err error) bool {
+	return hasCode(err, jetstream.JSErrCodeStreamWrongLastSequence) || hasCode(err, errCodeSubjectInFlight) || hasCode(err, errCodeIDInFlight)
+}
+
+// findEarlierTry returns the sequence of a write whose retry has met a conflict, if an earlier try
+// is its cause. nats-server 2.15.3 checks the expected sequence before it looks for a duplicate.
+func (s *Store) findEarlierTry(ctx context.Context, subject, id string, conflict error) (uint64, error) {
+	if !hasCode(conflict, jetstream.JSErrCodeStreamWrongLastSequence) {
+		return 0, ErrUnavailable // the next try finds the outcome
+	}
+	m, err := fetch(ctx, s.state, streamRuns, query{Last: subject})
+	if err != nil {
+		return 0, err
+	}
+	if h, err := nats.DecodeHeadersMsg(m.Header); err != nil || h.Get(status.HeaderMsgID) != id {
+		return 0, conflict
+	}
+	return m.Seq, nil
 }
