@@ -95,7 +95,7 @@ limits { include "limits.conf", categories: 3, operations: 4, frames: 12, subscr
 keepalive { ping_interval: 90 }
 retention { max_age: "5m", max_bytes: 5GB, max_per_subject: 10 }
 callout { workers: 2, queue: 3 }
-runs { open: 2, parts: 3, questions: 4, text: 5KB, storage: 6MB }
+runs { open: 2, queued: 7, parts: 3, questions: 4, text: 5KB, storage: 6MB }
 shutdown { drain: "1m", close_spread: "0.5s" }
 `)
 	o, err := config.Load(config.Files{Statuswire: file}, nil)
@@ -139,7 +139,7 @@ shutdown { drain: "1m", close_spread: "0.5s" }
 		"retention.max_bytes":   o.Engine.Retention.MaxBytes == 5<<30,
 		"retention.per_subject": o.Engine.Retention.MaxPerSubject == 10,
 		"callout":               o.Callout.Workers == 2 && o.Callout.QueueLength == 3,
-		"runs":                  o.Runs == runs.Options{Open: 2, Parts: 3, Questions: 4, TextBytes: 5 << 10, StorageBytes: 6 << 20},
+		"runs":                  o.Runs == runs.Options{Open: 2, Queued: 7, Parts: 3, Questions: 4, TextBytes: 5 << 10, StorageBytes: 6 << 20},
 		"shutdown.drain":        o.DrainTimeout == time.Minute,
 		"shutdown.close_spread": o.Gateway.CloseSpread == 500*time.Millisecond,
 	} {

@@ -76,6 +76,7 @@ func settings() []setting {
 		{"retention.max_per_subject", number(1, 1_000_000, func(o *o) *int64 { return &o.Engine.Retention.MaxPerSubject })},
 
 		{"runs.open", number(1, 100_000, func(o *o) *int { return &o.Runs.Open })},
+		{"runs.queued", number(0, 1_000_000, func(o *o) *int { return &o.Runs.Queued })},
 		{"runs.parts", number(1, 4096, func(o *o) *int { return &o.Runs.Parts })},
 		{"runs.questions", number(1, 100, func(o *o) *int { return &o.Runs.Questions })},
 		{"runs.text", size(kb, 64*mb, func(o *o) *int { return &o.Runs.TextBytes })},

@@ -81,6 +81,7 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 		}
 	}
 	active := b.active()
+	defer b.pipeline.flush()
 	b.table.mu.Lock()
 	defer b.table.mu.Unlock()
 	b.dirty = b.dirty || len(entries) > 0

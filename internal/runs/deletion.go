@@ -67,8 +67,8 @@ func (s *sweeper) deleteAll(ctx context.Context, c status.ConversationID) error 
 }
 
 func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationID) (inJournal bool, err error) {
-	s.table.deleteMu.Lock() // no run can start between the check and the deletion
-	defer s.table.deleteMu.Unlock()
+	_, unlock := s.table.deletions.lockForDeletion(c) // no run can start between the check and the deletion
+	defer unlock()
 	s.table.mu.Lock()
 	all := s.table.catalog.Of(c)
 	inJournal = slices.ContainsFunc(all, func(e *catalog.Entry) bool { return s.table.loaded[e] != nil })
@@ -78,5 +78,8 @@ func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationI
 			return false, err
 		}
 	}
-	return inJournal, s.delete(all, s.writer.remove, func() error { return s.store.PurgeConversation(s.ctx, c) })
+	if err := s.forget(all, s.writer.remove); err != nil {
+		return inJournal, err
+	}
+	return inJournal, s.failOn(s.store.PurgeConversation(s.ctx, c))
 }

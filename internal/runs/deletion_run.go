@@ -45,44 +45,51 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
 		return deletedRun{}, err
 	}
-	s.table.deleteMu.Lock()
-	defer s.table.deleteMu.Unlock()
-	reply, root := deletedRun{ID: id, Conversation: c}, entries[len(entries)-1]
 	var events []*state.Record
 	for _, e := range entries {
 		if !e.Tombstone {
 			events = append(events, records[e])
 		}
 	}
-	reply.Steps = len(events) - 1
+	return deletedRun{ID: id, Conversation: c, Steps: len(events) - 1}, s.replaceWithTombstones(entries, records, events)
+}
+
+// replaceWithTombstones replaces a run, which is the last entry, and its steps. It publishes the events
+// that report their deletion.
+func (s *sweeper) replaceWithTombstones(entries []*catalog.Entry, records map[*catalog.Entry]*state.Record, events []*state.Record) error {
+	root := entries[len(entries)-1]
+	lock, unlock := s.table.deletions.lockForDeletion(root.Conversation)
+	defer unlock()
 	if root.Deleted { // it has expired meanwhile, or its conversation was deleted
-		return reply, nil
+		return nil
 	}
-	replace := func(e *catalog.Entry) {
+	err := s.forget(entries, func(e *catalog.Entry) {
 		keepsParent := e == root && e.Parent() != nil
 		s.writer.remove(e)
 		records[e] = new(records[e].AsTombstone(keepsParent, s.table.catalog.StartTime(time.Now())))
 		s.table.catalog.Add(catalog.NewEntry(records[e], 0))
-	}
-	return reply, s.delete(entries, replace, func() error {
-		// Viewers get the run again after the event, so it must have left memory by then.
-		if err := journal.InParallel(events, s.publishDeletion); err != nil {
-			return err
-		}
-		return stepsFirst(entries, func(e *catalog.Entry) error {
-			err := s.purge(e)
-			if err == nil {
-				_, _, err = s.store.WriteRecord(s.ctx, records[e], 0, nil)
-			}
-			return err
-		})
 	})
+	if err != nil {
+		return err
+	}
+	lock.narrowTo(entries...)
+	// Viewers get the run again after the event, so it must have left memory by then.
+	if err := journal.InParallel(events, s.publishDeletion); err != nil {
+		return s.failOn(err)
+	}
+	return s.failOn(stepsFirst(entries, func(e *catalog.Entry) error {
+		err := s.purge(e)
+		if err == nil {
+			_, _, err = s.store.WriteRecord(s.ctx, records[e], 0, nil)
+		}
+		return err
+	}))
 }
 
 // removeTombstone frees the id of a deleted run.
 func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
-	s.table.deleteMu.Lock()
-	defer s.table.deleteMu.Unlock()
+	lock, unlock := s.table.deletions.lockForDeletion(c)
+	defer unlock()
 	s.table.mu.Lock()
 	e := s.table.catalog.Lookup(c, id)
 	removable := e != nil && e.Tombstone && !e.Deleting
@@ -90,13 +97,13 @@ func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
 	if !removable {
 		return nil
 	}
-	return s.deleteWithSteps(e)
+	return s.deleteWithSteps(lock, e)
 }
 
 // freeze returns the steps of an ended run, followed by the run, and keeps them from changing.
 func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, error) {
-	s.table.deleteMu.Lock() // waits for the starts in progress
-	defer s.table.deleteMu.Unlock()
+	_, unlock := s.table.deletions.lockForDeletion(c)
+	defer unlock()
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	e := s.table.catalog.Lookup(c, id)

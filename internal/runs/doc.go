@@ -23,6 +23,7 @@
 // An owner that cannot tell whether a write succeeded discards its memory and recovers from the
 // two streams, as it does after a restart or an election. See ADR 0031.
 //
-// Locks are taken in this order: table.deleteMu or watermarker.moveMu, run.writeMu or
-// batcher.writeMu, storage.textReads, table.mu, lossQueue.mu.
+// Locks are taken in this order: table.deletions or watermarker.moveMu, run.writeMu or
+// batcher.writeMu, storage.textReads, table.mu or outbox.flushMu, and then lossQueue.mu or
+// outbox.queueMu.
 package runs

@@ -30,6 +30,9 @@ func (s *Service) Elapse(d time.Duration) {
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
 	o.table.clock.Elapsed += d
+	for r := range o.table.open {
+		o.table.checkSoon(r.Entry)
+	}
 	o.table.archive(time.Now().Add(d))
 }
 
@@ -42,6 +45,7 @@ func (s *Service) ShortenQueueTimeout(c status.ConversationID, run string) {
 		rec := r.rec
 		rec.QueueTimeout = "100ms"
 		r.timer.SetTimeout(&rec)
+		o.table.checkSoon(r.Entry)
 	}
 }
 
@@ -187,3 +191,9 @@ func (s *Service) FailWrites() {
 	defer s.HoldJournal()()
 	o.batcher.last++
 }
+
+// MaintenanceSlots is how many background writes of one kind are in progress at most.
+const MaintenanceSlots = maintenanceSlots
+
+// QueueLimit returns the limit on queued runs that is in effect.
+func (s *Service) QueueLimit() int { return s.opts.Queued }

@@ -98,6 +98,7 @@ func (f *forwarded) handleStatus(m *nats.Msg) {
 		f.bursts.fail(reply, statusErr)
 		f.service.Lost(c, cat, out, statusErr)
 		f.pipeline.reject(c, &pendingStatus{Delta: text.Delta{Category: cat}, reply: reply}, statusErr)
+		f.pipeline.flush()
 	case !taken:
 		f.service.relay.storeAndRelay(out, relayToken)
 	}

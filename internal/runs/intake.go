@@ -25,7 +25,10 @@ var (
 // value is text.Delta.Half, in hexadecimal.
 const headerHalf = "Status-Run-Half"
 
-var errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
+var (
+	errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
+	errNoRun    = status.ErrRunNotFound.Withf("the status names no run")
+)
 
 // intake checks the statuses that name a run, and passes those of open runs to the pipeline.
 type intake struct {
@@ -38,6 +41,16 @@ type intake struct {
 
 // submit is Service.Submit on the owner.
 func (in *intake) submit(s *submission) (bool, *status.Error) {
+	taken, statusErr := in.take(s)
+	if statusErr == errNoRun {
+		return in.relay.storeWithoutRun(s)
+	}
+	in.pipeline.flush()
+	return taken, statusErr
+}
+
+// take is submit for a status of a run that exists. Otherwise it returns errNoRun.
+func (in *intake) take(s *submission) (bool, *status.Error) {
 	in.table.mu.Lock()
 	defer in.table.mu.Unlock()
 	e, r := in.awaitRun(s.c, s.fields.Run)
@@ -50,7 +63,7 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 	}
 	switch {
 	case e == nil:
-		return in.relay.storeWithoutRun(s)
+		return false, errNoRun
 	case e.State == "" || in.ctx.Err() != nil:
 		return false, errUnavailable
 	case e.Tombstone:

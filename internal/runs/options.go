@@ -15,7 +15,9 @@ import (
 
 // Options are the limits. Zero means the default.
 type Options struct {
-	Open         int   // open runs per conversation; default 100
+	Open int // open runs per conversation, without the queued ones; default 100
+	// Queued limits the queued runs per conversation. Default: 10,000, or Open if that is more.
+	Queued       int
 	Parts        int   // per run; default 256
 	Questions    int   // per run; default 64
 	TextBytes    int   // per run; default 4 MiB
@@ -23,6 +25,8 @@ type Options struct {
 	// MaxAge is how long a run is kept after its end. Default: as long as STATUS keeps statuses.
 	MaxAge time.Duration
 }
+
+const defaultQueued = 10_000
 
 // DefaultOptions returns the default limits.
 func DefaultOptions() Options {

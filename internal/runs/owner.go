@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
 )
@@ -31,7 +32,7 @@ func newOwner(s *Service) *owner {
 	o := &owner{term: tm, table: t, storage: &storage{tm, t, semaphore.NewWeighted(maxTextReads)}}
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
-	o.writer = &writer{tm, t, o.storage, o.pipeline}
+	o.writer = &writer{tm, t, o.storage, o.pipeline, newMaintenanceQueue[*catalog.Entry](), newMaintenanceQueue[status.ConversationID]()}
 	o.intake = &intake{tm, t, o.pipeline, o.writer, &s.relay}
 	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{term: tm, table: t, storage: o.storage}}
 	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
@@ -121,8 +122,7 @@ func (o *owner) tick() {
 		if len(r.queue) > 0 {
 			o.pipeline.checkAckTimeout(r.queue[0], now)
 		}
-		if len(r.queue) == 0 && r.text.Drafts() == 0 && r.writeMu.TryLock() { // no write is in progress
-			r.writeMu.Unlock()
+		if len(r.queue) == 0 && r.text.Drafts() == 0 && !r.isBeingWritten() {
 			delete(o.table.busy, r)
 		}
 	}

@@ -33,6 +33,7 @@ type pipeline struct {
 	inbox       string        // subject prefix for acknowledgements
 	onFullChunk func(*run)    // called under table.mu
 	wake        chan struct{} // tells the batcher that statuses are waiting
+	outbox      outbox
 
 	// Guarded by table.mu.
 	pending       map[uint64]*pendingStatus // by token, until STATUS replies
@@ -81,8 +82,8 @@ func (p *pipeline) track(f *pendingStatus) {
 	}
 }
 
-// send publishes to STATUS. The caller must hold table.mu, so that the queue has the same order as
-// the stream.
+// send passes a status to the outbox. The caller must hold table.mu, so that the run's queue has the
+// same order as the stream.
 func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
 	p.track(f)
 	p.token++
@@ -93,9 +94,7 @@ func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
 	p.pending[f.token], r.queue = f, append(r.queue, f)
 	var digits [20]byte
 	m.Reply = p.inbox + string(strconv.AppendUint(digits[:0], f.token, 10))
-	if err := p.store.Publish(m); err != nil {
-		p.fail(err)
-	}
+	p.outbox.add(*m)
 }
 
 // handleAck applies the statuses at the head of a run's queue, and replies to their publishers.
@@ -108,6 +107,7 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	}
 	token, _ := strconv.ParseUint(string(m.Subject[len(p.inbox):]), 10, 64)
 	active := p.active()
+	defer p.flush()
 	p.table.mu.Lock()
 	defer p.table.mu.Unlock()
 	f := p.pending[token]
@@ -133,8 +133,12 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 		// If the run does not know a duplicate, a deposed owner stored it late, so it is
 		// appended now.
 		if a.Error == nil && (a.Seq > r.seq || r.text.Lacks(&f.Delta, a.Seq)) {
-			if r.append(&f.Delta, a.Seq); f.begins {
+			r.append(&f.Delta, a.Seq)
+			if f.begins {
 				r.text.Begin(a.Seq)
+			}
+			if f.Part != "" || f.begins && r.rec.Title != "" {
+				p.table.catalog.NoteOutput(r.Entry, a.Seq)
 			}
 			if a.Seq > p.table.lastSeq {
 				p.table.lastSeq, p.stored, p.storedAt = a.Seq, f.token, p.table.clock.TickedAt

@@ -37,6 +37,7 @@ func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
 	case min(waited, silence) > probeInterval && !p.probing && f.token > p.probed:
 		p.probing, p.probed = true, p.token
 		go func() {
+			p.flush()
 			if err := p.store.Probe(p.ctx, probeInterval, p.recordProgress); err != nil {
 				p.fail(err)
 			}

@@ -3,6 +3,8 @@ package runs
 import (
 	"slices"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/runs/journal"
@@ -24,7 +26,8 @@ func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) 
 	pause.Wake(p.wake)
 }
 
-// finish replies to a status. The caller must hold table.mu, unless the status was never tracked.
+// finish passes the reply to a status to the outbox. The caller must hold table.mu, unless the status
+// was never tracked.
 func (p *pipeline) finish(f *pendingStatus, response []byte) {
 	if f.tracked != 0 {
 		p.inFlightBytes, f.tracked = p.inFlightBytes-f.tracked, 0
@@ -32,7 +35,7 @@ func (p *pipeline) finish(f *pendingStatus, response []byte) {
 	f.response = response
 	f.settle()
 	if f.reply != "" {
-		_ = p.deps.Ingest.Publish(f.reply, response) // without it, the publisher retries
+		p.outbox.add(nats.Msg{Subject: f.reply, Data: response})
 	}
 }
 
@@ -79,6 +82,7 @@ func (p *pipeline) reportUnstored(r *run, f *pendingStatus, reason *status.Error
 
 // close rejects all statuses that have no reply yet, after the term has ended.
 func (p *pipeline) close() {
+	defer p.flush()
 	p.table.mu.Lock()
 	defer p.table.mu.Unlock()
 	for _, f := range p.waiting {

@@ -62,9 +62,10 @@ func (rd *reader) summaries(c call) (all []catalog.Summary) {
 func (rd *reader) summarize(c status.ConversationID, previews bool) catalog.Summary {
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
-	s, unknown := rd.table.catalog.Summarize(c, func(e *catalog.Entry) (*state.Record, *text.Text, bool) {
-		r := rd.table.loaded[e]
-		return &r.rec, &r.text, !r.unloaded
+	s, unknown := rd.table.catalog.Summarize(c, func(e *catalog.Entry) *state.Record {
+		return &rd.table.loaded[e].rec
+	}, func(e *catalog.Entry) (text.Preview, bool) {
+		return rd.table.loaded[e].preview()
 	})
 	if previews && unknown != nil {
 		rd.previews.request(unknown)

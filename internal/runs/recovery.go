@@ -51,9 +51,15 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	}
 	rc.table.mu.Lock()
 	defer rc.table.mu.Unlock()
+	for _, r := range unfinished {
+		if p, known := r.preview(); p.Text != "" || !known {
+			rc.table.catalog.NoteOutput(r.Entry, p.Seq)
+		}
+		rc.table.yield()
+	}
 	rc.table.catalog.StatusMaxAge, rc.table.retentionReadAt = rc.stream.MaxAge, time.Now()
 	if rc.table.catalog.FinishLoading() {
-		rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.table.catalog.Bytes())
+		go rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.table.catalog.Bytes())
 	}
 	rc.table.clock.Advance(time.Now(), true, time.Time{})
 	return journalSeq, nil
@@ -71,9 +77,11 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 		}
 		entries[journal.Key{Conversation: e.Conversation, Run: e.ID}] = e
 	})
+	sorted := slices.SortedFunc(maps.Values(entries), func(a, b *catalog.Entry) int { return cmp.Compare(a.Started, b.Started) })
 	rc.table.mu.Lock()
 	defer rc.table.mu.Unlock()
-	for _, e := range slices.SortedFunc(maps.Values(entries), func(a, b *catalog.Entry) int { return cmp.Compare(a.Started, b.Started) }) {
+	for _, e := range sorted {
+		rc.table.yield()
 		rc.table.catalog.Add(e)
 		r := recent[e]
 		if r == nil {

@@ -28,10 +28,12 @@ type run struct {
 	seq                   uint64 // last sequence in STATUS
 	recordedSeq           uint64 // seq as in the stored record
 	timer                 state.Timer
+	check                 plannedCheck
 	lastHeartbeat         time.Time     // zero if there was none in this term
 	changed               chan struct{} // closed by the next event
 	written               bool          // see state.Facts.Written
-	maintenanceQueued     bool          // scheduleMaintenance is waiting for writeMu
+	maintenanceQueued     bool          // writer.scheduleMaintenance waits for a slot or for writeMu
+	timeoutQueued         bool          // the same, for writer.scheduleTimeout
 	interruption          string        // if set, why it must end as failed
 	missing, savedMissing text.Missing  // the latter as in the stored record
 
@@ -84,6 +86,15 @@ func (r *run) statusScope() string {
 	return r.scope
 }
 
+// isBeingWritten reports whether writeMu is held. It does not block, so the lock order does not apply.
+func (r *run) isBeingWritten() bool {
+	if !r.writeMu.TryLock() {
+		return true
+	}
+	r.writeMu.Unlock()
+	return false
+}
+
 // interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold table.mu.
 func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
 
@@ -91,6 +102,15 @@ func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption,
 func (r *run) append(d *text.Delta, seq uint64) {
 	r.seq = max(r.seq, seq)
 	r.text.Append(d, seq, r.seq)
+}
+
+// preview returns the preview of an open run. It is not known if the run's text is not loaded, and its
+// record is of release 0.3 or 0.4. The caller must hold table.mu.
+func (r *run) preview() (p text.Preview, known bool) {
+	if r.unloaded && r.Preview != nil {
+		return *r.Preview, true
+	}
+	return r.text.Preview(r.rec.Title), !r.unloaded
 }
 
 // stillMissing returns the deltas that the run lacks. The caller must hold table.mu.

@@ -273,16 +273,22 @@ func (s *server) complete(id, text string) {
 	s.do("", nil, `{"op":"end","run":%q,"state":"completed","result":1}`, id)
 }
 
+// awaitArchived lets time pass until only some runs are in memory. A run stays there while it is written.
+func (s *server) awaitArchived(left int) {
+	s.t.Helper()
+	testkit.Eventually(s.t, "the ended runs are archived", func() bool {
+		s.Elapse(5 * time.Minute)
+		return s.InMemory() == left
+	})
+}
+
 func TestArchivedRunsStayReadable(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.complete("a", "text")
 	s.do("", nil, `{"op":"start","run":"open","timeout":"168h"}`)
 	s.complete("b", "text")
 	s.complete("c", "text")
-	s.Elapse(time.Hour)
-	if n := s.InMemory(); n != 1 {
-		t.Errorf("%d runs are in memory", n)
-	}
+	s.awaitArchived(1)
 	if got := s.get("a"); got.Parts["a"] != "text" || string(got.Result) != "1" {
 		t.Errorf("got %+v", got)
 	}

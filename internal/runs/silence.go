@@ -19,17 +19,20 @@ type silenceCheck struct {
 	askedAt time.Duration // a reading of the clock
 }
 
-// startSilenceCheck checks the overdue runs in the background. The caller must hold table.mu.
+// startSilenceCheck checks the runs of table.unconfirmed in the background. The caller must hold table.mu.
 func (t *table) startSilenceCheck(now time.Time) {
-	if t.checkingSilence || !t.clock.TakeUnconfirmed() {
+	if t.checkingSilence || len(t.unconfirmed) == 0 {
 		return
 	}
 	c := silenceCheck{term: t.term, table: t, askedAt: t.clock.Elapsed}
-	for r := range t.open {
+	overdue := t.unconfirmed
+	t.unconfirmed = map[*run]struct{}{}
+	for r := range overdue {
+		t.yield()
 		switch {
 		case !t.clock.Unconfirmed(&r.rec, r.timer):
 		case len(r.queue) > 0: // its worker waits for storage
-			t.clock.Restart(&r.timer, now)
+			t.restartTimeout(r, now)
 		default:
 			c.runs = append(c.runs, r)
 			c.workers = append(c.workers, liveness.Worker{Conversation: r.Conversation, Run: r.ID, Attempt: r.rec.Attempt})
@@ -44,16 +47,17 @@ func (c silenceCheck) run() {
 	reports := c.collect()
 	c.table.mu.Lock()
 	defer c.table.mu.Unlock()
-	if c.table.checkingSilence = false; reports == nil { // the next tick tries again
+	defer func() { c.table.checkingSilence = false }()
+	if reports == nil { // the next tick tries again
 		return
 	}
-	now := time.Now()
 	for i, r := range c.runs {
 		report := reports[i/itemsPerMessage]
 		if silence, delayed := report.Silence[i%itemsPerMessage]; delayed {
-			c.table.clock.Heard(&r.timer, now, silence)
+			c.table.clock.Heard(&r.timer, time.Now(), silence)
 		}
 		r.timer.Confirm(c.askedAt - report.Lag)
+		c.table.yield()
 	}
 }
 

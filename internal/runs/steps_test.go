@@ -15,13 +15,13 @@ import (
 
 //test:norace
 func TestStepsHaveTheirOwnLimit(t *testing.T) {
-	s := newServer(t, streams.Retention{}, runs.Options{Open: 1})
+	s := newServer(t, streams.Retention{}, runs.Options{Open: 1, Queued: 1})
 	s.do("", nil, `{"op":"start","run":"job","queued":true}`)
 	for i := range state.MaxSteps {
 		s.do("", nil, `{"op":"start","run":%d,"parent":"job","queued":true}`, i)
 	}
 	s.do("", status.ErrRunLimit, `{"op":"start","run":"more","parent":"job"}`)
-	s.do("", status.ErrRunLimit, `{"op":"start","run":"other"}`)
+	s.do("", status.ErrRunLimit, `{"op":"start","run":"other","queued":true}`)
 	s.do("alice", nil, `{"op":"cancel","run":"job"}`)
 	s.restart() // while the cancel is on its way to the steps
 	testkit.Eventually(t, "the job is cancelled", func() bool { return s.get("job").State == status.RunCancelled })
@@ -61,10 +61,7 @@ func TestFailedParentWaitsForItsStepHoweverLong(t *testing.T) {
 		s.do("", nil, `{"op":"end","run":"%s.step","state":"cancelled"}`, name)
 		s.awaitRun(name, status.RunCancelled, false)
 	}
-	s.Elapse(time.Hour)
-	if n := s.InMemory(); n != 0 {
-		t.Errorf("%d runs stay in memory", n)
-	}
+	s.awaitArchived(0)
 }
 
 func TestParentIsNotCancelledWhileStepStarts(t *testing.T) {

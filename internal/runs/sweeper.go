@@ -40,7 +40,7 @@ func (s *sweeper) startSweep(now time.Time) {
 	}
 	if evicting && now.Sub(s.evictionLoggedAt) > logInterval {
 		s.evictionLoggedAt = now
-		s.deps.Logger.Warn("run storage is nearly full; deleting ended runs before they expire: raise runs.storage to keep them",
+		go s.deps.Logger.Warn("run storage is nearly full; deleting ended runs before they expire: raise runs.storage to keep them",
 			"conversation", string(due[0].Conversation), "bytes", s.table.catalog.Bytes(), "limit", s.table.catalog.Limit())
 	}
 	s.sweeping = true
@@ -68,8 +68,8 @@ func (s *sweeper) readDeliveries() {
 
 // sweep deletes an ended run. An eviction deletes only its text while the record is needed.
 func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
-	s.table.deleteMu.Lock()
-	defer s.table.deleteMu.Unlock()
+	lock, unlock := s.table.deletions.lockForDeletion(e.Conversation)
+	defer unlock()
 	s.table.mu.Lock()
 	evicted, keepsRecord, due := e.Evicted, e.KeepsRecord(), s.table.catalog.StillDue(e, evicting, time.Now())
 	s.table.mu.Unlock()
@@ -80,17 +80,22 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 		s.counts.evicted.Add(1)
 	}
 	if evicting && keepsRecord {
+		lock.narrowTo(e)
 		return s.evictText(e)
 	}
-	return s.deleteWithSteps(e)
+	return s.deleteWithSteps(lock, e)
 }
 
-// deleteWithSteps deletes a run and its steps without a trace. The caller must hold deleteMu.
-func (s *sweeper) deleteWithSteps(e *catalog.Entry) error {
+// deleteWithSteps deletes a run and its steps without a trace.
+func (s *sweeper) deleteWithSteps(lock *deletionLock, e *catalog.Entry) error {
 	s.table.mu.Lock()
 	entries := append(slices.Clone(e.Steps()), e)
 	s.table.mu.Unlock()
-	return s.delete(entries, s.writer.remove, func() error { return stepsFirst(entries, s.purge) })
+	if err := s.forget(entries, s.writer.remove); err != nil {
+		return err
+	}
+	lock.narrowTo(entries...)
+	return s.failOn(stepsFirst(entries, s.purge))
 }
 
 // stepsFirst calls f for a run's steps, and then for the run, which is the last entry. A crash
@@ -109,7 +114,7 @@ func (s *sweeper) purge(e *catalog.Entry) error {
 
 // evictText deletes a run's text. It marks the record first, so that the run never looks
 // complete without its text. After a crash in between, the text is purged later with the
-// record. The caller must hold deleteMu.
+// record. The caller must hold the deletionLock.
 func (s *sweeper) evictText(e *catalog.Entry) error {
 	r, err := s.table.load(s.ctx, e)
 	if err != nil {
@@ -130,9 +135,9 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	return s.store.PurgeText(s.ctx, r.key(), r.generation)
 }
 
-// delete reports the ends of open runs, calls remove under table.mu for each run, and then calls purge. The
-// caller must hold deleteMu.
-func (s *sweeper) delete(entries []*catalog.Entry, remove func(*catalog.Entry), purge func() error) error {
+// forget reports the ends of open runs, and calls remove under table.mu for each run. The caller must
+// hold the deletionLock, and then delete the runs from RUNS or end the term.
+func (s *sweeper) forget(entries []*catalog.Entry, remove func(*catalog.Entry)) error {
 	var open []state.Record
 	for _, e := range entries {
 		s.table.mu.Lock()
@@ -162,5 +167,6 @@ func (s *sweeper) delete(entries []*catalog.Entry, remove func(*catalog.Entry), 
 		s.table.noteChange(e.Conversation)
 		s.table.mu.Unlock()
 	}
-	return s.failOn(purge())
+	s.writer.pipeline.flush()
+	return nil
 }

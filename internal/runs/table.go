@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -18,16 +19,20 @@ import (
 // table holds the runs of a term in memory. All parts of the owner share it.
 type table struct {
 	*term
-	deleteMu sync.RWMutex // held for writing while runs are deleted, for reading by a start
-	warnFull rate.Sometimes
+	deletions deletionLocks
+	warnFull  rate.Sometimes
 
-	mu              sync.Mutex // guards the fields below, and those of every entry and run
+	// mu guards the fields below, and those of every entry and run. Every delta needs it, so its holder
+	// does no I/O (see outbox), and calls yield in a loop over many runs.
+	mu              sync.Mutex
+	visits          int // see yield
 	catalog         *catalog.Catalog
 	loaded          map[*catalog.Entry]*run // all but the archived runs
 	open            map[*run]struct{}
-	awaitingSteps   map[*run]struct{} // see state.Record.AwaitsSteps; they are not archived
 	busy            map[*run]struct{} // may have statuses in flight, or unsaved text
 	clock           state.Clock
+	checks          checkQueue
+	unconfirmed     map[*run]struct{} // see startSilenceCheck
 	checkingSilence bool
 	changes         []status.ConversationID // see announceChanges
 	announced       bool
@@ -36,13 +41,31 @@ type table struct {
 	retentionReadAt time.Time
 }
 
-func newTable(t *term) *table {
-	return &table{
-		term: t, warnFull: rate.Sometimes{Interval: logInterval},
-		catalog: catalog.New(catalog.Options{Open: t.opts.Open, StorageBytes: t.opts.StorageBytes, MaxAge: t.opts.MaxAge, Webhooks: t.deps.DeliveredUpTo != nil}),
-		clock:   state.Clock{NeedsConfirmation: t.deps.Nodes != nil},
-		loaded:  map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{}, awaitingSteps: map[*run]struct{}{},
+func newTable(tm *term) *table {
+	t := &table{
+		term: tm, warnFull: rate.Sometimes{Interval: logInterval},
+		clock:  state.Clock{NeedsConfirmation: tm.deps.Nodes != nil},
+		loaded: map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{}, unconfirmed: map[*run]struct{}{},
 	}
+	t.catalog = catalog.New(catalog.Options{
+		Open: tm.opts.Open, Queued: tm.opts.Queued, StorageBytes: tm.opts.StorageBytes, MaxAge: tm.opts.MaxAge,
+		Webhooks: tm.deps.DeliveredUpTo != nil, Yield: t.yield,
+	})
+	return t
+}
+
+// yield releases mu for a moment in every visitsPerHold calls, and reports whether it did. The caller
+// must hold mu.
+func (t *table) yield() bool {
+	const visitsPerHold = 500
+	t.visits++
+	if t.visits%visitsPerHold != 0 {
+		return false
+	}
+	t.mu.Unlock()
+	runtime.Gosched()
+	t.mu.Lock()
+	return true
 }
 
 // keep puts a run of the catalog into memory. The caller must hold mu.
@@ -53,33 +76,26 @@ func (t *table) keep(r *run) {
 	} else {
 		t.open[r] = struct{}{}
 	}
-	t.trackAwaitingSteps(r)
+	t.checkSoon(r.Entry)
 }
 
-// trackAwaitingSteps updates awaitingSteps after a change of the run's record. The caller must hold mu.
-func (t *table) trackAwaitingSteps(r *run) {
-	_, awaited := t.awaitingSteps[r]
-	switch {
-	case r.rec.AwaitsSteps(t.stream.WritesLostAt):
-		t.awaitingSteps[r] = struct{}{}
-	case awaited:
-		delete(t.awaitingSteps, r)
-		t.catalog.Unarchive(r.Entry)
-	}
-}
-
-// awaitsSteps reports whether the entry's run is in awaitingSteps. The caller must hold mu.
+// awaitsSteps is state.Record.AwaitsSteps for an entry. Such a run is not archived. The caller must
+// hold mu.
 func (t *table) awaitsSteps(e *catalog.Entry) bool {
-	_, awaits := t.awaitingSteps[t.loaded[e]]
-	return awaits
+	r := t.loaded[e]
+	return r != nil && r.rec.AwaitsSteps(t.stream.WritesLostAt)
 }
 
 // archive drops the runs from memory that ended a while ago. The caller must hold mu.
 func (t *table) archive(now time.Time) {
-	t.catalog.Archive(now, func(e *catalog.Entry) {
+	t.catalog.Archive(now, func(e *catalog.Entry) bool {
+		if r := t.loaded[e]; r != nil && r.isBeingWritten() { // a copy from RUNS would be outdated
+			return false
+		}
 		if !t.awaitsSteps(e) {
 			delete(t.loaded, e)
 		}
+		return true
 	})
 }
 
@@ -129,7 +145,8 @@ func (t *table) load(ctx context.Context, e *catalog.Entry) (*run, error) {
 }
 
 // hold is like load, but keeps the run in memory until release is called, so that all requests
-// share the copy that a restart or a cancel changes. The caller must hold deleteMu for reading.
+// share the copy that a restart or a cancel changes. The caller must hold
+// deletionLocks.lockForStart.
 func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release func(), err error) {
 	t.mu.Lock()
 	if e.Deleting {
@@ -143,7 +160,7 @@ func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release fun
 	defer t.mu.Unlock()
 	switch {
 	case err != nil:
-		t.catalog.Hold(e, -1)
+		t.unhold(e)
 		return nil, nil, err
 	case t.loaded[e] != nil:
 		r = t.loaded[e]
@@ -153,8 +170,13 @@ func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release fun
 	return r, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.catalog.Hold(e, -1)
+		t.unhold(e)
 	}, nil
+}
+
+func (t *table) unhold(e *catalog.Entry) {
+	t.catalog.Hold(e, -1)
+	t.checkSoon(e.Parent()) // it may have been the last open step
 }
 
 func (t *table) view(r *run, c call) status.Run {
@@ -181,7 +203,20 @@ func (t *table) hasAttempt(c status.ConversationID, run string) bool {
 // recordHeartbeat records that the run's worker is alive. The caller must hold mu.
 func (t *table) recordHeartbeat(r *run, now time.Time) {
 	r.lastHeartbeat = now
-	t.clock.Restart(&r.timer, now)
+	t.restartTimeout(r, now)
+}
+
+// restartTimeout begins the run's timeout again. The caller must hold mu.
+func (t *table) restartTimeout(r *run, now time.Time) {
+	t.checks.add(r, now.Add(t.clock.Restart(&r.timer, now)))
+}
+
+// checkSoon makes the next tick check whether a run needs an event. e may be nil. The caller must
+// hold mu.
+func (t *table) checkSoon(e *catalog.Entry) {
+	if r := t.loaded[e]; r != nil {
+		t.checks.add(r, t.clock.TickedAt)
+	}
 }
 
 // reserve counts a delta towards the limits. The caller must hold mu.
@@ -199,7 +234,7 @@ func (t *table) admit(c status.ConversationID, bytes int) *status.Error {
 	}
 	t.counts.refused.Add(1)
 	t.warnFull.Do(func() {
-		t.deps.Logger.Warn("run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
+		go t.deps.Logger.Warn("run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
 			"conversation", string(c), "conversation_bytes", held, "bytes", t.catalog.Bytes(), "limit", t.catalog.Limit())
 	})
 	return status.ErrUnavailable.Withf("the storage for runs is full (runs.storage), and conversation %q holds %d bytes: end its runs, or retry later with the same id", c, held)

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -97,14 +96,15 @@ func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 func (w *watermarker) runsBehind() (behind []*run, recordKiB uint64) {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	behind = slices.Collect(maps.Keys(w.table.busy))
+	found := maps.Clone(w.table.busy)
 	for r := range w.table.open {
-		if _, busy := w.table.busy[r]; !busy && r.seq > r.recordedSeq {
-			behind = append(behind, r)
+		if r.seq > r.recordedSeq {
+			found[r] = struct{}{}
 		}
+		w.table.yield()
 	}
-	for _, r := range behind {
-		recordKiB += uint64(r.recordBytes>>10) + 1
+	for r := range found {
+		behind, recordKiB = append(behind, r), recordKiB+uint64(r.recordBytes>>10)+1
 	}
 	return behind, recordKiB
 }

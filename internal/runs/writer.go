@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -17,6 +18,9 @@ type writer struct {
 	table    *table
 	storage  *storage
 	pipeline *pipeline
+
+	maintenance *fairqueue.Queue[*catalog.Entry] // by job
+	timeouts    *fairqueue.Queue[status.ConversationID]
 }
 
 // facts returns what the rules need besides a record. The caller must hold table.mu.
@@ -59,8 +63,7 @@ func (w *writer) change(ctx context.Context, r *run, c call) (status.Run, error)
 		return w.write(ctx, r, c)
 	}
 	r.writeMu.Unlock()
-	w.table.deleteMu.RLock()
-	defer w.table.deleteMu.RUnlock()
+	defer w.table.deletions.lockForStart(r.key())()
 	r, release, err := w.table.hold(ctx, r.Entry)
 	if err != nil {
 		return status.Run{}, err
@@ -155,15 +158,16 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 	return nil
 }
 
-// remove drops a run from memory. The caller must hold table.mu.
+// remove drops a run from memory. The caller must hold table.mu, and flush the pipeline afterwards.
 func (w *writer) remove(e *catalog.Entry) {
 	if r := w.table.loaded[e]; r != nil {
 		w.pipeline.abandon(r, deletedError(e.ID))
 		close(r.changed)
 		delete(w.table.open, r)
-		delete(w.table.awaitingSteps, r)
+		delete(w.table.unconfirmed, r)
 		delete(w.table.busy, r)
 		delete(w.table.loaded, e)
 	}
 	w.table.catalog.Remove(e)
+	w.table.checkSoon(e.Parent())
 }

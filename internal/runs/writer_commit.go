@@ -70,6 +70,7 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 		w.pipeline.send(r, f, m)
 	}
 	w.table.mu.Unlock()
+	w.pipeline.flush()
 	if err := w.pipeline.drain(r); err != nil {
 		return err
 	}
@@ -86,17 +87,21 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 func (w *writer) setRecord(r *run, rec state.Record) {
 	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
 	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
+	awaitedSteps := w.table.awaitsSteps(r.Entry)
 	close(r.changed)
 	r.rec, r.changed = rec, make(chan struct{})
 	r.written = r.written && rec.Queued
 	r.timer.SetTimeout(&r.rec)
 	w.table.catalog.Update(r.Entry, &r.rec)
-	w.table.trackAwaitingSteps(r)
-	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
-		w.table.clock.Restart(&r.timer, time.Now())
+	if awaitedSteps && !w.table.awaitsSteps(r.Entry) {
+		w.table.catalog.Unarchive(r.Entry)
 	}
-	w.table.clock.Watch(&r.rec, r.timer, r.Family())
-	if w.checkRun(r.Parent()); r.AsParent().Cancelled != wasCancelled {
+	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
+		w.table.restartTimeout(r, time.Now())
+	}
+	w.table.checkSoon(r.Entry)
+	w.checkRun(r.Parent())
+	if r.AsParent().Cancelled != wasCancelled {
 		for _, step := range r.Steps() {
 			w.checkRun(step)
 		}

@@ -1,8 +1,11 @@
 package runs
 
 import (
+	"cmp"
+	"math"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -13,67 +16,124 @@ import (
 // This file has the changes that no request asks for: timeouts, what follows from a change of a
 // parent or a step, and the failure of a run that lacks some of its text.
 
-// checkTimeouts checks all runs that can change by themselves, if a timeout may be due. The caller must hold table.mu.
+const (
+	// checksPerTick keeps a tick short when many runs are due together.
+	checksPerTick = 5000
+	// maxCheckInterval bounds the delay of a deadline after the wall clock has jumped.
+	maxCheckInterval = time.Minute
+	// Each queue of background writes has maintenanceSlots, so that a request waits behind few of them.
+	maintenanceSlots = 16
+)
+
+// newMaintenanceQueue returns a queue in which one key leaves half of the slots to the others.
+func newMaintenanceQueue[K comparable]() *fairqueue.Queue[K] {
+	return fairqueue.New[K](fairqueue.Limits{Slots: maintenanceSlots, SlotsPerUser: maintenanceSlots / 2, Requests: math.MaxInt, RequestsPerUser: math.MaxInt})
+}
+
+// checkTimeouts checks the runs whose planned time has passed. The caller must hold table.mu, which is
+// released in between.
 func (w *writer) checkTimeouts() {
-	if !w.table.clock.BeginScan() {
-		return
-	}
-	for _, runs := range []map[*run]struct{}{w.table.open, w.table.awaitingSteps} {
-		for r := range runs {
-			if w.due(r) != nil {
-				w.scheduleMaintenance(r)
-			}
+	for range checksPerTick {
+		r := w.table.checks.takeBefore(w.table.clock.TickedAt)
+		if r == nil {
+			return
 		}
+		w.checkRun(r.Entry)
+		w.table.yield()
 	}
 }
 
-// checkRun schedules maintenance if a run needs an event. e may be nil. After recovery, the first
-// checkTimeouts does that. The caller must hold table.mu.
+// checkRun schedules maintenance if a run needs an event. e may be nil. After recovery, checkTimeouts
+// does that. The caller must hold table.mu.
 func (w *writer) checkRun(e *catalog.Entry) {
-	if r := w.table.loaded[e]; r != nil && !w.recovering() && w.due(r) != nil {
+	r := w.table.loaded[e]
+	if r == nil || w.recovering() {
+		return
+	}
+	switch event, isTimeout := w.due(r); {
+	case isTimeout:
+		w.scheduleTimeout(r)
+	case event != nil:
 		w.scheduleMaintenance(r)
 	}
 }
 
-// due returns the event that the run needs without a request, or nil. The caller must hold table.mu.
-func (w *writer) due(r *run) *state.Event {
-	facts := w.factsAt(r, w.table.clock.TickedAt)
-	if e := r.rec.FollowUp(facts); e != nil {
-		return e
+// due returns the event that the run needs without a request, or nil, and plans its next check. The
+// caller must hold table.mu.
+func (w *writer) due(r *run) (e *state.Event, isTimeout bool) {
+	clock := &w.table.clock
+	facts := w.factsAt(r, clock.TickedAt)
+	if e = r.rec.FollowUp(facts); e != nil || r.State.Ended() {
+		return e, false
 	}
-	return w.table.clock.Due(&r.rec, r.timer, facts.Family)
+	e, left := clock.Due(&r.rec, r.timer, facts.Family)
+	if e != nil {
+		return e, true
+	}
+	if left < 0 && clock.Unconfirmed(&r.rec, r.timer) {
+		w.table.unconfirmed[r] = struct{}{}
+	}
+	w.table.checks.add(r, clock.TickedAt.Add(min(max(left, 0), maxCheckInterval)))
+	return nil, false
 }
 
-// scheduleMaintenance saves the run's text and applies its interruption and timeouts in the
-// background. The caller must hold table.mu.
+// scheduleMaintenance calls maintain in the background. Jobs take turns, so that the steps of one
+// do not delay the others. The caller must hold table.mu.
 func (w *writer) scheduleMaintenance(r *run) {
-	if r.maintenanceQueued {
+	if !r.maintenanceQueued {
+		r.maintenanceQueued = true
+		inTurn(w.maintenance, cmp.Or(r.Parent(), r.Entry), func() { w.maintain(r, &r.maintenanceQueued) })
+	}
+}
+
+// scheduleTimeout is scheduleMaintenance for a timeout. Any number of them can be due together, so they
+// have a queue of their own, in which conversations take turns.
+func (w *writer) scheduleTimeout(r *run) {
+	if !r.timeoutQueued {
+		r.timeoutQueued = true
+		inTurn(w.timeouts, r.Conversation, func() { w.maintain(r, &r.timeoutQueued) })
+	}
+}
+
+// inTurn starts a goroutine for the work once the key has a slot.
+func inTurn[K comparable](q *fairqueue.Queue[K], key K, work func()) {
+	q.Enter(key) // the number of runs is the only limit
+	q.AcquireFunc(key, func() {
+		go func() { // exits when the term ends, at the latest
+			work()
+			q.Release(key, 0)
+			q.Leave(key)
+		}()
+	})
+}
+
+// maintain clears the run's flag queued, saves its text, and applies its interruption and the events
+// that are due.
+func (w *writer) maintain(r *run, queued *bool) {
+	if w.ctx.Err() != nil {
 		return
 	}
-	r.maintenanceQueued = true
-	go func() {
-		r.writeMu.Lock()
-		defer r.writeMu.Unlock()
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	w.table.mu.Lock()
+	*queued = false
+	w.table.mu.Unlock()
+	err := w.storage.saveAndCompact(r)
+	if err == nil {
+		err = w.failIfInterrupted(r)
+	}
+	if err == nil {
+		err = w.storage.saveMissing(r)
+	}
+	for err == nil { // a failure has ended the term, unless the run was deleted
 		w.table.mu.Lock()
-		r.maintenanceQueued = false
+		e, _ := w.due(r)
 		w.table.mu.Unlock()
-		err := w.storage.saveAndCompact(r)
-		if err == nil {
-			err = w.failIfInterrupted(r)
+		if e == nil {
+			return
 		}
-		if err == nil {
-			err = w.storage.saveMissing(r)
-		}
-		for err == nil { // a failure has ended the term
-			w.table.mu.Lock()
-			e := w.due(r)
-			w.table.mu.Unlock()
-			if e == nil {
-				return
-			}
-			err = w.commit(r, r.rec.After(*e, time.Now()), nil)
-		}
-	}()
+		err = w.commit(r, r.rec.After(*e, time.Now()), nil)
+	}
 }
 
 // failIfInterrupted ends an open run if interrupt was called, or if its text turns out to be

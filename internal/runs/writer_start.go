@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
@@ -14,8 +15,7 @@ import (
 var errTombstone = status.ErrUnavailable.Withf("a run with this id is being deleted: retry")
 
 func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
-	w.table.deleteMu.RLock()
-	defer w.table.deleteMu.RUnlock()
+	defer w.table.deletions.lockForStart(journal.Key{Conversation: c.Conversation, Run: c.Request.Run})()
 	w.table.mu.Lock()
 	if e := w.table.catalog.Lookup(c.Conversation, c.Request.Run); e != nil && !e.Tombstone {
 		w.table.mu.Unlock()
@@ -36,6 +36,7 @@ func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 	}
 	w.table.mu.Unlock()
 	if err != nil {
+		w.pipeline.flush()
 		return status.Run{}, err
 	}
 	return w.reply(r, out.Record, c)
@@ -53,7 +54,7 @@ func (w *writer) add(c call) (*run, state.Outcome, error) {
 	if err != nil {
 		return nil, out, err
 	}
-	refusal := cmp.Or(w.table.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.table.catalog.CheckOpenRuns(&out.Record))
+	refusal := cmp.Or(w.table.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.table.catalog.CheckNewRun(&out.Record))
 	if refusal == nil {
 		refusal = w.table.admit(c.Conversation, catalog.RunOverhead)
 	}
@@ -94,12 +95,12 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 	return reply, err
 }
 
-// reserveStart checks the limits for another start of the run, and keeps other runs from taking
-// its label until startAgain returns. The caller must hold table.mu.
+// reserveStart checks the storage and the label for another start of the run, and keeps other runs from
+// taking that label until startAgain returns. The caller must hold table.mu.
 func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
 	refusal := w.table.catalog.CheckExclusive(r.Conversation, label, req)
 	if refusal == nil && r.State.Ended() {
-		refusal = cmp.Or(w.table.catalog.CheckOpenRuns(&r.rec), w.table.admit(r.Conversation, 0))
+		refusal = w.table.admit(r.Conversation, 0)
 	}
 	if refusal == nil {
 		r.ReservedLabel = label

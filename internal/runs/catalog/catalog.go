@@ -15,19 +15,25 @@ import (
 
 // Options are the limits, as in runs.Options.
 type Options struct {
-	Open         int
+	Open, Queued int
 	StorageBytes int64
 	MaxAge       time.Duration
 	Webhooks     bool // answers are reported by webhooks
+	// Yield is called for each step of a long search. It may let others change the catalog, and reports
+	// whether it did.
+	Yield func() bool
 }
 
 type conversation struct {
-	runs      map[string]*Entry
-	order     []*Entry            // by start time
-	open      int                 // without steps
-	jobs      map[*Entry]struct{} // the runs other than steps that are open or have an open step
-	lastEnded *Entry              // not a step; it may have been deleted or restarted since
-	approvals map[*Entry]struct{} // the runs that name a turn
+	runs         map[string]*Entry
+	order        []*Entry            // by start time
+	held, queued int                 // the open runs other than steps
+	jobs         byStart             // the runs other than steps that are open or have an open step
+	waitingJobs  byStart             // the jobs that wait, or have a step that does
+	asking       byQuestion          // the runs that wait, including steps
+	active       []*Entry            // see NoteOutput
+	lastEnded    *Entry              // not a step; it may have been deleted or restarted since
+	approvals    map[*Entry]struct{} // the runs that name a turn
 	usage
 }
 
@@ -68,7 +74,7 @@ func (x *Catalog) Lookup(c status.ConversationID, id string) *Entry {
 func (x *Catalog) Add(e *Entry) {
 	in := x.conversations[e.Conversation]
 	if in == nil {
-		in = &conversation{runs: map[string]*Entry{}, jobs: map[*Entry]struct{}{}}
+		in = &conversation{runs: map[string]*Entry{}}
 		x.conversations[e.Conversation] = in
 	}
 	in.runs[e.ID], in.order = e, append(in.order, e)
@@ -160,15 +166,17 @@ func (x *Catalog) Hold(e *Entry, n int) {
 // Unarchive records that an ended run is in memory, so that Archive reports it.
 func (x *Catalog) Unarchive(e *Entry) { x.recent = append(x.recent, e) }
 
-// Archive calls drop for the ended runs that need not stay in memory any longer.
-func (x *Catalog) Archive(now time.Time, drop func(*Entry)) {
-	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && x.recent[0].holders == 0 {
-		drop(x.recent[0])
+// Archive calls drop for the ended runs that need not stay in memory any longer. If drop returns
+// false, the next call continues with that run.
+func (x *Catalog) Archive(now time.Time, drop func(*Entry) bool) {
+	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && x.recent[0].holders == 0 && drop(x.recent[0]) {
 		x.recent[0], x.recent = nil, x.recent[1:]
+		x.opts.Yield()
 	}
 	for len(x.inRetryWindow) > 0 && x.inRetryWindow[0].age(now) > retryWindow {
 		x.setPastRetryWindow(x.inRetryWindow[0], true)
 		x.inRetryWindow[0], x.inRetryWindow = nil, x.inRetryWindow[1:]
+		x.opts.Yield()
 	}
 }
 
@@ -180,11 +188,8 @@ func (x *Catalog) Remove(e *Entry) {
 	x.trackFailure(e)
 	in.count(e, -1)
 	e.detach()
-	if i := slices.Index(in.order, e); i == 0 { // the usual case
-		in.order[0], in.order = nil, in.order[1:]
-	} else {
-		in.order = slices.Delete(in.order, i, i+1)
-	}
+	earlier := len(startedBefore(in.order, e.Started))
+	in.order = deleteAt(in.order, earlier+slices.Index(in.order[earlier:], e))
 	if delete(in.runs, e.ID); len(in.runs) == 0 {
 		delete(x.conversations, e.Conversation)
 	}

@@ -45,6 +45,8 @@ type Entry struct {
 	turn                  string // see turnOf
 	hasDecision           bool   // a question was answered, or has expired
 	queued                bool
+	askedAt               int64  // Unix nanoseconds of its newest open question
+	outputSeq             uint64 // see NoteOutput; 0 unless it is in conversation.active
 	foldedID, foldedTitle string // see foldCase
 
 	parentID      string
@@ -72,7 +74,7 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 func (e *Entry) describe(rec *state.Record) {
 	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
 	e.turn, e.hasDecision, e.queued, e.asParent = turnOf(rec), hasDecision(rec), rec.Queued, rec.AsParent()
-	e.foldedTitle = foldCase(rec.Title)
+	e.foldedTitle, e.askedAt = foldCase(rec.Title), newestOpenQuestion(rec).AskedAt.UnixNano()
 	if until := rec.WorkerExpectedUntil(); !until.IsZero() {
 		e.expected = max(e.expected, until.UnixNano())
 	}

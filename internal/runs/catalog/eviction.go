@@ -8,8 +8,9 @@ import (
 
 // evictionCandidate is a conversation's state while an eviction is planned.
 type evictionCandidate struct {
-	bytes int64
-	runs  []*Entry // not yet considered, by start time
+	in         *conversation
+	bytes      int64
+	considered int // how many of its runs, by start time
 }
 
 // candidateHeap is a heap with the largest conversation first.
@@ -42,8 +43,9 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 	var h candidateHeap
 	for _, in := range x.conversations {
 		if in.bytes > in.pinned && in.bytes >= spareBelow {
-			h = append(h, evictionCandidate{in.bytes, in.order})
+			h = append(h, evictionCandidate{in, in.bytes, 0})
 		}
+		x.opts.Yield()
 	}
 	heap.Init(&h)
 	var chosen, recent, referenced []*Entry
@@ -56,12 +58,12 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 		return freed
 	}
 	for len(h) > 0 && excess > 0 {
-		if len(h[0].runs) == 0 {
+		if h[0].considered == len(h[0].in.order) {
 			heap.Pop(&h)
 			continue
 		}
-		e := h[0].runs[0]
-		h[0].runs = h[0].runs[1:]
+		e := h[0].in.order[h[0].considered]
+		h[0].considered++
 		overShare := h[0].bytes > x.share(x.percent(evictAbovePercent))
 		switch {
 		case deleted[e.parent], e.evictable() == 0:

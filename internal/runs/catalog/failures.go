@@ -18,6 +18,7 @@ func (x *Catalog) FailedSince(since time.Time) (n int) {
 		if e.ended >= nanos && !e.Evicted {
 			n++
 		}
+		x.opts.Yield()
 	}
 	return n
 }

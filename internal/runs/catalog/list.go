@@ -94,10 +94,10 @@ func (q *Query) Wants(s status.RunState, queued bool) bool {
 func (x *Catalog) List(c status.ConversationID, all bool, q Query) (found []*Entry, next string) {
 	if all {
 		for id, in := range x.conversations {
-			found = q.merge(found, id, in)
+			found = x.merge(found, q, id, in)
 		}
 	} else if in := x.conversations[c]; in != nil {
-		found = q.merge(nil, c, in)
+		found = x.merge(nil, q, c, in)
 	}
 	if len(found) > q.limit {
 		return found[:q.limit], strconv.FormatInt(found[q.limit-1].Started, 10)
@@ -106,15 +106,18 @@ func (x *Catalog) List(c status.ConversationID, all bool, q Query) (found []*Ent
 }
 
 // merge adds a conversation's matching runs to found, and keeps one more than fit on the page.
-func (q Query) merge(found []*Entry, c status.ConversationID, in *conversation) []*Entry {
+func (x *Catalog) merge(found []*Entry, q Query, c status.ConversationID, in *conversation) []*Entry {
 	if q.search != "" && strings.Contains(foldCase(string(c)), q.search) {
 		q.search = "" // all of its runs match
 	}
-	n, runs := q.limit+1, in.order
-	if q.parent != "" {
-		runs = in.runs[q.parent].Steps()
-	}
-	for _, e := range slices.Backward(startedBefore(runs, q.before)) {
+	n := q.limit + 1
+	for rest := q.candidates(in); len(rest) > 0; {
+		if x.opts.Yield() {
+			rest = q.candidates(in)
+			continue
+		}
+		e := rest[len(rest)-1]
+		rest, q.before = rest[:len(rest)-1], e.Started
 		if len(found) == n && e.Started < found[n-1].Started {
 			break
 		}
@@ -124,6 +127,14 @@ func (q Query) merge(found []*Entry, c status.ConversationID, in *conversation) 
 		}
 	}
 	return found
+}
+
+// candidates returns the runs of a conversation that started before the query's cursor.
+func (q *Query) candidates(in *conversation) []*Entry {
+	if q.parent != "" {
+		return startedBefore(in.runs[q.parent].Steps(), q.before)
+	}
+	return startedBefore(in.order, q.before)
 }
 
 // selects applies the filters that depend on the run alone.

@@ -24,7 +24,7 @@ type calendar struct {
 
 func newCalendar(t *testing.T, webhooks bool) *calendar {
 	t.Parallel()
-	return &calendar{Catalog: catalog.New(catalog.Options{StorageBytes: 1 << 20, MaxAge: day, Webhooks: webhooks}), t: t, now: time.Unix(1e9, 0)}
+	return &calendar{Catalog: catalog.New(catalog.Options{StorageBytes: 1 << 20, MaxAge: day, Webhooks: webhooks, Yield: func() bool { return false }}), t: t, now: time.Unix(1e9, 0)}
 }
 
 func (c *calendar) start(run status.Run) *state.Record {
@@ -51,7 +51,7 @@ func (c *calendar) after(d time.Duration, want ...string) {
 		if c.WantsDeliveries(c.now) {
 			c.RecordDeliveries(cmp.Or(c.undelivered, c.now), c.now)
 		}
-		c.Archive(c.now, func(*catalog.Entry) {})
+		c.Archive(c.now, func(*catalog.Entry) bool { return true })
 		due, _ := c.TakeDue(c.now)
 		for _, e := range due {
 			for _, e := range append(slices.Clone(e.Steps()), e) {

@@ -7,12 +7,18 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// CheckOpenRuns returns an error unless the conversation may have this run open too. Steps do not
-// count.
-func (x *Catalog) CheckOpenRuns(rec *state.Record) *status.Error {
+// CheckNewRun returns an error unless the conversation may have another run. Steps do not count. A run
+// that exists may always be taken, queued or retried, so either count can exceed its limit.
+func (x *Catalog) CheckNewRun(rec *state.Record) *status.Error {
 	c := rec.Conversation
-	if in := x.conversations[c]; rec.Parent == "" && in != nil && in.open >= x.opts.Open {
-		return status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c, in.open)
+	switch in := x.conversations[c]; {
+	case in == nil, rec.Parent != "":
+	case !rec.Queued && in.held >= x.opts.Open:
+		return status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c, in.held)
+	case rec.Queued && in.queued >= x.opts.Queued:
+		return status.ErrRunLimit.Withf("conversation %q has %d queued runs, which is the limit (runs.queued): wait until workers have taken some", c, in.queued)
+	case rec.Queued && in.held+in.queued >= x.opts.Open+x.opts.Queued:
+		return status.ErrRunLimit.Withf("conversation %q has %d queued and %d other open runs, which is the limit (runs.queued plus runs.open): end one", c, in.queued, in.held)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -15,7 +16,7 @@ type steps struct {
 	counts  status.StepCounts
 	open    int // see state.Family.OpenSteps
 	deleted int // tombstones, which stay in counts
-	waiting map[*Entry]struct{}
+	waiting byQuestion
 	lastEnd int64 // Unix nanoseconds
 }
 
@@ -25,7 +26,7 @@ func (e *Entry) attach(parent *Entry) {
 		return
 	}
 	if parent.steps == nil {
-		parent.steps = &steps{waiting: map[*Entry]struct{}{}}
+		parent.steps = &steps{}
 	}
 	e.parent, e.keptForParent = parent, !parent.pastRetryWindow
 	parent.steps.order = append(parent.steps.order, e)
@@ -33,36 +34,52 @@ func (e *Entry) attach(parent *Entry) {
 
 func (e *Entry) detach() {
 	if e.parent != nil {
-		e.parent.steps.order = slices.DeleteFunc(e.parent.steps.order, func(other *Entry) bool { return other == e })
+		s := e.parent.steps
+		s.order = deleteAt(s.order, slices.Index(s.order, e))
 	}
 }
 
 // count adds an entry to the totals of its conversation and its parent, or removes it if n is -1.
 func (in *conversation) count(e *Entry, n int) {
-	job, isOpen := e, !e.State.Ended()
-	if e.parent != nil {
-		job = e.parent
-		s := job.steps
-		state.CountStep(&s.counts, e.State, e.queued, n)
-		if isOpen || e.holders > 0 {
-			s.open += n
-		}
-		if e.Tombstone {
-			s.deleted += n
-		}
-		setMember(s.waiting, e, n > 0 && e.State == status.RunWaiting)
-	} else if isOpen {
-		in.open += n
+	job, isOpen, waits := e.job(), !e.State.Ended(), e.State == status.RunWaiting
+	switch {
+	case job != e:
+		job.steps.count(e, n)
+	case isOpen && e.queued:
+		in.queued += n
+	case isOpen:
+		in.held += n
 	}
-	setMember(in.jobs, job, !job.Deleted && (!job.State.Ended() || job.HasOpenSteps()))
+	if waits {
+		in.asking.set(e, n > 0)
+	}
+	if n > 0 || e.Deleted { // otherwise the entry is added again after its change
+		in.trackJob(job)
+	}
 }
 
-func setMember(set map[*Entry]struct{}, e *Entry, isMember bool) {
-	if isMember {
-		set[e] = struct{}{}
-	} else {
-		delete(set, e)
+func (s *steps) count(e *Entry, n int) {
+	state.CountStep(&s.counts, e.State, e.queued, n)
+	if !e.State.Ended() || e.holders > 0 {
+		s.open += n
 	}
+	if e.Tombstone {
+		s.deleted += n
+	}
+	if e.State == status.RunWaiting {
+		s.waiting.set(e, n > 0)
+	}
+}
+
+// job returns the parent of a step, and any other entry itself.
+func (e *Entry) job() *Entry { return cmp.Or(e.parent, e) }
+
+// waitingStep returns the step with the newest open question, or nil.
+func (e *Entry) waitingStep() *Entry {
+	if e.steps == nil {
+		return nil
+	}
+	return e.steps.waiting.newest()
 }
 
 // Parent returns the entry of a step's parent, or nil.

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -50,90 +49,139 @@ func (r OpenRun) ControlledBy(u status.UserID) bool {
 	return state.Controls(r.Controllers, u)
 }
 
-// DescribeFunc returns the record and the text of an open run, and whether that text is loaded.
-type DescribeFunc func(*Entry) (rec *state.Record, t *text.Text, loaded bool)
+// RecordFunc returns the record of an open run.
+type RecordFunc func(*Entry) *state.Record
+
+// PreviewFunc returns the preview of an open run, and whether it is known.
+type PreviewFunc func(*Entry) (p text.Preview, known bool)
+
+// trackJob follows each change of a job or its steps, so that a summary visits few of the jobs.
+func (in *conversation) trackJob(job *Entry) {
+	isOpen := job.isOpenJob()
+	in.jobs.set(job, isOpen)
+	in.waitingJobs.set(job, isOpen && job.isWaitingJob())
+	if !isOpen && job.outputSeq != 0 {
+		in.dropActive(job)
+	}
+}
+
+func (e *Entry) isOpenJob() bool { return !e.Deleted && (!e.State.Ended() || e.HasOpenSteps()) }
+
+func (e *Entry) isWaitingJob() bool { return e.State == status.RunWaiting || e.waitingStep() != nil }
+
+// NoteOutput records that a run may have a new preview, at a sequence of STATUS. The maxSummaryRuns
+// open jobs with the latest output are the candidates for a summary's preview.
+func (x *Catalog) NoteOutput(e *Entry, seq uint64) {
+	job := e.job()
+	wasActive := job.outputSeq != 0
+	if !job.isOpenJob() {
+		return
+	}
+	job.outputSeq = max(job.outputSeq, seq, 1)
+	if wasActive {
+		return
+	}
+	in := x.conversations[job.Conversation]
+	in.active = append(in.active, job)
+	if len(in.active) > maxSummaryRuns {
+		in.dropActive(slices.MinFunc(in.active, func(a, b *Entry) int { return cmp.Compare(a.outputSeq, b.outputSeq) }))
+	}
+}
+
+func (in *conversation) dropActive(job *Entry) {
+	job.outputSeq, in.active = 0, deleteAt(in.active, slices.Index(in.active, job))
+}
 
 // Summarize describes the open runs and the one that ended last. It also returns those whose
-// preview is unknown.
-func (x *Catalog) Summarize(c status.ConversationID, describe DescribeFunc) (s Summary, unloaded []*Entry) {
+// preview is unknown. Its cost does not depend on the number of runs.
+func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previewOf PreviewFunc) (s Summary, unknown []*Entry) {
 	in := x.conversations[c]
 	if in == nil {
 		return s, nil
 	}
+	listed := newestJobs(in.waitingJobs, maxSummaryRuns, nil)
+	listed = append(listed, newestJobs(in.jobs, maxSummaryRuns-len(listed), listed)...)
+	for _, job := range listed {
+		s.Open = append(s.Open, summarizeJob(job.representative(), recordOf))
+	}
+	if e := in.asking.newest(); e != nil {
+		s.Question = shorten.Beginning(newestOpenQuestion(recordOf(e)).Text)
+	}
 	var shown text.Preview
-	consider := func(p text.Preview, at int64) {
+	consider := func(e *Entry, p text.Preview, known bool, at int64) {
 		if p.Text != "" && (shown.Text == "" || p.Seq > shown.Seq) {
 			shown = p
 		}
 		if t := time.Unix(0, at); t.After(s.ActiveAt) {
 			s.ActiveAt = t
 		}
+		if !known {
+			unknown = append(unknown, e)
+		}
 	}
-	var askedAt time.Time
-	for _, job := range slices.SortedFunc(maps.Keys(in.jobs), newestFirst) {
-		e := job.representative()
-		if e == nil {
-			continue
-		}
-		rec, t, loaded := describe(e)
-		preview := t.Preview(rec.Title)
-		if !loaded && e.Preview != nil {
-			preview = *e.Preview
-		} else if !loaded {
-			unloaded = append(unloaded, e)
-		}
-		consider(preview, e.Started)
-		open, q := summarizeJob(e, describe)
-		if s.Open = append(s.Open, open); q.AskedAt.After(askedAt) {
-			s.Question, askedAt = shorten.Beginning(q.Text), q.AskedAt
+	for _, job := range slices.Concat(listed, newestJobs(in.jobs, 1, nil), in.active) { // a job may occur twice
+		if e := job.representative(); e != nil {
+			p, known := previewOf(e)
+			consider(e, p, known, e.Started)
 		}
 	}
 	if e := in.lastEnded; e != nil && !e.Deleted && e.State.Ended() {
-		if consider(*cmp.Or(e.Preview, &text.Preview{}), e.ended); e.Preview == nil {
-			unloaded = append(unloaded, e)
-		}
+		consider(e, *cmp.Or(e.Preview, &text.Preview{}), e.Preview != nil, e.ended)
 	}
-	slices.SortStableFunc(s.Open, func(a, b OpenRun) int { return cmp.Compare(b.State, a.State) }) // "waiting" sorts after "running"
-	s.Open, s.Preview, s.PreviewSeq = s.Open[:min(len(s.Open), maxSummaryRuns)], shown.Text, shown.Seq
-	return s, unloaded
+	s.Preview, s.PreviewSeq = shown.Text, shown.Seq
+	return s, unknown
 }
 
-// summarizeJob describes an open run, and returns the newest open question of it and its steps.
-func summarizeJob(e *Entry, describe DescribeFunc) (open OpenRun, newest status.Question) {
-	rec, _, _ := describe(e)
-	open = OpenRun{ID: e.ID, State: e.State, Title: rec.Title, Controllers: rec.ControllersIn(e.Family()), Queued: rec.Queued}
-	consider := func(rec *state.Record, step string, controllers []status.UserID) {
-		for _, q := range rec.Questions {
-			if q.State != status.QuestionOpen || !q.AskedAt.After(newest.AskedAt) {
-				continue
-			}
-			if newest, open.State, open.WaitingStep, open.Approvers = q, status.RunWaiting, step, q.Approvers; q.Approvers == nil {
-				open.Approvers = controllers
-			}
+// newestJobs returns the newest n jobs that have started.
+func newestJobs(jobs byStart, n int, except []*Entry) (found []*Entry) {
+	for _, job := range slices.Backward(jobs) {
+		if len(found) == n {
+			break
+		}
+		if !slices.Contains(except, job) && job.representative() != nil {
+			found = append(found, job)
 		}
 	}
-	if consider(rec, "", nil); e.steps != nil {
-		for step := range e.steps.waiting {
-			rec, _, _ := describe(step)
-			consider(rec, step.ID, rec.Controllers)
+	return found
+}
+
+// summarizeJob describes an open run, with the newest open question of it and its steps.
+func summarizeJob(e *Entry, recordOf RecordFunc) OpenRun {
+	rec := recordOf(e)
+	q := newestOpenQuestion(rec)
+	open := OpenRun{ID: e.ID, State: e.State, Title: rec.Title, Controllers: rec.ControllersIn(e.Family()), Queued: rec.Queued, Approvers: q.Approvers}
+	if step := e.waitingStep(); step != nil && (e.State != status.RunWaiting || step.askedAt > e.askedAt) {
+		rec = recordOf(step)
+		open.State, open.WaitingStep, open.Approvers = status.RunWaiting, step.ID, newestOpenQuestion(rec).Approvers
+		if open.Approvers == nil {
+			open.Approvers = rec.Controllers
 		}
 	}
-	return open, newest
+	return open
+}
+
+func newestOpenQuestion(rec *state.Record) (newest status.Question) {
+	for _, q := range rec.Questions {
+		if q.State == status.QuestionOpen && q.AskedAt.After(newest.AskedAt) {
+			newest = q
+		}
+	}
+	return newest
 }
 
 // representative returns the open run that stands for a job, or nil if none has started. After
 // the parent's end, that is one of its steps.
-func (e *Entry) representative() (found *Entry) {
+func (e *Entry) representative() *Entry {
 	if e.State != "" && !e.State.Ended() {
 		return e
 	}
-	for _, step := range e.Steps() {
-		switch step.State {
-		case status.RunWaiting:
+	if step := e.waitingStep(); step != nil {
+		return step
+	}
+	for _, step := range slices.Backward(e.Steps()) {
+		if step.State == status.RunRunning {
 			return step
-		case status.RunRunning:
-			found = step
 		}
 	}
-	return found
+	return nil
 }

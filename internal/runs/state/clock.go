@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"time"
 
 	"github.com/statuswire/statuswire/status"
@@ -13,8 +14,12 @@ const (
 	reconnectGrace = 3 * time.Second
 	// maxStep is the most that a clock advances from one tick to the next.
 	maxStep = 2 * TickInterval
-	// scanInterval is the longest time between two checks of all open runs.
-	scanInterval = time.Second
+	// A tick that is more than minStall late shows a stall. One of more than maxStall is a disruption.
+	minStall = time.Second
+	maxStall = 10 * time.Second
+
+	// Never is the time until the next timeout of a run that has none.
+	Never time.Duration = math.MaxInt64
 )
 
 // Clock measures worker inactivity, from the times that it is given. It does not advance while
@@ -26,14 +31,12 @@ type Clock struct {
 	// NeedsConfirmation holds the timeout of a running run back until Timer.Confirm covers it.
 	NeedsConfirmation bool
 
+	stall     time.Duration // length of the latest stall, or 0 if it was a disruption
 	resumed   time.Duration // end of the latest disruption
 	resumedAt time.Time
 	// lag is how long before the last tick all nodes were last known to be connected. A timeout
 	// since then is not applied yet, because a partition may be its cause.
-	lag      time.Duration
-	nextScan time.Duration // no timeout is due before this
-
-	unconfirmed bool // Due has held a timeout back
+	lag time.Duration
 }
 
 // Timer is the timeout of one run.
@@ -60,8 +63,11 @@ func (c *Clock) at(now time.Time) time.Duration {
 // Advance records a tick. disrupted means that the server may be blocking heartbeats. contact is
 // when all other nodes were last known to be connected, or zero without other nodes.
 func (c *Clock) Advance(now time.Time, disrupted bool, contact time.Time) {
-	if now.Sub(c.TickedAt) > time.Second {
-		c.StalledAt, disrupted = now, true
+	switch gap := now.Sub(c.TickedAt); {
+	case gap > maxStall:
+		c.StalledAt, c.stall, disrupted = now, 0, true
+	case gap > minStall:
+		c.StalledAt, c.stall = now, gap
 	}
 	c.Elapsed, c.TickedAt = c.at(now), now
 	if disrupted {
@@ -72,10 +78,10 @@ func (c *Clock) Advance(now time.Time, disrupted bool, contact time.Time) {
 	}
 }
 
-// Restart restarts a run's timeout.
-func (c *Clock) Restart(t *Timer, now time.Time) {
+// Restart restarts a run's timeout, and returns its length.
+func (c *Clock) Restart(t *Timer, now time.Time) time.Duration {
 	t.lastActivity = c.at(now) + 1 // +1 orders it after a disruption that ended at the same reading
-	c.nextScan = min(c.nextScan, t.lastActivity+t.timeout)
+	return t.timeout
 }
 
 // Heard is like Restart, for a sign of life some time ago. It never shortens the timeout.
@@ -98,39 +104,27 @@ func (c *Clock) Silent(r *Record, t Timer) bool {
 	return r.needsWorker() && c.untilSilent(t)+c.lag < t.timeout/2
 }
 
-// TakeUnconfirmed reports whether Due has met an Unconfirmed run since the last call.
-func (c *Clock) TakeUnconfirmed() (met bool) {
-	met, c.unconfirmed = c.unconfirmed, false
-	return met
+// Due returns the event of a timeout that had passed at the last tick, for Record.After. Otherwise
+// it returns nil. left is the time from that tick to the timeout. It is negative if a timeout is
+// held back, and Never if the run has none.
+func (c *Clock) Due(r *Record, t Timer, f Family) (e *Event, left time.Duration) {
+	left, e = c.remaining(r, t, f)
+	if e == nil {
+		return nil, Never
+	}
+	if left = c.afterStall(left); left+c.lag >= 0 || c.Unconfirmed(r, t) {
+		return nil, left
+	}
+	return e, left
 }
 
-// BeginScan reports whether a timeout may be due. If so, call Due or Watch for each open run.
-func (c *Clock) BeginScan() bool {
-	if c.Elapsed < c.nextScan {
-		return false
+// afterStall postpones a timeout near the latest stall, so that the requests which waited get as long
+// as the stall took. An earlier timeout stays due, so a series of stalls cannot postpone it for ever.
+func (c *Clock) afterStall(left time.Duration) time.Duration {
+	if since := c.TickedAt.Sub(c.StalledAt); since < c.stall && left > -since-c.stall {
+		return max(left, c.stall-since)
 	}
-	c.nextScan = c.Elapsed + scanInterval
-	return true
-}
-
-// Watch schedules a scan for the run's next timeout.
-func (c *Clock) Watch(r *Record, t Timer, f Family) {
-	if left, e := c.remaining(r, t, f); e != nil {
-		c.nextScan = min(c.nextScan, c.Elapsed+left)
-	}
-}
-
-// Due returns the event of a timeout that had passed at the last tick, for Record.After.
-// Otherwise it returns nil, and has the effect of Watch.
-func (c *Clock) Due(r *Record, t Timer, f Family) *Event {
-	left, e := c.remaining(r, t, f)
-	if c.Unconfirmed(r, t) {
-		c.unconfirmed = true
-	} else if e == nil || left+c.lag < 0 {
-		return e
-	}
-	c.nextScan = min(c.nextScan, c.Elapsed+left)
-	return nil
+	return left
 }
 
 // remaining returns the time from the last tick to the run's next timeout, and its event. The

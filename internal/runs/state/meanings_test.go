@@ -181,7 +181,8 @@ func TestOnlyTheWorkersSilenceTimesOut(t *testing.T) {
 			if stalled || disrupted || heard {
 				silence = 0
 			}
-			if due = clock.BeginScan() && clock.Due(rec, timer, state.Family{}) != nil; due && silence < timeout || silence > timeout+grace {
+			e, _ := clock.Due(rec, timer, state.Family{})
+			if due = e != nil; due && silence < timeout || silence > timeout+grace {
 				t.Fatalf("seed %d: due is %t after a silence of %v", seed, due, silence)
 			}
 		}

@@ -107,7 +107,7 @@ func (m *machine) TimeOut(run string) status.Run {
 	for end := m.facts.Now.Add(10 * time.Minute); m.facts.Now.Before(end) && rec.Rev != 0 && !rec.State.Ended(); {
 		m.facts.Now = m.facts.Now.Add(state.TickInterval)
 		clock.Advance(m.facts.Now, false, time.Time{})
-		if e := clock.Due(&rec, timer, family); e != nil {
+		if e, _ := clock.Due(&rec, timer, family); e != nil {
 			m.store(rec.After(*e, m.facts.Now))
 			m.followUp()
 			break
