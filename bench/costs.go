@@ -11,7 +11,7 @@ import (
 type CostsOptions struct {
 	Statuswire string        // path of the binary
 	Before     string        // path of an older binary to compare with
-	Rows       []string      // of "restart", "failover", "inbox", "webhooks" and "batches"
+	Rows       []string      // of those in DefaultCosts
 	Waiting    int           // runs that wait during a restart or a failover
 	Later      int           // statuses that their conversations get afterwards
 	Inbox      int           // conversations of one user, each with an ended run
@@ -19,7 +19,7 @@ type CostsOptions struct {
 	Settle     time.Duration // from the restart until the inbox opens, in which the server frees memory
 	Hold       time.Duration // how long the inbox stays open
 	Hung       int           // webhook events that time out
-	Patience   time.Duration // how long the event after them is awaited
+	Patience   time.Duration // how long the event after them, and bulk work, are awaited
 	Batches    int           // concurrent arrays of zeros
 	Log        io.Writer
 }
@@ -29,7 +29,7 @@ type CostsOptions struct {
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultCosts() CostsOptions {
 	return CostsOptions{
-		Rows:    []string{"restart", "failover", "inbox", "webhooks", "batches"},
+		Rows:    []string{"restart", "failover", "inbox", "webhooks", "batches", "timeouts", "bulk", "queue-inbox", "idle-queues"},
 		Waiting: 100, Later: 300_000, Inbox: 200, TextBytes: 1_000_000, Settle: 11 * time.Second, Hold: 3 * time.Second,
 		Hung: 40, Patience: 90 * time.Second, Batches: 40,
 	}

@@ -28,6 +28,7 @@ type costRow struct {
 var costRows = map[string]func(*costRow, context.Context) error{
 	"restart": (*costRow).restart, "failover": (*costRow).failover, "inbox": (*costRow).inbox,
 	"webhooks": (*costRow).webhooks, "batches": (*costRow).batches,
+	"timeouts": (*costRow).timeouts, "bulk": (*costRow).bulk, "queue-inbox": (*costRow).queueInbox, "idle-queues": (*costRow).idleQueues,
 }
 
 // RunCosts measures work whose cost must not grow with history or with what other clients do.

@@ -63,7 +63,7 @@ func (r *costRow) failover(ctx context.Context) error {
 	}
 	defer func() {
 		for _, s := range nodes {
-			_ = s.child.cmd.Process.Kill() // without a quorum, a graceful stop is slow
+			s.kill() // without a quorum, a graceful stop is slow
 		}
 	}()
 	leads, err := nodes[0].awaitLeader(ctx, "STATUS", -1)

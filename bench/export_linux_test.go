@@ -1,4 +1,9 @@
 package bench
 
-// The tests only check that memory is measured, so they need not wait for it to settle.
-func init() { settleTime = 0 }
+import "time"
+
+// The tests only check that a figure is measured, so they need neither settled memory nor long queues.
+func init() {
+	settleTime = 0
+	queues = queueWork{overdue: 3, overdueAfter: 3 * time.Second, jobs: 2, steps: 2, shortQueue: 1, longQueue: 2, timedJobs: 1, idle: 2, idleFor: 50 * time.Millisecond}
+}

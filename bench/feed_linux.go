@@ -62,7 +62,7 @@ func (s *statuswireServer) populateFeeds(ctx context.Context, users int) error {
 }
 
 // openFeed returns the open response once the feed has sent its initial statuses.
-func (s *statuswireServer) openFeed(ctx context.Context, user string, want int) (io.Closer, error) {
+func (s *statuswireServer) openFeed(ctx context.Context, user string, want int) (io.ReadCloser, error) {
 	token, err := s.token(user)
 	if err != nil {
 		return nil, err

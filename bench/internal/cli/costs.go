@@ -19,7 +19,7 @@ func runCosts(ctx context.Context, f *flags) (err error) {
 	f.duration(&opts.Settle, "settle", "time from the restart until the inbox opens")
 	f.duration(&opts.Hold, "hold", "how long the inbox stays open")
 	f.int(&opts.Hung, "hung", "webhook events that time out")
-	f.duration(&opts.Patience, "patience", "how long the event after them is awaited")
+	f.duration(&opts.Patience, "patience", "how long the event after them, and bulk work, are awaited")
 	f.int(&opts.Batches, "batches", "concurrent arrays of zeros")
 	if opts.Rows, err = selectRows(f, opts.Rows, func(name string) string { return name }); err != nil {
 		return err
