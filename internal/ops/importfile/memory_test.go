@@ -82,14 +82,10 @@ func TestCollectedTableIsSmall(t *testing.T) {
 	}
 }
 
-func TestTableOfErrorsIsRefused(t *testing.T) {
-	for file, want := range map[string]string{
-		"id,owner\nc,a\n" + fill(",a\n"):   "line 100003: more than 100000 conversations are invalid, such as this one: the row has no id",
-		"id,owner\n" + numbered("%x,,a\n"): "line 100002: more than 100000 conversations are invalid, such as this one: the row has 3 cells",
-	} {
-		records, _, err := read(file)
-		if !errors.Is(err, importfile.ErrFormat) || !strings.Contains(err.Error(), want) || records != nil {
-			t.Errorf("%.20q: got %d records, %v; want an error with %q", file, len(records), err, want)
+func TestTableOfErrorsCountsTowardsTheLimit(t *testing.T) {
+	for _, file := range []string{"id,owner\nc,a\n" + fill(",a\n"), "id,owner\n" + numbered("%x,,a\n")} {
+		if err := importfile.Check(strings.NewReader(file), 1<<20, 1000); !errors.Is(err, importfile.ErrTooMany) {
+			t.Errorf("%.20q: got %v", file, err)
 		}
 	}
 }

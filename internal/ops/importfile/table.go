@@ -12,12 +12,6 @@ import (
 	"strings"
 )
 
-// maxInvalid limits the invalid conversations of a table, each of which takes far more memory than
-// the shortest row.
-const maxInvalid = 100_000
-
-var errNoID = errors.New("the row has no id")
-
 // conversation merges all rows with the same ID.
 type conversation struct {
 	id, owner, title    string
@@ -77,7 +71,7 @@ func (r *reader) collect(table []byte, h header) (all []*conversation, err error
 	if err := r.checkColumns(h); err != nil {
 		return nil, err
 	}
-	byID, invalid := map[string]*conversation{}, 0
+	byID := map[string]*conversation{}
 	for {
 		cells, line, err := rows.next()
 		if errors.Is(err, io.EOF) {
@@ -103,12 +97,6 @@ func (r *reader) collect(table []byte, h header) (all []*conversation, err error
 		}
 		if err := r.addRow(c, h, cells, line); err != nil {
 			*c = conversation{line: line, err: err}
-		}
-		if c.err != nil || id == "" {
-			invalid++
-		}
-		if invalid > maxInvalid {
-			return nil, fmt.Errorf("%w: line %d: more than %d conversations are invalid, such as this one: %v", ErrFormat, line, maxInvalid, cmp.Or(c.err, errNoID))
 		}
 	}
 }
