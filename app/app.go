@@ -229,6 +229,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"peer messaging", a.startPeers},
 		{"check for lost writes", a.checkPowerLoss},
 		{"directory", a.startDirectory},
+		{"purge of deleted conversations", a.purgeLeftovers},
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
 		{"audit", a.startAudit},

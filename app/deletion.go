@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -51,17 +52,40 @@ func (a *App) discardLocally(ctx context.Context, id status.ConversationID) erro
 	return err
 }
 
-// purgeLimit implements admin.Options.PurgeLimit.
+// purgeLimit implements admin.Options.PurgeLimit. It stores the limit as the id's cutoff.
 func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
-	if last, err = a.runs.LastSequence(ctx); err == nil {
-		exists, err = a.directory.Exists(ctx, id)
+	if last, err = a.runs.LastSequence(ctx); err != nil {
+		return 0, false, err
 	}
-	return last, exists, err
+	limit, err := a.engine.Cutoff(ctx)
+	if err != nil {
+		return 0, false, err
+	}
+	if exists, err = a.directory.Exists(ctx, id); err != nil || exists {
+		return 0, exists, err
+	}
+	limit.Statuses = max(limit.Statuses, last)
+	return limit.Statuses, false, a.directoryBucket.SetCutoff(ctx, id, limit)
 }
 
-// newHistoryReader returns a reader whose cache never serves a deleted conversation's statuses.
+// leftoversTimeout outlasts an election.
+const leftoversTimeout = 30 * time.Second
+
+// purgeLeftovers removes what the store has brought back of deleted conversations. A failure does not
+// stop the server, because reads skip those messages.
+func (a *App) purgeLeftovers(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, leftoversTimeout)
+	defer cancel()
+	if err := a.engine.PurgeLeftovers(limited, a.directoryBucket.Cutoffs()); err != nil {
+		a.log.Warn("failed to purge the messages of deleted conversations; the next start tries again", "error", err)
+	}
+	return ctx.Err()
+}
+
+// newHistoryReader returns a reader that never serves a deleted conversation's statuses.
 func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
 	reader := history.NewReader(conns...)
 	reader.BypassSegments(func(c status.ConversationID) bool { return a.directory.Generation(c) != "" })
+	reader.UseCutoffs(a.directoryBucket.Cutoff)
 	return reader
 }

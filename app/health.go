@@ -61,6 +61,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 		time.Sleep(history.EpochCacheTTL)
 		a.fanout.CheckEpoch()
 	}
+	_ = a.purgeLeftovers(context.Background()) // fails only if the context ends
 	a.runs.Reload()
 	a.awaitAccessCaches()
 	for _, name := range c.Anew {

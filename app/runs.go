@@ -32,6 +32,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		Nodes:          nodes,
 		OnSequence:     a.engine.SawSequence,
 		HasOwner:       func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		Cutoffs:        a.directoryBucket.Cutoff,
 		Exists:         a.directory.Exists,
 		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams, shortQueue) },
 		OnRejected:     a.recordRejection,

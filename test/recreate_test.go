@@ -165,3 +165,51 @@ func TestRecreatedExternalConversationHasItsOwnIDs(t *testing.T) {
 		testkit.Must(t, app.Publish("directory.changed", []byte(`{"conversation":"c"}`)))
 	}
 }
+
+// A purge that empties a block with tombstones leaves its messages on disk for up to a second.
+func TestRecreatedConversationIsEmptyAfterCrash(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t)
+	older, big := newHTTPPublisher(t, s, "older"), newHTTPPublisher(t, s, "big")
+	kept := newHTTPPublisher(t, s, "kept")
+	kept.wantPostCode(t, 200, `{"category":"engine","text":"kept"}`)
+	older.wantPostCode(t, 200, `{"category":"engine","text":"older"}`)
+	large := fmt.Sprintf(`{"category":"engine","text":"secret","data":{"filler":%q}}`, strings.Repeat("x", 60_000))
+	operator := connectAs(t, s, "operator")
+	for i := range 300 {
+		if i == 200 { // in the second block
+			wantReply(t, operator, "admin.conversation.delete", `{"id":"older"}`, `"purged":1`)
+		}
+		big.wantPostCode(t, 200, large)
+	}
+	kept.wantPostCode(t, 200, `{"category":"engine","text":"kept too"}`)
+	wantReply(t, operator, "admin.conversation.delete", `{"id":"big"}`, `"purged":300`)
+	wantReply(t, operator, "admin.conversation.create", `{"id":"big","owner":"alice"}`, `"created"`)
+	s.Kill()
+	s = startStatuswireIn(t, s.DataDir)
+
+	big.s, kept.s = s, s
+	big.wantTexts(t)
+	big.wantPostCode(t, 200, `{"category":"engine","text":"new"}`)
+	big.awaitTexts(t, "new")
+	kept.awaitTexts(t, "kept", "kept too")
+}
+
+func TestRestoreUndoesTheDeletionOfAnExternalConversation(t *testing.T) {
+	t.Parallel()
+	s, file := startStatuswire(t, "--config", writeConfig(t, "directory { kind: nats }")), filepath.Join(t.TempDir(), "backup")
+	s.run(t, "key", "create", "app", "--role", "responder")
+	var deleted atomic.Bool
+	app := connectAs(t, s, "app")
+	_, err := app.Subscribe("directory.check", func(m *nats.Msg) { _ = m.Respond(fmt.Appendf(nil, `{"allowed":%t}`, !deleted.Load())) })
+	testkit.Must(t, err)
+	testkit.Must(t, app.Flush())
+	wantReply(t, connectAs(t, s, "service"), "status.c.engine", `{"text":"saved"}`, `"seq"`)
+	s.run(t, "backup", file)
+	deleted.Store(true)
+	s.run(t, "conversation", "delete", "c")
+	deleted.Store(false)
+	testkit.Must(t, app.Publish("directory.changed", []byte(`{"conversation":"c"}`)))
+	s.run(t, "restore", file)
+	httpPublisher{s: s, conversation: "c"}.wantTexts(t, "saved")
+}

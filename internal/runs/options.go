@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -62,6 +63,8 @@ type Deps struct {
 	Authorize func(context.Context, status.ConversationID, Sender) *status.Error
 	// Exists, if set, reports whether a conversation exists now, bypassing caches.
 	Exists func(context.Context, status.ConversationID) (bool, error)
+	// Cutoffs, if set, keeps the runs of a deleted conversation from the next one with its id.
+	Cutoffs cutoff.Lookup
 	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
 	Publishers func(status.ConversationID, status.Category) []credential.Key
 	// OnEvent, if set, is called on the owner for each event, after it is stored and before it is

@@ -62,6 +62,7 @@ func New(deps Deps, o Options) *Service {
 	s := &Service{deps: deps, startedAt: time.Now(), slots: make(chan struct{}, maxRequests), opts: options.Fill(o, DefaultOptions())}
 	s.opts.Queued = cmp.Or(o.Queued, max(defaultQueued, s.opts.Open))
 	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, deps.Logger)
+	s.store.UseCutoffs(deps.Cutoffs)
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.counts.ended = map[status.RunState]uint64{}
 	s.term, s.endTerm = context.WithCancel(s.tasks.Context())

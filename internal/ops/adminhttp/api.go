@@ -24,7 +24,9 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Prefix is the path prefix of every route.
@@ -41,6 +43,8 @@ type Deps struct {
 	Auth *bearer.Authenticator
 	// Pattern returns the permissions that nats.conf gives to a role.
 	Pattern func(role string) (account string, p jwt.Permissions, err error)
+	// Cutoffs keeps the statuses of deleted conversations out of every read.
+	Cutoffs cutoff.Lookup
 	// Import imports a file of conversations under the key's name and returns the summary.
 	Import func(ctx context.Context, key string, file io.Reader) (any, error)
 }
@@ -77,6 +81,8 @@ func New(deps Deps, opts Options) *API {
 		deps: deps, opts: opts, history: history.NewReader(deps.Conn),
 		reads: audit.NewReads(opts.Audit), pending: make(chan struct{}, maxPending),
 	}
+	a.history.UseCutoffs(deps.Cutoffs)
+	a.history.BypassSegments(func(c status.ConversationID) bool { return deps.Cutoffs != nil && deps.Cutoffs(c) != cutoff.Cutoff{} })
 	a.router.Authenticate = func(r *httpapi.Request) error { return (&call{api: a, r: r}).authenticate() }
 	for _, rt := range routes() {
 		a.router.Handle(rt.Method+" "+rt.Path, func(r *httpapi.Request) error {

@@ -64,7 +64,7 @@ func readAudit(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), serviceTimeout)
 	defer cancel()
-	source, reply := scan{c.api.deps.Conn, stream, subject, w.period, maxScanned}, fields{}
+	source, reply := scan{c.api.deps.Conn, stream, subject, w.period, maxScanned, nil}, fields{}
 	var next uint64
 	var more bool
 	if w.newest {

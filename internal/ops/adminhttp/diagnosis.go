@@ -121,7 +121,7 @@ func (c *call) findRefusals(d *diagnosis) {
 		{"AUDIT_ADMIN", "audit.admin." + string(audit.KindRevoked)},
 	} {
 		found := 0
-		next, err := scan{c.api.deps.Conn, source[0], source[1], recent, diagnosisMaxScanned}.backward(ctx, 0, func(m message) bool {
+		next, err := scan{c.api.deps.Conn, source[0], source[1], recent, diagnosisMaxScanned, nil}.backward(ctx, 0, func(m message) bool {
 			if r, ok := decodeRecord(m, string(d.User)); ok && r.User == d.User && cmp.Or(r.Conversation, d.Conversation) == d.Conversation {
 				d.Refusals = append(d.Refusals, r)
 				found++

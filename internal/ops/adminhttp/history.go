@@ -193,7 +193,7 @@ func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosit
 	if from.Seq == 0 {
 		h.page.UpTo = &highest
 	}
-	return scan{a.deps.Conn, "STATUS", subject, h.period, maxScanned}.backward(ctx, from.Seq, func(m message) bool {
+	return scan{a.deps.Conn, "STATUS", subject, h.period, maxScanned, a.deps.Cutoffs}.backward(ctx, from.Seq, func(m message) bool {
 		highest = max(highest, m.seq)
 		return h.add(m)
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
@@ -37,7 +38,8 @@ type scan struct {
 	conn            *nats.Conn
 	stream, subject string
 	period
-	maxMessages int // to examine
+	maxMessages int           // to examine
+	cutoffs     cutoff.Lookup // nil unless the stream is STATUS
 }
 
 // period is an inclusive range of storage times. A zero bound is open.
@@ -137,7 +139,7 @@ func (s scan) batch(from uint64) directget.Request {
 func (s scan) fetch(ctx context.Context, q directget.Request) (batch []message, pending bool, err error) {
 	end, err := leader.RetryDuringElection(ctx, fetchTimeout, func(ctx context.Context) (directget.End, error) {
 		batch = nil
-		return directget.Get(ctx, s.conn, s.stream, q, func(m directget.Message) {
+		return directget.GetVisible(ctx, s.conn, s.stream, q, s.cutoffs.HidesStatus, func(m directget.Message) {
 			batch = append(batch, message{m.Sequence, m.Time, m.Subject, m.Header, m.Data})
 		})
 	})

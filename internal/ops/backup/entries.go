@@ -51,13 +51,16 @@ type entry struct {
 
 func (e entry) deleted() bool { return bytes.Contains(e.header, []byte(operationHeader)) }
 
-func (e entry) generation() string {
-	header, _ := natsproto.ParseHeader(e.header) // a damaged one has no generation
-	return nats.Header(header.Map()).Get(kvcache.GenerationHeader)
+func (e entry) generation() string { return e.headerValue(kvcache.GenerationHeader) }
+func (e entry) cutoff() string     { return e.headerValue(kvcache.CutoffHeader) }
+
+func (e entry) headerValue(name string) string {
+	header, _ := natsproto.ParseHeader(e.header) // a damaged one has no values
+	return nats.Header(header.Map()).Get(name)
 }
 
 func (e entry) equal(o entry) bool {
-	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value) && e.generation() == o.generation()
+	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value) && e.generation() == o.generation() && e.cutoff() == o.cutoff()
 }
 
 // openBucket reads the bucket's current entries.
@@ -126,7 +129,8 @@ func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
 		}
 	}
 	for subject, current := range b.current {
-		if _, ok := saved[subject]; ok || current.deleted() {
+		// With an external directory, the cutoff of a later deletion would hide restored statuses.
+		if _, ok := saved[subject]; ok || current.deleted() && current.cutoff() == "" {
 			continue
 		}
 		if err := b.write(ctx, subject, entry{header: []byte(operationHeader)}); err != nil {
@@ -148,6 +152,9 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	}
 	if generation := e.generation(); generation != "" {
 		m.Header.Set(kvcache.GenerationHeader, generation)
+	}
+	if cutoff := e.cutoff(); cutoff != "" {
+		m.Header.Set(kvcache.CutoffHeader, cutoff)
 	}
 	if err := b.waitPending(ctx, maxPendingWrites-1); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 // OpenRecords returns the records that events may still replace. A backup reads them before its
 // snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
 func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
-	err = scan(ctx, s.state, streamRuns, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	err = s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok && rec.MayChange() {
 			open = append(open, snapshot.Message{Subject: keyOf(&rec).subject(kindState), Sequence: seq, Time: rec.StartedAt, Data: data})
 		}

@@ -136,7 +136,7 @@ func (b BulkReader) ReadFirst(ctx context.Context, all []*Selection) error {
 	return InParallel(all, func(s *Selection) error {
 		first, err := fetch(ctx, b.nc, b.stream, query{Seq: 1, Next: s.filter})
 		if s.After = first.Seq; first.Seq != 0 {
-			s.visit(directget.Message{Sequence: first.Seq, Data: first.Data})
+			s.visit(directget.Message{Subject: first.Subject, Sequence: first.Seq, Time: first.Time, Data: first.Data})
 		}
 		return err
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/runs/text"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,7 +38,7 @@ func (s *Store) WriteChunk(ctx context.Context, k Key, generation string, last u
 // returns status.ErrInternal if any of them was damaged.
 func (s *Store) Chunks(ctx context.Context, k Key, generation string, after uint64, f func(StoredChunk) bool) error {
 	var damage error
-	err := scan(ctx, s.state, streamRuns, k.subject(textKind(generation)), after, func(seq uint64, _ nats.Header, data []byte) bool {
+	err := s.scanRuns(ctx, k.subject(textKind(generation)), after, func(seq uint64, _ nats.Header, data []byte) bool {
 		c := s.decodeChunk(k, seq, data)
 		if c.Damaged {
 			damage = status.ErrInternal
@@ -58,13 +59,13 @@ func (s *Store) decodeChunk(k Key, seq uint64, data []byte) StoredChunk {
 
 // LastChunk returns the sequence of a generation's last chunk, or 0.
 func (s *Store) LastChunk(ctx context.Context, k Key, generation string) (uint64, error) {
-	m, err := fetch(ctx, s.state, streamRuns, query{Last: k.subject(textKind(generation))})
+	m, err := s.fetchRuns(ctx, query{Last: k.subject(textKind(generation))})
 	return m.Seq, err
 }
 
 // FirstChunk returns the first chunk of a generation. It is zero if there is none.
 func (s *Store) FirstChunk(ctx context.Context, k Key, generation string) (text.Chunk, error) {
-	m, err := fetch(ctx, s.state, streamRuns, query{Seq: 1, Next: k.subject(textKind(generation))})
+	m, err := s.fetchRuns(ctx, query{Seq: 1, Next: k.subject(textKind(generation))})
 	if m.Seq == 0 {
 		return text.Chunk{}, err
 	}
@@ -75,27 +76,31 @@ func (s *Store) FirstChunk(ctx context.Context, k Key, generation string) (text.
 // least one chunk earlier. JetStream cannot read backwards, so the distance is doubled until then.
 func (s *Store) LastChunks(ctx context.Context, k Key, generation string, minBytes int, f func(text.Chunk) bool) error {
 	subject := k.subject(textKind(generation))
-	last, err := fetch(ctx, s.state, streamRuns, query{Last: subject})
+	last, err := s.fetchRuns(ctx, query{Last: subject})
 	if err != nil || last.Seq == 0 {
 		return err
 	}
 	from := last
 	for distance := uint64(1); len(last.Data) < minBytes && from.Seq == last.Seq && distance < 2*last.Seq; distance *= 2 {
-		if from, err = fetch(ctx, s.state, streamRuns, query{Seq: last.Seq - min(distance, last.Seq-1), Next: subject}); err != nil || from.Seq == 0 {
+		if from, err = s.fetchRuns(ctx, query{Seq: last.Seq - min(distance, last.Seq-1), Next: subject}); err != nil || from.Seq == 0 {
 			return err
 		}
 	}
 	if !f(s.decodeChunk(k, from.Seq, from.Data).Chunk) || from.Seq == last.Seq {
 		return nil
 	}
-	return scan(ctx, s.state, streamRuns, subject, from.Seq, func(seq uint64, _ nats.Header, data []byte) bool {
+	return s.scanRuns(ctx, subject, from.Seq, func(seq uint64, _ nats.Header, data []byte) bool {
 		return f(s.decodeChunk(k, seq, data).Chunk) && seq < last.Seq
 	})
 }
 
 // SelectChunks returns a selection of one generation, for ChunkReader.
 func (s *Store) SelectChunks(k Key, generation string, f func(StoredChunk)) *Selection {
-	return &Selection{filter: k.subject(textKind(generation)), visit: func(m directget.Message) { f(s.decodeChunk(k, m.Sequence, m.Data)) }}
+	return &Selection{filter: k.subject(textKind(generation)), visit: func(m directget.Message) {
+		if !s.cutoffs.Hides(cutoff.Runs, m) {
+			f(s.decodeChunk(k, m.Sequence, m.Data))
+		}
+	}}
 }
 
 // ChunkReader returns a reader of RUNS. current is its last sequence, or 0 on a standalone node.

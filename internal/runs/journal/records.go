@@ -18,7 +18,7 @@ type StoredRecord struct {
 
 // Record reads a run's record from the leader.
 func (s *Store) Record(ctx context.Context, k Key) (StoredRecord, error) {
-	m, err := fetch(ctx, s.state, streamRuns, query{Last: k.subject(kindState)})
+	m, err := s.fetchRuns(ctx, query{Last: k.subject(kindState)})
 	stored := StoredRecord{Seq: m.Seq, Bytes: len(m.Data)}
 	if rec, ok := state.Decode(m.Data); ok {
 		stored.Record = rec
@@ -29,7 +29,7 @@ func (s *Store) Record(ctx context.Context, k Key) (StoredRecord, error) {
 // Records visits the readable records of a conversation, or of all if c is "*". A lagging
 // replica, or a backup, may have a record that was replaced: a run's last one counts.
 func (s *Store) Records(ctx context.Context, c status.ConversationID, f func(StoredRecord)) error {
-	return scan(ctx, s.state, streamRuns, subjectsOf(c, kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	return s.scanRuns(ctx, subjectsOf(c, kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok {
 			f(StoredRecord{rec.Upgraded(), seq, len(data)})
 		} else {

@@ -18,6 +18,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -45,11 +46,12 @@ var ErrUnavailable = status.ErrUnavailable.Withf("runs are not available at the 
 type Store struct {
 	ingest, reads, state *nats.Conn
 	log                  *slog.Logger
+	cutoffs              cutoff.Lookup // may be nil
 }
 
 // New returns a Store that writes STATUS with ingest, reads it with reads, and uses state for RUNS.
 func New(ingest, reads, state *nats.Conn, log *slog.Logger) *Store {
-	return &Store{ingest, reads, state, log}
+	return &Store{ingest: ingest, reads: reads, state: state, log: log}
 }
 
 // Key identifies a run.

@@ -105,6 +105,27 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 	return End{}, nil
 }
 
+// GetVisible is Get without the messages for which hidden is true. If that empties a batch, it reads
+// on. A result of MultiLast must be filtered after its last page instead.
+func GetVisible(ctx context.Context, nc *nats.Conn, stream string, req Request, hidden func(Message) bool, visit func(Message)) (End, error) {
+	for {
+		var lastHidden uint64
+		visited := false
+		end, err := Get(ctx, nc, stream, req, func(m Message) {
+			if hidden(m) {
+				lastHidden = m.Sequence
+				return
+			}
+			visited = true
+			visit(m)
+		})
+		if err != nil || visited || lastHidden == 0 || end.Pending == 0 {
+			return end, err
+		}
+		req.Seq, req.StartTime = lastHidden+1, time.Time{}
+	}
+}
+
 const (
 	headerPending     = "Nats-Num-Pending"
 	headerUpTo        = "Nats-UpTo-Sequence"

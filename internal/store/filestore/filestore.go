@@ -4,8 +4,10 @@
 package filestore
 
 import (
+	"errors"
 	"reflect"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
@@ -77,4 +79,20 @@ func fieldAs[T any](owner reflect.Value, name string) *T {
 	}
 	p, _ := f.Addr().Interface().(*T)
 	return p
+}
+
+// Next returns the sequence and storage time of a wildcard's first message at or after from. The
+// sequence is 0 if there is none.
+func Next(store server.StreamStore, wildcard string, from uint64) (seq uint64, stored time.Time, err error) {
+	m, seq, err := store.LoadNextMsg(wildcard, true, from, new(server.StoreMsg))
+	if errors.Is(err, server.ErrStoreEOF) {
+		return 0, stored, nil
+	} else if err != nil {
+		return 0, stored, err
+	}
+	nanos := fieldAs[int64](reflect.ValueOf(m), "ts")
+	if nanos == nil {
+		return 0, stored, errors.New("this version of nats-server does not show when a message was stored")
+	}
+	return seq, time.Unix(0, *nanos), nil
 }

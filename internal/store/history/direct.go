@@ -52,9 +52,13 @@ func (r *Reader) getOne(ctx context.Context, req request) (m Message, found bool
 
 // read makes one direct get, and translates its errors to those of this package.
 func (r *Reader) read(ctx context.Context, conns pool, req request) (page, error) {
+	// Single messages serve only as positions, and lastOfEach filters its own result.
+	hidden := func(m directget.Message) bool {
+		return req.Batch > 0 && len(req.MultiLast) == 0 && r.cutoffs.HidesStatus(m)
+	}
 	p, err := roundTrip(ctx, r, conns, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
 		start := time.Now()
-		end, err := directget.Get(ctx, nc, "STATUS", req, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
+		end, err := directget.GetVisible(ctx, nc, "STATUS", req, hidden, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
 		p.pending, p.upTo, p.took = end.Pending, end.UpTo, time.Since(start)
 		return p, err
 	})

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
+	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,6 +36,7 @@ type Reader struct {
 	recent       RecentFunc                       // may be nil
 	seenSequence func() uint64                    // may be nil
 	wasPurged    func(status.ConversationID) bool // may be nil
+	cutoffs      cutoff.Lookup                    // may be nil
 	onSequence   func(uint64)
 
 	sharedUpdates *coalescer[updatesQuery, Snapshot]
@@ -53,6 +57,10 @@ func (r *Reader) UseRecent(recent RecentFunc) { r.recent = recent }
 // BypassSegments makes the replays of purged conversations always read the stream, because the
 // shared segments may still have their statuses. Call it before the first read.
 func (r *Reader) BypassSegments(wasPurged func(status.ConversationID) bool) { r.wasPurged = wasPurged }
+
+// UseCutoffs makes every read skip the statuses of deleted conversations. Call it before the first
+// read.
+func (r *Reader) UseCutoffs(cutoffs cutoff.Lookup) { r.cutoffs = cutoffs }
 
 // UseSeenSequence sets a function that returns the highest sequence this node has seen by other
 // means, such as live delivery. Reads then never return an older state than clients have
@@ -148,6 +156,7 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 		}
 		s.Messages = append(s.Messages, p.messages...)
 		if p.pending == 0 || len(p.messages) == 0 {
+			s.Messages = slices.DeleteFunc(s.Messages, func(m Message) bool { return r.cutoffs.HidesStatus(directget.Message(m)) })
 			return s, nil
 		}
 		req.Seq = s.Messages[len(s.Messages)-1].Sequence + 1

@@ -21,6 +21,9 @@ const (
 // rejects unknown fields there.
 const GenerationHeader = "Statuswire-Generation"
 
+// CutoffHeader stores Entry.Cutoff, for the same reason.
+const CutoffHeader = "Statuswire-Cutoff"
+
 // State is the kind of entry stored under a key.
 type State int
 
@@ -39,6 +42,9 @@ type Entry[T any] struct {
 	Value    T
 	// Generation changes each time the key is deleted, and is empty if it never was.
 	Generation string
+	// Cutoff tells the bucket's user where the data of earlier generations ends. Every write keeps it,
+	// unless Decision.Cutoff replaces it.
+	Cutoff string
 
 	// unknown holds the stored JSON fields that T lacks, so that a rewrite keeps them.
 	unknown map[string]json.RawMessage
@@ -63,16 +69,16 @@ func (c Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revis
 	if err := c.ValidateKey(key); err != nil {
 		return nil, err
 	}
-	generation := header.Get(GenerationHeader)
+	generation, cutoff := header.Get(GenerationHeader), header.Get(CutoffHeader)
 	if header.Get(operationHeader) != "" || header.Get(jetstream.MarkerReasonHeader) != "" {
 		generation = cmp.Or(generation, strconv.FormatUint(revision, 10)) // other writers set none
-		return &Entry[T]{State: Absent, Revision: revision, Generation: generation}, nil
+		return &Entry[T]{State: Absent, Revision: revision, Generation: generation, Cutoff: cutoff}, nil
 	}
 	value, err := c.Decode(key, data)
 	if err != nil {
 		return &Entry[T]{State: Broken, Revision: revision}, err
 	}
-	return &Entry[T]{State: Live, Revision: revision, Value: value, Generation: generation, unknown: strictjson.Unknown[T](data)}, nil
+	return &Entry[T]{State: Live, Revision: revision, Value: value, Generation: generation, Cutoff: cutoff, unknown: strictjson.Unknown[T](data)}, nil
 }
 
 func (c Codec[T]) equalEntries(e, f *Entry[T]) bool {

@@ -59,7 +59,7 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 			}
 			pending = pending[1:]
 		}
-		ack, err := b.send(ctx, key, &Entry[T]{Generation: e.Generation, unknown: e.unknown}, Decision[T]{Write: true, Next: e.Value})
+		ack, err := b.send(ctx, key, &Entry[T]{Generation: e.Generation, Cutoff: e.Cutoff, unknown: e.unknown}, Decision[T]{Write: true, Next: e.Value})
 		if err != nil {
 			return err
 		}

@@ -99,6 +99,19 @@ func (b *Bucket[T]) Generation(key string) string {
 	return ""
 }
 
+// EverDeleted returns the entries of the keys that were ever deleted.
+func (b *Bucket[T]) EverDeleted() map[string]*Entry[T] {
+	b.view.mu.RLock()
+	defer b.view.mu.RUnlock()
+	all := map[string]*Entry[T]{}
+	for key, e := range b.view.table.entries {
+		if e.Generation != "" {
+			all[key] = e
+		}
+	}
+	return all
+}
+
 // get returns the key's entry. It never returns nil.
 func (v *view[T]) get(key string) *Entry[T] {
 	v.mu.RLock()

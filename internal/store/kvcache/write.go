@@ -2,6 +2,7 @@ package kvcache
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,6 +40,9 @@ type Decision[T any] struct {
 	Write  bool // false leaves the entry unchanged
 	Delete bool
 	Next   T
+	// Cutoff, if set, replaces Entry.Cutoff. With Delete it amends a delete marker, and so begins no new
+	// generation.
+	Cutoff string
 	// SkipSync leaves the write to the periodic sync. It is for frequent changes that do not
 	// revoke access.
 	SkipSync bool
@@ -165,13 +169,19 @@ func expectedRevision[T any](e *Entry[T], attempt int) uint64 {
 func (b *Bucket[T]) message(key string, e *Entry[T], decision Decision[T], revision uint64) (*nats.Msg, error) {
 	msg := &nats.Msg{Subject: b.prefix + key, Header: nats.Header{}}
 	msg.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(revision, 10))
+	generation := e.Generation
+	if decision.Delete && decision.Cutoff == "" {
+		generation = strconv.FormatUint(rand.Uint64(), 36) // a revision can recur after a restore
+	}
+	if generation != "" {
+		msg.Header.Set(GenerationHeader, generation)
+	}
+	if cutoff := cmp.Or(decision.Cutoff, e.Cutoff); cutoff != "" {
+		msg.Header.Set(CutoffHeader, cutoff)
+	}
 	if decision.Delete {
 		msg.Header.Set(operationHeader, deleteOperation)
-		msg.Header.Set(GenerationHeader, strconv.FormatUint(rand.Uint64(), 36)) // a revision can recur after a restore
 		return msg, nil
-	}
-	if e.Generation != "" {
-		msg.Header.Set(GenerationHeader, e.Generation)
 	}
 	data, err := b.codec.Encode(decision.Next)
 	if err != nil {

@@ -16,15 +16,15 @@ func (d *Directory) BeforeReuse(purge func(context.Context, status.ConversationI
 	d.purge.Store(&purge)
 }
 
-// reuse tracks one write of an id that may have been deleted, by the revisions of delete markers.
-type reuse struct{ found, purged uint64 }
+// reuse tracks one write of an id that may have been deleted, by the generations of delete markers.
+type reuse struct{ found, purged string }
 
 // checkReuse returns errNotPurged if a write over e has to call prepareReuse first.
 func (d *Directory) checkReuse(r *reuse, e *entry) error {
-	if !isDeleteMarker(e) || e.Revision == r.purged || d.purge.Load() == nil {
+	if !isDeleteMarker(e) || e.Generation == r.purged || d.purge.Load() == nil {
 		return nil
 	}
-	r.found = e.Revision
+	r.found = e.Generation
 	return errNotPurged
 }
 

@@ -1,0 +1,97 @@
+// Package cutoff keeps a deleted conversation's statuses and runs from the next conversation with its
+// id, even if the store brings them back. nats-server 2.15.3 does that after a crash, when a purge has
+// emptied a block that holds tombstones.
+//
+// Before a purge, the directory stores a Cutoff with the id. Readers skip what it covers (Lookup.Hides),
+// and each node purges that again when it has loaded its store (engine.PurgeLeftovers). See ADR 0039.
+package cutoff
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/store/directget"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Cutoff is where the messages of an id's deleted conversations end. The zero value covers nothing.
+//
+// A message is covered only if neither its sequence nor its time is later. Sequences recur after a
+// restore or a power cut, and the clocks of a cluster differ.
+type Cutoff struct {
+	Statuses, Runs uint64 // sequences of STATUS and RUNS
+	Time           time.Time
+}
+
+// Before returns a cutoff for which only the time is known.
+func Before(t time.Time) Cutoff {
+	return Cutoff{math.MaxUint64, math.MaxUint64, t.Add(-time.Nanosecond)}
+}
+
+// String returns the stored form.
+func (c Cutoff) String() string {
+	if c.Time.Unix() <= 0 {
+		return "0 0 0"
+	}
+	return fmt.Sprintf("%d %d %d", c.Statuses, c.Runs, c.Time.UnixNano())
+}
+
+// Parse reads the stored form, and ignores further fields. A damaged cutoff covers nothing.
+func Parse(text string) Cutoff {
+	fields := strings.Fields(text)
+	if len(fields) < 3 {
+		return Cutoff{}
+	}
+	statuses, statusesErr := strconv.ParseUint(fields[0], 10, 64)
+	runs, runsErr := strconv.ParseUint(fields[1], 10, 64)
+	nanos, timeErr := strconv.ParseInt(fields[2], 10, 64)
+	if statusesErr != nil || runsErr != nil || timeErr != nil {
+		return Cutoff{}
+	}
+	return Cutoff{statuses, runs, time.Unix(0, nanos)}
+}
+
+// Stream is a stream whose subjects have a conversation's id as their second token.
+type Stream string
+
+// The streams that hold a conversation's data.
+const (
+	Statuses Stream = "STATUS"
+	Runs     Stream = "RUNS"
+)
+
+// SubjectsOf returns the filter for a conversation's messages.
+func (s Stream) SubjectsOf(c status.ConversationID) string {
+	if s == Runs {
+		return "run." + string(c) + ".*.*"
+	}
+	return status.ConversationSubjects(c)
+}
+
+// Covers reports whether a message with this sequence and storage time precedes the cutoff.
+func (c Cutoff) Covers(s Stream, seq uint64, stored time.Time) bool {
+	last := c.Statuses
+	if s == Runs {
+		last = c.Runs
+	}
+	return seq <= last && !stored.After(c.Time)
+}
+
+// Lookup returns the cutoff of an id without blocking. A nil Lookup knows none.
+type Lookup func(status.ConversationID) Cutoff
+
+// Hides reports whether a message belongs to a deleted conversation.
+func (l Lookup) Hides(s Stream, m directget.Message) bool {
+	if l == nil {
+		return false
+	}
+	_, rest, _ := strings.Cut(m.Subject, ".")
+	id, _, _ := strings.Cut(rest, ".")
+	return l(status.ConversationID(id)).Covers(s, m.Sequence, m.Time)
+}
+
+// HidesStatus is Hides for STATUS.
+func (l Lookup) HidesStatus(m directget.Message) bool { return l.Hides(Statuses, m) }
