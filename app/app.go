@@ -265,17 +265,40 @@ func (a *App) Start(ctx context.Context) error {
 }
 
 // Stop shuts the components down in order: clients are told to reconnect and accepted statuses
-// are stored. It is safe to call twice, or without Start.
+// are stored. It is safe to call twice, or without Start. If the store is stuck, Stop returns an
+// error within seconds, and the data directory stays in use until the process ends.
 func (a *App) Stop(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.started = true
+	if err := a.Alive(); errors.Is(err, watchdog.ErrStoreStuck) || errors.Is(err, watchdog.ErrStuck) {
+		a.abandon(ctx)
+		return err
+	}
 	select {
 	case <-a.Dead():
 		a.engine.HangUp() // the server is gone, so no step may wait for it
 	default:
 	}
 	return a.stopComponents(ctx)
+}
+
+// abandonTimeout is how long clients have to be told to reconnect when the store is stuck.
+const abandonTimeout = 3 * time.Second
+
+// abandon stops as much as it can without a response from the NATS server. Any step may block forever.
+func (a *App) abandon(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, abandonTimeout)
+	defer cancel()
+	remaining := a.steps
+	a.steps = nil
+	go a.engine.HangUp()
+	go func() {
+		defer cancel()
+		defer a.logLimiter.Close()
+		_ = remaining.run(ctx, a.opts.DrainTimeout, loglimit.Always(a.log)) // each error follows from the stuck store
+	}()
+	<-ctx.Done()
 }
 
 func (a *App) stopComponents(ctx context.Context) error {

@@ -23,8 +23,11 @@ func (a *App) initStorageWatchdog() (err error) {
 	opts := a.opts.Storage
 	opts.Logger = a.log
 	opts.OnChange = a.storageChanged
-	a.storage, err = watchdog.New(a.engine, opts)
-	return err
+	if a.storage, err = watchdog.New(a.engine, opts); err != nil {
+		return err
+	}
+	a.storage.DetectStuck(watchdog.SampleActivity, a.opts.Logger)
+	return nil
 }
 
 // storageCheck returns a function that reports why a stream cannot be written, or nil if it

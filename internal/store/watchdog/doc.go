@@ -11,5 +11,6 @@
 // A Watchdog polls the Engine (internal/store/engine) once a second, and whenever the server
 // logs an error. It restarts the server only after a test write succeeds (probe.go), and backs
 // off when restarts do not help (backoff.go), so a disk that keeps filling up causes no restart
-// loop.
+// loop. It gives up on a server that is stuck while its disk works (stuck.go), because that cannot
+// be stopped.
 package watchdog

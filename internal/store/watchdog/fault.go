@@ -11,6 +11,10 @@ import (
 // use its directory, so the process must be restarted.
 var ErrStuck = errors.New("the old NATS server did not stop")
 
+// ErrStoreStuck is wrapped by Watchdog.Alive when the server does not respond although its disk works.
+// Such a server cannot be stopped, and anything that calls it may block forever.
+var ErrStoreStuck = errors.New(causeStuck)
+
 // Fault describes why a stream cannot accept writes.
 type Fault struct {
 	Stream string

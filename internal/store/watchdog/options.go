@@ -15,8 +15,8 @@ type Options struct {
 	// AnswerTimeout is how long a check may block on the disk before all streams count as
 	// failed. Default 5 s.
 	AnswerTimeout time.Duration
-	// StuckAfter is how long a check may block before the process needs a restart. Default 2
-	// min.
+	// StuckAfter is how long a check may block before the process needs a restart. For a
+	// deadlock, a sixth of it is enough. Default 2 min.
 	StuckAfter time.Duration
 	// ProbeBytes is how much data must be writable before the server is restarted. Default 1
 	// MiB: a status has at most 72 KiB, and each stream writes an index.

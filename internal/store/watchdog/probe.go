@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 )
 
-// probeFile is the file that probe writes in the store directory.
+// probeFile is the file that is written in the store directory before a restart.
 const probeFile = "probe.tmp"
 
 // errOtherVolume prevents a restart when the data probably still exists on an unmounted volume,
@@ -16,11 +16,11 @@ var errOtherVolume = errors.New("the stream directory is empty and on a differen
 
 // probe checks that the given number of bytes can be written and synced in dir, and that the
 // given number of files can be open at once. It removes its file afterwards.
-func probe(dir string, bytes int64, files int) (err error) {
+func probe(dir, name string, bytes int64, files int) (err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	path := filepath.Join(dir, probeFile)
+	path := filepath.Join(dir, name)
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return err

@@ -57,12 +57,14 @@ type Watchdog struct {
 
 	faults       atomic.Pointer[[]Fault] // current faults; nil if there are none
 	restarts     atomic.Uint64
-	checkStarted atomic.Int64 // of the running check, in Unix nanoseconds; 0 if there is none
+	checkStarted atomic.Int64          // of the running check, in Unix nanoseconds; 0 if there is none
+	stuckErr     atomic.Pointer[error] // set while the running check is probably stuck
 	dead         chan struct{}
 	deadErr      error // set before dead is closed
 
 	// Used only by the monitoring goroutine.
 	backoff       restartBackoff
+	stuck         *stuckDetector   // nil without DetectStuck
 	pendingCheck  chan checkResult // receives the running check's result; nil if there is none
 	lastHealthy   time.Time        // the last check without faults
 	failedSince   time.Time        // when the first stream failed
@@ -98,16 +100,20 @@ func (w *Watchdog) Start(context.Context) error {
 	}
 	w.device, w.deviceKnown = volumeOf(w.engine.StoreDir())
 	w.lastHealthy = time.Now()
+	w.noteAnswer()
 	w.tasks.Go(w.run) // canceled by Stop
 	return nil
 }
 
 // Stop stops monitoring and cancels a running restart. It returns when every goroutine has
-// exited or ctx ends.
+// exited or ctx ends, and at once if the store is stuck.
 func (w *Watchdog) Stop(ctx context.Context) error {
 	w.tasks.Cancel()
+	if err := w.Alive(); errors.Is(err, ErrStoreStuck) { // the check will never return
+		return err
+	}
 	if err := w.tasks.Wait(ctx); err != nil {
-		return fmt.Errorf("storage: the disk is not responding: %w", err)
+		return fmt.Errorf("storage: the store is not responding: %w", err)
 	}
 	return nil
 }
@@ -147,6 +153,9 @@ func (w *Watchdog) Alive() error {
 		return w.deadErr
 	default:
 	}
+	if err := w.stuckErr.Load(); err != nil {
+		return *err
+	}
 	if started := w.checkStarted.Load(); started != 0 {
 		if since := time.Since(time.Unix(0, started)); since >= w.opts.StuckAfter {
 			return fmt.Errorf("the storage has not responded for %v", since.Round(time.Second))
@@ -172,9 +181,10 @@ func (w *Watchdog) run() {
 			w.checkAndRecover(true)
 		case <-w.engine.Troubled():
 			w.checkAndRecover(false)
-		case <-w.dead:
-			return
 		case <-w.tasks.Done():
+			return
+		}
+		if w.deadErr != nil {
 			return
 		}
 		delay := time.NewTimer(w.opts.Every / maxChecksPerInterval)
@@ -211,7 +221,7 @@ func (w *Watchdog) checkAndRecover(mayRestart bool) {
 }
 
 // checkWithTimeout checks the streams, and probes the directory if a restart would help. If the
-// disk hangs, all streams count as failed until it responds.
+// check hangs, all streams count as failed until it returns.
 func (w *Watchdog) checkWithTimeout(mayRestart bool) (checkResult, bool) {
 	if w.pendingCheck == nil {
 		result := make(chan checkResult, 1)
@@ -221,15 +231,22 @@ func (w *Watchdog) checkWithTimeout(mayRestart bool) (checkResult, bool) {
 	}
 	timeout := time.NewTimer(w.opts.AnswerTimeout)
 	defer timeout.Stop()
-	select {
-	case found := <-w.pendingCheck:
-		w.pendingCheck = nil
-		w.checkStarted.Store(0)
-		return found, true
-	case <-timeout.C:
-		return checkResult{faults: w.faultsForAll("the disk is not responding")}, true
-	case <-w.tasks.Done():
-		return checkResult{}, false
+	sampling := time.NewTicker(max(w.opts.AnswerTimeout/samplesPerRound, time.Millisecond))
+	defer sampling.Stop()
+	for r := (round{}); ; {
+		select {
+		case found := <-w.pendingCheck:
+			w.pendingCheck = nil
+			w.checkStarted.Store(0)
+			w.noteAnswer()
+			return found, true
+		case <-sampling.C:
+			w.observe(&r)
+		case <-timeout.C:
+			return checkResult{faults: w.faultsForAll(w.judge(r))}, true
+		case <-w.tasks.Done():
+			return checkResult{}, false
+		}
 	}
 }
 
@@ -266,7 +283,7 @@ func (w *Watchdog) probe(faults []Fault) error {
 	if device, ok := volumeOf(w.engine.StoreDir()); missing && ok && w.deviceKnown && device != w.device {
 		return errOtherVolume
 	}
-	return probe(w.engine.StoreDir(), w.backoff.probeBytes(), w.opts.ProbeFiles)
+	return probe(w.engine.StoreDir(), probeFile, w.backoff.probeBytes(), w.opts.ProbeFiles)
 }
 
 func (w *Watchdog) faultsForAll(cause string) (faults []Fault) {
@@ -295,6 +312,9 @@ func (w *Watchdog) setFaults(now time.Time, faults []Fault) {
 		}
 	}
 	if len(failed) == 0 {
+		if cause := faults[0].Cause; cause == causeStuck && cause != before[0].Cause {
+			w.opts.Logger.Error(causeStuck)
+		}
 		return
 	}
 	if len(before) == 0 {
@@ -357,6 +377,9 @@ func (w *Watchdog) restart() {
 
 // giveUp stops the Watchdog permanently. It must be called only once.
 func (w *Watchdog) giveUp(err error) {
+	if w.stuck != nil && (errors.Is(err, ErrStoreStuck) || errors.Is(err, ErrStuck)) {
+		w.stuck.logGoroutines(err)
+	}
 	w.deadErr = err
 	close(w.dead)
 }
