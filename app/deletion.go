@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -57,7 +58,7 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 	if last, err = a.runs.LastSequence(ctx); err != nil {
 		return 0, false, err
 	}
-	limit, err := a.engine.Cutoff(ctx)
+	limit, err := engine.CutoffNow(ctx, a.engine)
 	if err != nil {
 		return 0, false, err
 	}
@@ -76,7 +77,7 @@ const leftoversTimeout = 30 * time.Second
 func (a *App) purgeLeftovers(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, leftoversTimeout)
 	defer cancel()
-	if err := a.engine.PurgeLeftovers(limited, a.directoryBucket.Cutoffs()); err != nil {
+	if err := engine.PurgeLeftovers(limited, a.engine, a.directoryBucket.Cutoffs()); err != nil {
 		a.log.Warn("failed to purge the messages of deleted conversations; the next start tries again", "error", err)
 	}
 	return ctx.Err()

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/platform/buildinfo"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -69,7 +70,7 @@ func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []b
 
 func (a *App) deleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, error) {
 	reply, refusal := a.runs.DeleteRun(ctx, c, run)
-	a.engine.RepairIndexes() // the caller may read the conversation next
+	engine.RepairIndexes(a.engine) // the caller may read the conversation next
 	if refusal != nil {
 		return nil, refusal
 	}

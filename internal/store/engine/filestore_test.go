@@ -88,7 +88,7 @@ func TestSubjectLimitAppliesAfterDeletions(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	d := newDeletedTail(t, e)
 	d.delete(d.fill())
-	e.RepairIndexes()
+	engine.RepairIndexes(e)
 	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentEdge))
 	testkit.Must(t, err)
 	stream, err := js.Stream(t.Context(), engine.StreamStatus)

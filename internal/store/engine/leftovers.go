@@ -19,8 +19,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Cutoff returns a cutoff that covers every status and run that is stored now.
-func (e *Engine) Cutoff(ctx context.Context) (cutoff.Cutoff, error) {
+// CutoffNow returns a cutoff that covers every status and run that is stored now.
+func CutoffNow(ctx context.Context, e *Engine) (cutoff.Cutoff, error) {
 	statuses, err := e.leaderState(ctx, natsconf.ComponentStreams, StreamStatus)
 	if err != nil {
 		return cutoff.Cutoff{}, err
@@ -48,7 +48,7 @@ func (e *Engine) leaderState(ctx context.Context, component natsconf.Component, 
 
 // PurgeLeftovers purges, on every node, the statuses and runs that this node has although their id's
 // cutoff covers them. It reads this node's own copies, because the others may not have had the crash.
-func (e *Engine) PurgeLeftovers(ctx context.Context, cutoffs map[status.ConversationID]cutoff.Cutoff) error {
+func PurgeLeftovers(ctx context.Context, e *Engine, cutoffs map[status.ConversationID]cutoff.Cutoff) error {
 	return errors.Join(
 		e.purgeLeftovers(ctx, natsconf.AccountStatus, natsconf.ComponentAdmin, cutoff.Statuses, cutoffs),
 		e.purgeLeftovers(ctx, natsconf.AccountState, natsconf.ComponentRuns, cutoff.Runs, cutoffs),

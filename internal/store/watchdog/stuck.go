@@ -154,7 +154,7 @@ func (d *stuckDetector) diskFault(r round) (cause string) {
 func (d *stuckDetector) logGoroutines(reason error) {
 	var stacks strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // a Builder does not fail
-	d.dumpLog.Error("the store is stuck; include the following goroutine stacks in a bug report", "error", reason)
+	d.dumpLog.Error("giving up on the NATS server; include the following goroutine stacks in a bug report", "error", reason)
 	// One record each, because log collectors cut long lines.
 	for stack := range strings.SplitSeq(strings.TrimSpace(stacks.String()), "\n\n") {
 		d.dumpLog.Error("goroutines", "stack", stack)

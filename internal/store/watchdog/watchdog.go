@@ -313,7 +313,7 @@ func (w *Watchdog) setFaults(now time.Time, faults []Fault) {
 	}
 	if len(failed) == 0 {
 		if cause := faults[0].Cause; cause == causeStuck && cause != before[0].Cause {
-			w.opts.Logger.Error(causeStuck)
+			w.opts.Logger.Error("the streams are still not writable", "cause", cause)
 		}
 		return
 	}
