@@ -50,6 +50,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/authorize"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -101,6 +102,7 @@ type App struct {
 	conversations     *kv.Directory       // the built-in directory; nil if it is external
 	directoryBucket   *kv.Directory       // conversations, or the deletions of an external directory
 	externalDirectory *external.Directory // the external directory; nil if it is built in
+	cutoffConns       cutoff.Conns
 	durable           *durable.Streams
 	keyring           *keyring.Ring
 	keyGuard          *keyguard.Guard
@@ -390,6 +392,9 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 func (a *App) startAdmin(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentAdmin)
 	if err != nil {
+		return err
+	}
+	if err := a.connectForCutoffs(); err != nil {
 		return err
 	}
 	builtIn, err := a.builtInKeys()

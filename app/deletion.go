@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -53,12 +54,21 @@ func (a *App) discardLocally(ctx context.Context, id status.ConversationID) erro
 	return err
 }
 
+// connectForCutoffs connects in advance, so that a deletion also works at the limit of connections.
+func (a *App) connectForCutoffs() (err error) {
+	if a.cutoffConns.Statuses, err = a.connect(natsconf.ComponentEdge); err != nil {
+		return err
+	}
+	a.cutoffConns.Runs, err = a.connect(natsconf.ComponentStateStreams)
+	return err
+}
+
 // purgeLimit implements admin.Options.PurgeLimit. It stores the limit as the id's cutoff.
 func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
 	if last, err = a.runs.LastSequence(ctx); err != nil {
 		return 0, false, err
 	}
-	limit, err := engine.CutoffNow(ctx, a.engine)
+	limit, err := a.cutoffConns.Now(ctx)
 	if err != nil {
 		return 0, false, err
 	}

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -97,6 +98,42 @@ func TestSubjectLimitAppliesAfterDeletions(t *testing.T) {
 		t.Errorf("the subject's last status is %v, %v; want sequence 12", last, err)
 	}
 	wantLimitApplied(t, e, d.passLimit())
+}
+
+func TestLastStatusOfEachSubjectIsFoundAfterRandomDeletions(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Start(t, enginetest.Options(t))
+	d := newDeletedTail(t, e)
+	ingest, err := jetstream.New(d.ingest)
+	testkit.Must(t, err)
+	reads, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentEdge))
+	testkit.Must(t, err)
+	stream, err := reads.Stream(t.Context(), engine.StreamStatus)
+	testkit.Must(t, err)
+	const perBlock = 139
+	random := rand.New(rand.NewPCG(1, 2))
+	var doomed []uint64
+	last := map[string]uint64{}
+	for i := range 600 {
+		category := fmt.Sprintf("b%d-%d", i/perBlock, random.IntN(4)) // most subjects are in one block
+		ack, err := ingest.Publish(t.Context(), "ingest.c."+category, make([]byte, 60_000))
+		testkit.Must(t, err)
+		if i%perBlock < 60 && random.IntN(5) == 0 {
+			last["status.c."+category] = ack.Sequence
+		} else {
+			doomed = append(doomed, ack.Sequence)
+		}
+	}
+	random.Shuffle(len(doomed), func(i, j int) { doomed[i], doomed[j] = doomed[j], doomed[i] })
+	d.delete(doomed)
+	engine.RepairIndexes(e)
+	for subject, want := range last {
+		if m, err := stream.GetLastMsgForSubject(t.Context(), subject); err != nil {
+			t.Errorf("%s: %v", subject, err)
+		} else if m.Sequence != want {
+			t.Errorf("the last status of %s is %d, want %d", subject, m.Sequence, want)
+		}
+	}
 }
 
 // After a crash the server repeats the deletions, before anything else can reach the stream.

@@ -2,15 +2,11 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
@@ -18,33 +14,6 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
-
-// CutoffNow returns a cutoff that covers every status and run that is stored now.
-func CutoffNow(ctx context.Context, e *Engine) (cutoff.Cutoff, error) {
-	statuses, err := e.leaderState(ctx, natsconf.ComponentStreams, StreamStatus)
-	if err != nil {
-		return cutoff.Cutoff{}, err
-	}
-	runs, err := e.leaderState(ctx, natsconf.ComponentStateStreams, StreamRuns)
-	missing, _ := errors.AsType[*status.Error](err)
-	if err != nil && (missing == nil || missing.ErrCode != int(jetstream.JSErrCodeStreamNotFound)) { // older data nodes have no RUNS
-		return cutoff.Cutoff{}, err
-	}
-	latest := slices.MaxFunc([]time.Time{time.Now(), statuses.LastTime, runs.LastTime}, time.Time.Compare)
-	return cutoff.Cutoff{Statuses: statuses.LastSeq, Runs: runs.LastSeq, Time: latest}, nil
-}
-
-func (e *Engine) leaderState(ctx context.Context, component natsconf.Component, stream string) (jetstream.StreamState, error) {
-	var info jetstream.StreamInfo
-	err := e.withConn(component, func(nc *nats.Conn) error {
-		reply, err := leader.Request(ctx, nc, "$JS.API.STREAM.INFO."+stream, nil)
-		if err != nil {
-			return err
-		}
-		return json.Unmarshal(reply, &info)
-	})
-	return info.State, err
-}
 
 // PurgeLeftovers purges, on every node, the statuses and runs that this node has although their id's
 // cutoff covers them. It reads this node's own copies, because the others may not have had the crash.
