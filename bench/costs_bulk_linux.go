@@ -89,7 +89,7 @@ func (r *costRow) bulk(ctx context.Context) error {
 		return err
 	}
 	return r.besideNeighbour(ctx, s, 1, fmt.Sprintf("a job of %d steps is deleted", queues.steps), func() error {
-		_, err := fetch(ctx, http.MethodDelete, s.endpoints.Admin+jobPath+"0", bearer(adminToken), nil)
+		_, err := fetch(ctx, http.MethodDelete, s.endpoints.Admin+"/v1/admin"+jobPath+"0", bearer(adminToken), nil)
 		return err
 	})
 }
