@@ -74,6 +74,10 @@ func fetch(ctx context.Context, nc *nats.Conn, stream string, q query) (storedMe
 	return reply.Message, err
 }
 
+// headerWriteID identifies the tries of one write. A message id would not help, because nats-server
+// 2.15.3 checks the expected sequence first, and it would keep each id in memory for two minutes.
+const headerWriteID = "Status-Write"
+
 // write stores a value in RUNS if the subject's last sequence is still last. After an error the
 // outcome is unknown. mayRetry, if set, is called before each retry.
 func (s *Store) write(ctx context.Context, subject string, last uint64, value any, mayRetry func() *status.Error) (seq uint64, size int, err error) {
@@ -84,7 +88,7 @@ func (s *Store) write(ctx context.Context, subject string, last uint64, value an
 	id := nuid.Next()
 	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{
 		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
-		status.HeaderMsgID:                  {id},
+		headerWriteID:                       {id},
 	}}
 	if _, ok := value.(*state.Record); ok {
 		m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
@@ -106,7 +110,9 @@ func (s *Store) write(ctx context.Context, subject string, last uint64, value an
 		switch a := ParseAck(reply.Data); {
 		case a.Error == nil:
 			return a.Seq, nil
-		case tries > 1 && isConflict(a.Error):
+		case tries > 1 && hasCode(a.Error, errCodeSubjectInFlight):
+			return 0, ErrUnavailable // the next try finds the outcome
+		case tries > 1 && hasCode(a.Error, jetstream.JSErrCodeStreamWrongLastSequence):
 			return s.findEarlierTry(ctx, subject, id, a.Error)
 		default:
 			return 0, a.Error
@@ -118,28 +124,17 @@ func (s *Store) write(ctx context.Context, subject string, last uint64, value an
 	return seq, len(data), nil
 }
 
-// A cluster rejects a write with these codes while another one with its subject or its id is being
-// replicated.
-const (
-	errCodeSubjectInFlight jetstream.ErrorCode = 10164
-	errCodeIDInFlight      jetstream.ErrorCode = 10158
-)
-
-func isConflict(err error) bool {
-	return hasCode(err, jetstream.JSErrCodeStreamWrongLastSequence) || hasCode(err, errCodeSubjectInFlight) || hasCode(err, errCodeIDInFlight)
-}
+// errCodeSubjectInFlight is a cluster's reply while another write to the subject is being replicated.
+const errCodeSubjectInFlight jetstream.ErrorCode = 10164
 
 // findEarlierTry returns the sequence of a write whose retry has met a conflict, if an earlier try
-// is its cause. nats-server 2.15.3 checks the expected sequence before it looks for a duplicate.
+// is its cause.
 func (s *Store) findEarlierTry(ctx context.Context, subject, id string, conflict error) (uint64, error) {
-	if !hasCode(conflict, jetstream.JSErrCodeStreamWrongLastSequence) {
-		return 0, ErrUnavailable // the next try finds the outcome
-	}
 	m, err := fetch(ctx, s.state, streamRuns, query{Last: subject})
 	if err != nil {
 		return 0, err
 	}
-	if h, err := nats.DecodeHeadersMsg(m.Header); err != nil || h.Get(status.HeaderMsgID) != id {
+	if h, err := nats.DecodeHeadersMsg(m.Header); err != nil || h.Get(headerWriteID) != id {
 		return 0, conflict
 	}
 	return m.Seq, nil
