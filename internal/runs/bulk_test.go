@@ -57,14 +57,19 @@ func TestManyTimeoutsLeaveCapacityForOtherConversations(t *testing.T) {
 	for i := range 3 * runs.MaintenanceSlots {
 		s.do("", nil, `{"op":"start","run":%d,"queued":true,"queue_timeout":"100ms"}`, i)
 	}
-	testkit.Eventually(t, "the timeouts have begun", func() bool { return held.Load() >= runs.MaintenanceSlots/2 })
+	testkit.Eventually(t, "the timeouts have begun", func() bool { return held.Load() >= runs.MaintenanceSlots })
 	s.c = "c"
 	s.checkBackgroundWork()
-	if n := held.Load(); n != runs.MaintenanceSlots/2 {
+	if n := held.Load(); n != runs.MaintenanceSlots {
 		t.Errorf("%d timeouts of one conversation are being stored at once", n)
 	}
 	release()
 	testkit.Eventually(t, "all runs have ended", func() bool { return s.Stats().Open == 0 })
+	testkit.Eventually(t, "only the cancelled job is in memory", func() bool { return s.InMemory() == 2 })
+	s.c = "bulk"
+	if got := s.do("", nil, `{"op":"start","run":0,"attempt":"next"}`); got.State != status.RunRunning || got.Attempt != 1 {
+		t.Errorf("for a late worker, the run is %+v", got)
+	}
 }
 
 func TestCancelOfManyStepsLeavesCapacityForOtherJobs(t *testing.T) {
@@ -75,9 +80,9 @@ func TestCancelOfManyStepsLeavesCapacityForOtherJobs(t *testing.T) {
 		s.do("", nil, `{"op":"start","run":%d,"parent":"large","queued":true}`, i)
 	}
 	s.do("alice", nil, `{"op":"cancel","run":"large"}`)
-	testkit.Eventually(t, "the cancel has reached some steps", func() bool { return held.Load() >= runs.MaintenanceSlots/2 })
+	testkit.Eventually(t, "the cancel has reached some steps", func() bool { return held.Load() >= runs.MaintenanceSlots })
 	s.checkBackgroundWork()
-	if n := held.Load(); n != runs.MaintenanceSlots/2 {
+	if n := held.Load(); n != runs.MaintenanceSlots {
 		t.Errorf("%d cancels of one job are being stored at once", n)
 	}
 	release()

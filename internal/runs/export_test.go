@@ -192,8 +192,8 @@ func (s *Service) FailWrites() {
 	o.batcher.last++
 }
 
-// MaintenanceSlots is how many background writes of one kind are in progress at most.
-const MaintenanceSlots = maintenanceSlots
+// MaintenanceSlots is how many background writes one job or conversation has in progress at most.
+const MaintenanceSlots = maintenanceSlotsPerKey
 
 // QueueLimit returns the limit on queued runs that is in effect.
 func (s *Service) QueueLimit() int { return s.opts.Queued }

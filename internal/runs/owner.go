@@ -131,6 +131,7 @@ func (o *owner) tick() {
 	o.writer.checkTimeouts()
 	o.table.startSilenceCheck(now)
 	o.table.archive(now)
+	economize(len(o.table.open))
 	o.reader.expirePages(now)
 	o.sweeper.startSweep(now)
 	if o.deps.Clustered && now.Sub(o.table.retentionReadAt) > time.Minute { // another node may change it

@@ -36,8 +36,8 @@ func (rd *reader) summary(r *run, c call) status.Run {
 func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
 	wait, _ := state.ParseWait(req.Wait)
 	rd.table.mu.Lock()
-	done := r.State.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
-	changed := r.changed
+	done := r.Deleted || r.State.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
+	changed := r.nextChange()
 	rd.table.mu.Unlock()
 	if wait == 0 || done {
 		return

@@ -74,6 +74,7 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 		if !rec.State.Ended() || rec.Pending != nil || time.Since(rec.EndedAt) < catalog.ArchiveAfter || rec.AwaitsSteps(rc.stream.WritesLostAt) {
 			r := newRun(e, *rec)
 			r.stateSeq, r.recordBytes, recent[e] = stored.Seq, stored.Bytes, r
+			economize(len(recent))
 		}
 		entries[journal.Key{Conversation: e.Conversation, Run: e.ID}] = e
 	})

@@ -30,7 +30,7 @@ type run struct {
 	timer                 state.Timer
 	check                 plannedCheck
 	lastHeartbeat         time.Time     // zero if there was none in this term
-	changed               chan struct{} // closed by the next event
+	changed               chan struct{} // closed by the next event; nil if nobody waits
 	written               bool          // see state.Facts.Written
 	maintenanceQueued     bool          // writer.scheduleMaintenance waits for a slot or for writeMu
 	timeoutQueued         bool          // the same, for writer.scheduleTimeout
@@ -57,7 +57,7 @@ type content struct {
 
 func newRun(e *catalog.Entry, rec state.Record) *run {
 	r := &run{
-		Entry: e, rec: rec, seq: rec.Seq, recordedSeq: rec.Seq, changed: make(chan struct{}), scope: scopeOf(&rec),
+		Entry: e, rec: rec, seq: rec.Seq, recordedSeq: rec.Seq, scope: scopeOf(&rec),
 		missing: maps.Clone(rec.Missing), savedMissing: rec.Missing,
 		content: content{text: text.New(rec.Progress), generation: rec.Generation},
 	}
@@ -84,6 +84,22 @@ func (r *run) statusScope() string {
 		return r.scope + "#" + strconv.Itoa(int(attempt))
 	}
 	return r.scope
+}
+
+// nextChange returns a channel that the next wakeReaders closes. The caller must hold table.mu.
+func (r *run) nextChange() <-chan struct{} {
+	if r.changed == nil {
+		r.changed = make(chan struct{})
+	}
+	return r.changed
+}
+
+// wakeReaders ends the run's long polls. The caller must hold table.mu.
+func (r *run) wakeReaders() {
+	if r.changed != nil {
+		close(r.changed)
+		r.changed = nil
+	}
 }
 
 // isBeingWritten reports whether writeMu is held. It does not block, so the lock order does not apply.

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/statuswire/statuswire/internal/platform/memory"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
@@ -97,6 +98,22 @@ func (t *table) archive(now time.Time) {
 		}
 		return true
 	})
+}
+
+// archiveIfAbandoned drops a run from memory that has timed out without any output. Any number of them
+// can end together. The caller must hold r.writeMu and mu.
+func (t *table) archiveIfAbandoned(r *run) {
+	if r.State == status.RunTimedOut && !r.unloaded && r.text.IsUnused() && !r.IsHeld() && !t.awaitsSteps(r.Entry) {
+		delete(t.loaded, r.Entry)
+	}
+}
+
+// economize keeps the process small if that many runs are in memory, and until they are archived.
+func economize(runs int) {
+	const manyRuns = 20_000
+	if runs >= manyRuns {
+		memory.Economize(catalog.ArchiveAfter)
+	}
 }
 
 // find returns the run that a request names. A request of the current attempt's worker, other

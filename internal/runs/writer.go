@@ -162,7 +162,7 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 func (w *writer) remove(e *catalog.Entry) {
 	if r := w.table.loaded[e]; r != nil {
 		w.pipeline.abandon(r, deletedError(e.ID))
-		close(r.changed)
+		r.wakeReaders()
 		delete(w.table.open, r)
 		delete(w.table.unconfirmed, r)
 		delete(w.table.busy, r)

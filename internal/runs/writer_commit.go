@@ -88,8 +88,8 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
 	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
 	awaitedSteps := w.table.awaitsSteps(r.Entry)
-	close(r.changed)
-	r.rec, r.changed = rec, make(chan struct{})
+	r.wakeReaders()
+	r.rec = rec
 	r.written = r.written && rec.Queued
 	r.timer.SetTimeout(&r.rec)
 	w.table.catalog.Update(r.Entry, &r.rec)

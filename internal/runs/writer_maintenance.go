@@ -22,12 +22,13 @@ const (
 	// maxCheckInterval bounds the delay of a deadline after the wall clock has jumped.
 	maxCheckInterval = time.Minute
 	// Each queue of background writes has maintenanceSlots, so that a request waits behind few of them.
-	maintenanceSlots = 16
+	maintenanceSlots = 8
+	// maintenanceSlotsPerKey leaves some of them to the other jobs or conversations.
+	maintenanceSlotsPerKey = 6
 )
 
-// newMaintenanceQueue returns a queue in which one key leaves half of the slots to the others.
 func newMaintenanceQueue[K comparable]() *fairqueue.Queue[K] {
-	return fairqueue.New[K](fairqueue.Limits{Slots: maintenanceSlots, SlotsPerUser: maintenanceSlots / 2, Requests: math.MaxInt, RequestsPerUser: math.MaxInt})
+	return fairqueue.New[K](fairqueue.Limits{Slots: maintenanceSlots, SlotsPerUser: maintenanceSlotsPerKey, Requests: math.MaxInt, RequestsPerUser: math.MaxInt})
 }
 
 // checkTimeouts checks the runs whose planned time has passed. The caller must hold table.mu, which is
@@ -117,7 +118,11 @@ func (w *writer) maintain(r *run, queued *bool) {
 	defer r.writeMu.Unlock()
 	w.table.mu.Lock()
 	*queued = false
+	current := w.table.loaded[r.Entry] == r
 	w.table.mu.Unlock()
+	if !current {
+		return
+	}
 	err := w.storage.saveAndCompact(r)
 	if err == nil {
 		err = w.failIfInterrupted(r)
@@ -125,9 +130,10 @@ func (w *writer) maintain(r *run, queued *bool) {
 	if err == nil {
 		err = w.storage.saveMissing(r)
 	}
-	for err == nil { // a failure has ended the term, unless the run was deleted
+	for err == nil { // a failure has ended the term
 		w.table.mu.Lock()
 		e, _ := w.due(r)
+		w.table.archiveIfAbandoned(r)
 		w.table.mu.Unlock()
 		if e == nil {
 			return

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
@@ -35,9 +36,18 @@ const (
 	calmSamples  = 5
 )
 
-// TuneGC raises GOGC for a small heap while the allocation rate is high. It runs until ctx is
-// done. The limit from SetLimit still applies, and it does nothing if GOGC is set in the
-// environment.
+// economicalGCPercent applies after Economize.
+const economicalGCPercent = 35
+
+var economicalUntil atomic.Pointer[time.Time]
+
+// Economize makes TuneGC trade CPU time for memory for a while. It is for a caller that holds so many
+// long-lived objects that doubling the heap between collections would be a waste.
+func Economize(d time.Duration) { economicalUntil.Store(new(time.Now().Add(d))) }
+
+// TuneGC raises GOGC for a small heap while the allocation rate is high, and lowers it after
+// Economize. It runs until ctx is done. The limit from SetLimit still applies, and it does nothing if
+// GOGC is set in the environment.
 func TuneGC(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -45,7 +55,11 @@ func TuneGC(ctx context.Context) {
 	defer debug.SetGCPercent(defaultGCPercent)
 	p, set := &pacer{last: readHeap()}, defaultGCPercent
 	for range pause.Ticks(ctx.Done(), paceInterval) {
-		if percent := p.percent(readHeap()); percent != set {
+		percent := p.percent(readHeap())
+		if until := economicalUntil.Load(); until != nil && time.Now().Before(*until) {
+			percent = economicalGCPercent
+		}
+		if percent != set {
 			debug.SetGCPercent(percent)
 			set = percent
 		}

@@ -71,6 +71,24 @@ func TestTuneGCRespectsGOGC(t *testing.T) {
 	}
 }
 
+func TestEconomizeLowersGOGCForAWhile(t *testing.T) {
+	t.Setenv("GOGC", "")
+	defer economicalUntil.Store(nil)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go TuneGC(ctx)
+		Economize(time.Minute)
+		for _, lowered := range []bool{true, false} {
+			time.Sleep(50 * time.Second)
+			synctest.Wait()
+			if got := gcPercent(); (got < defaultGCPercent) != lowered {
+				t.Errorf("GOGC is %d, want it lowered: %t", got, lowered)
+			}
+		}
+	})
+}
+
 func gcPercent() uint64 {
 	sample := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	metrics.Read(sample)

@@ -163,13 +163,16 @@ func (x *Catalog) Hold(e *Entry, n int) {
 	in.count(e, 1)
 }
 
+// IsHeld reports whether a request that may change the ended run is in progress. See Hold.
+func (e *Entry) IsHeld() bool { return e.holders > 0 }
+
 // Unarchive records that an ended run is in memory, so that Archive reports it.
 func (x *Catalog) Unarchive(e *Entry) { x.recent = append(x.recent, e) }
 
 // Archive calls drop for the ended runs that need not stay in memory any longer. If drop returns
 // false, the next call continues with that run.
 func (x *Catalog) Archive(now time.Time, drop func(*Entry) bool) {
-	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && x.recent[0].holders == 0 && drop(x.recent[0]) {
+	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && !x.recent[0].IsHeld() && drop(x.recent[0]) {
 		x.recent[0], x.recent = nil, x.recent[1:]
 		x.opts.Yield()
 	}

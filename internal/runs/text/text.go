@@ -119,5 +119,8 @@ func (t *Text) Load(c Chunk) {
 	t.ids.forgotten = max(t.ids.forgotten, c.Forgotten)
 }
 
+// IsUnused reports whether the run has had no delta, and no status whose retry it could recognize.
+func (t *Text) IsUnused() bool { return t.Length == 0 && t.ids.current == nil }
+
 // Close frees what only an open run needs. The text still recognizes retries.
 func (t *Text) Close() { t.previewer, t.Parts, t.planned, t.stored = previewer{}, nil, nil, nil }
