@@ -7,7 +7,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
-	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
 )
@@ -32,7 +31,7 @@ func newOwner(s *Service) *owner {
 	o := &owner{term: tm, table: t, storage: &storage{tm, t, semaphore.NewWeighted(maxTextReads)}}
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
-	o.writer = &writer{tm, t, o.storage, o.pipeline, newMaintenanceQueue[*catalog.Entry](), newMaintenanceQueue[status.ConversationID]()}
+	o.writer = newWriter(t, o.storage, o.pipeline)
 	o.intake = &intake{tm, t, o.pipeline, o.writer, &s.relay}
 	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{term: tm, table: t, storage: o.storage}}
 	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}

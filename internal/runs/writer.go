@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
@@ -21,6 +23,14 @@ type writer struct {
 
 	maintenance *fairqueue.Queue[*catalog.Entry] // by job
 	timeouts    *fairqueue.Queue[status.ConversationID]
+	timeoutRate *rate.Limiter
+}
+
+func newWriter(t *table, s *storage, p *pipeline) *writer {
+	return &writer{
+		term: t.term, table: t, storage: s, pipeline: p, maintenance: newMaintenanceQueue[*catalog.Entry](),
+		timeouts: newMaintenanceQueue[status.ConversationID](), timeoutRate: rate.NewLimiter(timeoutsPerSecond, timeoutBurst),
+	}
 }
 
 // facts returns what the rules need besides a record. The caller must hold table.mu.

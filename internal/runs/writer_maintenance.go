@@ -25,6 +25,9 @@ const (
 	maintenanceSlots = 8
 	// maintenanceSlotsPerKey leaves some of them to the other jobs or conversations.
 	maintenanceSlotsPerKey = 6
+	// timeoutsPerSecond leaves CPU time for requests while many runs time out. timeoutBurst may come at once.
+	timeoutsPerSecond = 1500
+	timeoutBurst      = 100
 )
 
 func newMaintenanceQueue[K comparable]() *fairqueue.Queue[K] {
@@ -92,7 +95,10 @@ func (w *writer) scheduleMaintenance(r *run) {
 func (w *writer) scheduleTimeout(r *run) {
 	if !r.timeoutQueued {
 		r.timeoutQueued = true
-		inTurn(w.timeouts, r.Conversation, func() { w.maintain(r, &r.timeoutQueued) })
+		inTurn(w.timeouts, r.Conversation, func() {
+			_ = w.timeoutRate.Wait(w.ctx) // maintain checks the term
+			w.maintain(r, &r.timeoutQueued)
+		})
 	}
 }
 
