@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
 )
 
 // neighbourRunInterval is the time between two runs of the conversation that does no bulk work.
@@ -80,8 +82,7 @@ func (r *costRow) bulk(ctx context.Context) error {
 	jobPath := "/conversations/" + conversationOf(0) + "/runs/job"
 	err = r.besideNeighbour(ctx, s, 1, fmt.Sprintf("%d jobs of %d steps are cancelled", queues.jobs, queues.steps), func() error {
 		err := loadtest.ForEach(ctx, queues.jobs, queues.jobs, func(ctx context.Context, job int) error {
-			_, err := fetch(ctx, http.MethodPost, fmt.Sprint(s.endpoints.HTTP, "/v1", jobPath, job, "/cancel"), bearer(userToken), nil)
-			return err
+			return untilAvailable(ctx, http.MethodPost, fmt.Sprint(s.endpoints.HTTP, "/v1", jobPath, job, "/cancel"), userToken)
 		})
 		return cmp.Or(err, r.awaitNoOpenRuns(ctx, s, 1))
 	})
@@ -89,7 +90,17 @@ func (r *costRow) bulk(ctx context.Context) error {
 		return err
 	}
 	return r.besideNeighbour(ctx, s, 1, fmt.Sprintf("a job of %d steps is deleted", queues.steps), func() error {
-		_, err := fetch(ctx, http.MethodDelete, s.endpoints.Admin+"/v1/admin"+jobPath+"0", bearer(adminToken), nil)
+		return untilAvailable(ctx, http.MethodDelete, s.endpoints.Admin+"/v1/admin"+jobPath+"0", adminToken)
+	})
+}
+
+// untilAvailable repeats an HTTP request while it gets 503.
+func untilAvailable(ctx context.Context, method, url, token string) error {
+	return untilAccepted(ctx, requestTimeout, func(ctx context.Context) error {
+		_, err := fetch(ctx, method, url, bearer(token), nil)
+		if err != nil && strings.Contains(err.Error(), `"code":503`) {
+			return status.ErrUnavailable
+		}
 		return err
 	})
 }

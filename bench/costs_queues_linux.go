@@ -27,12 +27,12 @@ type queueWork struct {
 	shortQueue, longQueue int
 	timedJobs             int // run beside each of those queues
 	idle                  int
-	idleFor               time.Duration
+	idleFor               time.Duration // the duplicate window of STATUS, and the interval of Go's forced collections
 }
 
 var queues = queueWork{
 	overdue: 50_000, overdueAfter: time.Minute, jobs: 10, steps: 1000, shortQueue: 800, longQueue: 8000, timedJobs: 1000,
-	idle: 100_000, idleFor: 30 * time.Second,
+	idle: 100_000, idleFor: 2 * time.Minute,
 }
 
 // queuesFor returns how many conversations hold a number of queued runs.
@@ -130,7 +130,8 @@ func (s *statuswireServer) runJobsWithInbox(ctx context.Context, prefix string) 
 	})
 }
 
-// idleQueues measures the server while many runs wait for a worker.
+// idleQueues measures the server while many runs wait for a worker, once it has forgotten the ids of
+// their events.
 func (r *costRow) idleQueues(ctx context.Context) error {
 	s, err := r.startWithConversations(ctx, longQueues, queuesFor(queues.idle))
 	if err != nil {

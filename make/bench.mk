@@ -30,7 +30,7 @@ bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover wi
 	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
 .PHONY: bench-costs
-bench-costs: build $(TOOLS)/statuswire-5a9b1c9 ## compare with release 0.5: recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 15 minutes)
+bench-costs: build $(TOOLS)/statuswire-5a9b1c9 ## compare with release 0.5: recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
 	go run ./bench/cmd costs -statuswire $(BIN) -before $(TOOLS)/statuswire-5a9b1c9 $(if $(ROW),-row $(ROW))
 
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
