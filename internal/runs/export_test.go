@@ -30,9 +30,7 @@ func (s *Service) Elapse(d time.Duration) {
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
 	o.table.clock.Elapsed += d
-	for r := range o.table.open {
-		o.table.checkSoon(r.Entry)
-	}
+	o.table.checkAllSoon()
 	o.table.archive(time.Now().Add(d))
 }
 

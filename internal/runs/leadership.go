@@ -40,7 +40,7 @@ func (s *Service) handleElected(*nats.Msg) {
 }
 
 func (s *Service) loop() {
-	for pause.For(s.tasks.Done(), state.TickInterval) {
+	for pause.UntilAligned(s.tasks.Done(), state.TickInterval) {
 		o := s.owner.Load()
 		if o == nil {
 			if s.deps.Clustered && !s.hadOwner.Load() && s.deps.HasOwner() {

@@ -71,9 +71,16 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 // deliverLosses passes the queued losses to the owner, until the service stops.
 func (s *Service) deliverLosses() {
 	for pause.For(s.tasks.Done(), state.TickInterval) {
-		for _, key := range s.losses.runs() {
+		keys := s.losses.runs()
+		for _, key := range keys {
 			if s.sendLosses(s.tasks.Context(), key) != nil {
 				break
+			}
+		}
+		if len(keys) == 0 {
+			select {
+			case <-s.losses.added:
+			case <-s.tasks.Done():
 			}
 		}
 	}
@@ -107,6 +114,8 @@ func (s *Service) sendLosses(ctx context.Context, key journal.Key) *status.Error
 
 // lossQueue holds the losses that no owner has taken yet. It is safe for concurrent use.
 type lossQueue struct {
+	added chan struct{} // see pause.Wake
+
 	mu    sync.Mutex // guards the fields below; taken after table.mu
 	byRun map[journal.Key]map[loss]bool
 	count int
@@ -129,6 +138,7 @@ func (q *lossQueue) add(key journal.Key, l loss) {
 	}
 	q.byRun[key][l] = true
 	q.count++
+	pause.Wake(q.added)
 }
 
 func (q *lossQueue) runs() []journal.Key {

@@ -116,7 +116,7 @@ func (o *owner) tick() {
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
 	now := time.Now()
-	o.table.clock.Advance(now, disrupted, contact)
+	o.table.advanceClock(now, disrupted, contact)
 	for r := range o.table.busy {
 		if len(r.queue) > 0 {
 			o.pipeline.checkAckTimeout(r.queue[0], now)

@@ -64,6 +64,7 @@ func New(deps Deps, o Options) *Service {
 	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, deps.Logger)
 	s.store.UseCutoffs(deps.Cutoffs)
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
+	s.losses.added = make(chan struct{}, 1)
 	s.counts.ended = map[status.RunState]uint64{}
 	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
 	return s

@@ -228,6 +228,23 @@ func (t *table) restartTimeout(r *run, now time.Time) {
 	t.checks.add(r, now.Add(t.clock.Restart(&r.timer, now)))
 }
 
+// advanceClock is state.Clock.Advance. Checks are planned by the monotonic clock, but deadlines are times
+// of day, so all runs are checked after a suspension or a change of the time. The caller must hold mu.
+func (t *table) advanceClock(now time.Time, disrupted bool, contact time.Time) {
+	before := t.clock.TickedAt
+	t.clock.Advance(now, disrupted, contact)
+	if now.Round(0).Sub(before.Round(0))-now.Sub(before) > time.Second {
+		t.checkAllSoon()
+	}
+}
+
+func (t *table) checkAllSoon() {
+	for r := range t.open {
+		t.checkSoon(r.Entry)
+		t.yield()
+	}
+}
+
 // checkSoon makes the next tick check whether a run needs an event. e may be nil. The caller must
 // hold mu.
 func (t *table) checkSoon(e *catalog.Entry) {

@@ -19,8 +19,8 @@ import (
 const (
 	// checksPerTick keeps a tick short when many runs are due together.
 	checksPerTick = 5000
-	// maxCheckInterval bounds the delay of a deadline after the wall clock has jumped.
-	maxCheckInterval = time.Minute
+	// maxCheckInterval bounds the effect of a wall clock that drifts.
+	maxCheckInterval = time.Hour
 	// Each queue of background writes has maintenanceSlots, so that a request waits behind few of them.
 	maintenanceSlots = 8
 	// maintenanceSlotsPerKey leaves some of them to the other jobs or conversations.

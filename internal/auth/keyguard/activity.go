@@ -83,12 +83,21 @@ func (g *Guard) connectionsOf(publishers []*publisher) (all []*connection) {
 }
 
 func (g *Guard) sampleUntilStop() {
-	for pause.For(g.tasks.Done(), sampleInterval) {
-		active := g.sample()
+	var active []*connection
+	for g.awaitSample(len(active) == 0) {
+		active = g.sample()
 		if len(active) == 0 || g.deps.Barrier(g.tasks.Context()) == nil {
 			g.endRound(active)
 		}
 	}
+}
+
+// awaitSample waits for at least sampleInterval. It returns false after Stop.
+func (g *Guard) awaitSample(idle bool) bool {
+	if idle {
+		return pause.UntilAligned(g.tasks.Done(), 2*sampleInterval)
+	}
+	return pause.For(g.tasks.Done(), sampleInterval)
 }
 
 // sample returns the connections whose messages may not have arrived yet.

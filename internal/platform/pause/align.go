@@ -24,3 +24,10 @@ const slotsPerInterval = 250
 func Deadline(now time.Time, interval time.Duration) time.Time {
 	return align(now.Add(interval), interval/slotsPerInterval)
 }
+
+// UntilAligned is like For, but ends on the grid of the interval, after at least half of it. It is for
+// the frequent loops that an idle process has.
+func UntilAligned(done <-chan struct{}, interval time.Duration) bool {
+	now := time.Now()
+	return For(done, align(now.Add(interval*3/2), interval).Sub(now))
+}

@@ -2,6 +2,7 @@ package pause_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
@@ -26,4 +27,20 @@ func TestDeadlinesShareWakeUps(t *testing.T) {
 			t.Errorf("1 ns became %v", got)
 		}
 	}
+}
+
+func TestAlignedLoopsWakeUpTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 100 * time.Millisecond
+		pause.UntilAligned(nil, interval)
+		first := time.Now()
+		for work := time.Duration(0); work < 2*interval; work += 7 * time.Millisecond {
+			time.Sleep(work)
+			start := time.Now()
+			pause.UntilAligned(nil, interval)
+			if waited := time.Since(start); waited < interval/2 || waited > interval*3/2 || time.Since(first)%interval != 0 {
+				t.Fatalf("after %v of work, it waited %v, until %v", work, waited, time.Since(first))
+			}
+		}
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server/stree"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // Each block of a stream has an index with the first and last sequence of every subject. After a
@@ -28,7 +29,7 @@ import (
 // file uses are those of that version.
 const faultyVersion = "2.15.3"
 
-// repairInterval is the longest that the fault can delay a write.
+// repairInterval is about the longest that the fault can delay a write.
 const repairInterval = 100 * time.Millisecond
 
 // Repairer keeps the per-subject indexes of one server correct. It is safe for concurrent use.
@@ -50,7 +51,11 @@ func StartRepairer(srv *server.Server, accounts ...string) *Repairer {
 	for _, account := range accounts {
 		r.accounts[account] = nil
 	}
-	r.tasks.Every(repairInterval, r.Repair)
+	r.tasks.Go(func() {
+		for pause.UntilAligned(r.tasks.Done(), repairInterval) {
+			r.Repair()
+		}
+	})
 	return r
 }
 
