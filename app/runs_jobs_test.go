@@ -12,6 +12,20 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+func TestDefaultsAllowMoreJobsThanOpenRuns(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{})
+	s.service.want(t, "PUT /c/runs/retried", `{"attempt":1}`, 200, "")
+	s.service.want(t, "POST /c/runs/retried/end", `{"state":"failed"}`, 200, "")
+	for _, start := range []string{`{"queued":true}`, `{"attempt":"next"}`} {
+		for i := range 101 {
+			s.service.want(t, fmt.Sprint("PUT /c/runs/job", i), start, 200, "")
+		}
+	}
+	s.service.want(t, "PUT /c/runs/retried", `{"attempt":2}`, 200, `"attempt":2`)
+	s.service.want(t, "PUT /c/runs/new", "", 400, "runs.open")
+}
+
 func TestCancelAndPointOfNoReturnHaveOneWinner(t *testing.T) {
 	t.Parallel()
 	s := startRunsServer(t, app.Options{})

@@ -47,7 +47,16 @@ func (c *lateReplies) Read(p []byte) (int, error) {
 
 func TestRepeatedWriteRecognizesOnlyItself(t *testing.T) {
 	t.Parallel()
-	e := enginetest.StartAll(t, []engine.Options{enginetest.Options(t)})[0]
+	checkRepeatedWrite(t, enginetest.StartAll(t, []engine.Options{enginetest.Options(t)})[0])
+}
+
+//test:tier check
+func TestRepeatedWriteRecognizesOnlyItselfInCluster(t *testing.T) {
+	t.Parallel()
+	checkRepeatedWrite(t, enginetest.StartAll(t, enginetest.Cluster(t, 0))[0])
+}
+
+func checkRepeatedWrite(t *testing.T, e *engine.Engine) {
 	for _, writer := range []string{"first", "deposed"} {
 		late := &lateReplies{retried: make(chan struct{})}
 		nc, err := e.Connect(natsconf.ComponentRuns, func(o *nats.Options) error {
