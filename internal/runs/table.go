@@ -100,10 +100,12 @@ func (t *table) archive(now time.Time) {
 	})
 }
 
-// archiveIfAbandoned drops a run from memory that has timed out without any output. Any number of them
-// can end together. The caller must hold r.writeMu and mu.
+// archiveIfAbandoned drops a run from memory whose first attempt has timed out without any output. Any
+// number of them can end together. After a later attempt, the run stays to tell earlier workers that
+// they were replaced. The caller must hold r.writeMu and mu.
 func (t *table) archiveIfAbandoned(r *run) {
-	if r.State == status.RunTimedOut && !r.unloaded && r.text.IsUnused() && !r.IsHeld() && !t.awaitsSteps(r.Entry) {
+	abandoned := r.State == status.RunTimedOut && r.rec.LaterAttempt() == 0 && !r.unloaded && r.text.IsUnused()
+	if abandoned && !r.IsHeld() && !t.awaitsSteps(r.Entry) {
 		delete(t.loaded, r.Entry)
 	}
 }
