@@ -15,8 +15,7 @@ func (d *Directory) SetCutoff(ctx context.Context, id status.ConversationID, c c
 	_, err := d.edit(ctx, id, func(e *entry) (decision, error) {
 		stored := cutoff.Parse(e.Cutoff)
 		covered := stored.Covers(cutoff.Statuses, c.Statuses, c.Time) && stored.Covers(cutoff.Runs, c.Runs, c.Time)
-		// A power cut that loses this write also loses the creation that follows it.
-		return decision{Write: isDeleteMarker(e) && !covered, Delete: true, Cutoff: c.String(), SkipSync: true}, nil
+		return decision{Write: isDeleteMarker(e) && !covered, Delete: true, Cutoff: c.String()}, nil
 	})
 	return err
 }
