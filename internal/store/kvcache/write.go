@@ -103,14 +103,17 @@ func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T])
 }
 
 // store publishes until the bucket accepts or rejects the message, or ctx ends. Resending is
-// safe: the stream remembers message IDs for two minutes, checks them before the expected
-// revision, and acknowledges a duplicate with the original sequence.
+// safe: a cluster acknowledges a duplicate with the original sequence. A standalone nats-server
+// 2.15.3 checks the expected revision first, so there the earlier attempt shows as a conflict.
 func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, err error) {
 	msg.Header.Set(jetstream.MsgIDHeader, nuid.Next())
 	for sent := false; ; sent = true {
 		if denied := permit.Check(ctx); denied != nil {
 			if sent { // the write may be the one that revoked its own key
-				if revision := b.revisionOf(ctx, msg); revision > 0 {
+				lookup, cancel := context.WithTimeout(ctx, lookupTimeout)
+				revision = b.revisionOf(lookup, msg)
+				cancel()
+				if revision > 0 {
 					return revision, nil
 				}
 			}
@@ -121,6 +124,11 @@ func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, 
 		cancel()
 		if err == nil {
 			return ack.Sequence, nil
+		}
+		if sent && isConflict(err) {
+			if revision := b.revisionOf(ctx, msg); revision > 0 {
+				return revision, nil
+			}
 		}
 		if ctx.Err() != nil || !isTransient(err) {
 			return 0, err
@@ -136,12 +144,7 @@ func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, 
 
 // revisionOf returns the revision of an unacknowledged write, or 0 if it is not known to be stored.
 func (b *Bucket[T]) revisionOf(ctx context.Context, msg *nats.Msg) uint64 {
-	if b.leader == nil {
-		return 0
-	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	m, err := b.leader.last(ctx, msg.Subject)
+	m, err := newLeaderReader(b.js.Conn(), b.stream).last(ctx, msg.Subject)
 	if err != nil || !bytes.Contains(m.Header, []byte(msg.Header.Get(jetstream.MsgIDHeader))) {
 		return 0
 	}
