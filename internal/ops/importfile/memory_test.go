@@ -1,3 +1,7 @@
+//go:build !race
+
+// The race detector adds allocations.
+
 package importfile_test
 
 import (
