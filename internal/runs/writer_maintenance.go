@@ -1,7 +1,6 @@
 package runs
 
 import (
-	"cmp"
 	"math"
 	"time"
 
@@ -86,7 +85,7 @@ func (w *writer) due(r *run) (e *state.Event, isTimeout bool) {
 func (w *writer) scheduleMaintenance(r *run) {
 	if !r.maintenanceQueued {
 		r.maintenanceQueued = true
-		inTurn(w.maintenance, cmp.Or(r.Parent(), r.Entry), func() { w.maintain(r, &r.maintenanceQueued) })
+		inTurn(w.maintenance, r.Job(), func() { w.maintain(r, &r.maintenanceQueued) })
 	}
 }
 

@@ -41,7 +41,7 @@ func (e *Entry) detach() {
 
 // count adds an entry to the totals of its conversation and its parent, or removes it if n is -1.
 func (in *conversation) count(e *Entry, n int) {
-	job, isOpen, waits := e.job(), !e.State.Ended(), e.State == status.RunWaiting
+	job, isOpen, waits := e.Job(), !e.State.Ended(), e.State == status.RunWaiting
 	switch {
 	case job != e:
 		job.steps.count(e, n)
@@ -60,7 +60,7 @@ func (in *conversation) count(e *Entry, n int) {
 
 func (s *steps) count(e *Entry, n int) {
 	state.CountStep(&s.counts, e.State, e.queued, n)
-	if !e.State.Ended() || e.holders > 0 {
+	if !e.State.Ended() || e.IsHeld() {
 		s.open += n
 	}
 	if e.Tombstone {
@@ -71,8 +71,8 @@ func (s *steps) count(e *Entry, n int) {
 	}
 }
 
-// job returns the parent of a step, and any other entry itself.
-func (e *Entry) job() *Entry { return cmp.Or(e.parent, e) }
+// Job returns the parent of a step, and any other entry itself.
+func (e *Entry) Job() *Entry { return cmp.Or(e.parent, e) }
 
 // waitingStep returns the step with the newest open question, or nil.
 func (e *Entry) waitingStep() *Entry {

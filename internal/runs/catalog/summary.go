@@ -72,7 +72,7 @@ func (e *Entry) isWaitingJob() bool { return e.State == status.RunWaiting || e.w
 // NoteOutput records that a run may have a new preview, at a sequence of STATUS. The maxSummaryRuns
 // open jobs with the latest output are the candidates for a summary's preview.
 func (x *Catalog) NoteOutput(e *Entry, seq uint64) {
-	job := e.job()
+	job := e.Job()
 	wasActive := job.outputSeq != 0
 	if !job.isOpenJob() {
 		return
