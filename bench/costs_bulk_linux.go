@@ -54,7 +54,7 @@ func (r *costRow) besideNeighbour(ctx context.Context, s *statuswireServer, conv
 	elapsed := time.Since(startedAt)
 	close(done)
 	if elapsed > r.opts.Patience {
-		r.costs = append(r.costs, Cost{work, "until it is done", r.server, fmt.Sprintf("over %.0f s", r.opts.Patience.Seconds())})
+		r.addUnfinished(work, "until it is done")
 	} else {
 		r.addTime(work, "until it is done", elapsed)
 	}

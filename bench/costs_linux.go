@@ -88,6 +88,11 @@ func (r *costRow) addTime(work, figure string, d time.Duration) {
 	r.costs = append(r.costs, Cost{work, figure, r.server, fmt.Sprintf("%.2f s", d.Seconds())})
 }
 
+// addUnfinished is addTime for work that has outlasted the row's patience.
+func (r *costRow) addUnfinished(work, figure string) {
+	r.costs = append(r.costs, Cost{work, figure, r.server, fmt.Sprintf("over %.0f s", r.opts.Patience.Seconds())})
+}
+
 // addGrowth runs f, and adds by how much the server's resident memory has grown at most.
 func (r *costRow) addGrowth(work string, s *statuswireServer, f func() error) error {
 	before, err := s.child.rss()

@@ -47,7 +47,7 @@ func (r *costRow) webhooks(ctx context.Context) error {
 	case <-arrived:
 		r.addTime(work, figure, time.Since(startedAt))
 	case <-time.After(r.opts.Patience):
-		r.costs = append(r.costs, Cost{work, figure, r.server, fmt.Sprintf("over %.0f s", r.opts.Patience.Seconds())})
+		r.addUnfinished(work, figure)
 	case <-ctx.Done():
 	}
 	return ctx.Err()
