@@ -218,7 +218,8 @@ func TestAdminAPI(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if slices.Sort(codes); codes[0] != 200 || codes[len(codes)-2] != 200 || codes[len(codes)-1] != 201 {
+		slices.Sort(codes)
+		if codes[0] != 200 || codes[len(codes)-2] != 200 || codes[len(codes)-1] != 201 {
 			t.Errorf("want one 201 and otherwise 200: %v", codes)
 		}
 	})

@@ -74,7 +74,8 @@ func (c adminCaller) sequences(t *testing.T, path string) (all []uint64) {
 	t.Helper()
 	for cursor := ""; ; {
 		page := decodedReply[sequencePage](t, c, path+"&cursor="+cursor)
-		if all, cursor = append(all, page.sequences()...), page.Next; cursor == "" {
+		all, cursor = append(all, page.sequences()...), page.Next
+		if cursor == "" {
 			return all
 		}
 	}
@@ -240,7 +241,8 @@ func TestAdminAPIInspection(t *testing.T) {
 		viewer.wantPages(t, "/audit?kind=status_published&conversation=h&limit=2", "records", "actor", "olga olga olga")
 		viewer.wantPages(t, "/audit?user=bob&actor=olga&limit=2", "records", "kind", "kicked sessions_ended token_revoked user_blocked")
 		oldest, newest := viewer.sequences(t, "/audit?limit=7"), viewer.sequences(t, "/audit?limit=7&order=newest")
-		if slices.Reverse(newest); len(oldest) < 15 || !slices.Equal(oldest, newest) {
+		slices.Reverse(newest)
+		if len(oldest) < 15 || !slices.Equal(oldest, newest) {
 			t.Errorf("oldest first has %v, newest first the reverse of %v", oldest, newest)
 		}
 		follow := fmt.Sprint("/audit?limit=2&after=", decodedReply[sequencePage](t, viewer, "/audit?order=newest&limit=1").UpTo)

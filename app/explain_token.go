@@ -29,7 +29,8 @@ func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session
 		}
 	}
 	decision := session.Step{Name: "verdict", Found: "allowed", From: "length, signature, claims and revocations"}
-	if x.Allowed = denial == nil; !x.Allowed {
+	x.Allowed = denial == nil
+	if !x.Allowed {
 		x.Answer, decision.Found = denial.Reason, "refused: "+denial.Reason
 	}
 	x.Steps = append(x.Steps, decision)

@@ -118,10 +118,12 @@ func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 	var stableSince time.Time // when the queue size last changed
 	for last := -1.0; stableSince.IsZero() || time.Since(stableSince) < time.Second; time.Sleep(20 * time.Millisecond) {
 		now := metric(t, a, "statuswire_queued_bytes")
-		if peak = max(peak, now); now == 0 || now != last {
+		peak = max(peak, now)
+		if now == 0 || now != last {
 			stableSince = time.Now()
 		}
-		if last = now; time.Since(startedAt) > 15*time.Second { // the edge times out after 20 s
+		last = now
+		if time.Since(startedAt) > 15*time.Second { // the edge times out after 20 s
 			v.mu.Unlock()
 			t.Fatalf("queue size did not stabilize: %.0f bytes, peak %.0f", now, peak)
 		}

@@ -474,7 +474,8 @@ func TestReplySubjectsCannotModifyStreams(t *testing.T) {
 						if err := nc.PublishRequest(subject, reply, []byte(payload)); err != nil {
 							t.Fatal(err)
 						}
-						if sent++; sent%50 == 0 {
+						sent++
+						if sent%50 == 0 {
 							if err := nc.FlushTimeout(time.Minute); err != nil {
 								t.Fatal(err)
 							}

@@ -24,7 +24,8 @@ func (c adminCaller) publishLines(t *testing.T, contentType, key string, lines .
 	testkit.Must(t, err)
 	defer resp.Body.Close()
 	reply, err := io.ReadAll(resp.Body)
-	if testkit.Must(t, err); resp.StatusCode != http.StatusOK {
+	testkit.Must(t, err)
+	if resp.StatusCode != http.StatusOK {
 		t.Errorf("%s: %s", resp.Status, reply)
 	}
 	return string(reply)
@@ -38,7 +39,8 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 	overNATS := func(t *testing.T, category, body, want string) {
 		t.Helper()
 		m, err := nc.Request("status.c."+category, []byte(body), time.Minute)
-		if testkit.Must(t, err); !strings.Contains(string(m.Data), want) {
+		testkit.Must(t, err)
+		if !strings.Contains(string(m.Data), want) {
 			t.Errorf("%.100s: %.300s, want %s", body, m.Data, want)
 		}
 	}

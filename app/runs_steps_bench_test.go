@@ -100,7 +100,8 @@ func BenchmarkCancelSteps(b *testing.B) {
 					m, err := events.NextMsg(testkit.WaitLimit)
 					testkit.Must(b, err)
 					var e struct{ Metadata map[string]any }
-					if testkit.Must(b, json.Unmarshal(m.Data, &e)); e.Metadata["parent"] == job && e.Metadata["run_event"] == want {
+					testkit.Must(b, json.Unmarshal(m.Data, &e))
+					if e.Metadata["parent"] == job && e.Metadata["run_event"] == want {
 						reached++
 					}
 				}

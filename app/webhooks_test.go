@@ -68,7 +68,8 @@ func TestEveryRunEventIsWebhook(t *testing.T) {
 		got = append(got, fmt.Sprintf("%s %s\n", e.Type, e.Data))
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	for _, kind := range runs.EventKinds() {

@@ -80,7 +80,8 @@ func (r *capacityRow) search(o CapacityOptions, try func(answers int) (capacityT
 			r.missed = trial
 		}
 		low, high := r.carried.answers, r.missed.answers
-		if answers = (low + high) / 2; high == 0 {
+		answers = (low + high) / 2
+		if high == 0 {
 			answers = min(2*low, o.Max)
 		}
 		if answers == low || high != 0 && high-low <= low/10 || time.Since(start) >= o.Budget {

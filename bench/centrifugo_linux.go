@@ -170,7 +170,8 @@ type publishBatch struct {
 }
 
 func (b *publishBatch) add(conversation int, payload []byte) {
-	if b.count++; b.count > 1 {
+	b.count++
+	if b.count > 1 {
 		b.commands = append(b.commands, ',')
 	}
 	b.commands = fmt.Appendf(b.commands, `{"publish":{"channel":%q,"data":%s}}`, conversationOf(conversation), payload)

@@ -46,7 +46,8 @@ func (r *costRow) restart(ctx context.Context) error {
 		}
 		err = s.requestOnRun(ctx, 0, "run", `"op":"get"`)
 		cpu, cpuErr := s.child.cpu()
-		if s.close(); cmp.Or(err, cpuErr) != nil {
+		s.close()
+		if cmp.Or(err, cpuErr) != nil {
 			return cmp.Or(err, cpuErr)
 		}
 		r.addTime(r.describeWaiting(event), "CPU of the start", cpu)

@@ -76,7 +76,8 @@ func TestLatencyOptionsRequireCentrifugoBinary(t *testing.T) {
 	if err := o.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	if o.Servers = []string{"redis"}; o.Validate() == nil {
+	o.Servers = []string{"redis"}
+	if o.Validate() == nil {
 		t.Fatal("no error for an unknown server")
 	}
 }

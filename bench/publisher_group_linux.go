@@ -77,7 +77,8 @@ func (g *publisherGroup) publish(number int, payload []byte) error {
 	}
 	subject := number % len(g.subjects)
 	i, reply := subject%len(g.conns), ""
-	if g.sent.Add(1); g.noReply {
+	g.sent.Add(1)
+	if g.noReply {
 		g.accepted.Add(1)
 	} else {
 		reply = g.inboxes[i] + strconv.FormatInt(int64(number), 36)

@@ -76,7 +76,8 @@ func (g *clientGroup) connectAcross(ctx context.Context, urls []string, sent int
 		c.caughtUp.Store(0)
 		c.lost.Store(false)
 		g.connected.Go(func() {
-			if err := c.runConn(ctx, urls[i%len(urls)]); !g.closing.Load() {
+			err := c.runConn(ctx, urls[i%len(urls)])
+			if !g.closing.Load() {
 				g.failure.Record(fmt.Errorf("client %d: %w", i, err))
 			}
 		})

@@ -46,7 +46,8 @@ func (r *natsRecovery) open(c *reconnectClient) ([]byte, parser) {
 		name = "bench" // too short for the server to resume by name
 	}
 	after := ""
-	if n.resuming = r.subAfter && c.epoch != ""; n.resuming {
+	n.resuming = r.subAfter && c.epoch != ""
+	if n.resuming {
 		after = fmt.Sprintf(` AFTER {"epoch":%q,"after":0,"seen":{"engine":%d}}`, c.epoch, c.position)
 	}
 	hello := fmt.Appendf(connectLine(fmt.Sprintf(`"auth_token":%q,"name":%q`, r.tokens[c.subject], name)), "SUB %s %s%s\r\n", subjectOf(c.subject), sidStatus, after)

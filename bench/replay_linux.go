@@ -114,7 +114,8 @@ func measureReplayRound(ctx context.Context, live *target, readers []*nats.Conn,
 		group.Go(func() error { // reads at least once, and finishes its current read after stop
 			for {
 				d, err := readHistory(nc, replayedConversation, opts.Replayed)
-				if durations[i] = append(durations[i], d); err != nil || stop.Load() {
+				durations[i] = append(durations[i], d)
+				if err != nil || stop.Load() {
 					return err
 				}
 			}

@@ -57,7 +57,8 @@ func RunRunRecovery(ctx context.Context, opts RunRecoveryOptions) (_ RunRecovery
 		default:
 			err = require(false, "unknown row")
 		}
-		if e.stop(); err != nil {
+		e.stop()
+		if err != nil {
 			return b.report, fmt.Errorf("%s: %w", row, err)
 		}
 	}
@@ -89,7 +90,8 @@ func (b *runRecovery) restart(ctx context.Context, row string, runs int, fields 
 		c, run := i%count, fmt.Sprint("run", i)
 		return cmp.Or(filled.startRun(ctx, c, run), filled.appendToRun(ctx, c, run, 0, "The beginning of an answer."), filled.requestOnRun(ctx, c, run, fields))
 	})
-	if filled.close(); err != nil {
+	filled.close()
+	if err != nil {
 		return err
 	}
 	// The newest goes first: a run costs less once it has been over for two minutes.

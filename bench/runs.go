@@ -46,7 +46,8 @@ func (r RunsReport) Print(w io.Writer) error {
 	fmt.Fprintln(w)
 	t := newTable(w, "measure | result | target")
 	for _, s := range r.Statuses.Servers[1:] {
-		if ratio := r.Statuses.cpuRatio(s).median; s.Name == Before {
+		ratio := r.Statuses.cpuRatio(s).median
+		if s.Name == Before {
 			t.row("plain ÷ before | %.2f | 1.03", 1/ratio)
 		} else {
 			t.row("%s ÷ plain | %.2f | 1.3", s.Name, ratio)

@@ -30,7 +30,8 @@ func (e *env) startTextReaders(ctx context.Context, row Row, latency *tokenLaten
 		if r.spec, err = s.socketSpec(row); err != nil {
 			return nil, err
 		}
-		if urls[i] = "ws://" + r.spec.Address; r.spec.Server == Centrifugo {
+		urls[i] = "ws://" + r.spec.Address
+		if r.spec.Server == Centrifugo {
 			urls[i] += centrifugoPath
 		}
 	}

@@ -89,7 +89,8 @@ func (p *process) peakRSS(work func() error) (peak int, err error) {
 	sampler.Go(func() error {
 		for {
 			rss, err := p.rss()
-			if peak = max(peak, rss); err != nil || !pause.For(done, memoryInterval) {
+			peak = max(peak, rss)
+			if err != nil || !pause.For(done, memoryInterval) {
 				return err
 			}
 		}

@@ -35,7 +35,8 @@ func TestErrorsOmitSecrets(t *testing.T) {
 	var settings []string
 	for _, key := range config.Keys() {
 		block, name, inBlock := strings.Cut(key, ".")
-		if key = key + ": @"; inBlock {
+		key = key + ": @"
+		if inBlock {
 			key = block + " { " + name + ": @ }"
 		}
 		settings = append(settings, key)

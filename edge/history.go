@@ -199,7 +199,8 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 			}
 			before := r.sentBytes
 			r.hasReadBatch, sent = true, len(b.Messages)
-			if r.more = r.sendBatch(b) || !b.Done; r.more {
+			r.more = r.sendBatch(b) || !b.Done
+			if r.more {
 				r.flush()
 			}
 			return r.sentBytes - before, r.more, nil

@@ -58,7 +58,8 @@ func (s *Service) snapshot(src history.Snapshot, capacity int64) Snapshot {
 	first := len(src.Messages)
 	for ; first > 0; first-- {
 		m := src.Messages[first-1]
-		if capacity -= int64(len(m.Data) + len(m.Subject) + storedStatusOverhead); capacity < 0 {
+		capacity -= int64(len(m.Data) + len(m.Subject) + storedStatusOverhead)
+		if capacity < 0 {
 			break
 		}
 	}

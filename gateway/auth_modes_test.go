@@ -373,7 +373,8 @@ func TestAuthModesAllowReconnectAfterKick(t *testing.T) {
 		if n := c.gateway.Kick("alice", "go away", "operator"); n != 1 {
 			t.Fatalf("%d kicked", n)
 		}
-		if b.expectClosed(1001); b.closeReason != "go away" {
+		b.expectClosed(1001)
+		if b.closeReason != "go away" {
 			t.Errorf("close reason is %q", b.closeReason)
 		}
 		c.login(token).sub("status.c1.engine", "1")

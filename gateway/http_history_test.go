@@ -72,7 +72,8 @@ func readLines(t testing.TB, in io.Reader) (statuses []historyLine, last history
 		if err := json.Unmarshal(lines.Bytes(), &l); err != nil {
 			t.Fatalf("%v: %.200s", err, lines.Bytes())
 		}
-		if last = l; l.Seq > 0 {
+		last = l
+		if l.Seq > 0 {
 			statuses = append(statuses, l)
 		}
 	}

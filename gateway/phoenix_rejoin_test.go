@@ -34,7 +34,8 @@ func (r phoenixFixture) openPage(params, categories string) *phoenixPage {
 }
 
 func (p *phoenixPage) request(event, payload string) {
-	if p.ref++; event == "phx_join" {
+	p.ref++
+	if event == "phx_join" {
 		p.joinRef = p.ref
 	}
 	p.send(`["%d","%d","status:c1",%q,%s]`, p.joinRef, p.ref, event, payload)

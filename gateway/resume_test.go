@@ -478,7 +478,8 @@ func TestRepeatedReconnectsPreserveStatusesAndOrder(t *testing.T) {
 				t.Fatalf("%s: %d comes after %d", subject, seq, newest[subject])
 			}
 			newest[subject], seen[seq] = seq, true
-			if n++; len(seen) == statuses {
+			n++
+			if len(seen) == statuses {
 				break
 			}
 		}

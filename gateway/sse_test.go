@@ -80,7 +80,8 @@ func (r *fixture) openSSE(path string, fields ...string) *sseClient {
 			l.events <- e
 		}
 	}()
-	if l.firstBlock = l.next(); l.firstBlock.retry == "" || l.firstBlock.name != "" {
+	l.firstBlock = l.next()
+	if l.firstBlock.retry == "" || l.firstBlock.name != "" {
 		r.t.Fatalf("first block is %+v, want a retry field", l.firstBlock)
 	}
 	return l
@@ -556,7 +557,8 @@ func TestKickEndsSSEStreamBeforeResponseStarts(t *testing.T) {
 	calls := 0
 	r.callout.set(func(c *fakeCallout) {
 		c.onDecide = func() func() {
-			if calls++; calls == 2 { // the second callout is the join
+			calls++
+			if calls == 2 { // the second callout is the join
 				close(joins)
 				<-hold
 			}

@@ -65,7 +65,8 @@ func shortenTracestate(state []byte) []byte {
 		if entry = bytes.TrimSpace(entry); len(entry) == 0 || len(entry) > longTraceEntryBytes {
 			continue
 		}
-		if size += len(entry); size+len(entries) > shortTracestateBytes || len(entries) == maxTraceEntries {
+		size += len(entry)
+		if size+len(entries) > shortTracestateBytes || len(entries) == maxTraceEntries {
 			break
 		}
 		entries = append(entries, entry)

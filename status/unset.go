@@ -49,7 +49,8 @@ func canonical(payload []byte, env envelope) []byte {
 		if len(out) > 1 {
 			out = append(out, ',')
 		}
-		if out = append(out, payload[key.start:value.start]...); known && f == fieldID && isInteger(raw) {
+		out = append(out, payload[key.start:value.start]...)
+		if known && f == fieldID && isInteger(raw) {
 			out = append(append(append(out, '"'), raw...), '"')
 		} else {
 			out = append(out, raw...)

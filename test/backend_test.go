@@ -90,7 +90,8 @@ func (b *exampleBackend) changeMember(method, member string) {
 		b.t.Fatal(err)
 	}
 	defer resp.Body.Close()
-	if text, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+	text, _ := io.ReadAll(resp.Body)
+	if resp.StatusCode != http.StatusOK {
 		b.t.Fatalf("%s %s: %s %s", method, member, resp.Status, text)
 	}
 }

@@ -102,7 +102,8 @@ func TestBenchRunsAndCleansUp(t *testing.T) {
 		if err := cmd.Process.Signal(sig); err != nil {
 			t.Fatal(err)
 		}
-		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 1 {
+		_ = cmd.Wait()
+		if cmd.ProcessState.ExitCode() != 1 {
 			t.Errorf("after %v: %v", sig, cmd.ProcessState)
 		}
 		wantCleanedUp()

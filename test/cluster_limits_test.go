@@ -27,7 +27,8 @@ func (c *cluster) countUntilAllReject(t *testing.T, limit int, try func(n *clust
 			continue
 		}
 		refused = 0
-		if accepted++; accepted > limit {
+		accepted++
+		if accepted > limit {
 			t.Fatalf("more than %d", limit)
 		}
 	}

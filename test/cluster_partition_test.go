@@ -48,7 +48,8 @@ func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
 			}
 		}
 		c.heal(from)
-		if name := fmt.Sprint("n", from+1); from < 3 {
+		name := fmt.Sprint("n", from+1)
+		if from < 3 {
 			c.join(t, name, address)
 		} else {
 			c.joinWith(t, name, address, edgeConfig())

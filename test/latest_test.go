@@ -185,7 +185,8 @@ func TestLatestFeed(t *testing.T) {
 			if _, err := fmt.Sscanf(f.next(), "status b1 %d", &n); err != nil {
 				t.Fatal(err)
 			}
-			if got = append(got, n); n%20 == 5 || n%20 == 6 {
+			got = append(got, n)
+			if n%20 == 5 || n%20 == 6 {
 				immediate++
 			}
 		}

@@ -220,7 +220,8 @@ func (l *lifecycleModel) connect(slot int) {
 const shortLivedToken = 2
 
 func (l *lifecycleModel) connectWithShortToken(slot int) {
-	if user := l.in.next() % 3; l.tabs[slot] == nil {
+	user := l.in.next() % 3
+	if l.tabs[slot] == nil {
 		l.open(slot, user, shortLivedToken, "", true)
 	}
 }

@@ -481,7 +481,8 @@ func (l *lifecycleModel) checkQuiescent() {
 		}
 		if b.mustEnd && !b.isEnded() { // its token was renewed in time
 			b.mustEnd, b.tokenExpiring = false, false
-			if b.ping(); !b.awaitPong() {
+			b.ping()
+			if !b.awaitPong() {
 				l.fatal("tab %d: no PONG", i)
 			}
 		}
@@ -860,7 +861,8 @@ func (l *lifecycleModel) checkMsg(b *modelClient, line wireLine, n int) {
 		l.fatal("message %d of at most %d: %q", w.gotN, w.max, line.text)
 	}
 	if w.queue != "" {
-		if s.queues[w.queue]++; s.queues[w.queue] > 1 {
+		s.queues[w.queue]++
+		if s.queues[w.queue] > 1 {
 			l.fatal("two members of the group %q got the status %d on %s", w.queue, s.seq, s.subject)
 		}
 	}

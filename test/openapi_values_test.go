@@ -98,7 +98,8 @@ func TestServerAcceptsValuesThatOpenAPIAllows(t *testing.T) {
 			for _, value := range boundaryValues(property) {
 				var fields map[string]any
 				testkit.Must(t, json.Unmarshal([]byte(cmp.Or(row.body, "{}")), &fields))
-				if fields[name] = value; fieldsFit(schema, fields) {
+				fields[name] = value
+				if fieldsFit(schema, fields) {
 					body, err := json.Marshal(fields)
 					testkit.Must(t, err)
 					wantValueAccepted(t, s, row.request(t, s, callers[i], body), name, value)

@@ -80,7 +80,8 @@ func startFlood(t *testing.T, publishTo, subscribeOn *statuswire) *flood {
 func (f *flood) record(n int, accepted bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.replies++; accepted {
+	f.replies++
+	if accepted {
 		f.accepted[n%floodConversations] = append(f.accepted[n%floodConversations], n)
 	} else {
 		f.rejected++
@@ -101,7 +102,8 @@ func (f *flood) publish(t *testing.T, count, bytes int, wantReplies bool) {
 	for range count {
 		n, i := f.sent, f.sent%len(f.publishers)
 		m := &nats.Msg{Subject: fmt.Sprintf("status.f%d.engine", n%floodConversations), Data: fmt.Appendf(nil, `{"text":"%s","metadata":{"n":%d}}`, text, n)}
-		if f.sent++; wantReplies {
+		f.sent++
+		if wantReplies {
 			m.Reply = fmt.Sprintf("_INBOX.flood%d.%d", i, n)
 		} else {
 			f.record(n, true)
@@ -137,7 +139,8 @@ func (f *flood) wantAcceptedDelivered(t *testing.T, servers ...*statuswire) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for c, accepted := range f.accepted {
-		if slices.Sort(accepted); len(accepted) == 0 || !slices.Equal(f.delivered[c], accepted) {
+		slices.Sort(accepted)
+		if len(accepted) == 0 || !slices.Equal(f.delivered[c], accepted) {
 			t.Errorf("conversation %d: the %d deliveries are not the %d accepted statuses in order", c, len(f.delivered[c]), len(accepted))
 		}
 	}

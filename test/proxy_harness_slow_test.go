@@ -86,7 +86,8 @@ func (p proxyProgram) start(t *testing.T, ca *certificatetest.Authority, block, 
 	killOnTestExit(cmd)
 	testkit.Must(t, cmd.Start())
 	t.Cleanup(func() {
-		if _ = cmd.Wait(); t.Failed() {
+		_ = cmd.Wait()
+		if t.Failed() {
 			t.Logf("log of %s:\n%s", p.name, log)
 		}
 	})

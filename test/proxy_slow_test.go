@@ -158,7 +158,8 @@ func (p proxiedService) wantUpgraded(t *testing.T, req *http.Request) {
 	t.Helper()
 	res, err := p.s.client().Do(req)
 	testkit.Must(t, err)
-	if res.Body.Close(); res.StatusCode != http.StatusSwitchingProtocols || res.Request.Response != nil {
+	res.Body.Close()
+	if res.StatusCode != http.StatusSwitchingProtocols || res.Request.Response != nil {
 		t.Errorf("%s: status %d from %s, want 101 without a redirect", req.URL, res.StatusCode, res.Request.URL)
 	}
 }

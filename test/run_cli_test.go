@@ -22,12 +22,14 @@ func TestRunCommands(t *testing.T) {
 	s.wantRunReply(t, "", "PUT runs/other", "", "running")
 
 	list := s.run(t, "run", "list", "--state", "waiting,failed")
-	if wantContains(t, "run list", list, "LAST HEARTBEAT", "deploy:1", `Deploy\x1b[2J`); strings.Contains(list, "other") {
+	wantContains(t, "run list", list, "LAST HEARTBEAT", "deploy:1", `Deploy\x1b[2J`)
+	if strings.Contains(list, "other") {
 		t.Errorf("a running run is listed:\n%s", list)
 	}
 	wantContains(t, "run list", s.run(t, "run", "list", "--conversation", "c1", "--json"), `"id":"other"`, `"last_heartbeat"`)
 	shown := s.run(t, "run", "show", "c1", "deploy:1")
-	if wantContains(t, "run show", shown, "q (open): Go?"); strings.Count(shown, line) != 3 {
+	wantContains(t, "run show", shown, "q (open): Go?")
+	if strings.Count(shown, line) != 3 {
 		t.Errorf("run show has %d of 3 lines", strings.Count(shown, line))
 	}
 	wantContains(t, "run end", s.run(t, "run", "end", "c1", "deploy:1", "--reason", "stuck"), "as cancelled")
@@ -56,7 +58,8 @@ func TestRunCommandsShowAndDeleteSteps(t *testing.T) {
 	wantContains(t, "run delete", s.run(t, "run", "delete", "c1", "job"), "deleted run job (steps: 1)")
 	wantContains(t, "run list", s.run(t, "run", "list"), "no runs")
 	tail := s.run(t, "tail", "c1", "--no-follow")
-	if wantContains(t, "tail", tail, "[job] Run deleted"); strings.Contains(tail, "private") {
+	wantContains(t, "tail", tail, "[job] Run deleted")
+	if strings.Contains(tail, "private") {
 		t.Errorf("the deleted text is shown:\n%s", tail)
 	}
 }

@@ -256,7 +256,8 @@ func TestRunsSurviveLeaderLoss(t *testing.T) {
 			for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(20 * time.Millisecond) {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 				_, err := js.Publish(ctx, "status.c1.tool", []byte(deltaOf("text", text)), jetstream.WithMsgID(fmt.Sprint(i)))
-				if cancel(); err == nil {
+				cancel()
+				if err == nil {
 					break
 				} else if time.Now().After(deadline) {
 					t.Errorf("delta %d: %v", i, err)

@@ -149,7 +149,8 @@ func (s *statuswire) waitForRecord(t *testing.T, stream, text string) string {
 			time.Sleep(50 * time.Millisecond) // the record is in flight or still aggregating
 			continue
 		}
-		if records = append(records, string(m.Data)); strings.Contains(string(m.Data), text) {
+		records = append(records, string(m.Data))
+		if strings.Contains(string(m.Data), text) {
 			return string(m.Data)
 		}
 	}

@@ -126,7 +126,8 @@ func TestShellExecOnlyWarnsWhenReportingFails(t *testing.T) {
 		`STATUSWIRE_URL=http://` + hung.Addr().String() + ` STATUSWIRE_TOKEN=$SERVICE statuswire exec c1 --flush-timeout 50ms`: "does not reply",
 	} {
 		job := r.start(t, prefix+` -- head -c 20000000 /dev/zero | wc -c`)
-		if job.want(t, 0, "20000000\n", warning); job.err.Count("swk_") > 0 {
+		job.want(t, 0, "20000000\n", warning)
+		if job.err.Count("swk_") > 0 {
 			t.Error("a warning has the token")
 		}
 	}
@@ -187,7 +188,8 @@ func TestStressExecPassesGigabyteInBoundedMemory(t *testing.T) {
 	testkit.Must(t, err)
 	peakMiB := peakKiB >> 10
 	streamMiB := float64(len(r.texts(t, "engine"))) / (1 << 20)
-	if t.Logf("peak memory %d MiB, %.1f MiB of text in the status stream", peakMiB, streamMiB); peakMiB >= 100 || streamMiB > 10 {
+	t.Logf("peak memory %d MiB, %.1f MiB of text in the status stream", peakMiB, streamMiB)
+	if peakMiB >= 100 || streamMiB > 10 {
 		t.Error("want less than 100 MiB of memory, and at most 10 MiB in the stream")
 	}
 	if !strings.HasSuffix(r.awaitRun(t, "big", status.RunCompleted).Parts["output"], "END\n") {

@@ -175,7 +175,8 @@ func (r *shellRig) texts(t *testing.T, category status.Category) string {
 	var all strings.Builder
 	for line := range strings.Lines(r.run(t, "tail", "c1", "--json", "--no-follow", "--last", "10000")) {
 		var m status.Message
-		if testkit.Must(t, json.Unmarshal([]byte(line), &m)); m.Category == category {
+		testkit.Must(t, json.Unmarshal([]byte(line), &m))
+		if m.Category == category {
 			all.WriteString(m.Text + "\n")
 		}
 	}

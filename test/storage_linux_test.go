@@ -216,7 +216,8 @@ func (s *statuswire) history(t *testing.T) (texts []string) {
 	t.Helper()
 	for after := uint64(0); ; {
 		part, next, more := s.historyAfter(t, after)
-		if texts, after = append(texts, part...), next; !more {
+		texts, after = append(texts, part...), next
+		if !more {
 			return texts
 		}
 	}
@@ -331,7 +332,8 @@ func TestPublishingRecoversAfterFullDisk(t *testing.T) {
 			t.Fatalf("the operator got %q", errText)
 		}
 		out, err := exec.Command(s.Bin, "conversation", "create", fmt.Sprint("full-", i), "--owner", "alice", "--data", s.DataDir).CombinedOutput()
-		if errText = ""; err != nil {
+		errText = ""
+		if err != nil {
 			errText = string(out)
 		}
 	}

@@ -34,7 +34,8 @@ func (b blockTrace) synced(t *testing.T, dir, text string) (synced bool) {
 	testkit.Must(t, err)
 	written := ""
 	for _, call := range blockCall.FindAllStringSubmatch(string(trace), -1) {
-		if name, path := call[1], call[2]; name == "fsync" {
+		name, path := call[1], call[2]
+		if name == "fsync" {
 			synced = synced || path == written
 		} else if strings.Contains(path, "/"+dir+"/") && strings.Contains(call[3], text) {
 			written, synced = path, false

@@ -133,7 +133,8 @@ var workerScenarios = map[string]func(*workerScenario){
 	},
 	"helper releases nothing": func(s *workerScenario) {
 		w := s.started(1)
-		if s.started(0).do("release"); s.stored().Queued {
+		s.started(0).do("release")
+		if s.stored().Queued {
 			s.t.Error("the run is queued while its worker holds it")
 		}
 		w.complete()

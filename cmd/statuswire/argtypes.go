@@ -102,7 +102,8 @@ func (p *idPrefix) UnmarshalText(text []byte) error {
 // UnmarshalText implements encoding.TextUnmarshaler. An empty id, as from an unset variable,
 // selects the default.
 func (r *runID) UnmarshalText(text []byte) error {
-	if *r = runID(text); *r != "" && !status.ValidRunID(string(text)) {
+	*r = runID(text)
+	if *r != "" && !status.ValidRunID(string(text)) {
 		return fmt.Errorf("%s is not a valid id: use up to 256 bytes without control characters, and not only dots", status.Quote(string(text)))
 	}
 	return nil

@@ -23,7 +23,8 @@ const logJSON logFormat = "json"
 
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (f *logFormat) UnmarshalText(text []byte) error {
-	if *f = logFormat(strings.ToLower(string(text))); *f != logJSON && *f != "text" {
+	*f = logFormat(strings.ToLower(string(text)))
+	if *f != logJSON && *f != "text" {
 		return fmt.Errorf("%q is not a log format: use text or json", text)
 	}
 	return nil

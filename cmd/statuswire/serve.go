@@ -82,7 +82,8 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err := c.announce(std.out, a.Endpoints()); err != nil {
 		opts.Logger.Warn("stdout is closed", "error", err)
 	}
-	if e := a.Endpoints(); c.LogFormat == logJSON { // stdout may be unread or discarded
+	e := a.Endpoints()
+	if c.LogFormat == logJSON { // stdout may be unread or discarded
 		opts.Logger.Info("ready", "http", e.HTTP, "nats", e.NATS, "admin", e.Admin, "version", version().Version)
 	}
 	stopWaiting := notifyWhenReady(ctx, opts.Logger, a.Ready)

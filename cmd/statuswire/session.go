@@ -96,7 +96,8 @@ type kickCommand struct {
 
 // Run kicks the user.
 func (c *kickCommand) Run(ctx context.Context, std streams) error {
-	if c.Reason = c.secrets(std).Text(c.Reason); len(c.Reason) > admin.MaxReasonBytes {
+	c.Reason = c.secrets(std).Text(c.Reason)
+	if len(c.Reason) > admin.MaxReasonBytes {
 		return &usageError{fmt.Sprintf("--reason has %d bytes: at most %d fit into a close frame", len(c.Reason), admin.MaxReasonBytes)}
 	}
 	return c.withClient(func(client *adminclient.Client) error {

@@ -27,7 +27,8 @@ type userBlockCommand struct {
 
 // Run blocks the user.
 func (c *userBlockCommand) Run(ctx context.Context, std streams) error {
-	if c.Reason = c.secrets(std).Text(c.Reason); len(c.Reason) > revocation.MaxReasonBytes {
+	c.Reason = c.secrets(std).Text(c.Reason)
+	if len(c.Reason) > revocation.MaxReasonBytes {
 		return &usageError{fmt.Sprintf("--reason has %d bytes: the maximum is %d", len(c.Reason), revocation.MaxReasonBytes)}
 	}
 	return c.withClient(func(client *adminclient.Client) error {

@@ -78,7 +78,8 @@ func TestConcurrentStartsHaveOneWinner(t *testing.T) {
 				}
 			})
 		}
-		if wg.Wait(); winners.Load() != 1 {
+		wg.Wait()
+		if winners.Load() != 1 {
 			t.Fatalf("%s: %d winners", body(0), winners.Load())
 		}
 	}
@@ -187,7 +188,8 @@ func TestEventIsReportedAgainAfterFailure(t *testing.T) {
 	events := make(chan runs.Event, 10)
 	var failed atomic.Bool
 	s.deps.OnEvent = func(_ context.Context, e runs.Event) error {
-		if events <- e; !failed.Swap(true) {
+		events <- e
+		if !failed.Swap(true) {
 			return errors.New("no space")
 		}
 		return nil

@@ -86,7 +86,8 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	defer b.table.mu.Unlock()
 	b.dirty = b.dirty || len(entries) > 0
 	for _, f := range batch {
-		if f.run.awaitingJournal--; !active {
+		f.run.awaitingJournal--
+		if !active {
 			f.response = errUnavailable.Response()
 		}
 		b.pipeline.finish(f, f.response)

@@ -49,7 +49,8 @@ func TestReplacedTextDoesNotAddUp(t *testing.T) {
 	s.Elapse(time.Hour)
 	s.wantText("r", "table", snapshot(59)+"+")
 	s.wantText("r", "long", strings.Repeat(long, 4))
-	if s.restart(); stored > 800<<10 || s.Stats().Bytes != stored {
+	s.restart()
+	if stored > 800<<10 || s.Stats().Bytes != stored {
 		t.Errorf("the run takes %d bytes, and %d after a restart", stored, s.Stats().Bytes)
 	}
 }

@@ -24,7 +24,8 @@ func (s *server) inspect(fields string) (all []status.Run) {
 			Next string
 		}
 		testkit.Must(s.t, json.Unmarshal(data, &page))
-		if all, cursor = append(all, page.Runs...), page.Next; cursor == "" {
+		all, cursor = append(all, page.Runs...), page.Next
+		if cursor == "" {
 			return all
 		}
 	}

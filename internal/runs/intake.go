@@ -114,7 +114,8 @@ func (in *intake) take(s *submission) (bool, *status.Error) {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
-	if m.Header[status.HeaderRun] = kindStatus; f.Part != "" {
+	m.Header[status.HeaderRun] = kindStatus
+	if f.Part != "" {
 		m.Header[status.HeaderRun] = kindDelta
 	}
 	if id != "" {
@@ -179,7 +180,8 @@ func (r *run) canonical(f *pendingStatus, fields status.RunFields, m *nats.Msg) 
 		return m
 	}
 	out := &nats.Msg{Subject: m.Subject, Header: nats.Header{}, Data: data}
-	if maps.Copy(out.Header, m.Header); joined {
+	maps.Copy(out.Header, m.Header)
+	if joined {
 		out.Header[headerHalf] = []string{strconv.FormatInt(int64(f.Half), 16)}
 	}
 	return out

@@ -97,7 +97,8 @@ func TestDeltasOfManyRunsAreJournaledInBoundedMessages(t *testing.T) {
 	}
 	s.check("a plain status", s.publish("engine", `{"text":"plain"}`), nil)
 	early, _, _ := acks.Pending()
-	if resume(); early > 0 {
+	resume()
+	if early > 0 {
 		t.Fatalf("%d deltas were acknowledged before the journal had them", early)
 	}
 	for range n {

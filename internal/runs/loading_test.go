@@ -49,7 +49,8 @@ func TestRecoveryMakesNoRequestPerRun(t *testing.T) {
 	before := s.Stats().Bytes
 	// A lookup that is slow on a busy machine falls back to a request per run.
 	testkit.Eventually(t, "a recovery makes few requests", func() bool { return s.requestsDuring(s.restart) < conversations/2 })
-	if s.PostponeCheckpoints(); s.Stats().Bytes != before {
+	s.PostponeCheckpoints()
+	if s.Stats().Bytes != before {
 		t.Errorf("%d bytes are counted, and were %d", s.Stats().Bytes, before)
 	}
 	testkit.Must(t, s.Checkpoint())
@@ -73,7 +74,8 @@ func TestFirstUseAfterRestartSeesEarlierText(t *testing.T) {
 	s.append(nil, "later", "a", "2", "it")
 	testkit.Must(t, s.Checkpoint())
 	before := s.Stats().Bytes
-	if s.restart(); s.Stats().Bytes != before {
+	s.restart()
+	if s.Stats().Bytes != before {
 		t.Errorf("%d bytes are counted, and were %d", s.Stats().Bytes, before)
 	}
 	s.Crash()

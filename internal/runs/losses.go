@@ -167,7 +167,8 @@ func (q *lossQueue) remove(key journal.Key, batch []loss) {
 	for _, l := range batch {
 		delete(ofRun, l)
 	}
-	if q.count += len(ofRun); len(ofRun) == 0 {
+	q.count += len(ofRun)
+	if len(ofRun) == 0 {
 		delete(q.byRun, key)
 	}
 }

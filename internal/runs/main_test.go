@@ -131,7 +131,8 @@ func (s *server) do(user status.UserID, want *status.Error, format string, args 
 	s.t.Helper()
 	body := fmt.Sprintf(format, args...)
 	data, statusErr := s.try(user, body)
-	if s.check(body, statusErr, want); statusErr == nil {
+	s.check(body, statusErr, want)
+	if statusErr == nil {
 		testkit.Must(s.t, json.Unmarshal(data, &run))
 	}
 	return run
@@ -237,7 +238,8 @@ func scan(ctx context.Context, nc *nats.Conn, stream, filter string, f func(uint
 			return err
 		}
 		for _, m := range batch {
-			if seq = m.Sequence + 1; !f(m.Sequence, m.Header, m.Data) {
+			seq = m.Sequence + 1
+			if !f(m.Sequence, m.Header, m.Data) {
 				return nil
 			}
 		}

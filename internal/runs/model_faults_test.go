@@ -91,11 +91,13 @@ func (x *modelTest) backUpOrRestore() {
 	if x.file != nil {
 		x.backups.restore(x.file, false)
 		for i, m := range x.saved {
-			if m.fromBackup = m.state != ""; m.openRunError() != nil {
+			m.fromBackup = m.state != ""
+			if m.openRunError() != nil {
 				continue
 			}
 			m.event("ended", status.RunFailed)
-			if m.rev, m.restored = x.get(m.id).Rev, true; m.rev <= x.runs[i].rev {
+			m.rev, m.restored = x.get(m.id).Rev, true
+			if m.rev <= x.runs[i].rev {
 				x.t.Fatalf("%s: the rev of %s went from %d to %d", x.c, m.id, x.runs[i].rev, m.rev)
 			}
 		}

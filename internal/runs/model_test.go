@@ -251,8 +251,11 @@ func (x *modelTest) start(m *modelRun, attempt int) {
 	kind := "restarted"
 	if m.state == "" {
 		kind = "started"
-	} else if m.rev++; !resume {
-		m.parts, m.retained, m.questions, m.closed = map[string]string{}, map[string]string{}, map[string]status.UserID{}, map[string]bool{}
+	} else {
+		m.rev++
+		if !resume {
+			m.parts, m.retained, m.questions, m.closed = map[string]string{}, map[string]string{}, map[string]status.UserID{}, map[string]bool{}
+		}
 	}
 	m.lostAttempts = m.lostAttempts || m.fromBackup
 	m.attempt, m.restored, m.fromBackup, m.ids = attempt, false, false, map[string]modelDelta{}
@@ -332,7 +335,8 @@ func (x *modelTest) compare(m *modelRun) {
 	got := x.get(m.id)
 	winners := map[string]status.UserID{}
 	for id, q := range got.Questions {
-		if winners[id] = ""; q.Answer != nil && string(q.Answer.Value) == strconv.Quote(string(q.Answer.User)) {
+		winners[id] = ""
+		if q.Answer != nil && string(q.Answer.Value) == strconv.Quote(string(q.Answer.User)) {
 			winners[id] = q.Answer.User
 		}
 	}

@@ -122,7 +122,8 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 			p.fail(a.Error)
 			return
 		}
-		if r.queue[0] = nil; len(r.queue) == 1 {
+		r.queue[0] = nil
+		if len(r.queue) == 1 {
 			r.queue = r.queue[:0] // keeps its capacity for the next status
 		} else {
 			r.queue = r.queue[1:]

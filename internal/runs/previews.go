@@ -47,7 +47,8 @@ func (l *previewLoader) work() {
 		switch delete(l.wanted, e); {
 		case errors.Is(err, status.ErrRunNotFound): // it has just expired
 		case e.Preview == nil:
-			if l.table.noteChange(e.Conversation); err == nil { // after an error, the feeds ask again
+			l.table.noteChange(e.Conversation)
+			if err == nil { // after an error, the feeds ask again
 				e.Preview = &preview
 			}
 		}

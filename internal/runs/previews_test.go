@@ -103,7 +103,8 @@ func TestPreviewsOfOlderReleasesAreReadInBackground(t *testing.T) {
 
 	before, resume := s.state.Stats().InBytes, s.HoldTextReads()
 	early := s.hasPreviews(inbox, want) // returns although no text can be read
-	if resume(); early {
+	resume()
+	if early {
 		t.Error("the records have previews")
 	}
 	testkit.Eventually(t, "the previews are announced", func() bool {

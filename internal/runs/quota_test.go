@@ -57,7 +57,8 @@ func TestEvictionStartsWithLargestConversation(t *testing.T) {
 	if got := s.list(""); len(got) != 14 || s.Stats().Evicted != 1 {
 		t.Errorf("%v are left after %d evictions", got, s.Stats().Evicted)
 	}
-	if s.c = "c"; s.get("oldest").Parts["a"] != text {
+	s.c = "c"
+	if s.get("oldest").Parts["a"] != text {
 		t.Error("the small conversation lost its text")
 	}
 
@@ -90,7 +91,8 @@ func TestEvictedRunStillHandlesRetries(t *testing.T) {
 			t.Errorf("a retried start returns a run that is %s; the list has %v", got.State, s.list(""))
 		}
 		before := s.Stats().Bytes
-		if s.restart(); s.Stats().Bytes != before {
+		s.restart()
+		if s.Stats().Bytes != before {
 			t.Errorf("%d bytes were counted, and %d after a restart", before, s.Stats().Bytes)
 		}
 	}

@@ -32,7 +32,8 @@ func (rd *reader) countRuns() (n runCounts) {
 		case r.rec.Queued:
 			n.Queued++
 		}
-		if n.Open++; rd.table.clock.Silent(&r.rec, r.timer) {
+		n.Open++
+		if rd.table.clock.Silent(&r.rec, r.timer) {
 			n.Silent++
 		}
 	}

@@ -55,7 +55,8 @@ type textPage struct {
 // cursor is empty on the last page.
 func (rd *reader) page(ctx context.Context, r *run, view textView, after uint64, maxBytes int) (parts map[string]string, cursor string, err error) {
 	p := textPage{parts: map[string]string{}, last: after}
-	if maxBytes -= maxBytes % pageStep; after < view.upTo && maxBytes > 0 {
+	maxBytes -= maxBytes % pageStep
+	if after < view.upTo && maxBytes > 0 {
 		if p, err = rd.sharedPage(ctx, r, view, after, maxBytes); err != nil {
 			return nil, "", err
 		}

@@ -88,7 +88,8 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 		if r == nil {
 			continue
 		}
-		if rc.table.keep(r); e.State.Ended() && r.rec.Pending == nil {
+		rc.table.keep(r)
+		if e.State.Ended() && r.rec.Pending == nil {
 			r.deferText(0)
 		} else {
 			unfinished = append(unfinished, r)

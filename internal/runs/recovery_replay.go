@@ -69,7 +69,8 @@ func (rc *recovery) applyJournal(r *run, entries []journal.Entry) (length int) {
 	defer rc.table.mu.Unlock()
 	for _, e := range entries {
 		d := e.Delta()
-		if length = e.Offset + d.Length(); e.Offset == r.text.Length {
+		length = e.Offset + d.Length()
+		if e.Offset == r.text.Length {
 			rc.table.reserve(r, d)
 			r.append(d, e.Seq)
 		}
@@ -96,11 +97,13 @@ func (rc *recovery) findStatuses(replays []*replay, last uint64) error {
 		})
 		s.After = last
 		for _, p := range byID {
-			if s.After = min(s.After, p.after); p.seq > p.after { // the journal shows that it has later statuses
+			s.After = min(s.After, p.after)
+			if p.seq > p.after { // the journal shows that it has later statuses
 				s.Last = last
 			}
 		}
-		if all = append(all, s); s.Last == 0 && s.After < last {
+		all = append(all, s)
+		if s.Last == 0 && s.After < last {
 			quiet = append(quiet, s)
 		}
 	}

@@ -91,7 +91,8 @@ func TestShortRetentionLosesNoAcknowledgedDelta(t *testing.T) {
 	want := ""
 	for i := range 300 {
 		s.append(nil, "r", "a", strconv.Itoa(i), "word ")
-		if want += "word "; i%100 == 99 {
+		want += "word "
+		if i%100 == 99 {
 			s.restart()
 		}
 	}

@@ -55,7 +55,8 @@ type call struct {
 // request returns the call as the rules take it.
 func (c call) request() state.Request {
 	req := state.Request{RunRequest: c.Request, Conversation: c.Conversation, Role: c.Role, TextDigest: c.TextDigest}
-	if req.User = c.User; c.Role == RoleUser && c.Key != nil {
+	req.User = c.User
+	if c.Role == RoleUser && c.Key != nil {
 		req.Key = c.Key.Name
 	}
 	return req

@@ -38,7 +38,8 @@ func (t *table) startSilenceCheck(now time.Time) {
 			c.workers = append(c.workers, liveness.Worker{Conversation: r.Conversation, Run: r.ID, Attempt: r.rec.Attempt})
 		}
 	}
-	if t.checkingSilence = c.runs != nil; t.checkingSilence {
+	t.checkingSilence = c.runs != nil
+	if t.checkingSilence {
 		go c.run() // exits when the term ends, at the latest
 	}
 }

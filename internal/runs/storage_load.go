@@ -75,12 +75,14 @@ func (s *storage) loadText(r *run, open bool) error {
 }
 
 func (r *run) loadChunk(c journal.StoredChunk) {
-	if r.text.Load(c.Chunk); c.Damaged {
+	r.text.Load(c.Chunk)
+	if c.Damaged {
 		r.interruption = state.ReasonDamaged
 	}
 	r.textSeq, r.chunkBytes = c.Seq, r.chunkBytes+c.Storage()
 	if c.Seq > r.stateSeq {
-		if r.seq = max(r.seq, c.Chunk.Seq); c.Chunk.Progress != nil {
+		r.seq = max(r.seq, c.Chunk.Seq)
+		if c.Chunk.Progress != nil {
 			r.text.Progress = c.Chunk.Progress
 		}
 	}

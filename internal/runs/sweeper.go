@@ -61,7 +61,8 @@ func (s *sweeper) readDeliveries() {
 	upTo, err := s.deps.DeliveredUpTo(s.ctx)
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
-	if s.readingDeliveries = false; err == nil { // otherwise the runs are kept, and the next tick retries
+	s.readingDeliveries = false
+	if err == nil { // otherwise the runs are kept, and the next tick retries
 		s.table.catalog.RecordDeliveries(upTo, time.Now())
 	}
 }

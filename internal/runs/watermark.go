@@ -56,7 +56,8 @@ func (w *watermarker) startMove(now time.Time) {
 		}
 		w.table.mu.Lock()
 		defer w.table.mu.Unlock()
-		if w.moving = false; !moved {
+		w.moving = false
+		if !moved {
 			w.dueAt = time.Now().Add(watermarkInterval)
 		}
 	})

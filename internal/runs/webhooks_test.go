@@ -69,7 +69,8 @@ func TestDeletionWithoutOwnerReportsEnds(t *testing.T) {
 	deps := s.deps
 	deps.Clustered, deps.HasOwner = true, func() bool { return false }
 	follower := runs.New(deps, s.opts)
-	if w.failing.Store(true); follower.Delete(t.Context(), s.c) == nil {
+	w.failing.Store(true)
+	if follower.Delete(t.Context(), s.c) == nil {
 		t.Fatal("the runs were deleted without their webhooks")
 	}
 	w.failing.Store(false)

@@ -30,7 +30,8 @@ func populateAttempts(w worker, runs storedRuns) {
 	w.do("POST", "resumed/end", `{"state":"completed","attempt":2}`)
 
 	for id, log := range map[string]any{retriedRun: nil, "resumed": "kept"} {
-		if runs[id] = w.get(id); runs[id][".parts.plan"] != "final plan" || runs[id][".parts.log"] != log {
+		runs[id] = w.get(id)
+		if runs[id][".parts.plan"] != "final plan" || runs[id][".parts.log"] != log {
 			w.t.Fatalf("the release reports the run %v", runs[id])
 		}
 	}

@@ -49,7 +49,8 @@ func messageSamples(t *testing.T) map[string]messageSample {
 			wireMessage{Line: errText(clienterr.SubText("status.c1.*", "q", r.Reason))},
 			wireMessage{Line: errText(clienterr.SubText("status.c1.*", "q", r.Tagged()))},
 		}
-		if c := clienterr.CloseRefused(r.WithDefaultReason()); r.Metric != metrics.RefusalToken {
+		c := clienterr.CloseRefused(r.WithDefaultReason())
+		if r.Metric != metrics.RefusalToken {
 			addJSON(name, c.HTTPError, c.RetryAfter, false)
 		}
 	}

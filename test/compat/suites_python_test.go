@@ -33,7 +33,8 @@ func runPythonTests(t *testing.T, r *release, files []string) []result {
 	}
 	var results []result
 	for _, test := range reported.Tests {
-		if problems := append(test.Failures, test.Errors...); test.Skipped == nil {
+		problems := append(test.Failures, test.Errors...)
+		if test.Skipped == nil {
 			file := "python/" + strings.ReplaceAll(test.Module, ".", "/") + ".py"
 			results = append(results, result{file, test.Name, len(problems) > 0, strings.Join(problems, "\n")})
 		}

@@ -184,7 +184,8 @@ func TestCompose(t *testing.T) {
 				}
 			}
 		}
-		if slices.Sort(names); !slices.Equal(names, want) {
+		slices.Sort(names)
+		if !slices.Equal(names, want) {
 			t.Errorf("profile %q has the services %v, want %v", profile, names, want)
 		}
 		checkConfig(t, project.Configs["settings"].Content, strings.ReplaceAll(project.Configs["cluster"].Content, "$$", "$"))

@@ -22,7 +22,8 @@ func start(t *testing.T, args ...string) {
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
-		if text := log.String(); t.Failed() {
+		text := log.String()
+		if t.Failed() {
 			t.Logf("%q:\n%s", args, text[max(0, len(text)-1500):])
 		}
 	})

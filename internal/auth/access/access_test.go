@@ -40,7 +40,8 @@ func TestClientsWithSameTokenShareGrant(t *testing.T) {
 	if !clients[7].covers("c1") {
 		t.Error("the grant was extended only for the requesting client")
 	}
-	if testkit.Must(t, r.mustLogin(9, "alice/other").join("c1")); r.decisions() != 4 {
+	testkit.Must(t, r.mustLogin(9, "alice/other").join("c1"))
+	if r.decisions() != 4 {
 		t.Errorf("got %d decisions, want one for each login and join of each token", r.decisions())
 	}
 }
@@ -596,10 +597,12 @@ func TestInvalidateGrantsForcesNewDecision(t *testing.T) {
 	r := newFixture(t)
 	a, b := r.mustLogin(1, "alice"), r.mustLogin(2, "bob")
 	r.InvalidateGrants("alice")
-	if r.mustLogin(3, "alice"); r.decisions() != 3 {
+	r.mustLogin(3, "alice")
+	if r.decisions() != 3 {
 		t.Error("alice's login did not need a new decision")
 	}
-	if r.mustLogin(4, "bob"); r.decisions() != 3 {
+	r.mustLogin(4, "bob")
+	if r.decisions() != 3 {
 		t.Error("bob was")
 	}
 	if a.closeReason() != "" || b.closeReason() != "" {
@@ -625,7 +628,8 @@ func TestLoginGrantIncludesLikelyConversations(t *testing.T) {
 	}
 	again := r.newClient(2, "alice")
 	again.likely = []status.ConversationID{"c3"}
-	if testkit.Must(t, again.login("")); r.decisions() != 1 {
+	testkit.Must(t, again.login(""))
+	if r.decisions() != 1 {
 		t.Error("a likely conversation alone caused a decision")
 	}
 }

@@ -61,7 +61,8 @@ func (c *tokenCache) putLocked(token [sha256.Size]byte, e cacheEntry) {
 	if _, present := c.young[token]; present {
 		return
 	}
-	if c.bytes += e.bytes(); c.bytes > c.generationBytes {
+	c.bytes += e.bytes()
+	if c.bytes > c.generationBytes {
 		c.old, c.young = c.young, map[[sha256.Size]byte]cacheEntry{}
 		c.bytes = e.bytes()
 	}

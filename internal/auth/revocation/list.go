@@ -191,7 +191,8 @@ func (l *List) page(after Entry, kind string, limit int, matches func(Entry) boo
 	for len(page) < limit {
 		all := l.bucket.Page(from, limit)
 		for _, e := range all {
-			if from = e.key(); !matches(e) {
+			from = e.key()
+			if !matches(e) {
 				return page
 			}
 			if !e.expired(time.Now()) && len(page) < limit {

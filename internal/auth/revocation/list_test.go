@@ -303,7 +303,8 @@ func TestRepeatedRevocationUpdatesEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 		created := got.Created
-		if got.Created = e.Created; got != e {
+		got.Created = e.Created
+		if got != e {
 			t.Errorf("kept is %+v, want %+v", got, e)
 		}
 		if again, err := l.Take(t.Context(), e); err != nil || !again.Created.Equal(created) {

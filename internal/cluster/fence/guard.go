@@ -154,7 +154,8 @@ func (g *Guard) check() {
 	}
 	g.nextCheck.Store(0)
 	wasIsolated := g.isolated
-	if g.isolated = !connected && !g.stalled; g.isolated && !wasIsolated {
+	g.isolated = !connected && !g.stalled
+	if g.isolated && !wasIsolated {
 		g.wakeWaitersLocked()
 	}
 }

@@ -94,7 +94,8 @@ func TestRetryDuringElectionRetriesTransientErrors(t *testing.T) {
 			t.Parallel()
 			attempts := 0
 			got, err := leader.RetryDuringElection(t.Context(), 50*time.Millisecond, func(ctx context.Context) (int, error) {
-				if attempts++; attempts == 3 {
+				attempts++
+				if attempts == 3 {
 					return 42, nil
 				}
 				if transientErr == nil {

@@ -142,7 +142,8 @@ func (m *Mesh) findAddresses(ctx context.Context) {
 				known = append(known, address)
 			}
 		}
-		if o := m.missing[node]; len(known) > 0 { // nodes may see it at different addresses
+		o := m.missing[node]
+		if len(known) > 0 { // nodes may see it at different addresses
 			o.address = known[o.rounds/addressRefreshRounds%len(known)]
 		}
 	}

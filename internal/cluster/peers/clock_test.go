@@ -13,7 +13,8 @@ func TestClockSkewIsReportedOnce(t *testing.T) {
 		reports := 0
 		for range 60 {
 			if by, newlySkewed := c.observe(time.Now(), time.Now().Add(ahead)); newlySkewed {
-				if reports++; by != ahead {
+				reports++
+				if by != ahead {
 					t.Errorf("got offset %v, want %v", by, ahead)
 				}
 			}

@@ -17,7 +17,8 @@ func TestSilentNodeIsKeptWhileDataNodesReportIt(t *testing.T) {
 		}
 		want := func(when string, known, reported int) {
 			t.Helper()
-			if p.pruneSilent(); len(p.Others()) != known || len(p.Reported()) != reported {
+			p.pruneSilent()
+			if len(p.Others()) != known || len(p.Reported()) != reported {
 				t.Errorf("%s: known %v, reported %v", when, p.Others(), p.Reported())
 			}
 		}

@@ -32,7 +32,8 @@ func adjustForClockSkew(records []record, header nats.Header, createdAt time.Tim
 	skew := createdAt.Sub(time.UnixMilli(senderMillis))
 	for _, r := range records {
 		if st := r.socket; st != nil {
-			if st.openedAt = st.openedAt.Add(skew); !st.isOpen() {
+			st.openedAt = st.openedAt.Add(skew)
+			if !st.isOpen() {
 				st.closedAt = st.closedAt.Add(skew)
 			}
 		}

@@ -77,7 +77,8 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Channels,
 }
 
 func (s *Store) probeLocked(e *socketEntry, now time.Time) {
-	if e.probedAt = now; e.probe != nil {
+	e.probedAt = now
+	if e.probe != nil {
 		go e.probe()
 		return
 	}

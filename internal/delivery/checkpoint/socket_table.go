@@ -60,7 +60,8 @@ type socketTable struct {
 func (s *Store) changeSocketLocked(e *socketEntry, state socketState, urgent bool) {
 	state.version = max(e.version+1, time.Now().UnixMicro())
 	e.dirty = true
-	if s.putSocketLocked(e, state); urgent && e.bytes > 0 {
+	s.putSocketLocked(e, state)
+	if urgent && e.bytes > 0 {
 		s.urgent[e.key] = struct{}{}
 		pause.Wake(s.urgentSignal)
 		s.broadcastSocketLocked(e)
@@ -142,7 +143,8 @@ func (s *Store) dropSocketLocked(e *socketEntry) {
 	t.release(e)
 	delete(t.byKey, e.key)
 	delete(s.urgent, e.key)
-	if t.byUser[user] = slices.DeleteFunc(t.byUser[user], func(other *socketEntry) bool { return other == e }); len(t.byUser[user]) == 0 {
+	t.byUser[user] = slices.DeleteFunc(t.byUser[user], func(other *socketEntry) bool { return other == e })
+	if len(t.byUser[user]) == 0 {
 		delete(t.byUser, user)
 	}
 }

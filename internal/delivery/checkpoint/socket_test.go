@@ -73,7 +73,8 @@ func TestSocketIsRecognizedByRefs(t *testing.T) {
 		},
 		"expiry": func(t *testing.T, s *checkpoint.Store) {
 			time.Sleep(25 * time.Hour)
-			if s.Write(); s.Stats().Bytes != 0 {
+			s.Write()
+			if s.Stats().Bytes != 0 {
 				t.Errorf("%+v", s.Stats())
 			}
 		},

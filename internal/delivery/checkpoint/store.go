@@ -271,7 +271,8 @@ func (s *Store) retainOrDropLocked(e *entry, now time.Time) {
 // claimClosedLocked records that one of the closed connections has resumed. After the last one,
 // their checkpoints are cleared.
 func (s *Store) claimClosedLocked(e *entry) {
-	if e.closedCount--; e.closedCount <= 0 {
+	e.closedCount--
+	if e.closedCount <= 0 {
 		s.clearLocked(e.closedCheckpoints)
 		e.closedCount, e.closedIDs, e.predecessors = 0, nil, nil
 	}

@@ -138,7 +138,8 @@ func (s *Store) applyTakeoverLocked(e *entry, node, id string) {
 	}
 	for name, other := range e.remote {
 		if i := slices.Index(other.ids, id); i >= 0 && name != node {
-			if other.ids = slices.Delete(other.ids, i, i+1); len(other.ids) == 0 {
+			other.ids = slices.Delete(other.ids, i, i+1)
+			if len(other.ids) == 0 {
 				s.deleteRemoteLocked(e, name)
 			}
 		}

@@ -97,7 +97,8 @@ func (s *upstreamSet) leaveGroupLocked(f *upstream) {
 		return
 	}
 	delete(s.groups, groupOf(f.key.queue, f.key.subject))
-	if s.groupsByCreator[g.creator]--; s.groupsByCreator[g.creator] == 0 {
+	s.groupsByCreator[g.creator]--
+	if s.groupsByCreator[g.creator] == 0 {
 		delete(s.groupsByCreator, g.creator)
 	}
 }

@@ -29,7 +29,8 @@ func readAll(t *testing.T, r *history.Reader, q history.Query) (all history.Batc
 		if b.Truncated == 0 {
 			b.Truncated = all.Truncated
 		}
-		if all = b; b.Done {
+		all = b
+		if b.Done {
 			return all
 		}
 	}

@@ -188,7 +188,8 @@ func (r *fakeReplay) Next(context.Context) (fanout.Page, error) {
 		}
 	}
 	p.UpTo = r.reached
-	if p.Done = r.reached >= r.end; p.Done {
+	p.Done = r.reached >= r.end
+	if p.Done {
 		r.end = 0
 	}
 	return p, nil

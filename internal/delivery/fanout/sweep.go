@@ -150,11 +150,13 @@ func (w *sweeper) scan(spans []span, budget int) (cost int, err error) {
 				return cost, errCannotScan
 			}
 			page, err := s.shared.Reader.Range(ctx, next, int(sp.last-next+1))
-			if cost += requestCost; err != nil {
+			cost += requestCost
+			if err != nil {
 				return cost, err
 			}
 			if len(page) == 0 { // a lagging replica, or the end of the stream was deleted
-				if emptyPages++; emptyPages >= s.opts.RepairAttempts {
+				emptyPages++
+				if emptyPages >= s.opts.RepairAttempts {
 					return cost, w.stalledAt(next)
 				}
 				pause.For(ctx.Done(), time.Duration(emptyPages)*lagWait)

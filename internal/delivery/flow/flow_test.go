@@ -145,10 +145,12 @@ func TestWindowFollowsDeliveryOnAnotherNode(t *testing.T) {
 			t.Errorf("waited %v; open for light senders: %t", d, w.OpenForLight())
 		}
 		queued.Store(4000)
-		if timeWait(w); w.OpenForLight() {
+		timeWait(w)
+		if w.OpenForLight() {
 			t.Error("light senders may overflow the queue")
 		}
-		if w.IgnoreDelivery(true); !w.Open() {
+		w.IgnoreDelivery(true)
+		if !w.Open() {
 			t.Error("delivery is not ignored")
 		}
 		w.IgnoreDelivery(false)

@@ -44,7 +44,8 @@ func (m *Meter) Add(sender string, cost int, now time.Time) (light bool) {
 func (m *Meter) halve(times uint) {
 	m.sum, m.squares = 0, 0
 	for key, cost := range m.costs {
-		if cost >>= times; cost == 0 {
+		cost >>= times
+		if cost == 0 {
 			delete(m.costs, key)
 			continue
 		}

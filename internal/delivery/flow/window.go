@@ -67,7 +67,8 @@ func (w *Window) IgnoreDelivery(ignore bool) { w.storageOnly.Store(ignore) }
 
 // Queued records admitted statuses that are not sent yet. A negative cost removes them.
 func (w *Window) Queued(cost int) {
-	if w.queued.Add(int64(cost)); cost < 0 {
+	w.queued.Add(int64(cost))
+	if cost < 0 {
 		pause.Wake(w.changed)
 	}
 }

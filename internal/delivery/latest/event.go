@@ -84,7 +84,8 @@ func (u *update) preview() string {
 	defer u.mu.Unlock()
 	if u.line == nil {
 		fields, _ := strictjson.Select(u.data, "text") // it was validated
-		if u.line = new(""); fields["text"] != nil {
+		u.line = new("")
+		if fields["text"] != nil {
 			if text, _ := strictjson.Text(fields["text"]); shorten.Readable(text) {
 				*u.line = shorten.Beginning(text)
 			}

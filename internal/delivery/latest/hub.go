@@ -286,7 +286,8 @@ type index[K, V comparable] map[K][]V
 func (x index[K, V]) add(k K, v V) { x[k] = append(x[k], v) }
 
 func (x index[K, V]) remove(k K, v V) {
-	if x[k] = slices.DeleteFunc(x[k], func(other V) bool { return other == v }); len(x[k]) == 0 {
+	x[k] = slices.DeleteFunc(x[k], func(other V) bool { return other == v })
+	if len(x[k]) == 0 {
 		delete(x, k)
 	}
 }

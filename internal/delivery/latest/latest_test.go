@@ -79,7 +79,8 @@ func (w *fixture) OfUser(_ context.Context, u status.UserID, limit int) (ids []s
 func (w *fixture) Admits(_ context.Context, c status.ConversationID, _ status.UserID) (ok bool, err error) {
 	w.withLock(func() {
 		w.checks++
-		if ok = !w.denied[c]; w.failing {
+		ok = !w.denied[c]
+		if w.failing {
 			err = errors.New("the directory is down")
 		}
 	})

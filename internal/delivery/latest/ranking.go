@@ -164,10 +164,14 @@ func (f *Feed) readWaiting(ids []status.ConversationID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for i, c := range ids {
-		if a := f.activity[c]; err != nil {
+		a := f.activity[c]
+		if err != nil {
 			a.runsRead, f.relist = false, true
-		} else if a.waiting = found[i].Waiting(); !found[i].ActiveAt.IsZero() {
-			a.at = max(a.at, found[i].ActiveAt.UnixNano())
+		} else {
+			a.waiting = found[i].Waiting()
+			if !found[i].ActiveAt.IsZero() {
+				a.at = max(a.at, found[i].ActiveAt.UnixNano())
+			}
 		}
 	}
 }

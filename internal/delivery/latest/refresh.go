@@ -38,7 +38,8 @@ func (f *Feed) run(opened chan<- error) {
 	defer f.hub.release()
 	defer f.clear()
 	err := f.list()
-	if opened <- err; err != nil {
+	opened <- err
+	if err != nil {
 		return
 	}
 	select {

@@ -37,7 +37,8 @@ func (s *summaries) request(c status.ConversationID, urgent bool) {
 	if s.outdated == nil {
 		s.outdated = map[status.ConversationID]bool{}
 	}
-	if s.outdated[c] = s.outdated[c] || urgent; urgent {
+	s.outdated[c] = s.outdated[c] || urgent
+	if urgent {
 		pause.Wake(s.wake)
 	}
 }
@@ -47,7 +48,8 @@ func (s *summaries) take(all bool) map[status.ConversationID]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := s.outdated
-	if s.outdated = nil; all {
+	s.outdated = nil
+	if all {
 		return due
 	}
 	for c, urgent := range due {

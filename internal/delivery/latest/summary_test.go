@@ -28,7 +28,8 @@ func TestFeedStartsWithoutRunsAndShowsOnlyPermittedOnes(t *testing.T) {
 	w.hub = latest.New(latest.Deps{Conn: w.nc, Stream: w, Directory: w, Summaries: summaries, Logger: slog.New(slog.DiscardHandler)})
 	c := w.open("a", 10)
 	initial := []string{<-c.events, <-c.events}
-	if slices.Sort(initial); !slices.Equal(initial, []string{"empty a-hidden", "empty a1"}) {
+	slices.Sort(initial)
+	if !slices.Equal(initial, []string{"empty a-hidden", "empty a1"}) {
 		t.Fatal(initial)
 	}
 	c.expect("ready")

@@ -57,7 +57,8 @@ func (h *Hub) retain(ctx context.Context) error {
 func (h *Hub) release() {
 	_ = h.upstreamLock.Acquire(context.Background(), 1) // fails only if the context ends
 	defer h.upstreamLock.Release(1)
-	if h.upstreamRefs--; h.upstreamRefs == 0 {
+	h.upstreamRefs--
+	if h.upstreamRefs == 0 {
 		h.upstream.cancel()
 		<-h.upstream.done
 		h.upstream = nil

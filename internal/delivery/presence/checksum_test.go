@@ -65,11 +65,13 @@ func TestNextHeartbeatRepairsLostDiff(t *testing.T) {
 			agree := func() bool { return fmt.Sprint(w.nodes["n1"].List("c1")) == fmt.Sprint(w.nodes["n2"].List("c1")) }
 			w.partitioned[pair("n1", "n2")] = true
 			change(w)
-			if w.run(6 * time.Second); agree() {
+			w.run(6 * time.Second)
+			if agree() {
 				t.Fatal("the diff was not lost")
 			}
 			clear(w.partitioned)
-			if w.run(5300 * time.Millisecond); !agree() {
+			w.run(5300 * time.Millisecond)
+			if !agree() {
 				t.Error("the lists still differ")
 			}
 			w.run(time.Minute)
@@ -84,7 +86,8 @@ func TestSnapshotsContinueUntilLastNodeIsUpgraded(t *testing.T) {
 	w.nodes["n3"].withoutHeaders = true
 	w.run(time.Minute)
 	w.sentEntries = 0
-	if w.run(time.Minute); w.sentEntries != 12*3*10 {
+	w.run(time.Minute)
+	if w.sentEntries != 12*3*10 {
 		t.Errorf("%d entries were sent, want all in every interval", w.sentEntries)
 	}
 	w.nodes["n3"].withoutHeaders = false

@@ -349,7 +349,8 @@ func (m *stateMachine) diffs(out []outgoing) []outgoing {
 	for k := range m.dirty {
 		e := newEntry(k, m.own.get(k))
 		part.Entries = append(part.Entries, e)
-		if size += e.size(); size > maxMessageBytes {
+		size += e.size()
+		if size > maxMessageBytes {
 			m.seq++
 			out = append(out, m.newOutgoing(part))
 			part, size = message{verb: verbDiff}, 0

@@ -56,7 +56,8 @@ func randomHistory(r *rand.Rand, incarnations int) nodeHistory {
 				}
 				entries[name] = e
 				m.Entries = append(m.Entries, e)
-				if l.finalState[name] = e.Connections; e.Connections == 0 {
+				l.finalState[name] = e.Connections
+				if e.Connections == 0 {
 					delete(l.finalState, name)
 				}
 			}
@@ -150,7 +151,8 @@ func TestReplicaRespectsEntryLimit(t *testing.T) {
 		t.Errorf("a snapshot: %d dropped, %d there", dropped, len(r.Visible()))
 	}
 	m.Entries, m.Seq = nil, 3
-	if r.Apply(m.As(presence.VerbSnapshot), 20); r.Count() != 0 {
+	r.Apply(m.As(presence.VerbSnapshot), 20)
+	if r.Count() != 0 {
 		t.Errorf("%d entries after an empty snapshot", r.Count())
 	}
 }
@@ -163,7 +165,8 @@ func TestNewIncarnationReplacesOldMembers(t *testing.T) {
 	if changes["c1/alice"] != 1 || len(r.Visible()) != 0 {
 		t.Errorf("changes %v, left %v", changes, r.Visible())
 	}
-	if r.Apply(presence.Message{Incarnation: 1, Seq: 10, Entries: []presence.Entry{{Conversation: "c1", User: "alice", Connections: 2}}}.As(presence.VerbDiff), 10); len(r.Visible()) != 0 {
+	r.Apply(presence.Message{Incarnation: 1, Seq: 10, Entries: []presence.Entry{{Conversation: "c1", User: "alice", Connections: 2}}}.As(presence.VerbDiff), 10)
+	if len(r.Visible()) != 0 {
 		t.Errorf("members of the old incarnation reappeared: %v", r.Visible())
 	}
 }

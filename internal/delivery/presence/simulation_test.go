@@ -143,7 +143,8 @@ func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
 					to.dropAnnouncements--
 					continue
 				}
-				if c := status.ConversationID(strings.TrimPrefix(p.Subject, "presence.")); to.watch != nil {
+				c := status.ConversationID(strings.TrimPrefix(p.Subject, "presence."))
+				if to.watch != nil {
 					to.watcher(c).apply(w.t, p.Data)
 				}
 				continue

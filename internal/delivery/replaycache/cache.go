@@ -147,7 +147,8 @@ func exceedsPerSubject(statuses []Status, perSubject int) bool {
 	}
 	counts := map[string]int{}
 	for _, st := range statuses {
-		if counts[st.Subject]++; counts[st.Subject] > perSubject {
+		counts[st.Subject]++
+		if counts[st.Subject] > perSubject {
 			return true
 		}
 	}
@@ -168,7 +169,8 @@ func (c *Cache) pushLocked(n *node) {
 
 func (c *Cache) dropFirstLocked() {
 	n := c.first
-	if c.first = n.next; c.first == nil {
+	c.first = n.next
+	if c.first == nil {
 		c.last = nil
 	}
 	c.statuses--

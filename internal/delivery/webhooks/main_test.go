@@ -53,7 +53,8 @@ type service struct {
 func open(t *testing.T, e *engine.Engine, opts webhooks.Options, receivers ...webhooks.Receiver) service {
 	t.Helper()
 	log, writes := new(logtest.Log), new(slowWrites)
-	if opts.Logger = slog.New(slog.NewTextHandler(log, nil)); opts.FirstRetry == 0 {
+	opts.Logger = slog.New(slog.NewTextHandler(log, nil))
+	if opts.FirstRetry == 0 {
 		opts.FirstRetry, opts.MaxRetry = 10*time.Millisecond, 50*time.Millisecond
 	}
 	nc := enginetest.Connect(t, e, natsconf.ComponentWebhooks, func(o *nats.Options) error {

@@ -89,7 +89,8 @@ func (s *slots) release(taken *slot) {
 	taken.cancel()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if <-s.all; taken.isRetry {
+	<-s.all
+	if taken.isRetry {
 		s.retries = slices.DeleteFunc(s.retries, func(other *slot) bool { return other == taken })
 	} else {
 		<-s.first

@@ -37,7 +37,8 @@ func (s *Service) Stats() (all []Stats) {
 			Delivered: b.delivered.Load(), Failed: b.failed.Load(), Expired: b.expired.Load(), Displaced: b.displaced.Load(),
 		}
 		b.mu.Lock()
-		if st.Backlog = b.size; !b.oldest.IsZero() {
+		st.Backlog = b.size
+		if !b.oldest.IsZero() {
 			st.OldestAge = max(time.Since(b.oldest), 0)
 		}
 		b.mu.Unlock()

@@ -40,7 +40,8 @@ func TestCrashLosesAtMostOneWindow(t *testing.T) {
 				continue
 			}
 			loss := time.Since(open[0])
-			if longest = max(longest, loss); loss > window {
+			longest = max(longest, loss)
+			if loss > window {
 				t.Fatalf("after %v a crash would lose %v of events, want at most %v", time.Duration(i)*step, loss, window)
 			}
 		}

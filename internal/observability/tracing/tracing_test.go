@@ -154,7 +154,8 @@ func TestSamplersMatchSDK(t *testing.T) {
 			if got := s.sampler.samples(parseTraceparent(header)); got != (want.ShouldSample(p).Decision == sdktrace.RecordAndSample) {
 				t.Fatalf("%s: sampled is %t for %s", name, got, header)
 			}
-			if p.ParentContext = t.Context(); want.ShouldSample(p).Decision == sdktrace.RecordAndSample {
+			p.ParentContext = t.Context()
+			if want.ShouldSample(p).Decision == sdktrace.RecordAndSample {
 				wantRoots++
 			}
 			if s.sampler.samples(traceparent{}) {

@@ -45,7 +45,8 @@ func listConversations(c *call) error {
 				return err
 			}
 		}
-		if reply["conversations"] = list; c.api.readActivity(c.r.Context(), list) != nil {
+		reply["conversations"] = list
+		if c.api.readActivity(c.r.Context(), list) != nil {
 			reply["activity_partial"] = true
 		}
 	}

@@ -69,7 +69,8 @@ func readAudit(c *call) error {
 	var more bool
 	if w.newest {
 		next, err = source.backward(ctx, position, visit)
-		if more = next > 0; position == 0 {
+		more = next > 0
+		if position == 0 {
 			reply["up_to_seq"] = highest
 		}
 	} else {

@@ -86,7 +86,8 @@ func diagnose(c *call) error {
 		}
 	}
 	c.findRefusals(&d)
-	if d.Finding, d.Summary = d.conclude(); len(d.Silent) > 0 {
+	d.Finding, d.Summary = d.conclude()
+	if len(d.Silent) > 0 {
 		d.Summary += " Connections on " + strings.Join(d.Silent, ", ") + " are unknown, because there was no answer."
 	}
 	return c.r.Reply(http.StatusOK, d)

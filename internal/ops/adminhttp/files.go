@@ -116,7 +116,8 @@ func (u *upload) Read(p []byte) (int, error) {
 	}
 	n, err := c.r.Read(p)
 	u.remaining -= n
-	if u.ended = errors.Is(err, io.EOF); err != nil && !u.ended {
+	u.ended = errors.Is(err, io.EOF)
+	if err != nil && !u.ended {
 		return 0, err
 	}
 	check := c.api.deps.Auth.Check

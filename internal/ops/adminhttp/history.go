@@ -102,7 +102,8 @@ func (c *call) historyRead() (*historyRead, error) {
 		return nil, err
 	}
 	slices.Sort(q.Categories)
-	if q.MinPriority = status.Priority(strings.ToLower(c.query["min_priority"])); q.MinPriority != "" && !q.MinPriority.Known() {
+	q.MinPriority = status.Priority(strings.ToLower(c.query["min_priority"]))
+	if q.MinPriority != "" && !q.MinPriority.Known() {
 		return nil, c.query.Invalid("min_priority", "use low, normal, high or urgent")
 	}
 	if q.Last, err = c.query.Count("last", 0, maxLast); err != nil {
@@ -117,7 +118,8 @@ func (c *call) historyRead() (*historyRead, error) {
 // add appends a status to the page if it matches the filters. It returns false if the page is
 // complete without that status.
 func (h *historyRead) add(m message) bool {
-	if h.scannedBytes += len(m.data); h.scannedBytes > maxScannedBytes {
+	h.scannedBytes += len(m.data)
+	if h.scannedBytes > maxScannedBytes {
 		return false
 	}
 	_, category, err := status.ParseSubject(m.subject)
@@ -166,12 +168,14 @@ func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosit
 			if h.endsBefore(m.Time) {
 				return 0, nil
 			}
-			if scanned++; scanned > maxScanned || !h.add(message{m.Sequence, m.Time, m.Subject, m.Header, m.Data}) {
+			scanned++
+			if scanned > maxScanned || !h.add(message{m.Sequence, m.Time, m.Subject, m.Header, m.Data}) {
 				return upTo, nil
 			}
 			upTo = m.Sequence
 		}
-		if upTo = max(upTo, batch.UpTo); batch.Done {
+		upTo = max(upTo, batch.UpTo)
+		if batch.Done {
 			return 0, nil
 		}
 	}

@@ -65,7 +65,8 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 			if s.endsBefore(m.time) {
 				return after, false, nil
 			}
-			if scanned++; scanned > s.maxMessages || !s.startsAfter(m.time) && !visit(m) {
+			scanned++
+			if scanned > s.maxMessages || !s.startsAfter(m.time) && !visit(m) {
 				return after, true, nil
 			}
 			after = m.seq
@@ -103,11 +104,13 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 			if s.startsAfter(m.time) {
 				return 0, nil
 			}
-			if scanned++; scanned > s.maxMessages || !s.endsBefore(m.time) && !visit(m) {
+			scanned++
+			if scanned > s.maxMessages || !s.endsBefore(m.time) && !visit(m) {
 				return m.seq + 1, nil
 			}
 		}
-		if end -= width; len(batch) < scanBatch/2 {
+		end -= width
+		if len(batch) < scanBatch/2 {
 			width *= 2
 		}
 	}

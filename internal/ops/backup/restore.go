@@ -206,7 +206,8 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 		if !keepEpoch {
 			epoch = ""
 		}
-		if state.Last = last; state.Messages == 0 {
+		state.Last = last
+		if state.Messages == 0 {
 			state.First = last + 1
 		}
 		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })

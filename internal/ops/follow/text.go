@@ -56,14 +56,16 @@ func (p *TextPrinter) Flush() error {
 func (p *TextPrinter) gap(reset bool) {
 	p.hadGap = true
 	for _, run := range p.runs {
-		if run.complete = false; reset {
+		run.complete = false
+		if reset {
 			run.upTo = 0
 		}
 	}
 }
 
 func (p *TextPrinter) view(id string) *runView {
-	if p.uses++; len(p.runs) >= maxRuns {
+	p.uses++
+	if len(p.runs) >= maxRuns {
 		maps.DeleteFunc(p.runs, func(_ string, run *runView) bool { return p.uses-run.lastUse > maxRuns/2 })
 	}
 	if p.runs[id] == nil {
@@ -96,7 +98,8 @@ func (p *TextPrinter) print(ctx context.Context, e entry) error {
 		return err
 	}
 	if m.beginsText() {
-		if p.screen.line(m.describe()); e.Seq > run.upTo {
+		p.screen.line(m.describe())
+		if e.Seq > run.upTo {
 			clear(run.parts)
 			clear(run.questions)
 		}

@@ -56,7 +56,8 @@ func Read(file io.Reader, maxBytes int, each func(Record) error) (Summary, error
 func Check(file io.Reader, maxBytes, maxRecords int) error {
 	records := 0
 	_, err := read(file, maxBytes, maxRecords, func(Record) error {
-		if records++; records > maxRecords {
+		records++
+		if records > maxRecords {
 			return ErrTooMany
 		}
 		return nil

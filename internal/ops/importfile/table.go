@@ -121,7 +121,8 @@ func (r *reader) checkColumns(h header) error {
 // trimCells removes the padding of the cells, COPY's marker for NULL, and empty cells at the end.
 func trimCells(cells []string) []string {
 	for i, cell := range cells {
-		if cells[i] = strings.TrimSpace(cell); cells[i] == `\N` {
+		cells[i] = strings.TrimSpace(cell)
+		if cells[i] == `\N` {
 			cells[i] = ""
 		}
 	}

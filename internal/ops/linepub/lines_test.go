@@ -24,7 +24,8 @@ func TestLineIsReadBeforeMoreInputArrives(t *testing.T) {
 			var got []string
 			go readLines(r, redact.NewSecrets(), func(text string) { got = append(got, text) })
 			io.WriteString(w, input)
-			if synctest.Wait(); !slices.Equal(got, []string{"a"}) {
+			synctest.Wait()
+			if !slices.Equal(got, []string{"a"}) {
 				t.Errorf("%q: got %q", input, got)
 			}
 		})

@@ -78,7 +78,8 @@ func (q *queue) take() (batch []line) {
 		q.mu.Lock()
 	}
 	for size := 0; len(q.lines) > 0 && len(batch) < maxBatchLines; {
-		if size += q.lines[0].size; size > maxBatchBytes && batch != nil {
+		size += q.lines[0].size
+		if size > maxBatchBytes && batch != nil {
 			break
 		}
 		batch = append(batch, q.pop())

@@ -120,7 +120,8 @@ func (u *update) plan() error {
 		case !u.known[version]:
 			u.kept = append(u.kept, path.Join(u.library, name))
 		default:
-			if hasSources = hasSources || strings.HasPrefix(name, "src/"); !isWanted {
+			hasSources = hasSources || strings.HasPrefix(name, "src/")
+			if !isWanted {
 				u.remove = append(u.remove, name)
 			} else if version != versionOf(name, wanted) {
 				u.write = append(u.write, name)

@@ -283,7 +283,8 @@ func (s *scanner) value() {
 
 // nested calls inside one level deeper. Beyond maxNesting, scanning stops.
 func (s *scanner) nested(inside func()) {
-	if s.nesting++; s.nesting > maxNesting {
+	s.nesting++
+	if s.nesting > maxNesting {
 		s.pos = len(s.text)
 		return
 	}
@@ -302,7 +303,8 @@ func (s *scanner) list() {
 			s.next()
 		default:
 			before := s.pos
-			if s.value(); s.pos == before {
+			s.value()
+			if s.pos == before {
 				s.next() // not the start of a value
 			}
 		}

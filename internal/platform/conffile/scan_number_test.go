@@ -14,7 +14,8 @@ func TestScanReportsInvalidSizes(t *testing.T) {
 	} {
 		for _, suffix := range []string{"", "\n", " # so much"} {
 			s := &recordingVisitor{open: []node{{}}, last: []string{""}}
-			if scan("a: "+value+suffix, s); s.bad != bad {
+			scan("a: "+value+suffix, s)
+			if s.bad != bad {
 				t.Errorf("%q: reported %v, want %v", value+suffix, s.bad, bad)
 			}
 		}

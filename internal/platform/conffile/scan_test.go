@@ -123,7 +123,8 @@ var pieces = flag.Int("pieces", 3, "how many pieces of syntax are put together i
 func TestScanMatchesParserOnAllShortInputs(t *testing.T) {
 	var grow func(text, suffix string, depth int)
 	grow = func(text, suffix string, depth int) {
-		if checkScanMatchesParser(t, text+suffix); depth == 0 {
+		checkScanMatchesParser(t, text+suffix)
+		if depth == 0 {
 			return
 		}
 		for _, piece := range []string{"{", "}", "[", "]", ",", ";", ":", " ", "\n", "/", "#", "'", `"`, `\`, "k", "1", "b 1", "\f"} {

@@ -20,14 +20,18 @@ func Parse(text string) (time.Duration, error) {
 		number, scale := rest, time.Duration(1)
 		if m := leadingUnit.FindStringSubmatch(rest); m == nil {
 			rest = ""
-		} else if number, scale, rest = m[1]+"h", 24, rest[len(m[0]):]; strings.EqualFold(m[2], "w") {
-			scale *= 7
+		} else {
+			number, scale, rest = m[1]+"h", 24, rest[len(m[0]):]
+			if strings.EqualFold(m[2], "w") {
+				scale *= 7
+			}
 		}
 		d, err := time.ParseDuration(number)
 		if err != nil || d > (math.MaxInt64-total)/scale || number != text && strings.ContainsAny(number, "+-") {
 			return 0, fmt.Errorf(`%.40q is not a duration such as "30s", "12h" or "7d"`, text)
 		}
-		if total += d * scale; rest == "" {
+		total += d * scale
+		if rest == "" {
 			return total, nil
 		}
 	}

@@ -109,7 +109,8 @@ func TestQueueKeepsLimitsUnderRandomLoad(t *testing.T) {
 					continue
 				}
 				mu.Lock()
-				if entered[u]++; entered[u] > requestsPerUser {
+				entered[u]++
+				if entered[u] > requestsPerUser {
 					t.Errorf("a user has %d requests, want at most %d", entered[u], requestsPerUser)
 				}
 				admitted++

@@ -84,7 +84,8 @@ func (g *Group) Enter() bool {
 func (g *Group) Leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.tasks--; g.tasks == 0 && g.closed {
+	g.tasks--
+	if g.tasks == 0 && g.closed {
 		close(g.idle)
 	}
 }

@@ -131,7 +131,8 @@ func (c *Changes) Users() int {
 func (c *Changes) leave(now time.Time, u *user) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if u.open--; u.open == 0 {
+	u.open--
+	if u.open == 0 {
 		u.idleAt = now
 		u.idle = c.idle.PushBack(u)
 		c.pruneLocked(now)
@@ -241,7 +242,8 @@ func (m *ChangeMeter) Close(now time.Time, subjects []string) {
 	u := m.user
 	u.mu.Lock()
 	closed := m.closed
-	if m.closed = true; !closed {
+	m.closed = true
+	if !closed {
 		u.duplicates -= m.duplicates
 		u.restorable.add(u.advanceLocked(now), subjects)
 	}

@@ -357,11 +357,13 @@ func TestSubscriptionChangeLimit(t *testing.T) {
 			b.close()
 			b.close()
 			time.Sleep(limit.RestorePeriod - 1)
-			if c.Prune(time.Now()); c.Users() != 1 {
+			c.Prune(time.Now())
+			if c.Users() != 1 {
 				t.Fatalf("%d users before the end of RestorePeriod", c.Users())
 			}
 			time.Sleep(time.Nanosecond)
-			if c.Prune(time.Now()); c.Users() != 0 {
+			c.Prune(time.Now())
+			if c.Users() != 0 {
 				t.Fatalf("%d users after it", c.Users())
 			}
 		}},
@@ -435,7 +437,8 @@ func TestChangesConcurrentConnections(t *testing.T) {
 	if passed != thirtyPerMinute.Value {
 		t.Fatalf("%d passed", passed)
 	}
-	if c.Prune(now.Add(limit.RestorePeriod)); c.Users() != 0 {
+	c.Prune(now.Add(limit.RestorePeriod))
+	if c.Users() != 0 {
 		t.Fatalf("%d users are left", c.Users())
 	}
 }
@@ -492,10 +495,12 @@ func TestChangesIncludesRemoteChanges(t *testing.T) {
 		b.wantCounted("status.c2.engine")
 		b.close()
 		c.AddRemote(time.Now(), "bob", 1_000_000_000, thirtyPerMinute)
-		if time.Sleep(limit.RestorePeriod); c.Users() != 2 {
+		time.Sleep(limit.RestorePeriod)
+		if c.Users() != 2 {
 			t.Errorf("got %d users, want 2", c.Users())
 		}
-		if c.Prune(time.Now()); c.Users() != 0 {
+		c.Prune(time.Now())
+		if c.Users() != 0 {
 			t.Errorf("got %d users after Prune, want 0", c.Users())
 		}
 	})

@@ -102,11 +102,13 @@ func TestWindowsLimitFailedLoginsPerAddress(t *testing.T) {
 			t.Fatalf("at the edge: %+v", v)
 		}
 		time.Sleep(19*time.Second - 1)
-		if w.Prune(time.Now()); w.Len() != 1 {
+		w.Prune(time.Now())
+		if w.Len() != 1 {
 			t.Fatalf("%d keys while one failure counts", w.Len())
 		}
 		time.Sleep(time.Nanosecond)
-		if w.Prune(time.Now()); w.Len() != 0 {
+		w.Prune(time.Now())
+		if w.Len() != 0 {
 			t.Fatalf("%d keys are left", w.Len())
 		}
 	})

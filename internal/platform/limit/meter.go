@@ -162,7 +162,8 @@ func (m *Meter) Unsub(op SubOp) {
 			return
 		}
 		m.trackDuplicate(w.subs, -1)
-		if w.subs--; w.subs > 0 {
+		w.subs--
+		if w.subs > 0 {
 			m.wildcards[op.Conversation] = w
 			break
 		}

@@ -77,7 +77,8 @@ func TestReserveDelaysRequestsInOrder(t *testing.T) {
 	}
 	for _, rule := range []limit.Rule{{Value: limit.Unlimited}, {Value: 1, DryRun: true}} {
 		r := limit.NewRates[string](limit.UpgradesPerAddress, rule)
-		if r.Reserve(now, "alice"); r.Reserve(now, "alice") != 0 {
+		r.Reserve(now, "alice")
+		if r.Reserve(now, "alice") != 0 {
 			t.Errorf("%+v caused a wait", rule)
 		}
 	}

@@ -97,7 +97,8 @@ func (r *restorableSets) displace() {
 }
 
 func (r *restorableSets) spend(i int) {
-	if r.sets[i].credits--; r.sets[i].credits == 0 {
+	r.sets[i].credits--
+	if r.sets[i].credits == 0 {
 		r.drop(i)
 	}
 }

@@ -174,7 +174,8 @@ func simulateChanges(t *testing.T, value uint8, steps []byte) {
 		t.Fatalf("%d are counted or restorable at the end", n)
 	}
 	observer.Close(l.now, nil)
-	if l.changes.Prune(l.now.Add(limit.RestorePeriod)); l.changes.Users() != 0 {
+	l.changes.Prune(l.now.Add(limit.RestorePeriod))
+	if l.changes.Users() != 0 {
 		t.Fatal("the user was not pruned")
 	}
 }

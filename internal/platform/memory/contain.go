@@ -43,7 +43,8 @@ func (g *readGarbage) add(before, after, scannable uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	before, g.countedUpTo = max(before, g.countedUpTo), max(after, g.countedUpTo)
-	if g.bytes += g.countedUpTo - before; g.bytes < max(minContainedBytes, poolCollections*scannable) {
+	g.bytes += g.countedUpTo - before
+	if g.bytes < max(minContainedBytes, poolCollections*scannable) {
 		return false
 	}
 	g.bytes = 0

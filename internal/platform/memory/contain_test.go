@@ -15,7 +15,8 @@ func TestReadsOfOldBlocksDoNotAccumulate(t *testing.T) {
 		Contain(func() { pool.Put(new([blockBytes]byte)) })
 	}
 	var now runtime.MemStats
-	if runtime.ReadMemStats(&now); now.HeapAlloc > before+minContainedBytes {
+	runtime.ReadMemStats(&now)
+	if now.HeapAlloc > before+minContainedBytes {
 		t.Errorf("the heap has grown from %d to %d bytes", before, now.HeapAlloc)
 	}
 }

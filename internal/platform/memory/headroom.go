@@ -85,7 +85,8 @@ func (p *pacer) percent(now heapStats) int {
 		p.busy, p.calm = 0, p.calm+1
 	}
 	p.last = now
-	if p.hasHeadroom = p.busy >= busySamples || p.hasHeadroom && p.calm < calmSamples; !p.hasHeadroom {
+	p.hasHeadroom = p.busy >= busySamples || p.hasHeadroom && p.calm < calmSamples
+	if !p.hasHeadroom {
 		return defaultGCPercent
 	}
 	percent := 100 * headroom / scanned

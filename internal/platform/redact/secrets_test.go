@@ -104,7 +104,8 @@ func FuzzStreamAgreesWithText(f *testing.F) {
 		for piece := range slices.Chunk([]byte(text), int(size)+1) {
 			got += string(stream.Next(piece))
 		}
-		if got += string(stream.End()); got != secrets.Text(text) {
+		got += string(stream.End())
+		if got != secrets.Text(text) {
 			t.Errorf("got %q in pieces, and %q at once", got, secrets.Text(text))
 		}
 		if strings.TrimSpace(value) != "" && !strings.Contains(got, redact.Hidden) {
@@ -153,7 +154,8 @@ func TestHiddenVariablesAreNamedOnce(t *testing.T) {
 	s.AddVariable("DB_PASSWORD", "hunter22")
 	s.AddVariable("DB_URL", "postgres://app:hunter22@db")
 	s.AddVariable("UNUSED_TOKEN", "hunter33")
-	if s.Text("hunter22 hunter22 hunter3"); !slices.Equal(named, []string{"DB_PASSWORD", "DB_URL"}) {
+	s.Text("hunter22 hunter22 hunter3")
+	if !slices.Equal(named, []string{"DB_PASSWORD", "DB_URL"}) {
 		t.Errorf("named %q", named)
 	}
 }
@@ -162,7 +164,8 @@ func TestVariablesAreHiddenByNameAndContent(t *testing.T) {
 	t.Parallel()
 	check := func(name, value, want string) {
 		s := redact.NewSecrets()
-		if s.AddVariable(name, value); s.Text(value) != want {
+		s.AddVariable(name, value)
+		if s.Text(value) != want {
 			t.Errorf("%s=%s became %s, want %s", name, value, s.Text(value), want)
 		}
 	}
@@ -197,7 +200,8 @@ func TestStreamReleasesOnlyShortBeginnings(t *testing.T) {
 	s := secretsOf("hunter2").NewStream()
 	for _, step := range [][2]string{{"Copying files", "Copying files"}, {": hu", ": hu"}, {"nter", ""}, {"2\n", "[hidden]\n"}, {"hunt", ""}, {"ing", "hunting"}} {
 		got := string(s.Next([]byte(step[0])))
-		if got += string(s.Release()); got != step[1] {
+		got += string(s.Release())
+		if got != step[1] {
 			t.Errorf("%q gave %q, want %q", step[0], got, step[1])
 		}
 	}

@@ -92,8 +92,11 @@ func (r *reader) Read(p []byte) (n int, err error) {
 		if r.err == nil {
 			n, r.err = r.from.Read(p)
 			r.ready = r.stream.Next(p[:n])
-		} else if r.ready = r.stream.End(); len(r.ready) == 0 {
-			return 0, r.err
+		} else {
+			r.ready = r.stream.End()
+			if len(r.ready) == 0 {
+				return 0, r.err
+			}
 		}
 	}
 	n = copy(p, r.ready)

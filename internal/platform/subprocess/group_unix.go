@@ -131,7 +131,8 @@ func (g *group) commandChanged(s syscall.WaitStatus) {
 
 func (g *group) wait(stop <-chan struct{}, grace time.Duration, onUnstoppable func(error)) Exit {
 	defer g.tree.startGuard()()
-	if graceEnded := g.awaitCommand(stop, grace, onUnstoppable); g.exit.Stopped {
+	graceEnded := g.awaitCommand(stop, grace, onUnstoppable)
+	if g.exit.Stopped {
 		g.endDescendants(graceEnded)
 	}
 	return g.exit
@@ -159,12 +160,14 @@ func (g *group) awaitCommand(stop <-chan struct{}, grace time.Duration, onUnstop
 				}
 			}
 		case <-stop:
-			if g.reap(); !g.exited {
+			g.reap()
+			if !g.exited {
 				stop, graceEnded = nil, g.terminate(grace)
 			}
 		case <-graceEnded:
 			graceEnded = nil
-			if g.kill(); !g.exited && g.exit.Survivors != nil {
+			g.kill()
+			if !g.exited && g.exit.Survivors != nil {
 				onUnstoppable(g.exit.Survivors)
 			}
 		}

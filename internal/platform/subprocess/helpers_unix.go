@@ -30,7 +30,8 @@ func RunHelper() {
 	case len(args) == 5 && args[1] == "kill":
 		t := &tree{mark: args[4], members: map[identity]bool{}}
 		t.group, _ = strconv.Atoi(args[2])
-		if t.session, _ = strconv.Atoi(args[3]); t.group > 1 {
+		t.session, _ = strconv.Atoi(args[3])
+		if t.group > 1 {
 			t.freeze()
 			_, _ = t.kill(func() {}) // nobody is left to report to
 		}
@@ -107,7 +108,8 @@ func (t *tree) startSentinel() (pid int, dismiss func()) {
 	sentinel := program("sentinel", strconv.Itoa(t.group))
 	// It joins the group by itself: if it were suspended before its exec, Start would never return.
 	sentinel.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if dismiss = t.startCompanion(sentinel); sentinel.Process != nil {
+	dismiss = t.startCompanion(sentinel)
+	if sentinel.Process != nil {
 		pid = sentinel.Process.Pid
 	}
 	return pid, dismiss

@@ -38,7 +38,8 @@ func startPipe(from *os.File, to output, copy io.WriteCloser) *pipe {
 		defer from.Close() // if the reader has gone, the command's next write fails too
 		for !p.broken {
 			n, err := from.Read(p.buffer)
-			if p.forward(n); err != nil && !p.handleReadError(err) {
+			p.forward(n)
+			if err != nil && !p.handleReadError(err) {
 				return
 			}
 		}
@@ -60,7 +61,8 @@ func (p *pipe) forward(n int) {
 	case IsBrokenPipe(err):
 		p.broken = true
 	case err != nil && p.writeErr == nil:
-		if p.writeErr = err; p.to.onError != nil {
+		p.writeErr = err
+		if p.to.onError != nil {
 			p.to.onError(err)
 		}
 	}

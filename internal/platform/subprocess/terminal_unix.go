@@ -36,7 +36,8 @@ func openTerminal() *terminal {
 func (t *terminal) attach(command int) {
 	signal.Ignore(syscall.SIGTTOU) // this process writes, and takes the terminal back, from the background
 	t.command = command
-	if t.wanted = t.own == os.Getpid() && term.IsTerminal(unix.Stdin) && term.IsTerminal(unix.Stdout); t.wanted {
+	t.wanted = t.own == os.Getpid() && term.IsTerminal(unix.Stdin) && term.IsTerminal(unix.Stdout)
+	if t.wanted {
 		t.resume()
 	}
 }
@@ -100,7 +101,8 @@ func (t *terminal) commandChanged(s syscall.WaitStatus) {
 			t.interrupt = target
 		}
 	case needsTerminal(s):
-		if t.wanted = true; t.isForeground(t.own) {
+		t.wanted = true
+		if t.isForeground(t.own) {
 			t.resume()
 		} else {
 			kill(-t.own, syscall.SIGTTIN)

@@ -62,7 +62,8 @@ func (b *Buffer) Write(ctx context.Context, part string, text []byte) (n int, er
 		if err := b.err(); err != nil {
 			return n, err
 		}
-		if n += b.accept(part, text[n:]); n == len(text) {
+		n += b.accept(part, text[n:])
+		if n == len(text) {
 			return n, nil
 		}
 		b.hurry()

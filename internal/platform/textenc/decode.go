@@ -77,7 +77,8 @@ func (r *utf16Reader) Read(p []byte) (int, error) {
 			break // the next read of a pipe may block
 		}
 		var c rune
-		if c, r.err = r.readRune(); r.err == nil {
+		c, r.err = r.readRune()
+		if r.err == nil {
 			r.decoded = utf8.AppendRune(r.decoded, c)
 		}
 	}

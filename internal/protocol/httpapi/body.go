@@ -99,7 +99,8 @@ func (r *Request) SetReadTimeout(d time.Duration) {
 // lasts until the reply is complete, or until the next call.
 func (r *Request) CancelReadsWith(ctx context.Context) {
 	r.stopWatching()
-	if r.readCtx = ctx; ctx.Done() == nil || r.bodyEnded {
+	r.readCtx = ctx
+	if ctx.Done() == nil || r.bodyEnded {
 		return
 	}
 	done := make(chan struct{})

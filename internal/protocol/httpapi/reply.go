@@ -54,7 +54,8 @@ func (r *Request) ReplyRaw(code int, body []byte) error {
 // connection after the response if that cannot carry another request, and reports whether a part
 // of the body is unread.
 func (r *Request) EndReads() (unread bool) {
-	if r.stopWatching(); r.interrupted || !r.bodyEnded {
+	r.stopWatching()
+	if r.interrupted || !r.bodyEnded {
 		CloseConnection(r.Writer.Header())
 		_ = r.control.EnableFullDuplex() // otherwise net/http waits for the rest of the body first
 	}

@@ -121,7 +121,8 @@ func (c *conn) readOnce() error {
 	free = free[:len(free)-len(free)%chunkBytes]
 	n, err := c.Conn.Read(free)
 	c.buf = c.buf[:len(c.buf)+n]
-	if c.backlogRun += n; n%chunkBytes != 0 {
+	c.backlogRun += n
+	if n%chunkBytes != 0 {
 		c.backlogRun = 0
 	}
 	c.backlogRun = min(c.backlogRun, 2*backlogBytes)

@@ -70,7 +70,8 @@ func (w *Writer) Flush() error {
 		return nil
 	}
 	_, err := w.pipe.Write(w.buf)
-	if w.buf = w.buf[:0]; cap(w.buf) > maxKeptBytes {
+	w.buf = w.buf[:0]
+	if cap(w.buf) > maxKeptBytes {
 		w.buf = nil
 	}
 	if err != nil {

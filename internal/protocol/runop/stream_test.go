@@ -28,7 +28,8 @@ func TestStreamPages(t *testing.T) {
 		next := func(cursor string) ([]byte, error) {
 			i, _ := strconv.Atoi(cursor)
 			page := status.Run{ID: "r", Replace: tc.replace, Parts: tc.pages[i]}
-			if early = out.Len() > 0; i+1 < len(tc.pages) {
+			early = out.Len() > 0
+			if i+1 < len(tc.pages) {
 				page.More = strconv.Itoa(i + 1)
 			}
 			for part, text := range page.Parts {

@@ -43,7 +43,8 @@ func FuzzRequest(f *testing.F) {
 		shorten.Request(&r)
 		again, longer := r, status.RunRequest{Text: text + "."}
 		shorten.Request(&again)
-		if shorten.Request(&longer); again.Text != r.Text || longer.Text == r.Text {
+		shorten.Request(&longer)
+		if again.Text != r.Text || longer.Text == r.Text {
 			t.Errorf("a question of %d bytes loses its identity", len(text))
 		}
 		r.Text, _ = shorten.Question(r.Text)

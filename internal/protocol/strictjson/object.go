@@ -95,7 +95,8 @@ func valueLen(data []byte) int {
 			if depth == 0 { // end of the container around a number or literal
 				return i
 			}
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i + 1
 			}
 		case ',', ' ', '\t', '\r', '\n':

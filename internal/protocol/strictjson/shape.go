@@ -60,13 +60,16 @@ func (s *Shape) Scan(piece []byte) {
 
 func (s *Shape) scanValue(c byte) {
 	if s.fresh {
-		if s.Values++; s.depth == 1 {
+		s.Values++
+		if s.depth == 1 {
 			s.Entries++
 		}
 	}
-	if s.inString, s.fresh = c == '"', c == '[' || c == '{'; s.fresh {
+	s.inString, s.fresh = c == '"', c == '[' || c == '{'
+	if s.fresh {
 		s.depth++
-		if s.Depth = max(s.Depth, s.depth); s.Kind == 0 {
+		s.Depth = max(s.Depth, s.depth)
+		if s.Kind == 0 {
 			s.Kind = c
 		}
 	}

@@ -142,7 +142,8 @@ func TestVerifyRejectsReplayWithAnySecret(t *testing.T) {
 			}
 		})
 	}
-	if sent.Wait(); len(accepted) != 1 {
+	sent.Wait()
+	if len(accepted) != 1 {
 		t.Errorf("%d concurrent copies were accepted, want 1", len(accepted))
 	}
 }

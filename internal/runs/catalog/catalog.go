@@ -193,7 +193,8 @@ func (x *Catalog) Remove(e *Entry) {
 	e.detach()
 	earlier := len(startedBefore(in.order, e.Started))
 	in.order = deleteAt(in.order, earlier+slices.Index(in.order[earlier:], e))
-	if delete(in.runs, e.ID); len(in.runs) == 0 {
+	delete(in.runs, e.ID)
+	if len(in.runs) == 0 {
 		delete(x.conversations, e.Conversation)
 	}
 }

@@ -63,7 +63,8 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 		Tombstone: rec.Tombstone,
 		size:      int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
 	}
-	if e.Preview = rec.Preview; rec.ChunkBytes == 0 && rec.State.Ended() {
+	e.Preview = rec.Preview
+	if rec.ChunkBytes == 0 && rec.State.Ended() {
 		e.Preview = &text.Preview{Text: shorten.Beginning(rec.Title)}
 	}
 	e.describe(rec)

@@ -51,7 +51,8 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 	var chosen, recent, referenced []*Entry
 	deleted := map[*Entry]bool{} // the chosen parents that take their steps with them
 	choose := func(e *Entry) (freed int64) {
-		if freed = e.evictable(); e.steps != nil && !e.KeepsRecord() {
+		freed = e.evictable()
+		if e.steps != nil && !e.KeepsRecord() {
 			deleted[e] = true
 		}
 		chosen, excess = append(chosen, e), excess-freed

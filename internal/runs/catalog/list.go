@@ -43,7 +43,8 @@ type Query struct {
 // ParseQuery reads a list request.
 func ParseQuery(req status.RunRequest) (q Query, err error) {
 	q = Query{exclusive: req.Exclusive, before: math.MaxInt64, limit: cmp.Or(req.Limit, defaultListLimit)}
-	if q.parent, q.omitSteps = req.Parent, req.Steps != nil && !*req.Steps; q.parent != "" && q.omitSteps {
+	q.parent, q.omitSteps = req.Parent, req.Steps != nil && !*req.Steps
+	if q.parent != "" && q.omitSteps {
 		return q, status.ErrBadRequest.Withf("parent selects steps, and steps=false omits them: use only one")
 	}
 	for name := range strings.FieldsFuncSeq(string(req.State), func(r rune) bool { return r == ',' || r == ' ' }) {
@@ -63,7 +64,8 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 
 // Inspect adds an operator's filters. List calls isSilent for open runs.
 func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry) bool) error {
-	if q.search, q.nested = foldCase(in.Search), in.Nested; q.nested && q.parent != "" {
+	q.search, q.nested = foldCase(in.Search), in.Nested
+	if q.nested && q.parent != "" {
 		return status.ErrBadRequest.Withf("parent selects steps, and nested omits them: use only one")
 	}
 	if in.Silent {

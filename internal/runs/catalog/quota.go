@@ -56,7 +56,8 @@ func (x *Catalog) update(e *Entry, change func()) {
 	before := e.usage()
 	change()
 	difference := e.usage()
-	if difference.add(before, -1); difference != (usage{}) {
+	difference.add(before, -1)
+	if difference != (usage{}) {
 		x.usage.add(difference, 1)
 		x.conversations[e.Conversation].add(difference, 1)
 	}
@@ -101,7 +102,8 @@ func (x *Catalog) Admit(c status.ConversationID, bytes int) (held int64, ok bool
 		return 0, true
 	}
 	if in := x.conversations[c]; in != nil {
-		if held = in.pinned; used > x.percent(evictionLagPercent) && in.bytes >= x.mean() {
+		held = in.pinned
+		if used > x.percent(evictionLagPercent) && in.bytes >= x.mean() {
 			held = in.bytes
 		}
 	}

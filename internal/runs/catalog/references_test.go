@@ -110,7 +110,8 @@ func TestEvictionTakesReferencedRunsLast(t *testing.T) {
 	for i := range 300 {
 		c.end(c.start(status.Run{ID: "job", Conversation: status.ConversationID(fmt.Sprint(i))}))
 	}
-	if c.after(time.Hour, "t", "a"); c.Bytes() > c.Limit() {
+	c.after(time.Hour, "t", "a")
+	if c.Bytes() > c.Limit() {
 		t.Errorf("%d bytes are in use", c.Bytes())
 	}
 }

@@ -50,7 +50,8 @@ func (b BulkReader) FindLast(ctx context.Context, all []*Selection) error {
 		}
 		for _, s := range group {
 			m, err := fetch(ctx, b.nc, b.stream, query{Last: s.filter})
-			if s.Last = m.Seq; err != nil {
+			s.Last = m.Seq
+			if err != nil {
 				return err
 			}
 		}
@@ -135,7 +136,8 @@ func InParallel[T any](items []T, f func(T) error) error {
 func (b BulkReader) ReadFirst(ctx context.Context, all []*Selection) error {
 	return InParallel(all, func(s *Selection) error {
 		first, err := fetch(ctx, b.nc, b.stream, query{Seq: 1, Next: s.filter})
-		if s.After = first.Seq; first.Seq != 0 {
+		s.After = first.Seq
+		if first.Seq != 0 {
 			s.visit(directget.Message{Subject: first.Subject, Sequence: first.Seq, Time: first.Time, Data: first.Data})
 		}
 		return err

@@ -57,7 +57,8 @@ func (s *Store) WriteEntries(ctx context.Context, last uint64, entries []Entry) 
 func (s *Store) Entries(ctx context.Context, f func([]Entry)) (last uint64, err error) {
 	err = scan(ctx, s.state, streamRuns, journalSubject, 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		var entries []Entry
-		if last = seq; json.Unmarshal(data, &entries) != nil {
+		last = seq
+		if json.Unmarshal(data, &entries) != nil {
 			s.log.Error("skipping an unreadable message of the run journal", "sequence", seq)
 		}
 		f(entries)

@@ -35,7 +35,8 @@ func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs 
 		if !runs[status.RunFieldsOf(m.Data).Run] {
 			return true
 		}
-		if found = append(found, m.Sequence); isFull(info, m.Subject) {
+		found = append(found, m.Sequence)
+		if isFull(info, m.Subject) {
 			full[m.Subject] = oldest[m.Subject]
 		}
 		return true

@@ -46,13 +46,15 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 				return err
 			}
 		}
-		if after = m.Seq; !f(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data, Time: m.Time}) {
+		after = m.Seq
+		if !f(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data, Time: m.Time}) {
 			return nil
 		}
 		for more := true; more; {
 			all, end := batch(ctx, nc, stream, directget.Request{Seq: after + 1, NextFor: filter})
 			for _, m := range all {
-				if after = m.Sequence; !f(m) {
+				after = m.Sequence
+				if !f(m) {
 					return nil
 				}
 			}

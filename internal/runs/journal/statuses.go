@@ -98,7 +98,8 @@ func (s *Store) FindCategories(ctx context.Context, k Key, upTo uint64, p text.P
 			return seq < upTo
 		}
 		fields := status.RunFieldsOf(data)
-		if name, _, _ := fields.Delta(); fields.Run == k.Run {
+		name, _, _ := fields.Delta()
+		if fields.Run == k.Run {
 			cat, _ := status.CategoryOf(data)
 			p.Identify(name, cat)
 		}

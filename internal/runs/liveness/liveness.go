@@ -106,7 +106,8 @@ func (t *Tracker) count(w Worker, n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w.Attempt = range [...]status.Attempt{w.Attempt, 0} {
-		if t.waiting[w] += n; t.waiting[w] > 0 {
+		t.waiting[w] += n
+		if t.waiting[w] > 0 {
 			continue
 		}
 		delete(t.waiting, w)

@@ -73,7 +73,8 @@ func (c *Clock) Advance(now time.Time, disrupted bool, contact time.Time) {
 	if disrupted {
 		c.resumed, c.resumedAt = c.Elapsed, now
 	}
-	if c.lag = 0; !contact.IsZero() {
+	c.lag = 0
+	if !contact.IsZero() {
 		c.lag = max(now.Sub(contact), 0)
 	}
 }

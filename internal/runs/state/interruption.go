@@ -97,7 +97,8 @@ func (r Record) FromBackup(chunkBytes int, keepOpen bool, now time.Time) (Record
 	if r.State.Ended() && chunkBytes < r.ChunkBytes {
 		r.Evicted, r.ChunkBytes, r.Restored = true, 0, true // a restart purged its text during the backup
 	}
-	if r.Restored = r.Restored || !keepOpen; !r.Restored {
+	r.Restored = r.Restored || !keepOpen
+	if !r.Restored {
 		r.KeptAt = now.UTC()
 	}
 	return r, true

@@ -30,7 +30,8 @@ func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values)
 func (h *history) run() state.Record { return h.records["r"] }
 
 func (h *history) require(ok bool, meaning string) {
-	if h.t.Helper(); !ok {
+	h.t.Helper()
+	if !ok {
 		h.t.Fatalf("%s: not true of %s", meaning, encode(h.t, h.run()))
 	}
 }
@@ -172,10 +173,12 @@ func TestOnlyTheWorkersSilenceTimesOut(t *testing.T) {
 		for due := false; !due; {
 			n := random.IntN(60)
 			stalled, disrupted, heard := n == 0, n == 1, n == 2
-			if now, silence = now.Add(state.TickInterval), silence+state.TickInterval; stalled {
+			now, silence = now.Add(state.TickInterval), silence+state.TickInterval
+			if stalled {
 				now = now.Add(time.Minute)
 			}
-			if clock.Advance(now, disrupted, time.Time{}); heard {
+			clock.Advance(now, disrupted, time.Time{})
+			if heard {
 				clock.Restart(&timer, now)
 			}
 			if stalled || disrupted || heard {

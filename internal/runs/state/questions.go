@@ -25,7 +25,8 @@ const maxDropped = 1024
 func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
 	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
 	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
-	if e.Approvers, e.NeedsWorker = req.Approvers, req.NeedsWorker; e.Approvers != nil {
+	e.Approvers, e.NeedsWorker = req.Approvers, req.NeedsWorker
+	if e.Approvers != nil {
 		e.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
 	}
 	q, asked := rec.Questions[req.Question]

@@ -46,7 +46,8 @@ func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 		return r, attemptTakenError(r)
 	}
 	next := r.inQueue(facts.Now)
-	if next.Released = true; req.KeepTimeout { // programs that use no queue timeout rely on their timeout
+	next.Released = true
+	if req.KeepTimeout { // programs that use no queue timeout rely on their timeout
 		next.QueueTimeout = r.QueueTimeout
 	}
 	return next.updated(facts), nil

@@ -55,7 +55,8 @@ func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error)
 	current, isRetry := r.CurrentAttempt(), req.Worker != "" && req.Worker == r.Worker
 	if req.Attempt == status.NextAttempt {
 		isFirstWorker := r.isVacant() && !r.Released && r.isResumable(facts)
-		if req.Attempt = current; !isRetry && !isFirstWorker {
+		req.Attempt = current
+		if !isRetry && !isFirstWorker {
 			req.Attempt = max(current+1, r.UnusedAttempt)
 		}
 	}

@@ -78,7 +78,8 @@ func (m *machine) factsOf(run, parent string) state.Facts {
 		if step.Parent != run || run == "" {
 			continue
 		}
-		if state.CountStep(&f.Steps, step.State, step.Queued, 1); !step.State.Ended() {
+		state.CountStep(&f.Steps, step.State, step.Queued, 1)
+		if !step.State.Ended() {
 			f.OpenSteps++
 		} else if step.EndedAt.After(f.LastStepEnd) {
 			f.LastStepEnd = step.EndedAt

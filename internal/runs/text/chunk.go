@@ -82,7 +82,8 @@ func (t *Text) Drafts() int { return len(t.drafts) }
 
 // TakeDrafts removes the unsaved chunks. The caller must seal and store them in order.
 func (t *Text) TakeDrafts() (drafts []*Draft) {
-	if drafts, t.drafts = t.drafts, nil; len(drafts) > 0 && t.newProgress {
+	drafts, t.drafts = t.drafts, nil
+	if len(drafts) > 0 && t.newProgress {
 		drafts[0].progress, t.newProgress = t.Progress, false
 	}
 	return drafts
@@ -103,7 +104,8 @@ func (t *Text) Seal(d *Draft) Chunk {
 			t.starts[name] = d.length
 		}
 	}
-	if c.Starts = t.starts; d.hasEmpty || t.starts != nil {
+	c.Starts = t.starts
+	if d.hasEmpty || t.starts != nil {
 		c.Length = d.length
 	}
 	return c

@@ -84,7 +84,8 @@ func (t *Text) Canonical(d *Delta, fields status.RunFields, attempt status.Attem
 		all[name], _ = strictjson.Encode(value)
 	}
 	out, _ = strictjson.WithFields([]byte("{}"), all)
-	if d.Size = max(d.Size, len(out)); d.Progress != nil {
+	d.Size = max(d.Size, len(out))
+	if d.Progress != nil {
 		d.Progress = shorten.Progress(out)
 	}
 	return out, joined

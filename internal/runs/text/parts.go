@@ -23,7 +23,8 @@ func (p Parts) add(name string, categories ...status.Category) {
 // AddChunk adds the parts of a chunk.
 func (p Parts) AddChunk(c Chunk) {
 	for name := range c.Parts {
-		if p.add(name, c.Categories[name]...); c.Categories[name] == nil {
+		p.add(name, c.Categories[name]...)
+		if c.Categories[name] == nil {
 			p.add(name, AnyCategory)
 		}
 	}

@@ -55,7 +55,8 @@ func (p *previewer) add(part, text string, replace bool, seq uint64) {
 		return
 	}
 	const keep = shorten.PreviewBytes + 1 // one more shows that the text is longer
-	if end.tail = append(end.tail, text[max(len(text)-keep, 0):]...); len(end.tail) > 2*keep {
+	end.tail = append(end.tail, text[max(len(text)-keep, 0):]...)
+	if len(end.tail) > 2*keep {
 		end.tail = append(end.tail[:0], end.tail[len(end.tail)-keep:]...)
 	}
 	if end.readable {

@@ -70,7 +70,8 @@ func (t *Text) Reserve(d *Delta) {
 
 // Release undoes Reserve for a delta that was not stored. later yields those still reserved.
 func (t *Text) Release(d *Delta, later iter.Seq[*Delta]) {
-	if t.ids.release(d.ID); d.Part == "" {
+	t.ids.release(d.ID)
+	if d.Part == "" {
 		return
 	}
 	s := t.stored[d.Part]
@@ -112,7 +113,8 @@ func (t *Text) Load(c Chunk) {
 		t.plan(part, t.stored[part])
 		t.Length, t.savedBytes = t.Length+len(d.Text), t.savedBytes+len(d.Text)
 	}
-	if t.starts = c.Starts; c.Length != 0 {
+	t.starts = c.Starts
+	if c.Length != 0 {
 		t.Length = c.Length
 	}
 	t.ids.load(c.IDs, c.Sums)

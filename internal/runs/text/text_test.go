@@ -45,7 +45,8 @@ func (s *stream) send(d *text.Delta) {
 // settle stores or rejects the oldest delta in flight.
 func (s *stream) settle(stored bool) *text.Delta {
 	d := s.inFlight[0]
-	if s.inFlight, s.seq = s.inFlight[1:], s.seq+1; stored {
+	s.inFlight, s.seq = s.inFlight[1:], s.seq+1
+	if stored {
 		s.Append(d, s.seq, s.seq)
 	} else {
 		s.Release(d, slices.Values(s.inFlight))
@@ -103,13 +104,15 @@ func TestTextHasEachStoredDeltaOnce(t *testing.T) {
 				s.send(s.parse(fmt.Sprint(i), fmt.Sprint(random.IntN(2)), texts[random.IntN(len(texts))], random.IntN(4) == 0))
 			case n < 16 && len(s.inFlight) > 0:
 				d := s.settle(n > 7)
-				if settled = append(settled, d); d.Seq != 0 {
+				settled = append(settled, d)
+				if d.Seq != 0 {
 					apply(want, d)
 				}
 			case n == 16:
 				s.reload()
 			case n > 16:
-				if s.save(); s.NeedsCompaction() {
+				s.save()
+				if s.NeedsCompaction() {
 					var size int
 					s.chunks, size = text.Compact(slices.Values(s.chunks), 1000)
 					s.Compacted(size)
@@ -147,12 +150,14 @@ func TestTextMayBeCutAtAnyCodeUnit(t *testing.T) {
 		s, random := &stream{Text: text.New(nil), t: t}, rand.New(rand.NewPCG(seed, 0))
 		units, escaped := utf16.Encode([]rune(want)), ""
 		for i, unit := range units {
-			if escaped += fmt.Sprintf(`\u%04x`, unit); random.IntN(2) == 0 && i < len(units)-1 {
+			escaped += fmt.Sprintf(`\u%04x`, unit)
+			if random.IntN(2) == 0 && i < len(units)-1 {
 				continue
 			}
 			s.send(s.parse("", "a", escaped, false))
 			s.settle(true)
-			if escaped = ""; random.IntN(3) == 0 {
+			escaped = ""
+			if random.IntN(3) == 0 {
 				s.reload()
 			}
 		}

@@ -58,10 +58,12 @@ func TestOnlyCopyingCountsAsProgress(t *testing.T) {
 	count := syncVotes{restored: true}
 	count.add("leader", Replica{Leader: true, Quorum: 2, Stored: 100})
 	before := count.copied()
-	if count.add("leader", Replica{Leader: true, Quorum: 2, Stored: 150}); count.copied() != before {
+	count.add("leader", Replica{Leader: true, Quorum: 2, Stored: 150})
+	if count.copied() != before {
 		t.Error("a write to the leader counts as progress")
 	}
-	if count.add("follower", Replica{Stored: 1}); count.copied() <= before {
+	count.add("follower", Replica{Stored: 1})
+	if count.copied() <= before {
 		t.Error("a copied message does not count as progress")
 	}
 }

@@ -96,7 +96,8 @@ func runConcurrently(ctx context.Context, all []streamSetup) ([]streams.Result, 
 	var running sync.WaitGroup
 	for i, r := range all {
 		running.Go(func() {
-			if results[i], errs[i] = r.run(ctx); errs[i] != nil {
+			results[i], errs[i] = r.run(ctx)
+			if errs[i] != nil {
 				cancel() // the others could wait for a leader forever
 			}
 		})

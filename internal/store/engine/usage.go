@@ -66,7 +66,8 @@ func (e *Engine) streamUsage(st server.StreamDetail) StreamUsage {
 	if !e.Clustered() || st.Cluster == nil {
 		return s
 	}
-	if s.Leader = nodeName(st.Cluster.Leader); s.Leader == e.Node() {
+	s.Leader = nodeName(st.Cluster.Leader)
+	if s.Leader == e.Node() {
 		for _, r := range st.Cluster.Replicas {
 			s.Replicas = append(s.Replicas, Replica{nodeName(r.Name), r.Current && !r.Offline})
 		}

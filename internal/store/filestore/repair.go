@@ -117,7 +117,8 @@ func (w *watched) fullBlocks() map[any]*block {
 	blocks := make(map[any]*block, list.Len())
 	for i := range list.Len() - 1 {
 		mb := list.Index(i).Interface()
-		if blocks[mb] = w.blocks[mb]; blocks[mb] == nil {
+		blocks[mb] = w.blocks[mb]
+		if blocks[mb] == nil {
 			blocks[mb] = newBlock(reflect.ValueOf(mb))
 		}
 	}

@@ -72,7 +72,8 @@ func hedge[T any](ctx context.Context, p *latencyAverage, nc *nats.Conn, read fu
 			p.observe(r.took)
 			return r.value, r.err
 		case <-repeat.C:
-			if repeats++; repeats <= maxHedges {
+			repeats++
+			if repeats <= maxHedges {
 				go attempt()
 			}
 		}

@@ -60,7 +60,8 @@ func TestConcurrentBatchesAreLimitedToOnePerConnection(t *testing.T) {
 			case m := <-h.requests:
 				return m
 			case err := <-ended:
-				if left--; err != nil {
+				left--
+				if err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -20,7 +20,8 @@ func (p *Replay) readRecent(limit int) (Batch, bool) {
 		if m.Sequence > ps.upTo || m.Sequence <= p.positionOf(m.Subject) || !p.filter.matches(m) {
 			continue
 		}
-		if bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header); len(b.Messages) == min(limit, MaxBatch) || bytes > maxReplayBytes {
+		bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header)
+		if len(b.Messages) == min(limit, MaxBatch) || bytes > maxReplayBytes {
 			return Batch{}, false
 		}
 		b.Messages = append(b.Messages, m)

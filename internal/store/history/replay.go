@@ -152,7 +152,8 @@ func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
 	}
 	p.after = max(p.after, read.upTo)
 	b.UpTo = p.after
-	if p.pass.next = p.after + 1; read.passEnded {
+	p.pass.next = p.after + 1
+	if read.passEnded {
 		p.pass = nil
 	}
 	return b, nil
@@ -283,7 +284,8 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 		p.emptyReads = 0
 		return read, nil
 	}
-	if p.emptyReads++; p.emptyReads >= maxEmptyReads {
+	p.emptyReads++
+	if p.emptyReads >= maxEmptyReads {
 		p.emptyReads, p.pass = 0, nil
 		return readResult{}, ErrReadFailed
 	}

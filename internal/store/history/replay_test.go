@@ -33,7 +33,8 @@ func drain(t *testing.T, p *history.Replay, limit int) replayResult {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d.batches++; d.batches > 10_000 {
+		d.batches++
+		if d.batches > 10_000 {
 			t.Fatal("the replay does not end")
 		}
 		if len(b.Messages) > min(limit, history.MaxBatch) {
@@ -51,7 +52,8 @@ func drain(t *testing.T, p *history.Replay, limit int) replayResult {
 		if b.UpTo < d.upTo {
 			t.Fatalf("UpTo went back from %d to %d", d.upTo, b.UpTo)
 		}
-		if d.upTo = b.UpTo; b.Done {
+		d.upTo = b.UpTo
+		if b.Done {
 			return d
 		}
 	}

@@ -123,7 +123,8 @@ func (s *segments) sweep() {
 			s.dropLocked(index, g)
 		}
 	}
-	if s.sweeper = nil; len(s.byIndex) > 0 {
+	s.sweeper = nil
+	if len(s.byIndex) > 0 {
 		s.sweeper = time.AfterFunc(s.ttl/2, s.sweep)
 	}
 }

@@ -41,7 +41,8 @@ func (p *Replay) skip(l truncation) {
 // otherwise hide messages dropped during the read.
 func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state streamState) (truncation, error) {
 	if state.epoch != p.epoch {
-		if p.pass = nil; !p.epochFixed {
+		p.pass = nil
+		if !p.epochFixed {
 			p.epoch = state.epoch
 		}
 		return truncation{}, ErrEpochMismatch

@@ -200,7 +200,8 @@ func TestTruncatedByAgeAndBySize(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if first = info.State.FirstSeq; time.Now().After(deadline) {
+				first = info.State.FirstSeq
+				if time.Now().After(deadline) {
 					t.Fatal("retention drops nothing")
 				}
 			}

@@ -36,7 +36,8 @@ func TestRetriedWriteRechecksPermit(t *testing.T) {
 	remote, _ := open(t, e, silentPeers)
 	revoked, checks := errors.New("revoked"), 0
 	ctx := permit.With(t.Context(), func(context.Context) error {
-		if checks++; checks > 1 {
+		checks++
+		if checks > 1 {
 			return revoked
 		}
 		put(t, remote, "key", "theirs") // the first attempt conflicts

@@ -111,7 +111,8 @@ func (l *leaderReader) joinGroup(subject string) *lookupGroup {
 func (l *leaderReader) leaveGroup(subject string, q *lookupGroup) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if q.waiting--; q.waiting == 0 {
+	q.waiting--
+	if q.waiting == 0 {
 		delete(l.groups, subject)
 	}
 }

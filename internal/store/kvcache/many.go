@@ -77,7 +77,8 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 		e := b.view.get(keys[i])
 		decision, err := decide(i, e)
 		if err != nil || !decision.Write {
-			if errs[i] = err; !isCurrent {
+			errs[i] = err
+			if !isCurrent {
 				retry = append(retry, i)
 			}
 			continue

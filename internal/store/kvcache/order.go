@@ -24,7 +24,8 @@ type sortedKeys struct {
 
 // set adds or removes a key.
 func (k *sortedKeys) set(key string, live bool) {
-	if k.edits++; k.keys == nil || k.edits > maxOrderEdits {
+	k.edits++
+	if k.keys == nil || k.edits > maxOrderEdits {
 		k.keys = nil
 		return
 	}
@@ -41,7 +42,8 @@ func (t *table[T]) keysAfter(after string) []string {
 	o := &t.sorted
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.edits = 0; o.keys == nil {
+	o.edits = 0
+	if o.keys == nil {
 		all := slices.AppendSeq(make([]string, 0, len(t.entries)), maps.Keys(t.entries))
 		o.keys = slices.DeleteFunc(all, func(key string) bool { return t.entries[key].State != Live })
 		slices.Sort(o.keys)

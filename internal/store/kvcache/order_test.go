@@ -18,7 +18,8 @@ func TestFindReflectsChanges(t *testing.T) {
 			revision++
 			key := anyKey()
 			e := &Entry[string]{Value: key, State: Live, Revision: revision}
-			if live[key] = true; random.IntN(4) == 0 {
+			live[key] = true
+			if random.IntN(4) == 0 {
 				e.State = Absent
 				delete(live, key)
 			}

@@ -241,7 +241,8 @@ func TestWriteSucceedsDespiteBrokenWatch(t *testing.T) {
 	pauseWatches(t, e)
 	remote, _ := open(t, e, silentPeers)
 	put(t, remote, "members", "alice bob")
-	if put(t, local, "members", "alice bob carol"); local.Get("members").Value != "alice bob carol" {
+	put(t, local, "members", "alice bob carol")
+	if local.Get("members").Value != "alice bob carol" {
 		t.Errorf("it shows %q", local.Get("members").Value)
 	}
 }

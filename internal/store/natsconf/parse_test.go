@@ -109,7 +109,8 @@ func TestConfigErrorsHaveFileAndLine(t *testing.T) {
 			}
 			faulty := strings.Replace(shipped, c.old, c.new, 1)
 			for _, moved := range []string{"$OPERATOR_KEY", "$SYSTEM_KEY", "$MARKS_KEY", "$LIMITED_KEY"} { // a key must not appear twice
-				if at := strings.LastIndex(faulty, "nkey: "+moved); strings.Count(faulty, "nkey: "+moved) == 2 {
+				at := strings.LastIndex(faulty, "nkey: "+moved)
+				if strings.Count(faulty, "nkey: "+moved) == 2 {
 					faulty = faulty[:at] + "nkey: " + randomUserKey(t) + faulty[at+len("nkey: "+moved):]
 				}
 			}

@@ -51,7 +51,8 @@ func (u *upgrader) fromEEF58AF() {
 		rewriteSubjects(user.Get("permissions", "publish"), asOperator)
 	}
 	for _, p := range Components() {
-		if _, user := findUser(u.root, p.Variable()); p != ComponentCallout {
+		_, user := findUser(u.root, p.Variable())
+		if p != ComponentCallout {
 			delete(user.Get("permissions").Block(), "allow_responses") // it would let the requester choose the reply subject
 		}
 	}

@@ -95,7 +95,8 @@ func (g *Guard) Inspect() error {
 	m, suspicion, err := readMarker(g.path(markerFile))
 	if m != nil {
 		g.handledLossAt = m.Handled
-		if g.lastSeen, err = readWatermark(g.path(watermarkFile)); suspicion == "" && !m.SyncAlways && g.lastSeen == (position{}) {
+		g.lastSeen, err = readWatermark(g.path(watermarkFile))
+		if suspicion == "" && !m.SyncAlways && g.lastSeen == (position{}) {
 			suspicion = "unsynced files are missing"
 		}
 	} else {

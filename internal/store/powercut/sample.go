@@ -38,7 +38,8 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-tick.C:
 			writing, samples = g.writing, 0
 		case <-writing:
-			if samples++; samples == samplesPerTick {
+			samples++
+			if samples == samplesPerTick {
 				writing = nil
 			}
 			pause.For(ctx.Done(), storeDelay)

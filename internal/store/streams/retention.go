@@ -61,7 +61,8 @@ func (p *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 		if err != nil {
 			return err
 		}
-		if config.Replicas = replicas; current != nil {
+		config.Replicas = replicas
+		if current != nil {
 			config.Metadata = current.Config.Metadata
 		}
 		_, err = js.CreateOrUpdateStream(ctx, config)

@@ -51,7 +51,8 @@ func RunReader(t *testing.T, open func(t *testing.T) (Reader, Content)) {
 		_, err = r.Categories(t.Context(), "nope")
 		wantErr(t, err, directory.ErrNotFound)
 		ids, err := r.OfUser(t.Context(), "alice", 10)
-		if slices.Sort(ids); err != nil || !slices.Equal(ids, []status.ConversationID{"c1", "c2"}) {
+		slices.Sort(ids)
+		if err != nil || !slices.Equal(ids, []status.ConversationID{"c1", "c2"}) {
 			t.Errorf("alice has %v, %v", ids, err)
 		}
 		if ids, err := r.OfUser(t.Context(), "alice", 1); err != nil || len(ids) != 1 {

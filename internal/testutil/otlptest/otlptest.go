@@ -66,7 +66,8 @@ func StartTLS(t testing.TB, config *tls.Config) *Collector {
 	})
 	web := httptest.NewUnstartedServer(mux)
 	scheme, security := "http://", insecure.NewCredentials()
-	if web.TLS = config; config == nil {
+	web.TLS = config
+	if config == nil {
 		web.Start()
 	} else {
 		web.StartTLS()

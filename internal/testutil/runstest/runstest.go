@@ -60,7 +60,8 @@ func RunInRealTime(t *testing.T, timeout time.Duration, serverFor func(*testing.
 	for name, steps := range load(t) {
 		run := func() { t.Run(name, func(t *testing.T) { runCase(t, serverFor(t), name, steps) }) }
 		if slices.ContainsFunc(steps, func(step map[string]any) bool { return step["op"] == "time_out" }) {
-			if steps[0]["timeout"] = timeout.String(); steps[0]["queue_timeout"] != nil {
+			steps[0]["timeout"] = timeout.String()
+			if steps[0]["queue_timeout"] != nil {
 				steps[0]["queue_timeout"] = timeout.String()
 			}
 			running.Go(run)

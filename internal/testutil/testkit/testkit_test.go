@@ -21,10 +21,12 @@ func (r *recorder) Fatalf(format string, args ...any) { r.failure = fmt.Sprintf(
 
 func TestMustFailsOnlyOnError(t *testing.T) {
 	r := &recorder{TB: t}
-	if testkit.Must(r, nil); r.failure != "" {
+	testkit.Must(r, nil)
+	if r.failure != "" {
 		t.Errorf("failed without an error: %s", r.failure)
 	}
-	if testkit.Must(r, errors.New("disk full")); r.failure != "disk full" {
+	testkit.Must(r, errors.New("disk full"))
+	if r.failure != "disk full" {
 		t.Errorf("failure = %q", r.failure)
 	}
 }

@@ -66,7 +66,8 @@ func (s *Session) AddPendingRequests(c status.ConversationID, n int) {
 	if s.pendingRequests == nil {
 		s.pendingRequests = map[status.ConversationID]int{}
 	}
-	if s.pendingRequests[c] += n; s.pendingRequests[c] <= 0 {
+	s.pendingRequests[c] += n
+	if s.pendingRequests[c] <= 0 {
 		delete(s.pendingRequests, c)
 	}
 	s.touchLocked(c)

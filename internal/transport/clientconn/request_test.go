@@ -44,7 +44,8 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 		t.Errorf("third request: %+v", refused)
 	}
 	used := map[status.ConversationID]struct{}{}
-	if s.AddActiveConversations(used); len(used) != 1 {
+	s.AddActiveConversations(used)
+	if len(used) != 1 {
 		t.Errorf("conversations in use with a pending request: %v", used)
 	}
 	m := <-requests
@@ -61,12 +62,14 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 	testkit.Must(t, (<-requests).Respond([]byte("again")))
 	got.next(t)
 	clear(used)
-	if s.AddActiveConversations(used); len(used) != 0 {
+	s.AddActiveConversations(used)
+	if len(used) != 0 {
 		t.Errorf("conversations in use without pending requests: %v", used)
 	}
 	s.mustSubscribe("status.c1.*", "1")
 	s.mustSubscribe("_INBOX.x", "2")
-	if s.AddActiveConversations(used); len(used) != 1 {
+	s.AddActiveConversations(used)
+	if len(used) != 1 {
 		t.Errorf("it uses %v", used)
 	}
 }

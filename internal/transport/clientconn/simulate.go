@@ -44,12 +44,14 @@ func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.G
 		return next, r
 	}
 	if q.Action == session.Publish {
-		if o.Refused = access.Publish(grant, q.Subject, extend); !o.Refused.IsRefused() && access.IsRequest(q.Subject) && s != nil {
+		o.Refused = access.Publish(grant, q.Subject, extend)
+		if !o.Refused.IsRefused() && access.IsRequest(q.Subject) && s != nil {
 			o.Refused = s.CheckRequestLimit()
 		}
 		return o, previewErr
 	}
-	if o.Refused = access.Subscribe(grant, q.Subject, q.Queue, extend); !o.Refused.IsRefused() {
+	o.Refused = access.Subscribe(grant, q.Subject, q.Queue, extend)
+	if !o.Refused.IsRefused() {
 		o.Refused = counted()
 	}
 	return o, previewErr

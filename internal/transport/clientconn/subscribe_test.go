@@ -69,7 +69,8 @@ func TestSubscribeJoinsConversation(t *testing.T) {
 		t.Error("requested a decision although the directory denied access")
 	}
 	s.mustSubscribe("status.c1.engine", "1")
-	if s.mustSubscribe("status.c1.tool", "2"); r.decisionCount() != before+1 || !s.Grant().Covers("c1") {
+	s.mustSubscribe("status.c1.tool", "2")
+	if r.decisionCount() != before+1 || !s.Grant().Covers("c1") {
 		t.Errorf("%d decisions for two SUBs in one conversation", r.decisionCount()-before)
 	}
 }

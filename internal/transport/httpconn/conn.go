@@ -47,7 +47,8 @@ func (c *Conn) IsCountedFor(network netip.Prefix) bool {
 	c.counter.mu.Lock()
 	var idle *Conn
 	if c.spare && c.network == network {
-		if idle, _ = c.countLocked(); c.counted {
+		idle, _ = c.countLocked()
+		if c.counted {
 			c.releaseSpareLocked()
 		}
 	}

@@ -22,7 +22,8 @@ type tokenReply struct {
 func (s *Socket) handleTokenRefresh(reply, token string) {
 	g, err := s.RefreshToken(token)
 	if err != nil {
-		if body := s.tokenError(err); reply != "" {
+		body := s.tokenError(err)
+		if reply != "" {
 			s.sendReply(reply, body)
 		}
 		return

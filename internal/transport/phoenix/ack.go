@@ -101,7 +101,8 @@ func (r *resumption) refresh() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.acks.awaiting {
-		if r.markPendingLocked(); !r.socket.Outbox().HasUnacked() {
+		r.markPendingLocked()
+		if !r.socket.Outbox().HasUnacked() {
 			r.confirmLocked()
 		}
 	}

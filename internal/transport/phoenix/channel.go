@@ -161,7 +161,8 @@ func (ch *channel) keepOnlyLocked(keep func(status.Category) bool) {
 			kept = append(kept, c)
 		}
 	}
-	if ch.categories = kept; len(kept) == 0 {
+	ch.categories = kept
+	if len(kept) == 0 {
 		ch.stopFeedLocked()
 	} else {
 		ch.feed.set(kept)

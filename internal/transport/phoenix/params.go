@@ -45,7 +45,8 @@ func parseJoinParams(payload []byte) (joinParams, *failure) {
 	if p.filter, err = fanout.ParseFilter(minPriority, conflateMillis); err != nil {
 		return joinParams{}, invalidPayload("%v", err)
 	}
-	if p.from.After, p.from.Resumed = cursor.Parse(id); id != "" && !p.from.Resumed {
+	p.from.After, p.from.Resumed = cursor.Parse(id)
+	if id != "" && !p.from.Resumed {
 		return joinParams{}, invalidPayload("last_event_id %s is not an event id: use the event_id of a status_update", status.Quote(id))
 	}
 	var failed *failure

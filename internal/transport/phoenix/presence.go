@@ -132,7 +132,8 @@ func (all *rosterSet) acquire(ctx context.Context, c status.ConversationID) (*ro
 // release undoes acquire and, if it was called, watch.
 func (r *roster) release(ch *channel) {
 	r.mu.Lock()
-	if delete(r.watchers, ch); len(r.watchers) == 0 && r.recheck != nil {
+	delete(r.watchers, ch)
+	if len(r.watchers) == 0 && r.recheck != nil {
 		r.recheck.Stop()
 	}
 	r.mu.Unlock()

@@ -63,7 +63,8 @@ func (r *resumption) observe(messageRef ref) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.lastRef = max(r.lastRef, n); r.firstRef == 0 {
+	r.lastRef = max(r.lastRef, n)
+	if r.firstRef == 0 {
 		r.firstRef = n
 	}
 }
@@ -209,7 +210,8 @@ func (r *resumption) end() {
 }
 
 func (r *resumption) saveLocked(urgent bool) {
-	if channels := r.snapshotLocked(); r.saved != nil && r.lastRef > 0 {
+	channels := r.snapshotLocked()
+	if r.saved != nil && r.lastRef > 0 {
 		r.saved.Save(r.lastRef, channels, urgent)
 	}
 }

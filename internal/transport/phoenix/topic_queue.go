@@ -64,7 +64,8 @@ func (q *topicQueue) next(done string) (frame, bool) {
 		return frame{}, false
 	}
 	f := q.waiting[i]
-	if q.waiting = slices.Delete(q.waiting, i, i+1); len(q.waiting) == 0 {
+	q.waiting = slices.Delete(q.waiting, i, i+1)
+	if len(q.waiting) == 0 {
 		q.waiting = nil
 	}
 	q.running, q.bytes = append(q.running, f.topic), q.bytes-f.size()

@@ -223,7 +223,8 @@ func (*singleListener) Addr() net.Addr { return &net.TCPAddr{} }
 func (*singleListener) Close() error   { return nil }
 
 func (l *singleListener) Accept() (conn net.Conn, _ error) {
-	if conn, l.conn = l.conn, nil; conn == nil {
+	conn, l.conn = l.conn, nil
+	if conn == nil {
 		return nil, net.ErrClosed
 	}
 	return conn, nil
@@ -265,7 +266,8 @@ func FuzzSplitArray(f *testing.F) {
 		body := "[" + rest
 		var got, want []json.RawMessage
 		_, refusal := splitArray(bufio.NewReader(strings.NewReader(body)), func(element []byte, _ int) *status.Error {
-			if got = append(got, element); !json.Valid(element) {
+			got = append(got, element)
+			if !json.Valid(element) {
 				return status.ErrNotJSON
 			}
 			return nil

@@ -184,7 +184,8 @@ type limitedReader struct {
 
 func (r *limitedReader) Read(p []byte) (int, error) {
 	n, err := r.source.Read(p)
-	if r.remaining -= n; r.remaining < 0 {
+	r.remaining -= n
+	if r.remaining < 0 {
 		return 0, errBodyTooLarge
 	}
 	return n, err

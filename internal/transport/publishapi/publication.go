@@ -159,7 +159,8 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 			return refusal
 		}
 	}
-	if p.setRunHeaders(m); p.lookupErr != nil {
+	p.setRunHeaders(m)
+	if p.lookupErr != nil {
 		return p.lookupErr
 	}
 	p.statusesRead++

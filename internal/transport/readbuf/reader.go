@@ -88,7 +88,8 @@ func (r *Reader) Peek(n int) ([]byte, error) {
 			empty = 0
 			continue
 		}
-		if empty++; empty == maxEmptyReads {
+		empty++
+		if empty == maxEmptyReads {
 			return r.unread, io.ErrNoProgress
 		}
 	}

@@ -54,7 +54,8 @@ func Read(r *httpapi.Request, op runop.Operation) (Request, error) {
 	}
 	req := Request{Conversation: c, op: op.Name, run: r.PathValue("run"), longPoll: fields["wait"] != nil}
 	if cursor, ok := strictjson.Text(fields["cursor"]); ok && op.Name == runop.Get {
-		if req.paged = cursor != ""; cursor == firstPage {
+		req.paged = cursor != ""
+		if cursor == firstPage {
 			delete(fields, "cursor")
 		}
 	}

@@ -208,10 +208,12 @@ func TestOnceUnackedReportsNextDelivery(t *testing.T) {
 			b.OnceUnacked(func() { calls++ })
 			set()
 			b.TakeUnacked()
-			if set(); calls != 1 {
+			set()
+			if calls != 1 {
 				t.Errorf("%s: %d calls", name, calls)
 			}
-			if b.OnceUnacked(func() { calls++ }); calls != 2 {
+			b.OnceUnacked(func() { calls++ })
+			if calls != 2 {
 				t.Errorf("%s: no call although the flag is set", name)
 			}
 			b.TakeUnacked()

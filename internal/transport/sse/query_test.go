@@ -63,7 +63,8 @@ func FuzzEventsQuery(f *testing.F) {
 		if position, ok := sse.ResumePosition("c1", given); resumed && (!ok || position.After > n || len(position.Seen) > strings.Count(positions, ".")) {
 			t.Fatalf("%q and %q begin at %+v", query, id, position)
 		}
-		if again, ok := sse.ResumePosition("c1", after); resumed && after != given {
+		if resumed && after != given {
+			again, ok := sse.ResumePosition("c1", after)
 			if position, _ := sse.ResumePosition("c1", given); !ok || !reflect.DeepEqual(again, position) {
 				t.Fatalf("%q becomes %s, which is a different position", given, after)
 			}

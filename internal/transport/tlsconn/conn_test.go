@@ -166,7 +166,8 @@ func TestPendingKeyUpdateRepliesAreLimited(t *testing.T) {
 		if err != nil {
 			break
 		}
-		if written += n; written > 1<<20 {
+		written += n
+		if written > 1<<20 {
 			t.Fatal("pending data is not limited")
 		}
 	}

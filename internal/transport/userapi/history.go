@@ -85,7 +85,8 @@ func parseHistoryQuery(raw string) (historyQuery, error) {
 	h.Last, errs[3] = q.Int("last")
 	h.MaxAgeMillis, errs[4] = q.Int("max_age_ms")
 	deltas, err := q.Bool("deltas", true)
-	if errs[5] = err; !deltas {
+	errs[5] = err
+	if !deltas {
 		h.Deltas = &deltas // only then, because an older node's edge rejects the field
 	}
 	return h, cmp.Or(errs[:]...)
@@ -100,7 +101,8 @@ func (q *historyQuery) authorize(s *Session, c status.ConversationID, subject st
 	grant := s.Grant()
 	notGranted := clienterr.Refusal{Metric: metrics.RefusalPermission}.WithDefaultReason()
 	if len(q.Categories) == 0 && !grant.CanSubscribe(status.ConversationSubjects(c), "") {
-		if q.Categories = s.GrantedCategories(c); len(q.Categories) == 0 {
+		q.Categories = s.GrantedCategories(c)
+		if len(q.Categories) == 0 {
 			return notGranted
 		}
 	}

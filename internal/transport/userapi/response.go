@@ -66,7 +66,8 @@ func (w *response) Write(p []byte) (int, error) {
 	if w.closed.Load() {
 		return 0, net.ErrClosed
 	}
-	if h := w.request.Writer.Header(); !w.started {
+	h := w.request.Writer.Header()
+	if !w.started {
 		w.started = true
 		httpapi.SetStreamHeaders(h, w.contentType)
 		if w.hasLength() {

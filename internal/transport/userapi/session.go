@@ -107,7 +107,8 @@ func (s *Session) send(content []byte) bool {
 	for chunk := range slices.Chunk(content, chunkBytes) {
 		s.Outbox().Put(chunk)
 		s.begin()
-		if s.Outbox().WaitDrained(s.Context()); s.Context().Err() != nil {
+		s.Outbox().WaitDrained(s.Context())
+		if s.Context().Err() != nil {
 			return false
 		}
 	}

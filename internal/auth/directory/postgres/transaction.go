@@ -71,7 +71,8 @@ func (s *Source) runOnce(ctx context.Context, statements []statement) (read bool
 		}
 		_, err = rows.Close()
 	}
-	if closeErr := pipeline.Close(); err == nil {
+	closeErr := pipeline.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if !conn.IsClosed() && conn.TxStatus() != 'I' { // an error skips the rest of the pipeline

@@ -70,7 +70,8 @@ func ParseConversations(data []byte, limit int) ([]status.ConversationID, error)
 	}
 	var ids []status.ConversationID
 	for _, raw := range strictjson.Entries(list) {
-		if limit--; limit < 0 {
+		limit--
+		if limit < 0 {
 			break
 		}
 		name, err := readID(raw)

@@ -77,7 +77,8 @@ func (t *Topic) sendInBatches(ms []*Message) {
 func batchLen(n int, bytes func(i int) int) int {
 	size := bytes(0)
 	for i := 1; i < min(n, MaxBatch); i++ {
-		if size += bytes(i); size > maxBatchBytes {
+		size += bytes(i)
+		if size > maxBatchBytes {
 			return i
 		}
 	}

@@ -140,7 +140,8 @@ func (t *Topic) fillGap(g *recovery.Gap) error {
 			err = recovery.ErrReplicaBehind
 		}
 		replay = nil
-		if failures++; failures == 1 {
+		failures++
+		if failures == 1 {
 			failingSince = time.Now()
 		}
 		if shared.ShouldGiveUp(failingSince, failures) {

@@ -39,7 +39,8 @@ func (c *catchUp) run() {
 			continue
 		}
 		replay = nil
-		if failures++; failures == 1 {
+		failures++
+		if failures == 1 {
 			failingSince = time.Now()
 		}
 		switch {
