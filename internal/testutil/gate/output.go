@@ -9,12 +9,14 @@ import (
 
 const modulePrefix = "github.com/statuswire/statuswire/"
 
-// Lines of `go test`, and of `node --test` with the spec or TAP reporter.
+// Lines of `go test`, of `node --test` with the spec or TAP reporter, and of pytest.
 var (
 	goTestFailed    = regexp.MustCompile(`^\s*--- FAIL: (\S+)`)
 	goTestTimedOut  = regexp.MustCompile(`^\t\t((?:Test|Fuzz)\S*) \([0-9hms.]+\)$`)
 	goPackageFailed = regexp.MustCompile(`^FAIL\t(\S+)( \[.*\])?`)
 	nodeTestFailed  = regexp.MustCompile(`^\s*(?:✖ (.+) \([0-9.]+ms\)|not ok \d+ - (.+))$`)
+	pytestFailed    = regexp.MustCompile(`^(?:FAILED|ERROR) (\S+::\S+)`)
+	pytestError     = regexp.MustCompile(`^E {3,}(.+)`)
 	nonFailureLine  = regexp.MustCompile(`^(ok  \t|\?   \t|=== |\s*(--- PASS|✔ ))`)
 )
 
@@ -34,6 +36,8 @@ func failedTests(output string) []string {
 			add(m[1] + " (timed out)")
 		} else if m := nodeTestFailed.FindStringSubmatch(line); m != nil {
 			add(m[1] + m[2])
+		} else if m := pytestFailed.FindStringSubmatch(line); m != nil {
+			add(m[1])
 		} else if m := goPackageFailed.FindStringSubmatch(line); m != nil {
 			pkg := strings.TrimPrefix(m[1], modulePrefix)
 			if len(pending) == 0 {
@@ -46,6 +50,22 @@ func failedTests(output string) []string {
 		}
 	}
 	return append(all, pending...)
+}
+
+// firstReason returns the line that explains the first failed test, or "".
+func firstReason(output string) string {
+	afterFailure := false
+	for line := range strings.SplitSeq(output, "\n") {
+		switch m := pytestError.FindStringSubmatch(line); {
+		case m != nil:
+			return m[1]
+		case goTestFailed.MatchString(line), nodeTestFailed.MatchString(line):
+			afterFailure = true
+		case afterFailure:
+			return strings.TrimSpace(line)
+		}
+	}
+	return ""
 }
 
 // excerptLines is the number of lines that an excerpt keeps at the start of the output, after

@@ -29,6 +29,7 @@ type stage struct {
 	result       string
 	elapsed, cpu time.Duration
 	failedTests  []string
+	reason       string // of the first failed test
 }
 
 // runStages runs every target, whatever the results of the others. The word "then" waits for
@@ -45,7 +46,8 @@ func runStages(ctx context.Context, args []string, out io.Writer) error {
 	}
 	phases := [][]*stage{nil}
 	for _, arg := range flags.Args() {
-		if last := len(phases) - 1; arg == "then" {
+		last := len(phases) - 1
+		if arg == "then" {
 			phases = append(phases, nil)
 		} else {
 			phases[last] = append(phases[last], &stage{target: arg, result: notRun})
@@ -88,7 +90,7 @@ func (s *stage) run(ctx context.Context, logPath string) string {
 		return ""
 	}
 	output, readErr := os.ReadFile(logPath)
-	s.failedTests = failedTests(string(output))
+	s.failedTests, s.reason = failedTests(string(output)), firstReason(string(output))
 	if ctx.Err() != nil {
 		s.result = interrupted
 		return ""
@@ -96,7 +98,8 @@ func (s *stage) run(ctx context.Context, logPath string) string {
 	return fmt.Sprintf("%s%v; the full output is in %s\n", excerpt(string(output)), errors.Join(err, readErr), logPath)
 }
 
-// summarize prints the table, and returns an error unless every stage passed.
+// summarize prints the table, and returns an error unless every stage passed. It repeats the reasons,
+// because CI may keep only the end of the output.
 func summarize(out io.Writer, stages []*stage, elapsed time.Duration) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nstage\tresult\ttime\tCPU\tfailed tests")
@@ -111,7 +114,13 @@ func summarize(out io.Writer, stages []*stage, elapsed time.Duration) error {
 		}
 	}
 	fmt.Fprintf(table, "total\t%s\t%s\t%s\t\n", result, minutes(elapsed), minutes(cpu))
-	return errors.Join(err, table.Flush())
+	err = errors.Join(err, table.Flush())
+	for _, s := range stages {
+		if s.reason != "" {
+			fmt.Fprintf(out, "%s: %.300s\n", s.target, s.reason)
+		}
+	}
+	return err
 }
 
 func minutes(d time.Duration) string {

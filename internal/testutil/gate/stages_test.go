@@ -20,7 +20,7 @@ func TestStagesContinueAfterFailure(t *testing.T) {
 	if err == nil || strings.Contains(out, "chatter") {
 		t.Errorf("error %v, output:\n%s", err, out)
 	}
-	expectLines(t, out, "the reason", `^unit +FAILED .* example.com/m/a: TestA/sub$`, `^ +example.com/m/broken \[build failed\]$`, `^later +passed +\d+:\d\d`, `^total +FAILED`)
+	expectLines(t, out, `^unit: a_test.go:1: the reason$`, `^unit +FAILED .* example.com/m/a: TestA/sub$`, `^ +example.com/m/broken \[build failed\]$`, `^later +passed +\d+:\d\d`, `^total +FAILED`)
 	log, err := os.ReadFile("bin/logs/later.log")
 	testkit.Must(t, err)
 	expectLines(t, string(log), "chatter")
@@ -53,9 +53,23 @@ func TestFailedTestsAreFoundInOutput(t *testing.T) {
 		"panic: test timed out after 10m0s\n\trunning tests:\n\t\tTestA (9m5s)\n" + end: {"app: TestA (timed out)"},
 		"--- FAIL: TestA (0s)\n--- FAIL: TestAB (0s)\n" + end:                           {"app: TestA", "app: TestAB"},
 		"✖ resumes (1.5ms)\n✖ failing tests:\n✖ resumes (1.5ms)\n":                      {"resumes"},
+		"FAILED tests/a.py::test_b - assert 0\n":                                        {"tests/a.py::test_b"},
 		"ok 1 - joins\n    not ok 2 - resumes\n":                                        {"resumes"},
 	} {
 		if got := failedTests(output); !slices.Equal(got, want) {
+			t.Errorf("%q: got %q, want %q", output, got, want)
+		}
+	}
+}
+
+func TestReasonOfFirstFailureIsFound(t *testing.T) {
+	for output, want := range map[string]string{
+		"ok  \tapp\t1s\n": "",
+		"log\n--- FAIL: TestA (0s)\n    --- FAIL: TestA/b (0s)\n        a_test.go:3: got 1\n--- FAIL: TestB (0s)\n later\n": "a_test.go:3: got 1",
+		"  ✖ resumes (1.5ms)\n    Error: lost\n        at f\n":                                                              "Error: lost",
+		">       assert held\nE       AssertionError: never\n":                                                              "AssertionError: never",
+	} {
+		if got := firstReason(output); got != want {
 			t.Errorf("%q: got %q, want %q", output, got, want)
 		}
 	}
