@@ -2,12 +2,13 @@
 
 import json
 import os
+import random
 import signal
 import socket
 import subprocess
 import sys
 import time
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 import httpx
@@ -37,9 +38,26 @@ def running(*command, **options):
             os.killpg(process.pid, signal.SIGKILL)
 
 
+def _ports():
+    """Ports that stay free while a server restarts: the blocks of internal/testutil/addresstest, which says why."""
+    blocks = range(10_100, 32_000, 100)
+    with ExitStack() as reserved:
+        for first in random.sample(blocks, len(blocks)):
+            try:
+                reserved.enter_context(socket.create_server(("127.0.0.1", first)))
+            except OSError:
+                continue
+            for port in range(first + 1, first + blocks.step):
+                with suppress(OSError):
+                    socket.create_server(("127.0.0.1", port)).close()
+                    yield port
+
+
+_free = _ports()
+
+
 def free_ports(count):
-    with ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+    return [next(_free) for _ in range(count)]
 
 
 def run_browser(script, *args, do):
@@ -56,7 +74,7 @@ class Server:
     def __init__(self, directory, config=""):
         self.directory = Path(directory)
         self.data = self.directory / "data"
-        self.url = "http://127.0.0.1:0"
+        self.url = f"http://127.0.0.1:{free_ports(1)[0]}"
         self.config = self.directory / "statuswire.conf"
         self.config.write_text(f'admin_http: "127.0.0.1:0"\nmetrics: "127.0.0.1:0"\n{config}\n')
         self.config.chmod(0o600)

@@ -31,6 +31,9 @@ func (e *Engine) KeyOf(variable string) nkeys.KeyPair { return e.vars.Key(variab
 // ServerOptions returns the parsed server options.
 func (e *Engine) ServerOptions() *server.Options { return e.conf.Server }
 
+// NextServerOptions returns the options that a restart would use.
+func (e *Engine) NextServerOptions() (*server.Options, error) { return e.nextServerOptions() }
+
 // Server returns the current server.
 func (e *Engine) Server() *server.Server { return e.srv }
 

@@ -125,6 +125,19 @@ func TestWriteErrorPersistsUntilRestart(t *testing.T) {
 	}
 }
 
+// The test does not restart the server, because another test could take the port meanwhile.
+func TestRestartAsksForSameRandomPort(t *testing.T) {
+	t.Parallel()
+	opts := enginetest.Options(t)
+	opts.Listen = "127.0.0.1:0"
+	e := enginetest.Start(t, opts)
+	next, err := e.NextServerOptions()
+	testkit.Must(t, err)
+	if got := fmt.Sprintf("nats://%s:%d", next.Host, next.Port); got != e.ClientURL() {
+		t.Errorf("the next server would listen at %s, want %s", got, e.ClientURL())
+	}
+}
+
 // A store that fails to write its index has failed permanently, but nats-server's health check
 // shows that only after the next write. The node must not stay ready until then.
 func TestInspectReportsLoggedWriteError(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 	"testing"
 )
 
-// The Node.js tests reserve blocks from the same range; see test/node/client/port.mjs.
+// The Node.js and Python tests reserve blocks from the same range; see test/node/client/port.mjs
+// and python/tests/server.py.
 const (
 	firstPort = 10_100 // browsers refuse 10080 (the Fetch standard's bad ports)
 	lastPort  = 32_000 // ephemeral ports start at 32768 on Linux, 49152 elsewhere

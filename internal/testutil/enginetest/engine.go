@@ -11,10 +11,12 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Options returns the options for a standalone engine in a temporary directory, on a free port.
+// Options returns the options for a standalone engine in a temporary directory. Its port stays
+// free during a restart.
 func Options(t testing.TB) engine.Options {
 	t.Helper()
 	return OptionsIn(t, t.TempDir())
@@ -27,7 +29,7 @@ func OptionsIn(t testing.TB, dir string) engine.Options {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set}
+	return engine.Options{Listen: addresstest.Free(t), StoreDir: dir, Keys: set}
 }
 
 // Start starts a server that is stopped when the test ends.

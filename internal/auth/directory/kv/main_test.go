@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -26,7 +27,7 @@ func startEngine(t testing.TB) *engine.Engine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := engine.New(engine.Options{Config: withSuperuser(t), Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
+	e, err := engine.New(engine.Options{Config: withSuperuser(t), Listen: addresstest.Free(t), StoreDir: dir, Keys: set})
 	if err != nil {
 		t.Fatal(err)
 	}
