@@ -1,6 +1,7 @@
 package runs_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -25,11 +27,25 @@ func (s *server) storePlain(n int) uint64 {
 	return last
 }
 
-// statusesReadBy counts the messages that the service gets from STATUS during f.
+// statusesReadBy counts the statuses that the service gets from STATUS during f. Each counts once,
+// because a batch that arrives late is requested again.
 func (s *server) statusesReadBy(f func()) uint64 {
-	before := s.client.Stats().InMsgs
+	replies := make(chan *nats.Msg, 1<<16)
+	sub, err := s.client.ChanSubscribe(s.client.Opts.InboxPrefix+".>", replies)
+	testkit.Must(s.t, err)
 	f()
-	return s.client.Stats().InMsgs - before
+	testkit.Must(s.t, sub.Unsubscribe())
+	read := map[string]bool{}
+	for range len(replies) {
+		m := <-replies
+		var fromLeader struct{ Message struct{ Seq json.Number } }
+		if m.Header.Get(nats.JSStream) == engine.StreamStatus {
+			read[m.Header.Get(nats.JSSequence)] = true
+		} else if json.Unmarshal(m.Data, &fromLeader) == nil && fromLeader.Message.Seq != "" {
+			read[fromLeader.Message.Seq.String()] = true
+		}
+	}
+	return uint64(len(read))
 }
 
 func TestRecoverySkipsStatusesAfterQuietRuns(t *testing.T) {
@@ -57,7 +73,7 @@ func TestRecoverySkipsStatusesAfterQuietRuns(t *testing.T) {
 			tt.end(s, s.storePlain(later))
 			for range 2 {
 				if read := s.statusesReadBy(s.restart); read > tt.mostRead {
-					t.Errorf("recovery read %d messages, want at most %d", read, tt.mostRead)
+					t.Errorf("recovery read %d statuses, want at most %d", read, tt.mostRead)
 				}
 			}
 			for id, text := range map[string]string{"waiting": "Do ", "idle": "Do ", "queued": "", "step": ""} {
@@ -99,11 +115,11 @@ func TestRunsWithoutWatermarkAreReplayedOnce(t *testing.T) {
 	s.Crash()
 	last := s.storePlain(later)
 	if read := s.statusesReadBy(s.restart); read < later {
-		t.Errorf("the first recovery read only %d messages", read)
+		t.Errorf("the first recovery read only %d statuses", read)
 	}
 	testkit.Eventually(t, "the watermark is stored", func() bool { return !s.AwaitsWatermark(last) })
 	if read := s.statusesReadBy(s.restart); read > 20 {
-		t.Errorf("the second recovery read %d messages", read)
+		t.Errorf("the second recovery read %d statuses", read)
 	}
 }
 
@@ -119,7 +135,8 @@ func TestWatermarkOfOtherStatusesIsDeleted(t *testing.T) {
 		s.Crash()
 		_, err := s.state.Request(watermarkSubject, fmt.Appendf(nil, format, s.storePlain(1), epoch), testkit.WaitLimit)
 		testkit.Must(t, err)
-		if s.restart(); s.count(watermarkSubject) != 0 || s.get(id).Progress == nil {
+		s.restart()
+		if s.count(watermarkSubject) != 0 || s.get(id).Progress == nil {
 			t.Errorf("recovery trusted %s", format)
 		}
 	}
@@ -142,10 +159,12 @@ func TestWatermarkIsNotRestoredAndGoesWithLastRun(t *testing.T) {
 	b := s.startBackups()
 	s.leaveWaiting("r", "Do ")
 	s.MoveWatermark()
-	if b.restore(b.take(), true); s.count(watermarkSubject) != 0 {
+	b.restore(b.take(), true)
+	if s.count(watermarkSubject) != 0 {
 		t.Error("the watermark was restored")
 	}
-	if s.MoveWatermark(); s.count(watermarkSubject) != 1 {
+	s.MoveWatermark()
+	if s.count(watermarkSubject) != 1 {
 		t.Error("there is no watermark")
 	}
 	testkit.Must(t, s.Delete(t.Context(), s.c))

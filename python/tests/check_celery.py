@@ -77,6 +77,13 @@ class Importer:
     def wait(self, job, condition):
         return until(lambda: condition(run := self.sw.get_run(C, job)) and run)
 
+    def changes(self):
+        """Yields all jobs after each change. On a busy machine, only the time between two changes has a bound."""
+        jobs = None
+        while True:
+            jobs = until(lambda seen=jobs: (now := self.sw.list_runs(C, steps=False, limit=100).runs) != seen and now)
+            yield jobs
+
     def contacts(self, job):
         with closing(sqlite3.connect(self.env["DATABASE"], timeout=MAY_HANG)) as db:
             return db.execute("select name, email, region from contacts where job = ? order by name", (job,)).fetchall()
@@ -140,36 +147,40 @@ def test_the_state_matches_the_database_after_cancels_and_crashes(importer):
         def request(user, action, **form):
             return until(lambda: (code := importer.act(user, job, action, **form)) < 500 and code)
 
-        def cancel():
-            time.sleep(delay)
-            return request("alice", "cancel") == 200
+        if moment in ("answer", "never"):
+            assert request("bob", "answer", value="yes") == 200
+        if moment == "never":
+            return False
+        time.sleep(delay)
+        return request("alice", "cancel") == 200
 
-        if moment == "upload":
-            return cancel()
-        importer.wait(job, lambda run: run.state == "waiting")
-        if moment == "question":
-            return cancel()
-        assert request("bob", "answer", value="yes") == 200
-        return moment == "answer" and cancel()
+    def is_final(run):
+        # A worker that is killed after a cancel leaves its run to time out. A failed run may await its retry.
+        return run.state in ("completed", "cancelled") or (run.ended and run.cancel_requested)
 
     with ThreadPoolExecutor(len(plans)) as users:
-        cancels = {}
+        cancels, unasked = {}, {}
         for point, moment in plans:
-            job = importer.upload(f"{point}.csv")
-            cancels[job] = users.submit(use, job, moment, rng.expovariate(0.5 if moment == "upload" else 10))
-        for share in (0.2, 0.5, 0.8):
-            until(lambda share=share: sum(cancel.done() for cancel in cancels.values()) >= share * len(plans))
-            time.sleep(rng.uniform(0, 0.2))
-            importer.server.kill()
-            importer.server.start()
+            job, delay = importer.upload(f"{point}.csv"), rng.expovariate(0.5 if moment == "upload" else 10)
+            if moment == "upload":
+                cancels[job] = users.submit(use, job, moment, delay)
+            else:
+                unasked[job] = (moment, delay)
+        kills = [share * len(unasked) for share in (0.2, 0.5, 0.8)]
+        for jobs in importer.changes():
+            for run in jobs:
+                if run.state == "waiting" and run.id in unasked:
+                    cancels[run.id] = users.submit(use, run.id, *unasked.pop(run.id))
+            while kills and len(unasked) <= kills[-1]:
+                kills.pop()
+                time.sleep(rng.uniform(0, 0.2))
+                importer.server.kill()
+                importer.server.start()
+            if all(map(is_final, jobs)):
+                break
 
-    # A worker that is killed after a cancel leaves its run to time out. A failed run may await its retry.
-    final = {
-        job: importer.wait(
-            job, lambda run: run.state in ("completed", "cancelled") or (run.ended and run.cancel_requested)
-        )
-        for job in cancels
-    }
+    final = {job: importer.sw.get_run(C, job) for job in cancels}
+    assert len(final) == len(plans)
     until(lambda: not importer.sw.list_runs(C, states=["running", "waiting"]).runs)
     all_rows = [(f"N{n}", f"n{n}@example.org", "ORG") for n in range(6)]
     for job, run in final.items():
