@@ -2,9 +2,10 @@
 
 from collections.abc import Callable, Iterable
 from datetime import datetime
+from typing import TYPE_CHECKING
 
 from . import _conversations, _runs, _starts
-from ._arguments import Duration, Id, Priority
+from ._arguments import Id, Priority
 from ._background import wait_async
 from ._base_client import BaseClient
 from ._chat.ag_ui import ag_ui
@@ -13,10 +14,13 @@ from ._chat.turn import AsyncTurn
 from ._follow import follow
 from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
 from ._opening import Opening, opening
+from ._options import QueueOptions, RunOptions, TurnOptions, settings_of, takes
 from ._run import AsyncRun
 from ._runs import EndState, StateFilter
-from ._starts import Attempt, settings_of
 from ._subscription import AsyncSubscription
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack  # typing has it from Python 3.11
 
 
 class AsyncClient(BaseClient):
@@ -47,154 +51,31 @@ class AsyncClient(BaseClient):
             )
         )
 
-    def run(
-        self,
-        conversation: Id,
-        *,
-        id: Id | None = None,
-        attempt: Attempt | None = None,
-        resume: bool = False,
-        if_exists: bool = False,
-        title: str | None = None,
-        timeout: Duration | None = None,
-        cancelable: bool | None = None,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        exclusive: str | None = None,
-        if_newest: Id | None = None,
-        replace: bool = False,
-        category: str = "engine",
-        parent: Id | None = None,
-        as_step: bool = False,
-        queue_timeout: Duration | None = None,
-        best_effort: bool = False,
-    ) -> Opening[AsyncRun]:
+    @takes(RunOptions)
+    def run(self, conversation: Id, **options: "Unpack[RunOptions]") -> Opening[AsyncRun]:
         """See Client.run."""
-        return opening(
-            lambda: _starts.start(
-                self._core,
-                conversation,
-                id,
-                settings_of(
-                    title=title,
-                    timeout=timeout,
-                    queue_timeout=queue_timeout,
-                    cancelable=cancelable,
-                    controllers=controllers,
-                    metadata=metadata,
-                    exclusive=exclusive,
-                    if_newest=if_newest,
-                    replace=replace,
-                    parent=parent,
-                ),
-                attempt=attempt,
-                resume=resume,
-                if_exists=if_exists,
-                category=category,
-                best_effort=best_effort,
-                as_step=as_step,
-            ),
-            AsyncRun,
-        )
+        return opening(lambda: _starts.start(self._core, conversation, settings_of(RunOptions, options)), AsyncRun)
 
-    async def queue_run(
-        self,
-        conversation: Id,
-        *,
-        id: Id | None = None,
-        title: str | None = None,
-        queue_timeout: Duration | None = None,
-        timeout: Duration | None = None,
-        cancelable: bool | None = None,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        exclusive: str | None = None,
-        if_newest: Id | None = None,
-        replace: bool = False,
-        parent: Id | None = None,
-    ) -> StoredRun:
+    @takes(QueueOptions)
+    async def queue_run(self, conversation: Id, **options: "Unpack[QueueOptions]") -> StoredRun:
         """See Client.queue_run."""
-        return await wait_async(
-            _starts.queue(
-                self._core,
-                conversation,
-                id,
-                settings_of(
-                    title=title,
-                    timeout=timeout,
-                    queue_timeout=queue_timeout,
-                    cancelable=cancelable,
-                    controllers=controllers,
-                    metadata=metadata,
-                    exclusive=exclusive,
-                    if_newest=if_newest,
-                    replace=replace,
-                    parent=parent,
-                ),
-            )
-        )
+        return await wait_async(_starts.queue(self._core, conversation, settings_of(QueueOptions, options)))
 
     def join_run(self, conversation: Id, id: Id, *, attempt: int, category: str = "engine") -> Opening[AsyncRun]:
         """See Client.join_run."""
         return opening(lambda: _starts.join(self._core, conversation, id, attempt, category), AsyncRun)
 
+    @takes(TurnOptions)
     def chat(
-        self,
-        conversation: Id,
-        request: object,
-        *,
-        attempt: Attempt | None = None,
-        title: str | None = None,
-        timeout: Duration = 30,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        category: str = "engine",
-        hide_errors: bool = False,
+        self, conversation: Id, request: object, *, hide_errors: bool = False, **options: "Unpack[TurnOptions]"
     ) -> Opening[AsyncTurn]:
         """See Client.chat."""
-        return opening(
-            lambda: chat(
-                self._core,
-                conversation,
-                request,
-                attempt=attempt,
-                title=title,
-                timeout=timeout,
-                controllers=controllers,
-                metadata=metadata,
-                category=category,
-                hide_errors=hide_errors,
-            ),
-            AsyncTurn,
-        )
+        return opening(lambda: chat(self._core, conversation, request, options, hide_errors), AsyncTurn)
 
-    def ag_ui(
-        self,
-        conversation: Id,
-        request: object,
-        *,
-        attempt: Attempt | None = None,
-        title: str | None = None,
-        timeout: Duration = 30,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        category: str = "engine",
-    ) -> Opening[AsyncTurn]:
+    @takes(TurnOptions)
+    def ag_ui(self, conversation: Id, request: object, **options: "Unpack[TurnOptions]") -> Opening[AsyncTurn]:
         """See Client.ag_ui."""
-        return opening(
-            lambda: ag_ui(
-                self._core,
-                conversation,
-                request,
-                attempt=attempt,
-                title=title,
-                timeout=timeout,
-                controllers=controllers,
-                metadata=metadata,
-                category=category,
-            ),
-            AsyncTurn,
-        )
+        return opening(lambda: ag_ui(self._core, conversation, request, options), AsyncTurn)
 
     def follow(
         self,

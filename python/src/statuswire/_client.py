@@ -2,9 +2,10 @@
 
 from collections.abc import Callable, Iterable
 from datetime import datetime
+from typing import TYPE_CHECKING
 
 from . import _conversations, _runs, _starts
-from ._arguments import Duration, Id, Priority
+from ._arguments import Id, Priority
 from ._background import can_wait, wait
 from ._base_client import BaseClient
 from ._chat.ag_ui import ag_ui
@@ -13,10 +14,13 @@ from ._chat.turn import Turn
 from ._follow import follow
 from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
 from ._opening import opened
+from ._options import QueueOptions, RunOptions, TurnOptions, settings_of, takes
 from ._run import Run
 from ._runs import EndState, StateFilter
-from ._starts import Attempt, settings_of
 from ._subscription import Subscription
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack  # typing has it from Python 3.11
 
 
 class Client(BaseClient):
@@ -47,28 +51,8 @@ class Client(BaseClient):
             )
         )
 
-    def run(
-        self,
-        conversation: Id,
-        *,
-        id: Id | None = None,
-        attempt: Attempt | None = None,
-        resume: bool = False,
-        if_exists: bool = False,
-        title: str | None = None,
-        timeout: Duration | None = None,
-        cancelable: bool | None = None,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        exclusive: str | None = None,
-        if_newest: Id | None = None,
-        replace: bool = False,
-        category: str = "engine",
-        parent: Id | None = None,
-        as_step: bool = False,
-        queue_timeout: Duration | None = None,
-        best_effort: bool = False,
-    ) -> Run:
+    @takes(RunOptions)
+    def run(self, conversation: Id, **options: "Unpack[RunOptions]") -> Run:
         """Starts a run, or takes a queued one. Raises RunDoneError if a run with this id is completed or cancelled.
 
         Args:
@@ -93,71 +77,16 @@ class Client(BaseClient):
                 stored is cut, with a notice. A cancel still raises, and so do `ask` and `point_of_no_return`
                 if the server cannot decide.
         """
-        call = _starts.start(
-            self._core,
-            conversation,
-            id,
-            settings_of(
-                title=title,
-                timeout=timeout,
-                queue_timeout=queue_timeout,
-                cancelable=cancelable,
-                controllers=controllers,
-                metadata=metadata,
-                exclusive=exclusive,
-                if_newest=if_newest,
-                replace=replace,
-                parent=parent,
-            ),
-            attempt=attempt,
-            resume=resume,
-            if_exists=if_exists,
-            category=category,
-            best_effort=best_effort,
-            as_step=as_step,
-        )
-        return opened(call, Run)
+        return opened(_starts.start(self._core, conversation, settings_of(RunOptions, options)), Run)
 
-    def queue_run(
-        self,
-        conversation: Id,
-        *,
-        id: Id | None = None,
-        title: str | None = None,
-        queue_timeout: Duration | None = None,
-        timeout: Duration | None = None,
-        cancelable: bool | None = None,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        exclusive: str | None = None,
-        if_newest: Id | None = None,
-        replace: bool = False,
-        parent: Id | None = None,
-    ) -> StoredRun:
+    @takes(QueueOptions)
+    def queue_run(self, conversation: Id, **options: "Unpack[QueueOptions]") -> StoredRun:
         """Shows a job as queued until a worker takes it with `run`. An existing run is returned unchanged.
 
         A cancel ends it at once. It times out after `queue_timeout`, by default a day. The other options are
         those of `run`.
         """
-        return wait(
-            _starts.queue(
-                self._core,
-                conversation,
-                id,
-                settings_of(
-                    title=title,
-                    timeout=timeout,
-                    queue_timeout=queue_timeout,
-                    cancelable=cancelable,
-                    controllers=controllers,
-                    metadata=metadata,
-                    exclusive=exclusive,
-                    if_newest=if_newest,
-                    replace=replace,
-                    parent=parent,
-                ),
-            )
-        )
+        return wait(_starts.queue(self._core, conversation, settings_of(QueueOptions, options)))
 
     def join_run(self, conversation: Id, id: Id, *, attempt: int, category: str = "engine") -> Run:
         """Lets a helper, such as a pool's child process, write to the attempt that another worker holds.
@@ -167,18 +96,9 @@ class Client(BaseClient):
         call = _starts.join(self._core, conversation, id, attempt, category)
         return opened(call, Run)
 
+    @takes(TurnOptions)
     def chat(
-        self,
-        conversation: Id,
-        request: object,
-        *,
-        attempt: Attempt | None = None,
-        title: str | None = None,
-        timeout: Duration = 30,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        category: str = "engine",
-        hide_errors: bool = False,
+        self, conversation: Id, request: object, *, hide_errors: bool = False, **options: "Unpack[TurnOptions]"
     ) -> Turn:
         """Starts the next turn of an AI SDK chat, and stores the user's message.
 
@@ -186,49 +106,16 @@ class Client(BaseClient):
         Raises TurnRefusedError if another turn came first, and RunDoneError if the request is a repeat.
         With `hide_errors`, the text of an `error` chunk is logged, and members do not see it.
         """
-        call = chat(
-            self._core,
-            conversation,
-            request,
-            attempt=attempt,
-            title=title,
-            timeout=timeout,
-            controllers=controllers,
-            metadata=metadata,
-            category=category,
-            hide_errors=hide_errors,
-        )
-        return opened(call, Turn)
+        return opened(chat(self._core, conversation, request, options, hide_errors), Turn)
 
-    def ag_ui(
-        self,
-        conversation: Id,
-        request: object,
-        *,
-        attempt: Attempt | None = None,
-        title: str | None = None,
-        timeout: Duration = 30,
-        controllers: Iterable[Id] | None = None,
-        metadata: object = None,
-        category: str = "engine",
-    ) -> Turn:
+    @takes(TurnOptions)
+    def ag_ui(self, conversation: Id, request: object, **options: "Unpack[TurnOptions]") -> Turn:
         """Like `chat`, for an AG-UI agent. The turn fails unless its events reach RUN_FINISHED.
 
         `request` is the page's body, with `input`, `runId` and `after`, or a RunAgentInput alone. Every member
         of the conversation sees its state and its messages, except prompts.
         """
-        call = ag_ui(
-            self._core,
-            conversation,
-            request,
-            attempt=attempt,
-            title=title,
-            timeout=timeout,
-            controllers=controllers,
-            metadata=metadata,
-            category=category,
-        )
-        return opened(call, Turn)
+        return opened(ag_ui(self._core, conversation, request, options), Turn)
 
     def follow(
         self,

@@ -1,21 +1,25 @@
 """The application's side of a run."""
 
-from collections.abc import AsyncIterable, Awaitable, Iterable
+from collections.abc import AsyncIterable, Awaitable, Callable, Iterable
 from functools import partial
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._arguments import Duration, Id, seconds_of
 from ._background import Call
 from ._best_effort import BestEffortWorker
-from ._json import Object, text_of
+from ._json import text_of
 from ._models import Question, RunState, StoredRun
 from ._opening import Opening, handled
+from ._options import StepOptions, settings_of, takes
 from ._progress import Edges, Tracked
 from ._questions import Questions, question_of
 from ._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
 from ._sightings import watched
-from ._starts import Attempt, settings_of, start
+from ._starts import start
 from ._worker import Worker
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack  # typing has it from Python 3.11
 
 T = TypeVar("T")
 
@@ -53,20 +57,10 @@ class _BaseRun(Scope):
         check = partial(self._check, "track")
         return Tracked(self._core, self._edges, check, iterable, desc, total, seconds_of("interval", interval))
 
-    def _start_step(
-        self, id: Id | None, settings: Object, attempt: Attempt | None, resume: bool, category: str
-    ) -> Call[Worker]:
-        return start(
-            self._core.session,
-            self.conversation,
-            id,
-            settings | {"parent": self.id},
-            attempt=attempt,
-            resume=resume,
-            category=category,
-            best_effort=isinstance(self._core, BestEffortWorker),
-            parent=self._core,
-        )
+    def _step_starter(self, options: StepOptions, handle: Callable[[Worker], T]) -> Callable[[], Call[T]]:
+        best_effort = isinstance(self._core, BestEffortWorker)
+        settings = settings_of(StepOptions, options) | {"parent": self.id, "best_effort": best_effort}
+        return lambda: handled(start(self._core.session, self.conversation, settings, self._core), handle)
 
     def _get(self, parts: bool) -> Call[StoredRun]:
         return handled(self._core.get(parts), partial(watched, self._core.session))
@@ -105,22 +99,13 @@ class Run(_BaseRun, SyncScope):
         """
         self._close(self._release).result()
 
-    def step(
-        self,
-        *,
-        id: Id | None = None,
-        attempt: Attempt | None = None,
-        resume: bool = False,
-        title: str | None = None,
-        timeout: Duration | None = None,
-        cancelable: bool | None = None,
-        metadata: object = None,
-        replace: bool = False,
-        category: str = "engine",
-    ) -> "Run":
-        """Starts a step of this run, with the options of Client.run. It inherits `best_effort` and the controllers."""
-        settings = settings_of(title=title, timeout=timeout, cancelable=cancelable, metadata=metadata, replace=replace)
-        return self._wait("step", lambda: handled(self._start_step(id, settings, attempt, resume, category), Run))
+    @takes(StepOptions)
+    def step(self, **options: "Unpack[StepOptions]") -> "Run":
+        """Starts a step of this run, with the options of Client.run.
+
+        It inherits `best_effort`, and the controllers unless it has its own.
+        """
+        return self._wait("step", self._step_starter(options, Run))
 
     def ask(
         self,
@@ -200,24 +185,10 @@ class AsyncRun(_BaseRun, AsyncScope):
         """See Run.release."""
         await uninterrupted(self._close(self._release))
 
-    def step(
-        self,
-        *,
-        id: Id | None = None,
-        attempt: Attempt | None = None,
-        resume: bool = False,
-        title: str | None = None,
-        timeout: Duration | None = None,
-        cancelable: bool | None = None,
-        metadata: object = None,
-        replace: bool = False,
-        category: str = "engine",
-    ) -> "Opening[AsyncRun]":
+    @takes(StepOptions)
+    def step(self, **options: "Unpack[StepOptions]") -> "Opening[AsyncRun]":
         """See Run.step."""
-        settings = settings_of(title=title, timeout=timeout, cancelable=cancelable, metadata=metadata, replace=replace)
-        return Opening(
-            self._wait("step", lambda: handled(self._start_step(id, settings, attempt, resume, category), AsyncRun))
-        )
+        return Opening(self._wait("step", self._step_starter(options, AsyncRun)))
 
     async def ask(
         self,

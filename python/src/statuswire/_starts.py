@@ -1,79 +1,37 @@
 """The ways to get a run: start an attempt, queue a job, or join another worker's attempt."""
 
-from collections.abc import Iterable
 from datetime import datetime, timezone
 from functools import partial
-from typing import Literal
 
-from ._arguments import Duration, Id, id_of, ids_of, random_id, run_path, timeout_of
+from ._arguments import Id, id_of, random_id, run_path
 from ._background import Call
 from ._best_effort import BestEffortWorker
 from ._errors import BadRequestError, RunCancelledError, RunDoneError, RunEndedError, RunReplacedError
-from ._json import Object, encode, fields_of, fitting, given, plain
+from ._json import Object, encode
 from ._models import StoredRun, read_run
+from ._options import DEFAULT_CATEGORY
 from ._session import Session
 from ._worker import Worker, current_worker
 
-Attempt = int | Literal["next"]
+
+def queue(session: Session, conversation: Id, settings: Object) -> Call[StoredRun]:
+    body = settings | {"queued": True}
+    path = run_path(conversation, body.pop("id", random_id()))
+    return session.api.call(read_run, "PUT", path, body)
 
 
-def settings_of(
-    *,
-    title: str | None = None,
-    timeout: Duration | None = None,
-    queue_timeout: Duration | None = None,
-    cancelable: bool | None = None,
-    controllers: Iterable[Id] | None = None,
-    metadata: object = None,
-    exclusive: str | None = None,
-    if_newest: Id | None = None,
-    replace: bool = False,
-    parent: Id | None = None,
-) -> Object:
-    settings = given(
-        title=None if title is None else fitting(str(title), 0, 4_096),
-        timeout=timeout_of(timeout),
-        queue_timeout=timeout_of(queue_timeout),
-        cancelable=cancelable,
-        controllers=ids_of("controller", controllers),
-        metadata=metadata,
-        exclusive=exclusive,
-        if_newest=if_newest,
-        replace=replace or None,
-        parent=None if parent is None else id_of("parent", parent),
-    )
-    return fields_of(plain(settings))
-
-
-def queue(session: Session, conversation: Id, id: Id | None, settings: Object) -> Call[StoredRun]:
-    path = run_path(conversation, random_id() if id is None else id)
-    return session.api.call(read_run, "PUT", path, settings | {"queued": True})
-
-
-def start(
-    session: Session,
-    conversation: Id,
-    id: Id | None,
-    settings: Object,
-    *,
-    attempt: Attempt | None = None,
-    resume: bool = False,
-    if_exists: bool = False,
-    category: str = "engine",
-    best_effort: bool = False,
-    as_step: bool = False,
-    parent: Worker | None = None,
-) -> Call[Worker]:
-    if attempt not in (None, "next") and (type(attempt) is not int or attempt < 1):
-        raise BadRequestError(f'attempt is {attempt!r:.64}: use an integer from 1, such as retries + 1, or "next"')
-    if resume and attempt is None:
+def start(session: Session, conversation: Id, settings: Object, parent: Worker | None = None) -> Call[Worker]:
+    """`settings` are from settings_of. All but the library's own options become the request."""
+    body = dict(settings)
+    conversation, id = id_of("conversation", conversation), body.pop("id", random_id())
+    category, as_step = body.pop("category", DEFAULT_CATEGORY), body.pop("as_step", False)
+    best_effort = body.pop("best_effort", False)
+    if "attempt" in body:
+        body["worker"] = random_id()
+    elif "resume" in body:
         raise BadRequestError('resume needs an attempt: add attempt="next"')
-    if best_effort and (if_exists or settings.keys() & {"exclusive", "if_newest"}):
+    if best_effort and body.keys() & {"if_exists", "exclusive", "if_newest"}:
         raise BadRequestError("best_effort starts the work without the server, which must check its conditions first")
-    conversation, id = id_of("conversation", conversation), id_of("run id", random_id() if id is None else id)
-    body = settings | given(
-        attempt=attempt, worker=attempt and random_id(), resume=resume or None, if_exists=if_exists or None
-    )
     if (around := current_worker.get()) and _is_open_in(around, conversation):
         if "parent" not in body and as_step:
             body["parent"] = around.run.parent or around.run.id  # steps have one level

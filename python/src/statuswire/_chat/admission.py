@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from types import EllipsisType
 
 from .. import _starts
-from .._arguments import Duration, random_id
+from .._arguments import random_id
 from .._errors import BadRequestError, ConflictError, RunDoneError, RunEndedError, StatuswireError, TurnRefusedError
 from .._json import Object
 from .._models import StoredRun
+from .._options import Attempt
 from .._session import Session
 from .._worker import Worker
 from . import approvals
@@ -29,11 +30,11 @@ class TurnRequest(Claims):
     after: str | EllipsisType | None
     """The newest turn that the user saw; None if there was none, and ... if the page does not say."""
     input: Object | None
-    attempt: _starts.Attempt | None
-    title: str | None
-    timeout: Duration
-    metadata: Object
-    category: str
+    settings: Object
+
+    @property
+    def attempt(self) -> Attempt | None:
+        return self.settings.get("attempt")
 
     def __post_init__(self) -> None:
         if not isinstance(self.after, str | EllipsisType | None):
@@ -98,19 +99,10 @@ async def _admit_again(session: Session, request: TurnRequest, known: StoredRun)
 async def _start(session: Session, request: TurnRequest, previous: str) -> Worker:
     claim = random_id()
     repeat = RunDoneError(f"the turn {request.id!r} was started before")
+    metadata = request.settings["metadata"] | {"worker": claim}
+    own = {"id": request.id, "metadata": metadata, "exclusive": LABEL, "if_newest": previous, "replace": True}
     try:
-        settings = _starts.settings_of(
-            title=request.title,
-            timeout=request.timeout,
-            controllers=request.controllers,
-            metadata=request.metadata | {"worker": claim},
-            exclusive=LABEL,
-            if_newest=previous,
-            replace=True,
-        )
-        worker = await _starts.start(
-            session, request.conversation, request.id, settings, attempt=request.attempt, category=request.category
-        )
+        worker = await _starts.start(session, request.conversation, request.settings | own)
     except RunEndedError:
         if request.attempt is not None:  # the queue must retry the job
             raise

@@ -1,14 +1,13 @@
 """Turns whose events are AG-UI's."""
 
-from collections.abc import Iterable
 from typing import Any
 
-from .._arguments import Duration, Id, id_of, ids_of
+from .._arguments import Id, id_of
 from .._background import Call
 from .._errors import AgentError, BadRequestError, log
 from .._json import Object, fields_of, given, objects_in, plain
+from .._options import TurnOptions, settings_of
 from .._session import Session
-from .._starts import Attempt
 from .._worker import Worker
 from .admission import LABEL, TurnRequest, start_turn
 from .ag_ui_filter import DELTA_FIELDS, EventFilter, clean, normalized, subject_of
@@ -22,23 +21,15 @@ from .turn import HIDDEN_ERROR, Answer
 _ENTRY_FIELD = "statuswire_resume"
 
 
-def ag_ui(
-    self: Session,
-    conversation: Id,
-    request: object,
-    *,
-    attempt: Attempt | None = None,
-    title: str | None = None,
-    timeout: Duration = 30,
-    controllers: Iterable[Id] | None = None,
-    metadata: object = None,
-    category: str = "engine",
-) -> Call[Answer]:
+def ag_ui(self: Session, conversation: Id, request: object, options: TurnOptions) -> Call[Answer]:
     body, conversation, events = fields_of(json_form(request)), id_of("conversation", conversation), EventFilter()
     if "input" in body and "resume" in body:  # the agent might get the decisions that were not checked
         raise BadRequestError("the request has both `input` and `resume`: put resume into the input")
     input = _checked(normalized(body.get("input", body)), conversation)
     repeats = Repeats()
+    title = options.get("title") or _title_of(input["messages"])
+    metadata = plain(options.get("metadata") or {}) | {"format": "ag-ui", "run_id": input["runId"]}
+    settings = settings_of(TurnOptions, {**options, "title": title, "metadata": metadata})
     turn = TurnRequest(
         conversation=conversation,
         id=id_of("runId", body.get("runId") or input["runId"]),
@@ -51,12 +42,8 @@ def ag_ui(
             for entry in input.get("resume", [])
         ],
         has_stray_approval=_has_stray_resume(body, input),
-        attempt=attempt,
-        title=str(title) if title else _title_of(input["messages"]),
-        timeout=timeout,
-        controllers=ids_of("controller", controllers),
-        metadata=plain(metadata or {}) | {"format": "ag-ui", "run_id": input["runId"]},
-        category=category,
+        controllers=settings.get("controllers"),
+        settings=settings,
     )
 
     async def start() -> Answer:

@@ -1,14 +1,13 @@
 """Turns whose events are the AI SDK's UIMessageChunks."""
 
 import re
-from collections.abc import Iterable
 
-from .._arguments import Duration, Id, id_of, ids_of, random_id
+from .._arguments import Id, id_of, random_id
 from .._background import Call
 from .._errors import BadRequestError, log
 from .._json import Object, fields_of, given, objects_in, plain
+from .._options import TurnOptions, settings_of
 from .._session import Session
-from .._starts import Attempt
 from .._worker import Worker
 from .admission import TurnRequest, start_turn
 from .approvals import Approval
@@ -22,19 +21,7 @@ _NULLABLE = ("data", "input", "output")
 _CUT_ID = re.compile("chat-ed17ed00(?!.{8}ed17)")  # names removed messages, and no edit: docs/reference/chat-format.md
 
 
-def chat(
-    self: Session,
-    conversation: Id,
-    request: object,
-    *,
-    attempt: Attempt | None = None,
-    title: str | None = None,
-    timeout: Duration = 30,
-    controllers: Iterable[Id] | None = None,
-    metadata: object = None,
-    category: str = "engine",
-    hide_errors: bool = False,
-) -> Call[Answer]:
+def chat(self: Session, conversation: Id, request: object, options: TurnOptions, hide_errors: bool) -> Call[Answer]:
     body = json_form(request)
     if not isinstance(body, dict) or not isinstance(body.get("messages", []), list):
         raise BadRequestError("the request must be the page's body, with runId, after and a list of messages")
@@ -43,6 +30,9 @@ def chat(
     if messages and not (isinstance(last.get("id"), str) and isinstance(last.get("parts"), list)):
         raise BadRequestError("the last of the messages is no UIMessage: it needs an id and parts")
     id = id_of("runId", body.get("runId") or f"chat-{random_id()}")
+    title = options.get("title") or _title_of(messages)
+    metadata = plain(options.get("metadata") or {}) | {"format": "ai-sdk"}
+    settings = settings_of(TurnOptions, {**options, "title": title, "metadata": metadata})
     turn = TurnRequest(
         conversation=id_of("conversation", conversation),
         id=id,
@@ -50,12 +40,8 @@ def chat(
         input=_input_of(id, last) if messages else None,
         decisions=_decisions_in(last),
         has_stray_approval=any(_has_stray(step, one is last) for one in messages for step in _steps_of(one)),
-        attempt=attempt,
-        title=str(title) if title else _title_of(messages),
-        timeout=timeout,
-        controllers=ids_of("controller", controllers),
-        metadata=plain(metadata or {}) | {"format": "ai-sdk"},
-        category=category,
+        controllers=settings.get("controllers"),
+        settings=settings,
     )
 
     async def start() -> Answer:

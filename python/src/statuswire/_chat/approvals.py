@@ -12,6 +12,7 @@ from .._conversations import unless
 from .._errors import RunCancelledError, RunEndedError, StatuswireError
 from .._json import Object, encode_exactly, given
 from .._models import StoredRun, read_run
+from .._options import RunOptions, settings_of
 from .._questions import Questions, question_of
 from .._session import Session
 from .._worker import Worker
@@ -97,14 +98,15 @@ def _with_digests(approval: Approval, controllers: list[str]) -> Approval:
 
 
 async def _start_holder(session: Session, origin: StoredRun, controllers: list[str] | None, metadata: Object) -> Worker:
-    settings = _starts.settings_of(
+    options = RunOptions(
+        id=f"approval-{random_id()}",
         exclusive=LABEL,
         title=origin.title,
         controllers=controllers,
         timeout=10,  # ends the run after its last answer or a cancel, unless a turn does so first
         metadata=metadata,
     )
-    return await _starts.start(session, origin.conversation, f"approval-{random_id()}", settings)
+    return await _starts.start(session, origin.conversation, settings_of(RunOptions, options))
 
 
 async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -> str:
