@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { root } from "../node/client/peers.mjs";
@@ -11,9 +11,16 @@ import { MAY_HANG, until } from "../node/until.mjs";
 export const example = join(root, "examples", "assistant");
 export const eventually = (holds, what = String(holds)) => until(holds, what, MAY_HANG.timeout);
 
+/** Another stage may be serving dist, so each of its files is replaced in one step. */
 export async function buildPage() {
   const { build } = await import(join(example, "node_modules", "vite", "dist", "node", "index.js"));
-  await build({ root: example, logLevel: "error" });
+  const { output } = await build({ root: example, logLevel: "error", build: { write: false } });
+  await mkdir(join(example, "dist", "assets"), { recursive: true });
+  for (const { fileName, code, source } of output) {
+    const file = join(example, "dist", fileName);
+    await writeFile(`${file}.${process.pid}`, code ?? source);
+    await rename(`${file}.${process.pid}`, file);
+  }
 }
 
 /** The example's back end, or with start.js all of it. */
