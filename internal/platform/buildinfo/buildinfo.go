@@ -23,6 +23,8 @@ var version, commit string
 // archiveCommit is replaced with the commit by git archive; see .gitattributes.
 const archiveCommit = "$Format:%H$"
 
+const modulePath = "github.com/statuswire/statuswire"
+
 // Info describes a build.
 type Info struct {
 	Version  string `json:"version"` // such as "v1.2.3"
@@ -40,6 +42,11 @@ func Read() Info {
 }
 
 func resolve(version, commit, archived string, recorded *debug.BuildInfo) Info {
+	for _, dependency := range recorded.Deps {
+		if dependency.Path == modulePath { // embedded, so the rest describes the application
+			recorded = &debug.BuildInfo{Main: *cmp.Or(dependency.Replace, dependency)}
+		}
+	}
 	settings := map[string]string{}
 	for _, s := range recorded.Settings {
 		settings[s.Key] = s.Value

@@ -40,3 +40,26 @@ func TestWithCommitDistinguishesBuilds(t *testing.T) {
 		}
 	}
 }
+
+func TestEmbeddedServerIgnoresTheApplicationsCommit(t *testing.T) {
+	t.Parallel()
+	const pseudo = "v0.0.0-20260102030405-0123456789ab"
+	for _, tt := range []struct {
+		name   string
+		module debug.Module
+		commit string
+	}{
+		{"a release", debug.Module{Path: modulePath, Version: "v0.6.0"}, ""},
+		{"a commit", debug.Module{Path: modulePath, Version: pseudo}, "0123456789ab"},
+		{"a local copy", debug.Module{Path: modulePath, Version: pseudo, Replace: &debug.Module{Path: "../statuswire", Version: "(devel)"}}, ""},
+	} {
+		got := resolve("", "", "$", &debug.BuildInfo{
+			Main:     debug.Module{Path: "example.com/shop", Version: "v0.0.0-20260102030405-ffffffffffff"},
+			Deps:     []*debug.Module{{Path: "example.com/other", Version: pseudo}, &tt.module},
+			Settings: []debug.BuildSetting{{Key: "vcs.revision", Value: "ffffffffffff"}, {Key: "vcs.modified", Value: "true"}},
+		})
+		if got.Commit != tt.commit || got.Modified {
+			t.Errorf("%s: got %+v, want the commit %q", tt.name, got, tt.commit)
+		}
+	}
+}
