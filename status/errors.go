@@ -95,6 +95,10 @@ var (
 	ErrOverloaded          = &Error{503, 20031, "too many statuses at the moment"}
 )
 
+// ErrWrongStream is JetStream's own error for a status whose Nats-Expected-Stream is not STATUS.
+// Like JetStream's other errors, it is not in the table that Errors returns.
+var ErrWrongStream = &Error{400, 10060, "expected stream does not match"}
+
 // ErrorInfo is one row of the table of wire errors.
 type ErrorInfo struct {
 	Name  string // stable, lower case: "unknown_category"
@@ -122,7 +126,7 @@ func Errors() []ErrorInfo {
 		{"bad_priority", ErrBadPriority, "use low, normal, high or urgent, or omit it"},
 		{"bad_id", ErrBadID, "use 1 to 128 printable ASCII characters"},
 		{"bad_reply", ErrBadReply, "use JetStream's `publish`, or your own inbox as the reply subject; this error is only logged"},
-		{"header_not_allowed", ErrHeaderNotAllowed, "rename it: `Status`, `Status-*` and `Nats-*` are reserved, except `Nats-Msg-Id`"},
+		{"header_not_allowed", ErrHeaderNotAllowed, "rename it: `Status`, `Status-*` and `Nats-*` are reserved, except `Nats-Msg-Id` and `Nats-Expected-Stream`"},
 		{"bad_header", ErrBadHeader, "send each name as one word, each value as one line, `Nats-Msg-Id` once"},
 		{"too_many_headers", ErrTooManyHeaders, "stay within 32 headers and 4096 bytes"},
 		{"unavailable", ErrUnavailable, "retry; publish with the same id"},

@@ -27,7 +27,7 @@ func ExampleNormalizeHeader() {
 	fmt.Println(err)
 	// Output:
 	// map[Nats-Msg-Id:[c1.engine.7] Status-Priority:[high]] <nil>
-	// header "nats-sequence" is not allowed: of the Nats-* headers a publisher may set only Nats-Msg-Id (err_code 20020)
+	// header "nats-sequence" is not allowed: of the Nats-* headers a publisher may set only Nats-Msg-Id and Nats-Expected-Stream (err_code 20020)
 }
 
 func ExampleMessage() {

@@ -32,7 +32,11 @@ const HeaderTruncated = "Status-Truncated"
 // nil if there are none. Publishers may use Nats-Msg-Id, traceparent, tracestate and custom
 // names. Status, Status-* and all other Nats-* headers are reserved and rejected in any letter
 // case. A traceparent, tracestate or baggage that is malformed or does not fit is shortened or
-// dropped instead. published is not modified. The error is an *Error.
+// dropped instead.
+//
+// Nats-Expected-Stream is checked and not stored. Headers that a NATS server added are dropped.
+// A copy of another stream's message, such as a republished one, loses all reserved headers
+// except Nats-Msg-Id. published is not modified. The error is an *Error.
 func NormalizeHeader(published map[string][]string, n Normalized, c ConversationID, cat Category) (map[string][]string, error) {
 	if len(published) == 0 && n.ID == "" && n.Priority == "" {
 		return nil, nil
@@ -62,7 +66,12 @@ type HeaderField struct{ Name, Value []byte }
 // Header is like NormalizeHeader, for the status that was last passed to Payload. The
 // publisher's headers keep their order, unless trace headers are shortened or dropped.
 func (n *Normalizer) Header(published []HeaderField, c ConversationID, cat Category) ([]HeaderField, error) {
-	if err := checkHeader(published); err != nil {
+	var err *Error
+	if n.own, err = appendOwnHeaders(n.own[:0], published); err != nil {
+		return nil, err
+	}
+	published = n.own
+	if checkHeader(published) != nil {
 		if published, err = fitTraceHeaders(published); err != nil {
 			return nil, err
 		}
@@ -154,11 +163,15 @@ func checkHeaderName(name []byte) *Error {
 	case len(name) == len(HeaderMsgID) && hasPrefixFold(name, HeaderMsgID):
 		return ErrHeaderNotAllowed.Withf("header %q is not allowed: it is spelled %s", string(name), HeaderMsgID)
 	case hasPrefixFold(name, "nats-"):
-		return ErrHeaderNotAllowed.Withf("header %s is not allowed: of the Nats-* headers a publisher may set only %s", Quote(string(name)), HeaderMsgID)
-	case hasPrefixFold(name, "status-"), len(name) == len("status") && hasPrefixFold(name, "status"):
+		return ErrHeaderNotAllowed.Withf("header %s is not allowed: of the Nats-* headers a publisher may set only %s and %s", Quote(string(name)), HeaderMsgID, headerExpectedStream)
+	case isReserved(name):
 		return ErrHeaderNotAllowed.Withf("header %s is not allowed: Status and Status-* are reserved, use another name", Quote(string(name)))
 	}
 	return nil
+}
+
+func isReserved(name []byte) bool {
+	return hasPrefixFold(name, "nats-") || hasPrefixFold(name, "status-") || len(name) == len("status") && hasPrefixFold(name, "status")
 }
 
 // hasPrefixFold reports whether s starts with the short ASCII prefix, ignoring case.

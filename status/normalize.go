@@ -48,8 +48,8 @@ type Normalizer struct {
 	id       []byte // id of the last payload
 	priority Priority
 
-	data, text []byte
-	fields     []HeaderField
+	data, text  []byte
+	own, fields []HeaderField
 }
 
 // Payload is like Normalize, and returns the payload to store.
