@@ -27,6 +27,9 @@ const (
 // default max_payload of NATS. Other requests are limited to status.MaxMessageBytes.
 const MaxServiceRequestBytes = 1 << 20
 
+// MaxStartMetadataBytes limits the metadata of a start, as compact JSON.
+const MaxStartMetadataBytes = 1 << 10
+
 // Operation describes one kind of request.
 type Operation struct {
 	Name string

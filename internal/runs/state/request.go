@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,14 +29,11 @@ const (
 	maxDecodedEntries = 1000
 )
 
-// fieldTypes describes the fields that are neither plain strings nor any JSON value.
+// fieldTypes describes the fields that are not plain strings, booleans or any JSON value.
 var fieldTypes = map[string]string{
-	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`,
-	"controllers": "an array of strings", "options": "an array of strings",
-	"cancelable": "true or false", "parts": "true or false", "resume": "true or false", "replace": "true or false",
-	"if_exists": "true or false", "rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
-	"queued": "true or false", "steps": "true or false", "needs_worker": "true or false", "keep_timeout": "true or false",
-	"queue_timeout": `a duration such as "1h"`, "approvers": "an array of strings",
+	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`, "queue_timeout": `a duration such as "1h"`,
+	"controllers": "an array of strings", "options": "an array of strings", "approvers": "an array of strings",
+	"rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
 }
 
 // idFields are the fields that accept an integer for a string.
@@ -82,7 +80,8 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 			continue
 		}
 		// An event holds the value two levels down.
-		if *raw = compact.Bytes(); !status.WellFormed(slices.Concat([]byte(`{"a":[`), *raw, []byte(`]}`))) {
+		*raw = compact.Bytes()
+		if !status.WellFormed(slices.Concat([]byte(`{"a":[`), *raw, []byte(`]}`))) {
 			return r, status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
 		}
 	}
@@ -114,8 +113,11 @@ func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.Raw
 		return r, nil, status.ErrBadRequest.Withf("asked_at is %s: use the asked_at of the question", status.Quote(string(raw)))
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		name := strings.ToLower(wrong.Field)
-		return r, nil, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], "a string"))
+		name, kind := strings.ToLower(wrong.Field), "a string"
+		if wrong.Type == reflect.TypeFor[bool]() {
+			kind = "true or false"
+		}
+		return r, nil, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], kind))
 	}
 	if err != nil && !errors.As(err, &statusErr) {
 		statusErr = status.ErrBadRequest.Withf("request is invalid: %v", err)
@@ -146,7 +148,7 @@ func checkSender(role Role, actsForUsers bool, op runop.Operation, r status.RunR
 func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 	metadataBytes := 16 << 10
 	if r.Op == runop.Start {
-		metadataBytes = 1 << 10
+		metadataBytes = runop.MaxStartMetadataBytes
 	}
 	for _, l := range []struct {
 		what            string

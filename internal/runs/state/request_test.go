@@ -2,6 +2,8 @@ package state_test
 
 import (
 	"errors"
+	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,4 +41,19 @@ func FuzzRequest(f *testing.F) {
 			t.Fatalf("%s: %v", data, err)
 		}
 	})
+}
+
+func TestWrongTypeOfABooleanFieldNamesItsValues(t *testing.T) {
+	for field := range reflect.TypeFor[status.RunRequest]().Fields() {
+		if field.Type != reflect.TypeFor[bool]() && field.Type != reflect.TypeFor[*bool]() {
+			continue
+		}
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		for _, value := range []string{`"yes"`, "1", "[]", "{}"} {
+			_, err := state.ParseRequest([]byte(`{"op":"start","`+name+`":`+value+`}`), state.RoleService, false)
+			if want := name + " has the wrong type: use true or false"; err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%s: got %v, want %q", value, err, want)
+			}
+		}
+	}
 }

@@ -40,7 +40,8 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	if req.Exclusive != "" {
 		r.Exclusive = req.Exclusive
 	}
-	if r.Resumed = nil; req.Resume {
+	r.Resumed = nil
+	if req.Resume {
 		r.Resumed = new(r.Rev != 0)
 	}
 	r.Replace, r.Worker = r.Replace || req.Replace, req.Worker
@@ -103,10 +104,11 @@ func (r Record) isClaim(req status.RunRequest) bool {
 	return req.Worker != "" || req.Attempt != 0 && r.Attempt == 0
 }
 
+// hasSettingsOf compares the runs whole, except for what only describes the claim of an attempt.
 func (r Record) hasSettingsOf(other Record) bool {
-	return r.Title == other.Title && r.Timeout == other.Timeout && r.QueueTimeout == other.QueueTimeout && r.Cancelable == other.Cancelable &&
-		r.Exclusive == other.Exclusive && r.Replace == other.Replace && (r.Parent == "" || r.ExplicitlyCancelable == other.ExplicitlyCancelable) &&
-		reflect.DeepEqual(r.Controllers, other.Controllers) && sameJSON(r.Metadata, other.Metadata)
+	a, b := r.Run, other.Run
+	a.Attempt, a.Resumed, a.Metadata = b.Attempt, b.Resumed, b.Metadata
+	return reflect.DeepEqual(a, b) && sameJSON(r.Metadata, other.Metadata) && (r.Parent == "" || r.ExplicitlyCancelable == other.ExplicitlyCancelable)
 }
 
 // settingsEvent returns an event with the settings that subscribers are told.
