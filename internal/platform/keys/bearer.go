@@ -87,6 +87,19 @@ func (s *Set) Token(name string, generation uint64) (string, error) {
 	return formatToken(name, mac.Sum(raw)), nil
 }
 
+// EmbeddedToken returns the token of the program that embeds the server. It is the key "service"
+// with further rights, so it is derived from the issuer's seed, which only the nodes have. No file
+// holds it.
+func EmbeddedToken(s *Set) (string, error) {
+	seed, err := s.Issuer.Seed()
+	if err != nil {
+		return "", fmt.Errorf("cannot derive the token of the embedding program: %w", err)
+	}
+	mac := hmac.New(sha256.New, seed)
+	mac.Write([]byte("statuswire embedded token"))
+	return formatToken("service", mac.Sum(make([]byte, generationBytes))), nil
+}
+
 // TokenGeneration returns the generation of a built-in key's token, or false if the token was
 // not derived from that key.
 func (s *Set) TokenGeneration(name, token string) (uint64, bool) {

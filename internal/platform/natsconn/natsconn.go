@@ -32,6 +32,11 @@ func AwaitHandlers(ctx context.Context, nc *nats.Conn, timeout time.Duration) er
 	if err := Flush(ctx, nc, timeout); err != nil {
 		return err
 	}
+	return AwaitReceived(ctx, nc)
+}
+
+// AwaitReceived is like AwaitHandlers without the flush, so it also works while nc is disconnected.
+func AwaitReceived(ctx context.Context, nc *nats.Conn) error {
 	handled := make(chan struct{})
 	if err := nc.Barrier(func() { close(handled) }); err != nil {
 		return err

@@ -17,6 +17,10 @@ const MaxBurst = 256
 // to the checked message, and the run service removes it. No publisher can send it.
 const HeaderKey = "Status-Key"
 
+// ErrMalformedHeader rejects a status whose headers cannot be decoded. Its id would be lost, so a
+// retry would be stored twice.
+var ErrMalformedHeader = status.ErrBadHeader.Withf(`malformed headers: send NATS/1.0, one "name: value" line per header, then an empty line`)
+
 // Submission is a status as its publisher sent it.
 type Submission struct {
 	Conversation status.ConversationID
@@ -36,6 +40,18 @@ type Ack struct {
 	Unjoined bool
 }
 
+// Reply is JetStream's reply to a publish, or a rejection by the broadcaster.
+type Reply struct {
+	Error     *status.Error `json:"error"`
+	Stream    string        `json:"stream"`
+	Sequence  uint64        `json:"seq"`
+	Duplicate bool          `json:"duplicate"`
+	Joined    *bool         `json:"joined"`
+}
+
+// Unjoined reports whether the status is a delta whose run does not exist.
+func (r Reply) Unjoined() bool { return r.Joined != nil && !*r.Joined }
+
 // Sink validates and stores statuses. It is safe for concurrent use.
 type Sink interface {
 	// Check validates a submission and returns the message to store, which may share the
@@ -51,6 +67,15 @@ type Sink interface {
 	StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]Ack, *status.Error)
 	// Rejected counts a status that was refused before Store.
 	Rejected(*status.Error)
+}
+
+// Origin is what nats-server guarantees about the sender of a message. The reply subject is not part
+// of it, because a client may name any inbox. The zero value matches every key.
+type Origin struct {
+	// Known means that Limited tells whether the key is limited to some conversations.
+	Known, Limited bool
+	// Header is the header block of a limited key's message.
+	Header []byte
 }
 
 // Rejection describes a NATS message that was rejected or dropped. Reply and Data may point into a

@@ -134,11 +134,17 @@ func (t *Tap) lookUp(sid []byte) *subscription {
 	return t.subs[string(sid)]
 }
 
+// HasMalformedHeader reports whether a received message had a header block that nats.go could not
+// decode. nats.go 1.55 drops such a block.
+func HasMalformedHeader(m *nats.Msg) bool {
+	return m.Header == nil && m.Size() > len(m.Subject)+len(m.Reply)+len(m.Data)
+}
+
 func subscribeUntapped(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscription, error) {
 	sub, err := nc.QueueSubscribe(subject, queue, func(m *nats.Msg) {
 		header := natsproto.AppendFields(nil, m.Header).AppendBlock(nil)
-		if m.Header == nil && m.Size() > len(m.Subject)+len(m.Reply)+len(m.Data) {
-			header = []byte("malformed") // nats.go 1.55 drops a header block that it cannot decode
+		if HasMalformedHeader(m) {
+			header = []byte("malformed")
 		}
 		h.Message(&Msg{Subject: []byte(m.Subject), Reply: []byte(m.Reply), Header: header, Data: m.Data})
 		if h.Idle != nil {
