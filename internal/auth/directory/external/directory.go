@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/cache"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Source is an external directory of any kind.
@@ -59,6 +60,14 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 
 // Check connects to the directory and reports configuration errors.
 func (d *Directory) Check(ctx context.Context) error { return d.source.Check(ctx) }
+
+// MayFindCategory reports false, because no other node knows more than the source.
+func (*Directory) MayFindCategory(status.ConversationID, status.Category) bool { return false }
+
+// FindCategory reports false; see MayFindCategory.
+func (*Directory) FindCategory(context.Context, status.ConversationID, status.Category) bool {
+	return false
+}
 
 // WebhookHandler returns the function that handles posted change notifications
 // (httpsource.Source.HandleWebhook). It returns nil for other kinds of source and for a nil

@@ -7,6 +7,8 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
+	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
+	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -20,6 +22,11 @@ type pingSource interface {
 	// Ping returns an error if the directory does not respond within the source's timeout.
 	Ping(context.Context) error
 }
+
+var (
+	_ pingSource = (*natssource.Source)(nil)
+	_ pingSource = (*postgres.Source)(nil)
+)
 
 // monitor adds statistics to a source. Only a failed probe marks the directory as down, because
 // a lookup may fail for its ids alone.

@@ -217,3 +217,9 @@ func translateError(id status.ConversationID, err error) error {
 	}
 	return err
 }
+
+var (
+	_ directory.CategoryFinder = (*Directory)(nil)
+	_ directory.ReuseGuard     = (*Directory)(nil)
+	_ directory.Searcher       = (*Directory)(nil)
+)

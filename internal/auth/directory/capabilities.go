@@ -1,0 +1,29 @@
+package directory
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// The public packages cannot add methods to their interfaces, so they ask a directory for those
+// below. Each implementation declares what it offers, for the compiler to check.
+
+// CategoryFinder finds a category that another node has added a moment ago.
+type CategoryFinder interface {
+	// MayFindCategory reports whether FindCategory could find a category that is not in memory.
+	MayFindCategory(status.ConversationID, status.Category) bool
+	// FindCategory may wait for another node. If it reports true, Categories returns the category
+	// from then on.
+	FindCategory(context.Context, status.ConversationID, status.Category) bool
+}
+
+// ReuseGuard calls purge before it gives a deleted conversation's id to a new one.
+type ReuseGuard interface {
+	BeforeReuse(purge func(context.Context, status.ConversationID) error)
+}
+
+// Searcher can list all of its conversations.
+type Searcher interface {
+	Search(ctx context.Context, s Search, after status.ConversationID, limit int) ([]Conversation, error)
+}
