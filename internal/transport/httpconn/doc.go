@@ -21,4 +21,6 @@
 //
 // Connections from a reverse proxy count only toward the total. The gateway counts
 // them by the client address that the proxy forwards.
+//
+// A Mount applies the same limits inside the http.Server of another program.
 package httpconn
