@@ -8,6 +8,7 @@ import { Kind, MsgHdrsImpl, Parser as CoreParser, type ParserEvent } from "@nats
 import fc from "fast-check";
 import { type MessageHeaders, textOf } from "../src/nats/message.ts";
 import { Parser } from "../src/nats/parser.ts";
+import { message } from "../src/peer/units.ts";
 
 const encoder = new TextEncoder();
 const encode = (text: string): Uint8Array => encoder.encode(text);
@@ -126,4 +127,14 @@ test("text is read where there is no TextDecoder as where there is one", async (
   Reflect.deleteProperty(globalThis, "TextDecoder");
   const without = (await import(`${new URL("../src/nats/message.js", import.meta.url).href}?without`)) as { textOf: typeof textOf };
   assert.equal(without.textOf(encode(text)), text);
+});
+
+test("a message has the same bytes with and without a TextEncoder", async (t) => {
+  const payload = 'é😀 {"a":"%41"}';
+  const expected = encode(`HMSG s 1 18 36\r\nNATS/1.0\r\nA: b\r\n\r\n${payload}\r\n`);
+  const { TextEncoder } = globalThis;
+  t.after(() => Object.assign(globalThis, { TextEncoder }));
+  Reflect.deleteProperty(globalThis, "TextEncoder");
+  const without = (await import(`${new URL("../src/peer/units.js", import.meta.url).href}?without`)) as { message: typeof message };
+  for (const write of [message, without.message]) assert.deepEqual(write("1", { subject: "s", headers: { A: "b" }, payload }), expected);
 });

@@ -50,7 +50,7 @@ export class Parser {
       if (this.#head === undefined && this.#length > maxLineBytes) throw new Error("protocol line too long");
       return [];
     }
-    const bytes = this.#pieces.length === 1 ? piece : joined(this.#pieces, this.#length);
+    const bytes = this.#pieces.length === 1 ? piece : joined(this.#pieces);
     const events: Event[] = [];
     const rest = bytes.subarray(this.#read(bytes, events));
     this.#pieces = rest.length === 0 ? [] : [rest];
@@ -82,8 +82,8 @@ export class Parser {
   }
 }
 
-function joined(pieces: readonly Uint8Array[], length: number): Uint8Array {
-  const bytes = new Uint8Array(length);
+export function joined(pieces: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
   let at = 0;
   for (const piece of pieces) {
     bytes.set(piece, at);

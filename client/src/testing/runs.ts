@@ -78,6 +78,8 @@ export interface TestRun extends Added<TestRunExtras> {
 /** The HTTP status of the refusals that are no conflict, by err_code. */
 const statusCodes: Readonly<Record<number, number>> = { 20102: 404, 20301: 404, 20304: 404, 20307: 400, 20316: 403 };
 
+const startOf = (run: string, { ifExists, ifNewest, ...options }: TestRunOptions): RunRequest => ({ ...options, op: "start", run, if_exists: ifExists, if_newest: ifNewest });
+
 export class MemoryRuns {
   readonly #publisher: Publisher;
   #runs: MemoryRun[] = []; // newest first
@@ -88,17 +90,17 @@ export class MemoryRuns {
   }
 
   /** With the id of an existing run, returns or restarts that run. */
-  start(conversation: string, given: string, { ifExists, ifNewest, ...options }: TestRunOptions): TestRun {
+  start(conversation: string, given: string, options: TestRunOptions): TestRun {
     const id = checkId("run", given);
     const known = this.#find(conversation, id)?.record;
     // A test may start an attempt twice, so only the first start claims it.
     const isClaimed = known?.worker !== undefined && known.attempt === options.attempt;
     const worker = options.attempt === undefined || isClaimed ? undefined : `${++this.#claims}`;
-    return this.#workerOf(this.execute(conversation, { ...options, op: "start", run: id, worker, if_exists: ifExists, if_newest: ifNewest }));
+    return this.#workerOf(this.execute(conversation, { ...startOf(id, options), worker }));
   }
 
-  queue(conversation: string, id: string, { ifExists, ifNewest, ...options }: TestRunOptions): void {
-    this.execute(conversation, { ...options, op: "start", run: checkId("run", id), queued: true, if_exists: ifExists, if_newest: ifNewest });
+  queue(conversation: string, id: string, options: TestRunOptions): void {
+    this.execute(conversation, { ...startOf(checkId("run", id), options), queued: true });
   }
 
   end(conversation: string, id: string, ...[state, outcome]: Parameters<TestRun["end"]>): void {

@@ -1,5 +1,6 @@
 // One connection at its server's end: what the client sends, and what it gets for it.
 
+import { notGranted, publishAdvice, subscribeAdvice } from "./advice.ts";
 import { claimsOf, expiryOf } from "../token.ts";
 import { untag } from "../refusal.ts";
 import { isObject, parseJson } from "../status.ts";
@@ -41,7 +42,6 @@ interface Subscription {
 }
 
 const hourMillis = 3_600_000;
-const notGranted = "only status, presence and inbox subjects that the login grants are allowed [not_granted]";
 const tooManyChanges = (seconds: number): string =>
   `more than 30 subscription changes within a minute: try again in ${seconds} s [too_many_subscription_changes retry_after=${seconds}]`;
 const notTheirs = (conversation: string): string => `[not_theirs] conversation ${JSON.stringify(conversation)} is not found or not yours`;
@@ -167,7 +167,7 @@ export class Session implements Peer {
       return;
     }
     if ((kind === "status") !== (category !== undefined) || kind === undefined) {
-      this.#refuse("Subscription", subject, notGranted);
+      this.#refuse("Subscription", subject, notGranted(subscribeAdvice(subject)));
       return;
     }
     const waitMillis = this.#house.limitedUntil - Date.now();
@@ -192,7 +192,7 @@ export class Session implements Peer {
     const room = this.#house.rooms.get(conversation);
     if (subject === "gateway.subscriptions") this.#say(reply, this.#usage());
     else if (subject === "gateway.token") this.#say(reply, this.#renew(payload));
-    else if (what === undefined) this.#refuse("Publish", subject, notGranted);
+    else if (what === undefined) this.#refuse("Publish", subject, notGranted(publishAdvice(subject)));
     else if (room === undefined || !this.#mayEnter(conversation)) this.#refuse("Publish", subject, notTheirs(conversation));
     else if (what === "join") this.#say(reply, this.#join(conversation, room));
     else if (what === "run") this.#say(reply, this.#house.runs.reply(conversation, this.user as string, parseJson(payload)));
