@@ -1,6 +1,3 @@
-// Package statuswire embeds the default nats.conf and statuswire.conf, so that the
-// server runs without configuration files and its defaults always match them. It also
-// embeds the sources that `statuswire init` writes.
 package statuswire
 
 import _ "embed"

@@ -31,6 +31,7 @@ var areas = map[string][]string{
 	"auth":          {"store", "protocol", "observability", "platform"},
 	"runs":          {"auth", "store", "cluster", "protocol", "observability", "platform"},
 	"delivery":      {"runs", "store", "protocol", "platform"},
+	"intake":        {"auth", "delivery", "protocol", "observability", "platform"},
 	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
 	"ops":           {"runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
 	"testutil":      {"ops", "transport", "delivery", "runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
@@ -40,6 +41,7 @@ var areas = map[string][]string{
 // a lower layer, and any area but testutil. Layer 0 imports nothing of this module.
 var layers = map[string]int{
 	"cmd/statuswire":    5,
+	"statuswiretest":    4,
 	"config":            4,
 	"app":               3,
 	"app/figures":       2,
@@ -69,8 +71,6 @@ var forbidden = []struct {
 	dependency string
 	appliesTo  func(pkg string) bool
 }{
-	// Examples must compile when copied out of this module.
-	{module, func(pkg string) bool { return strings.HasPrefix(pkg, "examples/") }},
 	{"github.com/nats-io/nats-server/v2", func(pkg string) bool { return pkg == "status" || pkg == "broadcaster" }},
 	{"github.com/nats-io", func(pkg string) bool { return slices.Contains(purePackages, pkg) }},
 	// Publishers import the broadcaster and must not pull in the OpenTelemetry SDK.
@@ -79,7 +79,7 @@ var forbidden = []struct {
 		return !internal && !isNonProduct(pkg) && layers[pkg] < layers["app"]
 	}},
 	{"github.com/jackc/pgx/v5", func(pkg string) bool {
-		return pkg != "internal/auth/directory/postgres" && pkg != "internal/testutil/pgtest" && pkg != "internal/auth/directory/external" && pkg != "app" && pkg != "config" && pkg != "cmd/statuswire" && !isNonProduct(pkg)
+		return pkg != "internal/auth/directory/postgres" && pkg != "internal/testutil/pgtest" && pkg != "internal/auth/directory/external" && pkg != "app" && pkg != "config" && pkg != "statuswiretest" && pkg != "cmd/statuswire" && !isNonProduct(pkg)
 	}},
 }
 
@@ -138,6 +138,8 @@ func TestStructure(t *testing.T) {
 		{"every package has a doc comment", testPackageComments},
 		{"no package has a forbidden dependency", testForbiddenDependencies},
 		{"pure packages read no clock, and only the journal of runs uses JetStream", testRunsLayers},
+		{"the compiler checks every optional interface", testOptionalInterfaces},
+		{"a program that only reports links few modules", testLibraryModules},
 		{"there is no init function", testNoInit},
 		{"log messages are constant", testLogTextsAreConstant},
 	} {
@@ -192,11 +194,12 @@ func TestForbiddenImportsAreRecognized(t *testing.T) {
 func testImportRules(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
-		if isNonProduct(name) {
-			continue
-		}
 		for _, imported := range p.Imports {
-			if other, inModule := relative(imported); inModule && !mayImport(name, other) {
+			other, inModule := relative(imported)
+			switch {
+			case inModule && strings.HasPrefix(name, "examples/") && strings.Contains(other, "internal/"):
+				t.Errorf("%s imports %s, so it does not compile when copied out of this module", name, other)
+			case inModule && !isNonProduct(name) && !mayImport(name, other):
 				t.Errorf("%s must not import %s: see the tables areas and layers", name, other)
 			}
 		}
@@ -208,7 +211,7 @@ func testTablesMatchPackages(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
 		if area, internal := areaOf(name); internal {
-			if name == "internal/"+area && area != "runs" { // the service, with its parts below it
+			if name == "internal/"+area && area != "runs" && area != "intake" { // a service, with any parts below it
 				t.Errorf("%s is a package: an area is only a directory", name)
 			}
 			name = "internal/" + area
@@ -250,6 +253,73 @@ func testForbiddenDependencies(t *testing.T, all []goPackage) {
 			}
 		}
 	}
+}
+
+// maxLibraryModules includes this module.
+const maxLibraryModules = 10
+
+func testLibraryModules(t *testing.T, _ []goPackage) {
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "./broadcaster").Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
+	if len(modules) > maxLibraryModules || !slices.Contains(modules, module) || slices.Contains(modules, "github.com/nats-io/nats-server/v2") {
+		t.Errorf("broadcaster links %q: want at most %d modules, and no nats-server", modules, maxLibraryModules)
+	}
+}
+
+// foreignInterfaces describe the types of other modules.
+var foreignInterfaces = []string{"token"}
+
+// testOptionalInterfaces requires `var _ I = …` for each interface I of this module that a type
+// assertion asks for. Otherwise a changed signature compiles, and turns the feature off.
+func testOptionalInterfaces(t *testing.T, all []goPackage) {
+	files := token.NewFileSet()
+	isInterface, checked, asserted := map[string]bool{}, map[string]bool{}, map[token.Pos]string{}
+	for _, p := range all {
+		name, _ := relative(p.ImportPath)
+		for _, f := range p.GoFiles {
+			if isNonProduct(name) || strings.HasPrefix(f, "deprecated") { // these ask the types of programs
+				continue
+			}
+			parsed, err := parser.ParseFile(files, filepath.Join(p.Dir, f), nil, parser.SkipObjectResolution)
+			if err != nil {
+				t.Fatal(err)
+			}
+			ast.Inspect(parsed, func(n ast.Node) bool {
+				switch n := n.(type) {
+				case *ast.TypeSpec:
+					if _, ok := n.Type.(*ast.InterfaceType); ok {
+						isInterface[n.Name.Name] = true
+					}
+				case *ast.ValueSpec:
+					if n.Names[0].Name == "_" {
+						checked[typeName(n.Type)] = true
+					}
+				case *ast.TypeAssertExpr:
+					asserted[n.Pos()] = typeName(n.Type)
+				}
+				return true
+			})
+		}
+	}
+	for pos, name := range asserted {
+		if isInterface[name] && !checked[name] && !slices.Contains(foreignInterfaces, name) {
+			t.Errorf("%s asks for %s: require it, or declare `var _ %[2]s = …` for each implementation", files.Position(pos), name)
+		}
+	}
+}
+
+// typeName returns the name of a named type without its package, or "".
+func typeName(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	}
+	return ""
 }
 
 func testNoInit(t *testing.T, all []goPackage) {

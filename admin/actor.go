@@ -18,10 +18,10 @@ const OperatorName = "operator"
 type actorKey struct{}
 
 // withActor adds the key name from the subject to the context. It returns false if the name is
-// invalid.
-func withActor(ctx context.Context, subject string) (context.Context, bool) {
+// invalid. The built-in service key counts only with a token, which is that of an embedding program.
+func withActor(ctx context.Context, subject string, hasToken bool) (context.Context, bool) {
 	name := subject[strings.LastIndexByte(subject, '.')+1:]
-	if name != OperatorName {
+	if name != OperatorName && (name != string(keyring.RoleService) || !hasToken) {
 		if _, err := keyring.ParseName(name); err != nil {
 			return ctx, false
 		}

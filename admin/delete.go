@@ -18,11 +18,6 @@ const maxPurges = 10
 
 var errReused = errors.New("another conversation has the id")
 
-// reuseGuard is a Directory that calls purge before it gives a deleted conversation's id to a new one.
-type reuseGuard interface {
-	BeforeReuse(purge func(context.Context, status.ConversationID) error)
-}
-
 func (s *Service) delete(ctx context.Context, r DeleteRequest) (any, error) {
 	deleteErr := s.dir.Delete(ctx, r.ID)
 	if deleteErr != nil && !s.isDeleteRetry(ctx, r.ID, deleteErr) {
@@ -70,7 +65,7 @@ func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) 
 
 // purgeAll repeats the purge until no more statuses arrive, and returns the total purged.
 func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum uint64, err error) {
-	_, guarded := s.dir.(reuseGuard) // then nobody can read what this leaves behind
+	_, guarded := s.dir.(directory.ReuseGuard) // then nobody can read what this leaves behind
 	discardErr := s.opts.DiscardQueued(ctx, id)
 	if discardErr != nil && guarded {
 		s.opts.Logger.Warn("admin: statuses of a deleted conversation may still be queued", "conversation", id, "error", discardErr)

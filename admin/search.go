@@ -11,11 +11,6 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// searcher is a Directory that can list all of its conversations.
-type searcher interface {
-	Search(ctx context.Context, s directory.Search, after status.ConversationID, limit int) ([]directory.Conversation, error)
-}
-
 // searchRequest is the request of conversation.list.
 type searchRequest struct {
 	ListRequest
@@ -37,7 +32,7 @@ func (s *Service) search(ctx context.Context, r searchRequest, limit int) ([]dir
 	if err != nil {
 		return nil, err
 	}
-	if d, ok := s.dir.(searcher); ok {
+	if d, ok := s.dir.(directory.Searcher); ok {
 		return d.Search(ctx, directory.Search{Owner: r.Owner, Member: r.Member, Text: text}, r.After, limit)
 	}
 	// An external directory lists the ids of one user, without owners or members.

@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -66,7 +67,7 @@ func New(nc *nats.Conn, dir Directory, opts Options) (*Service, error) {
 	}
 	opts = opts.withDefaults()
 	s := &Service{nc: nc, dir: dir, opts: opts, reads: audit.NewReads(opts.Audit.Record)}
-	if d, ok := dir.(reuseGuard); ok {
+	if d, ok := dir.(directory.ReuseGuard); ok {
 		d.BeforeReuse(s.purgeLeftovers)
 	}
 	return s, nil
@@ -249,7 +250,7 @@ func (s *Service) handler(e endpoint) micro.Handler {
 		defer s.tasks.Leave()
 		ctx, cancel := context.WithTimeout(s.tasks.Context(), s.opts.Timeout)
 		defer cancel()
-		ctx, known := withActor(ctx, r.Subject())
+		ctx, known := withActor(ctx, r.Subject(), r.Headers().Get(credential.HeaderTokenHash) != "")
 		if !known {
 			s.replyError(r, e, ErrBadRequest.Withf("the subject does not end with the name of a key"))
 			return

@@ -50,6 +50,10 @@ func (s *fakeGateway) ConversationUse(c status.ConversationID) session.Usage {
 	return session.Usage{Connections: 2, Users: 1, Categories: map[status.Category]int{"engine": len(c)}}
 }
 
+func (s *fakeGateway) Report() clusteradmin.Report { return clusteradmin.Report{State: s.State()} }
+
+func (*fakeGateway) Failures() clusteradmin.Failures { return clusteradmin.Failures{} }
+
 func (s *fakeGateway) State() clusteradmin.State {
 	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(s.list)}
 }

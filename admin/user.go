@@ -14,6 +14,8 @@ type userLookup interface {
 	IssuedAtCutoff(status.UserID) time.Time
 }
 
+var _ userLookup = (*revocation.List)(nil)
+
 // showUser returns the handler that reports a user's block and revoked tokens.
 func showUser(list userLookup) func(context.Context, []byte) (any, error) {
 	return func(_ context.Context, data []byte) (any, error) {

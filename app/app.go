@@ -15,7 +15,6 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/bearer"
@@ -25,6 +24,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/nativeconn"
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
@@ -36,6 +36,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
@@ -56,6 +57,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
+	"github.com/statuswire/statuswire/internal/transport/externalnats"
 )
 
 // Defaults of Options.
@@ -86,6 +88,8 @@ type App struct {
 
 	// gatewayUp is set once the gateway can be notified of changes.
 	gatewayUp atomic.Bool
+	// native is nil unless the callout admits clients of nats-server's own WebSocket listener.
+	native atomic.Pointer[nativeconn.Watcher]
 	// calloutUp is set once the callout can be notified of key changes.
 	calloutUp atomic.Bool
 	// broadcasterUp is set once the broadcaster exists.
@@ -117,10 +121,11 @@ type App struct {
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
 	callout           *authcallout.Service                  // nil with Options.ExternalCallout
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
-	broadcaster       *broadcaster.Broadcaster
+	broadcaster       *intake.Broadcaster
 	runs              *runs.Service
 	runAccess         *authorize.Checker
-	webhooks          *webhooks.Service // nil without receivers
+	webhooks          *webhooks.Service  // nil without receivers
+	externalNATS      *externalnats.Link // nil unless configured
 	rejections        failures.Log
 	webhookFailures   failures.Log
 	edge              *edge.Service
@@ -132,21 +137,29 @@ type App struct {
 	checkpointKeeper  *checkpoint.Keeper
 	gateway           *gateway.Gateway
 	startup           startupServer
-	httpAddr          net.Addr
+	embedded          embedded
+	httpAddr          net.Addr           // nil without an HTTP listener
 	metricsAddr       net.Addr           // nil unless metrics have their own listener
 	adminAPI          *adminhttp.API     // nil with AdminNone
 	adminAddr         net.Addr           // nil unless the admin API has its own listener
 	certificate       *certificate.Store // nil without TLS
 
-	mu      sync.Mutex // held while starting or stopping; guards started, steps
-	started bool
-	steps   steps
+	mu        sync.Mutex // held while starting or stopping; guards the fields below
+	started   bool
+	startedAt time.Time
+	steps     steps
 }
 
 // New validates the options and loads or generates the keys in DataDir. It starts nothing.
 func New(opts Options) (*App, error) {
 	opts.DataDir = cmp.Or(opts.DataDir, DefaultDataDir)
-	opts.HTTP = cmp.Or(opts.HTTP, DefaultHTTP)
+	if opts.NoPorts {
+		if err := opts.applyNoPorts(); err != nil {
+			return nil, err
+		}
+	} else {
+		opts.HTTP = cmp.Or(opts.HTTP, DefaultHTTP)
+	}
 	opts.Metrics = cmp.Or(opts.Metrics, DefaultMetrics)
 	opts.AdminHTTP = cmp.Or(opts.AdminHTTP, DefaultAdminHTTP)
 	opts.DrainTimeout = cmp.Or(opts.DrainTimeout, DefaultDrainTimeout)
@@ -164,6 +177,9 @@ func New(opts Options) (*App, error) {
 	if err := webhooks.Validate(opts.Webhooks); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
+	if err := opts.ExternalNATS.Validate(); err != nil {
+		return nil, fmt.Errorf("external NATS: %w", err)
+	}
 	requested := opts
 	opts.Token = opts.Token.ApplyDeprecated()
 	opts.Gateway.MaxControlLineBytes = min(opts.Gateway.MaxControlLineBytes, gateway.MaxLineBytes)
@@ -180,12 +196,16 @@ func New(opts Options) (*App, error) {
 	a := &App{opts: opts, logLimiter: loglimit.New(opts.Logger.Handler(), loglimit.Options{Network: limit.Network}), keys: set, sessions: session.NewRegistry()}
 	a.log = slog.New(a.logLimiter)
 	requested.Report(a.log)
+	if err := a.initEmbedded(); err != nil {
+		return nil, err
+	}
 
 	engineOpts := opts.Engine
 	engineOpts.Keys = set
 	engineOpts.DataDir = opts.DataDir
 	engineOpts.Logger = a.log
 	engineOpts.ExternalCallout = opts.ExternalCallout
+	engineOpts.ExternalNATS = opts.ExternalNATS.Enabled()
 	engineOpts.Webhooks = len(opts.Webhooks) > 0
 	engineOpts.OnBoot = a.rejectStatuses
 	engineOpts.LineBytes = calloutconn.MaxConnectLineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
@@ -217,11 +237,12 @@ func (a *App) Start(ctx context.Context) error {
 	if a.started {
 		return ErrStarted
 	}
-	a.started = true
+	a.started, a.startedAt = true, time.Now()
 	for _, component := range []struct {
 		name  string
 		start func(context.Context) error
 	}{
+		{"lock of the data directory", a.lockDataDir},
 		{"certificate", a.startCertificate},
 		{"HTTP listener", a.startStartupServer},
 		{"metrics listener", a.startMetrics},
@@ -229,12 +250,14 @@ func (a *App) Start(ctx context.Context) error {
 		{"tracing", a.startTracing},
 		{"recovery of an interrupted restore", a.resumeRestore},
 		{"peer messaging", a.startPeers},
+		{"connection to the external NATS", a.openExternalNATS},
 		{"check for lost writes", a.checkPowerLoss},
 		{"directory", a.startDirectory},
 		{"purge of deleted conversations", a.purgeLeftovers},
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
 		{"audit", a.startAudit},
+		{"watcher of native WebSocket clients", a.startNativeWatcher},
 		{"callout", a.startCallout},
 		{"fan-out", a.startFanout},
 		{"presence", a.startPresence},
@@ -253,10 +276,12 @@ func (a *App) Start(ctx context.Context) error {
 		{"admin API", a.startAdminHTTP},
 		{"HTTP server", a.startHTTP},
 		{"delivery of webhooks", a.startWebhooks},
+		{"subscription to the external NATS", a.startExternalNATS},
 		{"endpoints", a.markReady},
 	} {
 		if err := component.start(ctx); err != nil {
 			stopErr := a.stopComponents(context.WithoutCancel(ctx))
+			_ = a.embedded.pipes.Close()
 			if ctx.Err() != nil && stopErr == nil { // errors caused by the cancellation are not failures
 				return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
 			}
@@ -273,6 +298,7 @@ func (a *App) Stop(ctx context.Context) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.started = true
+	defer a.embedded.pipes.Close()
 	if err := a.Alive(); errors.Is(err, watchdog.ErrStoreStuck) || errors.Is(err, watchdog.ErrStuck) {
 		a.abandon(ctx)
 		return err
@@ -311,6 +337,9 @@ func (a *App) stopComponents(ctx context.Context) error {
 func (a *App) startEngine(ctx context.Context) error {
 	if err := a.steps.start(ctx, a.engine, "stop the NATS server"); err != nil {
 		return err
+	}
+	if a.opts.Engine.NoListener {
+		return nil
 	}
 	return natscli.WriteContexts(a.opts.DataDir, a.engine.ClientURL())
 }
@@ -367,7 +396,12 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := a.opts.Broadcaster
+	own := a.opts.Broadcaster
+	opts := intake.Options{
+		Workers: own.Workers, QueueLength: own.QueueLength, MaxPendingBytes: own.MaxPendingBytes, MaxInFlight: own.MaxInFlight,
+		//lint:ignore SA1019 deprecated only for other modules
+		Undelivered: own.Undelivered, Tracer: own.Tracer,
+	}
 	if opts.Submissions, err = a.connect(natsconf.ComponentBroadcaster); err != nil {
 		return err
 	}
@@ -377,11 +411,11 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	if err := a.startRuns(ctx, nc, nodes); err != nil {
 		return err
 	}
-	//lint:ignore SA1019 deprecated only for other modules
-	opts.Runs, opts.OnRejected = broadcasterHooks{a.runs, nodes.delays, a.keyGuard, a.subjectsShowAccount()}, a.recordRejection
+	deps := intake.Deps{Directory: a.directory, Runs: a.runs, Senders: a.keyGuard, Delays: nodes.delays, SubjectsShowAccount: a.subjectsShowAccount()}
+	opts.OnRejected = a.recordRejection
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
-	if a.broadcaster, err = broadcaster.New(nc, a.engine.Node(), a.directory, opts); err != nil {
+	if a.broadcaster, err = intake.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err
 	}
 	a.broadcasterUp.Store(true)
@@ -465,7 +499,9 @@ func (a *App) startGateway(ctx context.Context) error {
 
 // markReady marks the process ready, starts the demo and writes endpoints.json.
 func (a *App) markReady(ctx context.Context) error {
-	a.peers.ListensAt(advertisedAddr(a.httpAddr))
+	if a.httpAddr != nil {
+		a.peers.ListensAt(advertisedAddr(a.httpAddr))
+	}
 	a.readiness.SetServing(true)
 	a.steps.add("not ready", func(context.Context) error {
 		a.readiness.SetServing(false)

@@ -14,6 +14,8 @@ func (a *App) newBearer() *bearer.Authenticator {
 		Dir:      keys.Dir(a.opts.DataDir),
 		Failures: gateway.KeyFailures{Gateway: func() *gateway.Gateway { return a.gateway }},
 		Logger:   a.log,
+
+		EmbeddedToken: a.embedded.token,
 	}
 	if dir := keys.Location(a.opts.DataDir); dir != opts.Dir {
 		opts.ReadOnlyDir = dir

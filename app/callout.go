@@ -37,6 +37,9 @@ func (a *App) startCallout(ctx context.Context) error {
 		Revocations: a.revocations,
 		Named:       a.namedKeys(),
 	}
+	if w := a.native.Load(); w != nil {
+		deps.Native = w
+	}
 	if a.engine.SealsCallouts() {
 		deps.XKey = a.keys.XKey
 	}

@@ -3,7 +3,10 @@ package app
 import (
 	"context"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/ops/consumers"
+	"github.com/statuswire/statuswire/internal/ops/streamlist"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
@@ -11,6 +14,7 @@ import (
 // startConsumers starts the services through which operators read the streams. Each uses a
 // connection in its stream's account.
 func (a *App) startConsumers(ctx context.Context) error {
+	conns := map[natsconf.Component]*nats.Conn{}
 	for _, s := range []struct {
 		part   natsconf.Component
 		stream string
@@ -23,6 +27,7 @@ func (a *App) startConsumers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		conns[s.part] = nc
 		service, err := consumers.New(nc, s.stream, consumers.Options{Logger: a.log})
 		if err != nil {
 			return err
@@ -31,5 +36,5 @@ func (a *App) startConsumers(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return a.steps.start(ctx, streamlist.New(conns[natsconf.ComponentConsumers], conns[natsconf.ComponentStateConsumers]), "stop listing streams")
 }

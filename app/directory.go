@@ -8,12 +8,12 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -25,9 +25,7 @@ type directoryBackend interface {
 	admin.Directory
 	authcallout.Directory
 	edge.Directory
-	broadcaster.Directory
-	KnowsCategory(status.ConversationID, status.Category) bool   // the broadcaster uses this if present
-	Generation(status.ConversationID) string                     // likewise
+	intake.Directory
 	Exists(context.Context, status.ConversationID) (bool, error) // bypasses the cache
 	OnChange(func(directory.Change))
 	Start(context.Context) error
@@ -98,10 +96,12 @@ func (a *App) explainEvidence() gateway.Evidence {
 	return e
 }
 
-// accessChanged makes the gateway recheck the grants affected by c. No grants exist before the
-// gateway is up.
+// accessChanged has the grants affected by c checked again. The gateway has none before it is up.
 func (a *App) accessChanged(c directory.Change) {
 	if a.gatewayUp.Load() {
 		a.gateway.DirectoryChanged(c)
+	}
+	if w := a.native.Load(); w != nil {
+		w.DirectoryChanged(c)
 	}
 }

@@ -1,6 +1,9 @@
 // Package app assembles the server: it creates every component, wires them together,
 // starts them in order and stops them in reverse. Package config supplies its Options.
 //
+// To run the server inside your application, set Options.NoPorts, mount App.Handler in your
+// http.Server, and report with App.Publisher.
+//
 // Start opens the HTTP listener first, so that health checks work during startup. Then
 // come the NATS server, the access data (directory, keys, revocations), audit, callout,
 // fan-out, presence, broadcaster, edge, checkpoints, gateway, the admin services and the

@@ -37,7 +37,11 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader.UseRecent(historyadapter.Recent(a.fanout))
 	reader.OnSequence(a.engine.SawSequence)
 	reader.UseSeenSequence(a.fanout.Newest)
-	if a.edge, err = edge.New(nc, a.engine.Node(), edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}, opts); err != nil {
+	deps := edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
+	if !a.opts.ExternalCallout {
+		deps.Identify = a.identifyNative
+	}
+	if a.edge, err = edge.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err
 	}
 	return a.steps.start(ctx, a.edge, "drain the edge")

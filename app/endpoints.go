@@ -13,7 +13,7 @@ import (
 // EndpointsFile is the file in DataDir that lists the addresses of a running server.
 const EndpointsFile = "endpoints.json"
 
-// Endpoints are the addresses of a running server.
+// Endpoints are the addresses of a running server. With Options.NoPorts, any may be empty.
 type Endpoints struct {
 	HTTP string `json:"http"` // http://127.0.0.1:8080; https:// with TLS
 	WS   string `json:"ws"`   // ws://127.0.0.1:8080; wss:// with TLS
@@ -28,19 +28,22 @@ type Endpoints struct {
 
 // Endpoints returns the addresses; they are known once Start has returned.
 func (a *App) Endpoints() Endpoints {
-	host := dialableAddr(a.httpAddr)
-	e := Endpoints{HTTP: "http://" + host, WS: "ws://" + host, NATS: a.engine.ClientURL()}
-	if local, err := netip.ParseAddrPort(host); err == nil {
-		e.ProxyProtocol = a.opts.ProxyProtocol && a.isTrustedProxy(local.Addr())
-	}
-	if a.opts.TLS.Enabled() {
-		e.HTTP, e.WS = "https://"+host, "wss://"+host
+	e := Endpoints{NATS: a.engine.ClientURL()}
+	if a.httpAddr != nil {
+		host := dialableAddr(a.httpAddr)
+		e.HTTP, e.WS = "http://"+host, "ws://"+host
+		if a.opts.TLS.Enabled() {
+			e.HTTP, e.WS = "https://"+host, "wss://"+host
+		}
+		if local, err := netip.ParseAddrPort(host); err == nil {
+			e.ProxyProtocol = a.opts.ProxyProtocol && a.isTrustedProxy(local.Addr())
+		}
 	}
 	e.Admin = a.adminURL(e.HTTP)
 	switch {
 	case a.metricsAddr != nil:
 		e.Metrics = "http://" + dialableAddr(a.metricsAddr) + "/metrics"
-	case a.opts.Metrics == MetricsOnHTTP:
+	case a.opts.Metrics == MetricsOnHTTP && e.HTTP != "":
 		e.Metrics = e.HTTP + "/metrics"
 	}
 	return e

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -20,7 +20,7 @@ const (
 )
 
 // startFlowControl connects the broadcaster's overload handling (ADR 0037) to the other components.
-func (a *App) startFlowControl(opts *broadcaster.Options) {
+func (a *App) startFlowControl(opts *intake.Options) {
 	var tasks lifecycle.Group
 	a.followDelivery(&tasks, opts)
 	a.logDiscards(&tasks, opts)
@@ -31,7 +31,7 @@ func (a *App) startFlowControl(opts *broadcaster.Options) {
 }
 
 // followDelivery makes the broadcaster slow publishers down when the fan-out of any node is behind.
-func (a *App) followDelivery(tasks *lifecycle.Group, opts *broadcaster.Options) {
+func (a *App) followDelivery(tasks *lifecycle.Group, opts *intake.Options) {
 	local := a.fanout.Queued
 	if own := opts.Undelivered; own != nil { // of a program that embeds the server
 		local = func() int { return max(a.fanout.Queued(), own()) }
@@ -51,7 +51,7 @@ func (a *App) followDelivery(tasks *lifecycle.Group, opts *broadcaster.Options) 
 }
 
 // logDiscards logs when statuses may be lost before the broadcaster can read them.
-func (a *App) logDiscards(tasks *lifecycle.Group, opts *broadcaster.Options) {
+func (a *App) logDiscards(tasks *lifecycle.Group, opts *intake.Options) {
 	nc, backlog := opts.Submissions, make(chan struct{}, 1)
 	opts.OnBacklog = func() { pause.Wake(backlog) }
 	tasks.Go(func() {

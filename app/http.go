@@ -3,22 +3,24 @@ package app
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"net/http"
 	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
-	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/openapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
 	"github.com/statuswire/statuswire/internal/transport/runsapi"
+	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/web"
 )
 
@@ -27,7 +29,6 @@ import (
 const (
 	baseHeaderBytes = 16 << 10        // excluding the token in a cookie or header
 	bodyTimeout     = 5 * time.Second // added to headerTimeout; bodies are about 4 KiB
-	writeTimeout    = 30 * time.Second
 	idleTimeout     = 60 * time.Second
 )
 
@@ -37,8 +38,8 @@ func (a *App) headerTimeout() time.Duration {
 	return cmp.Or(a.opts.Gateway.ConnectTimeout, gateway.DefaultOptions().ConnectTimeout)
 }
 
-// startHTTP serves all routes on the listener that startStartupServer opened. The gateway
-// handles upgrades at / and /ws, and the paths below /v1/.
+// startHTTP serves all routes on the listener that startStartupServer opened, and to the embedding
+// program. The gateway handles upgrades at / and /ws, and the paths below /v1/.
 func (a *App) startHTTP(ctx context.Context) error {
 	publish, err := a.newPublishAPI()
 	if err != nil {
@@ -48,21 +49,39 @@ func (a *App) startHTTP(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	listener, err := a.startup.handOver(ctx)
-	if err != nil {
-		return err
-	}
 	runs := a.newRunsAPI(a.gateway.API())
 	a.gateway.Connections().ExemptRequests(func(r *http.Request) bool {
 		return publish.Authenticated(r) || runs.Authenticated(r) || conversations.Authenticated(r)
 	})
-	stop := a.serveHTTP(listener, a.gateway.Connections(), a.routes(publish, runs, conversations))
+	routes := a.routes(publish, runs, conversations)
+	stopMount, stopPipes := a.serveEmbedded(routes)
+	stops := []func(context.Context) error{stopMount, stopPipes}
 	a.steps.add("close the HTTP listener", func(ctx context.Context) error {
 		publish.Stop()
 		runs.Stop()
-		return stop(ctx)
+		return stopAll(ctx, stops)
 	})
+	if a.opts.HTTP == "" {
+		return nil
+	}
+	listener, err := a.startup.handOver(ctx)
+	if err != nil {
+		return err
+	}
+	stops = append(stops, a.serveHTTP(listener, a.gateway.Connections(), a.withDemoTokens(routes)))
 	return nil
+}
+
+// stopAll calls the functions concurrently, so that a slow request to one server does not keep the
+// others open.
+func stopAll(ctx context.Context, stops []func(context.Context) error) error {
+	errs := make([]error, len(stops))
+	var running sync.WaitGroup
+	for i, stop := range stops {
+		running.Go(func() { errs[i] = stop(ctx) })
+	}
+	running.Wait()
+	return errors.Join(errs...)
 }
 
 // serveHTTP serves routes on l until stop is called, which closes l. It expects PROXY headers
@@ -81,7 +100,7 @@ func (a *App) httpServer(handler http.Handler, maxHeaderBytes int) *http.Server 
 		Handler:           handler,
 		ReadHeaderTimeout: a.headerTimeout(),
 		ReadTimeout:       a.headerTimeout() + bodyTimeout,
-		WriteTimeout:      writeTimeout,
+		WriteTimeout:      httpconn.WriteTimeout,
 		MaxHeaderBytes:    maxHeaderBytes,
 		IdleTimeout:       idleTimeout,
 		ErrorLog:          loglimit.Lines(a.log, slog.LevelWarn),
@@ -103,13 +122,10 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *
 	mux.Handle("/v1/openapi.json", httpapi.GetOnly(http.HandlerFunc(openapi.Serve)))
 	mux.Handle("/v1/admin/", a.adminOnHTTP())
 	mux.Handle("/v1/", api)
-	if a.opts.Demo {
-		mux.Handle("/demo.json", httpapi.GetOnly(localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir, a.consoleURL()))))
-	}
 	mux.Handle("/ws", a.gateway)
 	a.gateway.MountPhoenix(mux)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/" && gateway.IsUpgrade(r) {
+		if r.URL.Path == "/" && (gateway.IsUpgrade(r) || websocket.IsStripped(r)) {
 			a.gateway.ServeHTTP(w, r)
 			return
 		}

@@ -68,7 +68,13 @@ func (a *App) subjectsShowAccount() bool {
 	account, service, err := a.engine.Pattern(string(keyring.RoleService))
 	limitedAccount, limited, limitedErr := a.engine.Pattern(keyring.PatternLimited)
 	return err == nil && limitedErr == nil && account != limitedAccount &&
-		slices.Equal(service.Pub.Allow, []string{"submit.*.*.*"}) && slices.Equal(limited.Pub.Allow, []string{"submit.*.*.*.>"})
+		submitsOnlyOn(service.Pub.Allow, "submit.*.*.*") && submitsOnlyOn(limited.Pub.Allow, "submit.*.*.*.>")
+}
+
+// submitsOnlyOn reports whether an allow list has the subject, and otherwise only inboxes.
+func submitsOnlyOn(allowed []string, subject string) bool {
+	return slices.Contains(allowed, subject) &&
+		!slices.ContainsFunc(allowed, func(s string) bool { return s != subject && !strings.HasPrefix(s, status.ReplyDefault) })
 }
 
 // awaitKeys implements publishapi.Options.AwaitKeys.

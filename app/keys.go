@@ -35,6 +35,7 @@ func (a *App) startKeyring(ctx context.Context) error {
 
 // namedKeys returns the callout's dependencies for authorizing named keys.
 func (a *App) namedKeys() *authcallout.NamedKeys {
+	var _ keyring.ConnectionObserver = a.keyGuard // authcallout.Keyring is public, so it cannot require this
 	named := &authcallout.NamedKeys{Keyring: a.keyGuard, Connections: a.engine, Patterns: map[string]authcallout.Pattern{}}
 	for _, name := range keyring.Patterns() {
 		account, permissions, err := a.engine.Pattern(name)

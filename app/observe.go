@@ -61,6 +61,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			Checkpoints:       func() metrics.CheckpointStats { return figures.Marks(a.checkpoints, a.checkpointKeeper) },
 			Runs:              func() metrics.RunStats { return metrics.RunStats(a.runs.Stats()) },
 			Webhooks:          a.webhookStats,
+			ExternalNATS:      a.externalNATSStats,
 			LogOmitted:        a.logLimiter.Omitted,
 			Storage:           a.storageStats,
 			CertificateExpiry: a.certificateExpiry,

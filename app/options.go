@@ -1,6 +1,8 @@
 package app
 
 import (
+	"cmp"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -9,12 +11,9 @@ import (
 	"github.com/statuswire/statuswire/edge"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
-	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
-	"github.com/statuswire/statuswire/internal/delivery/webhooks"
-	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
@@ -26,6 +25,11 @@ type Options struct {
 	// DataDir holds keys, streams, NATS CLI contexts and endpoints.json.
 	// It is created if missing. Default "data".
 	DataDir string
+
+	// NoPorts opens only the listeners whose address is set in HTTP, Metrics, AdminHTTP or
+	// Engine.Listen. Reach the server through App.Handler and App.Publisher. Start then also
+	// locks DataDir. Default: false.
+	NoPorts bool
 
 	// HTTP is the listen address for the page, the WebSocket endpoint and the health checks.
 	// Default "127.0.0.1:8080"; port 0 picks a free port.
@@ -49,7 +53,7 @@ type Options struct {
 	AdminPprof bool
 
 	// AdminTLS enables HTTPS on the admin API's own listener. Default: disabled.
-	AdminTLS certificate.Files
+	AdminTLS CertificateFiles
 
 	// ProxyProtocol requires connections from Gateway.TrustedProxies to start with a PROXY
 	// header that gives the client's address. Default: false.
@@ -69,21 +73,25 @@ type Options struct {
 
 	// Token configures which application tokens are accepted. If there are no Issuers, or a
 	// single one without keys, tokens must be signed with the development secret in DataDir.
-	Token identity.Options
+	Token TokenOptions
 
 	// Directory configures the source that decides which users may see which conversation.
 	Directory external.Options
 
 	// Webhooks lists the receivers of the events of runs. Default: none.
-	Webhooks []webhooks.Receiver
+	Webhooks []Webhook
+
+	// ExternalNATS takes statuses and run requests from another NATS system. Default: disabled.
+	ExternalNATS ExternalNATS
 
 	// DrainTimeout is the timeout for each step of Stop. Default 10 s.
 	DrainTimeout time.Duration
 
 	// Options of the components. App sets the fields that wire them together, such as the
 	// engine's Keys and StoreDir and every Logger.
-	Engine      engine.Options
-	Callout     authcallout.Options
+	Engine  engine.Options
+	Callout authcallout.Options
+	//lint:ignore SA1019 the type of this field is part of the API
 	Broadcaster broadcaster.Options
 	Edge        edge.Options
 	Fanout      fanout.Options
@@ -93,6 +101,22 @@ type Options struct {
 	Storage     watchdog.Options
 	Runs        runs.Options
 
+	// Publisher configures the result of App.Publisher. Its HTTPClient is ignored.
+	Publisher broadcaster.PublisherOptions
+
 	// Logger receives log output for operators. Default: discard.
 	Logger *slog.Logger
+}
+
+// applyNoPorts disables the listeners that have no address. HTTP stays empty for that.
+func (o *Options) applyNoPorts() error {
+	o.Metrics, o.AdminHTTP = cmp.Or(o.Metrics, MetricsNone), cmp.Or(o.AdminHTTP, AdminNone)
+	o.Engine.NoListener = o.Engine.Listen == ""
+	switch {
+	case o.HTTP == "" && (o.TLS.Enabled() || o.ProxyProtocol):
+		return errors.New("TLS and ProxyProtocol need the HTTP listener: set HTTP, or configure your own server instead")
+	case o.Demo && (o.HTTP == "" || o.Engine.NoListener):
+		return errors.New("the demo needs ports: set HTTP and Engine.Listen, or remove NoPorts")
+	}
+	return nil
 }

@@ -29,7 +29,7 @@ func (a *App) startFleet() *clusteradmin.Fleet {
 	return fleet
 }
 
-// Report implements clusteradmin.Reporter.
+// Report implements clusteradmin.Node.
 func (n node) Report() clusteradmin.Report {
 	build := buildinfo.Read()
 	return clusteradmin.Report{

@@ -86,7 +86,7 @@ func (n node) Explain(ctx context.Context, q session.Question) (session.Explanat
 
 // State implements clusteradmin.Node.
 func (n node) State() clusteradmin.State {
-	s := clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: n.Stats().Sockets}
+	s := clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: n.Stats().Sockets, ExternalNATS: n.app.externalNATSState()}
 	if !n.app.engine.Stores() {
 		s.Role = clusteradmin.RoleEdge
 	}

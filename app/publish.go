@@ -24,7 +24,6 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 	}
 	reader := a.newHistoryReader(reads)
 	reader.UseSeenSequence(a.fanout.Newest)
-	//lint:ignore SA1019 deprecated only for other modules
 	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
 		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),

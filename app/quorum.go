@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/cluster/fence"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
@@ -51,6 +52,9 @@ func (a *App) startFencing(opts *fanout.Options) {
 		views = append(views, a.conversations)
 	}
 	g := fence.Start(fence.Deps{Views: views, Contact: a.peers.Reach, OnFence: a.keyGuard.Doubt, Logger: a.log, RecheckClients: func(since time.Time) {
+		if w := a.native.Load(); w != nil {
+			w.DirectoryChanged(directory.Change{}) // also checks the revocations
+		}
 		if a.gatewayUp.Load() { // otherwise no client has logged in yet
 			a.gateway.LookAgain(since, a.conversations != nil)
 		}

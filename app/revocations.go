@@ -26,6 +26,9 @@ func (a *App) startRevocations(ctx context.Context) error {
 		if a.gatewayUp.Load() { // otherwise no client has logged in yet
 			a.gateway.Recall(user)
 		}
+		if w := a.native.Load(); w != nil {
+			w.RevocationsChanged()
+		}
 	})
 	return a.steps.start(ctx, a.revocations, "stop the revocations")
 }

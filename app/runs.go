@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/ops/readiness"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/authorize"
@@ -22,6 +23,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 	a.runAccess = &authorize.Checker{
 		Directory: a.directory, Conversations: a.conversations, ExternalDirectory: a.externalDirectory, ExternalCallout: a.opts.ExternalCallout,
 		Keyring: a.keyring, KeyGuard: a.keyGuard, Revocations: a.revocations, Permits: a.publishPermissions(),
+		Embedded: credential.Key{Name: "service", TokenHash: keys.HashToken(a.embedded.token)},
 	}
 	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
 	shortQueue := nats.SyncQueueLen(128)

@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/http"
 	"net/netip"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -35,19 +36,20 @@ type startupServer struct {
 
 // startStartupServer opens the HTTP listener and starts responding to health checks.
 func (a *App) startStartupServer(context.Context) error {
+	if a.opts.HTTP == "" {
+		return nil
+	}
 	l, err := httpconn.Listen(a.opts.HTTP)
 	if err != nil {
 		return err
 	}
 	a.httpAddr, a.startup.listener = l.Addr(), httpconn.ReusableListener{TCPListener: l}
-	mux := a.healthRoutes()
-	mux.Handle("/", gateway.Starting())
 	a.startup.stop = a.serveHTTP(a.startup.listener, httpconn.New(httpconn.Options{
 		Addresses: limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, limit.Rule{Value: startupConnsPerAddress}),
 		Total:     a.opts.Gateway.Limits.Connections,
 		Spare:     a.opts.Gateway.SpareConnections,
 		Exempt:    a.isTrustedProxy,
-	}), httpapi.RelativeRedirects(mux))
+	}), a.startupRoutes())
 	a.steps.add("close the HTTP socket", func(ctx context.Context) error {
 		err := a.startup.stop(ctx)
 		if closeErr := l.Close(); !errors.Is(closeErr, net.ErrClosed) { // startHTTP's server may have closed it
@@ -56,6 +58,12 @@ func (a *App) startStartupServer(context.Context) error {
 		return err
 	})
 	return nil
+}
+
+func (a *App) startupRoutes() http.Handler {
+	mux := a.healthRoutes()
+	mux.Handle("/", gateway.Starting())
+	return httpapi.RelativeRedirects(mux)
 }
 
 // handOver stops the startup server and returns its listener for the main server.
@@ -85,7 +93,7 @@ func (a *App) rejectStatuses() {
 	nc, err := a.engine.Connect(natsconf.ComponentBroadcaster)
 	if err == nil {
 		a.startup.rejectConn = nc
-		err = broadcaster.RefuseAll(nc, a.engine.Node(), func() string { return "this server is " + a.readiness.NotServingReason() })
+		err = intake.RefuseAll(nc, a.engine.Node(), func() string { return "this server is " + a.readiness.NotServingReason() })
 	}
 	if err != nil {
 		a.log.Warn("cannot reject statuses during startup; publishers get no reply until the server is ready", "error", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/internal/transport/tlsconn"
 )
 
@@ -47,6 +48,9 @@ func (a *App) watchCertificate(ctx context.Context, files certificate.Files) (*c
 	})
 	return store, nil
 }
+
+// A send queue asks its connection for this interface.
+var _ sendqueue.Cipher = (*tlsconn.Conn)(nil)
 
 // tlsWrapper returns a function that wraps a connection in server-side TLS, or nil if store is
 // nil. Only HTTP/1.1 is offered, because a WebSocket cannot be hijacked from an HTTP/2

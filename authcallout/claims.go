@@ -75,6 +75,7 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 		c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id), status.PresenceSubject(id))
 		if g.connectionType == jwt.ConnectionTypeWebsocket {
 			c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id)+clientQueueGroups, status.PresenceSubject(id)+clientQueueGroups)
+			c.Pub.Allow = append(c.Pub.Allow, status.EdgeSubject(id, status.EdgeRun)) // the gateway derives this from the rest
 		}
 		for _, verb := range status.EdgeVerbs() {
 			c.Pub.Allow = append(c.Pub.Allow, status.EdgeSubject(id, verb))

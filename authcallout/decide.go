@@ -23,6 +23,10 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 	if !registered && !native {
 		return g, errNotFromGateway
 	}
+	watched, generation := native && s.deps.Native != nil, uint64(0)
+	if watched {
+		generation = s.deps.Native.Generation()
+	}
 	id, err := s.identify(identity.WithoutKeyFetchWait(ctx), cmp.Or(req.ConnectOptions.Token, req.ConnectOptions.Password))
 	if err != nil {
 		return g, err
@@ -34,7 +38,11 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 			return g, err
 		}
 	}
-	return s.completeGrant(ctx, g, id.Expires, request)
+	g, err = s.completeGrant(ctx, g, id.Expires, request)
+	if err == nil && watched {
+		s.deps.Native.Add(registryKey(req), id, g.conversations, generation)
+	}
+	return g, err
 }
 
 // completeGrant sets the grant's expiry and the requested conversations that its user may

@@ -42,7 +42,15 @@ type Revocations interface {
 	Revoked(user status.UserID, id string, issued time.Time) bool
 }
 
-// Deps holds the dependencies of a Service. XKey, Revocations and Named are optional.
+// NativeClients disconnects the clients of nats-server's own WebSocket listener that lose access.
+type NativeClients interface {
+	// Generation counts the changes of access so far.
+	Generation() uint64
+	// Add reports a granted login, with the Generation from before the decision.
+	Add(client session.Key, id identity.Identity, granted []status.ConversationID, generation uint64)
+}
+
+// Deps holds the dependencies of a Service. XKey, Revocations, Named and Native are optional.
 type Deps struct {
 	// ServerID returns the public key of the server whose requests are handled. It is called
 	// for every request, because the key changes when the server is restarted.
@@ -61,4 +69,7 @@ type Deps struct {
 	// Named authorizes clients whose nkey is not listed in nats.conf. If nil, named keys are
 	// disabled.
 	Named *NamedKeys
+	// Native is told of each login on nats-server's own WebSocket listener. If nil, such a
+	// connection lasts until its grant expires.
+	Native NativeClients
 }

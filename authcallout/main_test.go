@@ -27,6 +27,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -74,7 +75,7 @@ func startEngine(tb testing.TB, s fixtureOptions) (*engine.Engine, *keys.Set) {
 		conf += fmt.Sprintf("\nwebsocket { listen: %q, no_tls: true }\n", s.native)
 	}
 	e, err := engine.New(engine.Options{
-		Config: []byte(conf), Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, NativeWebSocket: s.native != "",
+		Config: []byte(conf), Listen: addresstest.Free(tb), StoreDir: dir, Keys: set, NativeWebSocket: s.native != "",
 	})
 	if err != nil {
 		tb.Fatal(err)
@@ -296,7 +297,8 @@ func runCommands(conn net.Conn, fields map[string]string, commands []string) ([]
 			conn.Close()
 		}
 		written.Wait()
-		if replies = append(replies, reply); err != nil {
+		replies = append(replies, reply)
+		if err != nil {
 			break
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
@@ -23,12 +24,6 @@ type Keyring interface {
 	// Current waits until ByPublic is up to date. Its errors are transient.
 	Current(ctx context.Context) error
 	ByPublic(public string) (keyring.Key, bool)
-}
-
-// connectionObserver is an optional interface that a Keyring may implement. Connected is called
-// before a key's connection gets its permissions.
-type connectionObserver interface {
-	Connected(key keyring.Key, serverID string, clientID uint64)
 }
 
 // Connections gives access to the client connections of the local server.
@@ -146,7 +141,7 @@ func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestCl
 		return key, "", errUnknownKey
 	}
 	client := registryKey(req)
-	if observer, ok := s.deps.Named.Keyring.(connectionObserver); ok && s.isConnected(client) {
+	if observer, ok := s.deps.Named.Keyring.(keyring.ConnectionObserver); ok && s.isConnected(client) {
 		observer.Connected(key, client.ServerID, client.ClientID)
 	}
 	userJWT, err := s.opts.keyClaims(req.UserNkey, key, pattern).Encode(s.signer)
@@ -193,7 +188,7 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 		}
 	}
 	for _, subject := range role.Pub.Allow {
-		if subject, ok := subjectForKey(key, subject); ok {
+		if subject, ok := subjectForKey(key, subject); ok && !keys.IsContextInbox(subject) {
 			p.Pub.Allow = append(p.Pub.Allow, subject)
 		}
 	}
@@ -212,7 +207,13 @@ func permissionsOf(key keyring.Key, role jwt.Permissions) jwt.Permissions {
 	if key.Role == keyring.RoleService && len(p.Pub.Allow) > 0 {
 		p.Pub.Allow = append(p.Pub.Allow, runop.MappedActSubject("*", "*", string(key.Name)))
 	}
-	p.Sub.Allow = append(p.Sub.Allow, key.Name.InboxPrefix()+".>")
+	inbox := key.Name.InboxPrefix() + ".>"
+	p.Sub.Allow = append(p.Sub.Allow, inbox)
+	// The nats CLI checks a connection by publishing to its own inbox. A key that may respond to
+	// requests could send itself one, and then respond on any subject.
+	if p.Resp == nil {
+		p.Pub.Allow = append(p.Pub.Allow, inbox)
+	}
 	if len(p.Pub.Allow) == 0 { // an empty list would allow everything
 		p.Pub.Deny = append(p.Pub.Deny[:len(p.Pub.Deny):len(p.Pub.Deny)], ">")
 	}

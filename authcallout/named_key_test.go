@@ -111,11 +111,6 @@ func (r *keyFixture) login(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) 
 		nats.Nkey(public, kp.Sign), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
 	}, opts...)
 	nc, err := nats.Connect(r.engine.ClientURL(), opts...)
-	// nats-server (2.15.2) pings a client whose login takes more than 2 s, and nats.go treats
-	// that as a failed handshake. This happens on a busy machine, so retry.
-	for startedAt := time.Now(); err != nil && strings.Contains(err.Error(), "got 'PING'") && time.Since(startedAt) < testkit.WaitLimit; {
-		nc, err = nats.Connect(r.engine.ClientURL(), opts...)
-	}
 	if err == nil {
 		t.Cleanup(nc.Close)
 	}

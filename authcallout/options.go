@@ -29,7 +29,7 @@ type Options struct {
 	// Default 1 h, minimum 1 s.
 	GrantLifetime time.Duration
 	// MaxSubscriptions and MaxPayloadBytes go into each grant, for the gateway
-	// to enforce. Default 256 and 65536.
+	// or nats-server to enforce. Default 256 and 65536.
 	MaxSubscriptions int
 	MaxPayloadBytes  int
 	// MaxCategories and ChangesPerMinute go into each grant as its tags
@@ -43,7 +43,7 @@ type Options struct {
 	// MaxConversations is the maximum number of conversations in a grant. Default 100.
 	MaxConversations int
 	// NativeWebSocket allows clients of nats-server's own WebSocket listener, which bypass the
-	// gateway and its limits. By default they are denied.
+	// gateway and its rate limits. By default they are denied.
 	NativeWebSocket bool
 	// OnVerdict, if set, is called with each authorization decision, for audit and metrics. It
 	// runs on a worker goroutine and must not block.

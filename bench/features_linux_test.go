@@ -4,6 +4,7 @@
 package bench_test
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -18,14 +19,14 @@ func TestRunMeasuresPhoenixDeliveryAndHTTPPublishing(t *testing.T) {
 	t.Parallel()
 	opts := bench.Options{
 		Row:        bench.Row{Name: "tiny", Sockets: 4, Subjects: 2, Rate: 200},
-		Statuswire: build(t), Duration: 100 * time.Millisecond, Rounds: 1, Log: t.Output(),
+		Statuswire: build(t), Self: os.Args[0], Duration: 100 * time.Millisecond, Rounds: 1, Log: t.Output(),
 	}
 	opts.Servers = []string{bench.Phoenix}
 	delivery, err := bench.Run(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)
 	}
-	opts.Servers = []string{bench.HTTP, bench.NDJSON}
+	opts.Servers = []string{bench.HTTP, bench.NDJSON, "external-nats"}
 	publish, err := bench.RunPublish(t.Context(), opts)
 	if err != nil {
 		t.Fatal(err)

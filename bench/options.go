@@ -25,6 +25,9 @@ const (
 	NDJSON          = "ndjson"     // Statuswire, published to with NDJSON streams
 )
 
+// externalNATS names a Statuswire that is published to through another NATS server.
+const externalNATS = "external-nats"
+
 // Row is a workload.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".

@@ -14,7 +14,7 @@ type PublishRow struct {
 	Servers []string
 }
 
-// PublishRows returns the workloads of the HTTP publishing benchmark. No sockets are opened:
+// PublishRows returns the workloads of the publishing benchmark. No sockets are opened:
 // Row.Sockets only gives each conversation a member.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
@@ -22,6 +22,8 @@ func PublishRows() []PublishRow {
 	return []PublishRow{
 		{Row{Name: "single", Sockets: 100, Subjects: 100, Rate: 2000}, []string{Centrifugo, HTTP}},
 		{Row{Name: "stream", Sockets: 1, Subjects: 1, Rate: 5000}, []string{Statuswire, NDJSON}},
+		{Row{Name: "external", Sockets: 100, Subjects: 100, Rate: 1000}, []string{Statuswire, externalNATS}},
+		{Row{Name: "external-busy", Sockets: 100, Subjects: 100, Rate: 10_000}, []string{Statuswire, externalNATS}},
 	}
 }
 

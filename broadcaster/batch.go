@@ -2,16 +2,19 @@ package broadcaster
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
+	"sync"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
+
+// maxBatchRequests limits the connections that one batch opens over HTTP.
+const maxBatchRequests = 32
+
+// errBatchTimedOut ends the other statuses of a batch when one has exceeded its time.
+var errBatchTimedOut = fmt.Errorf("another status of the batch was not acknowledged: %w", context.DeadlineExceeded)
 
 // Outgoing is one status of a batch.
 type Outgoing struct {
@@ -30,187 +33,79 @@ type Result struct {
 // rejected one does not delay the others. Statuses are sent in order, and those of one subject
 // are stored in order unless one has to be retried.
 //
+// Over HTTP, only statuses of different conversations are in flight together. There,
+// PublisherOptions.Timeout applies to each status, and the first one that exceeds it ends the call.
+//
 // If any status was not stored, the error wraps the first failure.
 func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Result, error) {
+	results := make([]Result, len(batch))
+	var valid []*apiclient.Prepared
+	var slots []*Result // of the valid statuses
+	for i, o := range batch {
+		out, err := apiclient.Prepare(o.Conversation, apiclient.Status{Message: o.Message})
+		results[i].Err = err
+		if err == nil {
+			valid, slots = append(valid, out), append(slots, &results[i])
+		}
+	}
+	nats, pipelines := p.transport.(*apiclient.NATS)
+	if !pipelines || len(valid) == 0 {
+		p.sendByConversation(ctx, valid, slots)
+		return results, batchError(results)
+	}
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
-	run, err := p.newBatchRun(batch)
+	outcomes, err := nats.PublishAll(ctx, p.retries(), p.opts.MaxInFlight, valid)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("publish a batch: %w", err)
 	}
-	defer run.close()
-	backoff := p.backoff()
-	for {
-		retries := slices.DeleteFunc(run.sendPending(ctx), run.finished)
-		if len(retries) == 0 {
-			break
-		}
-		run.pending = retries
-		if !backoff.Wait(ctx.Done()) {
-			run.failPending(ctx)
-			break
-		}
+	for i, o := range outcomes {
+		*slots[i] = Result{Ack(o.Ack), publishError(ctx, valid[i], o.Err)}
 	}
-	return run.results, run.err()
+	return results, batchError(results)
 }
 
-// batchRun is the state of one PublishBatch call.
-type batchRun struct {
-	p        *Publisher
-	messages []*preparedMessage // nil for messages that failed local validation
-	results  []Result
-	pending  []int // indexes of the messages to send in this round
-
-	inbox   string // the reply to messages[i] arrives on <inbox>.<i>
-	sub     *nats.Subscription
-	replies chan *nats.Msg
-}
-
-func (p *Publisher) newBatchRun(batch []Outgoing) (*batchRun, error) {
-	run := &batchRun{
-		p:        p,
-		messages: make([]*preparedMessage, len(batch)),
-		results:  make([]Result, len(batch)),
-		inbox:    p.nc.NewInbox(),
-		replies:  make(chan *nats.Msg, 2*p.opts.MaxInFlight),
+// sendByConversation waits for each status before it sends the next one of that conversation. An
+// array would keep the order too, but its reply has only the last sequence.
+func (p *Publisher) sendByConversation(ctx context.Context, statuses []*apiclient.Prepared, results []*Result) {
+	indexes := map[status.ConversationID][]int{}
+	for i, s := range statuses {
+		indexes[s.Conversation] = append(indexes[s.Conversation], i)
 	}
-	for i, o := range batch {
-		out, err := prepare(o.Conversation, o.Message)
-		if err != nil {
-			run.results[i].Err = err
-			continue
-		}
-		run.messages[i] = out
-		run.pending = append(run.pending, i)
-	}
-	if len(run.pending) == 0 {
-		return run, nil
-	}
-	sub, err := p.nc.ChanSubscribe(run.inbox+".*", run.replies)
-	if err != nil {
-		return nil, fmt.Errorf("publish a batch: subscribe to acknowledgements: %w", err)
-	}
-	run.sub = sub
-	return run, nil
-}
-
-func (run *batchRun) close() {
-	if run.sub != nil {
-		_ = run.sub.Unsubscribe()
-	}
-}
-
-// sendPending sends every message that has no result yet and waits for the replies. It returns
-// the indexes of the messages to retry.
-func (run *batchRun) sendPending(ctx context.Context) (retries []int) {
-	inFlight := map[int]bool{}
-	sentAt := make([]time.Time, len(run.pending))
-	oldest, next := 0, 0 // pending[:oldest] is finished, pending[next:] is unsent
-	timer := time.NewTimer(run.p.opts.AttemptTimeout)
-	defer timer.Stop()
-	for {
-		for next < len(run.pending) && len(inFlight) < run.p.opts.MaxInFlight && ctx.Err() == nil {
-			i := run.pending[next]
-			sentAt[next] = time.Now()
-			next++
-			if run.finished(i) {
-				continue
-			}
-			if err := run.send(i); err != nil {
-				retries = run.recordResult(i, Ack{}, err, retries)
-				continue
-			}
-			inFlight[i] = true
-		}
-		for oldest < next && !inFlight[run.pending[oldest]] {
-			oldest++
-		}
-		if oldest == next { // nothing is in flight
-			return append(retries, run.pending[next:]...)
-		}
-		timer.Reset(time.Until(sentAt[oldest].Add(run.p.opts.AttemptTimeout)))
-		select {
-		case m := <-run.replies:
-			i, ok := run.index(m)
-			if !ok || run.finished(i) {
-				continue
-			}
-			// A final reply counts even after its attempt has timed out.
-			if ack, err := run.parseReply(i, m); inFlight[i] || !retryable(err) {
-				delete(inFlight, i)
-				retries = run.recordResult(i, ack, err, retries)
-			}
-		case <-timer.C:
-			i := run.pending[oldest]
-			delete(inFlight, i)
-			retries = run.recordResult(i, Ack{}, fmt.Errorf("publish %s: %w", run.messages[i].subject, nats.ErrTimeout), retries)
-		case <-ctx.Done():
-			for _, i := range run.pending[oldest:next] {
-				if inFlight[i] {
-					retries = append(retries, i)
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	var senders sync.WaitGroup
+	defer senders.Wait()
+	inFlight := make(chan struct{}, min(p.opts.MaxInFlight, maxBatchRequests))
+	for _, conversation := range indexes {
+		inFlight <- struct{}{}
+		senders.Go(func() {
+			defer func() { <-inFlight }()
+			for _, i := range conversation {
+				results[i].Ack, results[i].Err = p.send(ctx, statuses[i])
+				if errors.Is(results[i].Err, context.DeadlineExceeded) {
+					giveUp(errBatchTimedOut)
 				}
 			}
-			return append(retries, run.pending[next:]...)
-		}
+		})
 	}
 }
 
-// finished reports whether status i has a result.
-func (run *batchRun) finished(i int) bool {
-	return run.results[i].Err != nil || run.results[i].Ack != Ack{}
-}
-
-func (run *batchRun) send(i int) error {
-	out := run.messages[i]
-	if err := run.p.nc.PublishMsg(out.natsMsg(run.inbox + "." + strconv.Itoa(i))); err != nil {
-		return fmt.Errorf("publish %s: %w", out.subject, err)
-	}
-	return nil
-}
-
-// recordResult stores the result of status i, or appends i to retries if the error is
-// retryable.
-func (run *batchRun) recordResult(i int, ack Ack, err error, retries []int) []int {
-	if err != nil && retryable(err) {
-		run.messages[i].lastErr = err
-		return append(retries, i)
-	}
-	run.results[i] = Result{Ack: ack, Err: err}
-	return retries
-}
-
-func (run *batchRun) index(m *nats.Msg) (int, bool) {
-	i, err := strconv.Atoi(strings.TrimPrefix(m.Subject, run.inbox+"."))
-	return i, err == nil && i >= 0 && i < len(run.messages) && run.messages[i] != nil
-}
-
-func (run *batchRun) parseReply(i int, m *nats.Msg) (Ack, error) {
-	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
-		return Ack{}, fmt.Errorf("publish %s: %w", run.messages[i].subject, nats.ErrNoResponders)
-	}
-	return run.messages[i].parseAck(m.Data)
-}
-
-func (run *batchRun) failPending(ctx context.Context) {
-	for _, i := range run.pending {
-		run.results[i].Err = run.messages[i].noAckError(ctx)
-	}
-}
-
-// err returns an error that summarizes the failures, or nil if there are none.
-func (run *batchRun) err() error {
+// batchError returns an error that summarizes the failures, or nil if there are none.
+func batchError(results []Result) error {
 	failed := 0
 	var first error
-	for _, r := range run.results {
+	for _, r := range results {
 		if r.Err == nil {
 			continue
 		}
-		if failed++; first == nil {
+		failed++
+		if first == nil {
 			first = r.Err
 		}
 	}
 	if failed == 0 {
 		return nil
 	}
-	return fmt.Errorf("%d of %d statuses were not stored, first error: %w", failed, len(run.results), first)
+	return fmt.Errorf("%d of %d statuses were not stored, first error: %w", failed, len(results), first)
 }

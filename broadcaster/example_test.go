@@ -7,29 +7,72 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"net/http"
 	"os"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/observability/audit"
-	"github.com/statuswire/statuswire/internal/platform/keys"
-	"github.com/statuswire/statuswire/internal/runs"
-	"github.com/statuswire/statuswire/internal/store/engine"
-	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
 )
 
-func ExamplePublisher_Publish() {
+// A job that reports its progress, keeps a log, and stops when a user cancels it.
+func Example() {
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
+	defer stop()
+	ctx := context.Background()
+	run, err := publisher.StartRun(ctx, "c1", "export-7", broadcaster.RunOptions{Title: "Export"})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	export := func(ctx context.Context, tables []string) error {
+		logger := slog.New(run.LogHandler(nil))
+		for i, table := range tables {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			logger.Info("exported", "table", table)
+			run.Progress("Tables", i+1, len(tables))
+		}
+		return nil
+	}
+	err = export(run.Context(), []string{"orders", "customers"})
+	if err := run.End(ctx, map[string]string{"url": "/exports/7.zip"}, err); err != nil {
+		log.Fatal(err)
+	}
+
+	stored, err := publisher.GetRun(ctx, "c1", "export-7")
+	fmt.Println(stored.State, string(stored.Result), err)
+	// Output: completed {"url":"/exports/7.zip"} <nil>
+}
+
+func ExampleConnect() {
+	publisher, err := broadcaster.Connect("", "") // STATUSWIRE_URL and STATUSWIRE_TOKEN
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := publisher.Publish(context.Background(), "c1", status.Message{Category: "info", Text: "Hello"}); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func ExampleNewPublisher() {
 	nc, stop := serve() // nats.Connect("nats://127.0.0.1:4222", …) with the key in DIR/keys/service.nk
 	defer stop()
 	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
 	if err != nil {
 		log.Fatal(err)
 	}
+	ack, err := publisher.Publish(context.Background(), "c1", status.Message{Category: "info", Text: "Hello"})
+	fmt.Println(ack.Sequence, err)
+	// Output: 1 <nil>
+}
 
+func ExamplePublisher_Publish() {
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
+	defer stop()
 	ack, err := publisher.Publish(context.Background(), "c1", status.Message{
 		Category: "engine",
 		Text:     "Processing query…",
@@ -49,12 +92,8 @@ func ExamplePublisher_Publish() {
 // A status with an explicit id is safe to publish again, even after a crash: the stream
 // deduplicates ids for two minutes.
 func ExamplePublisher_Publish_again() {
-	nc, stop := serve()
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
 	defer stop()
-	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
-	if err != nil {
-		log.Fatal(err)
-	}
 	done := status.Message{Category: "progress", Text: "Done", ID: "job-7/done"}
 	for range 2 {
 		ack, err := publisher.Publish(context.Background(), "c1", done)
@@ -66,12 +105,8 @@ func ExamplePublisher_Publish_again() {
 }
 
 func ExamplePublisher_PublishBatch() {
-	nc, stop := serve()
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
 	defer stop()
-	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
-	if err != nil {
-		log.Fatal(err)
-	}
 	results, err := publisher.PublishBatch(context.Background(), []broadcaster.Outgoing{
 		{Conversation: "c1", Message: status.Message{Category: "tool", Text: "Searching"}},
 		{Conversation: "c1", Message: status.Message{Category: "tool"}},
@@ -89,12 +124,8 @@ func ExamplePublisher_PublishBatch() {
 }
 
 func ExamplePublisher_StartRun() {
-	nc, stop := serve()
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
 	defer stop()
-	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})
-	if err != nil {
-		log.Fatal(err)
-	}
 	run, err := publisher.StartRun(context.Background(), "c1", "report-7", broadcaster.RunOptions{Title: "Weekly report"})
 	if err != nil {
 		log.Fatal(err)
@@ -110,7 +141,7 @@ func ExamplePublisher_StartRun() {
 			fmt.Println("nobody answered")
 			return nil
 		case err == nil:
-			fmt.Printf("%s answered %s\n", answer.User, answer.Value)
+			fmt.Printf("%s answered %s\n", answer.User, answer.Text())
 		}
 		return err
 	}
@@ -118,6 +149,70 @@ func ExamplePublisher_StartRun() {
 	// Output:
 	// nobody answered
 	// <nil>
+}
+
+// A cancel of the job reaches its step, unless the step has passed its point of no return.
+func ExampleRun_StartStep() {
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
+	defer stop()
+	job, err := publisher.StartRun(context.Background(), "c1", "import-7", broadcaster.RunOptions{Attempt: status.NextAttempt})
+	if errors.Is(err, broadcaster.ErrRunDone) {
+		return // it is completed or cancelled
+	} else if err != nil {
+		log.Fatal(err)
+	}
+
+	commit := func(ctx context.Context) error {
+		step, err := job.StartStep(ctx, "import-7.commit", broadcaster.RunOptions{Attempt: status.NextAttempt})
+		if err != nil {
+			return err
+		}
+		err = step.PointOfNoReturn(step.Context())
+		if err == nil {
+			fmt.Println("committed") // with step.Context(), which no cancel ends any more
+		}
+		return errors.Join(err, step.End(ctx, nil, err))
+	}
+	fmt.Println(job.End(context.Background(), nil, commit(job.Context())))
+	// Output:
+	// committed
+	// <nil>
+}
+
+func ExamplePublisher_PutConversation() {
+	publisher, stop := connect() // broadcaster.Connect, with a server for this example
+	defer stop()
+	c, err := publisher.PutConversation(context.Background(), broadcaster.Conversation{
+		ID: "order-42", Title: "Order 42", Owner: "ann", Members: []status.UserID{"bob"},
+	})
+	fmt.Println(c.ID, c.Owner, c.Members, err)
+	// Output: order-42 ann [bob] <nil>
+}
+
+func ExampleSignToken() {
+	http.HandleFunc("GET /statuswire-token", func(w http.ResponseWriter, r *http.Request) {
+		user := status.UserID("ann") // from your application's session
+		token, err := broadcaster.SignToken(os.Getenv("TOKEN_SECRET"), user, broadcaster.TokenOptions{ExpiresIn: 15 * time.Minute})
+		if err != nil {
+			http.Error(w, "no token", http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Cache-Control", "no-store")
+		fmt.Fprint(w, token)
+	})
+}
+
+func ExampleVerifyWebhook() {
+	http.HandleFunc("POST /statuswire-events", func(w http.ResponseWriter, r *http.Request) {
+		event, err := broadcaster.VerifyWebhook(os.Getenv("WEBHOOK_SECRET"), r)
+		if err != nil {
+			http.Error(w, "not verified", http.StatusUnauthorized)
+			return
+		}
+		if event.Type == "run.answered" {
+			fmt.Println("enqueue the job again:", event.Conversation, event.Run)
+		}
+	})
 }
 
 // Any NATS client can publish statuses. The reply is JetStream's acknowledgement.
@@ -151,48 +246,4 @@ func ExampleBroadcaster_replies() {
 	// {"stream":"STATUS","seq":1}
 	// {"error":{"code":400,"err_code":20012,"description":"text is a number: make it a string"}}
 	// {"error":{"code":400,"err_code":20007,"description":"payload is not valid JSON: 'h' at byte 0, want a value"}}
-}
-
-// serve starts a server with the conversation c1. It returns a service connection and a
-// function that stops the server.
-func serve() (*nats.Conn, func()) {
-	exitOnError := func(err error) {
-		if err != nil {
-			log.Fatal(err)
-		}
-	}
-	ctx := context.Background()
-	dir, err := os.MkdirTemp("", "statuswire")
-	exitOnError(err)
-	set, err := keys.Load(dir)
-	exitOnError(err)
-	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
-	exitOnError(err)
-	exitOnError(e.Start(ctx))
-	broadcasterConn, err := e.Connect(natsconf.ComponentBroadcaster)
-	exitOnError(err)
-	state, err := e.Connect(natsconf.ComponentRuns)
-	exitOnError(err)
-	service := runs.New(runs.Deps{
-		Ingest: broadcasterConn, Reads: broadcasterConn, State: state, IsLeader: e.LeadsStatus, Logger: slog.New(slog.DiscardHandler),
-		CheckWritable: func() error { return nil }, Disruption: func() (bool, time.Time) { return false, time.Time{} }, Audit: func(audit.Event) {},
-		Authorize:  func(context.Context, status.ConversationID, runs.Sender) *status.Error { return nil },
-		MayPublish: func(string, status.ConversationID, status.Category, status.Category) bool { return true },
-		ReaderOf:   func(*nats.Msg) string { return "service" },
-	}, runs.Options{})
-	exitOnError(service.Start(ctx))
-	b, err := broadcaster.New(broadcasterConn, e.Node(), &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}, broadcaster.Options{Runs: service})
-	exitOnError(err)
-	exitOnError(b.Start(ctx))
-	public, err := set.Service.PublicKey()
-	exitOnError(err)
-	nc, err := nats.Connect(e.ClientURL(), nats.Nkey(public, set.Service.Sign))
-	exitOnError(err)
-	return nc, func() {
-		nc.Close()
-		exitOnError(b.Stop(ctx))
-		exitOnError(service.Stop(ctx))
-		exitOnError(e.Stop(ctx))
-		exitOnError(os.RemoveAll(dir))
-	}
 }

@@ -4,17 +4,18 @@ package broadcaster_test
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
 	"sync"
 	"testing"
 
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -28,49 +29,22 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type fakeDirectory struct {
 	mu            sync.Mutex
 	conversations map[status.ConversationID]directory.Conversation
-	uncached      map[status.ConversationID]bool               // conversations that need a lookup
-	err           error                                        // if set, returned by every lookup
-	beforeLookup  func(context.Context, status.ConversationID) // if set, called before each lookup
+	err           error // if set, returned by every lookup
 }
 
-func (d *fakeDirectory) Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error) {
-	d.mu.Lock()
-	hold := d.beforeLookup
-	d.mu.Unlock()
-	if hold != nil {
-		hold(ctx, id)
-	}
-	d.mu.Lock()
-	c, ok := d.conversations[id]
-	err := d.err
-	d.mu.Unlock()
-	if err != nil {
-		return nil, err
-	}
-	if !ok {
-		return nil, directory.ErrNotFound
-	}
-	return c.AllCategories(), nil
-}
-
-func (d *fakeDirectory) Remembers(id status.ConversationID) bool {
+func (d *fakeDirectory) Categories(_ context.Context, id status.ConversationID) ([]status.Category, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return !d.uncached[id]
+	if d.err != nil {
+		return nil, d.err
+	}
+	if c, ok := d.conversations[id]; ok {
+		return c.AllCategories(), nil
+	}
+	return nil, directory.ErrNotFound
 }
 
-func (d *fakeDirectory) KnowsCategory(id status.ConversationID, cat status.Category) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c, ok := d.conversations[id]
-	return ok && !d.uncached[id] && d.beforeLookup == nil && d.err == nil && c.HasCategory(cat)
-}
-
-func (d *fakeDirectory) put(id status.ConversationID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.conversations[id] = directory.Conversation{ID: id, Owner: "ann"}
-}
+func (*fakeDirectory) Remembers(status.ConversationID) bool { return true }
 
 func (d *fakeDirectory) setError(err error) {
 	d.mu.Lock()
@@ -84,42 +58,26 @@ type fixture struct {
 	engine      *engine.Engine
 	keys        *keys.Set
 	dir         *fakeDirectory
-	nc          *nats.Conn // the broadcaster's connection
 	broadcaster *broadcaster.Broadcaster
-	log         *logBuffer
 }
 
 func newFixture(t testing.TB) *fixture {
 	t.Helper()
-	return newFixtureWithOptions(t, broadcaster.Options{})
-}
-
-func newFixtureWithOptions(t testing.TB, opts broadcaster.Options) *fixture {
-	t.Helper()
-	return newFixtureWithConfig(t, opts, nil)
-}
-
-// newFixtureWithConfig uses config as nats.conf, or the default configuration if config is nil.
-func newFixtureWithConfig(t testing.TB, opts broadcaster.Options, config []byte) *fixture {
-	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(t, err)
-	h := &fixture{keys: set, log: &logBuffer{}, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
+	h := &fixture{keys: set, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
 		"c1": {ID: "c1", Owner: "ann", Categories: []status.Category{"deploy"}},
 		"c2": {ID: "c2", Owner: "ben"},
 	}}}
-	h.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Config: config})
+	h.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
 	testkit.Must(t, err)
 	testkit.Must(t, h.engine.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, h.engine.Stop(waitContext(t))) })
 	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
-	h.nc = nc
-	// Rate-limit the log as production does, so that a misbehaving publisher cannot flood it.
-	opts.Logger = slog.New(loglimit.New(slog.NewTextHandler(h.log, nil), loglimit.Options{}))
-	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, opts)
+	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
 	testkit.Must(t, err)
 	testkit.Must(t, h.broadcaster.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, h.broadcaster.Stop(waitContext(t))) })
@@ -158,28 +116,35 @@ func (h *fixture) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nat
 	return nc
 }
 
-// logBuffer collects log output.
-type logBuffer struct {
-	mu   sync.Mutex
-	text []byte
-}
-
-func (l *logBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.text = append(l.text, p...)
-	return len(p), nil
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return string(l.text)
-}
-
 func waitContext(t testing.TB) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), testkit.WaitLimit)
 	t.Cleanup(cancel)
 	return ctx
 }
+
+// storedCount returns the number of statuses in the stream.
+func (h *fixture) storedCount(t testing.TB) uint64 {
+	t.Helper()
+	js, err := jetstream.New(h.operator(t), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	s, err := js.Stream(waitContext(t), engine.StreamStatus)
+	testkit.Must(t, err)
+	return s.CachedInfo().State.Msgs
+}
+
+// connectWithoutStream connects to a new nats-server that has no stream, so that the test decides
+// when a status is acknowledged.
+func connectWithoutStream(t *testing.T) *nats.Conn {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
+	testkit.Must(t, err)
+	s.Start()
+	t.Cleanup(s.Shutdown)
+	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	t.Cleanup(nc.Close)
+	return nc
+}
+
+func ackOf(sequence int) []byte { return fmt.Appendf(nil, `{"stream":"STATUS","seq":%d}`, sequence) }

@@ -2,18 +2,15 @@ package broadcaster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
-	"unicode/utf8"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/platform/options"
-	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,13 +21,16 @@ type PublisherOptions struct {
 	// could store the status twice.
 	Timeout time.Duration
 	// AttemptTimeout is how long to wait for an acknowledgement before retrying with the same id.
-	// A later acknowledgement still counts. Default 2 s.
+	// A later acknowledgement still counts. Default 2 s, and 10 s over HTTP.
 	AttemptTimeout time.Duration
 	// RetryWait is the delay before the first retry. It doubles with each retry, up to 2 s.
 	// Default 100 ms.
 	RetryWait time.Duration
 	// MaxInFlight is how many statuses of a batch may be unacknowledged at a time. Default 256.
 	MaxInFlight int
+	// HTTPClient sends the requests of ConnectWith, for example to add tracing or a client
+	// certificate. A Timeout that it has must exceed the 20 s of a long poll.
+	HTTPClient *http.Client
 }
 
 // maxPublishTimeout leaves the last attempt 30 s to arrive before the stream's deduplication
@@ -78,15 +78,18 @@ type Ack struct {
 	Duplicate bool
 }
 
-// Publisher publishes statuses from a Go service. It does not need to be closed and is safe
-// for concurrent use.
+// Publisher publishes statuses and reports runs. Connect creates one that uses HTTP, and
+// NewPublisher one that uses NATS. It does not need to be closed and is safe for concurrent use.
 type Publisher struct {
-	nc   *nats.Conn
-	opts PublisherOptions
+	transport apiclient.Transport
+	opts      PublisherOptions
 }
 
-// NewPublisher creates a Publisher. nc needs permission to publish statuses, and the caller
-// remains responsible for closing it.
+// NewPublisher returns a Publisher that uses NATS. nc needs permission to publish statuses, and the
+// caller remains responsible for closing it.
+//
+// A named key needs the option nats.CustomInboxPrefix("_INBOX_key.NAME"). Without it, each call
+// fails with status.ErrNotGranted before it has any effect.
 func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	if nc == nil {
 		return nil, errors.New("publisher: the connection is nil")
@@ -94,7 +97,7 @@ func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	return &Publisher{nc: nc, opts: options.Fill(opts, DefaultPublisherOptions())}, nil
+	return &Publisher{transport: apiclient.NewNATS(nc), opts: options.Fill(opts, DefaultPublisherOptions())}, nil
 }
 
 // Publish sends a status to conversation c and returns once it is stored. m needs a Category
@@ -106,130 +109,33 @@ func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 // context.DeadlineExceeded or context.Canceled, and the status may or may not have been
 // stored: publish it again with the same ID.
 func (p *Publisher) Publish(ctx context.Context, c status.ConversationID, m status.Message) (Ack, error) {
-	out, err := prepare(c, m)
+	out, err := apiclient.Prepare(c, apiclient.Status{Message: m})
 	if err != nil {
 		return Ack{}, err
 	}
 	return p.send(ctx, out)
 }
 
-func (p *Publisher) backoff() pause.Backoff {
-	return pause.Backoff{First: p.opts.RetryWait, Max: maxRetryWait}
-}
-
-func (p *Publisher) send(ctx context.Context, out *preparedMessage) (Ack, error) {
+func (p *Publisher) send(ctx context.Context, out *apiclient.Prepared) (Ack, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
-	ack, err := retry(ctx, p.opts.AttemptTimeout, p.backoff(), func(ctx context.Context) (Ack, error) {
-		reply, err := p.nc.RequestMsgWithContext(ctx, out.natsMsg(""))
-		if err != nil {
-			return Ack{}, fmt.Errorf("publish %s: %w", out.subject, err)
-		}
-		return out.parseAck(reply.Data)
-	})
-	if retryable(err) || errors.Is(err, context.Canceled) {
-		out.lastErr = err
-		return Ack{}, out.noAckError(ctx)
-	}
-	return ack, err
+	ack, err := p.client(out.Conversation).Publish(ctx, out)
+	return Ack(ack), publishError(ctx, out, err)
 }
 
-// preparedMessage is a validated, encoded message that can be sent repeatedly.
-type preparedMessage struct {
-	subject string
-	id      string
-	header  nats.Header
-	data    []byte
-	lastErr error // error of the last attempt
-}
-
-// prepare validates the message with the broadcaster's rules and generates an id if it has
-// none.
-func prepare(c status.ConversationID, m status.Message) (*preparedMessage, error) {
-	return prepareForRun(c, m, nil)
-}
-
-// prepareForRun is like prepare, and adds the run's fields unless they are nil.
-func prepareForRun(c status.ConversationID, m status.Message, run *runFields) (*preparedMessage, error) {
-	if _, err := status.ParseConversationID(string(c)); err != nil {
-		return nil, status.ErrBadSubject.Withf("%v", err)
+// publishError describes the outcome of the last attempt, which is temporary only if ctx has ended.
+func publishError(ctx context.Context, out *apiclient.Prepared, err error) error {
+	ended := ctx.Err()
+	if errors.Is(context.Cause(ctx), errBatchTimedOut) {
+		ended = errBatchTimedOut
 	}
-	if _, err := status.ParseCategory(string(m.Category)); err != nil {
-		return nil, status.ErrBadSubject.Withf("%v", err)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, apiclient.ErrNoReply):
+		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", out.Subject, out.ID, ended)
+	case apiclient.Temporary(err):
+		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", out.Subject, out.ID, ended, err)
 	}
-	data, err := encode(m)
-	if err != nil {
-		return nil, err
-	}
-	if run != nil {
-		fields, _ := strictjson.Encode(run) // strings and numbers always encode
-		data = append(append(fields[:len(fields)-1], ','), data[1:]...)
-	}
-	if _, err := status.Normalize(data, m.Category, time.Time{}); err != nil {
-		return nil, err
-	}
-	out := &preparedMessage{subject: status.Subject(c, m.Category), id: m.ID, data: data}
-	if out.id == "" {
-		out.id = nuid.Next()
-		out.header = nats.Header{status.HeaderMsgID: {out.id}}
-	}
-	return out, nil
-}
-
-func encode(m status.Message) ([]byte, error) {
-	// encoding/json would silently replace invalid UTF-8.
-	if !utf8.ValidString(m.Text) {
-		return nil, status.ErrNotUTF8.Withf("text %s is not valid UTF-8: encode it as UTF-8", status.Quote(m.Text))
-	}
-	if !utf8.Valid(m.Metadata) {
-		return nil, status.ErrNotUTF8.Withf("metadata is not valid UTF-8: encode it as UTF-8")
-	}
-	if len(m.Metadata) > 0 && !json.Valid(m.Metadata) {
-		return nil, status.ErrNotJSON.Withf("metadata is not valid JSON: %s", status.Quote(string(m.Metadata)))
-	}
-	data, err := strictjson.Encode(m)
-	if err != nil {
-		return nil, status.ErrBadTimestamp.Withf("cannot encode the message as JSON: %v", err)
-	}
-	return data, nil
-}
-
-func (m *preparedMessage) natsMsg(reply string) *nats.Msg {
-	return &nats.Msg{Subject: m.subject, Reply: reply, Header: m.header, Data: m.data}
-}
-
-// parseAck parses JetStream's reply, or a rejection by the broadcaster, which has the same
-// format.
-func (m *preparedMessage) parseAck(reply []byte) (Ack, error) {
-	var a pubAck
-	if err := json.Unmarshal(reply, &a); err != nil {
-		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: %w", m.subject, err)
-	}
-	if a.Error != nil {
-		return Ack{}, fmt.Errorf("publish %s: %w", m.subject, a.Error)
-	}
-	if a.unjoined() {
-		return Ack{}, fmt.Errorf("publish %s: %w", m.subject, status.ErrRunNotFound)
-	}
-	if a.Stream == "" {
-		return Ack{}, fmt.Errorf("publish %s: reply is not an acknowledgement: it names no stream", m.subject)
-	}
-	return Ack{Stream: a.Stream, Sequence: a.Sequence, ID: m.id, Duplicate: a.Duplicate}, nil
-}
-
-// noAckError returns the error for a context that ended before any attempt succeeded.
-func (m *preparedMessage) noAckError(ctx context.Context) error {
-	if m.lastErr == nil || errors.Is(m.lastErr, ctx.Err()) {
-		return fmt.Errorf("publish %s: no acknowledgement, id %q: %w", m.subject, m.id, ctx.Err())
-	}
-	return fmt.Errorf("publish %s: no acknowledgement, id %q: %w, last error: %w", m.subject, m.id, ctx.Err(), m.lastErr)
-}
-
-// retryable reports whether err is transient.
-func retryable(err error) bool {
-	if statusErr, ok := errors.AsType[*status.Error](err); ok {
-		return statusErr.Retryable()
-	}
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, nats.ErrTimeout) ||
-		errors.Is(err, nats.ErrNoResponders) || errors.Is(err, nats.ErrReconnectBufExceeded) || errors.Is(err, nats.ErrDisconnected)
+	return fmt.Errorf("publish %s: %w", out.Subject, err)
 }

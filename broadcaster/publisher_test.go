@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -224,13 +225,12 @@ func TestPublishBatchReturnsResultPerStatus(t *testing.T) {
 	})
 }
 
-func TestPackageDoesNotImportNATSServer(t *testing.T) {
+func TestPackageLinksFewModules(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command("go", "list", "-deps", ".", "../status").Output()
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".").Output()
 	testkit.Must(t, err)
-	for dependency := range strings.Lines(string(out)) {
-		if strings.HasPrefix(dependency, "github.com/nats-io/nats-server") {
-			t.Errorf("package depends on %s", dependency)
-		}
+	modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
+	if len(modules) > 10 || strings.Contains(string(out), "nats-server") {
+		t.Errorf("want at most 10 modules, and not nats-server: %q", modules)
 	}
 }

@@ -1,106 +1,78 @@
 package broadcaster
 
 import (
-	"sync"
-	"time"
+	"cmp"
+	"context"
+	"errors"
 
-	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
 )
 
-// chunkBytes is the capacity of a chunk, unless one submission needs more.
-const chunkBytes = 32 << 10
-
-// chunk holds consecutive submissions and their bytes.
-type chunk struct {
-	items []rawSubmission
-	bytes []byte
-	next  *chunk
-	began time.Time // when the first submission was added
-}
-
-var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
-
-// appendBytes copies b into the chunk and returns the copy.
-func (c *chunk) appendBytes(b []byte) []byte {
-	start := len(c.bytes)
-	c.bytes = append(c.bytes, b...)
-	return c.bytes[start:len(c.bytes):len(c.bytes)]
-}
-
-// recycle returns the chunk to the pool. Its submissions must not be used afterwards.
-func (c *chunk) recycle() {
-	if cap(c.bytes) == chunkBytes {
-		clear(c.items)
-		c.items, c.bytes, c.next = c.items[:0], c.bytes[:0], nil
-		chunks.Put(c)
+// QueueRun creates a run that no worker holds yet, for a job that is being enqueued or for the
+// parent of steps. It needs no heartbeats, and a cancel ends it at once. StartRun takes it. If the
+// run exists, only opts.Controllers, opts.NotCancelable and opts.QueueTimeout can have an effect.
+// opts.Attempt and opts.Resume must be zero. Servers up to 0.4 reject it.
+func (p *Publisher) QueueRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (status.Run, error) {
+	if err := checkConversation(c); err != nil {
+		return status.Run{}, err
 	}
+	request := opts.startRequest()
+	request.Run, request.Queued = id, true
+	return p.runRequest(ctx, c, request)
 }
 
-// queue passes submissions from the read loop to one worker. It never blocks and has no limit
-// of its own.
-type queue struct {
-	ready chan struct{} // signaled when there is a chunk or the queue is closed
-
-	mu          sync.Mutex // guards the fields below
-	first, last *chunk
-	closed      bool
-}
-
-func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
-
-// push adds a copy of r.
-func (q *queue) push(r rawSubmission) {
-	need := len(r.reply) + len(r.header) + len(r.data)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.last == nil || cap(q.last.bytes)-len(q.last.bytes) < need {
-		q.growLocked(need)
+// EndRun ends a run without holding it, such as a queued parent whose steps are done. result and
+// cause are as for Run.End. It does not stop a worker that holds the run.
+func (p *Publisher) EndRun(ctx context.Context, c status.ConversationID, id string, result any, cause error) error {
+	if err := checkConversation(c); err != nil {
+		return err
 	}
-	c := q.last
-	r.reply, r.header, r.data = c.appendBytes(r.reply), c.appendBytes(r.header), c.appendBytes(r.data)
-	c.items = append(c.items, r)
+	r := &Run{p: p, c: c, id: id}
+	state, err := r.state(ctx)
+	if err != nil {
+		return err
+	}
+	r.attempt = state.Attempt
+	r.cancelRequested.Store(state.CancelRequested)
+	r.passedNoReturn.Store(state.NoReturnAttempt != 0)
+	return r.conclude(ctx, result, cause, nil)
 }
 
-func (q *queue) growLocked(need int) {
-	var c *chunk
-	if need > chunkBytes/4 { // an exact-size chunk avoids wasting much of a pooled one
-		c = &chunk{bytes: make([]byte, 0, need)}
-	} else {
-		c = chunks.Get().(*chunk)
-	}
-	c.began = time.Now()
-	if q.last == nil {
-		q.first = c
-		q.signal()
-	} else {
-		q.last.next = c
-	}
-	q.last = c
+// StartStep starts a run that is a step of this one. It is StartRun with RunOptions.Parent.
+//
+// ctx may be this run's Context, or derived from it. After a cancel of this run, the step can still
+// write, and End reports it as cancelled. A step that is not cancelable, or has passed
+// PointOfNoReturn, goes on: its own Context does not end, so do its work with that one.
+func (r *Run) StartStep(ctx context.Context, id string, opts RunOptions) (*Run, error) {
+	opts.Parent = r.id
+	return r.p.startRun(ctx, r.c, id, opts, r)
 }
 
-// pop removes and returns the oldest chunk, or nil if there is none. more is false once the
-// queue is closed and empty.
-func (q *queue) pop() (c *chunk, more bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if c = q.first; c != nil {
-		q.first = c.next
+// Detach stops the heartbeats and ends Context, but leaves the run and its questions open. If
+// StartRun had RunOptions.Attempt, the run is queued again, or cancelled if a user has requested
+// that. Otherwise, and on servers up to 0.4, it times out unless it waits for an answer. The error
+// tells whether a part has lost text, or the run could not be queued.
+func (r *Run) Detach(ctx context.Context) error {
+	defer r.stop(errDetached)
+	held := r.token != "" && !r.hasLeft.Swap(true)
+	ctx, cancel := r.uninterrupted(ctx)
+	defer cancel()
+	err := r.finishParts(ctx)
+	if q := r.abandoned.Swap(nil); q != nil && r.ctx.Err() == nil { // its caller has not gone on without the answer
+		_, askErr := r.sendQuestion(ctx, *q)
+		err = cmp.Or(err, askErr)
 	}
-	if q.first == nil {
-		q.last = nil
-		return c, !q.closed
+	if err != nil || !held { // a run with a gap in its text must not look ready to resume
+		return err
 	}
-	q.signal()
-	return c, true
-}
-
-func (q *queue) close() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.closed = true
-	q.signal()
-}
-
-func (q *queue) signal() {
-	pause.Wake(q.ready)
+	r.finishHeartbeats(ctx)
+	r.stop(errDetached)
+	_, err = r.call(ctx, status.RunRequest{Op: runop.Release, Worker: r.token, KeepTimeout: true})
+	if errors.Is(err, status.ErrBadRequest) || // an older server
+		errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken) ||
+		errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation) {
+		return nil // there is nothing to release
+	}
+	return err
 }

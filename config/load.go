@@ -37,7 +37,7 @@ func Load(f Files, warnings *slog.Logger) (app.Options, error) {
 	o, err := loadStatuswire(f.Statuswire, warnings)
 	nats := o.Engine
 	nats.NativeWebSocket = o.Engine.NativeWebSocket || err != nil // the setting is unknown after an error
-	nats.ExternalCallout = o.ExternalCallout
+	nats.ExternalCallout, nats.ExternalNATS = o.ExternalCallout, o.ExternalNATS.Enabled()
 	var natsErr error
 	nats.ConfigName, nats.Config, natsErr = read(f.NATS, DefaultNATSFile, statuswire.DefaultNATSConfig)
 	if natsErr == nil {

@@ -189,6 +189,7 @@ func asProblems(err error) (problems, bool) {
 // validateCombinations checks the constraints between settings.
 func (p *parser) validateCombinations() {
 	p.validateDirectory()
+	p.validateExternalNATS()
 	p.inheritCategoryLimit()
 	secret, file := p.seen["token.secret"], p.seen["token.secret_file"]
 	if isSet(secret) && isSet(file) {

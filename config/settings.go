@@ -84,7 +84,7 @@ func settings() []setting {
 		{"runs.storage", size(mb, 1024*gb, func(o *o) *int64 { return &o.Runs.StorageBytes })},
 
 		{"webhooks", receivers()},
-
+	}, externalNATSSettings(), []setting{
 		{"callout.external", boolean(func(o *o) *bool { return &o.ExternalCallout })},
 		{"callout.workers", number(0, 1024, func(o *o) *int { return &o.Callout.Workers })},
 		{"callout.queue", number(1, 1_000_000, func(o *o) *int { return &o.Callout.QueueLength })},

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/intake"
 )
 
 // The tests of these guarantees use shorter times and lower limits, so they miss a changed default.
@@ -20,7 +20,7 @@ func TestDefaultsMatchDeliveryGuarantees(t *testing.T) {
 	for format, value := range map[string]any{
 		"finds the gap within %v s": fanout.DefaultOptions().CheckEvery.Seconds(),
 		"unreadable for %v s":       fanout.DefaultOptions().Patience.Seconds(),
-		"backlog exceeds %v MiB":    broadcaster.DefaultOptions().MaxPendingBytes >> 20,
+		"backlog exceeds %v MiB":    intake.DefaultOptions().MaxPendingBytes >> 20,
 		"takes more than %v ms":     gateway.DefaultOptions().SettleTimeout.Milliseconds(),
 	} {
 		if want := fmt.Sprintf(format, value); !strings.Contains(page, want) {

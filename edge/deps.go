@@ -39,6 +39,10 @@ type Deps struct {
 	// Runs executes a status.RunRequest. The user is empty for operators. If Runs is nil, runs
 	// are disabled.
 	Runs func(ctx context.Context, c status.ConversationID, u status.UserID, body []byte) ([]byte, error)
+	// Identify returns the user of a token that a client of nats-server's own WebSocket listener
+	// sent with a run request. Its error is a *status.Error. If Identify is nil, such a request
+	// can only read.
+	Identify func(ctx context.Context, token string) (status.UserID, error)
 	// Known blocks until this node's access data is up to date. It returns the number of times
 	// the node has been fenced, that is, may have missed a loss of access. If Known is nil, the
 	// data is always considered up to date.

@@ -74,7 +74,8 @@ func TestClientHistoryIsFlowControlled(t *testing.T) {
 		a.signalReady(t, flow)
 	}
 	rest := a.readRest(t)
-	if got += len(rest.statuses); got != 500 || rest.last.Header.Get(status.HeaderMore) != "" {
+	got += len(rest.statuses)
+	if got != 500 || rest.last.Header.Get(status.HeaderMore) != "" {
 		t.Errorf("%d statuses, last %v", got, rest.last.Header)
 	}
 	if n := len(rest.statuses); rest.statuses[n-1].Reply != "" {
@@ -117,10 +118,12 @@ func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 		signalsReady bool // the client reads, but slowly
 	}{
 		{"flow timeout", edge.HistoryOptions{FlowTimeout: 50 * time.Millisecond}, false},
-		{"too old", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, false},
-		{"too old with a slow client", edge.HistoryOptions{MaxAge: 300 * time.Millisecond}, true},
+		// The first batch must be read within MaxAge, also on a busy machine.
+		{"too old", edge.HistoryOptions{MaxAge: 3 * time.Second}, false},
+		{"too old with a slow client", edge.HistoryOptions{MaxAge: 3 * time.Second}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
 			r := newFixture(t, fixtureOptions{opts: edge.Options{History: c.opts}})
 			r.fill(t, 10_000, `{"text":"x"}`)
 			a := startHistory(t, r.gateway, aliceHistorySubject, `{"limit":10000}`)
@@ -138,7 +141,7 @@ func TestHistoryEndsOnFlowTimeoutOrMaxAge(t *testing.T) {
 				}
 				got++
 				if m.Reply != "" && c.signalsReady {
-					time.AfterFunc(20*time.Millisecond, func() { r.gateway.Publish(m.Reply, nil) })
+					time.AfterFunc(200*time.Millisecond, func() { r.gateway.Publish(m.Reply, nil) })
 				}
 			}
 			if got == 0 || got >= 10_000 {
@@ -371,7 +374,8 @@ func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
 		requester := m.Subject[len(inbox)+1:]
 		switch {
 		case m.Header.Get(status.HeaderSubject) == "":
-			if ended++; requester == "bob" && ended > 1 {
+			ended++
+			if requester == "bob" && ended > 1 {
 				t.Error("one of alice's replies, five times as long, ended before bob's")
 			}
 			continue
@@ -390,7 +394,8 @@ func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
 		} else if bobRequested {
 			between++
 		}
-		if started[requester] = true; len(started) == aliceRequests && !bobRequested {
+		started[requester] = true
+		if len(started) == aliceRequests && !bobRequested {
 			bobRequested = true
 			if err := r.gateway.PublishRequest("edge.c1.history.bob.statuswire", inbox+".bob", []byte(`{"limit":2000}`)); err != nil {
 				t.Fatal(err)

@@ -40,7 +40,7 @@ func (s *Service) receive(h handler) func(*endpointStats) micro.HandlerFunc {
 			if !hasAllowedReplySubject(j) {
 				return
 			}
-			if err := s.enqueue(j, m.Data(), credential.DecodeToken(m.Headers().Get(credential.HeaderToken))); err != nil {
+			if err := s.enqueue(j, m.Data(), m.Headers()); err != nil {
 				s.reject(j, toStatusError(err))
 			}
 		}
@@ -58,12 +58,15 @@ func hasAllowedReplySubject(j job) bool {
 	return status.CanReply(j.reply, status.ReplyImport, status.ReplyUser)
 }
 
-func (s *Service) enqueue(j job, body []byte, token *credential.Token) error {
+func (s *Service) enqueue(j job, body []byte, header micro.Headers) error {
 	var err error
 	if j.request, err = parseRequest(j.subject); err != nil {
 		return err
 	}
-	j.request.body, j.request.token = body, token
+	j.request.body, j.request.token = body, credential.DecodeToken(header.Get(credential.HeaderToken))
+	if err := s.identifyNative(&j, header); err != nil {
+		return err
+	}
 	if !s.tasks.Enter() {
 		return status.ErrUnavailable.Withf("the edge is stopping: try again")
 	}

@@ -282,9 +282,9 @@ func (e *explainer) errorText(o clientconn.Outcome) string {
 	case !o.Refused.IsRefused():
 		return ""
 	case e.Action == session.Publish:
-		return clienterr.PubText(e.Subject, o.Refused.Tagged())
+		return o.Refused.PubText(e.Subject)
 	}
-	return clienterr.SubText(e.Subject, e.Queue, o.Refused.Tagged())
+	return o.Refused.SubText(e.Subject, e.Queue)
 }
 
 // simulate evaluates the operation on b, or on a future connection if b is nil.

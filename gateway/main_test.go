@@ -39,6 +39,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -84,7 +85,7 @@ func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(t, err)
-	e, err := engine.New(engine.Options{Config: longAuthTimeoutConfig, LineBytes: calloutconn.MaxConnectLineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
+	e, err := engine.New(engine.Options{Config: longAuthTimeoutConfig, LineBytes: calloutconn.MaxConnectLineBytes(cmp.Or(opts.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), false), StoreDir: dir, Listen: addresstest.Free(t), Keys: set})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))
 	t.Cleanup(func() { _ = e.Stop(context.Background()) })

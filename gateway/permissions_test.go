@@ -220,7 +220,7 @@ func TestUnrestrictedGrantCannotReachInternalSubjects(t *testing.T) {
 	b := r.login("alice")
 	for _, subject := range []string{">", "$SYS.>", "$JS.>", "submit.*.*", "ingest.*.*", "admin.>", "_INBOX_edge.>", "edge.>", "edge.c1.join", "audit.>", "$KV.>", "foo"} {
 		b.send("SUB "+subject+" 1", "PING")
-		b.expect(fmt.Sprintf("-ERR 'Permissions Violation for Subscription to %q: only status, presence and inbox subjects are served here'", subject))
+		b.expect(fmt.Sprintf("-ERR 'Permissions Violation for Subscription to %q: only status, presence and inbox subjects are served here", subject))
 		b.expect("PONG")
 	}
 	for _, subject := range []string{"submit.c1.engine", "ingest.c1.engine", "status.c1.engine", "$JS.API.STREAM.PURGE.STATUS", "admin.conversation.delete", "$SYS.REQ.USER.INFO", "foo"} {

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/phoenix"
 	"github.com/statuswire/statuswire/status"
@@ -76,8 +75,7 @@ func (g *Gateway) servePhoenix(w http.ResponseWriter, r *http.Request, endpoint 
 	}
 	hs, rejection := endpoint.Check(r, cookie)
 	if rejection != nil {
-		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
-		refuseUpgrade(w, r, rejection)
+		g.refuseHandshake(w, r, remote, rejection)
 		return
 	}
 	if t, ok := g.hijack(w, r, remote); ok {

@@ -63,8 +63,8 @@ func TestRejectedSubNamesSubjectAndKeepsOthers(t *testing.T) {
 		{"another user's conversation", "status.c2.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine": conversation "c2" is not found or not yours'`},
 		{"unknown conversation", "status.c3.engine 2", `-ERR 'Permissions Violation for Subscription to "status.c3.engine": conversation "c3" is not found or not yours'`},
 		{"in a queue group", "status.c2.engine q 2", `-ERR 'Permissions Violation for Subscription to "status.c2.engine" using queue "q": conversation "c2" is not found or not yours'`},
-		{"all conversations", "status.*.engine 2", `-ERR 'Permissions Violation for Subscription to "status.*.engine": only status, presence and inbox subjects that the login grants are allowed'`},
-		{"everything", "> 2", `-ERR 'Permissions Violation for Subscription to ">": only status, presence and inbox subjects that the login grants are allowed'`},
+		{"all conversations", "status.*.engine 2", `-ERR 'Permissions Violation for Subscription to "status.*.engine": only status, presence and inbox subjects that the login grants are allowed: name one conversation, as in status.<conversation>.*, or subscribe to latest.<user> for all of them'`},
+		{"everything", "> 2", `-ERR 'Permissions Violation for Subscription to ">": only status, presence and inbox subjects that the login grants are allowed: name one conversation, as in status.<conversation>.*, or subscribe to latest.<user> for all of them'`},
 		{"system events", "$SYS.> 2", `-ERR 'Permissions Violation for Subscription to "$SYS.>": only status, presence and inbox subjects that the login grants are allowed'`},
 		{"the server's own queue group", "status.c1.engine _sys_ 2", `-ERR 'Permissions Violation for Subscription to "status.c1.engine" using queue "_sys_": only status, presence and inbox subjects that the login grants are allowed'`},
 	}

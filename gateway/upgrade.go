@@ -27,8 +27,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	hs, rejection := websocket.Check(r, g.opts.Compression)
 	if rejection != nil {
-		g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
-		refuseUpgrade(w, r, rejection)
+		g.refuseHandshake(w, r, remote, rejection)
 		return
 	}
 	if t, ok := g.hijack(w, r, remote); ok {
@@ -47,6 +46,9 @@ func (g *Gateway) precheckUpgrade(w http.ResponseWriter, r *http.Request) (remot
 		return remote, "", false
 	}
 	remote = g.clientAddress(r)
+	if websocket.IsStripped(r) { // such a proxy often replaces Host too, and the origin would get the blame
+		return remote, "", true
+	}
 	page, ok := g.resolveOrigin(r)
 	if !ok {
 		g.recordOriginRejection(r, remote)
@@ -57,6 +59,17 @@ func (g *Gateway) precheckUpgrade(w http.ResponseWriter, r *http.Request) (remot
 		cookie = g.cookieToken(r)
 	}
 	return remote, cookie, true
+}
+
+// refuseHandshake rejects an invalid handshake. It logs one that a proxy has stripped, because
+// browsers show their page neither the status nor the text.
+func (g *Gateway) refuseHandshake(w http.ResponseWriter, r *http.Request, remote netip.AddrPort, rejection *clienterr.UpgradeError) {
+	if websocket.IsStripped(r) {
+		g.opts.Logger.Warn("WebSocket handshake refused: a proxy has stripped it", "remote", remote, "protocol", r.Proto,
+			"upgrade", r.Header.Get("Upgrade"), "connection", r.Header.Get("Connection"), "hint", clienterr.ProxyAdvice)
+	}
+	g.deps.Metrics.Refused(metrics.RefusalProtocol, false)
+	refuseUpgrade(w, r, rejection)
 }
 
 // hijackedConn is an admitted connection that was hijacked from the HTTP server.
@@ -98,7 +111,7 @@ func IsUpgrade(r *http.Request) bool { return websocket.IsUpgrade(r) }
 // recordOriginRejection logs, counts and audits a request rejected for its origin.
 func (g *Gateway) recordOriginRejection(r *http.Request, remote netip.AddrPort) {
 	origin := r.Header.Get("Origin")
-	attrs := []any{"origin", origin, "remote", remote}
+	attrs := []any{"origin", origin, "remote", remote, "host", r.Host}
 	if hint := g.originHint(r); hint != "" {
 		attrs = append(attrs, "hint", hint)
 	}

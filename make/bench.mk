@@ -80,7 +80,7 @@ bench-element: build client/dist/mod.js $(STAMP)/test-page $(STAMP)/test-node ch
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) node bench/element.mjs
 
 .PHONY: bench-publish
-bench-publish: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare HTTP publishing with Centrifugo and with NATS (about 2 minutes)
+bench-publish: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare HTTP publishing with Centrifugo and with NATS, and an external NATS with the embedded one (about 4 minutes)
 	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
 .PHONY: bench-runs

@@ -236,6 +236,20 @@ type Answer struct {
 	At    time.Time       `json:"at"`
 }
 
+// Text returns the answer's value if it is a string, such as one of the question's options, and
+// otherwise its JSON. Value itself has the quotes of a string.
+func (a Answer) Text() string {
+	var text string
+	if json.Unmarshal(a.Value, &text) != nil {
+		return string(a.Value)
+	}
+	return text
+}
+
+// Decode stores the answer's value in v, as json.Unmarshal does. The user has chosen the value, so
+// expect one of another type.
+func (a Answer) Decode(v any) error { return json.Unmarshal(a.Value, v) }
+
 // ValidRunID reports whether s is a valid id for a run, a part or a question: 1 to 256 bytes of
 // UTF-8 without control characters. URLs cannot carry "." and "..", and U+FFFD may stand for any
 // invalid byte, so those are invalid too.

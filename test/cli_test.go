@@ -143,6 +143,56 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 		wantContains(t, "nats kv get", cli.run(t, "kv", "get", "directory", "demo", "--raw"), `"alice"`)
 	})
 
+	for _, key := range [][]string{{"looks", "viewer"}, {"admin2", "operator"}, {"ci", "service"}, {"acme", "service", "--conversation", "acme"}, {"app", "manager"}} {
+		s.run(t, append([]string{"key", "create", key[0], "--role"}, key[1:]...)...)
+	}
+	t.Run("every context checks its connection", func(t *testing.T) {
+		for _, name := range []string{"operator", "service", "system", "looks", "admin2", "ci", "acme", "app"} {
+			args := []string{"--context", name, "server", "check", "connection"}
+			for _, limit := range []string{"connect", "rtt", "req"} { // the defaults are too short for a loaded machine
+				args = append(args, "--"+limit+"-warn=1m", "--"+limit+"-critical=1m")
+			}
+			wantContains(t, name, cli.run(t, args...), "OK Connection")
+		}
+	})
+
+	t.Run("no key writes to the inbox of another", func(t *testing.T) {
+		for _, c := range [][2]string{
+			{"service", "_INBOX.other.1"}, {"service", "_INBOX_key.ci.1"}, {"ci", "_INBOX.cli.1"}, {"ci", "_INBOX_key.acme.1"},
+			{"admin2", "_INBOX_operator.1"}, {"system", "_INBOX_operator.1"}, {"operator", "_INBOX_key.admin2.1"},
+		} {
+			out, _ := cli.try(t, "--context", c[0], "pub", c[1], "forged")
+			wantContains(t, c[0]+" to "+c[1], out, "Permissions Violation")
+		}
+	})
+
+	t.Run("operators and viewers find streams", func(t *testing.T) {
+		for _, name := range []string{"operator", "looks"} {
+			for command, want := range map[string]string{
+				"sub status.demo.* --last --count 1":              `"category":"tool"`,
+				"sub status.demo.engine --all --terminate-at-end": "hi from the command line",
+				"sub audit.admin.* --all --terminate-at-end":      `"conversation":"demo"`,
+				"stream ls --names":                               "AUDIT\nAUDIT_ADMIN\nKV_directory\nSTATUS\n",
+				"stream ls --subject status.demo.engine":          "validated statuses",
+				"stream ls --names --subject audit.admin.kicked":  "AUDIT_ADMIN\n",
+				"stream ls --subject orders.1":                    "No Streams defined",
+				"stream report":                                   "AUDIT_ADMIN",
+				"stream subjects KV_directory":                    "$KV.directory.demo",
+				"kv ls":                                           "directory",
+			} {
+				wantContains(t, name+": "+command, cli.run(t, append([]string{"--context", name}, strings.Fields(command)...)...), want)
+			}
+		}
+	})
+
+	t.Run("system gets the server's reports", func(t *testing.T) {
+		for _, command := range []string{"account info", "server report leafnodes", "server report gateways", "server request raft", "server request ipqueue"} {
+			if out := cli.run(t, append([]string{"--context", "system"}, strings.Fields(command)...)...); strings.Contains(out, "Violation") {
+				t.Errorf("nats %s:\n%s", command, out)
+			}
+		}
+	})
+
 	t.Run("operator lists and calls the services", func(t *testing.T) {
 		testkit.Eventually(t, "nats micro ls lists both services", func() bool { // it omits a service that replies late
 			list := cli.run(t, "micro", "ls")

@@ -97,16 +97,20 @@ func edgeConfig() string {
 	return before + "\njetstream: disabled\n" + after
 }
 
-func (c *cluster) joinWith(t testing.TB, name, listen, natsConf string) *clusterNode {
-	t.Helper()
-	conf := filepath.Join(t.TempDir(), "nats.conf")
+// nodeConfig returns natsConf with the settings that make it a node of the cluster.
+func (c *cluster) nodeConfig(name, listen, natsConf string) []byte {
 	advertise := ""
 	if address := c.advertised[listen]; address != "" {
 		advertise = fmt.Sprintf("advertise: %q, ", address)
 	}
-	text := fmt.Appendf([]byte(natsConf), "\nserver_name: %s\ncluster { name: status, listen: %q, %sroutes: [\"nats://%s\"] }\n",
+	return fmt.Appendf([]byte(natsConf), "\nserver_name: %s\ncluster { name: status, listen: %q, %sroutes: [\"nats://%s\"] }\n",
 		name, listen, advertise, strings.Join(c.routes, `", "nats://`))
-	if err := os.WriteFile(conf, text, 0o600); err != nil {
+}
+
+func (c *cluster) joinWith(t testing.TB, name, listen, natsConf string) *clusterNode {
+	t.Helper()
+	conf := filepath.Join(t.TempDir(), "nats.conf")
+	if err := os.WriteFile(conf, c.nodeConfig(name, listen, natsConf), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	n := &clusterNode{Name: name, wrapper: c.wrapper, statuswire: &statuswire{DataDir: t.TempDir()}}

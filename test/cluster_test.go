@@ -66,6 +66,12 @@ func (n *clusterNode) leaderOf(t testing.TB, stream string) (name string, err er
 func (c *cluster) create(t testing.TB, id string) {
 	t.Helper()
 	c.Nodes[0].run(t, "conversation", "create", id, "--owner", "alice")
+	c.awaitAccess(t, id)
+}
+
+// awaitAccess waits until every node grants alice access to the conversation.
+func (c *cluster) awaitAccess(t testing.TB, id string) {
+	t.Helper()
 	token := c.Nodes[0].run(t, "token", "--user", "alice")
 	for _, n := range c.Nodes {
 		testkit.Eventually(t, n.Name+" knows "+id, func() bool {

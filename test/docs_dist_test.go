@@ -6,10 +6,8 @@
 package test
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -20,7 +18,6 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
-	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -30,7 +27,10 @@ func TestDistTutorials(t *testing.T) {
 	for name, wantWorkers := range map[string]int{"quickstart.md": 4, "nats-clients.md": 1} {
 		t.Run(name, func(t *testing.T) {
 			page, port := tutorialDir+name, freePortNumber(t)
-			run, reader := newInstalledRun(t, "5173", port), startReader(t)
+			clone, err := filepath.Abs("..")
+			testkit.Must(t, err)
+			run, reader := newInstalledRun(t, "5173", port, "=../statuswire", "="+clone), startReader(t)
+			run.Env = append(run.Env, offlineGo(t)...)
 			variables, workers := "", 0
 			for _, s := range docstest.ReadSnippets(t, page) {
 				if strings.HasPrefix(s.Directive, "run") {
@@ -39,7 +39,8 @@ func TestDistTutorials(t *testing.T) {
 				}
 				switch {
 				case s.Directive == "run, worker":
-					if workers++; workers == 1 {
+					workers++
+					if workers == 1 {
 						reader.do(t, "seeStatus")
 					}
 					reader.decide(t, run, s, "approve")
@@ -127,34 +128,6 @@ func freePortNumber(t *testing.T) string {
 	_, port, err := net.SplitHostPort(freeAddress(t))
 	testkit.Must(t, err)
 	return port
-}
-
-// tutorialReader is page/configured/reader.mjs, which does a reader's steps in Chromium.
-type tutorialReader struct {
-	steps   io.Writer
-	replies *bufio.Scanner
-	log     *logtest.Log
-}
-
-func startReader(t *testing.T) *tutorialReader {
-	t.Helper()
-	needNodeModules(t, "page")
-	cmd, log := exec.Command("node", "page/configured/reader.mjs"), &logtest.Log{}
-	cmd.Stderr = log
-	steps, err := cmd.StdinPipe()
-	testkit.Must(t, err)
-	replies, err := cmd.StdoutPipe()
-	testkit.Must(t, err)
-	testkit.Must(t, cmd.Start())
-	t.Cleanup(func() { steps.Close(); _ = cmd.Wait() })
-	return &tutorialReader{steps, bufio.NewScanner(replies), log}
-}
-
-func (r *tutorialReader) do(t *testing.T, step string) {
-	t.Helper()
-	if _, err := fmt.Fprintln(r.steps, step); err != nil || !r.replies.Scan() {
-		t.Fatalf("%s: %s", step, r.log)
-	}
 }
 
 // decide starts a worker, does the step, and waits for the worker's exit.

@@ -47,22 +47,22 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 func TestQuickStartProducesDocumentedOutput(t *testing.T) {
 	t.Parallel()
 	const page = "../README.md"
-	snippets := docstest.ReadSnippets(t, page)
+	snippets := slices.DeleteFunc(docstest.ReadSnippets(t, page), func(s docstest.Snippet) bool { return strings.Contains(s.Directive, "needs the nats CLI") })
 	if len(snippets) == 0 {
 		t.Fatal("found no snippets: have they lost their directives?")
 	}
-	run := newPageRunWithCLI(t, startStatuswire(t, "--demo"), os.DevNull)
-	for _, s := range snippets {
-		if !run.Execute(t, page, s) {
+	s := startStatuswire(t, "--demo")
+	run := newPageRunWithCLI(t, s, os.DevNull)
+	for _, snippet := range snippets {
+		snippet.Text = strings.Replace(snippet.Text, "ALICE_TOKEN", s.run(t, "token", "--user", "alice"), 1)
+		if !run.Execute(t, page, snippet) {
 			return // later snippets depend on it
 		}
 	}
-	library, err := filepath.Abs("../python/src")
-	testkit.Must(t, err)
-	run.Env = append(run.Env, "PYTHONPATH="+library)
-	testkit.Must(t, run.Run(t, docstest.Snippet{
-		Text: `"${STATUSWIRE_PYTHON:-python3}" report.py && statuswire run list --conversation demo --state completed`,
-		Want: []string{"Report"},
+	testkit.Must(t, run.Start(t, docstest.Snippet{Text: `
+		node --input-type=module -e 'globalThis.WebSocket = (await import("ws")).default; await import("./subscribe.mjs")' &
+		while sleep 0.2; do statuswire publish demo info Hello; done`,
+		Want: []string{"status.demo.info Hello"},
 	}))
 }
 
@@ -70,7 +70,7 @@ func TestQuickStartProducesDocumentedOutput(t *testing.T) {
 func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) int {
 	var pages []string
 	err := filepath.WalkDir("../docs", func(path string, _ fs.DirEntry, err error) error {
-		if filepath.Ext(path) == ".md" && !strings.HasPrefix(path, tutorialDir) {
+		if filepath.Ext(path) == ".md" && !strings.HasPrefix(path, tutorialDir) && path != ownNATSGuide {
 			pages = append(pages, path)
 		}
 		return err
@@ -79,7 +79,7 @@ func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) 
 		t.Fatal(err)
 	}
 	found := 0
-	for _, page := range append([]string{"../client/README.md"}, pages...) {
+	for _, page := range append([]string{"../README.md", "../client/README.md"}, pages...) {
 		snippets := choose(docstest.ReadSnippets(t, page))
 		found += len(snippets)
 		if len(snippets) == 0 {
@@ -87,8 +87,9 @@ func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) 
 		}
 		t.Run(strings.TrimPrefix(page, "../"), func(t *testing.T) {
 			t.Parallel()
-			run := newPageRun(t, startStatuswire(t, "--demo"))
+			run, application := newPageRun(t, startStatuswire(t, "--demo")), freeAddress(t)
 			for _, s := range snippets {
+				s.Text = strings.ReplaceAll(s.Text, "127.0.0.1:3000", application)
 				if !run.Execute(t, page, s) {
 					break // later snippets depend on it
 				}

@@ -18,7 +18,7 @@ import (
 // the stream's republishing while unmodified clients are subscribed.
 func TestLostStatusesReachUnmodifiedClients(t *testing.T) {
 	t.Parallel()
-	const publish = `publish: { allow: ["submit.*.*.*"` // the service's permissions
+	const publish = `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"` // the service's permissions
 	conf := string(shipped.DefaultNATSConfig())
 	if strings.Count(conf, publish) != 1 {
 		t.Fatalf("nats.conf does not have %s once", publish)

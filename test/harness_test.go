@@ -31,28 +31,35 @@ const stopTimeout = 30 * time.Second
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	if builtBinary != "" {
-		os.RemoveAll(filepath.Dir(builtBinary))
+	for dir := range buildDirs.Range {
+		os.RemoveAll(dir.(string))
 	}
 	os.Exit(code)
 }
 
-// builtBinary is the path of the binary that buildBinary built, if any.
-var builtBinary string
+// buildDirs has the directories of the programs that buildOnce has built, as keys.
+var buildDirs sync.Map
 
-// buildBinary builds the program once.
-var buildBinary = sync.OnceValues(func() (string, error) {
-	dir, err := os.MkdirTemp("", "statuswire-test-")
-	if err != nil {
-		return "", err
-	}
-	builtBinary = filepath.Join(dir, "statuswire")
-	out, err := exec.Command("go", "build", "-o", builtBinary, "github.com/statuswire/statuswire/cmd/statuswire").CombinedOutput()
-	if err != nil {
-		return "", fmt.Errorf("go build: %w\n%s", err, out)
-	}
-	return builtBinary, nil
-})
+var (
+	buildBinary     = buildOnce("statuswire", "github.com/statuswire/statuswire/cmd/statuswire")
+	buildNATSServer = buildOnce("nats-server", "github.com/nats-io/nats-server/v2")
+)
+
+// buildOnce returns a function that builds a program at its first call, and returns its path.
+func buildOnce(name, pkg string) func() (string, error) {
+	return sync.OnceValues(func() (string, error) {
+		dir, err := os.MkdirTemp("", "statuswire-test-")
+		if err != nil {
+			return "", err
+		}
+		buildDirs.Store(dir, nil)
+		bin := filepath.Join(dir, name)
+		if out, err := exec.Command("go", "build", "-o", bin, pkg).CombinedOutput(); err != nil {
+			return "", fmt.Errorf("go build: %w\n%s", err, out)
+		}
+		return bin, nil
+	})
+}
 
 // binary returns the path of the program under test: STATUSWIRE_BIN, or a fresh build.
 func binary(t testing.TB) string {
@@ -137,24 +144,29 @@ func launchWrapped(t testing.TB, wrapper []string, dataDir string, flags ...stri
 	s.cmd = exec.Command(args[0], args[1:]...)
 	s.cmd.Dir = t.TempDir() // so that no statuswire.conf is picked up
 	s.cmd.Stdout, s.cmd.Stderr = log.File, log.File
-	killOnTestExit(s.cmd)
+	testkit.Must(t, startChild(s.cmd, func(err error) {
+		s.err = err
+		log.Close()
+		close(s.exited)
+	}))
+	return s
+}
+
+// startChild starts a process that does not outlive the test binary. onExit gets the result of Wait.
+func startChild(cmd *exec.Cmd, onExit func(error)) error {
+	killOnTestExit(cmd)
 	started := make(chan error)
 	go func() { // exits with the process
 		// The parent-death signal is tied to the starting thread, so keep that thread until the
 		// process exits.
 		runtime.LockOSThread()
-		err := s.cmd.Start()
+		err := cmd.Start()
 		started <- err
 		if err == nil {
-			s.err = s.cmd.Wait()
+			onExit(cmd.Wait())
 		}
-		log.Close()
-		close(s.exited)
 	}()
-	if err := <-started; err != nil {
-		t.Fatal(err)
-	}
-	return s
+	return <-started
 }
 
 // waitReady waits for endpoints.json and /readyz.

@@ -98,7 +98,7 @@ var roles = []struct {
 		"sub _INBOX_key.backend.x",
 	}},
 	{"ci", []string{"--role", "service"}, []string{
-		"pub status.c1.engine", "pub status.c1.tool", "sub status.c1.engine", "sub status.*.engine", "sub status.*.*", "sub presence.c1", "sub _INBOX_key.ci.x",
+		"pub status.c1.engine", "pub status.c1.tool", "sub status.c1.engine", "sub status.*.engine", "sub status.*.*", "sub presence.c1", "sub _INBOX_key.ci.x", "pub _INBOX_key.ci.x",
 		"pub status.acme-1.engine", "pub status.acme-.tool", "pub status.acme.engine", "pub status.Acme-1.engine", "pub status.my-acme-1.engine",
 	}},
 	{"app", []string{"--role", "responder"}, []string{
@@ -123,7 +123,7 @@ func expandKeyName(key, operation string) string { return strings.ReplaceAll(ope
 var alwaysDenied = []string{
 	"pub admin.conversation.create", "pub admin.conversation.list", "pub admin.why", "pub admin.key.create.operator", "pub admin.key.list.other",
 	"pub admin.conversation.delete.$me.operator", "pub admin.why.operator", "pub admin.$me",
-	"pub edge.c1.join.alice.statuswire", "pub ingest.c1.engine", "pub presence.c1", "pub audit.denied", "pub audit.admin.changed", "pub _INBOX.x", "pub _INBOX_key.ci.x",
+	"pub edge.c1.join.alice.statuswire", "pub ingest.c1.engine", "pub presence.c1", "pub audit.denied", "pub audit.admin.changed", "pub _INBOX.x", "pub _INBOX_key.other.x",
 	"pub $KV.keys.eye", "pub $KV.directory.c1", "pub marks.x", "pub $SYS.REQ.USER.AUTH",
 	"pub $JS.API.STREAM.PURGE.STATUS", "pub $JS.API.STREAM.DELETE.AUDIT", "pub $JS.API.STREAM.DELETE.KV_keys", "pub $JS.API.STREAM.UPDATE.STATUS",
 	"pub $JS.API.STREAM.MSG.DELETE.STATUS",

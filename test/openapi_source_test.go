@@ -6,6 +6,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"maps"
 	"path/filepath"
@@ -28,8 +29,8 @@ var (
 )
 
 // serverRoutes returns the server's route patterns, each with where it was found: the admin
-// API's table, the run operations, every pattern passed to a Handle or HandleFunc, and every literal that
-// names a route below /v1/.
+// API's table, the run operations, every pattern passed to a Handle or HandleFunc, every literal that a
+// request's path is compared with, and every literal that names a route below /v1/.
 func serverRoutes(t *testing.T) map[string]string {
 	t.Helper()
 	routes := map[string]string{}
@@ -72,6 +73,10 @@ func routePatternOf(node ast.Node) string {
 	case *ast.CallExpr:
 		if f, ok := node.Fun.(*ast.SelectorExpr); ok && strings.HasPrefix(f.Sel.Name, "Handle") && len(node.Args) == 2 {
 			pattern = stringExpression(node.Args[0])
+		}
+	case *ast.BinaryExpr:
+		if node.Op == token.EQL && strings.HasSuffix(types.ExprString(node.X), ".URL.Path") {
+			pattern = stringExpression(node.Y)
 		}
 	}
 	if !strings.Contains(pattern, "/") || (pattern != "/" && strings.HasSuffix(pattern, "/")) {

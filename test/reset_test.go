@@ -106,7 +106,7 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 // An operator deletes and re-creates the stream while the server is running.
 func TestStreamRecreatedWhileServerRuns(t *testing.T) {
 	t.Parallel()
-	const publish = `publish: { allow: ["submit.*.*.*"` // the service's permissions
+	const publish = `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"` // the service's permissions
 	conf := string(shipped.DefaultNATSConfig())
 	if strings.Count(conf, publish) != 1 {
 		t.Fatalf("nats.conf does not have %s once", publish)

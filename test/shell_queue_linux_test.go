@@ -127,6 +127,17 @@ func TestShellNestedExecIsStep(t *testing.T) {
 	}
 }
 
+// The step has another parent, so the cancel never reaches it through the server.
+func TestShellStepIsCancelledIfSignalComesFirst(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.wantRunReply(t, "", "PUT runs/other", `{"queued":true}`, "running")
+	job := r.start(t, `$EXEC --grace 1h --id job -- sh -c '$EXEC --id step --parent other -- sh -c "echo up; exec sleep 600"'`)
+	awaitPrinted(t, &job.out, "up")
+	r.cancel(t, "job")
+	r.awaitRun(t, "step", status.RunCancelled)
+}
+
 func TestShellPointOfNoReturn(t *testing.T) {
 	t.Parallel()
 	r := newShellRig(t)
@@ -192,4 +203,22 @@ func TestShellAskWithApprover(t *testing.T) {
 	r.start(t, userCall+`user r/questions/q/answer '{"value":"yes"}' | grep -c 20316`).want(t, 0, "1\n", "")
 	r.wantRunReply(t, r.run(t, "token", "--user", "bob"), "POST runs/r/questions/q/answer", `{"value":"no"}`, "answered")
 	job.want(t, 0, "no\n", "Go?")
+}
+
+func TestShellStartsNoCommandWhoseConditionFails(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	r.start(t, `statuswire queue c1 --id first --exclusive deploy --if-newest '' --metadata '{"token":"'$(echo $SERVICE)'"}'`).wait(t, 0)
+	if run := r.awaitRun(t, "first", status.RunRunning); string(run.Metadata) != `{"token":"[hidden]"}` {
+		t.Errorf("the metadata of queue is %s", run.Metadata)
+	}
+	for flags, stderr := range map[string]string{`--exclusive deploy`: "is open with the label", `--id none --if-exists`: "is not found"} {
+		job := r.start(t, `$EXEC `+flags+` -- touch ran`)
+		job.want(t, 1, "", stderr)
+		job.wantFile(t, "ran", false)
+	}
+	r.start(t, `export DB_PASSWORD=correct-horse; $EXEC --id first --if-exists --metadata '{"login":"correct-horse"}' -- true`).wait(t, 0)
+	if run := r.awaitRun(t, "first", status.RunCompleted); string(run.Metadata) != `{"login":"[hidden]"}` {
+		t.Errorf("the metadata of exec is %s", run.Metadata)
+	}
 }

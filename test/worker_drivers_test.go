@@ -62,7 +62,8 @@ type workerDriver func(t *testing.T, proxy *requestProxy, replies chan<- workerR
 const maxQueuedCommands = 1000
 
 var workerLibraries = map[string]func(*testing.T) workerDriver{
-	"go": func(*testing.T) workerDriver { return driveGoWorker },
+	"go":      func(*testing.T) workerDriver { return driveGoWorker },
+	"go-http": func(*testing.T) workerDriver { return driveGoHTTPWorker },
 	"npm": func(t *testing.T) workerDriver {
 		needClient(t)
 		return startDriverProcess(t, exec.Command("node", "workers/worker.mjs"))

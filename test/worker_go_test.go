@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"testing"
 	"time"
 
@@ -19,22 +18,37 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// driveGoWorker is the workerDriver of package broadcaster.
+// driveGoWorker is the workerDriver of package broadcaster over NATS.
 func driveGoWorker(t *testing.T, proxy *requestProxy, replies chan<- workerReply) func(workerCommand) {
 	proxied := &statuswire{DataDir: proxy.server.Load().DataDir, NATS: proxy.listenNATS(t)}
 	nc := connectAs(t, proxied, "service", nats.MaxReconnects(-1), nats.ReconnectWait(50*time.Millisecond))
 	publisher, err := broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{Timeout: time.Minute})
 	testkit.Must(t, err)
+	return startGoWorker(t, replies, func(workerCommand) (*broadcaster.Publisher, error) { return publisher, nil })
+}
+
+func driveGoHTTPWorker(t *testing.T, proxy *requestProxy, replies chan<- workerReply) func(workerCommand) {
+	url := proxy.listenHTTP(t)
+	return startGoWorker(t, replies, func(start workerCommand) (*broadcaster.Publisher, error) {
+		return broadcaster.ConnectWith(url, start.Token, broadcaster.PublisherOptions{Timeout: time.Minute})
+	})
+}
+
+func startGoWorker(t *testing.T, replies chan<- workerReply, connect func(start workerCommand) (*broadcaster.Publisher, error)) func(workerCommand) {
 	commands := make(chan workerCommand, maxQueuedCommands)
 	t.Cleanup(func() { close(commands) })
 	go func() {
-		replies <- workerReply{Error: goWorkerError(runGoWorker(t.Context(), publisher, commands, replies))}
+		replies <- workerReply{Error: goWorkerError(runGoWorker(t.Context(), connect, commands, replies))}
 	}()
 	return func(c workerCommand) { commands <- c }
 }
 
-func runGoWorker(ctx context.Context, publisher *broadcaster.Publisher, commands <-chan workerCommand, replies chan<- workerReply) error {
+func runGoWorker(ctx context.Context, connect func(workerCommand) (*broadcaster.Publisher, error), commands <-chan workerCommand, replies chan<- workerReply) error {
 	c := <-commands
+	publisher, err := connect(c)
+	if err != nil {
+		return err
+	}
 	timeout, _ := time.ParseDuration(c.Timeout) // empty gives the default
 	run, err := publisher.StartRun(ctx, "c1", c.Run, broadcaster.RunOptions{Attempt: c.Attempt, Resume: c.Resume, IfExists: c.IfExists, Timeout: timeout, BufferBytes: c.BufferBytes})
 	if err != nil {
@@ -70,7 +84,7 @@ func performGoCommand(run *broadcaster.Run, c workerCommand) (value string, err 
 		_, err = run.Publish(ctx, status.Message{Category: "progress", Text: c.Text})
 	case "ask":
 		answer, err := run.Ask(ctx, c.Text, "yes", "no")
-		return strings.Trim(string(answer.Value), `"`), err
+		return answer.Text(), err
 	case "wait":
 		<-ctx.Done()
 		err = context.Cause(ctx)

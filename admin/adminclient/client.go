@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -21,8 +22,15 @@ type Client struct{ caller adminrpc.Caller }
 
 // New returns a client for a connection that is authenticated with the given key name: a named
 // key, or admin.OperatorName for the built-in operator key. The caller closes the connection.
+//
+// If nc lacks the key's inbox prefix, the client uses that prefix by itself. The connection's error
+// handler then gets one permission violation.
 func New(nc *nats.Conn, name string) *Client {
-	return &Client{adminrpc.Caller{Conn: nc, Name: name}}
+	prefix := status.ReplyKey + "." + name
+	if name == admin.OperatorName {
+		prefix = status.InboxOperator
+	}
+	return &Client{adminrpc.Caller{Conn: nc, Name: name, Inbox: natsconn.NewInbox(nc, prefix)}}
 }
 
 // NewRemote returns a client that uses the admin HTTP API, for the statuswire command.

@@ -44,6 +44,9 @@ func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, o
 			return t, err
 		}
 		natsURL, t.WebSocket = cmp.Or(natsURL, endpoints.NATS), cmp.Or(c.WS, endpoints.WS)
+		if natsURL == "" {
+			return t, noListener(c.Data, "NATS", "Options.Engine.Listen")
+		}
 	}
 	if !strings.HasPrefix(t.WebSocket, "ws://") && !strings.HasPrefix(t.WebSocket, "wss://") {
 		return t, &usageError{"--ws must begin with ws:// or wss://"}

@@ -102,8 +102,9 @@ func TestServeInContainer(t *testing.T) {
 	testkit.Must(t, endpoints.Write(stale))
 	testkit.Must(t, os.WriteFile(filepath.Join(stale, "lock"), nil, 0o600))
 	check := command("health --data " + stale)
-	if out, _ := check.CombinedOutput(); check.ProcessState.ExitCode() != exitFailed {
-		t.Errorf("health with a stale endpoints.json: %s", out)
+	staleOut, _ := check.CombinedOutput()
+	if check.ProcessState.ExitCode() != exitFailed {
+		t.Errorf("health with a stale endpoints.json: %s", staleOut)
 	}
 
 	// A server is starting, and another one has its configured address.

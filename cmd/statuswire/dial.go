@@ -45,6 +45,9 @@ func dial(dataDir, key string) (*caller, error) {
 	if err != nil {
 		return nil, err
 	}
+	if endpoints.NATS == "" {
+		return nil, noListener(dataDir, "NATS", "Options.Engine.Listen")
+	}
 	pair, inbox, err := readKey(dataDir, key)
 	if err != nil {
 		return nil, err
@@ -120,6 +123,11 @@ func (c *caller) explainError(err error) error {
 	return fmt.Errorf("%w: %s (%w)", errNotAllowed, c.key, *permissionErr)
 }
 
+// noListener is the error for an embedded server that lacks the listener which a command needs.
+func noListener(dataDir, kind, option string) error {
+	return fmt.Errorf("the server with data directory %s has no %s listener: set %s in the program that embeds it", dataDir, kind, option)
+}
+
 // readEndpoints returns the addresses of the server that uses the data directory.
 func readEndpoints(dataDir string) (app.Endpoints, error) {
 	var e app.Endpoints
@@ -132,7 +140,8 @@ func readEndpoints(dataDir string) (app.Endpoints, error) {
 	if err != nil {
 		return e, fmt.Errorf("cannot read the server's addresses: %w", err)
 	}
-	if err := json.Unmarshal(data, &e); err != nil || e.NATS == "" {
+	var present struct{ NATS *string } // an embedded server without that listener writes ""
+	if json.Unmarshal(data, &e) != nil || json.Unmarshal(data, &present) != nil || present.NATS == nil {
 		return e, fmt.Errorf("%s does not contain the server's address: restart the server to re-create it", file)
 	}
 	return e, nil

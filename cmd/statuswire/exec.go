@@ -19,16 +19,14 @@ type execCommand struct {
 	maskFlags
 	Conversation conversationID `arg:"" help:"Conversation id."`
 	Command      []string       `arg:"" optional:"" help:"The command and its arguments, after --."`
-	ID           runID          `placeholder:"ID" help:"Id of the run. An id that has failed or is still open gets a new attempt. Default: random."`
-	Title        string         `placeholder:"TEXT" help:"Title of the run. Default: the program's name."`
-	Parent       runID          `placeholder:"ID" help:"Make the run a step of this one. Inside exec, that is the variable STATUSWIRE_RUN. Implies --claim."`
-	Claim        bool           `help:"Start the command only once the server confirms that the run is neither completed nor cancelled."`
-	NoPTY        bool           `name:"no-pty" help:"Give the command a pipe instead of a pseudo-terminal for output that goes to a terminal."`
-	Category     category       `default:"engine" placeholder:"NAME" help:"Category of the output. Default: ${default}."`
-	Controller   []userID       `sep:"none" placeholder:"USER" help:"User who may cancel and answer. May be repeated. Default: every member."`
-	Timeout      time.Duration  `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
-	Grace        time.Duration  `default:"10s" placeholder:"10s" help:"Time between SIGTERM and SIGKILL after a cancel. Default: ${default}."`
-	FlushTimeout time.Duration  `default:"4s" placeholder:"4s" help:"Time to wait for an unresponsive server after the command's exit. Default: ${default}."`
+	//lint:ignore SA5008 kong reads every set tag
+	startFlags   `set:"id_help=An id that has failed or is still open gets a new attempt. " set:"title_help= Default: the program's name." set:"parent_help= Inside exec, that is the variable STATUSWIRE_RUN. Implies --claim." set:"condition_help= Implies --claim."`
+	Claim        bool          `help:"Start the command only once the server confirms that the run is neither completed nor cancelled."`
+	NoPTY        bool          `name:"no-pty" help:"Give the command a pipe instead of a pseudo-terminal for output that goes to a terminal."`
+	Category     category      `default:"engine" placeholder:"NAME" help:"Category of the output. Default: ${default}."`
+	Timeout      time.Duration `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
+	Grace        time.Duration `default:"10s" placeholder:"10s" help:"Time between SIGTERM and SIGKILL after a cancel. Default: ${default}."`
+	FlushTimeout time.Duration `default:"4s" placeholder:"4s" help:"Time to wait for an unresponsive server after the command's exit. Default: ${default}."`
 }
 
 // wrappedCommand is what follows the -- of exec. It bypasses the parser, and need not be UTF-8.
@@ -57,11 +55,15 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 		std.warn(errors.New("a --mask-env matches no variable: give the name of an exported variable, not its value"))
 	}
 	target := c.target()
+	start, err := c.request(target.credentials())
+	if err != nil {
+		return err
+	}
 	exit := runexec.Exec(ctx, target.client(status.ConversationID(c.Conversation)), runexec.Job{
 		Args: command, Env: append(target.environment(), c.maskFlags.environment()), Secrets: c.addVariables(target.credentials()),
-		ID: target.credentials().ID(string(c.ID)), Title: c.Title, Category: status.Category(c.Category), Controllers: users(c.Controller),
+		Start: start, Category: status.Category(c.Category),
 		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
-		Parent: target.credentials().ID(string(c.Parent)), Claim: c.Claim, NoTerminal: c.NoPTY, NameHidden: c.hiddenWarner(std),
+		Claim: c.Claim, NoTerminal: c.NoPTY, NameHidden: c.hiddenWarner(std),
 		ShowQuestion: func(line string) {
 			fmt.Fprintf(std.err, "statuswire: question %s\n", strings.ReplaceAll(termtext.Text(line), "\n", "\n    "))
 		},

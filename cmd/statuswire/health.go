@@ -15,8 +15,8 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 )
 
 type healthCommand struct {

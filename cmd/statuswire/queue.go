@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
@@ -19,25 +19,23 @@ type retryFlags struct {
 	Timeout time.Duration `default:"10s" placeholder:"10s" help:"Time to keep retrying. Default: ${default}."`
 }
 
-func (f retryFlags) retry(ctx context.Context, id conversationID, try func(context.Context, *apiclient.Client) error) error {
+// withClient calls send with a context that ends the retries.
+func (f retryFlags) withClient(ctx context.Context, id conversationID, send func(context.Context, apiclient.Client) error) error {
 	target := f.target()
 	if err := cmp.Or(checkDuration("--timeout", f.Timeout, time.Millisecond, 7), target.checkDataDir()); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
 	defer cancel()
-	client := target.client(status.ConversationID(id))
-	return apiclient.Retry(ctx, nil, func() error { return try(ctx, client) })
+	return send(ctx, target.client(status.ConversationID(id)))
 }
 
 type queueCommand struct {
 	retryFlags
 	Conversation conversationID `arg:"" help:"Conversation id."`
-	ID           runID          `placeholder:"ID" help:"Id of the run. Default: random."`
-	Title        string         `placeholder:"TEXT" help:"Title of the run."`
-	Parent       runID          `placeholder:"ID" help:"Make the run a step of this one."`
-	Controller   []userID       `sep:"none" placeholder:"USER" help:"User who may cancel and answer. May be repeated. Default: every member."`
-	QueueTimeout time.Duration  `default:"24h" placeholder:"24h" help:"Time after which the run times out if no worker has taken it. Default: ${default}."`
+	//lint:ignore SA5008 kong reads every set tag
+	startFlags   `set:"id_help=" set:"title_help=" set:"parent_help=" set:"condition_help="`
+	QueueTimeout time.Duration `default:"24h" placeholder:"24h" help:"Time after which the run times out if no worker has taken it. Default: ${default}."`
 }
 
 // Run queues the run and prints its id.
@@ -46,26 +44,25 @@ func (c *queueCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	target := c.target()
-	credentials := target.credentials()
-	request := status.RunRequest{
-		Op: runop.Start, Run: cmp.Or(credentials.ID(string(c.ID)), runexec.RandomID()), Parent: credentials.ID(string(c.Parent)),
-		Title: target.secrets(std).Text(c.Title), Controllers: users(c.Controller), Queued: true, QueueTimeout: c.QueueTimeout.String(),
+	request, err := c.request(target.credentials())
+	if err != nil {
+		return err
 	}
+	request = runexec.HideSecrets(request, target.secrets(std))
+	request.Run, request.Queued, request.QueueTimeout = cmp.Or(request.Run, runexec.RandomID()), true, c.QueueTimeout.String()
 	if err := runexec.AwaitEnclosingRun(ctx, status.ConversationID(c.Conversation), request.Parent); err != nil {
 		return err
 	}
-	return c.retry(ctx, c.Conversation, func(ctx context.Context, client *apiclient.Client) error {
-		run, err := client.Change(ctx, request)
+	return c.withClient(ctx, c.Conversation, func(ctx context.Context, client apiclient.Client) error {
+		run, err := client.Do(ctx, request)
 		if err != nil {
 			return err
 		}
 		if run.State.Ended() {
 			std.warn(fmt.Errorf("run %q has already ended as %s", run.ID, run.State))
 		}
-		if _, err := fmt.Fprintln(std.out, run.ID); err != nil {
-			return apiclient.Permanent(err)
-		}
-		return nil
+		_, err = fmt.Fprintln(std.out, run.ID)
+		return err
 	})
 }
 
@@ -91,16 +88,21 @@ func (c *endCommand) Run(ctx context.Context, std streams) error {
 	if c.Reason != "" {
 		request.Error, _ = json.Marshal(secrets.Text(c.Reason)) // strings always encode
 	}
-	return c.retry(ctx, c.Conversation, func(ctx context.Context, client *apiclient.Client) error {
-		run, err := client.Run(ctx, request.Run)
-		if err != nil {
-			return err
-		}
-		if !run.Queued && !run.State.Ended() {
-			return apiclient.Permanent(fmt.Errorf("run %q is not queued: its worker ends it, or an operator with `statuswire run end`", run.ID))
-		}
-		request.Attempt = run.Attempt
-		_, err = client.Change(ctx, request)
-		return err
+	return c.withClient(ctx, c.Conversation, func(ctx context.Context, client apiclient.Client) error {
+		return client.Retries.Do(ctx, func(ctx context.Context) error { return endQueued(ctx, client, request) })
 	})
+}
+
+// endQueued tries once, because a worker may take the run before a retry.
+func endQueued(ctx context.Context, client apiclient.Client, request status.RunRequest) error {
+	run, err := client.Try(ctx, apiclient.GetState(request.Run))
+	if err != nil {
+		return err
+	}
+	if !run.Queued && !run.State.Ended() {
+		return fmt.Errorf("run %q is not queued: its worker ends it, or an operator with `statuswire run end`", run.ID)
+	}
+	request.Attempt = run.Attempt
+	_, err = client.Try(ctx, request)
+	return err
 }

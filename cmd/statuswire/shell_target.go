@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -74,11 +74,15 @@ func (t shellTarget) environment() []string {
 	return []string{envExecServer + "=" + values.Encode()}
 }
 
-// client never fails: invalid settings fail its requests, because exec must still run its command
+func (t shellTarget) client(id status.ConversationID) apiclient.Client {
+	return apiclient.Client{Transport: t.transport(), Conversation: id}
+}
+
+// transport never fails: invalid settings fail its requests, because exec must still run its command
 // and publish must still read its input.
-func (t shellTarget) client(id status.ConversationID) *apiclient.Client {
+func (t shellTarget) transport() *apiclient.HTTP {
 	server, err := t.settings()
-	return apiclient.New(id, func() (apiclient.Server, error) {
+	return apiclient.NewHTTP(func() (apiclient.Server, error) {
 		switch {
 		case err != nil:
 			return server, apiclient.Permanent(err)
@@ -114,6 +118,9 @@ func (t shellTarget) locate(s apiclient.Server) (apiclient.Server, error) {
 	endpoints, err := readEndpoints(t.dataDir)
 	if err != nil {
 		return s, err
+	}
+	if endpoints.HTTP == "" {
+		return s, noListener(t.dataDir, "HTTP", "Options.HTTP")
 	}
 	// A killed server leaves its addresses behind, and whatever has its port now must not get the token.
 	if held, err := datalock.IsLocked(t.dataDir); err == nil && !held {

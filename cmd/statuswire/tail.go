@@ -49,7 +49,8 @@ func (c *tailCommand) Run(ctx context.Context, std streams) error {
 		tail.Printer = follow.JSONPrinter(func(s json.RawMessage) error { return printJSON(std.out, s) })
 	}
 	err = tail.Run(ctx)
-	if flushErr := text.Flush(); err == nil {
+	flushErr := text.Flush()
+	if err == nil {
 		err = flushErr
 	}
 	if err == nil || ctx.Err() != nil || subprocess.IsBrokenPipe(err) {
@@ -63,10 +64,11 @@ func (c *tailCommand) source() (_ follow.Source, closeSource func(), err error) 
 	if target.dataDir == "" {
 		server, err := target.settings()
 		if err != nil || !strings.HasPrefix(server.Token, keys.TokenPrefix) {
-			return follow.NewHTTPSource(target.client(id)), func() {}, err
+			return follow.NewHTTPSource(target.transport(), id), func() {}, err
 		}
 		// The variables are a worker's, and a key's token reads no statuses. The local operator key does.
-		if target.dataDir = defaultDataDir(); !servesAt(target.dataDir, server.URL) {
+		target.dataDir = defaultDataDir()
+		if !servesAt(target.dataDir, server.URL) {
 			return nil, nil, errors.New("STATUSWIRE_TOKEN is a key's token, which cannot follow a conversation: " +
 				"set it to a member's token (from your application, or `statuswire token --user ID`), or use --data on the server's machine")
 		}

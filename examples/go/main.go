@@ -1,32 +1,34 @@
 // Command reports is an example backend. It signs user tokens, keeps conversation
-// membership in PostgreSQL and publishes the progress of its jobs. It imports no
-// Statuswire package, so you can copy it as it is.
+// membership in PostgreSQL and reports its jobs as runs.
 package main
 
 import (
 	"cmp"
 	"context"
 	"crypto/ecdsa"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log"
 	"net/http"
 	"os"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/status"
 )
 
 // app holds the state shared by the handlers.
 type app struct {
 	db         *pgxpool.Pool
 	signing    *ecdsa.PrivateKey
-	statuses   jetstream.JetStream
+	publisher  *broadcaster.Publisher
 	statuswire string // WebSocket URL for browsers
 }
 
@@ -47,19 +49,16 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	key, err := nats.NkeyOptionFromSeed("data/keys/service.nk")
+	token, err := os.ReadFile("data/keys/service.token")
 	if err != nil {
 		return err
 	}
-	nc, err := nats.Connect(env("NATS_URL", "nats://127.0.0.1:4222"), key, nats.Name("reports"), nats.MaxReconnects(-1))
+	url := env("STATUSWIRE_URL", "http://127.0.0.1:8080")
+	publisher, err := broadcaster.Connect(url, string(token))
 	if err != nil {
 		return err
 	}
-	statuses, err := jetstream.New(nc)
-	if err != nil {
-		return err
-	}
-	a := &app{db, signing, statuses, env("STATUSWIRE_URL", "ws://127.0.0.1:8080")}
+	a := &app{db, signing, publisher, strings.Replace(url, "http", "ws", 1)}
 	mux := http.NewServeMux()
 	mux.Handle("GET /", a.signedIn(page))
 	mux.Handle("GET /statuswire", a.signedIn(a.access))
@@ -142,30 +141,33 @@ func (a *app) start(w http.ResponseWriter, r *http.Request, user string) error {
 	if err != nil {
 		return err
 	}
-	go a.report(id)
+	go a.report(context.WithoutCancel(r.Context()), status.ConversationID(strconv.FormatInt(id, 10)))
 	w.WriteHeader(http.StatusAccepted)
 	return nil
 }
 
-// report runs the job and publishes its progress to the conversation.
-func (a *app) report(conversation int64) {
-	steps := []string{"Reading the orders", "Adding them up", "The report is ready"}
-	for i, text := range steps {
-		if err := a.publish(conversation, text, i+1, len(steps)); err != nil {
-			log.Print(err) // a lost status must not fail the report
-		}
-		time.Sleep(300 * time.Millisecond) // simulated work
+// report runs the job as a run of the conversation.
+func (a *app) report(ctx context.Context, conversation status.ConversationID) {
+	run, err := a.publisher.StartRun(ctx, conversation, rand.Text(), broadcaster.RunOptions{Title: "Report"})
+	if err == nil {
+		err = build(run.Context(), run)
+		err = errors.Join(err, run.End(ctx, nil, err))
+	}
+	if err != nil {
+		log.Print(err)
 	}
 }
 
-// publish publishes a status and waits until it is stored.
-func (a *app) publish(conversation int64, text string, step, steps int) error {
-	status, err := json.Marshal(map[string]any{"text": text, "metadata": map[string]int{"step": step, "total_steps": steps}})
-	if err != nil {
-		return err
+// build simulates the work. ctx ends when a user cancels the run.
+func build(ctx context.Context, run *broadcaster.Run) error {
+	steps := []string{"Reading the orders", "Adding them up", "The report is ready"}
+	for i, text := range steps {
+		select {
+		case <-time.After(300 * time.Millisecond):
+			run.Progress(text, i+1, len(steps))
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	_, err = a.statuses.Publish(ctx, fmt.Sprintf("status.%d.progress", conversation), status)
-	return err
+	return nil
 }

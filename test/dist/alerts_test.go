@@ -55,6 +55,7 @@ var faults = []struct{ alert, series, values string }{
 	{"AuditRecordsLost", `admin_lost`, grows},
 	{"WebhooksDelayed", `backlog_age`, isHuge},
 	{"WebhooksDropped", `webhook_dropped`, grows},
+	{"ExternalNATSDown", `external_nats_active`, isZero},
 	{"CertificateExpiring", `certificate_end`, "86400x20 8640000x20"},
 }
 
@@ -101,12 +102,14 @@ func scrapeNodeWithAllFeatures(t *testing.T) map[string]float64 {
 	data := startRenderedCluster(t,
 		fmt.Sprintf("tls { cert_file: %q, key_file: %q }", cert, key),
 		fmt.Sprintf(`directory { kind: postgres, url: "postgres://u@%s/d", access: "select $1 = $2" }`, addresstest.Free(t)),
+		fmt.Sprintf(`external_nats { urls: [%q] }`, addresstest.Free(t)),
 		fmt.Sprintf(`webhooks: [{ url: "http://%s/", secret_file: %q }]`, addresstest.Free(t), write(t, dir+"/secret", "whsec_"+strings.Repeat("c2VjcmV0", 6))))
 	var at struct{ Metrics string }
 	testkit.Must(t, json.Unmarshal([]byte(read(t, data[0]+"/endpoints.json")), &at))
 	samples := map[string]float64{}
 	for line := range strings.SplitSeq(run(t, "curl", "--fail", "--silent", at.Metrics), "\n") {
-		if i := strings.LastIndexByte(line, ' '); strings.HasPrefix(line, "statuswire_") {
+		i := strings.LastIndexByte(line, ' ')
+		if strings.HasPrefix(line, "statuswire_") {
 			value, err := strconv.ParseFloat(line[i+1:], 64)
 			testkit.Must(t, err)
 			samples[line[:i]] = value

@@ -11,6 +11,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -92,4 +97,40 @@ func TestChartAllowsOwnOriginBehindTLSIngress(t *testing.T) {
 			t.Errorf("%s gets %s, want %s", origin, got, want)
 		}
 	}
+}
+
+// The values are those of the how-to. Only the addresses and the Secret's directory are replaced.
+func TestChartConnectsToExternalNATS(t *testing.T) {
+	t.Parallel()
+	_, values, _ := strings.Cut(read(t, "../../docs/how-to/connect-your-nats.md"), "```yaml\n")
+	values, _, _ = strings.Cut(values, "```")
+	dir := t.TempDir()
+	flags := []string{"--values", write(t, dir+"/values.yaml", values)}
+	const mount = "/etc/statuswire/secrets/nats-user"
+	if pods := run(t, append([]string{"helm", "template", "a", chart}, flags...)...); !strings.Contains(pods, "mountPath: "+mount+",") {
+		t.Errorf("the Secret is not mounted:\n%s", pods)
+	}
+
+	user, err := nkeys.CreateUser()
+	testkit.Must(t, err)
+	seed, _ := user.Seed()
+	public, _ := user.PublicKey()
+	testkit.Must(t, os.Chmod(write(t, dir+"/statuswire.creds", string(seed)), 0o440))
+	theirs, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true, Nkeys: []*server.NkeyUser{{Nkey: public}}})
+	testkit.Must(t, err)
+	theirs.Start()
+	t.Cleanup(theirs.Shutdown)
+	testkit.Eventually(t, "their server is ready", func() bool { return theirs.ReadyForConnections(time.Second) })
+
+	settings := render(t, "a", flags...)["ConfigMap"].Data["statuswire.conf"]
+	block := strings.NewReplacer(mount, dir, "nats://nats.messaging.svc:4222", theirs.ClientURL()).Replace(settings[strings.Index(settings, "external_nats"):])
+	data := startRenderedCluster(t, block)
+	run(t, binary(), "conversation", "create", "c1", "--owner", "alice", "--data", data[0])
+	nc, err := nats.Connect(theirs.ClientURL(), nats.Nkey(public, user.Sign))
+	testkit.Must(t, err)
+	defer nc.Close()
+	testkit.Eventually(t, "a status is stored", func() bool {
+		m, err := nc.Request("status.c1.engine", []byte(`{"text":"hello","id":"a"}`), time.Second)
+		return err == nil && strings.HasPrefix(string(m.Data), `{"stream":"STATUS"`)
+	})
 }

@@ -59,7 +59,7 @@ describe("publishing a status", () => {
     ["unknown conversation", () => "status.nobody-has-this.engine", good, 20002, /unknown conversation "nobody-has-this"/],
     ["a forged Nats-Sequence", () => `status.${c}.engine`, good, 20020, /header "Nats-Sequence" is not allowed/, () => header("Nats-Sequence", "999")],
     ["a forged nats-sequence", () => `status.${c}.engine`, good, 20020, /header "nats-sequence" is not allowed/, () => header("nats-sequence", "999")],
-    ["an expected stream", () => `status.${c}.engine`, good, 20020, /"Nats-Expected-Stream"/, () => ({ expect: { streamName: "STATUS" } })],
+    ["another expected stream", () => `status.${c}.engine`, good, 10060, /expected stream does not match/, () => ({ expect: { streamName: "ORDERS" } })],
   ];
   for (const [name, subject, payload, errCode, text, options] of refusals) {
     test(`${name} is an API error that says so`, async () => {
@@ -75,6 +75,14 @@ describe("publishing a status", () => {
 
   test("nothing of what was refused is delivered", async () => {
     assert.deepEqual((await deliveredSoFar()).map((m) => m.subject), []);
+  });
+
+  test("a status may expect the stream STATUS", async () => {
+    delivered.length = 0;
+    const ack = await js.publish(`status.${c}.engine`, good, { expect: { streamName: "STATUS" } });
+    const [m] = await deliveredSoFar();
+    assert.equal(m.headers.get("Nats-Sequence"), `${ack.seq}`);
+    assert.equal(m.headers.has("Nats-Expected-Stream"), false);
   });
 
   test("an acknowledgement carries stream and sequence, the message is complete", async () => {

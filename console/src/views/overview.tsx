@@ -50,6 +50,8 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
   const silent = traffic.data?.silent ?? [];
   const ready = reply.nodes.filter((node) => !node.not_ready && !node.silent_since).length;
   const serving = ready > 0 && Boolean(reply.streams?.every(({ leader }) => leader));
+  const links = reply.nodes.flatMap((node) => node.external_nats ?? []);
+  const unlinked = links.length > 0 && links.every(({ state }) => state !== "active");
   const [verdict, tone] = reply.ready ? ["Ready", "good"] : serving ? ["Degraded", "wait"] : ["Not ready", "bad"];
   return (
     <>
@@ -61,6 +63,7 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
       )}
       {current && <FormError error={traffic.error} />}
       {silent.length > 0 && <Notice tone="wait">The charts lack the history of {silent.join(", ")}. Check the nodes’ state and version below.</Notice>}
+      {unlinked && <Notice tone="wait">No node receives statuses from the external NATS. The nodes below give the cause.</Notice>}
       <RunCountTiles />
       <div class="columns">{charts.map((spec) => <Chart key={spec.title} spec={spec} samples={samples} />)}</div>
       <Card title="Nodes">
@@ -71,6 +74,7 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
           columns={[
             { name: "Node", render: ({ node }) => <><strong>{node}</strong> {node === reply.meta_leader && <Tag>cluster leader</Tag>}</> },
             { name: "State", render: (node) => <NodeState node={node} /> },
+            reply.nodes.some((node) => node.external_nats) && { name: "External NATS", render: ({ external_nats }) => external_nats && <ExternalNATS link={external_nats} /> },
             { name: "Role", kind: "short", render: ({ role }) => role },
             { name: "Version", render: ({ version }) => version ?? <span class="quiet">unknown</span> },
             { name: "Started", kind: "short", render: ({ since }) => <Time at={since} /> },
@@ -88,6 +92,11 @@ function Figures({ reply, current }: { reply: OverviewReply; current: boolean })
 function NodeState({ node }: { node: NodeInfo }): VNode {
   if (node.silent_since) return <><Tag tone="bad">no reply</Tag> since <Time at={node.silent_since} /></>;
   return node.not_ready ? <><Tag tone="wait">not ready</Tag> {sentence(node.not_ready)}</> : <Tag tone="good">ready</Tag>;
+}
+
+function ExternalNATS({ link: { state, server, error } }: { link: NonNullable<NodeInfo["external_nats"]> }): VNode {
+  const tag = state === "standby" ? <Tag>{state}</Tag> : <Tag tone={state === "active" ? "good" : "bad"}>{state}</Tag>;
+  return <>{tag} {error ?? <span class="quiet">{server}</span>}</>;
 }
 
 function Streams({ reply, streams }: { reply: OverviewReply; streams: readonly StreamInfo[] }): VNode {

@@ -189,6 +189,15 @@ groups:
           summary: "Webhooks for the receiver {{ $labels.receiver }} were dropped."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirewebhooksdropped
 
+      # One node at a time is active.
+      - alert: StatuswireExternalNATSDown
+        expr: max without (instance, pod) (statuswire_external_nats_active{job!=""}) == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node receives statuses from the external NATS."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalnatsdown
+
       - alert: StatuswireCertificateExpiring
         expr: statuswire_certificate_end_timestamp_seconds{job!=""} - time() < 14 * 86400
         for: 10m

@@ -336,3 +336,18 @@ tests:
             exp_annotations:
               summary: Webhooks for the receiver bad were dropped.
               runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirewebhooksdropped
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_external_nats_active{job="bad", instance="a"}', values: 1x10 0x20 }
+      - { series: 'statuswire_external_nats_active{job="bad", instance="b"}', values: 0x30 }
+      - { series: 'statuswire_external_nats_active{job="good", instance="a"}', values: 1x10 0x20 }
+      - { series: 'statuswire_external_nats_active{job="good", instance="b"}', values: 0x10 1x20 }
+    alert_rule_test:
+      - alertname: StatuswireExternalNATSDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: bad }
+            exp_annotations:
+              summary: No node receives statuses from the external NATS.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalnatsdown

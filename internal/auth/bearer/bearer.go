@@ -59,6 +59,9 @@ type Options struct {
 	// ReadOnlyDir is a keys directory that is never written. While its token file is
 	// current, none is created in Dir. Default: none.
 	ReadOnlyDir string
+	// EmbeddedToken is a second token of the key "service", which may also manage conversations and
+	// act for users. Default: none.
+	EmbeddedToken string
 	// Failures is notified of rejected requests. By default they are not counted.
 	Failures Failures
 	// Logger defaults to discarding.
@@ -80,9 +83,10 @@ func (id Identity) Credential() credential.Key {
 
 // Authenticator maps tokens to keys. Safe for concurrent use.
 type Authenticator struct {
-	ring    *keyring.Ring
-	opts    Options
-	builtIn map[keyring.Name]*builtInToken
+	ring         *keyring.Ring
+	opts         Options
+	builtIn      map[keyring.Name]*builtInToken
+	embeddedHash string // of Options.EmbeddedToken
 
 	filesMu sync.Mutex // serializes writes of the token files; guards started
 	started bool
@@ -98,6 +102,9 @@ func New(ring *keyring.Ring, opts Options) *Authenticator {
 		opts.Failures = nopFailures{}
 	}
 	a := &Authenticator{ring: ring, opts: opts, builtIn: map[keyring.Name]*builtInToken{}, watches: map[*watch]struct{}{}}
+	if opts.EmbeddedToken != "" {
+		a.embeddedHash = keys.HashToken(opts.EmbeddedToken)
+	}
 	for _, name := range keys.TokenKeys() {
 		a.builtIn[keyring.Name(name)] = &builtInToken{}
 	}
@@ -156,6 +163,9 @@ func (a *Authenticator) Authenticate(r *http.Request) (Identity, *httpapi.Error)
 }
 
 func (a *Authenticator) lookUp(name keyring.Name, hash string) (Identity, bool) {
+	if name == "service" && a.embeddedHash != "" && keys.SameHash(a.embeddedHash, hash) {
+		return Identity{keyring.Key{Name: name, Role: keyring.RoleService, ManageConversations: true, ActForUsers: true}, hash}, true
+	}
 	if a.builtIn[name] != nil {
 		token, err := a.current(name)
 		return Identity{keyring.Key{Name: name, Role: keyring.Role(name)}, hash}, err == nil && keys.SameHash(token.hash, hash)

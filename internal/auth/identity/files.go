@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // keyReader reads the keys in a file that match one of the algorithms.
@@ -42,6 +43,20 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	all := []*jwk.Key{k}
 	if asBytes, err := jwk.NewSecretKey(raw, algorithms...); err == nil && !asBytes.Equal(k) {
 		all = append(all, asBytes)
+	}
+	return all, nil
+}
+
+// inlineKeys returns the key of Issuer.Secret. If a byte order mark or white space surrounds it, the
+// second key is without that, which is how the libraries sign with the same value.
+func inlineKeys(secret []byte, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
+	k, err := jwk.NewSecretKey(secret, algorithms...)
+	if err != nil {
+		return nil, err
+	}
+	all, text := []*jwk.Key{k}, []byte(textenc.TrimSecret(string(secret)))
+	if trimmed, err := jwk.NewSecretKey(text, algorithms...); err == nil && !trimmed.Equal(k) {
+		all = append(all, trimmed)
 	}
 	return all, nil
 }

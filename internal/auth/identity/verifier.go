@@ -154,11 +154,11 @@ func newIssuer(o Issuer, opts Options) (*issuer, error) {
 	}
 	is.sources = []*keySource{is.static}
 	if len(o.Secret) > 0 {
-		k, err := jwk.NewSecretKey(o.Secret, o.Algorithms...)
+		all, err := inlineKeys(o.Secret, o.Algorithms)
 		if err != nil {
 			return nil, err
 		}
-		is.static.replace([]*jwk.Key{k})
+		is.static.replace(all)
 	}
 	for _, path := range o.SecretFiles {
 		if err := is.addFile(path, ReadSecret, opts); err != nil {

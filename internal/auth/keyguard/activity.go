@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// A message reaches Hold an unknown time after it was sent, so time is counted in rounds. A round
+// A message reaches HoldFrom an unknown time after it was sent, so time is counted in rounds. A round
 // ends when everything that the keys had published at its sample has passed Deps.Barrier. A connection
 // may thus have sent the messages from the round of its login to that of its last activity.
 
@@ -130,7 +130,8 @@ func (g *Guard) endRound(active []*connection) {
 }
 
 func (p *publisher) remember(s span) {
-	if p.past = append(p.past, s); len(p.past) > maxSpans {
+	p.past = append(p.past, s)
+	if len(p.past) > maxSpans {
 		a, b := p.past[0], p.past[1]
 		p.past = slices.Replace(p.past, 0, 2, span{min(a.first, b.first), max(a.end, b.end)})
 	}

@@ -37,7 +37,7 @@ type Deps struct {
 	Bearer *bearer.Authenticator
 	// Disconnect closes this node's NATS connections of keys that are no longer in Ring.
 	Disconnect func()
-	// Drain returns when the NATS messages routed so far have been checked, or passed to Hold.
+	// Drain returns when the NATS messages routed so far have been checked, or passed to HoldFrom.
 	Drain func(context.Context)
 	// ApplyOnPeers returns when every other node has called Apply or is partitioned.
 	ApplyOnPeers func(context.Context, keyring.Name)

@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -90,12 +91,12 @@ func (p *publisher) revokedAndActiveIn(round uint64) bool {
 
 // Hold is HoldFrom for an unknown origin.
 func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *status.Error {
-	return g.HoldFrom(c, cat, Origin{})
+	return g.HoldFrom(c, cat, ingest.Origin{})
 }
 
 // HoldFrom is called when a NATS message is queued. Call the returned function when the message is
 // dequeued, to check that it may still be written. Neither call blocks.
-func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin Origin) func() *status.Error {
+func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin ingest.Origin) func() *status.Error {
 	before, round := g.publishers.Load(), g.round.Load()
 	return func() *status.Error {
 		fenced := g.checkFence() // first, because a sweep changes the publishers and so clears the fault
@@ -103,7 +104,7 @@ func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin Or
 			return fenced
 		}
 		for _, p := range *before {
-			if p.revokedAndActiveIn(round) && p.mayPublish(c, cat) && origin.mayBe(p.key) && !g.Valid(p.credential) {
+			if p.revokedAndActiveIn(round) && p.mayPublish(c, cat) && mayBeFrom(origin, p.key) && !g.Valid(p.credential) {
 				return ErrSenderUnknown
 			}
 		}
@@ -112,7 +113,7 @@ func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin Or
 }
 
 // AwaitRevocation reports whether the error is ErrSenderUnknown, possibly from another node. If so, it
-// waits until the revoked key is no longer among the Publishers, and the checks of Hold reflect it.
+// waits until the revoked key is no longer among the Publishers, and the checks of HoldFrom reflect it.
 func (g *Guard) AwaitRevocation(ctx context.Context, refusal *status.Error) bool {
 	if refusal.Description != ErrSenderUnknown.Description {
 		return false

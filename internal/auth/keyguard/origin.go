@@ -5,22 +5,14 @@ import (
 	"encoding/json"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
 // headerRequestInfo is where nats-server names the client of a message from another account.
 const headerRequestInfo = "Nats-Request-Info"
 
-// Origin is what nats-server guarantees about the sender of a message. The reply subject is not part
-// of it, because a client may name any inbox. The zero value matches every key.
-type Origin struct {
-	// Known means that Limited tells whether the key is limited to some conversations.
-	Known, Limited bool
-	// Header is the header block of a limited key's message.
-	Header []byte
-}
-
-func (o Origin) mayBe(key keyring.Key) bool {
+func mayBeFrom(o ingest.Origin, key keyring.Key) bool {
 	switch {
 	case !o.Known:
 		return true
@@ -29,12 +21,12 @@ func (o Origin) mayBe(key keyring.Key) bool {
 	case !o.Limited:
 		return true
 	}
-	user := o.user()
+	user := userOf(o)
 	return user == "" || user == key.Public || user == string(key.Name)
 }
 
-// user returns "" if the client may have added a name of its own.
-func (o Origin) user() string {
+// userOf returns "" if the client may have added a name of its own.
+func userOf(o ingest.Origin) string {
 	header, ok := natsproto.ParseHeader(o.Header)
 	if !ok || bytes.Count(o.Header, []byte(headerRequestInfo)) != 1 {
 		return ""

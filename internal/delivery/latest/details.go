@@ -68,7 +68,7 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 		e.plain, e.plainLine = nil, cmp.Or(e.plain.preview(), e.plainLine)
 	}
 	v.Preview = e.plainLine
-	viewer, isViewer := f.sink.(runViewer)
+	viewer, isViewer := f.sink.(RunViewer)
 	if s := e.summary; s != nil && isViewer && viewer.MaySeeRuns(e.id) {
 		if v.Preview == "" || s.PreviewSeq > e.plainSeq {
 			v.Preview = cmp.Or(s.Preview, v.Preview)
@@ -90,7 +90,8 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 func (f *Feed) setSummary(e *entry, s *catalog.Summary, urgent bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if e.summarized = true; s != nil && (e.summary != nil || !s.ActiveAt.IsZero()) {
+	e.summarized = true
+	if s != nil && (e.summary != nil || !s.ActiveAt.IsZero()) {
 		e.summary, e.outdated, e.urgent = s, true, e.urgent || urgent
 	}
 	f.sendLocked(e)

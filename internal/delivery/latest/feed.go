@@ -34,8 +34,8 @@ type Sink interface {
 	MayReceive(subject string) bool
 }
 
-// runViewer is an optional interface of a Sink. A feed without it shows no runs.
-type runViewer interface {
+// RunViewer is an optional interface of a Sink. A feed without it shows no runs.
+type RunViewer interface {
 	// MaySeeRuns reports whether the grant hides nothing of the conversation.
 	MaySeeRuns(status.ConversationID) bool
 }

@@ -70,6 +70,11 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			to.webhooks(receiver)
 		}
 	}
+	if s.ExternalNATS != nil {
+		if stats, ok := s.ExternalNATS(); ok {
+			to.externalNATS(stats)
+		}
+	}
 	if s.LogOmitted != nil {
 		to.counter("statuswire_log_lines_omitted_total", "Log lines suppressed by rate limiting.").set(float64(s.LogOmitted()))
 	}

@@ -53,6 +53,9 @@ func allSources() metrics.Sources {
 		Runs: func() metrics.RunStats {
 			return metrics.RunStats{Open: 71, Bytes: 72, Limit: 75, Refused: 76, Evicted: 77, Started: 74, Ended: map[status.RunState]uint64{"failed": 73}}
 		},
+		ExternalNATS: func() (metrics.ExternalNATSStats, bool) {
+			return metrics.ExternalNATSStats{Connected: true, Received: 91, Dropped: 92}, true
+		},
 		Webhooks: func() []metrics.WebhookStats {
 			return []metrics.WebhookStats{{Receiver: "app", Backlog: 81, BacklogLimit: 82, OldestAge: 83 * time.Second, Delivered: 84, Failed: 85, Expired: 86, Displaced: 87}}
 		},

@@ -20,6 +20,8 @@ type Sources struct {
 	Checkpoints func() CheckpointStats
 	Runs        func() RunStats
 	Webhooks    func() []WebhookStats
+	// ExternalNATS returns false unless an external NATS is configured.
+	ExternalNATS func() (ExternalNATSStats, bool)
 	// LogOmitted returns the number of suppressed log lines.
 	LogOmitted func() uint64
 	Storage    func() StorageStats
@@ -81,7 +83,7 @@ type CalloutStats struct {
 	Queued  int               // requests waiting for a worker
 }
 
-// BroadcasterStats mirrors broadcaster.Stats.
+// BroadcasterStats mirrors intake.Stats.
 type BroadcasterStats struct {
 	Received   uint64
 	Forwarded  uint64

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/micro"
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
@@ -32,6 +33,8 @@ type Caller struct {
 	Name string
 	// InboxPrefix is the prefix of reply subjects. Default: the connection's prefix.
 	InboxPrefix string
+	// Inbox, if set, chooses the prefix instead.
+	Inbox *natsconn.Inbox
 	// Remote, if set, carries the requests over HTTP instead, and the other fields are unused.
 	Remote *Remote
 }
@@ -109,18 +112,38 @@ func tokenHeader(ctx context.Context) nats.Header {
 }
 
 func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats.Msg, error) {
-	if c.InboxPrefix == "" {
-		return c.Conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: subject, Header: tokenHeader(ctx), Data: body})
+	prefix, err := c.inboxPrefix(ctx)
+	if err != nil {
+		return nil, err
 	}
-	inbox, err := c.Conn.SubscribeSync(c.InboxPrefix + "." + nuid.Next())
+	m := &nats.Msg{Subject: subject, Header: tokenHeader(ctx), Data: body}
+	if prefix == "" {
+		return c.Conn.RequestMsgWithContext(ctx, m)
+	}
+	m.Reply = prefix + "." + nuid.Next()
+	inbox, err := c.Conn.SubscribeSync(m.Reply)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = inbox.Unsubscribe() }() // fails only on a closed connection
-	if err := c.Conn.PublishRequest(subject, inbox.Subject, body); err != nil {
+	if err := c.Conn.PublishMsg(m); err != nil {
 		return nil, err
 	}
 	return inbox.NextMsgWithContext(ctx)
+}
+
+func (c Caller) inboxPrefix(ctx context.Context) (string, error) {
+	if c.Inbox == nil {
+		return c.InboxPrefix, nil
+	}
+	prefix, err := c.Inbox.Prefix(ctx)
+	for errors.Is(err, nats.ErrDisconnected) { // the next probe waits for the reconnect
+		prefix, err = c.Inbox.Prefix(ctx)
+	}
+	if errors.Is(err, natsconn.ErrInboxDenied) {
+		return "", status.ErrNotGranted.Withf("%v, or at that of the key %q: check that the connection has logged in with that key", err, c.Name)
+	}
+	return prefix, err
 }
 
 // timeoutError returns a timeout error with advice on retrying. Any verb not known to be

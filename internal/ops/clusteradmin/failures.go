@@ -41,9 +41,6 @@ type Receiver struct {
 	LastDelivered time.Time `json:"last_delivered,omitzero"`
 }
 
-// failureReporter is a Node that records failures.
-type failureReporter interface{ Failures() Failures }
-
 // CollectFailures adds up the failures of all nodes. It is not a method, because those of Fleet
 // are part of the public API.
 func CollectFailures(ctx context.Context, f *Fleet, q FailureQuery) Failures {
@@ -58,10 +55,8 @@ func CollectFailures(ctx context.Context, f *Fleet, q FailureQuery) Failures {
 }
 
 // failures returns this node's contribution.
-func (f *Fleet) failures(q FailureQuery) (own Failures) {
-	if r, ok := f.local.(failureReporter); ok {
-		own = r.Failures()
-	}
+func (f *Fleet) failures(q FailureQuery) Failures {
+	own := f.local.Failures()
 	excluded := func(e failures.Entry) bool { return q.Conversation != "" && e.Conversation != q.Conversation }
 	own.Webhooks = slices.DeleteFunc(own.Webhooks, excluded)
 	own.Publishes = slices.DeleteFunc(own.Publishes, func(e failures.Entry) bool { return excluded(e) || q.Key != "" && e.Key != q.Key })
@@ -92,7 +87,8 @@ func (f *Failures) limit(bytes int) {
 		left := bytes / 2
 		for i, e := range *list {
 			data, _ := json.Marshal(e) // an Entry always encodes
-			if left -= len(data) + 1; i == maxFailures || left < 0 {
+			left -= len(data) + 1
+			if i == maxFailures || left < 0 {
 				*list, f.More = (*list)[:i], true
 				break
 			}

@@ -25,6 +25,10 @@ type Node interface {
 	Explain(context.Context, session.Question) (session.Explanation, error)
 	// State returns the node's current state.
 	State() State
+	// Report returns the node's part of an Overview.
+	Report() Report
+	// Failures returns the failures that the node has recorded.
+	Failures() Failures
 }
 
 // Fleet runs requests on this node and all others. It is safe for concurrent use.
@@ -54,7 +58,7 @@ func New(p *peers.Peers, local Node) *Fleet {
 	peers.Handle(p, kindUse, func(_ context.Context, id status.ConversationID) (usageReply, error) {
 		return newUsageReply(local.ConversationUse(id)), nil
 	})
-	peers.Handle(p, kindReport, func(context.Context, struct{}) (Report, error) { return f.report(), nil })
+	peers.Handle(p, kindReport, func(context.Context, struct{}) (Report, error) { return f.local.Report(), nil })
 	peers.Handle(p, kindTraffic, func(context.Context, struct{}) ([]Sample, error) { return f.samples.all(), nil })
 	peers.Handle(p, kindFailures, func(_ context.Context, q FailureQuery) (Failures, error) { return f.failures(q), nil })
 	peers.Handle(p, kindWhy, f.explainIfConnected)

@@ -63,6 +63,10 @@ func (g *fakeNode) Explain(_ context.Context, q session.Question) (session.Expla
 	return x, nil
 }
 
+func (g *fakeNode) Report() clusteradmin.Report { return clusteradmin.Report{State: g.State()} }
+
+func (*fakeNode) Failures() clusteradmin.Failures { return clusteradmin.Failures{} }
+
 func (g *fakeNode) State() clusteradmin.State {
 	return clusteradmin.State{Role: clusteradmin.RoleStream, Browsers: len(g.users), NotReady: g.notReady}
 }

@@ -21,6 +21,15 @@ type State struct {
 	// NotReady is the reason why the node is not ready, or "" if it is.
 	NotReady string `json:"not_ready,omitempty"`
 	Browsers int    `json:"browsers"` // open client connections
+	// ExternalNATS is nil unless the node has that setting.
+	ExternalNATS *ExternalNATS `json:"external_nats,omitempty"`
+}
+
+// ExternalNATS describes a node's connection to another NATS system, as externalnats.Stats does.
+type ExternalNATS struct {
+	State  string `json:"state"`
+	Server string `json:"server,omitempty"`
+	Error  string `json:"error,omitempty"`
 }
 
 // Member describes a node for operators.

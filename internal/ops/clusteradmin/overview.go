@@ -30,9 +30,6 @@ type Report struct {
 	Build string `json:"build,omitempty"`
 }
 
-// Reporter is a Node that contributes to overviews.
-type Reporter interface{ Report() Report }
-
 // Overview is the state of the cluster at one moment.
 type Overview struct {
 	Time          time.Time  `json:"time"`
@@ -50,17 +47,10 @@ type NodeLoad struct {
 	Counters *Counters `json:"counters,omitempty"`
 }
 
-func (f *Fleet) report() Report {
-	if r, ok := f.local.(Reporter); ok {
-		return r.Report()
-	}
-	return Report{State: f.local.State()}
-}
-
 // Overview asks all nodes for their state, counters and streams.
 func (f *Fleet) Overview(ctx context.Context) Overview {
 	o := Overview{Time: time.Now().UTC(), Node: f.peers.Self().Name, Ready: true, LatencyBounds: metrics.LatencyBounds()}
-	own := peers.Reply[Report]{Node: o.Node, Value: f.report()} // before the requests, so that it matches Time
+	own := peers.Reply[Report]{Node: o.Node, Value: f.local.Report()} // before the requests, so that it matches Time
 	others, silent := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
 	states, counters, builds := map[string]State{}, map[string]*Counters{}, map[string]string{}

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -99,8 +99,8 @@ type follower struct {
 // A server that cannot be reached at the beginning is a permanent error.
 func (t Tail) Run(ctx context.Context) error {
 	f := &follower{Tail: t, seen: map[string]uint64{}}
-	return apiclient.Retry(ctx, nil, func() error {
-		err := f.read(ctx)
+	return apiclient.Retries{}.Do(ctx, func(ctx context.Context) error {
+		err := apiclient.Transient(f.read(ctx))
 		switch {
 		case !apiclient.Temporary(err), ctx.Err() != nil, errors.Is(err, status.ErrTooManyReplays):
 		case (!f.begun || !f.Follow) && !errors.As(err, new(*status.Error)):
@@ -158,7 +158,8 @@ func (f *follower) readPage(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if f.epoch, f.offline = p.Epoch, false; p.Truncated != 0 {
+	f.epoch, f.offline = p.Epoch, false
+	if p.Truncated != 0 {
 		f.gap()
 	}
 	for _, e := range p.entries {

@@ -48,7 +48,7 @@ func TestRepeatedEventsAreDroppedAndRecoveredOnesKept(t *testing.T) {
 		got += parseFields(s).text("text")
 		return nil
 	})}}
-	source := NewHTTPSource(nil).(*httpSource)
+	source := NewHTTPSource(nil, "c1").(*httpSource)
 	err := source.readEvents(t.Context(), strings.NewReader(events+"id: 9-e\nevent: status\ndata: {\"cat"), f)
 	if got != "5768" || source.lastEventID != "8-e" || !errors.Is(err, errClosed) {
 		t.Errorf("printed %s, resumes after %s, error %v", got, source.lastEventID, err)
@@ -75,7 +75,7 @@ func FuzzResponses(f *testing.F) {
 		var out strings.Builder
 		printer := NewTextPrinter(&out, withoutRuns{})
 		reader := &follower{seen: map[string]uint64{}, Tail: Tail{Printer: printer, Warn: func(error) {}}}
-		_ = NewHTTPSource(nil).(*httpSource).readEvents(t.Context(), strings.NewReader(body), reader)
+		_ = NewHTTPSource(nil, "c1").(*httpSource).readEvents(t.Context(), strings.NewReader(body), reader)
 		history, _ := readHistory(strings.NewReader(body))
 		for _, e := range history.entries {
 			testkit.Must(t, printer.print(t.Context(), e))

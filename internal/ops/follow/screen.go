@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 )
 
 // The limits on text that waits for another part to finish its line.
@@ -34,7 +34,8 @@ func (s *screen) line(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.release(true)
-	if s.endLine(); text != "" {
+	s.endLine()
+	if text != "" {
 		s.out.WriteString(text + "\n")
 	}
 }
@@ -53,7 +54,8 @@ func (s *screen) stream(label, text string) {
 	defer s.mu.Unlock()
 	if label == s.open {
 		rest, later, finished := strings.Cut(text, "\n")
-		if s.out.WriteString(rest); !finished {
+		s.out.WriteString(rest)
+		if !finished {
 			return
 		}
 		s.endLine()
@@ -73,7 +75,8 @@ func (s *screen) release(all bool) {
 		next := s.waiting[0]
 		for line := range strings.Lines(next.text) {
 			s.endLine()
-			if s.out.WriteString(next.label + line); !strings.HasSuffix(line, "\n") {
+			s.out.WriteString(next.label + line)
+			if !strings.HasSuffix(line, "\n") {
 				s.open = next.label
 			}
 		}

@@ -16,8 +16,7 @@ import (
 
 	"github.com/tmaxmax/go-sse"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
-	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -31,20 +30,18 @@ const (
 var errClosed = errors.New("the connection was closed")
 
 type httpSource struct {
-	client      *apiclient.Client
-	lastEventID string
+	transport    *apiclient.HTTP
+	conversation status.ConversationID
+	lastEventID  string
 }
 
 // NewHTTPSource reads with a user's token.
-func NewHTTPSource(client *apiclient.Client) Source {
-	return &httpSource{client: client}
+func NewHTTPSource(transport *apiclient.HTTP, c status.ConversationID) Source {
+	return &httpSource{transport: transport, conversation: c}
 }
 
 func (s *httpSource) runs(ctx context.Context, r status.RunRequest) ([]byte, error) {
-	if r.Op == runop.List {
-		return s.client.ListRuns(ctx, r.State, r.Limit)
-	}
-	return s.client.RunPage(ctx, r.Run, cmp.Or(r.Cursor, "first"))
+	return s.transport.Request(ctx, s.conversation, r)
 }
 
 func (s *httpSource) history(ctx context.Context, q query) (p page, err error) {
@@ -137,7 +134,7 @@ func (s *httpSource) get(ctx context.Context, path string, header http.Header, r
 	defer cancel(nil)
 	silence := time.AfterFunc(silenceTimeout, func() { cancel(apiclient.ErrNoReply) })
 	defer silence.Stop()
-	body, err := s.client.Open(ctx, http.MethodGet, path, header, nil)
+	body, err := s.transport.Open(ctx, http.MethodGet, s.conversation, path, header, nil)
 	if err != nil {
 		return err
 	}

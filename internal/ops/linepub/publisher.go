@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/redact"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -26,7 +26,8 @@ const (
 
 // Publisher publishes statuses that differ only in their text. Only Run is optional.
 type Publisher struct {
-	Client *apiclient.Client
+	Transport    *apiclient.HTTP
+	Conversation status.ConversationID
 	// Template has the other fields. Lines appends "-N" to its ID, if it has one.
 	Template status.Message
 	// Secrets are hidden in each text.
@@ -98,7 +99,8 @@ func (p *Publisher) sendLines(ctx context.Context, batch []line, inputEnded <-ch
 	}()
 	statuses := make([]apiclient.Status, len(batch))
 	for i, l := range batch {
-		if statuses[i] = p.status(l.text); p.Template.ID != "" {
+		statuses[i] = p.status(l.text)
+		if p.Template.ID != "" {
 			statuses[i].ID = fmt.Sprintf("%s-%d", p.Template.ID, l.number)
 		}
 	}
@@ -107,7 +109,8 @@ func (p *Publisher) sendLines(ctx context.Context, batch []line, inputEnded <-ch
 
 func (p *Publisher) status(text string) apiclient.Status {
 	s := apiclient.Status{Message: p.Template}
-	if s.Text = fit(text, status.MaxMessageBytes-maxEnvelopeBytes-len(s.Metadata)); s.Text != text {
+	s.Text = fit(text, status.MaxMessageBytes-maxEnvelopeBytes-len(s.Metadata))
+	if s.Text != text {
 		p.warnOfCut.Do(func() { p.Warn(errors.New("text that does not fit into a status (64 KiB) is cut")) })
 	}
 	return s
@@ -124,5 +127,7 @@ func (p *Publisher) send(ctx context.Context, statuses []apiclient.Status, onFai
 		}
 	}
 	key := rand.Text()
-	return apiclient.Retry(ctx, onFailure, func() error { return p.Client.Publish(ctx, key, statuses) })
+	return apiclient.Retries{OnFailure: onFailure}.Do(ctx, func(ctx context.Context) error {
+		return p.Transport.PublishArray(ctx, p.Conversation, key, statuses)
+	})
 }

@@ -35,7 +35,7 @@ func WriteContexts(dataDir, url string) error {
 		return fmt.Errorf("cannot write the contexts of the nats CLI: %w", err)
 	}
 	contexts := map[string]cliContext{
-		"service":  {"Statuswire: publish statuses", url, keys.ServiceFile(dir), status.ReplyDefault},
+		"service":  {"Statuswire: publish statuses", url, keys.ServiceFile(dir), keys.ServiceInbox},
 		"operator": {"Statuswire: inspect and administer", url, keys.OperatorFile(dir), status.InboxOperator},
 		"system":   {"Statuswire: NATS server reports", url, keys.SystemFile(dir), status.InboxSystem},
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/redact"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -39,7 +39,7 @@ type Question struct {
 // Ask waits for the answer, and returns it as text, or as JSON if it is not a string. An answer
 // counts only while the attempt may continue. Users see the question without its secrets, and a
 // chosen option is returned as it was given.
-func (p Parent) Ask(ctx context.Context, client *apiclient.Client, secrets *redact.Secrets, q Question) (string, error) {
+func (p Parent) Ask(ctx context.Context, client apiclient.Client, secrets *redact.Secrets, q Question) (string, error) {
 	q.ID = cmp.Or(q.ID, RandomID())
 	given, err := q.hide(secrets)
 	if err != nil {
@@ -53,7 +53,7 @@ func (p Parent) Ask(ctx context.Context, client *apiclient.Client, secrets *reda
 	}
 	ctx, cancel := context.WithTimeout(ctx, q.Timeout+expirySlack)
 	defer cancel()
-	err = awaitRun(ctx, client, run, nil, func(latest status.Run) bool {
+	err = awaitRun(ctx, client, run, func(latest status.Run) bool {
 		run = latest
 		return run.Questions[q.ID].State != status.QuestionOpen
 	})
@@ -88,7 +88,7 @@ func (q *Question) hide(secrets *redact.Secrets) (map[string]string, error) {
 }
 
 // store asks the question. Exec withdraws it when waiting ends, or this process does.
-func (p Parent) store(waiting context.Context, disconnect func(), client *apiclient.Client, q Question) (run status.Run, err error) {
+func (p Parent) store(waiting context.Context, disconnect func(), client apiclient.Client, q Question) (run status.Run, err error) {
 	ctx, cancel := context.WithTimeout(waiting, min(max(q.Timeout, minAskTimeout), maxAskTimeout))
 	defer cancel()
 	defer context.AfterFunc(ctx, disconnect)()
@@ -102,12 +102,10 @@ func (p Parent) store(waiting context.Context, disconnect func(), client *apicli
 		Op: runop.Ask, Run: reply.Run, Attempt: reply.Attempt, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: q.Timeout.String(),
 		Approvers: q.Approvers, NeedsWorker: true,
 	}
-	err = apiclient.Retry(ctx, nil, func() (err error) {
-		if run, err = client.Change(ctx, request); errors.Is(err, status.ErrBadRequest) && request.NeedsWorker {
-			request.NeedsWorker = false // servers up to 0.4 reject it
-			run, err = client.Change(ctx, request)
-		}
-		return err
-	})
+	run, err = client.Do(ctx, request)
+	if errors.Is(err, status.ErrBadRequest) {
+		request.NeedsWorker = false // servers up to 0.4 reject it
+		return client.Do(ctx, request)
+	}
 	return run, err
 }

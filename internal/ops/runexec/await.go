@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
 // awaitRun calls done with the run and each later version of it, until done returns true. It
 // returns an error once the run has ended or another attempt has taken over.
-func awaitRun(ctx context.Context, client *apiclient.Client, run status.Run, onOutage func(error), done func(status.Run) bool) error {
+func awaitRun(ctx context.Context, client apiclient.Client, run status.Run, done func(status.Run) bool) error {
 	for attempt := run.Attempt; run.Attempt == attempt; {
 		finished := done(run)
 		if run.State.Ended() {
@@ -19,10 +19,8 @@ func awaitRun(ctx context.Context, client *apiclient.Client, run status.Run, onO
 		if finished {
 			return nil
 		}
-		err := apiclient.Retry(ctx, onOutage, func() (err error) {
-			run, err = client.AwaitChange(ctx, run)
-			return err
-		})
+		var err error
+		run, err = client.AwaitChange(ctx, run.ID, run.Rev)
 		if err != nil {
 			return err
 		}

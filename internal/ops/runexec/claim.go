@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/subprocess"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -85,9 +85,9 @@ func (r *reporter) begin(ctx context.Context) (status.Run, error) {
 		return run, err
 	}
 	r.job.Warn(fmt.Errorf("run %q is already %s: the command is reported as run %q", run.ID, run.State, r.spareID))
-	r.job.ID = r.spareID
-	if len(r.job.Controllers) == 0 {
-		r.job.Controllers = run.Controllers
+	r.job.Start.Run = r.spareID
+	if len(r.job.Start.Controllers) == 0 {
+		r.job.Start.Controllers = run.Controllers
 	}
 	return r.start(ctx)
 }
@@ -109,10 +109,10 @@ func AwaitEnclosingRun(ctx context.Context, c status.ConversationID, parent stri
 // title returns the title for the start. The program's name does not replace a title that the run
 // was queued with.
 func (r *reporter) title(ctx context.Context) (string, error) {
-	if r.job.Title != "" || r.isNew {
-		return cmp.Or(r.job.Title, r.program), nil
+	if r.job.Start.Title != "" || r.isNew {
+		return cmp.Or(r.job.Start.Title, r.program), nil
 	}
-	run, err := r.client.Run(ctx, r.job.ID)
+	run, err := r.client.Try(ctx, apiclient.GetState(r.job.Start.Run))
 	switch {
 	case err == nil && isQueuedOrStep(run) && run.Title != "":
 		return "", nil

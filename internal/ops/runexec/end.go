@@ -8,27 +8,20 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
 // end reports the command's exit. timeout limits the wait for the server.
 func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt status.Attempt, outputIncomplete bool) error {
-	var run status.Run
 	deadline := time.Now().Add(timeout)
-	retry := func(try func(context.Context) error) error {
-		ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
-		defer cancel()
-		return apiclient.Retry(ctx, nil, func() error { return try(ctx) })
-	}
-	if err := retry(func(ctx context.Context) (err error) {
-		run, err = r.heartbeat(ctx, attempt)
-		return err
-	}); err != nil {
+	beat, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	defer cancel()
+	run, err := r.worker(attempt).Heartbeat(beat)
+	if err != nil {
 		return err
 	}
-	request := status.RunRequest{Op: runop.End, Run: r.job.ID, Attempt: attempt}
+	request := status.RunRequest{Op: runop.End}
 	request.Result, _ = json.Marshal(struct { // always encodes
 		ExitCode         int  `json:"exit_code"`
 		OutputIncomplete bool `json:"output_incomplete,omitempty"`
@@ -38,11 +31,10 @@ func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt statu
 	if request.State, reason = r.settle(ctx, run); reason != nil {
 		request.Error, _ = json.Marshal(r.job.Secrets.Text(reason.Error())) // strings always encode
 	}
-	deadline = deadline.Add(time.Since(began))
-	return retry(func(ctx context.Context) error {
-		_, err := r.client.Change(ctx, request)
-		return err
-	})
+	ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(time.Since(began)))
+	defer cancel()
+	_, err = r.worker(attempt).Do(ctx, request)
+	return err
 }
 
 // settle returns the run's final state and error. A nested command can notice a cancel, and make
@@ -50,8 +42,10 @@ func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt statu
 func (r *reporter) settle(ctx context.Context, run status.Run) (status.RunState, error) {
 	exit := r.exit
 	refused := r.currentState().refused || run.CancelRequested && (r.questions.closedByCancel(run) || hasCancelledStep(run))
-	// A program that handles SIGTERM often stops early with 0.
-	signalled := exit.Signalled || exit.Code == 0 && r.process.WasToldToEnd() && (run.CancelRequested || isEnclosingCancelled(ctx))
+	// A program that handles SIGTERM often stops early with 0. The signal of an enclosing Exec can also
+	// end a step before the server has passed the job's cancel on to it.
+	mayHaveStopped := exit.Code == 0 || run.Parent != "" && run.Cancelable
+	signalled := exit.Signalled || mayHaveStopped && r.process.WasToldToEnd() && (run.CancelRequested || isEnclosingCancelled(ctx))
 	failure := cmp.Or(exit.Err, fmt.Errorf("exit code %d", exit.Code))
 	switch {
 	case exit.Code == 0 && !signalled && !exit.Interrupted && !refused && exit.Survivors == nil:

@@ -19,9 +19,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/platform/subprocess"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,16 +30,13 @@ type Job struct {
 	Args []string
 	// Env is added to the command's environment.
 	Env []string
-	// Secrets are hidden in the output, the title and the error. Exec adds its own.
+	// Secrets are hidden in the output, the title, the metadata and the error. Exec adds its own.
 	Secrets *redact.Secrets
-	// ID defaults to a random one.
-	ID string
-	// Title defaults to the program's name. Its arguments may contain secrets.
-	Title       string
-	Category    status.Category // of the output
-	Controllers []status.UserID
-	// Parent makes the run a step, and implies Claim.
-	Parent string
+	// Start is the request that starts the run. Exec adds the attempt and Timeout. Its Run defaults
+	// to a random id, and its Title to the program's name, because the arguments may contain secrets.
+	// A parent or a condition implies Claim.
+	Start    status.RunRequest
+	Category status.Category // of the output
 	// Claim starts the command only once the server has confirmed that the run needs work.
 	Claim bool
 	// NoTerminal gives the command a pipe also for output that goes to a terminal.
@@ -58,11 +55,11 @@ type Job struct {
 }
 
 // Exec runs the command with this process's standard streams.
-func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exit {
-	if err := AwaitEnclosingRun(ctx, client.Conversation, job.Parent); err != nil {
+func Exec(ctx context.Context, client apiclient.Client, job Job) subprocess.Exit {
+	if err := AwaitEnclosingRun(ctx, client.Conversation, job.Start.Parent); err != nil {
 		return subprocess.Exit{Code: 1, Err: fmt.Errorf("the command is not started: %w", err)}
 	}
-	job.Claim = job.Claim || job.Parent != ""
+	job.Claim = job.Claim || job.Start.Parent != "" || job.Start.IfExists || job.Start.Exclusive != ""
 	parent := Parent{Conversation: client.Conversation}
 	listener, err := parent.listen()
 	if err != nil {
@@ -74,7 +71,7 @@ func Exec(ctx context.Context, client *apiclient.Client, job Job) subprocess.Exi
 	var hidden sync.Map // named at the end, because a warning would land inside the command's output
 	job.Secrets.OnHidden = func(variable string) { hidden.Store(variable, nil) }
 	r := newReporter(client, job)
-	parent.run = r.job.ID
+	parent.run = r.job.Start.Run
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -124,7 +121,8 @@ func (r *reporter) startCommand(parent Parent) (process *subprocess.Process, flu
 	var streams []*maskedStream
 	newStream := func(isTerminal bool) io.WriteCloser {
 		masked := newMaskedStream(r.job.Secrets, r.output.newStream())
-		if streams = append(streams, masked); isTerminal {
+		streams = append(streams, masked)
+		if isTerminal {
 			return &plainStream{WriteCloser: masked}
 		}
 		return masked

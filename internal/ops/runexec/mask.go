@@ -1,12 +1,14 @@
 package runexec
 
 import (
+	"encoding/json"
 	"io"
 	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/redact"
 	"github.com/statuswire/statuswire/internal/platform/termtext"
+	"github.com/statuswire/statuswire/status"
 )
 
 // releaseDelay is how long the output must pause before a short end is no longer held back.
@@ -62,4 +64,10 @@ func (s *maskedStream) Close() error {
 	s.paused.Stop()
 	_, _ = s.to.Write(s.masker.End()) // the buffer takes everything
 	return s.to.Close()
+}
+
+// HideSecrets returns a start without secrets in its title and metadata.
+func HideSecrets(start status.RunRequest, secrets *redact.Secrets) status.RunRequest {
+	start.Title, start.Metadata = secrets.Text(start.Title), json.RawMessage(secrets.JSON(string(start.Metadata)))
+	return start
 }

@@ -44,13 +44,14 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	attempt, err := r.sync(ctx, path == questionPath)
 	reply := syncReply{Attempt: attempt}
 	if err == nil {
-		reply.Run = r.job.ID // it no longer changes
+		reply.Run = r.job.Start.Run // it no longer changes
 	}
 	switch {
 	case err != nil:
 	case path == noReturnPath:
 		err = r.passNoReturn(ctx, attempt)
-		if reply.Passed, reply.Cancelled = err == nil, errors.Is(err, errCancelled); reply.Cancelled {
+		reply.Passed, reply.Cancelled = err == nil, errors.Is(err, errCancelled)
+		if reply.Cancelled {
 			r.setState(func(s *state) { s.refused = true })
 		}
 	case sent.ID != "":

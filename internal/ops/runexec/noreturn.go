@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
-	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -42,10 +40,7 @@ func (r *reporter) passNoReturn(ctx context.Context, attempt status.Attempt) (er
 			return fmt.Errorf("enclosing run %q: %w", enclosing.run, err)
 		}
 	}
-	err = apiclient.Retry(ctx, nil, func() error {
-		_, err := r.client.Change(ctx, status.RunRequest{Op: runop.Update, Run: r.job.ID, Attempt: attempt, Cancelable: new(false)})
-		return err
-	})
+	_, err = r.worker(attempt).PassNoReturn(ctx)
 	if errors.Is(err, status.ErrRunCancelRequested) {
 		return errCancelled
 	}

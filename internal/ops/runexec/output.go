@@ -2,12 +2,11 @@ package runexec
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -66,17 +65,19 @@ func (r *reporter) sendOutput(ctx context.Context, attempt status.Attempt) error
 // statuses of one request.
 func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Attempt) (encodedBytes int, err error) {
 	for rest, replace := u.text, u.replace; rest != ""; replace = false {
-		id, text := rand.Text(), firstDelta(rest)
-		delta := []apiclient.Status{{
-			Message: status.Message{Category: r.job.Category, Text: text, ID: id},
-			Run:     r.job.ID, Attempt: attempt, Append: outputPart, Replace: replace,
-		}}
-		if err := apiclient.Retry(ctx, r.warnOfOutage, func() error { return r.client.Publish(ctx, id, delta) }); err != nil {
+		text := firstDelta(rest)
+		delta, err := apiclient.Prepare(r.client.Conversation, apiclient.Status{
+			Message: status.Message{Category: r.job.Category, Text: text},
+			Run:     r.job.Start.Run, Attempt: attempt, Append: outputPart, Replace: replace,
+		})
+		if err == nil {
+			_, err = r.client.OnFailure(r.warnOfOutage).Publish(ctx, delta)
+		}
+		if err != nil {
 			return 0, err
 		}
 		pause.Wake(r.progressed)
-		encoded, _ := strictjson.Encode(delta) // Publish has encoded it
-		rest, encodedBytes = rest[len(text):], encodedBytes+len(encoded)
+		rest, encodedBytes = rest[len(text):], encodedBytes+len(delta.Data)+len(delta.ID)
 	}
 	return encodedBytes, nil
 }

@@ -17,8 +17,8 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/redact"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
@@ -74,7 +74,7 @@ func (q *questions) closedByCancel(run status.Run) bool {
 
 // withdrawAbandoned returns when ctx ends. It goes by the run's state, because a question can be
 // stored after its `ask` has died.
-func (q *questions) withdrawAbandoned(ctx context.Context, client *apiclient.Client) {
+func (q *questions) withdrawAbandoned(ctx context.Context, client apiclient.Client) {
 	for {
 		select {
 		case <-q.changed:
@@ -87,7 +87,7 @@ func (q *questions) withdrawAbandoned(ctx context.Context, client *apiclient.Cli
 	}
 }
 
-func (q *questions) withdrawOne(ctx context.Context, client *apiclient.Client) error {
+func (q *questions) withdrawOne(ctx context.Context, client apiclient.Client) error {
 	q.withdrawing.Lock()
 	defer q.withdrawing.Unlock()
 	request, found := q.nextWithdrawal()
@@ -96,7 +96,7 @@ func (q *questions) withdrawOne(ctx context.Context, client *apiclient.Client) e
 	}
 	ctx, cancel := context.WithTimeout(ctx, withdrawTimeout)
 	defer cancel()
-	run, err := client.Change(ctx, request)
+	run, err := client.Try(ctx, request)
 	if !apiclient.Temporary(err) { // it is refused if an answer came first, or by an older server
 		q.change(func() { delete(q.waiting, request.Question) })
 		q.observe(run)

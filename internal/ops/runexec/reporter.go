@@ -12,10 +12,9 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/statuswire/statuswire/internal/ops/apiclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/subprocess"
-	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,7 +28,7 @@ const (
 
 // reporter is the worker of the run. Once the command has started, it never waits for the reporter.
 type reporter struct {
-	client    *apiclient.Client
+	client    apiclient.Client
 	job       Job
 	output    *buffer
 	questions *questions
@@ -56,16 +55,17 @@ type reporter struct {
 	changed chan struct{} // closed and replaced when state changes
 }
 
-func newReporter(client *apiclient.Client, job Job) *reporter {
+func newReporter(client apiclient.Client, job Job) *reporter {
 	r := &reporter{
 		client: client, job: job, output: newBuffer(bufferBytes), questions: newQuestions(), outages: rate.Sometimes{Interval: 10 * time.Minute},
-		program: filepath.Base(job.Secrets.Text(job.Args[0])), isNew: job.ID == "",
+		program: filepath.Base(job.Secrets.Text(job.Args[0])), isNew: job.Start.Run == "",
 		started: make(chan startReply, 1), startFailed: make(chan error, 1), admitted: make(chan struct{}),
 		cancelled: make(chan struct{}), exited: make(chan struct{}), changed: make(chan struct{}),
 		progressed: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),
 	}
-	r.job.ID, r.job.Title = cmp.Or(job.ID, RandomID()), job.Secrets.Text(job.Title)
-	r.spareID = shorten.Text(r.job.ID, maxSparePrefixBytes) + "-" + RandomID()
+	r.job.Start = HideSecrets(job.Start, job.Secrets)
+	r.job.Start.Run = cmp.Or(job.Start.Run, RandomID())
+	r.spareID = shorten.Text(r.job.Start.Run, maxSparePrefixBytes) + "-" + RandomID()
 	r.stop = sync.OnceFunc(func() { close(r.cancelled) })
 	return r
 }
@@ -111,10 +111,13 @@ func (r *reporter) report(ctx context.Context) error {
 	}
 	pause.Wake(r.progressed)
 	r.setState(func(s *state) { s.attempt, s.err = run.Attempt, nil })
-	background.Go(func() { r.sendHeartbeats(ctx, run.Attempt) })
+	background.Go(func() {
+		r.worker(run.Attempt).SendHeartbeats(ctx, ctx.Done(), r.job.Timeout, func(status.Run, error) {}) // watch reports failures
+	})
 	background.Go(func() { r.questions.withdrawAbandoned(ctx, r.client) })
 	background.Go(func() {
-		if err := r.watch(sending, run); !r.hasExited() { // afterwards, end finds the same problem
+		err := r.watch(sending, run)
+		if !r.hasExited() { // afterwards, end finds the same problem
 			abandon(err)
 		}
 	})
@@ -156,10 +159,8 @@ func (r *reporter) awaitFlushTimeout(ctx context.Context) {
 // start begins the next attempt. It keeps trying while the command runs, also if the conversation
 // does not exist yet. After that it does not wait for a server that has never replied.
 func (r *reporter) start(ctx context.Context) (run status.Run, err error) {
-	request := status.RunRequest{
-		Op: runop.Start, Run: r.job.ID, Parent: r.job.Parent, Timeout: r.job.Timeout.String(), Controllers: r.job.Controllers,
-		Attempt: status.NextAttempt, Worker: rand.Text(), Replace: true,
-	}
+	request := r.job.Start
+	request.Timeout, request.Attempt, request.Worker, request.Replace = r.job.Timeout.String(), status.NextAttempt, rand.Text(), true
 	onOutage := func(err error) {
 		select {
 		case r.startFailed <- err:
@@ -168,18 +169,18 @@ func (r *reporter) start(ctx context.Context) (run status.Run, err error) {
 		r.warnOfOutage(err)
 	}
 	hasTitle := false
-	err = apiclient.Retry(ctx, onOutage, func() (err error) {
+	err = apiclient.Retries{OnFailure: onOutage}.Do(ctx, func(ctx context.Context) (err error) {
 		lastTry := r.hasExited()
 		if !hasTitle {
 			request.Title, err = r.title(ctx)
 		}
 		if hasTitle = err == nil; hasTitle {
-			run, err = r.client.Change(ctx, request)
+			run, err = r.client.Try(ctx, request)
 		}
 		switch {
 		case errors.Is(err, status.ErrUnknownConversation) && !lastTry && !r.job.Claim:
 			r.setState(func(s *state) { s.err = err })
-			return errors.New(err.Error()) // without its code, it counts as temporary
+			return apiclient.Transient(errors.New(err.Error())) // its code would make it permanent
 		case lastTry && apiclient.Unreachable(err):
 			return apiclient.Permanent(err)
 		}
@@ -191,26 +192,15 @@ func (r *reporter) start(ctx context.Context) (run status.Run, err error) {
 	return run, err
 }
 
-func (r *reporter) heartbeat(ctx context.Context, attempt status.Attempt) (status.Run, error) {
-	return r.client.Change(ctx, status.RunRequest{Op: runop.Heartbeat, Run: r.job.ID, Attempt: attempt})
-}
-
-func (r *reporter) sendHeartbeats(ctx context.Context, attempt status.Attempt) {
-	interval := r.job.Timeout / 3
-	for range pause.Ticks(ctx.Done(), interval) {
-		beat, cancel := context.WithTimeout(ctx, max(interval, time.Second))
-		_ = apiclient.Retry(beat, nil, func() error { // watch reports failures
-			_, err := r.heartbeat(beat, attempt)
-			return err
-		})
-		cancel()
-	}
+func (r *reporter) worker(attempt status.Attempt) apiclient.Worker {
+	return apiclient.Worker{Client: r.client, Run: r.job.Start.Run, Attempt: attempt}
 }
 
 // watch stops the command on a cancel. It returns the reason why this attempt can no longer write.
 func (r *reporter) watch(ctx context.Context, run status.Run) error {
-	return awaitRun(ctx, r.client, run, r.warnOfOutage, func(run status.Run) bool {
-		if r.questions.observe(run); isCancelled(run) {
+	return awaitRun(ctx, r.client.OnFailure(r.warnOfOutage), run, func(run status.Run) bool {
+		r.questions.observe(run)
+		if isCancelled(run) {
 			r.stop()
 		}
 		return false
@@ -227,7 +217,7 @@ func (r *reporter) watchUnreported(ctx context.Context) {
 		cancel()
 	}()
 	for range pause.Ticks(ctx.Done(), unreportedInterval) { // a long poll does not wait on an ended run
-		run, err := r.client.Run(ctx, r.job.ID)
+		run, err := r.client.Try(ctx, apiclient.GetState(r.job.Start.Run))
 		if isCancelled(run) {
 			r.stop()
 		}

@@ -26,19 +26,20 @@ const (
 
 // The codes that this package assigns by name. All others are assigned by message.
 const (
-	codeUnauthorized   Code = "unauthorized"
-	codeUnavailable    Code = "unavailable"
-	codeLimited        Code = "limited"
-	codeKicked         Code = "kicked"
-	codeProtocol       Code = "protocol"
-	codeTooLarge       Code = "too_large"
-	codeBadHandshake   Code = "bad_handshake"
-	codeNotTheirs      Code = "not_theirs"
-	codeAccessEnded    Code = "access_ended"
-	codeCannotList     Code = "cannot_list"
-	codeBadRequest     Code = "bad_request"
-	codeConnectTimeout Code = "connect_timeout"
-	codeOverloaded     Code = "overloaded"
+	codeUnauthorized    Code = "unauthorized"
+	codeUnavailable     Code = "unavailable"
+	codeLimited         Code = "limited"
+	codeKicked          Code = "kicked"
+	codeProtocol        Code = "protocol"
+	codeTooLarge        Code = "too_large"
+	codeBadHandshake    Code = "bad_handshake"
+	codeNotTheirs       Code = "not_theirs"
+	codeBadConversation Code = "bad_conversation"
+	codeAccessEnded     Code = "access_ended"
+	codeCannotList      Code = "cannot_list"
+	codeBadRequest      Code = "bad_request"
+	codeConnectTimeout  Code = "connect_timeout"
+	codeOverloaded      Code = "overloaded"
 )
 
 // CodeInfo is one row of the table of codes.
@@ -81,7 +82,7 @@ var codes = withAPIErrors(withLimits([]CodeInfo{
 	newCodeInfo("token_audience", RetryNewToken, `token has the wrong audience`),
 	newCodeInfo("token_other_user", RetryNewToken, `the fresh token is another user`),
 	newCodeInfo("user_blocked", RetryNever, `user blocked`),
-	newCodeInfo("bad_conversation", RetryNever, `bad conversation id`),
+	newCodeInfo(codeBadConversation, RetryNever, `bad conversation id`),
 	newCodeInfo(codeUnauthorized, RetryNewToken, ""),
 
 	// Subscriptions and requests.

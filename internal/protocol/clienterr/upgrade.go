@@ -57,6 +57,14 @@ func UpgradeConnection() *UpgradeError {
 	return permanentUpgradeError(http.StatusBadRequest, "the header Connection must list Upgrade: configure the proxy to forward it")
 }
 
+// ProxyAdvice says what a proxy must do for a WebSocket.
+const ProxyAdvice = "a proxy must use HTTP/1.1 and forward the headers Upgrade and Connection, which nginx does not by default"
+
+// ByProxy returns u for a handshake that a proxy has stripped.
+func (u *UpgradeError) ByProxy() *UpgradeError {
+	return permanentUpgradeError(u.Code, u.Text+" (the WebSocket handshake was stripped on the way: "+ProxyAdvice+")")
+}
+
 // UpgradeNoVersion rejects a request without Sec-WebSocket-Version.
 func UpgradeNoVersion() *UpgradeError {
 	return permanentUpgradeError(http.StatusBadRequest, "the header Sec-WebSocket-Version is missing")

@@ -1881,6 +1881,14 @@ components:
               not_ready: {type: string, description: Why the node is not ready.}
               browsers: {<<: *count, description: Open client connections.}
               silent_since: {<<: *time, description: When an unreachable node last replied.}
+              external_nats:
+                type: object
+                description: The node's connection to the external NATS, if it has that setting.
+                required: [state]
+                properties:
+                  state: {type: string, description: "`active`, `standby`, `refused` or `disconnected`. One node at a time is active."}
+                  server: {type: string, description: The address that the node is connected to.}
+                  error: {type: string, description: "Why it is disconnected or refused, or a recent failure."}
               counters:
                 type: object
                 description: Only in an overview, for a node that replied. Totals since the process started.

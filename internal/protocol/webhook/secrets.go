@@ -14,6 +14,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // The headers of a message.
@@ -44,7 +45,7 @@ type Secrets [][]byte
 // includes a secret.
 func ParseSecrets(text []byte) (Secrets, error) {
 	var all Secrets
-	for line := range bytes.Lines(text) {
+	for line := range bytes.Lines(bytes.TrimPrefix(text, []byte(textenc.BOM))) {
 		secret := bytes.TrimSpace(line)
 		if len(secret) == 0 {
 			continue

@@ -40,6 +40,8 @@ type Checker struct {
 	Keyring     *keyring.Ring
 	KeyGuard    *keyguard.Guard
 	Revocations *revocation.List
+	// Embedded is the credential of the program that embeds the server, which may act for users.
+	Embedded credential.Key
 	// ExternalCallout means that another service decides logins, so revoked tokens are its concern.
 	ExternalCallout bool
 	// Permits reports whether nats.conf lets a key publish to a category.
@@ -122,7 +124,7 @@ func (a *Checker) authorizeKeyForUser(ctx context.Context, c status.Conversation
 // ActsForUsers reports whether a key may cancel and answer for users.
 func (a *Checker) ActsForUsers(key *credential.Key) bool {
 	k, _ := a.Keyring.Get(keyring.Name(key.Name))
-	return k.ActForUsers
+	return k.ActForUsers || key.TokenHash != "" && *key == a.Embedded
 }
 
 func (a *Checker) hasAccessNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {

@@ -36,7 +36,7 @@ func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*na
 	if component == natsconf.ComponentBroadcaster {
 		pipes = ingestPipes{currentServer{e}}
 	}
-	if component == natsconf.ComponentBroadcaster || component == natsconf.ComponentFanout { // these carry every status
+	if component == natsconf.ComponentBroadcaster || component == natsconf.ComponentFanout || component == natsconf.ComponentExternalNATS { // these carry every status
 		pipes = inproc.NewTap(pipes)
 	}
 	all := append([]nats.Option{

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // blockingDialer blocks the second dial, which is the first reconnect, until release is closed.
@@ -100,6 +101,33 @@ func TestConnectToleratesSlowHandshake(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	late := slowDialer{engine: e, delay: nats.DefaultTimeout + time.Second/2}
 	if _, err := e.Connect(natsconf.ComponentEdge, nats.InProcessServer(late)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// slowLogin holds back the PING that ends a client's handshake.
+type slowLogin struct {
+	net.Conn
+	engine *engine.Engine
+}
+
+// InProcessConn implements nats.InProcessConnProvider.
+func (c slowLogin) InProcessConn() (net.Conn, error) {
+	conn, err := c.engine.Server().InProcessConn()
+	return slowLogin{Conn: conn}, err
+}
+
+func (c slowLogin) Write(p []byte) (int, error) {
+	if string(p) == "PING\r\n" {
+		time.Sleep(3 * time.Second) // by default, nats-server sends its first PING within 2.4 s of CONNECT
+	}
+	return c.Conn.Write(p)
+}
+
+func TestSlowLoginSucceeds(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Start(t, enginetest.Options(t))
+	if _, err := e.Connect(natsconf.ComponentEdge, nats.InProcessServer(slowLogin{engine: e}), nats.Timeout(testkit.WaitLimit)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -113,6 +113,9 @@ func (e *Engine) Node() string { return e.conf.Node }
 // Clustered reports whether there may be other nodes.
 func (e *Engine) Clustered() bool { return e.conf.Clustered() }
 
+// DataNodes returns the number of nodes that store the streams.
+func (e *Engine) DataNodes() int { return e.conf.Replicas() }
+
 // Stores reports whether this server is a data node, which runs JetStream. If not, other nodes
 // of its cluster store the streams.
 func (e *Engine) Stores() bool { return e.conf.Server.JetStream }
@@ -126,7 +129,7 @@ func (e *Engine) CheckPlace(ctx context.Context) error { return e.conf.CheckOwnR
 func (e *Engine) CheckServer() error { return e.conf.CheckServer() }
 
 // ClientURL returns the URL for services and the nats CLI, such as "nats://127.0.0.1:4222", or
-// "" before Start. A wildcard listen address is replaced with loopback.
+// "" before Start or without a listener. A wildcard listen address is replaced with loopback.
 func (e *Engine) ClientURL() string {
 	srv := e.running()
 	if srv == nil {

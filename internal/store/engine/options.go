@@ -22,6 +22,8 @@ type Options struct {
 	// Listen is the host:port for services and the nats CLI; port 0 picks a free one. Default:
 	// from Config.
 	Listen string
+	// NoListener accepts only connections from this process. A cluster cannot use it.
+	NoListener bool
 	// MaxClients limits in-process and TCP clients, unless max_connections in Config is lower.
 	// Default: from Config.
 	MaxClients int
@@ -48,6 +50,9 @@ type Options struct {
 	// and let the callout component receive its replies. By default the built-in callout
 	// replies, signing with the issuer in Keys.
 	ExternalCallout bool
+	// ExternalNATS is true if statuses come from another NATS system. Config may then have no leaf
+	// node that delivers them too.
+	ExternalNATS bool
 	// LineBytes is the longest protocol line that a client or callout connection may send. A
 	// larger max_control_line in Config takes precedence. Default: from Config.
 	LineBytes int
@@ -90,8 +95,9 @@ func (o Options) withDefaults() Options {
 // conf returns the options for parsing nats.conf.
 func (o Options) conf() natsconf.Options {
 	return natsconf.Options{
-		Text: o.Config, Name: o.ConfigName, Listen: o.Listen, MaxClients: o.MaxClients, StoreDir: o.StoreDir,
-		NativeWebSocket: o.NativeWebSocket, ExternalCallout: o.ExternalCallout, MaxLineBytes: o.LineBytes, StreamBytes: totalStreamBytes(o.Retention), Logger: o.Logger,
+		Text: o.Config, Name: o.ConfigName, Listen: o.Listen, NoListener: o.NoListener, MaxClients: o.MaxClients, StoreDir: o.StoreDir,
+		NativeWebSocket: o.NativeWebSocket, ExternalCallout: o.ExternalCallout, ExternalNATS: o.ExternalNATS,
+		MaxLineBytes: o.LineBytes, StreamBytes: totalStreamBytes(o.Retention), Logger: o.Logger,
 	}
 }
 

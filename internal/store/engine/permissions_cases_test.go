@@ -48,7 +48,10 @@ func sharedReadCases() []permissionCase {
 // either here or in nats.conf.
 var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 	"SERVICE_KEY": {
-		publish: []permissionCase{{"submit.*.*.*", "status.c1.engine"}}, // through the subject mapping
+		publish: []permissionCase{
+			{"submit.*.*.*", "status.c1.engine"}, // through the subject mapping
+			{"_INBOX.cli.>", "_INBOX.cli.abc.1"},
+		},
 		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
 			{"presence.*", "presence.c1"},
@@ -77,6 +80,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$JS.API.CONSUMER.PAUSE.*.*", "$JS.API.CONSUMER.PAUSE.STATUS.d"},
 			{"edge.*.*", "edge.c1.join"},
 			{"$SRV.>", "$SRV.PING.edge"},
+			{"_INBOX_operator.>", "_INBOX_operator.abc.1"},
 		}, sharedReadCases()...),
 		subscribe: []permissionCase{
 			{"status.>", "ingest.c1.engine"},
@@ -267,6 +271,8 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 	},
 	"CONSUMERS_KEY": {
 		publish: []permissionCase{
+			{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.NAMES"},
+			{"$JS.API.STREAM.LIST", "$JS.API.STREAM.LIST"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.CONSUMER.INFO.STATUS.*", "$JS.API.CONSUMER.INFO.STATUS.view"},
 			{"$JS.API.CONSUMER.DELETE.STATUS.*", "$JS.API.CONSUMER.DELETE.STATUS.view"},
@@ -276,11 +282,13 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		},
 		subscribe: []permissionCase{
 			{"consumer.*.STATUS.>", "consumer.create.STATUS.view"},
+			{"streams.*", "streams.LIST"},
 			{"_INBOX_consumers.>", "_INBOX_consumers.abc.1"},
 		},
 	},
 	"STATE_CONSUMERS_KEY": {
 		publish: []permissionCase{
+			{"$JS.API.STREAM.INFO.KV_directory", "$JS.API.STREAM.INFO.KV_directory"},
 			{"$JS.API.STREAM.INFO.AUDIT", "$JS.API.STREAM.INFO.AUDIT"},
 			{"$JS.API.CONSUMER.INFO.AUDIT.*", "$JS.API.CONSUMER.INFO.AUDIT.view"},
 			{"$JS.API.CONSUMER.DELETE.AUDIT.*", "$JS.API.CONSUMER.DELETE.AUDIT.view"},
@@ -306,6 +314,10 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 	"ASKER_KEY": {
 		publish:   []permissionCase{{"directory.check", "directory.check"}, {"directory.conversations", "directory.conversations"}},
 		subscribe: []permissionCase{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},
+	},
+	"EXTERNAL_NATS_KEY": {
+		publish:   []permissionCase{{"submit.*.*.*", "status.c1.engine"}},
+		subscribe: []permissionCase{{"_INBOX.*.*", "_INBOX.abc.1"}},
 	},
 	"RESPONDER_KEY": {
 		publish: []permissionCase{{"directory.changed", "directory.changed"}, {"_INBOX_asker.>", "_INBOX_asker.abc.1"}},
@@ -430,7 +442,13 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$SYS.REQ.SERVER.*.JSZ", "$SYS.REQ.SERVER.N1.JSZ"},
 			{"$SYS.REQ.SERVER.*.HEALTHZ", "$SYS.REQ.SERVER.N1.HEALTHZ"},
 			{"$SYS.REQ.SERVER.*.KICK", "$SYS.REQ.SERVER.N1.KICK"},
+			{"$SYS.REQ.SERVER.*.LEAFZ", "$SYS.REQ.SERVER.N1.LEAFZ"},
+			{"$SYS.REQ.SERVER.*.GATEWAYZ", "$SYS.REQ.SERVER.N1.GATEWAYZ"},
+			{"$SYS.REQ.SERVER.*.RAFTZ", "$SYS.REQ.SERVER.N1.RAFTZ"},
+			{"$SYS.REQ.SERVER.*.IPQUEUESZ", "$SYS.REQ.SERVER.N1.IPQUEUESZ"},
 			{"$SYS.REQ.ACCOUNT.*.*", "$SYS.REQ.ACCOUNT.STATUS.CONNZ"},
+			{"$JS.API.INFO", "$JS.API.INFO"},
+			{"_INBOX_system.>", "_INBOX_system.abc.1"},
 		},
 		subscribe: []permissionCase{
 			{"$SYS.ACCOUNT.>", "$SYS.ACCOUNT.STATUS.CONNECT"},

@@ -97,6 +97,8 @@ func resolveImport(account, subject string) (targetAccount, targetSubject string
 	}
 	root, rest, _ := strings.Cut(subject, ".")
 	switch {
+	case subject == "$JS.API.STREAM.NAMES", subject == "$JS.API.STREAM.LIST":
+		return natsconf.AccountStatus, "streams." + strings.TrimPrefix(subject, "$JS.API.STREAM.")
 	case root == "prime":
 		return rest, subject
 	case strings.HasPrefix(root, "_INBOX_"), subject == "$SYS.REQ.USER.INFO":
@@ -283,6 +285,10 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 		"ASKER_KEY": {
 			publish:   []string{"directory.changed", "status.c1.engine", "ingest.c1.engine", "edge.c1.join.alice.statuswire", "_INBOX.abc.1", "$JS.API.INFO"},
 			subscribe: []string{">", "directory.check", "directory.>", "status.*.*", "_INBOX.>"},
+		},
+		"EXTERNAL_NATS_KEY": {
+			publish:   []string{"ingest.c1.engine", "act.c1.agent", "edge.c1.run", "presence.c1", "directory.changed", "_INBOX.abc.1", "$JS.API.STREAM.PURGE.STATUS"},
+			subscribe: []string{">", "status.*.*", "presence.*", "submit.>", "_INBOX_key.>"},
 		},
 		"RESPONDER_KEY": {
 			publish: []string{

@@ -35,6 +35,7 @@ func checkConfig(o *server.Options, raw *conffile.Node, opts Options, vars map[s
 	c.checkNode()
 	c.checkCluster()
 	c.checkWebSocket()
+	c.checkLeafNodes()
 	c.checkAccounts()
 	c.checkCallout()
 	for _, p := range Components() {
@@ -76,7 +77,7 @@ func (c *checker) checkServer() {
 // checkWebSocket rejects nats-server's own WebSocket listener unless it was explicitly allowed.
 func (c *checker) checkWebSocket() {
 	if block, _ := lookUp(c.raw, "websocket"); block != nil && !c.opts.NativeWebSocket {
-		c.errorf(keyPath("websocket"), "websocket opens nats-server's own listener, which enforces max_subscriptions but none of the limits in statuswire.conf, "+
+		c.errorf(keyPath("websocket"), "websocket opens nats-server's own listener, which enforces none of the rate and connection limits in statuswire.conf, "+
 			"gives no reason when it rejects a client, and replays nothing after a reconnect; "+
 			"remove the block, or set native_websocket: true in statuswire.conf to allow it")
 	}

@@ -20,6 +20,7 @@ const (
 	ComponentStreams         Component = "streams"
 	ComponentDirectoryClient Component = "asker"
 	ComponentBackup          Component = "backup"
+	ComponentExternalNATS    Component = "external_nats"
 
 	// In STATE.
 	ComponentDirectory      Component = "directory"
@@ -48,7 +49,7 @@ const (
 // Components lists every component.
 func Components() []Component {
 	return []Component{
-		ComponentGateway, ComponentFanout, ComponentBroadcaster, ComponentEdge, ComponentAdmin, ComponentPresence, ComponentConsumers, ComponentStreams, ComponentDirectoryClient, ComponentBackup,
+		ComponentGateway, ComponentFanout, ComponentBroadcaster, ComponentEdge, ComponentAdmin, ComponentPresence, ComponentConsumers, ComponentStreams, ComponentDirectoryClient, ComponentBackup, ComponentExternalNATS,
 		ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentWebhooks, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup,
 		ComponentWarmup, ComponentAdminHTTP, ComponentCallout, ComponentMembers,
 	}

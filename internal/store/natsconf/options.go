@@ -19,6 +19,8 @@ type Options struct {
 	// Listen is the host:port for services and the nats CLI; port 0 picks a free one. Default:
 	// from Text.
 	Listen string
+	// NoListener accepts only connections from this process. A cluster cannot use it.
+	NoListener bool
 	// MaxClients limits client connections, unless Text sets a lower limit. Default: from Text.
 	MaxClients int
 	// StoreDir is the directory for the streams. Required, unless Text sets it.
@@ -31,6 +33,8 @@ type Options struct {
 	// ExternalCallout allows an external issuer, and requires that Statuswire can read its
 	// replies. By default another issuer is an error.
 	ExternalCallout bool
+	// ExternalNATS is true if the program takes statuses from another NATS system.
+	ExternalNATS bool
 	// MaxLineBytes is the longest protocol line that a client may send. A larger
 	// max_control_line in Text takes precedence. Default: from Text.
 	MaxLineBytes int

@@ -54,7 +54,7 @@ func TestCopiedReleaseFileKeepsOnlyOperatorChanges(t *testing.T) {
 			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "release="+numbers[release]) || c.Server.MaxPending != 4<<20 {
 				t.Errorf("max_pending %d, warnings:\n%s", c.Server.MaxPending, &log)
 			}
-			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"submit.*.*.engine"}) || len(p.Sub.Deny) != 2 {
+			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"_INBOX.cli.>", "submit.*.*.engine"}) || len(p.Sub.Deny) != 2 {
 				t.Errorf("service: %+v", p)
 			}
 			account, p, _ := c.Pattern("operator")
@@ -121,6 +121,18 @@ func TestWebSocketListenerLowersDefaultMaxPending(t *testing.T) {
 		opts.Text = []byte(text)
 		if c, err := natsconf.Effective(opts); err != nil || c.Get("max_pending").Value() != want {
 			t.Errorf("%.80q: max_pending %v, error %v; want %d", text, c.Get("max_pending").Value(), err, want)
+		}
+	}
+}
+
+func TestKeyThatMayRespondCannotPublishToItsInbox(t *testing.T) {
+	for overlay, want := range map[string]bool{
+		"": true,
+		`accounts { STATUS { users: [ { nkey: $SERVICE_KEY, permissions: { allow_responses: true } } ] } }`: false,
+	} {
+		_, p, err := parse(t, []byte(overlay)).Pattern("service")
+		if err != nil || p.Pub.Allow.Contains("_INBOX.cli.>") != want || !p.Pub.Allow.Contains("submit.*.*.*") {
+			t.Errorf("%q: may publish to %v, %v", overlay, p.Pub.Allow, err)
 		}
 	}
 }

@@ -52,6 +52,7 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 		return nil, err
 	}
 	reserveActSubjects(o, public, opts.Logger)
+	closeRespondersInboxes(o, public)
 	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: nodeToken(o.ServerName), raw: raw, public: public}, nil
 }
 
@@ -66,6 +67,10 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 			port = server.RANDOM_PORT
 		}
 		o.Host, o.Port = host, port
+	}
+	o.DontListen = opts.NoListener
+	if o.DontListen && o.Cluster.Port != 0 { // nats-server 2.15.3 would never open its routes
+		return errors.New("a node of a cluster needs a NATS listener: set Engine.Listen")
 	}
 	if o.StoreDir == "" {
 		o.StoreDir = opts.StoreDir
@@ -83,6 +88,9 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 	if n := opts.MaxClients; n > 0 && (o.MaxConn <= 0 || o.MaxConn > n) {
 		o.MaxConn = n
 	}
+	// nats-server 2.15.3 would ping a client 2 s after CONNECT even if its login has not finished,
+	// and nats.go treats that as a failed handshake.
+	o.DisableShortFirstPing = true
 	o.NoSigs = true // the program handles signals
 	o.NoLog = true  // the program logs
 	return nil

@@ -155,7 +155,8 @@ func (s *Session) checkpointLocked(subjects ...string) {
 		if !wanted || !sub.hasPosition || sub.lastGrant.Load() != nil {
 			continue
 		}
-		if own := (checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter()}); m.Subscriptions == 0 {
+		own := checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter()}
+		if m.Subscriptions == 0 {
 			m = own
 		} else {
 			m.Lower(own)

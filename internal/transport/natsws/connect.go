@@ -2,6 +2,7 @@ package natsws
 
 import (
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
@@ -52,7 +53,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	if opts.User != "" {
 		c, err := status.ParseConversationID(opts.User)
 		if err != nil {
-			return clienterr.End(clienterr.CloseDenied(err.Error()))
+			return clienterr.End(clienterr.CloseDenied(err.Error()).WithUserAdvice())
 		}
 		join = c
 	}
@@ -65,6 +66,9 @@ func (s *Socket) doConnect(raw []byte) error {
 	}
 	login := session.Login{Token: strings.TrimRight(opts.AuthToken, "\r\n"), User: opts.User, Name: opts.Name, Lang: opts.Lang, Version: opts.Version}
 	if err := s.LogIn(login, join); err != nil {
+		if end, ok := errors.AsType[*clienterr.EndError](err); ok && (opts.Pass != "" || opts.User == string(end.User)) {
+			return clienterr.End(end.WithUserAdvice())
+		}
 		return err
 	}
 	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) })

@@ -58,3 +58,11 @@ func encodeMessage(dst []byte, m *fanout.Message, sid string, variant uint8) []b
 	}
 	return appendSharedFrame(dst, m, out, variant)
 }
+
+// The fan-out asks a receiver for these interfaces.
+var (
+	_ fanout.BatchReceiver    = (*receiver)(nil)
+	_ fanout.FilteredReceiver = (*receiver)(nil)
+	_ fanout.Pacer            = (*receiver)(nil)
+	_ fanout.QueueReceiver    = (*receiver)(nil)
+)

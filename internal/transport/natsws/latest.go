@@ -28,6 +28,8 @@ func (s *Socket) subscribeLatest(subject, queue, sid string) {
 	}
 }
 
+var _ latest.RunViewer = (*latestSink)(nil)
+
 // Send implements latest.Sink.
 func (l *latestSink) Send(e latest.Event) {
 	frame := l.socket.unsharedFrame(natsproto.Msg{Subject: l.Subject(), SID: l.SID(), Payload: e.JSON})

@@ -186,12 +186,12 @@ func (s *Socket) sendErr(text string) { s.send(natsproto.AppendErr(nil, text)) }
 
 // refuseSub sends an -ERR for a refused SUB and records the refusal.
 func (s *Socket) refuseSub(subject, queue string, r clienterr.Refusal) {
-	s.sendErr(clienterr.SubText(subject, queue, r.Tagged()))
+	s.sendErr(r.SubText(subject, queue))
 	s.RecordRefusal(subject, r)
 }
 
 // refusePub sends an -ERR for a refused PUB and records the refusal.
 func (s *Socket) refusePub(subject string, r clienterr.Refusal) {
-	s.sendErr(clienterr.PubText(subject, r.Tagged()))
+	s.sendErr(r.PubText(subject))
 	s.RecordRefusal(subject, r)
 }

@@ -239,3 +239,11 @@ func (f *statusFeed) Ended(*fanout.Subscription, string) {
 		go f.channel.end(eventError) // end unsubscribes, and the fan-out may hold its locks here
 	}
 }
+
+// The fan-out asks a receiver for these interfaces.
+var (
+	_ fanout.BatchReceiver    = (*statusFeed)(nil)
+	_ fanout.FilteredReceiver = (*statusFeed)(nil)
+	_ fanout.GapReceiver      = (*statusFeed)(nil)
+	_ fanout.Pacer            = (*statusFeed)(nil)
+)

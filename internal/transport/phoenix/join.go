@@ -1,11 +1,11 @@
 package phoenix
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -139,7 +139,8 @@ func (ch *channel) start(op subscribeOp, previous checkpoint.Channel, known []st
 	if len(previous.Categories) > 0 && len(op.categories) > 0 && !ch.params.from.Resumed {
 		ch.params.from = cursor.After(previous.Position)
 	}
-	if failed = ch.add(op); len(previous.Merged) > 0 {
+	failed = ch.add(op)
+	if len(previous.Merged) > 0 {
 		ch.merged = &mergedTabs{previous.Merged, time.Now().Add(resubscribeWindow)}
 	}
 	return failed
@@ -161,13 +162,6 @@ func wantedCategories(previous checkpoint.Channel, params []status.Category) []s
 		}
 	}
 	return wanted
-}
-
-// categoryFinder is implemented by a replicated directory, which can find a category that
-// another node has just added.
-type categoryFinder interface {
-	MayFindCategory(status.ConversationID, status.Category) bool
-	FindCategory(context.Context, status.ConversationID, status.Category) bool
 }
 
 // checkCategories fails unless the conversation has all the wanted categories.
@@ -192,7 +186,7 @@ func (ch *channel) requireAll(wanted, known []status.Category) *failure {
 // wanted one exists.
 func (ch *channel) knownCategories(wanted []status.Category) ([]status.Category, *failure) {
 	ctx, dir := ch.socket.Context(), ch.socket.endpoint.deps.Directory
-	if finder, ok := dir.(categoryFinder); ok {
+	if finder, ok := dir.(directory.CategoryFinder); ok {
 		for _, c := range wanted {
 			if finder.MayFindCategory(ch.conversation, c) && !finder.FindCategory(ctx, ch.conversation, c) {
 				break

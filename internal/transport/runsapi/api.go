@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -95,7 +96,7 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) (err error) {
 	if err != nil {
 		return err
 	}
-	return r.ReplyStreamed(func(w io.Writer) ([]byte, error) { return a.execute(r.Context(), w, id, req) })
+	return r.ReplyStreamed(func(w io.Writer) ([]byte, error) { return a.execute(r.Request, w, id, req) })
 }
 
 // record adds a request to Deps.Rejections if it has failed.
@@ -123,11 +124,15 @@ func (a *API) forbiddenReason(r *httpapi.Request, op runop.Operation, key keyrin
 
 // execute runs the request while the key is valid. Only a long poll ends with the client's
 // context, which is also canceled when the client has merely closed its sending side.
-func (a *API) execute(client context.Context, w io.Writer, id bearer.Identity, req Request) ([]byte, error) {
+func (a *API) execute(r *http.Request, w io.Writer, id bearer.Identity, req Request) ([]byte, error) {
 	ctx, cancel := a.deps.Auth.WhileValid(credential.With(a.running, new(id.Credential())), id)
 	defer cancel()
 	if req.longPoll {
-		defer context.AfterFunc(client, cancel)()
+		var stop context.CancelCauseFunc
+		ctx, stop = context.WithCancelCause(ctx)
+		defer stop(nil)
+		defer context.AfterFunc(r.Context(), cancel)()
+		defer httpconn.OnShutdown(r, func() { stop(errStopping) })() // a program may stop its own server first
 	}
 	if err := a.deps.Auth.Check(ctx, id); err != nil { // the key may have been revoked while the body was read
 		return nil, err

@@ -16,8 +16,6 @@ import (
 	"github.com/statuswire/statuswire/internal/transport/tlsconn"
 )
 
-var _ sendqueue.Cipher = (*tlsconn.Conn)(nil)
-
 // tlsPair returns both ends of a TLS connection, with the server's end taken over.
 func tlsPair(t testing.TB) (*tlsconn.Conn, *tls.Conn) {
 	t.Helper()

@@ -228,3 +228,10 @@ func (e *events) User() status.UserID { return e.stream.Grant().User }
 func (e *events) Ended(_ *fanout.Subscription, reason string) {
 	e.stream.Close(clienterr.CloseTransient(reason))
 }
+
+// The fan-out asks a receiver for these interfaces.
+var (
+	_ fanout.BatchReceiver    = (*events)(nil)
+	_ fanout.FilteredReceiver = (*events)(nil)
+	_ fanout.Pacer            = (*events)(nil)
+)

@@ -76,6 +76,8 @@ func (l *latestEvents) serve(s *Stream) clienterr.CloseReason {
 // release implements Source: the feed ends with its subscription.
 func (*latestEvents) release(*Stream) {}
 
+var _ latest.RunViewer = (*latestEvents)(nil)
+
 // Send implements latest.Sink.
 func (l *latestEvents) Send(e latest.Event) {
 	event := appendEvent(make([]byte, 0, len(e.JSON)+32), e.Type, strictjson.OneLine(e.JSON))

@@ -29,6 +29,26 @@ func IsUpgrade(r *http.Request) bool {
 	return r.Method == http.MethodGet && headerHasToken(r.Header, "Upgrade", "websocket")
 }
 
+// IsStripped reports whether a client began a handshake, and a proxy then removed the hop-by-hop
+// headers or changed the HTTP version. Check rejects such a request.
+func IsStripped(r *http.Request) bool {
+	began := r.Header["Sec-Websocket-Key"] != nil || r.Header["Sec-Websocket-Version"] != nil || r.Header.Get("Sec-Fetch-Mode") == "websocket"
+	return began && r.Method == http.MethodGet && checkHop(r) != nil
+}
+
+// checkHop validates what each proxy on the way must set again.
+func checkHop(r *http.Request) *clienterr.UpgradeError {
+	switch {
+	case !r.ProtoAtLeast(1, 1) || r.ProtoMajor > 1:
+		return clienterr.UpgradeProto()
+	case !headerHasToken(r.Header, "Upgrade", "websocket"):
+		return clienterr.UpgradeRequired()
+	case !headerHasToken(r.Header, "Connection", "upgrade"):
+		return clienterr.UpgradeConnection()
+	}
+	return nil
+}
+
 // Handshake holds the server's response to a valid upgrade request.
 type Handshake struct {
 	Key         string // the client's Sec-WebSocket-Key
@@ -39,15 +59,13 @@ type Handshake struct {
 // Check validates the client's half of the handshake (RFC 6455, section 4.2.1). With
 // compression it accepts permessage-deflate, if the client offers it.
 func Check(r *http.Request, compression bool) (Handshake, *clienterr.UpgradeError) {
-	switch {
+	switch rejection := checkHop(r); {
 	case r.Method != http.MethodGet:
 		return Handshake{}, clienterr.UpgradeMethod()
-	case !r.ProtoAtLeast(1, 1) || r.ProtoMajor > 1:
-		return Handshake{}, clienterr.UpgradeProto()
-	case !headerHasToken(r.Header, "Upgrade", "websocket"):
-		return Handshake{}, clienterr.UpgradeRequired()
-	case !headerHasToken(r.Header, "Connection", "upgrade"):
-		return Handshake{}, clienterr.UpgradeConnection()
+	case rejection != nil && IsStripped(r):
+		return Handshake{}, rejection.ByProxy()
+	case rejection != nil:
+		return Handshake{}, rejection
 	case len(r.Header["Sec-Websocket-Version"]) == 0:
 		return Handshake{}, clienterr.UpgradeNoVersion()
 	case strings.Join(r.Header["Sec-Websocket-Version"], ",") != Version:

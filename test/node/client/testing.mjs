@@ -118,6 +118,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       told.push(await talk.say([login(options.token), "SUB _INBOX.a.* 1"]));
       told.push(await talk.say(["SUB status.demo.* 2", "SUB presence.demo 3"]));
       told.push(await talk.say(["SUB status.nobodys.* 4", "SUB orders 5", "SUB status.demo 6", "SUB presence.nobodys 7"]));
+      told.push(await talk.say(["SUB $KV.a 11", "SUB > 12", "SUB status.> 13", ...ask("$JS.API.INFO", 11), ...ask("orders", 12)]));
       await publish("demo", "engine", "live", { id: "two" });
       await publish("demo", "tool", "live");
       told.push(await talk.say([], 2));

@@ -554,6 +554,20 @@ test("a cluster that serves without one node is degraded, not down", async () =>
   }
 });
 
+test("the overview shows each node's connection to the external NATS", async () => {
+  const since = "2020-01-01T00:00:00Z";
+  const refused = { state: "refused", server: "10.0.0.7:4222", error: "allow <b>this</b> user to subscribe" };
+  for (const [state, notices] of [["active", 0], ["standby", 1]]) {
+    const nodes = [{ node: "a", since, browsers: 0, external_nats: { state, server: "10.0.0.8:4222" } }, { node: "b", since, browsers: 0, external_nats: refused }];
+    await page.route("**/v1/admin/overview", (route) => route.fulfill({ json: { time: since, ready: true, latency_bounds: [], nodes } }));
+    await visit("why", "Enter a user");
+    await visit("", `${state} 10.0.0.8:4222`);
+    await page.getByText(`refused ${refused.error}`).waitFor();
+    assert.equal(await page.getByText("No node receives statuses from the external NATS").count(), notices);
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  }
+});
+
 test("a search continues past an empty page", async () => {
   await page.route(/v1\/admin\/audit\?.*user=sparse.*order=newest/, (route) => {
     const found = { seq: 1, time: "2020-01-01T00:00:00Z", kind: "kicked", count: 1, reason: "long ago" };

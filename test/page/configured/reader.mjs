@@ -1,8 +1,8 @@
-// Does in Chromium what the tutorials and the example's README tell their reader to do.
+// Does in Chromium what the manual and the example's README tell their reader to do.
 // Each line of input names a step and its argument, and gets a line of output when it is done.
 import assert from "node:assert/strict";
 import { createInterface } from "node:readline";
-import { launch, newContext, shows } from "../chromium.mjs";
+import { entries, launch, link, newContext, shows } from "../chromium.mjs";
 
 const browser = await launch();
 const context = await newContext(browser);
@@ -33,6 +33,11 @@ const steps = {
     for (const tab of tabs) await tab.goto(url);
     await allShow("#status", /./);
   },
+  async openDemo(url) {
+    await page.goto(url);
+    await shows(link(page), /^Live$/);
+  },
+  seeInDemo: (text) => entries(page).filter({ hasText: text }).waitFor(),
   seeStatus: () => allShow("#status", /^It works$/),
   approve: () => decide("yes", /^Deploy(: c|C)ompleted/, /^Checks passed\.\nDeployed\.\n$/),
   cancel: () => decide("Cancel", /^Deploy(: c|C)ancelled/, /^Checks passed\.\n(?!.*Deployed)/s),

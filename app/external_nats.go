@@ -1,0 +1,67 @@
+package app
+
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/cluster/lease"
+	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/transport/externalnats"
+)
+
+// ExternalNATS configures the connection to a NATS system whose services publish statuses there.
+type ExternalNATS = externalnats.Options
+
+// openExternalNATS comes before the intake, so that it is closed after the intake's last replies.
+// A node without the setting still votes on the lease, because other nodes may have it.
+func (a *App) openExternalNATS(context.Context) error {
+	turn := lease.New(a.peers, "external_nats", a.engine.DataNodes(), lease.Duration, a.startedAt)
+	if !a.opts.ExternalNATS.Enabled() {
+		return nil
+	}
+	local, err := a.connect(natsconf.ComponentExternalNATS)
+	if err != nil {
+		return err
+	}
+	a.externalNATS = externalnats.New(a.opts.ExternalNATS, externalnats.Deps{
+		Local: local,
+		Node:  a.engine.Node(),
+		Acquire: func(ctx context.Context) externalnats.Term {
+			if term := turn.Acquire(ctx); term != nil {
+				return term
+			}
+			return nil
+		},
+		Barrier: func(ctx context.Context) error { return a.broadcaster.Barrier(ctx) },
+		Logger:  a.log,
+	})
+	a.steps.add("disconnect from the external NATS", a.externalNATS.Close)
+	return nil
+}
+
+func (a *App) startExternalNATS(ctx context.Context) error {
+	if a.externalNATS == nil {
+		return nil
+	}
+	return a.steps.start(ctx, a.externalNATS, "hand over the subscription to the external NATS")
+}
+
+func (a *App) externalNATSStats() (metrics.ExternalNATSStats, bool) {
+	if a.externalNATS == nil {
+		return metrics.ExternalNATSStats{}, false
+	}
+	s := a.externalNATS.Stats()
+	return metrics.ExternalNATSStats{
+		Connected: s.State != externalnats.StateDisconnected, Active: s.State == externalnats.StateActive,
+		Received: s.Received, Dropped: s.Dropped,
+	}, true
+}
+
+func (a *App) externalNATSState() *clusteradmin.ExternalNATS {
+	if a.externalNATS == nil {
+		return nil
+	}
+	s := a.externalNATS.Stats()
+	return &clusteradmin.ExternalNATS{State: s.State, Server: s.Server, Error: s.Error}
+}

@@ -1,0 +1,107 @@
+package broadcaster
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// The releases used further methods of a Directory and of Runs if they were present. The adapters
+// here supply those that a program lacks. The server itself does not use them.
+
+func (o Options) intakeDeps(dir Directory) intake.Deps {
+	deps := intake.Deps{Directory: directoryAdapter{dir}, Runs: intake.NoRuns, Senders: sendersAdapter{o}, Delays: runsAdapter{o.Runs}}
+	if o.Runs != nil {
+		deps.Runs = runsAdapter{o.Runs}
+	}
+	return deps
+}
+
+type directoryAdapter struct{ Directory }
+
+func (a directoryAdapter) KnowsCategory(id status.ConversationID, cat status.Category) bool {
+	d, ok := a.Directory.(interface {
+		KnowsCategory(status.ConversationID, status.Category) bool
+	})
+	return ok && d.KnowsCategory(id, cat)
+}
+
+func (a directoryAdapter) Generation(id status.ConversationID) string {
+	d, ok := a.Directory.(interface {
+		Generation(status.ConversationID) string
+	})
+	if !ok {
+		return ""
+	}
+	return d.Generation(id)
+}
+
+func (a directoryAdapter) MayFindCategory(id status.ConversationID, cat status.Category) bool {
+	d, ok := a.Directory.(directory.CategoryFinder)
+	return ok && d.MayFindCategory(id, cat)
+}
+
+func (a directoryAdapter) FindCategory(ctx context.Context, id status.ConversationID, cat status.Category) bool {
+	d, ok := a.Directory.(directory.CategoryFinder)
+	return ok && d.FindCategory(ctx, id, cat)
+}
+
+type runsAdapter struct{ Runs }
+
+func (a runsAdapter) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
+	r, ok := a.Runs.(interface {
+		RequestMsg(status.ConversationID, *nats.Msg, func([]byte))
+	})
+	if ok {
+		r.RequestMsg(c, m, reply)
+	} else {
+		a.Request(c, m.Data, reply)
+	}
+}
+
+func (a runsAdapter) Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error) {
+	r, ok := a.Runs.(interface {
+		Lost(status.ConversationID, status.Category, *nats.Msg, *status.Error)
+	})
+	if ok {
+		r.Lost(c, cat, m, reason)
+	}
+}
+
+func (a runsAdapter) Hold(c status.ConversationID, cat status.Category, payload []byte) (done func()) {
+	r, ok := a.Runs.(interface {
+		Delayed(status.ConversationID, status.Category, []byte) func()
+	})
+	if !ok {
+		return nil
+	}
+	return r.Delayed(c, cat, payload)
+}
+
+// senderGuard is a Runs that replaces Options.Hold.
+type senderGuard interface {
+	HoldFrom(c status.ConversationID, cat status.Category, limited bool, header []byte) func() *status.Error
+	AwaitRevocation(context.Context, *status.Error) bool
+}
+
+type sendersAdapter struct{ opts Options }
+
+func (a sendersAdapter) HoldFrom(c status.ConversationID, cat status.Category, origin ingest.Origin) func() *status.Error {
+	if guard, ok := a.opts.Runs.(senderGuard); ok {
+		return guard.HoldFrom(c, cat, origin.Limited, origin.Header)
+	}
+	if a.opts.Hold == nil {
+		return nil
+	}
+	return a.opts.Hold(c, cat)
+}
+
+func (a sendersAdapter) AwaitRevocation(ctx context.Context, refusal *status.Error) bool {
+	guard, ok := a.opts.Runs.(senderGuard)
+	return ok && guard.AwaitRevocation(ctx, refusal)
+}

@@ -1,0 +1,120 @@
+package broadcaster
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+// PointOfNoReturn makes the run uncancelable for the rest of this attempt. Call it before a step
+// that cannot be undone, and take that step only if it returns nil. The error is ErrRunCancelled if
+// a cancel came first. Servers up to 0.4 reject it.
+func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
+	r.beginCommit()
+	defer func() { r.endCommit(err == nil) }()
+	if r.ctx.Err() != nil {
+		return context.Cause(r.ctx)
+	}
+	if r.outer != nil && (ctx.Err() == nil || runOf(ctx).hasEnded(ctx)) { // the server decides whether the job's cancel came first
+		var cancel context.CancelFunc
+		ctx, cancel = r.uninterrupted(ctx)
+		defer cancel()
+	}
+	var state status.Run
+	err = r.Flush(ctx)
+	if err == nil {
+		state, err = within(ctx, r.p.opts.Timeout, r.worker().PassNoReturn)
+		err = runError(r.id, runop.Update, err)
+	}
+	state.CancelRequested = state.CancelRequested || errors.Is(err, status.ErrRunCancelRequested)
+	r.applyState(state, err)
+	if err != nil && r.cancelRequested.Load() {
+		return ErrRunCancelled
+	}
+	if err == nil {
+		r.passedNoReturn.Store(true)
+	}
+	return err
+}
+
+// End ends the run. If cause is nil, the work has finished, and the run is completed with result,
+// even after a cancel request. result may be nil. With a cause, the run is cancelled if a user has
+// requested that or cause is ErrRunCancelled, and otherwise failed. Once any attempt has passed
+// PointOfNoReturn, it is always failed. cause becomes the run's error, unless it only reports the cancellation. If a part
+// has lost text, or the result is rejected, the run ends as failed instead of completed, and End
+// returns that error.
+//
+// End works even if ctx has already ended, as Context has after a cancel request;
+// PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
+func (r *Run) End(ctx context.Context, result any, cause error) error {
+	defer r.stop(status.ErrRunEnded)
+	r.hasLeft.Store(true)
+	r.abandoned.Store(nil)
+	ctx, cancel := r.uninterrupted(ctx)
+	defer cancel()
+	flushErr := r.finishParts(ctx)
+	if cause != nil {
+		r.explainFailure(ctx, cause)
+	}
+	return r.conclude(ctx, result, cause, flushErr)
+}
+
+// conclude chooses the final state. flushErr reports lost text.
+func (r *Run) conclude(ctx context.Context, result any, cause, flushErr error) error {
+	switch cancelled := cause != nil && r.cancelRequested.Load() || errors.Is(cause, ErrRunCancelled); {
+	case cancelled && !r.passedNoReturn.Load():
+		if onlyCancellation(cause) {
+			cause = flushErr
+		}
+		return r.endAs(ctx, status.RunCancelled, cause)
+	case errors.Is(cause, context.Canceled) && flushErr != nil: // lost text has ended Context
+		return r.endAs(ctx, status.RunFailed, flushErr)
+	case cause != nil:
+		return r.endAs(ctx, status.RunFailed, cause)
+	case flushErr != nil:
+		return errors.Join(flushErr, r.endAs(ctx, status.RunFailed, flushErr))
+	}
+	data, err := strictjson.Encode(result)
+	if err != nil {
+		err = status.ErrNotJSON.Withf("cannot encode the result: %v", err)
+	} else {
+		err = r.end(ctx, status.RunRequest{State: status.RunCompleted, Result: data})
+	}
+	if statusErr, ok := errors.AsType[*status.Error](err); ok && (statusErr.Code == http.StatusBadRequest || errors.Is(statusErr, status.ErrTooLarge)) {
+		return errors.Join(err, r.endAs(ctx, status.RunFailed, err))
+	}
+	return err
+}
+
+// onlyCancellation reports whether err wraps nothing but the cancellation.
+func onlyCancellation(err error) bool {
+	if _, ok := err.(skippedStepError); ok {
+		return true
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !onlyCancellation(err) })
+	}
+	if inner := errors.Unwrap(err); inner != nil {
+		return onlyCancellation(inner)
+	}
+	return errors.Is(err, ErrRunCancelled) || errors.Is(err, context.Canceled)
+}
+
+func (r *Run) endAs(ctx context.Context, state status.RunState, cause error) error {
+	request := status.RunRequest{State: state}
+	if cause != nil {
+		request.Error, _ = strictjson.Encode(cause.Error()) // a string always encodes
+	}
+	return r.end(ctx, request)
+}
+
+func (r *Run) end(ctx context.Context, request status.RunRequest) error {
+	request.Op = runop.End
+	_, err := r.call(ctx, request)
+	return err
+}

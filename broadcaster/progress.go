@@ -1,0 +1,88 @@
+package broadcaster
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"math"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/shorten"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	progressInterval    = 250 * time.Millisecond
+	maxDescriptionBytes = 4 << 10
+)
+
+// Progress reports that done of total items are finished, as a status such as "Rows: 3 of 10" in the
+// category "progress", with an estimate of the remaining time. A total of 0 means that it is unknown.
+//
+// Call it as often as you like: it neither waits nor fails. It sends at most four statuses a second,
+// and the last value is sent before the run ends.
+func (r *Run) Progress(description string, done, total int) {
+	r.progress.set(description, max(done, 0), total, time.Now())
+	r.progress.changed()
+}
+
+// progress is the latest value of Run.Progress.
+type progress struct {
+	*reporter
+	run  *Run
+	warn sync.Once
+
+	mu          sync.Mutex // guards the fields below
+	description string
+	done, total int
+	// The estimate goes by the items since the count began, which a resumed run does above zero.
+	firstDone       int
+	firstAt, lastAt time.Time
+}
+
+func newProgress(ctx context.Context, r *Run) *progress {
+	p := &progress{run: r}
+	p.reporter = newReporter(ctx, progressInterval, p.sendLatest)
+	return p
+}
+
+func (p *progress) set(description string, done, total int, now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.firstAt.IsZero() || done < p.done && (description != p.description || done <= p.firstDone+1) {
+		p.firstDone, p.firstAt = done, now
+	}
+	p.description, p.done, p.total, p.lastAt = description, done, total, now
+}
+
+func (p *progress) sendLatest(ctx context.Context) {
+	_, err := p.run.publish(ctx, apiclient.Status{Message: p.message()})
+	if err != nil && p.run.lifetimeCtx.Err() == nil { // the next value replaces a lost one
+		p.warn.Do(func() {
+			slog.Warn("cannot report the progress of a run", "conversation", p.run.c, "run", p.run.id, "error", err)
+		})
+	}
+}
+
+func (p *progress) message() status.Message {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	tenths := func(seconds float64) float64 { return math.Round(seconds*10) / 10 }
+	elapsed := p.lastAt.Sub(p.firstAt).Seconds()
+	text, fields := fmt.Sprint(p.done), map[string]any{"step": p.done, "elapsed_seconds": tenths(elapsed)}
+	if p.total > 0 && p.done <= p.total {
+		text, fields["total_steps"] = fmt.Sprint(p.done, " of ", p.total), p.total
+		if counted := p.done - p.firstDone; counted > 0 {
+			fields["remaining_seconds"] = tenths(elapsed / float64(counted) * float64(p.total-p.done))
+		}
+	}
+	if p.description != "" {
+		text = shorten.Text(strings.ToValidUTF8(p.description, "\uFFFD"), maxDescriptionBytes) + ": " + text
+	}
+	metadata, _ := json.Marshal(fields) // finite numbers always encode
+	return status.Message{Category: "progress", Text: text, Metadata: metadata}
+}

@@ -1,0 +1,285 @@
+package broadcaster
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/textbuffer"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// ErrRunCancelled is the cause of a Run's context after a user has requested cancellation.
+var ErrRunCancelled = errors.New("a user cancelled the run")
+
+// ErrRunDone is the error of StartRun for a run that is completed or cancelled, so that a job can skip
+// its work. It needs an Attempt, a step, or a run that was queued. The error also matches status.ErrRunEnded.
+var ErrRunDone = errors.New("the run needs no more work")
+
+// errDetached is the cause of a Run's context after Detach.
+var errDetached = errors.New("the worker has detached from the run")
+
+// RunOptions configures a run. A zero field selects its default.
+type RunOptions struct {
+	Title string
+	// Timeout is how long the server waits for a heartbeat. Default 5 minutes.
+	Timeout time.Duration
+	// NotCancelable rejects users' cancel requests.
+	NotCancelable bool
+	// Controllers are the users who may cancel the run and answer its questions. nil means
+	// anyone who may see the conversation.
+	Controllers []status.UserID
+	// Metadata is a JSON object of at most 1 kB.
+	Metadata json.RawMessage
+	// Category is the category of the statuses that Part publishes. Default "engine".
+	Category status.Category
+
+	// Attempt is the job's attempt, from 1, or status.NextAttempt for a queue that does not count.
+	// A higher attempt restarts a run that is open, failed or timed out, and stops its previous
+	// worker. Only one worker can start each attempt; others get status.ErrAttemptTaken. Without
+	// Attempt, any number of workers can continue the first one.
+	Attempt status.Attempt
+	// Resume keeps the text, questions and answers of earlier attempts. See Run.Get.
+	Resume bool
+	// IfExists makes StartRun return status.ErrRunNotFound instead of creating the run. Set it for a
+	// job that relies on earlier answers or Controllers. Servers up to 0.4 reject it.
+	IfExists bool
+	// Exclusive is a label. While another run with it is open in the conversation, the error is
+	// status.ErrRunExclusive.
+	Exclusive string
+	// IfNewest, if set, is the id of the run that must be the newest with that label, or "" for
+	// none. Otherwise the error is status.ErrRunNotNewest.
+	IfNewest *string
+	// Replace allows Run.Replace.
+	Replace bool
+	// Parent is the id of the run that this one is a step of, in the same conversation. A cancel of
+	// the parent reaches its steps. Servers up to 0.4 reject it.
+	Parent string
+	// QueueTimeout is how long the run may be queued, after QueueRun or Detach, at most 30 days.
+	// The default is 24 hours for a run from QueueRun, and otherwise Timeout.
+	QueueTimeout time.Duration
+
+	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms.
+	FlushInterval time.Duration
+	// BufferBytes is how much text Run.BufferedPart holds, over all parts, before Write blocks.
+	// Default 1 MiB.
+	BufferBytes int
+}
+
+// Run is a run in progress. It sends heartbeats until End or Detach is called, or the context of StartRun
+// ends. It is safe for concurrent use.
+type Run struct {
+	p           *Publisher
+	c           status.ConversationID
+	id          string
+	category    status.Category
+	attempt     status.Attempt // 0 if RunOptions has none
+	token       string         // with which this worker has claimed attempt
+	canReplace  bool
+	resumed     bool
+	isStep      bool
+	startCtx    context.Context // as given to StartRun
+	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
+	endLifetime context.CancelCauseFunc
+	stop        context.CancelCauseFunc // also gives up the text that is not stored
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	buffer      *textbuffer.Buffer
+	progress    *progress
+	log         *runLog
+
+	outer            *Run // the run whose Context startCtx is derived from, or nil
+	job              *Run // the parent, if this process is known to hold it
+	ignoresJobCancel bool
+
+	nestingMu    sync.Mutex // guards the fields below
+	committing   int        // calls of PointOfNoReturn that are under way
+	hasCommitted bool       // this worker has passed it
+	hasFollowed  bool       // followOuter has reacted to the outer run
+
+	stopHeartbeats context.CancelFunc // lets those under way finish
+	heartbeatsDone chan struct{}
+
+	cancelRequested, passedNoReturn atomic.Bool
+	hasLeft                         atomic.Bool              // by End or Detach
+	withdrawals                     sync.Map                 // by question id, a channel that is closed when the withdrawal is over
+	abandoned                       atomic.Pointer[Question] // the last question, if Ask has stopped waiting for it
+
+	mu    sync.Mutex // guards parts
+	parts map[string]*partWriter
+}
+
+// StartRun starts the run id in conversation c, or continues it if it is open already. The error
+// is status.ErrRunEnded if a run with that id has ended and opts.Attempt does not restart it.
+// Call End when the work is done.
+//
+// When ctx ends, so do the run's Context and its heartbeats. The Context of another run is an
+// exception: see Run.StartStep.
+func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (*Run, error) {
+	job := runOf(ctx)
+	for job != nil && (job.c != c || job.id != opts.Parent) {
+		job = job.outer
+	}
+	return p.startRun(ctx, c, id, opts, job)
+}
+
+func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions, job *Run) (*Run, error) {
+	if err := checkConversation(c); err != nil {
+		return nil, err
+	}
+	r := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, "engine"), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
+	if _, err := status.ParseCategory(string(r.category)); err != nil {
+		return nil, status.ErrBadSubject.Withf("%v", err)
+	}
+	if opts.FlushInterval < 0 || opts.BufferBytes < 0 {
+		return nil, status.ErrBadRequest.Withf("FlushInterval is %v and BufferBytes is %d: neither may be negative", opts.FlushInterval, opts.BufferBytes)
+	}
+	request := opts.startRequest()
+	request.Run = id
+	if r.outer != nil && ctx.Err() == nil { // an interrupted start could leave a step that nobody ends
+		var cancel context.CancelFunc
+		ctx, cancel = r.outer.uninterrupted(ctx)
+		defer cancel()
+	}
+	state, err := p.runRequest(ctx, c, request)
+	done := state.State == status.RunCompleted || state.State == status.RunCancelled || state.CancelRequested
+	switch {
+	case err != nil:
+		return nil, err
+	case done && (opts.Attempt != 0 || state.Parent != "" || state.QueueTimeout != ""):
+		return nil, r.doneError(ctx, state)
+	case opts.Attempt == 0 && state.State.Ended(): // not wrapped, because released callers may assert its type
+		return nil, status.ErrRunEnded.Withf("run %q has ended: use a new id", id)
+	case opts.Attempt == 0:
+	case state.State.Ended():
+		return nil, status.ErrRunEnded.Withf("attempt %d of run %q has ended: start a higher one", state.Attempt, id)
+	default:
+		r.attempt, r.token = state.Attempt, request.Worker
+	}
+	r.canReplace, r.isStep = state.Replace, state.Parent != ""
+	r.ignoresJobCancel = r.isStep && !state.Cancelable
+	r.passedNoReturn.Store(state.NoReturnAttempt != 0) // an earlier attempt may have committed
+	// Release 0.4 does not send Resumed, but a new run has rev 1.
+	r.resumed = opts.Resume && *cmp.Or(state.Resumed, new(state.Rev > 1))
+	timeout, err := time.ParseDuration(state.Timeout)
+	if err != nil {
+		return nil, fmt.Errorf("run %q: %w", id, err)
+	}
+	r.createContexts(opts)
+	r.applyState(state, nil)
+	r.startHeartbeats(timeout)
+	if r.outer != nil {
+		r.after(r.startCtx, r.followOuter)
+		r.followOuter()
+	}
+	go r.watch(state.Rev)
+	return r, nil
+}
+
+// createContexts also creates the senders that use them.
+func (r *Run) createContexts(opts RunOptions) {
+	r.lifetimeCtx, r.endLifetime = r.newLifetime()
+	// Text that the run has accepted is still sent after its lifetime ends, as at a shutdown.
+	sendCtx, stopSending := context.WithCancelCause(context.WithoutCancel(r.startCtx))
+	r.stop = func(cause error) {
+		r.endLifetime(cause)
+		stopSending(cause)
+	}
+	r.ctx, r.cancel = context.WithCancelCause(context.WithValue(r.lifetimeCtx, runKey{}, r))
+	r.buffer, r.progress, r.log = r.newBuffer(sendCtx, opts), newProgress(sendCtx, r), newRunLog(sendCtx, r, opts)
+}
+
+func (o RunOptions) startRequest() status.RunRequest {
+	request := status.RunRequest{
+		Op: runop.Start, Title: o.Title, Controllers: o.Controllers, Metadata: o.Metadata, Timeout: durationOrNone(o.Timeout),
+		Attempt: o.Attempt, Resume: o.Resume, IfExists: o.IfExists, Exclusive: o.Exclusive, IfNewest: o.IfNewest, Replace: o.Replace,
+		Parent: o.Parent, QueueTimeout: durationOrNone(o.QueueTimeout),
+	}
+	if o.NotCancelable {
+		request.Cancelable = new(false)
+	}
+	if o.Attempt != 0 {
+		request.Worker = rand.Text()
+	}
+	return request
+}
+
+// Attempt returns the number of this worker's attempt.
+func (r *Run) Attempt() status.Attempt { return max(r.attempt, 1) }
+
+// Resumed reports whether StartRun had RunOptions.Resume and found the run. If it had to create the
+// run, earlier answers and controllers are gone.
+func (r *Run) Resumed() bool { return r.resumed }
+
+// Get returns the run with its whole text, questions and answers.
+func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
+	if err := r.Flush(ctx); err != nil {
+		return state, err
+	}
+	state, err = r.p.GetRun(ctx, r.c, r.id)
+	if state.CancelRequested { // the caller may stop for it before watch has heard of it
+		r.cancelRequested.Store(true)
+	}
+	return state, err
+}
+
+func durationOrNone(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return d.String()
+}
+
+// Context returns a context that is canceled when a user cancels the run, the run ends, a later
+// attempt starts, buffered text is lost, or the context of StartRun ends. In the first three cases,
+// context.Cause matches ErrRunCancelled, status.ErrRunEnded and status.ErrWrongAttempt.
+func (r *Run) Context() context.Context {
+	if r.outer != nil {
+		return nestedContext{r.ctx, r}
+	}
+	return r.ctx
+}
+
+func (r *Run) worker() apiclient.Worker {
+	return apiclient.Worker{Client: r.p.client(r.c), Run: r.id, Attempt: r.attempt}
+}
+
+// call sends a request of this attempt, and retries it as Publish does.
+func (r *Run) call(ctx context.Context, request status.RunRequest) (status.Run, error) {
+	request.Run, request.Attempt = r.id, r.attempt
+	return r.p.runRequest(ctx, r.c, request)
+}
+
+// state returns the run without its text.
+func (r *Run) state(ctx context.Context) (status.Run, error) {
+	return r.p.runRequest(ctx, r.c, apiclient.GetState(r.id))
+}
+
+// Publish sends a status that belongs to the run.
+func (r *Run) Publish(ctx context.Context, m status.Message) (Ack, error) {
+	if err := r.Flush(ctx); err != nil {
+		return Ack{}, err
+	}
+	return r.publish(ctx, apiclient.Status{Message: m})
+}
+
+func (r *Run) publish(ctx context.Context, s apiclient.Status) (Ack, error) {
+	s.Run, s.Attempt = r.id, r.attempt
+	out, err := apiclient.Prepare(r.c, s)
+	if err != nil {
+		return Ack{}, err
+	}
+	ack, err := r.p.send(ctx, out)
+	if errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrRunNotFound) {
+		r.stop(err)
+	}
+	return ack, err
+}

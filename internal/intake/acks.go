@@ -1,0 +1,205 @@
+package intake
+
+import (
+	"bytes"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/status"
+)
+
+// At most maxBursts calls of Store with more than smallBurst statuses may wait for the stream
+// at a time. JetStream drops messages when its input queue is full, which would leave a gap in
+// a burst.
+const (
+	maxBursts  = 16
+	smallBurst = 4
+)
+
+var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
+
+// ackRouter passes JetStream's replies to publishers in this process. The reply to status i of
+// waiter n arrives on <prefix><n>.<i>. It is safe for concurrent use.
+type ackRouter struct {
+	prefix string
+	subs   []*nats.Subscription
+	bursts chan struct{} // semaphore for waiters with more than smallBurst statuses
+	// redirected handles the replies to sampled statuses and markers, by the token after
+	// redirectPrefix.
+	redirectPrefix string
+	redirected     map[string]func(number uint64, reply []byte)
+
+	outMu sync.Mutex // guards out
+	out   *inproc.Writer
+
+	mu      sync.Mutex // guards the fields below and the waiters' fields
+	lastID  uint64
+	waiters map[uint64]*waiter
+}
+
+type waiter struct {
+	id        uint64
+	outcomes  []outcome
+	remaining int
+	done      chan struct{} // closed when remaining is 0
+}
+
+// outcome is the reply for one status; the zero value means none yet.
+type outcome struct {
+	ack ingest.Ack
+	err *status.Error
+}
+
+func newAckRouter(nc *nats.Conn) *ackRouter {
+	return &ackRouter{prefix: nc.NewInbox() + ".", redirectPrefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
+}
+
+// start subscribes. The connection's read loop wakes the waiters itself, which saves a hand-off
+// per request. Relaying may block, so it has its own goroutine.
+func (a *ackRouter) start(nc *nats.Conn) error {
+	own, err := inproc.Subscribe(nc, a.prefix+">", "", inproc.Handler{Message: func(m *inproc.Msg) { a.deliver(unsafeString(m.Subject), m.Data) }})
+	if err != nil {
+		return err
+	}
+	redirected, err := nc.Subscribe(a.redirectPrefix+">", func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
+	if err != nil {
+		_ = own.Unsubscribe()
+		return err
+	}
+	a.subs = []*nats.Subscription{own, redirected}
+	return nil
+}
+
+func (a *ackRouter) stop() {
+	for _, sub := range a.subs {
+		_ = sub.Unsubscribe()
+	}
+}
+
+// register adds a waiter for n statuses, which the caller must pass to finish. It returns nil
+// if no burst slot becomes free before the timeout.
+func (a *ackRouter) register(n int, timeout <-chan time.Time) *waiter {
+	if n > smallBurst {
+		select {
+		case a.bursts <- struct{}{}:
+		case <-timeout:
+			return nil
+		}
+	}
+	w := &waiter{outcomes: make([]outcome, n), remaining: n, done: make(chan struct{})}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lastID++
+	w.id = a.lastID
+	a.waiters[w.id] = w
+	return w
+}
+
+func (a *ackRouter) subject(w *waiter, i int) string {
+	return a.prefix + strconv.FormatUint(w.id, 10) + "." + strconv.Itoa(i)
+}
+
+// deliver records a reply. It reports whether the subject has one of this router's prefixes, and
+// retains neither argument.
+func (a *ackRouter) deliver(subject string, reply []byte) bool {
+	if rest, ok := strings.CutPrefix(subject, a.redirectPrefix); ok {
+		token, suffix, _ := strings.Cut(rest, ".")
+		if handle := a.redirected[token]; handle != nil {
+			a.relay(suffix, reply, handle)
+		}
+		return true
+	}
+	rest, ok := strings.CutPrefix(subject, a.prefix)
+	if !ok {
+		return false
+	}
+	first, second, _ := strings.Cut(rest, ".")
+	id, _ := strconv.ParseUint(first, 10, 64)
+	i, err := strconv.Atoi(second)
+	o := parseOutcome(reply)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if w := a.waiters[id]; w != nil && err == nil && i >= 0 && i < len(w.outcomes) {
+		w.setOutcome(i, o)
+	}
+	return true
+}
+
+// relay passes a redirected reply to its publisher, however late it is, and then to handle. suffix
+// is a number, followed by the publisher's reply subject if there is one.
+func (a *ackRouter) relay(suffix string, reply []byte, handle func(uint64, []byte)) {
+	first, publisher, _ := strings.Cut(suffix, ".")
+	if len(reply) == 0 { // no responders
+		reply = errUnacknowledged.Response()
+	}
+	if publisher != "" && !a.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
+		a.outMu.Lock()
+		// Data in the buffer of nats.go would put the forwarders on its slower path.
+		if a.out.Publish(publisher, "", nil, reply) == nil {
+			_ = a.out.Flush() // if this fails, the service retries
+		}
+		a.outMu.Unlock()
+	}
+	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
+		handle(number, reply)
+	}
+}
+
+// failFrom fails the statuses from index i onward that have no outcome yet.
+func (a *ackRouter) failFrom(w *waiter, i int, err *status.Error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for ; i < len(w.outcomes); i++ {
+		w.setOutcome(i, outcome{err: err})
+	}
+}
+
+// finish unregisters the waiter and returns its outcomes.
+func (a *ackRouter) finish(w *waiter) []outcome {
+	a.failFrom(w, 0, errUnacknowledged)
+	a.mu.Lock()
+	delete(a.waiters, w.id)
+	a.mu.Unlock()
+	if len(w.outcomes) > smallBurst {
+		<-a.bursts
+	}
+	return w.outcomes
+}
+
+// setOutcome records the outcome of status i, unless it already has one.
+func (w *waiter) setOutcome(i int, o outcome) {
+	if w.outcomes[i] != (outcome{}) {
+		return
+	}
+	w.outcomes[i] = o
+	w.remaining--
+	if w.remaining == 0 {
+		close(w.done)
+	}
+}
+
+// parseOutcome parses JetStream's reply. An empty reply means that the stream has no
+// responders.
+func parseOutcome(reply []byte) outcome {
+	// Parse the common reply without the cost of a JSON decoder.
+	if rest, ok := bytes.CutPrefix(reply, []byte(`{"stream":"STATUS","seq":`)); ok {
+		if seq, err := strconv.ParseUint(string(bytes.TrimSuffix(rest, []byte("}"))), 10, 64); err == nil && seq > 0 {
+			return outcome{ack: ingest.Ack{Sequence: seq}}
+		}
+	}
+	var r ingest.Reply
+	switch err := json.Unmarshal(reply, &r); {
+	case err == nil && r.Error != nil:
+		return outcome{err: r.Error}
+	case err != nil || r.Sequence == 0:
+		return outcome{err: errUnacknowledged}
+	}
+	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.Unjoined()}}
+}

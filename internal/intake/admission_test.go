@@ -1,0 +1,201 @@
+package intake_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// congestion is a broadcaster whose delivery is behind, with statuses of c1 in its backlog.
+type congestion struct {
+	*fixture
+	undelivered atomic.Int64
+	publisher   *nats.Conn
+	stored      *nats.Subscription
+	sent        int
+}
+
+func newCongestion(t *testing.T, opts intake.Options) *congestion {
+	t.Helper()
+	return newCongestionWithDeps(t, intake.Deps{}, opts)
+}
+
+func newCongestionWithDeps(t *testing.T, deps intake.Deps, opts intake.Options) *congestion {
+	t.Helper()
+	c := &congestion{}
+	c.undelivered.Store(500)
+	opts.Undelivered = func() int { return int(c.undelivered.Load()) }
+	c.fixture = newFixtureWithDeps(t, deps, opts)
+	c.publisher, c.stored = c.service(t), c.subscribe(t, "status.c1.engine")
+	testkit.Eventually(t, "statuses wait", func() bool {
+		c.publish(t, 50, "")
+		return c.broadcaster.Stats().Waiting >= 100
+	})
+	return c
+}
+
+// publish sends numbered statuses, and waits until the broadcaster has received them.
+func (c *congestion) publish(t *testing.T, n int, reply string) {
+	t.Helper()
+	for range n {
+		testkit.Must(t, c.publisher.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: reply, Data: fmt.Appendf(nil, `{"text":"%d"}`, c.sent)}))
+		c.sent++
+	}
+	testkit.Must(t, c.publisher.Flush())
+	testkit.Must(t, c.nc.Flush())
+}
+
+func (c *congestion) wantAllStored(t *testing.T) {
+	t.Helper()
+	for i := range c.sent {
+		if m, err := c.stored.NextMsg(testkit.WaitLimit); err != nil || !strings.Contains(string(m.Data), fmt.Sprintf(`"text":"%d"`, i)) {
+			t.Fatalf("status %d: got %v, %v", i, m, err)
+		}
+	}
+}
+
+func (c *congestion) inbox(t *testing.T) *nats.Subscription {
+	t.Helper()
+	sub, err := c.publisher.SubscribeSync(c.publisher.NewInbox())
+	testkit.Must(t, err)
+	return sub
+}
+
+func wantRefusal(t *testing.T, replies *nats.Subscription, want *status.Error) {
+	t.Helper()
+	m, err := replies.NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
+	if got := status.ErrorOf(m.Data); got == nil || !got.Is(want) {
+		t.Errorf("got %s, want %v", m.Data, want)
+	}
+}
+
+func TestQuietConversationPassesBacklog(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{})
+	quiet := c.subscribe(t, "status.c2.engine")
+	testkit.Must(t, c.publisher.Publish("status.c2.engine", []byte(`{"text":"hi"}`)))
+	_, err := quiet.NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
+	c.undelivered.Store(0)
+	c.wantAllStored(t)
+}
+
+func TestStopStoresAndAcknowledgesBacklog(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{})
+	acks := c.inbox(t)
+	c.publish(t, 1000, acks.Subject)
+	testkit.Must(t, c.broadcaster.Stop(waitContext(t)))
+	c.wantAllStored(t)
+	for i := range 1000 {
+		if m, err := acks.NextMsg(testkit.WaitLimit); err != nil || status.ErrorOf(m.Data) != nil {
+			t.Fatalf("reply %d: %v, %v", i, m, err)
+		}
+	}
+}
+
+func TestFullBacklogRejectsPublishersThatCanRetry(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{MaxPendingBytes: 128 << 10})
+	replies := c.inbox(t)
+	c.publish(t, 1000, replies.Subject)
+	wantRefusal(t, replies, status.ErrOverloaded)
+	if s := c.broadcaster.Stats(); s.Dropped > 0 || s.Overloaded == 0 || !strings.Contains(c.log.String(), "busiest_conversation=c1") {
+		t.Errorf("%+v, log:\n%s", s, c.log)
+	}
+}
+
+func TestSlowDeliveryDoesNotCostStatusesWithoutReplySubject(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{MaxPendingBytes: 128 << 10}) // for about 640 statuses
+	for range 30 {
+		c.publish(t, 100, "")
+		testkit.Eventually(t, "the backlog is stored", func() bool { return c.broadcaster.Stats().Waiting < 900 })
+	}
+	c.undelivered.Store(0)
+	c.wantAllStored(t)
+}
+
+func TestKeyRevokedDuringBacklogCannotWrite(t *testing.T) {
+	t.Parallel()
+	var revoked atomic.Pointer[status.Error]
+	c := newCongestionWithDeps(t, intake.Deps{Senders: fakeSenders(revoked.Load)}, intake.Options{})
+	replies := c.inbox(t)
+	c.publish(t, 1, replies.Subject)
+	revoked.Store(status.ErrUnavailable)
+	c.undelivered.Store(0)
+	wantRefusal(t, replies, status.ErrUnavailable)
+}
+
+func TestLargeLocalBurstWaitsForDelivery(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{})
+	store := func(n int) (int, *status.Error) {
+		msgs := make([]*nats.Msg, n)
+		for i := range msgs {
+			msgs[i], _ = c.broadcaster.Local().Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
+		}
+		acks, refusal := c.broadcaster.Local().Store(msgs)
+		return len(acks), refusal
+	}
+	if n, refusal := store(1); n != 1 {
+		t.Errorf("a single status: %v", refusal)
+	}
+	if n, refusal := store(500); n != 0 || refusal == nil || !refusal.Is(status.ErrOverloaded) {
+		t.Errorf("while delivery is behind: stored %d, %v", n, refusal)
+	}
+	c.undelivered.Store(0)
+	if n, refusal := store(500); n != 500 {
+		t.Errorf("afterwards: stored %d, %v", n, refusal)
+	}
+}
+
+// Such a status cannot carry a marker, so the stream is probed instead.
+func TestLongReplySubjectsStoreNothingElse(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{})
+	c.undelivered.Store(0)
+	c.publish(t, 500, "_INBOX."+strings.Repeat("x", 1000))
+	c.wantAllStored(t)
+}
+
+// stalledRuns blocks every status until resume is closed, and counts the lost deltas.
+type stalledRuns struct {
+	intake.Runs
+	resume chan struct{}
+	lost   atomic.Uint64
+}
+
+func (r *stalledRuns) Lost(status.ConversationID, status.Category, *nats.Msg, *status.Error) {
+	r.lost.Add(1)
+}
+
+func (r *stalledRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
+	<-r.resume
+	return true, nil
+}
+
+func TestDroppedDeltasAreLoggedAndReportedToRuns(t *testing.T) {
+	t.Parallel()
+	runs := &stalledRuns{resume: make(chan struct{})}
+	defer close(runs.resume)
+	h := newFixtureWithDeps(t, intake.Deps{Runs: runs}, intake.Options{MaxPendingBytes: 128 << 10})
+	nc := h.service(t)
+	for range 3000 {
+		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"run":"r","append":"a","text":"x"}`)))
+	}
+	testkit.Must(t, nc.Flush())
+	testkit.Must(t, h.nc.Flush())
+	if dropped := h.broadcaster.Stats().Dropped; dropped == 0 || dropped != runs.lost.Load() || !strings.Contains(h.log.String(), "dropping statuses") {
+		t.Errorf("dropped %d, reported %d, log:\n%s", dropped, runs.lost.Load(), h.log)
+	}
+}

@@ -1,0 +1,64 @@
+//test:tier check
+
+package intake_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// If the three broadcasters shared one service's statuses, they would reorder them.
+func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
+	t.Parallel()
+	engines, options := enginetest.StartCluster(t)
+	dir := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
+	var broadcasters []*intake.Broadcaster
+	for _, e := range engines {
+		b, err := intake.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), e.Node(), complete(intake.Deps{}, dir), intake.Options{})
+		testkit.Must(t, err)
+		testkit.Must(t, b.Start(waitContext(t)))
+		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })
+		broadcasters = append(broadcasters, b)
+	}
+	const perNode = 500
+	for i, e := range engines {
+		js, err := jetstream.New(enginetest.Dial(t, e, options[i].Keys.Service))
+		testkit.Must(t, err)
+		for n := range perNode {
+			_, err := js.PublishAsync("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, i*perNode+n))
+			testkit.Must(t, err)
+		}
+		select {
+		case <-js.PublishAsyncComplete():
+		case <-waitContext(t).Done():
+			t.Fatalf("the statuses of %s are not acknowledged", e.Node())
+		}
+	}
+	for i, b := range broadcasters {
+		if n := b.Stats().Received; n != perNode {
+			t.Errorf("%s received %d statuses, want the %d published on that node", engines[i].Node(), n, perNode)
+		}
+	}
+	operator, err := jetstream.New(enginetest.Dial(t, engines[0], options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator)))
+	testkit.Must(t, err)
+	stream, err := operator.Stream(waitContext(t), "STATUS")
+	testkit.Must(t, err)
+	for n := range perNode * len(engines) {
+		m, err := stream.GetMsg(waitContext(t), uint64(n+1))
+		testkit.Must(t, err)
+		if want := fmt.Sprintf(`"text":"%d"`, n); !strings.Contains(string(m.Data), want) {
+			t.Fatalf("sequence %d has the status %s, want one with %s", m.Sequence, m.Data, want)
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package intake
+
+import (
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// idScope returns what stands for the category in a stored message id. JetStream remembers the ids
+// of purged statuses, so a conversation that reuses an id adds its generation.
+func (b *Broadcaster) idScope(c status.ConversationID, cat status.Category) status.Category {
+	if generation := b.deps.Directory.Generation(c); generation != "" {
+		return cat + "~" + status.Category(generation)
+	}
+	return cat
+}
+
+// Discard returns when every NATS message that has arrived for a deleted conversation is rejected
+// or forwarded, so that none can reach a later conversation with the same id. It does nothing if
+// exists, which must bypass caches, reports that there is one already.
+func (b *Broadcaster) Discard(ctx context.Context, c status.ConversationID, exists func(context.Context, status.ConversationID) (bool, error)) error {
+	if err := natsconn.AwaitHandlers(ctx, b.opts.Submissions, flushTimeout); err != nil {
+		return err
+	}
+	arrivedBy := time.Now()
+	if reused, err := exists(ctx, c); err != nil || reused {
+		return err
+	}
+	in := &b.receiver
+	in.mu.Lock()
+	in.forwarder.flush()
+	waiting := in.backlog.Remove(string(c), arrivedBy)
+	in.backlogChanged()
+	in.mu.Unlock()
+	refusal := ingest.Deleted(c)
+	for _, e := range waiting {
+		e.Value.delay.end()
+		b.reject(new(e.Value.raw()), refusal)
+	}
+	w := b.workers[shard("submit."+b.node+"."+string(c)+".", len(b.workers))]
+	if err := w.awaitQueue(ctx); err != nil {
+		return err
+	}
+	return w.awaitParked(ctx, c)
+}
+
+// parkedWaiter waits for the submissions that a conversation has parked.
+type parkedWaiter struct {
+	conversation status.ConversationID
+	done         chan struct{}
+}
+
+func (w *worker) awaitParked(ctx context.Context, c status.ConversationID) error {
+	waiter := parkedWaiter{c, make(chan struct{})}
+	select {
+	case w.parked.waiters <- waiter:
+	case <-ctx.Done():
+	}
+	select {
+	case <-waiter.done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (p *parkedStatuses) addWaiter(w parkedWaiter) {
+	waiting := p.queues[w.conversation]
+	if len(waiting) == 0 {
+		close(w.done)
+		return
+	}
+	last := &waiting[len(waiting)-1]
+	last.waiters = append(last.waiters, w.done)
+}

@@ -1,0 +1,89 @@
+package intake
+
+import (
+	"context"
+	"errors"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Deps are the components that a Broadcaster works with. All are required.
+type Deps struct {
+	Directory Directory
+	Runs      Runs
+	Senders   Senders
+	Delays    Delays
+
+	// SubjectsShowAccount means that only keys limited to some conversations use the submit subjects
+	// that spell the conversation. Otherwise a revocation has to suspect more messages.
+	SubjectsShowAccount bool
+}
+
+func (d Deps) validate() error {
+	if d.Directory == nil || d.Runs == nil || d.Senders == nil || d.Delays == nil {
+		return errors.New("broadcaster: a dependency is nil: set Directory, Runs, Senders and Delays")
+	}
+	return nil
+}
+
+// Directory looks up conversations.
+type Directory interface {
+	// Categories returns the default and custom categories of a conversation. An unknown id yields
+	// directory.ErrNotFound; any other error is treated as temporary. The context is canceled when
+	// the Broadcaster stops.
+	Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error)
+	// Remembers reports whether Categories can answer from memory. It is called before Categories,
+	// so that a slow lookup does not delay other conversations.
+	Remembers(id status.ConversationID) bool
+	// KnowsCategory reports whether Categories would return the category from memory, which permits
+	// the fast path. It must not block.
+	KnowsCategory(id status.ConversationID, cat status.Category) bool
+	// Generation tells apart the conversations that have had an id. It is empty for the first, and
+	// must not block.
+	Generation(id status.ConversationID) string
+
+	directory.CategoryFinder
+}
+
+// Runs handles run requests, and the statuses that belong to runs.
+type Runs interface {
+	// Wants reports whether Submit could take, reject or delay a status with this normalized
+	// payload. It does not block, and keeps no reference to the payload.
+	Wants(c status.ConversationID, cat status.Category, payload []byte) bool
+	// Submit is called for every valid status. If it neither takes nor rejects the status, the
+	// status is stored as usual.
+	Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (taken bool, refusal *status.Error)
+	// RequestMsg executes a service's status.RunRequest in the background.
+	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
+	// Lost takes a valid NATS status that may be a delta, as Submit would have got it, and the
+	// temporary error that kept it from being stored. It must not wait for storage.
+	Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error)
+}
+
+// NoRuns disables runs: run requests and empty deltas are rejected, and none of its methods is
+// called.
+var NoRuns Runs = noRuns{}
+
+type noRuns struct{ Runs }
+
+// Senders keeps a key from writing through messages that were still waiting when it was revoked.
+type Senders interface {
+	// HoldFrom is called when a NATS message begins to wait, and for every run request. Its result,
+	// unless nil, is called after each wait, and rejects the message if its publisher may have lost
+	// access meanwhile. Neither may block.
+	HoldFrom(c status.ConversationID, cat status.Category, origin ingest.Origin) func() *status.Error
+	// AwaitRevocation reports whether a run request was rejected because some key was revoked. If
+	// so, it waits until the results of HoldFrom know what that key may have sent.
+	AwaitRevocation(context.Context, *status.Error) bool
+}
+
+// Delays keeps a worker whose messages wait here from counting as silent.
+type Delays interface {
+	// Hold takes an unvalidated status or run request, and keeps no reference to it. It returns nil
+	// or a function to call after the wait. Neither may block.
+	Hold(c status.ConversationID, cat status.Category, payload []byte) (done func())
+}

@@ -1,0 +1,16 @@
+// Package intake is the server's side of publishing. Package broadcaster is the Go client, and
+// package ingest is the interface for the server's other transports.
+//
+// A Broadcaster receives what services publish to status.<c>.<cat>
+// on its node (an account mapping rewrites that to submit.<node>.<c>.<cat>), validates
+// it, fills in missing fields and forwards it to the stream:
+//
+//	submit.n1.c1.engine ─▶ Normalize, directory ─▶ ingest.c1.engine ─▶ stream STATUS
+//	       ▲                    │ refused                                │ stored
+//	   publisher ◀──────────────┴──────────── the publisher's reply ◀────┘
+//
+// It forwards with the publisher's reply subject, so JetStream acknowledges directly to
+// the publisher. The broadcaster only tracks recent reply subjects, to notify publishers
+// if the stream fails. Rejections use JetStream's error format, so the JetStream publish
+// call of every SDK returns them as API errors.
+package intake

@@ -1,0 +1,111 @@
+package intake
+
+import (
+	"bytes"
+	"time"
+	"unsafe"
+
+	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/status"
+)
+
+// forwarder is the fast path: it validates and forwards ordinary statuses without allocating,
+// and blocks only on the connection. Invalid statuses, sampled statuses, statuses of runs and
+// statuses that need a directory lookup take the slow path through submit, which uses the same
+// validator. A forwarder is not safe for concurrent use.
+type forwarder struct {
+	b   *Broadcaster
+	out *inproc.Writer
+
+	normalizer status.Normalizer
+	fields     []status.HeaderField
+	header     natsproto.Header
+}
+
+func newForwarder(b *Broadcaster) *forwarder {
+	return &forwarder{b: b, out: inproc.NewWriter(b.nc)}
+}
+
+// tryForward reports whether it handled r, by rejecting it or by buffering it for the next
+// flush. If not, the caller must flush and then pass r to submit.
+func (f *forwarder) tryForward(r *rawSubmission) bool {
+	b := f.b
+	if r.needsSlowPath || r.ingest == "" || !b.deps.Directory.KnowsCategory(r.conversation, r.category) {
+		return false
+	}
+	if b.hasRuns && looksLikeDelta(r.data) {
+		return false
+	}
+	data, valid := f.normalize(r)
+	r.needsSlowPath = !valid || !b.hasRuns && isEmptyDelta(data) ||
+		b.hasRuns && b.deps.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
+	if r.needsSlowPath {
+		return false
+	}
+	refusal := b.markers.send(r.ingest, unsafeString(r.reply), len(f.header)+len(data), false, func(reply string) *status.Error {
+		return b.send(r.ingest, reply, func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
+	})
+	if refusal != nil {
+		b.reject(r, refusal)
+	}
+	return true
+}
+
+// normalize returns the payload to store. It leaves the publisher's headers in f.fields and the
+// headers to store in f.header.
+func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
+	published, ok := natsproto.ParseHeader(r.header)
+	if !ok || len(r.reply) > 0 && !isAllowedReplySubject(unsafeString(r.reply)) {
+		return nil, false
+	}
+	f.fields, f.header = f.fields[:0], f.header[:0]
+	for name, value := range published.All() {
+		if len(f.fields) > status.MaxHeaders {
+			return nil, false
+		}
+		f.fields = append(f.fields, status.HeaderField{Name: name, Value: value})
+	}
+	data, err := f.normalizer.Payload(r.data, r.category, time.Now())
+	if err != nil {
+		return nil, false
+	}
+	stored, err := f.normalizer.Header(f.fields, r.conversation, f.b.idScope(r.conversation, r.category))
+	for _, field := range stored {
+		f.header = natsproto.AppendField(f.header, field.Name, bytes.Trim(field.Value, " \t")) // as nats.go does
+	}
+	return data, err == nil
+}
+
+// sample makes the sampling decision for a valid status.
+func (f *forwarder) sample(r *rawSubmission) bool {
+	if f.b.opts.Tracer == nil {
+		return false
+	}
+	var parent span.Parent
+	for _, field := range f.fields {
+		switch {
+		case bytes.EqualFold(field.Name, []byte("traceparent")):
+			if parent.Traceparent == "" {
+				parent.Traceparent = unsafeString(field.Value)
+			}
+		case !bytes.EqualFold(field.Name, []byte("tracestate")):
+		case parent.Tracestate == "":
+			parent.Tracestate = unsafeString(field.Value)
+		default:
+			parent.Tracestate += "," + string(field.Value)
+		}
+	}
+	r.span = f.b.opts.Tracer.Validate(parent)
+	return r.span != nil
+}
+
+func (f *forwarder) flush() {
+	if err := f.out.Flush(); err != nil { // the publishers get no acknowledgement and retry
+		f.b.opts.Logger.Warn("failed to forward statuses to the stream", "error", err)
+	}
+}
+
+// unsafeString converts b to a string without copying. The result must not be retained.
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

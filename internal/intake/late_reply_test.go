@@ -1,0 +1,64 @@
+package intake_test
+
+import (
+	"fmt"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// connectWithoutStream connects to a new nats-server that has no stream, so that the test decides
+// when a status is acknowledged.
+func connectWithoutStream(t *testing.T) *nats.Conn {
+	t.Helper()
+	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
+	testkit.Must(t, err)
+	s.Start()
+	t.Cleanup(s.Shutdown)
+	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	t.Cleanup(nc.Close)
+	return nc
+}
+
+func ackOf(sequence int) []byte { return fmt.Appendf(nil, `{"stream":"STATUS","seq":%d}`, sequence) }
+
+func TestStopRelaysAcknowledgementsOfSlowStream(t *testing.T) {
+	t.Parallel()
+	const count = 100 // more than the distance between markers
+	nc := connectWithoutStream(t)
+	stream, err := nc.SubscribeSync(status.IngestSubject("c1", "engine"))
+	testkit.Must(t, err)
+	acks, err := nc.SubscribeSync(nc.NewInbox())
+	testkit.Must(t, err)
+	dir := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1"}}}
+	b, err := intake.New(nc, "n1", complete(intake.Deps{}, dir), intake.Options{Logger: slog.New(slog.DiscardHandler)})
+	testkit.Must(t, err)
+	testkit.Must(t, b.Start(t.Context()))
+	for range count {
+		testkit.Must(t, nc.PublishRequest("submit.n1.c1.engine", acks.Subject, []byte(`{"text":"hi"}`)))
+	}
+	testkit.Eventually(t, "all statuses are forwarded", func() bool { return b.Stats().Forwarded == count })
+
+	stopped := make(chan error, 1)
+	go func() { stopped <- b.Stop(waitContext(t)) }()
+	time.Sleep(1200 * time.Millisecond) // the stream's delay
+	for n := range count {
+		m, err := stream.NextMsg(testkit.WaitLimit)
+		testkit.Must(t, err)
+		testkit.Must(t, m.Respond(ackOf(n+1)))
+	}
+	testkit.Must(t, <-stopped)
+	testkit.Must(t, nc.Flush())
+	if got, _, _ := acks.Pending(); got != count {
+		t.Errorf("%d statuses were acknowledged, want %d", got, count)
+	}
+}

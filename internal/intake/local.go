@@ -1,0 +1,190 @@
+package intake
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/flow"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+// errInProcess is JetStream's reply to an id that a cluster is still replicating.
+var errInProcess = &status.Error{ErrCode: 10158}
+
+const inProcessWait = 20 * time.Millisecond
+
+// Local returns the entry point for Statuswire's own transports, such as the HTTP API. It
+// works between Start and Stop.
+func (b *Broadcaster) Local() ingest.Sink { return localSink{b} }
+
+type localSink struct{ b *Broadcaster }
+
+func (l localSink) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
+	m, refusal := l.b.check(s, l.newLookupFunc(ctx))
+	if refusal != nil && refusal.Is(status.ErrUnknownCategory) && l.categoryExistsOnLeader(ctx, s.Conversation, s.Category) {
+		return l.b.check(s, l.newLookupFunc(ctx))
+	}
+	return m, refusal
+}
+
+// categoryExistsOnLeader reports whether another node has added a category that has not been
+// replicated to this node yet. Behind a load balancer, the publish that follows such a change
+// may reach any node.
+func (l localSink) categoryExistsOnLeader(ctx context.Context, c status.ConversationID, cat status.Category) bool {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	return l.b.deps.Directory.FindCategory(ctx, c, cat)
+}
+
+func (l localSink) Admit(ctx context.Context, c status.ConversationID) *status.Error {
+	return l.b.checkCategory(l.newLookupFunc(ctx), c, "info") // every conversation has this category
+}
+
+// newLookupFunc returns a function that looks up a conversation, waiting for an external
+// directory if necessary.
+func (l localSink) newLookupFunc(ctx context.Context) lookupFunc {
+	return func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
+		if l.b.deps.Directory.Remembers(id) {
+			return l.b.deps.Directory.Categories(ctx, id)
+		}
+		a := l.b.lookUp(id)
+		return a.categories, a.err
+	}
+}
+
+func (l localSink) Rejected(refusal *status.Error) {
+	l.b.counts.received.Add(1)
+	l.b.counts.countRejection(refusal)
+}
+
+func (l localSink) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
+	return l.StoreIf(msgs, func() *status.Error { return nil })
+}
+
+func (l localSink) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
+	deadline := time.Now().Add(ackTimeout)
+	outcomes := l.send(msgs, deadline, authorize)
+	for {
+		// If a retry overlaps the original request, wait until the original's statuses are
+		// stored.
+		var retries []*nats.Msg
+		for i, o := range outcomes {
+			if o.inProcess() {
+				retries = append(retries, msgs[i])
+			}
+		}
+		if len(retries) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
+			break
+		}
+		retryOutcomes := l.send(retries, deadline, authorize)
+		for i, o := range outcomes {
+			if o.inProcess() {
+				outcomes[i], retryOutcomes = retryOutcomes[0], retryOutcomes[1:]
+			}
+		}
+	}
+	acks := make([]ingest.Ack, 0, len(outcomes))
+	for _, o := range outcomes {
+		if o.err != nil {
+			return acks, o.err
+		}
+		acks = append(acks, o.ack)
+	}
+	return acks, nil
+}
+
+func (o outcome) inProcess() bool { return o.err != nil && errors.Is(o.err, errInProcess) }
+
+// send forwards messages until one fails, and returns an outcome for every message.
+func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []outcome {
+	timeout := time.NewTimer(time.Until(deadline))
+	defer timeout.Stop()
+	w := l.b.acks.register(len(msgs), timeout.C)
+	if w == nil {
+		l.Rejected(errOverloaded)
+		return slices.Repeat([]outcome{{err: errOverloaded}}, len(msgs))
+	}
+	for next := 0; next < len(msgs); {
+		var refusal *status.Error
+		if next, refusal = l.sendTurn(w, msgs, next, deadline, authorize); refusal != nil {
+			l.b.acks.failFrom(w, next, refusal)
+			break
+		}
+	}
+	select {
+	case <-w.done:
+	case <-timeout.C:
+	case <-l.b.tasks.Done():
+	}
+	return l.b.acks.finish(w)
+}
+
+// sendTurn forwards a flow.Turn of messages from index first. It returns the index of the first
+// that it has not forwarded.
+func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline time.Time, authorize func() *status.Error) (int, *status.Error) {
+	end, cost := first, 0
+	for ; end < len(msgs) && cost < flow.Turn; end++ {
+		cost += flow.Cost(len(msgs[end].Data))
+	}
+	refusal := errOverloaded
+	if l.reserve(msgs, msgs[first:end], cost, deadline) {
+		defer l.b.window.Queued(-cost)
+		refusal = authorize()
+	}
+	if refusal != nil {
+		l.Rejected(refusal)
+		return first, refusal
+	}
+	for i := first; i < end; i++ {
+		l.b.counts.received.Add(1)
+		msgs[i].Reply = l.b.acks.subject(w, i)
+		c, cat := splitIngestSubject(msgs[i].Subject)
+		if refusal := l.b.store(c, cat, msgs[i]); refusal != nil {
+			l.b.counts.countRejection(refusal)
+			return i, refusal
+		}
+	}
+	return end, nil
+}
+
+// reserve waits for space in the window, unless that leaves no time for the acknowledgements. A
+// small request counts as light, because its sender waits for the reply.
+func (l localSink) reserve(msgs, turn []*nats.Msg, cost int, deadline time.Time) bool {
+	window := l.b.window
+	if window.Open() || len(msgs) <= smallBurst && window.OpenForLight() {
+		window.Queued(cost)
+		return true
+	}
+	conversation := func() string {
+		c, _ := splitIngestSubject(msgs[0].Subject)
+		return string(c)
+	}
+	for _, m := range turn {
+		c, cat := splitIngestSubject(m.Subject)
+		if d := l.b.beginDelay(c, cat, m.Data); d != nil {
+			defer d.end()
+		}
+	}
+	if !window.Wait(l.b.tasks.Done(), time.After(time.Until(deadline)-ackGracePeriod), func() { window.Queued(cost) }) {
+		l.b.overload.Report(1, 0, conversation)
+		return false
+	}
+	if ackTimeout-time.Until(deadline) > flow.LongWait {
+		l.b.overload.Report(0, 0, conversation)
+	}
+	return true
+}
+
+// splitIngestSubject is the inverse of status.IngestSubject.
+func splitIngestSubject(subject string) (status.ConversationID, status.Category) {
+	_, rest, _ := strings.Cut(subject, ".")
+	c, cat, _ := strings.Cut(rest, ".")
+	return status.ConversationID(c), status.Category(cat)
+}

@@ -1,0 +1,78 @@
+package intake
+
+import (
+	"errors"
+	"log/slog"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+)
+
+// Options configures a Broadcaster. A zero field selects its default.
+type Options struct {
+	// Workers is the number of goroutines that validate statuses. All statuses of a conversation
+	// use the same worker, which preserves their order. Default 4.
+	Workers int
+	// QueueLength is how many statuses per worker may wait for a directory lookup. Default 32768.
+	QueueLength int
+	// MaxPendingBytes separately limits the data waiting for the stream, for the workers and for
+	// the directory. Statuses above the limit are rejected with status.ErrOverloaded. Those that
+	// cannot be rejected are dropped above twice the limit. Default 64 MiB.
+	MaxPendingBytes int
+	// MaxInFlight is how many statuses may be on their way to the stream before the heaviest
+	// publishers have to wait. A large status counts once per KiB. Default 384; package app uses
+	// 1024 in a cluster.
+	MaxInFlight int
+	// Undelivered returns how many stored statuses wait for delivery. The heaviest publishers wait
+	// while there are hundreds. It must not block. Default: always 0.
+	Undelivered func() int
+	// Submissions is a second connection with the broadcaster's permissions, on which statuses are
+	// received. Without it, a flood delays the stream's replies. The caller closes it. Default:
+	// the first connection.
+	Submissions *nats.Conn
+	// OnBacklog is called for each status that is received while the NATS server has many more
+	// queued for the connection. It must not block. Default: nothing.
+	OnBacklog func()
+	// OnRejected is called for each NATS status or run request that is rejected or dropped. It must
+	// not block. Default: nothing.
+	OnRejected func(ingest.Rejection)
+	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
+	// called for every status and must not block. Default: always nil.
+	Storable func() error
+	// HoldPerWait calls Senders.HoldFrom for each wait and at no other time, and its result once, as
+	// the deprecated broadcaster.Options.Hold promises. That rejects more after a revocation.
+	HoldPerWait bool
+	// Tracer records the validation and storage of sampled statuses. Default: no tracing.
+	Tracer span.Tracer
+	// Logger receives failures, and rejections that could not be sent to the publisher. Payloads
+	// are never logged. Default: discard.
+	Logger *slog.Logger
+}
+
+// DefaultOptions returns the default options.
+func DefaultOptions() Options {
+	return Options{
+		Workers:         4,
+		QueueLength:     32768,
+		MaxPendingBytes: 64 << 20,
+		MaxInFlight:     384,
+		Undelivered:     func() int { return 0 },
+		OnBacklog:       func() {},
+		OnRejected:      func(ingest.Rejection) {},
+		Storable:        func() error { return nil },
+		Logger:          slog.New(slog.DiscardHandler),
+	}
+}
+
+// Validate returns an error that lists every invalid value.
+func (o Options) Validate() error {
+	return errors.Join(
+		options.ZeroOrAtLeast("broadcaster: workers", o.Workers, 1),
+		options.ZeroOrAtLeast("broadcaster: queue length", o.QueueLength, 1),
+		options.ZeroOrAtLeast("broadcaster: max pending bytes", o.MaxPendingBytes, 1),
+		options.ZeroOrAtLeast("broadcaster: max in flight", o.MaxInFlight, 1),
+	)
+}

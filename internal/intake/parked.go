@@ -1,0 +1,152 @@
+package intake
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// maxConcurrentLookups limits concurrent directory lookups, so that services publishing to
+	// unknown conversations cannot starve the lookups for clients.
+	maxConcurrentLookups = 4
+	// maxParkedConversations limits the lookups of one worker, each of which has a goroutine.
+	maxParkedConversations = 4096
+	// lookupTimeout limits a directory lookup, including the wait for a free slot.
+	lookupTimeout = 5 * time.Second
+)
+
+// parkedStatuses holds the statuses that wait for a directory lookup. Each conversation has its
+// own queue, so a slow lookup does not delay other conversations:
+//
+//	status ─▶ cached, no queue ─▶ forwarded
+//	   └────▶ queue ─▶ lookup result ─▶ each forwarded or rejected, in order
+//
+// Each worker has its own parkedStatuses, which only that worker accesses.
+type parkedStatuses struct {
+	queues       map[status.ConversationID][]parkedSubmission
+	count, bytes int // totals over all queues
+	results      chan lookupResult
+	waiters      chan parkedWaiter
+}
+
+// parkedSubmission is a submission that waits for a directory lookup.
+type parkedSubmission struct {
+	submission
+	delay   delay
+	waiters []chan struct{} // closed when it is forwarded or rejected
+}
+
+// lookupResult is the result of a directory lookup for one conversation.
+type lookupResult struct {
+	id         status.ConversationID
+	categories []status.Category
+	err        error
+	numCovered int // length of the queue when the lookup began
+}
+
+func newParkedStatuses() *parkedStatuses {
+	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult), waiters: make(chan parkedWaiter)}
+}
+
+// processOrPark processes a submission, or adds it to its conversation's queue if it has to
+// wait for a directory lookup.
+func (b *Broadcaster) processOrPark(p *parkedStatuses, r *rawSubmission) {
+	m := r.copy()
+	id, cat, err := b.parse(m.Subject)
+	waiting, isWaiting := p.queues[id]
+	switch {
+	case err != nil || !isWaiting && b.deps.Directory.Remembers(id) && !b.mayFindCategory(id, cat):
+		if cat == status.RunRequests && !b.opts.HoldPerWait {
+			m.check = b.holdAgain(*r)
+		}
+		b.process(m, b.deps.Directory.Categories)
+		return
+	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers, !isWaiting && len(p.queues) >= maxParkedConversations:
+		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
+		return
+	}
+	m.check = b.holdAgain(*r)
+	p.queues[id] = append(waiting, parkedSubmission{submission: m, delay: b.beginDelay(id, cat, m.Data)})
+	p.count++
+	p.bytes += m.size
+	if !isWaiting {
+		b.startLookup(p, id)
+	}
+}
+
+// mayFindCategory reports whether another node may have added a category that this node has not
+// seen yet.
+func (b *Broadcaster) mayFindCategory(id status.ConversationID, cat status.Category) bool {
+	return cat != status.RunRequests && b.deps.Directory.MayFindCategory(id, cat)
+}
+
+// startLookup starts one lookup for all statuses currently in the conversation's queue.
+func (b *Broadcaster) startLookup(p *parkedStatuses, id status.ConversationID) {
+	waiting := p.queues[id]
+	var wanted []status.Category
+	for _, m := range waiting {
+		if _, cat, _ := b.parse(m.Subject); b.mayFindCategory(id, cat) {
+			wanted = append(wanted, cat)
+		}
+	}
+	numCovered := len(waiting)
+	go func() { // the worker always receives the result, so this does not leak
+		a := b.lookUp(id, wanted...)
+		a.numCovered = numCovered
+		p.results <- a
+	}()
+}
+
+// finishLookup processes a conversation's queue. A status that was queued during the lookup may
+// use a category that is newer than the result. In that case it and the statuses behind it wait
+// for another lookup.
+func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
+	waiting := p.queues[a.id]
+	for i, m := range waiting {
+		if _, cat, _ := b.parse(m.Subject); i >= a.numCovered && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
+			p.queues[a.id] = slices.Clone(waiting[i:])
+			b.startLookup(p, a.id)
+			return
+		}
+		p.count--
+		p.bytes -= m.size
+		if refusal := m.check.refusal(); refusal != nil {
+			b.rejectHeld(m.Msg, refusal)
+		} else {
+			b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+		}
+		m.delay.end()
+		for _, done := range m.waiters {
+			close(done)
+		}
+	}
+	delete(p.queues, a.id)
+}
+
+// lookUp queries the directory once a lookup slot is free. wanted lists the categories for
+// which mayFindCategory is true.
+func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) lookupResult {
+	ctx, cancel := context.WithTimeout(b.tasks.Context(), lookupTimeout)
+	defer cancel()
+	select {
+	case b.lookupSlots <- struct{}{}:
+		defer func() { <-b.lookupSlots }()
+	case <-ctx.Done():
+		return lookupResult{id: id, err: fmt.Errorf("%w: too many conversation lookups in progress", directory.ErrUnavailable)}
+	}
+	categories, err := b.deps.Directory.Categories(ctx, id)
+	if err == nil && len(wanted) > 0 {
+		for _, cat := range wanted {
+			if !b.deps.Directory.FindCategory(ctx, id, cat) {
+				break // this queried the leader, which covers the other categories too
+			}
+		}
+		categories, err = b.deps.Directory.Categories(ctx, id)
+	}
+	return lookupResult{id: id, categories: categories, err: err}
+}

@@ -1,0 +1,106 @@
+package intake
+
+import (
+	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// chunkBytes is the capacity of a chunk, unless one submission needs more.
+const chunkBytes = 32 << 10
+
+// chunk holds consecutive submissions and their bytes.
+type chunk struct {
+	items []rawSubmission
+	bytes []byte
+	next  *chunk
+	began time.Time // when the first submission was added
+}
+
+var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
+
+// appendBytes copies b into the chunk and returns the copy.
+func (c *chunk) appendBytes(b []byte) []byte {
+	start := len(c.bytes)
+	c.bytes = append(c.bytes, b...)
+	return c.bytes[start:len(c.bytes):len(c.bytes)]
+}
+
+// recycle returns the chunk to the pool. Its submissions must not be used afterwards.
+func (c *chunk) recycle() {
+	if cap(c.bytes) == chunkBytes {
+		clear(c.items)
+		c.items, c.bytes, c.next = c.items[:0], c.bytes[:0], nil
+		chunks.Put(c)
+	}
+}
+
+// queue passes submissions from the read loop to one worker. It never blocks and has no limit
+// of its own.
+type queue struct {
+	ready chan struct{} // signaled when there is a chunk or the queue is closed
+
+	mu          sync.Mutex // guards the fields below
+	first, last *chunk
+	closed      bool
+}
+
+func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
+
+// push adds a copy of r.
+func (q *queue) push(r rawSubmission) {
+	need := len(r.reply) + len(r.header) + len(r.data)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.last == nil || cap(q.last.bytes)-len(q.last.bytes) < need {
+		q.growLocked(need)
+	}
+	c := q.last
+	r.reply, r.header, r.data = c.appendBytes(r.reply), c.appendBytes(r.header), c.appendBytes(r.data)
+	c.items = append(c.items, r)
+}
+
+func (q *queue) growLocked(need int) {
+	var c *chunk
+	if need > chunkBytes/4 { // an exact-size chunk avoids wasting much of a pooled one
+		c = &chunk{bytes: make([]byte, 0, need)}
+	} else {
+		c = chunks.Get().(*chunk)
+	}
+	c.began = time.Now()
+	if q.last == nil {
+		q.first = c
+		q.signal()
+	} else {
+		q.last.next = c
+	}
+	q.last = c
+}
+
+// pop removes and returns the oldest chunk, or nil if there is none. more is false once the
+// queue is closed and empty.
+func (q *queue) pop() (c *chunk, more bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if c = q.first; c != nil {
+		q.first = c.next
+	}
+	if q.first == nil {
+		q.last = nil
+		return c, !q.closed
+	}
+	q.signal()
+	return c, true
+}
+
+func (q *queue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	q.signal()
+}
+
+func (q *queue) signal() {
+	pause.Wake(q.ready)
+}

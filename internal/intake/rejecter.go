@@ -1,0 +1,67 @@
+package intake
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// maxRejectionBytes limits the queued rejections to about half a million.
+	maxRejectionBytes = 64 << 20
+	// rejectionDelay slows down publishers that limit their unacknowledged statuses, or retry at once.
+	// It stays below the one-second request timeout of some clients.
+	rejectionDelay = 700 * time.Millisecond
+)
+
+var errOverloaded = status.ErrOverloaded.Withf("too many statuses at the moment: publish again with the same id")
+
+// rejecter replies to the statuses that admission turns away. It has its own goroutine and writes
+// on Options.Submissions, so that the rejections of a flood delay no accepted status.
+type rejecter struct {
+	b            *Broadcaster
+	queue        *queue
+	pendingBytes atomic.Int64
+}
+
+// add queues the reply errOverloaded. If too many are queued, the publisher times out instead.
+func (j *rejecter) add(t *target, reply []byte, d delay) {
+	if j.pendingBytes.Load() > maxRejectionBytes {
+		j.b.counts.dropped.Add(1)
+		d.end()
+		return
+	}
+	r := rawSubmission{target: t, reply: reply, delay: d}
+	j.pendingBytes.Add(int64(r.size()))
+	j.queue.push(r)
+}
+
+// run sends replies until the queue is closed.
+func (j *rejecter) run() {
+	out, response := inproc.NewWriter(j.b.opts.Submissions), errOverloaded.Response()
+	for open := true; open; {
+		<-j.queue.ready
+		var c *chunk
+		if c, open = j.queue.pop(); c == nil {
+			continue
+		}
+		pause.For(j.b.tasks.Closing(), time.Until(c.began.Add(rejectionDelay)))
+		for i := range c.items {
+			r := &c.items[i]
+			r.delay.end()
+			j.pendingBytes.Add(-int64(r.size()))
+			if reply := unsafeString(r.reply); isAllowedReplySubject(reply) {
+				j.b.counts.countRejection(errOverloaded)
+				j.b.reportOverload(r)
+				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out
+			} else {
+				j.b.reject(r, errOverloaded)
+			}
+		}
+		_ = out.Flush()
+		c.recycle()
+	}
+}

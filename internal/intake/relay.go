@@ -1,0 +1,99 @@
+package intake
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/status"
+)
+
+// importReplyPrefix is the prefix of the reply subjects of messages that arrive through a
+// service import from another account. A client may publish to such a subject, but may not use
+// it as its own reply subject (nats-server 2.15.2).
+const importReplyPrefix = status.ReplyImport + "."
+
+func fromOtherAccount(reply string) bool { return strings.HasPrefix(reply, importReplyPrefix) }
+
+// maxRelayWait is how long Stop waits for acknowledgements that still have to be relayed.
+const maxRelayWait = 5 * time.Second
+
+// relay forwards JetStream's replies to publishers in other accounts. It needs no lookup table,
+// because each reply arrives on prefix + the publisher's reply subject.
+type relay struct {
+	nc     *nats.Conn
+	prefix string
+	sub    *nats.Subscription
+
+	mu          sync.Mutex // guards the fields below
+	outstanding int
+	idle        chan struct{} // non-nil while Stop waits for outstanding to reach 0
+}
+
+func newRelay(nc *nats.Conn) *relay {
+	return &relay{nc: nc, prefix: nc.NewInbox() + "."}
+}
+
+func (r *relay) start() (err error) {
+	r.sub, err = r.nc.Subscribe(r.prefix+">", r.forwardReply)
+	return err
+}
+
+func (r *relay) stop() {
+	if r.sub != nil {
+		_ = r.sub.Unsubscribe()
+	}
+}
+
+// expect counts one outstanding reply and returns the subject to which JetStream should send
+// it.
+func (r *relay) expect(reply string) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.outstanding++
+	return r.prefix + reply
+}
+
+func (r *relay) release() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.outstanding > 0 {
+		r.outstanding--
+	}
+	if r.outstanding == 0 && r.idle != nil {
+		close(r.idle)
+		r.idle = nil
+	}
+}
+
+func (r *relay) forwardReply(m *nats.Msg) {
+	defer r.release()
+	data := m.Data
+	if m.Header.Get("Status") == "503" {
+		data = status.ErrUnavailable.Withf("the stream is not responding: publish again with the same id").Response()
+	}
+	_ = r.nc.Publish(strings.TrimPrefix(m.Subject, r.prefix), data)
+}
+
+// waitIdle waits until no replies are outstanding.
+func (r *relay) waitIdle(ctx context.Context) error {
+	r.mu.Lock()
+	if r.outstanding == 0 {
+		r.mu.Unlock()
+		return nil
+	}
+	idle := make(chan struct{})
+	r.idle = idle
+	r.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, maxRelayWait)
+	defer cancel()
+	select {
+	case <-idle:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

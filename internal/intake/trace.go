@@ -1,0 +1,119 @@
+package intake
+
+import (
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// tracedToken marks the reply subject of a sampled status:
+	// <ackRouter.redirectPrefix>traced.<number>, followed by the publisher's reply subject if there is
+	// one.
+	tracedToken = "traced"
+	// A store span does not wait for the acknowledgement if maxStoreSpans spans are already
+	// waiting, or if the reply subject is longer than maxTracedReply bytes.
+	maxStoreSpans  = 16 << 10
+	maxTracedReply = 512
+)
+
+// storeSpans holds the spans that wait for JetStream's reply. The zero value is ready for use.
+type storeSpans struct {
+	mu     sync.Mutex // guards the fields below
+	lastID uint64
+	open   map[uint64]*storeSpan
+}
+
+type storeSpan struct {
+	span    span.Span
+	outcome span.Outcome
+	timeout *time.Timer
+}
+
+// checkTraced calls validate, inside a span if the status is sampled.
+func (b *Broadcaster) checkTraced(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	if sp := b.opts.Tracer.Validate(span.ParentOf(s.Header)); sp != nil {
+		return b.validateInSpan(sp, s, lookup)
+	}
+	return b.validate(s, lookup)
+}
+
+// validateInSpan validates a status, marks it as sampled and ends the span.
+func (b *Broadcaster) validateInSpan(sp span.Span, s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	m, refusal := b.validate(s, lookup)
+	if refusal == nil {
+		if m.Header == nil {
+			m.Header = nats.Header{}
+		}
+		m.Header[span.Header] = []string{sp.Traceparent()}
+	}
+	sp.End(span.Outcome{Conversation: s.Conversation, Category: s.Category, Err: refusal})
+	return m, refusal
+}
+
+// storeTraced is like route, for a sampled status. JetStream replies to the broadcaster instead
+// of the publisher, so that the span can record the duration and the result of the write.
+func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+	parent := span.ParentOf(m.Header)
+	parent.Traceparent = m.Header.Get(span.Header)
+	sp := b.opts.Tracer.Store(parent)
+	if sp == nil {
+		return b.route(c, cat, m)
+	}
+	m.Header[span.Header] = []string{sp.Traceparent()}
+	s := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
+	number, registered := b.awaitAck(s, m)
+	refusal := b.route(c, cat, m)
+	switch {
+	case !registered:
+		s.outcome.Err = refusal
+		sp.End(s.outcome)
+	case refusal != nil:
+		b.endStoreSpan(number, outcome{err: refusal})
+	}
+	return refusal
+}
+
+// awaitAck registers the span and redirects m's reply subject to the broadcaster, unless a
+// limit is reached or m may be a delta without one (see store).
+func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, registered bool) {
+	spans := &b.storeSpans
+	spans.mu.Lock()
+	defer spans.mu.Unlock()
+	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply || m.Reply == "" && mayBeDelta(m.Data) {
+		return 0, false
+	}
+	if spans.open == nil {
+		spans.open = map[uint64]*storeSpan{}
+	}
+	spans.lastID++
+	number = spans.lastID
+	spans.open[number] = s
+	b.relay.expect("") // makes Stop wait until the reply is relayed
+	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
+	m.Reply = strings.TrimSuffix(b.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
+	return number, true
+}
+
+// endStoreSpan ends a span with the given outcome, unless it has already ended.
+func (b *Broadcaster) endStoreSpan(number uint64, o outcome) {
+	spans := &b.storeSpans
+	spans.mu.Lock()
+	s := spans.open[number]
+	delete(spans.open, number)
+	spans.mu.Unlock()
+	if s == nil {
+		return
+	}
+	s.timeout.Stop()
+	s.outcome.Sequence, s.outcome.Duplicate, s.outcome.Err = o.ack.Sequence, o.ack.Duplicate, o.err
+	s.span.End(s.outcome)
+	b.relay.release()
+}

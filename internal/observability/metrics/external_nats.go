@@ -1,0 +1,14 @@
+package metrics
+
+// ExternalNATSStats describes this node's connection to the external NATS.
+type ExternalNATSStats struct {
+	Connected, Active bool
+	Received, Dropped uint64
+}
+
+func (to emitter) externalNATS(s ExternalNATSStats) {
+	to.gauge("statuswire_external_nats_connected", "1 while this node is connected to the external NATS.").set(boolToFloat(s.Connected))
+	to.gauge("statuswire_external_nats_active", "1 while this node receives statuses from the external NATS. The sum over all nodes should be 1.").set(boolToFloat(s.Active))
+	to.counter("statuswire_external_nats_received_total", "Statuses and run requests from the external NATS.").set(float64(s.Received))
+	to.counter("statuswire_external_nats_dropped_total", "Messages from the external NATS that were neither passed on nor answered. The log has the cause.").set(float64(s.Dropped))
+}

@@ -1,0 +1,118 @@
+package apiclient
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// Outcome is what Client.Publish would return for one status of a batch.
+type Outcome struct {
+	Ack Ack
+	Err error
+}
+
+// PublishAll sends the statuses in order, without waiting for more than maxInFlight
+// acknowledgements. r needs a TryTimeout. If there is an error, nothing was sent.
+func (n *NATS) PublishAll(ctx context.Context, r Retries, maxInFlight int, statuses []*Prepared) ([]Outcome, error) {
+	b := &batch{
+		nc: n.nc, tryTimeout: r.TryTimeout, maxInFlight: maxInFlight, statuses: statuses, outcomes: make([]Outcome, len(statuses)),
+		inbox: n.nc.NewInbox(), replies: make(chan *nats.Msg, 2*maxInFlight),
+	}
+	inboxErr := r.Do(ctx, n.checkInbox)
+	for i := range statuses {
+		b.pending, b.outcomes[i].Err = append(b.pending, i), cmp.Or(inboxErr, ErrNoReply)
+	}
+	if inboxErr != nil {
+		return b.outcomes, nil
+	}
+	sub, err := n.nc.ChanSubscribe(b.inbox+".*", b.replies)
+	if err != nil {
+		return nil, fmt.Errorf("subscribe to acknowledgements: %w", err)
+	}
+	defer func() { _ = sub.Unsubscribe() }() // fails only on a closed connection
+	for backoff := r.backoff(); ; {
+		b.sendPending(ctx)
+		b.pending = slices.DeleteFunc(b.pending, b.finished)
+		if len(b.pending) == 0 || !backoff.Wait(ctx.Done()) {
+			return b.outcomes, nil
+		}
+	}
+}
+
+// batch is the state of one PublishAll call.
+type batch struct {
+	nc          *nats.Conn
+	tryTimeout  time.Duration
+	maxInFlight int
+	statuses    []*Prepared
+	outcomes    []Outcome // of the last tries
+	pending     []int     // indexes of the statuses to send in this round
+
+	inbox   string // the reply to statuses[i] arrives on <inbox>.<i>
+	replies chan *nats.Msg
+}
+
+// sendPending sends every status that is not finished, and waits for the replies.
+func (b *batch) sendPending(ctx context.Context) {
+	inFlight := map[int]bool{}
+	sentAt := make([]time.Time, len(b.pending))
+	oldest, next := 0, 0 // pending[:oldest] has outcomes, pending[next:] is unsent
+	timer := time.NewTimer(b.tryTimeout)
+	defer timer.Stop()
+	for {
+		for next < len(b.pending) && len(inFlight) < b.maxInFlight && ctx.Err() == nil {
+			i := b.pending[next]
+			sentAt[next] = time.Now()
+			next++
+			if b.finished(i) {
+				continue
+			}
+			if err := b.nc.PublishMsg(b.statuses[i].natsMsg(b.inbox + "." + strconv.Itoa(i))); err != nil {
+				b.outcomes[i].Err = classifyNATS(err)
+				continue
+			}
+			inFlight[i] = true
+		}
+		for oldest < next && !inFlight[b.pending[oldest]] {
+			oldest++
+		}
+		if oldest == next { // nothing is in flight
+			return
+		}
+		timer.Reset(time.Until(sentAt[oldest].Add(b.tryTimeout)))
+		select {
+		case m := <-b.replies: // it counts even after its try has timed out
+			if i, ok := b.index(m); ok && !b.finished(i) {
+				delete(inFlight, i)
+				b.outcomes[i].Ack, b.outcomes[i].Err = b.parseReply(i, m)
+			}
+		case <-timer.C:
+			i := b.pending[oldest]
+			delete(inFlight, i)
+			b.outcomes[i].Err = Transient(nats.ErrTimeout)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (b *batch) finished(i int) bool { return !Temporary(b.outcomes[i].Err) }
+
+func (b *batch) index(m *nats.Msg) (int, bool) {
+	i, err := strconv.Atoi(strings.TrimPrefix(m.Subject, b.inbox+"."))
+	return i, err == nil && i >= 0 && i < len(b.statuses)
+}
+
+func (b *batch) parseReply(i int, m *nats.Msg) (Ack, error) {
+	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
+		return Ack{}, Transient(nats.ErrNoResponders)
+	}
+	return b.statuses[i].parseAck(m.Data)
+}
