@@ -4,7 +4,6 @@ import (
 	"go/scanner"
 	"go/token"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -24,11 +23,9 @@ var (
 // TestManualCitesNoCommitHashes also reads the product's string literals, for help and error texts.
 func TestManualCitesNoCommitHashes(t *testing.T) {
 	t.Parallel()
-	out, err := exec.Command("git", "-C", "..", "ls-files", "--cached", "--others", "--exclude-standard",
+	names := repositoryFiles(t,
 		"*.md", "docs/*.svg", "statuswire.conf", "nats.conf", "deploy/*.yaml", "deploy/*.conf", "*/openapi.yaml", "*.go",
-		":!*_test.go", ":!*/testdata/*", ":!test/*.go", ":!internal/testutil").Output()
-	testkit.Must(t, err)
-	names := strings.Fields(string(out))
+		":!*_test.go", ":!*/testdata/*", ":!test/*.go", ":!internal/testutil")
 	if !slices.Contains(names, "docs/how-to/upgrade.md") {
 		t.Fatal("the manual was not found")
 	}

@@ -2,7 +2,6 @@ package docs_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -39,20 +38,13 @@ func TestRelativeLinksResolve(t *testing.T) {
 	}
 }
 
-// pages returns the Markdown files that are tracked or not ignored by git.
-func pages(t *testing.T) []string {
+// pages returns the paths of the Markdown files.
+func pages(t *testing.T) (paths []string) {
 	t.Helper()
-	cmd := exec.Command("git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md")
-	cmd.Dir = ".."
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("git ls-files: %v", err)
+	for _, name := range repositoryFiles(t, "*.md") {
+		paths = append(paths, filepath.Join("..", name))
 	}
-	var list []string
-	for name := range strings.FieldsSeq(string(out)) {
-		list = append(list, filepath.Join("..", name))
-	}
-	return list
+	return paths
 }
 
 // proseLines returns a page's lines, with those in fenced code blocks blanked.

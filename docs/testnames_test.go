@@ -2,10 +2,8 @@ package docs_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 )
 
@@ -35,14 +33,8 @@ func TestReferencedTestsExist(t *testing.T) {
 
 func definedTests(t *testing.T) map[string]bool {
 	t.Helper()
-	cmd := exec.Command("git", "ls-files", "--cached", "--others", "--exclude-standard", "*_test.go")
-	cmd.Dir = ".."
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("git ls-files: %v", err)
-	}
 	defined := map[string]bool{}
-	for name := range strings.FieldsSeq(string(out)) {
+	for _, name := range repositoryFiles(t, "*_test.go") {
 		text, err := os.ReadFile(filepath.Join("..", name))
 		if err != nil {
 			t.Fatal(err)
