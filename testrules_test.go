@@ -23,6 +23,7 @@ const minRealTimeBound = 10 * time.Second
 const (
 	localHelper = "local copy of a shared helper: use testkit.Must or testkit.Eventually"
 	shortBound  = "real-time bound below 10 s: use testkit.WaitLimit, synctest or a TestStress function"
+	plainFlush  = "Flush waits only 10 s, however much is queued: use FlushTimeout(testkit.WaitLimit)"
 )
 
 func TestTestsUseTestkitAndGenerousBounds(t *testing.T) {
@@ -50,6 +51,11 @@ func TestTestRuleViolationsAreRecognized(t *testing.T) {
 		`func must() {}`:                 localHelper,
 		`func (r *rig) eventually() {}`:  localHelper,
 		`func f() { must := func() {} }`: localHelper,
+
+		`func f() { nc.Flush() }`:                    plainFlush,
+		`func f() { testkit.Must(t, h.nc.Flush()) }`: plainFlush,
+		`func f() { sourceConn.Flush() }`:            plainFlush,
+		`func f() { enc.Flush() }`:                   "",
 
 		`func f() { if time.Since(a) > time.Second { t.Error() } }`:                            shortBound,
 		`func f() { if d := time.Since(a); d >= 500*time.Millisecond { t.Fatal() } }`:          shortBound,
@@ -91,6 +97,9 @@ func testRuleViolations(t *testing.T, path string, source any) (violations []str
 			if name := declaredFunction(n); name == "must" || name == "eventually" {
 				violations = append(violations, positions.Position(n.Pos()).String()+": "+localHelper)
 			}
+			if call, ok := n.(*ast.CallExpr); ok && natsFlush.MatchString(types.ExprString(call.Fun)) {
+				violations = append(violations, positions.Position(n.Pos()).String()+": "+plainFlush)
+			}
 			for _, bound := range upperBounds(n) {
 				if !exempt && isShortDuration(bound) {
 					violations = append(violations, positions.Position(bound.Pos()).String()+": "+shortBound)
@@ -101,6 +110,9 @@ func testRuleViolations(t *testing.T, path string, source any) (violations []str
 	}
 	return violations
 }
+
+// natsFlush recognizes a NATS connection by its usual names.
+var natsFlush = regexp.MustCompile(`(\bnc|Conn)\.Flush$`)
 
 // declaredFunction returns the name of the function, method or closure that n declares, if any.
 func declaredFunction(n ast.Node) string {

@@ -95,7 +95,7 @@ func TestOriginRejectionFloodDoesNotDropAdminAuditRecords(t *testing.T) {
 		nc := connectAs(t, a.Endpoints().WS, nats.Token(token), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { lost <- err }))
 		_, err = nc.SubscribeSync("status.c1.*")
 		testkit.Must(t, err)
-		testkit.Must(t, nc.Flush())
+		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	}
 	_, err = client.Kick(t.Context(), "user0", "please log in again")
 	testkit.Must(t, err)

@@ -43,7 +43,7 @@ func TestRevocationKeepsWhatKeyCannotHaveSent(t *testing.T) {
 					header := nats.Header{"Nats-Request-Info": slices.Repeat([]string{`{"user":"other"}`}, n)}
 					testkit.Must(t, old.PublishMsg(&nats.Msg{Subject: "status.c.tool", Header: header, Data: []byte(`{"text":"from the old key"}`)}))
 				}
-				testkit.Must(t, old.Flush())
+				testkit.Must(t, old.FlushTimeout(testkit.WaitLimit))
 			}
 			publishMany(t, nc, 3, "status.c.engine", "", `{"run":"r","append":"a","text":"x"}`)
 			end := sendRequest(t, nc, "status.c._run", `{"op":"end","run":"r","state":"completed"}`)

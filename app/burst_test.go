@@ -54,7 +54,7 @@ func publishMany(t *testing.T, nc *nats.Conn, n int, subject, reply, body string
 	for range n {
 		testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Data: []byte(body)}))
 	}
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 }
 
 // sendRequest sends a request, and returns a function that waits for its reply.

@@ -110,7 +110,7 @@ func TestHistoryAppliesBackpressureToSlowClient(t *testing.T) {
 	got := make(chan *nats.Msg, 1000)
 	_, err = client.ChanSubscribe(inbox, got)
 	testkit.Must(t, err)
-	testkit.Must(t, client.Flush())
+	testkit.Must(t, client.FlushTimeout(testkit.WaitLimit))
 	v.mu.Lock()
 	testkit.Must(t, client.PublishRequest(status.EdgeSubject(demo.Conversation, status.EdgeHistory), inbox, []byte(`{"categories":["tool"],"min_priority":"urgent","limit":10000}`)))
 

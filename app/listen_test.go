@@ -143,7 +143,7 @@ func TestConnectionLimitAppearsInMetricsAndAudit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := operator.Flush(); err != nil {
+	if err := operator.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	from := strings.Replace(upgrade, "Host: x", "Host: x\r\nX-Forwarded-For: 192.0.2.9", 1)

@@ -206,7 +206,7 @@ func (s *serverFixture) writeCheckpoint(t *testing.T) {
 	if _, err := client.SubscribeSync("status.c1.engine"); err != nil {
 		t.Fatal(err)
 	}
-	if err := client.Flush(); err != nil { // subscribe before anything is published
+	if err := client.FlushTimeout(testkit.WaitLimit); err != nil { // subscribe before anything is published
 		t.Fatal(err)
 	}
 	for s.state(t, "MARKS").State.LastSeq == before {

@@ -104,7 +104,7 @@ func newDeliveryProbe(t testing.TB, a *app.App, dir string) deliveryProbe {
 	got := make(chan *nats.Msg, 1024)
 	_, err = client.ChanSubscribe(status.Subject(demo.Conversation, "tool"), got)
 	testkit.Must(t, err)
-	testkit.Must(t, client.Flush())
+	testkit.Must(t, client.FlushTimeout(testkit.WaitLimit))
 	return deliveryProbe{publisher, got}
 }
 

@@ -95,7 +95,7 @@ func newStorageFixture(t *testing.T) *storageFixture {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if err := subscriber.Flush(); err != nil {
+	if err := subscriber.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	return c

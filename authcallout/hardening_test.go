@@ -407,7 +407,7 @@ func testOwnInbox(t *testing.T, user status.UserID) {
 		if _, err := nc.SubscribeSync(subject); err != nil {
 			t.Fatal(err)
 		}
-		if err := nc.Flush(); err != nil { // a permission error arrives before the PONG
+		if err := nc.FlushTimeout(testkit.WaitLimit); err != nil { // a permission error arrives before the PONG
 			t.Fatal(err)
 		}
 		got := nc.LastError()
@@ -434,7 +434,7 @@ func TestNativeListenerDeniesServiceQueueGroups(t *testing.T) {
 			if _, err := nc.QueueSubscribeSync(subject, queue); err != nil {
 				t.Fatal(err)
 			}
-			if err := nc.Flush(); err != nil { // a permission error arrives before the PONG
+			if err := nc.FlushTimeout(testkit.WaitLimit); err != nil { // a permission error arrives before the PONG
 				t.Fatal(err)
 			}
 			if got := nc.LastError() == before; got != allowed {

@@ -308,7 +308,7 @@ func BenchmarkConnectBaseline(b *testing.B) {
 	if _, err := nc.Subscribe("$SYS.REQ.USER.AUTH", respondEmpty); err != nil {
 		b.Fatal(err)
 	}
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		b.Fatal(err)
 	}
 	benchmarkConnect(b, r, session.AccessRequest{}, map[string]string{"auth_token": "x"}, authViolation)

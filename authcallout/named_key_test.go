@@ -150,7 +150,7 @@ func TestNamedKeyLogsInUntilRevoked(t *testing.T) {
 			if _, err := r.login(t, kp); err == nil {
 				t.Error("login with the revoked key succeeded")
 			}
-			if err := survivor.Flush(); err != nil {
+			if err := survivor.FlushTimeout(testkit.WaitLimit); err != nil {
 				t.Errorf("the other key's connection: %v", err)
 			}
 			for _, v := range r.decisions.all() {
@@ -262,7 +262,7 @@ func TestKeyRevocationAfterRestartKeepsOtherClients(t *testing.T) {
 	}
 	testkit.Eventually(t, "the revocation to take effect", func() bool { _, err := r.login(t, first); return err != nil })
 	for _, nc := range conns {
-		if err := nc.Flush(); err != nil {
+		if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 			t.Fatalf("another key's connection: %v", err)
 		}
 	}

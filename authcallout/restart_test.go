@@ -74,7 +74,7 @@ func TestKeyRevocationIgnoresReusedClientIDs(t *testing.T) {
 		}
 	}
 	testkit.Eventually(t, "the last revoked key's connection to be closed", revoked.IsClosed)
-	if err := survivor.Flush(); err != nil || !survivor.IsConnected() {
+	if err := survivor.FlushTimeout(testkit.WaitLimit); err != nil || !survivor.IsConnected() {
 		t.Errorf("another key's connection with id %d was closed: %v", oldID, err)
 	}
 }

@@ -43,12 +43,12 @@ func TestWrongInboxPrefixFailsWithoutEffect(t *testing.T) {
 				t.Errorf("%s, %s: %v", name, call, err)
 			}
 		}
-		testkit.Must(t, nc.Flush())
+		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	}
 
 	nc := s.dial(named, nats.CustomInboxPrefix("_INBOX_key.ci"))
 	get(nc.SubscribeSync("_INBOX_key.other.>")) // an earlier violation does not count
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	if ack, err := get(broadcaster.NewPublisher(nc, broadcaster.PublisherOptions{})).Publish(ctx, "c1", hello); err != nil || ack.Sequence != 1 {
 		t.Errorf("the first stored status: %+v, %v", ack, err)
 	}
@@ -74,7 +74,7 @@ func TestInboxPermissionsThatFitOnlyTheConnection(t *testing.T) {
 		}
 		stream := dial("stream", false)
 		get(stream.Subscribe("status.>", func(m *nats.Msg) { _ = m.Respond([]byte(`{"stream":"STATUS","seq":1}`)) }))
-		testkit.Must(t, stream.Flush())
+		testkit.Must(t, stream.FlushTimeout(testkit.WaitLimit))
 		if _, err := get(broadcaster.NewPublisher(dial("worker", oldStyle), broadcaster.PublisherOptions{})).Publish(t.Context(), "c1", hello); err != nil {
 			t.Errorf("%s: %v", allowed, err)
 		}

@@ -92,7 +92,7 @@ func TestOnlyGatewayMaySendFlowSignal(t *testing.T) {
 	if err := r.operator.Publish(flow, nil); err != nil { // denied by nats.conf
 		t.Fatal(err)
 	}
-	if err := r.operator.Flush(); err != nil {
+	if err := r.operator.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	if !a.isPaused(t) {
@@ -329,7 +329,7 @@ func TestHistorySlotWaitEndsOnTimeoutOrStop(t *testing.T) {
 			<-d.entered // the first request holds the slot
 			second := startHistory(t, r.gateway, "edge.c1.history.bob.statuswire", "")
 			if c.stop {
-				if err := r.gateway.Flush(); err != nil { // the request has reached the edge's subscription
+				if err := r.gateway.FlushTimeout(testkit.WaitLimit); err != nil { // the request has reached the edge's subscription
 					t.Fatal(err)
 				}
 				go func() { _ = r.service.Stop(t.Context()) }()

@@ -31,7 +31,7 @@ func (r *fixture) blockDelivery(subject string) (reached <-chan struct{}, releas
 	slow := blockingSubscriber{make(chan struct{}, 1), make(chan struct{})}
 	up, err := r.fanout.Subscribe(r.t.Context(), subject, "", "slow", slow)
 	testkit.Must(r.t, err)
-	testkit.Must(r.t, r.upstream.Flush())
+	testkit.Must(r.t, r.upstream.FlushTimeout(testkit.WaitLimit))
 	release = sync.OnceFunc(func() { close(slow.release) })
 	r.t.Cleanup(func() {
 		release()

@@ -118,7 +118,7 @@ func TestGrantNeverEvictsConversationInUse(t *testing.T) {
 	}
 	_, err = r.edge.Subscribe("edge.*.presence.*.*", func(m *nats.Msg) { _ = m.Respond([]byte("present")) })
 	testkit.Must(t, err)
-	testkit.Must(t, r.edge.Flush())
+	testkit.Must(t, r.edge.FlushTimeout(testkit.WaitLimit))
 	b := r.login("alice")
 	b.sub("status.c0.*", "1")
 	b.sub("_INBOX.a", "2")

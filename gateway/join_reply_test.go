@@ -23,7 +23,7 @@ func (r *fixture) replyToJoin(answer *nats.Msg) {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.join.*.*", func(m *nats.Msg) { _ = m.RespondMsg(answer) })
 	testkit.Must(r.t, err)
-	testkit.Must(r.t, r.edge.Flush())
+	testkit.Must(r.t, r.edge.FlushTimeout(testkit.WaitLimit))
 }
 
 // An external callout may grant individual categories. The join reply must not include the last

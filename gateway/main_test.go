@@ -203,7 +203,7 @@ func (r *fixture) handleJoin() {
 		_ = m.Respond([]byte(strings.Split(m.Subject, ".")[3]))
 	})
 	testkit.Must(r.t, err)
-	testkit.Must(r.t, r.edge.Flush())
+	testkit.Must(r.t, r.edge.FlushTimeout(testkit.WaitLimit))
 }
 
 // faultyRepair reads the stream, or fails with errors injected by the test.
@@ -351,7 +351,7 @@ func newCallout(t testing.TB, nc *nats.Conn, set *keys.Set, registry *session.Re
 		}()
 	})
 	testkit.Must(t, err)
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	return c
 }
 

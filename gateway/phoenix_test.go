@@ -251,7 +251,7 @@ func TestPhoenixResumeAndFilters(t *testing.T) {
 			{"seq":2,"subject":"status.c1.info","status":{"text":"two"}}]}}`))
 	})
 	testkit.Must(t, err)
-	testkit.Must(t, r.edge.Flush())
+	testkit.Must(t, r.edge.FlushTimeout(testkit.WaitLimit))
 	s = r.connect("alice")
 	s.join(`{"categories":["info","error"],"snapshot":true}`)
 	s.expectStatus("two")

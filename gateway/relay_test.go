@@ -23,7 +23,7 @@ func (r *fixture) handleHistory(handler func(m *nats.Msg)) {
 	r.t.Helper()
 	_, err := r.edge.Subscribe("edge.*.history.*.*", handler)
 	testkit.Must(r.t, err)
-	testkit.Must(r.t, r.edge.Flush())
+	testkit.Must(r.t, r.edge.FlushTimeout(testkit.WaitLimit))
 }
 
 // replyStatus sends one status of a multi-message reply. flow is its flow control subject, if
@@ -135,7 +135,7 @@ func TestGatewayRepliesOnlyToFlowControlSubjects(t *testing.T) {
 		}
 	})
 	testkit.Must(t, err)
-	testkit.Must(t, r.edge.Flush())
+	testkit.Must(t, r.edge.FlushTimeout(testkit.WaitLimit))
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.history _INBOX.a 0", "")
 	m := <-requests

@@ -66,7 +66,7 @@ func TestClientCanPublishOnlyRequests(t *testing.T) {
 	}
 	b.send("PING")
 	b.expect("PONG")
-	testkit.Must(t, r.ingest.Flush())
+	testkit.Must(t, r.ingest.FlushTimeout(testkit.WaitLimit))
 	if len(received) > 0 {
 		t.Fatalf("a service received %q", <-received)
 	}
@@ -94,7 +94,7 @@ func TestPendingRequestsAreLimited(t *testing.T) {
 	r.members.set("c1", "alice", true)
 	_, err := r.edge.Subscribe("edge.*.*.*.*", func(*nats.Msg) {}) // never replies
 	testkit.Must(t, err)
-	testkit.Must(t, r.edge.Flush())
+	testkit.Must(t, r.edge.FlushTimeout(testkit.WaitLimit))
 	b := r.login("alice")
 	b.send("SUB _INBOX.a 1", "PUB edge.c1.join _INBOX.a 0", "", "PUB edge.c1.join _INBOX.a 0", "", "PUB edge.c1.join _INBOX.a 0", "")
 	b.expect(`-ERR 'Permissions Violation for Publish to "edge.c1.join": 2 requests wait`)

@@ -348,7 +348,7 @@ func TestSSEUnavailableSnapshotReturns503(t *testing.T) {
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
 	_, err := r.edge.Subscribe("edge.*.join.*.*", func(*nats.Msg) {})
 	testkit.Must(t, err)
-	testkit.Must(t, r.edge.Flush())
+	testkit.Must(t, r.edge.FlushTimeout(testkit.WaitLimit))
 	r.mustRefuseHTTP("c1/events?snapshot=true", 503, 20030, "not available just now", bearer("alice"))
 	if r.fanout.Stats().Topics != 0 || r.presence.all() != "" {
 		t.Errorf("%+v, and presence recorded %q", r.fanout.Stats(), r.presence.all())

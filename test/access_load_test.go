@@ -205,7 +205,7 @@ func runAccessChurnOn(t *testing.T, s *statuswire, client accessWriter) {
 				if err != nil {
 					return nil, nil, err
 				}
-				if err := nc.Flush(); err != nil {
+				if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 					return nil, nil, err
 				}
 				sub.ready = now()

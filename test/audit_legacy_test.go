@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 func TestLegacyAuditSubjectIsPublishedOnlyWhenSubscribed(t *testing.T) {
@@ -18,7 +20,7 @@ func TestLegacyAuditSubjectIsPublishedOnlyWhenSubscribed(t *testing.T) {
 	operator := connectAs(t, s, "operator")
 	subscribe := func(subject string) *nats.Subscription {
 		sub, err := operator.SubscribeSync(subject)
-		if err != nil || operator.Flush() != nil {
+		if err != nil || operator.FlushTimeout(testkit.WaitLimit) != nil {
 			t.Fatalf("subscribe to %s: %v", subject, err)
 		}
 		return sub
@@ -39,7 +41,7 @@ func TestLegacyAuditSubjectIsPublishedOnlyWhenSubscribed(t *testing.T) {
 	legacy := subscribe("audit.admin")
 	s.run(t, "conversation", "create", "third", "--owner", "alice")
 	next(legacy, "audit.admin", "third")
-	if err := all.Unsubscribe(); err != nil || operator.Flush() != nil {
+	if err := all.Unsubscribe(); err != nil || operator.FlushTimeout(testkit.WaitLimit) != nil {
 		t.Fatalf("unsubscribe: %v", err)
 	}
 	s.run(t, "conversation", "create", "fourth", "--owner", "alice")

@@ -100,7 +100,7 @@ func startGoClient(t *testing.T, log *chaosLog, p plannedClient) {
 			t.Fatal(err)
 		}
 	}
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	report(clientReport{Ready: true})

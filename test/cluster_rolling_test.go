@@ -101,7 +101,7 @@ func startNumberReceiver(t *testing.T, nodes []*clusterNode, token string) *numb
 	}
 	t.Cleanup(nc.Close)
 	if _, err = nc.Subscribe("status.c1.engine", h.handle); err == nil {
-		err = nc.Flush()
+		err = nc.FlushTimeout(testkit.WaitLimit)
 	}
 	if err != nil {
 		t.Fatal(err)

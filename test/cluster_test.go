@@ -102,7 +102,7 @@ func (n *clusterNode) subscribe(t testing.TB, user, subject string) *nats.Subscr
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	return sub

@@ -98,7 +98,7 @@ func (a *authorizer) serve(t *testing.T, s *statuswire) {
 	if _, err := a.nc.QueueSubscribe("$SYS.REQ.USER.AUTH", "callouts", a.handle); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.nc.Flush(); err != nil {
+	if err := a.nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -45,7 +45,7 @@ func linkedServer(t *testing.T, theirConf string) (s *statuswire, service, alice
 func subscribeAndFlush(t *testing.T, nc *nats.Conn, subject string) *nats.Subscription {
 	t.Helper()
 	sub, err := nc.SubscribeSync(subject)
-	testkit.Must(t, errors.Join(err, nc.Flush()))
+	testkit.Must(t, errors.Join(err, nc.FlushTimeout(testkit.WaitLimit)))
 	return sub
 }
 
@@ -191,7 +191,7 @@ func TestExternalServicesReachNothingElse(t *testing.T) {
 	newPublisher(t, s).publish("engine", "private")
 	wantNext(t, "alice", tab, "private")
 	awaitLink(t, service)
-	testkit.Must(t, errors.Join(service.Flush(), spy.Drain()))
+	testkit.Must(t, errors.Join(service.FlushTimeout(testkit.WaitLimit), spy.Drain()))
 	for _, sub := range []*nats.Subscription{everything, spy} {
 		for m, err := sub.NextMsg(0); err == nil; m, err = sub.NextMsg(0) {
 			if strings.Contains(string(m.Data), "private") || sub == spy {

@@ -54,7 +54,7 @@ func isAllowed(t testing.TB, nc *nats.Conn, operation string) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatalf("%s: %v", operation, err)
 	}
 	if sub != nil {
@@ -247,7 +247,7 @@ func TestKeyRevocationClosesConnection(t *testing.T) {
 	closed := make(chan struct{})
 	nc, _ := connectNamed(t, s, "ci", nats.ClosedHandler(func(*nats.Conn) { close(closed) }))
 	otherConn, _ := connectNamed(t, s, "eye")
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	cli.run(t, "--context", "ci", "rtt")
@@ -259,7 +259,7 @@ func TestKeyRevocationClosesConnection(t *testing.T) {
 	case <-time.After(testkit.WaitLimit):
 		t.Error("the revoked key's connection is still open")
 	}
-	if err := otherConn.Flush(); err != nil {
+	if err := otherConn.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Errorf("another key's connection: %v", err)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {

@@ -262,7 +262,7 @@ func TestLatestFeedWithNATSDirectory(t *testing.T) {
 	nc, _ := connectNamed(t, s, "app")
 	p := &natsDirectory{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}}}
 	respond := func(subject string, answer nats.MsgHandler) {
-		if _, err := nc.Subscribe(subject, answer); err != nil || nc.Flush() != nil {
+		if _, err := nc.Subscribe(subject, answer); err != nil || nc.FlushTimeout(testkit.WaitLimit) != nil {
 			t.Fatal(subject, err)
 		}
 	}

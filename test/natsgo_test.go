@@ -32,7 +32,7 @@ func TestNATSGoRoutesErrorsToSubscription(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := nc.Flush(); err != nil {
+		if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 			t.Fatal(err)
 		}
 		return sub

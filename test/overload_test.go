@@ -57,7 +57,7 @@ func startFlood(t *testing.T, publishTo, subscribeOn *statuswire) *flood {
 			f.delivered[c], f.deliveries = append(f.delivered[c], s.Metadata.N), f.deliveries+1
 		})
 		testkit.Must(t, err)
-		testkit.Must(t, nc.Flush())
+		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 		testkit.Must(t, nc.LastError())
 	}
 	for i := range 4 {

@@ -47,7 +47,7 @@ func testRecreation(t *testing.T, deleteOn, createOn, publishOn *statuswire) {
 		for range 50_000 {
 			testkit.Must(t, service.Publish("status.queued.engine", []byte(`{"text":"old"}`)))
 		}
-		testkit.Must(t, service.Flush())
+		testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
 		remove(t, "queued")
 		create(t, "create", "queued")
 		publish(t, "queued", "new")
@@ -150,7 +150,7 @@ func TestRecreatedExternalConversationHasItsOwnIDs(t *testing.T) {
 	app, service := connectAs(t, s, "app"), connectAs(t, s, "service")
 	_, err := app.Subscribe("directory.check", func(m *nats.Msg) { _ = m.Respond(fmt.Appendf(nil, `{"allowed":%t}`, !deleted.Load())) })
 	testkit.Must(t, err)
-	testkit.Must(t, app.Flush())
+	testkit.Must(t, app.FlushTimeout(testkit.WaitLimit))
 	for _, text := range []string{"first", "second", "third"} {
 		body := fmt.Sprintf(`{"id":"1","text":%q}`, text)
 		testkit.Eventually(t, "the conversation is found", func() bool {
@@ -203,7 +203,7 @@ func TestRestoreUndoesTheDeletionOfAnExternalConversation(t *testing.T) {
 	app := connectAs(t, s, "app")
 	_, err := app.Subscribe("directory.check", func(m *nats.Msg) { _ = m.Respond(fmt.Appendf(nil, `{"allowed":%t}`, !deleted.Load())) })
 	testkit.Must(t, err)
-	testkit.Must(t, app.Flush())
+	testkit.Must(t, app.FlushTimeout(testkit.WaitLimit))
 	wantReply(t, connectAs(t, s, "service"), "status.c.engine", `{"text":"saved"}`, `"seq"`)
 	s.run(t, "backup", file)
 	deleted.Store(true)

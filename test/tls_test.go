@@ -89,7 +89,7 @@ func TestCertificateRotationUnderLoad(t *testing.T) {
 		if _, err := nc.Subscribe("status.tls.engine", func(*nats.Msg) { got.Add(1) }); err != nil {
 			t.Fatal(err)
 		}
-		if err := nc.Flush(); err != nil {
+		if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 			t.Fatal(err)
 		}
 		browsers = append(browsers, nc)
@@ -164,7 +164,7 @@ func TestSlowTLSClientIsClosedWithoutAffectingOthers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, nc := range []*nats.Conn{good, slow} {
-		if err := nc.Flush(); err != nil {
+		if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -49,8 +49,8 @@ func (c *congestion) publish(t *testing.T, n int, reply string) {
 		testkit.Must(t, c.publisher.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: reply, Data: fmt.Appendf(nil, `{"text":"%d"}`, c.sent)}))
 		c.sent++
 	}
-	testkit.Must(t, c.publisher.Flush())
-	testkit.Must(t, c.nc.Flush())
+	testkit.Must(t, c.publisher.FlushTimeout(testkit.WaitLimit))
+	testkit.Must(t, c.nc.FlushTimeout(testkit.WaitLimit))
 }
 
 func (c *congestion) wantAllStored(t *testing.T) {
@@ -193,8 +193,8 @@ func TestDroppedDeltasAreLoggedAndReportedToRuns(t *testing.T) {
 	for range 3000 {
 		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"run":"r","append":"a","text":"x"}`)))
 	}
-	testkit.Must(t, nc.Flush())
-	testkit.Must(t, h.nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
+	testkit.Must(t, h.nc.FlushTimeout(testkit.WaitLimit))
 	if dropped := h.broadcaster.Stats().Dropped; dropped == 0 || dropped != runs.lost.Load() || !strings.Contains(h.log.String(), "dropping statuses") {
 		t.Errorf("dropped %d, reported %d, log:\n%s", dropped, runs.lost.Load(), h.log)
 	}

@@ -21,7 +21,7 @@ func TestBarrierWaitsForQueuedStatuses(t *testing.T) {
 	for range 10 {
 		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	}
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	if err := h.broadcaster.Barrier(short); !errors.Is(err, context.DeadlineExceeded) {

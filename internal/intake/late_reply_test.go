@@ -57,7 +57,7 @@ func TestStopRelaysAcknowledgementsOfSlowStream(t *testing.T) {
 		testkit.Must(t, m.Respond(ackOf(n+1)))
 	}
 	testkit.Must(t, <-stopped)
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	if got, _, _ := acks.Pending(); got != count {
 		t.Errorf("%d statuses were acknowledged, want %d", got, count)
 	}

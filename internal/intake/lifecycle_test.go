@@ -138,7 +138,7 @@ func TestStopReturnsAtContextDeadline(t *testing.T) {
 	for range 10 {
 		testkit.Must(t, nc.Publish("status.c1.engine", []byte(`{"text":"hi"}`)))
 	}
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	<-entered
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

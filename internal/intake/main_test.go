@@ -180,7 +180,7 @@ func (h *fixture) subscribe(t testing.TB, subject string) *nats.Subscription {
 	nc := h.operator(t)
 	sub, err := nc.SubscribeSync(subject)
 	testkit.Must(t, err)
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	return sub
 }
 

@@ -62,7 +62,7 @@ func TestRejectionsAreAPIErrorsAndNotDelivered(t *testing.T) {
 	legacy, err := nc.JetStream(nats.MaxWait(testkit.WaitLimit))
 	testkit.Must(t, err)
 	listener := h.subscribe(t, "status.>")
-	testkit.Must(t, nc.Flush())
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	for _, c := range refusalCases() {
 		t.Run(c.name, func(t *testing.T) {
 			message := func() *nats.Msg {

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -165,7 +166,7 @@ func (s *Service) InFlight() (bytes, limit int) {
 func (s *Service) AcceptForwarded() (*nats.Subscription, error) {
 	o := s.owner.Load()
 	err := o.subscribe(o.deps.Ingest, StatusSubject, (&forwarded{owner: o, service: s}).handleStatus)
-	return o.subs[len(o.subs)-1], errors.Join(err, o.deps.Ingest.Flush())
+	return o.subs[len(o.subs)-1], errors.Join(err, o.deps.Ingest.FlushTimeout(testkit.WaitLimit))
 }
 
 // AcceptLost subscribes the owner to other nodes' losses, as in a cluster.

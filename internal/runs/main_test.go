@@ -173,7 +173,7 @@ func (s *server) submit(cat status.Category, payload, reply string) *status.Erro
 func (s *server) inbox() *nats.Subscription {
 	sub, err := s.client.SubscribeSync(s.client.NewInbox())
 	testkit.Must(s.t, err)
-	testkit.Must(s.t, s.client.Flush())
+	testkit.Must(s.t, s.client.FlushTimeout(testkit.WaitLimit))
 	return sub
 }
 

@@ -25,7 +25,7 @@ func TestFloodOfDeltasIsBoundedAndNeverDroppedSilently(t *testing.T) {
 		testkit.Must(t, s.client.PublishMsg(&nats.Msg{Subject: runs.StatusSubject, Data: []byte(payload), Header: nats.Header{
 			"Status-Route-Subject": {"status.c.engine"}, "Status-Route-Reply": {reply},
 		}}))
-		testkit.Must(t, s.deps.Ingest.Flush()) // keeps the connection below max_pending
+		testkit.Must(t, s.deps.Ingest.FlushTimeout(testkit.WaitLimit)) // keeps the connection below max_pending
 	}
 	s.PostponeCheckpoints()
 	resume := sync.OnceFunc(s.HoldJournal())
@@ -48,7 +48,7 @@ func TestFloodOfDeltasIsBoundedAndNeverDroppedSilently(t *testing.T) {
 	// The owner skips a message without headers, so these only fill the queue.
 	for filler, waiting := []byte(strings.Repeat(" ", statusBytes)), 0; waiting < 66<<20; _, waiting, _ = queue.Pending() {
 		testkit.Must(t, s.deps.Ingest.Publish(runs.StatusSubject, filler))
-		testkit.Must(t, s.deps.Ingest.Flush())
+		testkit.Must(t, s.deps.Ingest.FlushTimeout(testkit.WaitLimit))
 	}
 	if bytes, _ := s.InFlight(); bytes > limit+2*statusBytes {
 		t.Errorf("%d bytes are in flight", bytes)

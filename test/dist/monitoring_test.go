@@ -195,7 +195,7 @@ func loginAndReceive(service *nats.Conn, address, token string) error {
 	defer browser.Close()
 	sub, err := browser.SubscribeSync("status.demo.*")
 	if err == nil {
-		err = browser.Flush()
+		err = browser.FlushTimeout(testkit.WaitLimit)
 	}
 	if err == nil {
 		err = service.Publish("status.demo.info", []byte(`{"text":"hello"}`))

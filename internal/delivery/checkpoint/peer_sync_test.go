@@ -51,7 +51,7 @@ func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpo
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = k.Stop(context.Background()) })
-	if err := nc.Flush(); err != nil { // wait until the subscriptions are active
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil { // wait until the subscriptions are active
 		t.Fatal(err)
 	}
 	return store

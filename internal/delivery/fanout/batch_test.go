@@ -77,7 +77,7 @@ func TestQueuedMessagesAreDeliveredInBatches(t *testing.T) {
 				}
 				time.Sleep(time.Millisecond)
 			}
-			if err := r.live.Flush(); err != nil { // all messages have been queued
+			if err := r.live.FlushTimeout(testkit.WaitLimit); err != nil { // all messages have been queued
 				t.Fatal(err)
 			}
 			close(batches.release)
@@ -131,7 +131,7 @@ func TestPositionInBatchCoversEarlierMessages(t *testing.T) {
 		r.store("c1", category, "x")
 	}
 	testkit.Eventually(t, "the messages are queued", func() bool { return r.live.Stats().InMsgs >= before+3 })
-	if err := r.live.Flush(); err != nil { // all messages have been queued
+	if err := r.live.FlushTimeout(testkit.WaitLimit); err != nil { // all messages have been queued
 		t.Fatal(err)
 	}
 	close(to.release)

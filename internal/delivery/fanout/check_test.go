@@ -137,7 +137,7 @@ func TestRecoversMessagesDroppedAfterCheckTimeout(t *testing.T) {
 			testkit.Eventually(t, "a check queries the stream", func() bool { return r.stream.checkCount(subject) > before })
 		}
 	}
-	if err := r.live.Flush(); err != nil { // ensures that the last status has been dropped too
+	if err := r.live.FlushTimeout(testkit.WaitLimit); err != nil { // ensures that the last status has been dropped too
 		t.Error(err)
 	}
 	close(slow.release)

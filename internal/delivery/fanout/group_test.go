@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // teeReceiver delivers to two collectors.
@@ -146,7 +147,7 @@ func TestClientQueueGroupIsSeparateFromServiceGroup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := r.live.Flush(); err != nil {
+	if err := r.live.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	clients := newCollector()

@@ -261,7 +261,7 @@ func TestTwoNodesOnOneServer(t *testing.T) {
 		}
 		watches[c], subs[c] = &watcher{}, sub
 	}
-	if err := fan.Flush(); err != nil {
+	if err := fan.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	running := []*presence.Tracker{p, q}
@@ -375,7 +375,7 @@ func TestServicesReceiveAnnouncementsButNotNodeMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := service.Flush(); err != nil {
+	if err := service.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	p := startTracker(t, connect(t, e, natsconf.ComponentPresence), presence.Options{Node: "n1", Settle: time.Millisecond})

@@ -32,7 +32,7 @@ func connectViewer(t *testing.T, e *engine.Engine, opts engine.Options) *nats.Co
 		_ = m.Respond([]byte(text)) // any failure here fails the login
 	})
 	testkit.Must(t, err)
-	testkit.Must(t, callout.Flush())
+	testkit.Must(t, callout.FlushTimeout(testkit.WaitLimit))
 	nc, err := nats.Connect(e.ClientURL(), nats.UserInfo("viewer", ""), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)

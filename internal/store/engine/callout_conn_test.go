@@ -116,7 +116,7 @@ func TestCalloutReceivesClientAddressAndReturnsReply(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := callout.Flush(); err != nil {
+	if err := callout.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	conn, preamble, err := e.DialLink(clientAddr)

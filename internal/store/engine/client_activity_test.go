@@ -22,10 +22,10 @@ func TestClientActivityIsCountedAndMuted(t *testing.T) {
 	if a == nil || !a.Open() || a.ClosedByClient() {
 		t.Fatalf("an open connection has the activity %+v", a)
 	}
-	testkit.Must(t, errors.Join(nc.Publish("_INBOX.x", nil), nc.Flush(), nc.LastError()))
+	testkit.Must(t, errors.Join(nc.Publish("_INBOX.x", nil), nc.FlushTimeout(testkit.WaitLimit), nc.LastError()))
 	testkit.Eventually(t, "the message is counted", func() bool { return a.Published() == 1 })
 	a.Mute()
-	testkit.Must(t, errors.Join(nc.Publish("_INBOX.x", nil), nc.Flush()))
+	testkit.Must(t, errors.Join(nc.Publish("_INBOX.x", nil), nc.FlushTimeout(testkit.WaitLimit)))
 	if err := nc.LastError(); !errors.Is(err, nats.ErrPermissionViolation) {
 		t.Errorf("a muted client got %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,7 +25,7 @@ func TestAllComponentsConnectWithCalloutEnabled(t *testing.T) {
 	t.Parallel()
 	e := enginetest.Start(t, enginetest.Options(t))
 	for _, component := range natsconf.Components() {
-		if err := enginetest.Connect(t, e, component).Flush(); err != nil {
+		if err := enginetest.Connect(t, e, component).FlushTimeout(testkit.WaitLimit); err != nil {
 			t.Errorf("%s: %v", component, err)
 		}
 	}

@@ -46,7 +46,7 @@ func TestEngineStartsOnlyOnce(t *testing.T) {
 	if err := e.Start(t.Context()); !errors.Is(err, engine.ErrStarted) {
 		t.Errorf("second Start: %v", err)
 	}
-	if err := enginetest.Connect(t, e, natsconf.ComponentFanout).Flush(); err != nil {
+	if err := enginetest.Connect(t, e, natsconf.ComponentFanout).FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Errorf("the second Start broke the engine: %v", err)
 	}
 	enginetest.Stop(t, e)
@@ -97,7 +97,7 @@ func TestTwoEnginesRunConcurrently(t *testing.T) {
 		t.Errorf("both are %s at %s", a.ServerID(), a.ClientURL())
 	}
 	enginetest.Stop(t, a)
-	if err := enginetest.Connect(t, b, natsconf.ComponentFanout).Flush(); err != nil {
+	if err := enginetest.Connect(t, b, natsconf.ComponentFanout).FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Errorf("stopping one engine broke the other: %v", err)
 	}
 }
@@ -224,7 +224,7 @@ func TestLogOmitsTokensAndDeniedLogins(t *testing.T) {
 	if _, err := callout.Subscribe("$SYS.REQ.USER.AUTH", func(m *nats.Msg) { m.Respond(nil) }); err != nil {
 		t.Fatal(err)
 	}
-	if err := callout.Flush(); err != nil {
+	if err := callout.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	const token = "c2VjcmV0LXRva2Vu"
@@ -247,7 +247,7 @@ func TestLogOmitsTokensAndDeniedLogins(t *testing.T) {
 	}
 	nc := enginetest.Connect(t, e, natsconf.ComponentEdge)
 	nc.Publish("edge.forbidden", nil)
-	nc.Flush()
+	nc.FlushTimeout(testkit.WaitLimit)
 	enginetest.Stop(t, e)
 
 	text := out.String()

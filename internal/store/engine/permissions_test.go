@@ -39,7 +39,7 @@ func startObserved(t *testing.T) observedEngine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := callout.Flush(); err != nil {
+	if err := callout.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	for _, account := range w.ServerOptions().Accounts {
@@ -50,7 +50,7 @@ func startObserved(t *testing.T) observedEngine {
 		t.Cleanup(nc.Close)
 		w.observers[account.Name] = nc
 	}
-	if err := errors.Join(sub.Unsubscribe(), callout.Flush()); err != nil { // before another test callout subscribes
+	if err := errors.Join(sub.Unsubscribe(), callout.FlushTimeout(testkit.WaitLimit)); err != nil { // before another test callout subscribes
 		t.Fatal(err)
 	}
 	return w
@@ -194,14 +194,14 @@ func checkDelivery(subscriber *nats.Conn, pattern string, publisher *nats.Conn, 
 		return err
 	}
 	defer sub.Unsubscribe()
-	if err := subscriber.Flush(); err != nil {
+	if err := subscriber.FlushTimeout(testkit.WaitLimit); err != nil {
 		return err
 	}
 	text := nats.NewInbox()
 	if err := publisher.Publish(subject, []byte(text)); err != nil {
 		return err
 	}
-	if err := publisher.Flush(); err != nil {
+	if err := publisher.FlushTimeout(testkit.WaitLimit); err != nil {
 		return err
 	}
 	deadline := time.Now().Add(testkit.WaitLimit)
@@ -229,7 +229,7 @@ func (w observedEngine) checkCalloutRequest(t *testing.T, nc *nats.Conn, subject
 		t.Fatal(err)
 	}
 	defer sub.Unsubscribe()
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	// A plain socket, because nats.go gives up when the server pings during a slow login.
@@ -472,7 +472,7 @@ func TestOnlyFanoutMayJoinClientQueueGroups(t *testing.T) {
 			}
 			if variable != "FANOUT_KEY" {
 				wantViolation(t, nc, violations, variable+" in a group of browsers: Subscription", subject)
-			} else if err := nc.Flush(); err != nil || len(violations) > 0 {
+			} else if err := nc.FlushTimeout(testkit.WaitLimit); err != nil || len(violations) > 0 {
 				t.Errorf("the fan-out on %s: %v%s", subject, err, pendingViolation(violations))
 			}
 			sub.Unsubscribe()
@@ -489,7 +489,7 @@ func TestOnlyFanoutMayJoinClientQueueGroups(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := nc.Flush(); err != nil {
+		if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 			t.Fatal(err)
 		}
 		broadcaster, _ := w.connectAs(t, "BROADCASTER_KEY")
@@ -506,7 +506,7 @@ func TestOnlyFanoutMayJoinClientQueueGroups(t *testing.T) {
 
 func wantViolation(t *testing.T, nc *nats.Conn, violations chan error, what, subject string) {
 	t.Helper()
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	select {
@@ -556,7 +556,7 @@ func TestMultiMessageRepliesReachRequester(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := nc.Flush(); err != nil {
+			if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 				t.Fatal(err)
 			}
 			inbox := c.requester.NewInbox()

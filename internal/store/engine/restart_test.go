@@ -239,7 +239,7 @@ func TestServicesReconnectAfterRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 	testkit.Eventually(t, "the service has reconnected", func() bool { return service.ConnectedServerId() == e.ServerID() })
-	if err := service.Flush(); err != nil {
+	if err := service.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	if err := ingest(t, enginetest.Connect(t, e, natsconf.ComponentBroadcaster), testkit.WaitLimit, `{}`); err != nil {
@@ -254,7 +254,7 @@ func TestServicesReconnectAfterRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(broadcaster.Flush(), service.Publish("status.c1.engine", []byte(`{}`))); err != nil {
+	if err := errors.Join(broadcaster.FlushTimeout(testkit.WaitLimit), service.Publish("status.c1.engine", []byte(`{}`))); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := submitted.NextMsg(10 * time.Second); err != nil {

@@ -34,7 +34,7 @@ func subscribe(t *testing.T, nc *nats.Conn, subject string) *nats.Subscription {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	return sub
@@ -65,7 +65,7 @@ func TestStatusIsMappedStoredAcknowledgedAndRepublished(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := broadcaster.Flush(); err != nil {
+	if err := broadcaster.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,7 +25,7 @@ func BenchmarkConcurrentReplays(b *testing.B) {
 			nc.Publish(fmt.Sprintf("status.c%d.engine", c), text)
 		}
 	}
-	nc.Flush()
+	nc.FlushTimeout(testkit.WaitLimit)
 	store(b, nc, "status.other.engine")
 	second, third := connectTo(b, server), connectTo(b, server)
 	for _, replays := range []int{1, 10, 100, 1000} {

@@ -76,7 +76,7 @@ func testConcurrentReplays(t *testing.T, perSubject, maxMsgs int64) {
 			t.Fatal(err)
 		}
 	}
-	nc.Flush()
+	nc.FlushTimeout(testkit.WaitLimit)
 	last := store(t, nc, "status.c0.engine")
 	for range 300 { // retention may already have removed it
 		_ = st.DeleteMsg(t.Context(), 1+rng.Uint64N(last))

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // stalledStream collects read requests, and leaves it to the test to reply.
@@ -28,7 +29,7 @@ func startStalledStream(t *testing.T) stalledStream {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { sub.Unsubscribe() })
-	if err := h.nc.Flush(); err != nil { // requests may come from other connections
+	if err := h.nc.FlushTimeout(testkit.WaitLimit); err != nil { // requests may come from other connections
 		t.Fatal(err)
 	}
 	return h

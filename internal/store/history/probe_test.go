@@ -26,7 +26,7 @@ func TestKnownProbeSavesRequestsAndStaysOutOfResults(t *testing.T) {
 	} {
 		before := len(recorder.requests)
 		last, upTo, err := r.LastSequences(t.Context(), subject)
-		testkit.Must(t, nc.Flush())
+		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 		if requests := len(recorder.requests) - before; err != nil || !maps.Equal(last, want) || upTo != end || requests != 1 {
 			t.Errorf("%s: %v up to %d with %d requests, %v; want %v up to %d with one", subject, last, upTo, requests, err, want, end)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -243,7 +244,7 @@ func TestPagedReplayReturnsEachStatusOnce(t *testing.T) {
 			want = append(want, uint64(i)+1)
 		}
 	}
-	nc.Flush()
+	nc.FlushTimeout(testkit.WaitLimit)
 	store(t, nc, "status.c9.end")
 	for _, limit := range []int{7, 200, 1000} {
 		got := drain(t, history.NewReader(nc).Replay(history.Query{Conversation: "c1"}), limit)

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -32,7 +33,7 @@ func recordRequests(t *testing.T, nc *nats.Conn) requestRecorder {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { sub.Unsubscribe() })
-	if err := nc.Flush(); err != nil {
+	if err := nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	return w
@@ -42,7 +43,7 @@ func recordRequests(t *testing.T, nc *nats.Conn) requestRecorder {
 // ones by start sequence.
 func (w requestRecorder) batches(t *testing.T) (filtered int, unfiltered map[uint64]int) {
 	t.Helper()
-	if err := w.nc.Flush(); err != nil {
+	if err := w.nc.FlushTimeout(testkit.WaitLimit); err != nil {
 		t.Fatal(err)
 	}
 	unfiltered = map[uint64]int{}
@@ -71,7 +72,7 @@ func interleave(t *testing.T, nc *nats.Conn, conversations, n int) (last uint64)
 			t.Fatal(err)
 		}
 	}
-	nc.Flush()
+	nc.FlushTimeout(testkit.WaitLimit)
 	return store(t, nc, fmt.Sprintf("status.c%d.engine", (n-1)%conversations))
 }
 
@@ -183,7 +184,7 @@ func TestSegmentCacheIsLimitedAndExpires(t *testing.T) {
 			nc.Publish(fmt.Sprintf("status.c%d.engine", c), []byte(strings.Repeat("x", 200)))
 		}
 	}
-	nc.Flush()
+	nc.FlushTimeout(testkit.WaitLimit)
 	store(t, nc, "status.other.engine")
 	r := history.NewReader(connectTo(t, server), connectTo(t, server))
 	r.ForceSharing()

@@ -25,7 +25,7 @@ func TestForwardAddsUserAndReturnsReply(t *testing.T) {
 	edge := enginetest.Connect(t, r.engine, natsconf.ComponentEdge)
 	_, err := edge.Subscribe("edge.*.*.*.*", func(m *nats.Msg) { requests <- m })
 	testkit.Must(t, err)
-	testkit.Must(t, edge.Flush())
+	testkit.Must(t, edge.FlushTimeout(testkit.WaitLimit))
 	s := r.login("alice")
 	if refused := s.MayPublish("edge.c1.join"); refused.IsRefused() || !s.Grant().Covers("c1") {
 		t.Fatalf("the request did not join the conversation: %+v", refused)

@@ -91,7 +91,7 @@ func (s *fakeService) Up(whileDown func()) {
 		testkit.Must(s.t, err)
 		s.subs = append(s.subs, sub)
 	}
-	testkit.Must(s.t, s.serviceConn.Flush())
+	testkit.Must(s.t, s.serviceConn.FlushTimeout(testkit.WaitLimit))
 	ctx, cancel := context.WithCancel(context.Background())
 	var heartbeats sync.WaitGroup
 	heartbeats.Go(func() {
@@ -118,7 +118,7 @@ func (s *fakeService) Down() {
 	for _, sub := range s.subs {
 		testkit.Must(s.t, sub.Unsubscribe())
 	}
-	testkit.Must(s.t, s.serviceConn.Flush())
+	testkit.Must(s.t, s.serviceConn.FlushTimeout(testkit.WaitLimit))
 	s.subs = nil
 }
 
@@ -207,7 +207,7 @@ func sourceWithHandler(t *testing.T, timeout time.Duration, handler func(*nats.M
 	sourceConn, serviceConn := connections(t)
 	_, err := serviceConn.Subscribe("directory.check", handler)
 	testkit.Must(t, err)
-	testkit.Must(t, serviceConn.Flush())
+	testkit.Must(t, serviceConn.FlushTimeout(testkit.WaitLimit))
 	source, err := natssource.New(natssource.Options{Conn: sourceConn, Timeout: timeout})
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, source.Stop(context.Background())) })
@@ -284,7 +284,7 @@ func TestCustomSubject(t *testing.T) {
 	sourceConn, serviceConn := connections(t)
 	_, err := serviceConn.Subscribe("acl.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"allowed":true}`)) })
 	testkit.Must(t, err)
-	testkit.Must(t, serviceConn.Flush())
+	testkit.Must(t, serviceConn.FlushTimeout(testkit.WaitLimit))
 	source, err := natssource.New(natssource.Options{Conn: sourceConn, Subject: "acl"})
 	testkit.Must(t, err)
 	if a, err := source.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "alice"}); err != nil || !a.OK {
@@ -292,7 +292,7 @@ func TestCustomSubject(t *testing.T) {
 	}
 	events := make(eventRecorder, 10)
 	testkit.Must(t, source.Start(t.Context(), events))
-	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
 	testkit.Must(t, serviceConn.Publish("acl.changed", []byte(`{"conversation":"c1"}`)))
 	if got := <-events; got != "changed c1" {
 		t.Errorf("reported %q", got)
@@ -339,7 +339,7 @@ func TestWatchingRequiresHeartbeats(t *testing.T) {
 	testkit.Must(t, err)
 	h := make(eventRecorder, 100)
 	testkit.Must(t, source.Start(t.Context(), h))
-	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
 	publish := func(text string) { t.Helper(); testkit.Must(t, serviceConn.Publish("directory.changed", []byte(text))) }
 
 	publish(`{"conversation":"c1"}`)
@@ -367,14 +367,14 @@ func TestReconnectTriggersFullRecheck(t *testing.T) {
 	h := make(eventRecorder, 100)
 	testkit.Must(t, source.Start(t.Context(), h))
 	defer func() { testkit.Must(t, source.Stop(context.Background())) }()
-	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
 	testkit.Must(t, serviceConn.Publish("directory.changed", nil))
 	h.want(t, "hearing", "changed ")
 	testkit.Must(t, sourceConn.ForceReconnect())
 	for !sourceConn.IsConnected() || sourceConn.Stats().Reconnects == 0 {
 		time.Sleep(time.Millisecond)
 	}
-	testkit.Must(t, sourceConn.Flush())
+	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
 	testkit.Must(t, serviceConn.Publish("directory.changed", nil))
 	h.want(t, "changed ")
 }
