@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -63,20 +64,13 @@ type fixture struct {
 
 func newFixture(t testing.TB) *fixture {
 	t.Helper()
-	dir := t.TempDir()
-	set, err := keys.Load(dir)
-	testkit.Must(t, err)
-	h := &fixture{keys: set, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
+	server := enginetest.Options(t)
+	h := &fixture{engine: enginetest.Start(t, server), keys: server.Keys, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
 		"c1": {ID: "c1", Owner: "ann", Categories: []status.Category{"deploy"}},
 		"c2": {ID: "c2", Owner: "ben"},
 	}}}
-	h.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
-	testkit.Must(t, err)
-	testkit.Must(t, h.engine.Start(t.Context()))
-	t.Cleanup(func() { testkit.Must(t, h.engine.Stop(waitContext(t))) })
-	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
+	nc := enginetest.Connect(t, h.engine, natsconf.ComponentBroadcaster)
+	var err error
 	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
 	testkit.Must(t, err)
 	testkit.Must(t, h.broadcaster.Start(t.Context()))
@@ -108,12 +102,7 @@ func (h *fixture) subscribe(t testing.TB, subject string) *nats.Subscription {
 
 func (h *fixture) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
-	public, err := kp.PublicKey()
-	testkit.Must(t, err)
-	nc, err := nats.Connect(h.engine.ClientURL(), append([]nats.Option{nats.Timeout(testkit.WaitLimit), nats.Nkey(public, kp.Sign)}, opts...)...)
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
-	return nc
+	return enginetest.Dial(t, h.engine, kp, opts...)
 }
 
 func waitContext(t testing.TB) context.Context {

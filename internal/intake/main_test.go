@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -138,23 +139,17 @@ func newFixtureWithDeps(t testing.TB, deps intake.Deps, opts intake.Options) *fi
 // newFixtureWithConfig uses config as nats.conf, or the default configuration if config is nil.
 func newFixtureWithConfig(t testing.TB, deps intake.Deps, opts intake.Options, config []byte) *fixture {
 	t.Helper()
-	dir := t.TempDir()
-	set, err := keys.Load(dir)
-	testkit.Must(t, err)
-	h := &fixture{keys: set, log: &logBuffer{}, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
+	server := enginetest.Options(t)
+	server.Config = config
+	h := &fixture{engine: enginetest.Start(t, server), keys: server.Keys, log: &logBuffer{}, dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{
 		"c1": {ID: "c1", Owner: "ann", Categories: []status.Category{"deploy"}},
 		"c2": {ID: "c2", Owner: "ben"},
 	}}}
-	h.engine, err = engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Config: config})
-	testkit.Must(t, err)
-	testkit.Must(t, h.engine.Start(t.Context()))
-	t.Cleanup(func() { testkit.Must(t, h.engine.Stop(waitContext(t))) })
-	nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
+	nc := enginetest.Connect(t, h.engine, natsconf.ComponentBroadcaster)
 	h.nc = nc
 	// Rate-limit the log as production does, so that a misbehaving publisher cannot flood it.
 	opts.Logger = slog.New(loglimit.New(slog.NewTextHandler(h.log, nil), loglimit.Options{}))
+	var err error
 	h.broadcaster, err = intake.New(nc, h.engine.Node(), complete(deps, h.dir), opts)
 	testkit.Must(t, err)
 	testkit.Must(t, h.broadcaster.Start(t.Context()))
@@ -186,12 +181,7 @@ func (h *fixture) subscribe(t testing.TB, subject string) *nats.Subscription {
 
 func (h *fixture) dial(t testing.TB, kp nkeys.KeyPair, opts ...nats.Option) *nats.Conn {
 	t.Helper()
-	public, err := kp.PublicKey()
-	testkit.Must(t, err)
-	nc, err := nats.Connect(h.engine.ClientURL(), append([]nats.Option{nats.Timeout(testkit.WaitLimit), nats.Nkey(public, kp.Sign)}, opts...)...)
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
-	return nc
+	return enginetest.Dial(t, h.engine, kp, opts...)
 }
 
 // logBuffer collects log output.

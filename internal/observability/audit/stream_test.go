@@ -14,10 +14,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/statuswire/statuswire/internal/observability/audit"
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -31,20 +30,9 @@ type fixture struct {
 
 func newFixture(t testing.TB) fixture {
 	t.Helper()
-	dir := t.TempDir()
-	set, err := keys.Load(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := engine.New(engine.Options{StoreDir: dir, Listen: addresstest.Free(t), Keys: set})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = e.Stop(context.Background()) })
-	return fixture{engine: e, operator: operatorJetStream(t, e, set.Operator)}
+	opts := enginetest.Options(t)
+	e := enginetest.Start(t, opts)
+	return fixture{engine: e, operator: operatorJetStream(t, e, opts.Keys.Operator)}
 }
 
 func operatorJetStream(t testing.TB, e *engine.Engine, kp nkeys.KeyPair) jetstream.JetStream {

@@ -4,17 +4,15 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
 	"github.com/nats-io/nats.go"
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/testutil/addresstest"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,26 +20,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // startEngine starts the server in a temporary directory on a free port.
 func startEngine(t testing.TB) *engine.Engine {
 	t.Helper()
-	dir := t.TempDir()
-	set, err := keys.Load(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, err := engine.New(engine.Options{Config: withSuperuser(t), Listen: addresstest.Free(t), StoreDir: dir, Keys: set})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := e.Start(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-		defer cancel()
-		if err := e.Stop(ctx); err != nil {
-			t.Error(err)
-		}
-	})
-	return e
+	opts := enginetest.Options(t)
+	opts.Config = withSuperuser(t)
+	return enginetest.Start(t, opts)
 }
 
 // withSuperuser returns the default nats.conf with full permissions in the bucket's account for
