@@ -5,7 +5,11 @@
 package test
 
 import (
+	"encoding/json"
+	"fmt"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/creack/pty"
@@ -100,4 +104,55 @@ func TestShellExecGivesCommandTerminal(t *testing.T) {
 	step(`mkfifo f; $EXEC -- sh -c '(read -r line <f; echo "late$((1+1))") &'; echo >f`+"\n", "late2")
 	shell.send(t, `$EXEC --id pipe --no-pty -- test ! -t 1`+"\n")
 	r.awaitRun(t, "pipe", status.RunCompleted)
+}
+
+func TestShellJobOutlivesItsTerminal(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	const job = `touch begun; until [ -e closed ]; do sleep 0.05; done; echo finished || exit 9; exit $1`
+	for _, tt := range []struct {
+		id, line string
+		code     int
+	}{
+		{"disowned", `$RUN -- sh job.sh & disown`, 0},
+		{"failing", `$RUN -- sh job.sh 3 & disown`, 3},
+		{"no-pty", `$RUN --no-pty -- sh job.sh & disown`, 0},
+		{"stderr-apart", `$RUN -- sh job.sh 2>errors & disown`, 0},
+		{"setsid", `setsid -f $RUN -- sh job.sh`, 0},
+		{"nohup", `nohup $RUN -- sh job.sh &`, 0},
+		{"ignores-hangup", `$RUN -- sh -c 'trap "" HUP; touch typed; . ./job.sh'`, 0},
+		{"closed-before", `(sh job.sh; $RUN -- sh job.sh) & disown`, 0},
+		{"nested", `$RUN -- $EXEC --parent nested -- sh job.sh & disown`, 0},
+	} {
+		t.Run(tt.id, func(t *testing.T) {
+			// Nothing reads the terminal, because a pending read would keep it open.
+			shell := r.script(t, `RUN="$EXEC --id `+tt.id+`" HISTFILE= exec bash --norc --noediting -i`)
+			dir := os.DirFS(shell.Dir)
+			testkit.Must(t, os.WriteFile(filepath.Join(shell.Dir, "job.sh"), []byte(job), 0o600))
+			terminal, err := pty.Start(shell)
+			testkit.Must(t, err)
+			defer terminal.Close()
+			_, err = terminal.WriteString(tt.line + "\n>typed\n")
+			testkit.Must(t, err)
+			testkit.Eventually(t, "the job has begun", func() bool {
+				_, begun := fs.Stat(dir, "begun")
+				_, typed := fs.Stat(dir, "typed")
+				return begun == nil && typed == nil
+			})
+			testkit.Must(t, terminal.Close())
+			_ = shell.Wait() // it dies of the hangup
+			testkit.Must(t, os.WriteFile(filepath.Join(shell.Dir, "closed"), nil, 0o600))
+
+			var run status.Run
+			testkit.Eventually(t, "the run has ended", func() bool {
+				return json.Unmarshal([]byte(r.command(t, "", "run", "show", "c1", tt.id, "--json").out), &run) == nil && run.State.Ended()
+			})
+			if tt.code == 0 && run.State != status.RunCompleted || tt.code != 0 && string(run.Error) != fmt.Sprintf(`"exit code %d"`, tt.code) {
+				t.Errorf("the run is %s with the error %s after exit code %d", run.State, run.Error, tt.code)
+			}
+			if got := run.Parts["output"]; got != "finished\n" {
+				t.Errorf("the output is %q", got)
+			}
+		})
+	}
 }

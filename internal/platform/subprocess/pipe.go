@@ -9,6 +9,7 @@ import (
 type output struct {
 	file       *os.File
 	isTerminal bool // the command writes to a pseudo-terminal
+	isDisplay  bool // file only shows the output, so nothing is lost when it is closed
 	// The functions below are optional.
 	beforeWrite func()
 	onError     func(error)             // gets the first error
@@ -60,7 +61,7 @@ func (p *pipe) forward(n int) {
 	switch err := write(p.to.file, p.buffer[:n]); {
 	case IsBrokenPipe(err):
 		p.broken = true
-	case err != nil && p.writeErr == nil:
+	case err != nil && p.writeErr == nil && !p.to.isDisplay:
 		p.writeErr = err
 		if p.to.onError != nil {
 			p.to.onError(err)

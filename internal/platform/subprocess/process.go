@@ -51,7 +51,7 @@ type Exit struct {
 	Interrupted bool
 	// Survivors is set if the stop has left processes of the command running.
 	Survivors error
-	// Err is set if the command did not start, or if its standard output could not be written.
+	// Err is set if the command did not start, or if its standard output could not be stored.
 	Err error
 }
 
@@ -88,7 +88,8 @@ func (p *Process) start(c Command) error {
 	var writers []*os.File
 	env := slices.Concat(os.Environ(), c.Env, p.group.environment())
 	for _, file := range outputs {
-		to := output{file: file, onError: func(err error) { c.Warn(fmt.Errorf("the command goes on, but its output is lost: %w", err)) }}
+		to := output{file: file, isDisplay: isDisplay(file)}
+		to.onError = func(err error) { c.Warn(fmt.Errorf("the command goes on, but its output is lost: %w", err)) }
 		r, w, err := p.group.connect(&to, !c.NoTerminal)
 		if err != nil {
 			return err

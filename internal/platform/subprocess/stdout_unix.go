@@ -18,6 +18,15 @@ import (
 // IsBrokenPipe reports whether a write failed because the reader has gone.
 func IsBrokenPipe(err error) bool { return errors.Is(err, syscall.EPIPE) }
 
+// isDisplay reports whether file is a terminal, even one that has been closed.
+func isDisplay(file *os.File) bool {
+	if info, err := file.Stat(); err != nil || info.Mode()&os.ModeCharDevice == 0 {
+		return false
+	}
+	_, err := unix.IoctlGetTermios(int(file.Fd()), getModes)
+	return err == nil || errors.Is(err, syscall.EIO)
+}
+
 // surviveBrokenPipe makes writes to a closed standard stream fail instead of ending the process.
 // Unlike with signal.Ignore, children do not inherit that.
 func surviveBrokenPipe() { signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) }
