@@ -82,6 +82,7 @@ var (
 	ErrNotApprover        = &Error{403, 20316, "user is not an approver of the question"}
 	ErrBadParent          = &Error{400, 20317, "run cannot be a step of this parent"}
 	ErrRunOpen            = &Error{409, 20318, "run or one of its steps is open"}
+	ErrRunHeld            = &Error{409, 20319, "another worker holds the run"}
 )
 
 // Attempt is the number of an attempt of a run, from 1. Zero means that none is given.
@@ -154,6 +155,10 @@ type RunRequest struct {
 	Steps        *bool    `json:"steps,omitempty"`        // false omits steps from a list
 	Approvers    []UserID `json:"approvers,omitzero"`
 	NeedsWorker  bool     `json:"needs_worker,omitempty"`
+
+	Job        bool   `json:"job,omitempty"`         // the start follows the rules for jobs
+	RetryIn    string `json:"retry_in,omitempty"`    // after a release, when the next worker is expected
+	WithParent bool   `json:"with_parent,omitempty"` // only its parent's worker continues the released step
 }
 
 // Run is the reply to a RunRequest.
@@ -190,6 +195,12 @@ type Run struct {
 	// Parent is the id of the run that this one is a step of. Children is nil for a run without steps.
 	Parent   string      `json:"parent,omitempty"`
 	Children *StepCounts `json:"children,omitempty"`
+	// Job means that the attempt was started as a job. Retries then counts the attempts that followed a
+	// failure, and not those after a postponement or an approval.
+	Job     bool `json:"job,omitempty"`
+	Retries int  `json:"retries,omitempty"`
+	// RetryAt is when a queued run expects its next worker, if the last one has said so.
+	RetryAt time.Time `json:"retry_at,omitzero"`
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.

@@ -73,6 +73,8 @@ var commandStarts = []startCall{
 func TestEveryStartFieldReachesTheWire(t *testing.T) {
 	t.Parallel()
 	start, _ := runop.Find(runop.Start)
+	// Only the job call sends "job". The table of its outcomes covers that.
+	start.Fields = slices.DeleteFunc(slices.Clone(start.Fields), func(field string) bool { return field == "job" })
 	if want, got := slices.Sorted(slices.Values(start.Fields)), slices.Sorted(maps.Keys(startValues(""))); !slices.Equal(got, want) {
 		t.Fatalf("startValues has the fields %v, and a start has %v", got, want)
 	}

@@ -201,5 +201,5 @@ func parseOutcome(reply []byte) outcome {
 	case err != nil || r.Sequence == 0:
 		return outcome{err: errUnacknowledged}
 	}
-	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.Unjoined()}}
+	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.Unjoined(), CancelRequested: r.CancelRequested}}
 }

@@ -16,6 +16,7 @@ const (
 	requestSubject     = "runs.request"     // account STATE
 	extendedSubject    = "runs.extended"    // account STATE: requests that release 0.3 cannot execute
 	conditionalSubject = "runs.conditional" // account STATE: requests that release 0.4 would refuse, or execute without their conditions
+	jobSubject         = "runs.job"         // account STATE: requests that release 0.5 would execute without the rules for jobs
 	electedSubject     = "runs.elected"     // account STATE: there is a new owner
 	lostSubject        = "runs.lost"        // account STATE: a delta that another node has dropped
 	resetSubject       = "runs.reset"       // account STATE: the streams were replaced
@@ -79,7 +80,7 @@ func (s *Service) takeOver() {
 		s.owner.Store(o)
 		s.hadOwner.Store(true)
 		if s.deps.Clustered {
-			for _, subject := range []string{conditionalSubject, extendedSubject, requestSubject} {
+			for _, subject := range []string{jobSubject, conditionalSubject, extendedSubject, requestSubject} {
 				err = errors.Join(err, o.subscribe(s.deps.State, subject, peers.handleRequest))
 			}
 		}

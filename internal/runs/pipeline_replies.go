@@ -15,6 +15,9 @@ import (
 // replyAfterJournal sends the reply once RUNS has the run's text so far. The caller must hold
 // table.mu.
 func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
+	if r.rec.CancelRequested && status.ErrorOf(response) == nil {
+		response = journal.WithField(response, `"cancel_requested":true`)
+	}
 	if f.Seq == 0 && r.awaitingJournal == 0 {
 		p.finish(f, response)
 		return

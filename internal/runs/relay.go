@@ -1,8 +1,6 @@
 package runs
 
 import (
-	"bytes"
-	"slices"
 
 	"github.com/nats-io/nats.go"
 
@@ -41,7 +39,7 @@ func (r *relay) handleAck(m *inproc.Msg) {
 	case len(response) == 0: // no responders
 		response = errUnavailable.Response()
 	case token[0] == unjoinedToken && journal.ParseAck(response).Error == nil:
-		response = slices.Concat(bytes.TrimSuffix(response, []byte("}")), []byte(`,"joined":false}`))
+		response = journal.WithField(response, `"joined":false`)
 	}
 	if reply, err := status.UserIDFromToken(token[1:]); err == nil {
 		_ = r.nc.Publish(string(reply), response) // without it, the publisher retries

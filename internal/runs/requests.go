@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
@@ -113,10 +114,17 @@ func (s *Service) spawn(reply func([]byte), work func() ([]byte, *status.Error))
 		defer func() { <-s.slots }()
 		data, statusErr := work()
 		if statusErr != nil {
-			data = statusErr.Response()
+			data = errorReply(statusErr)
 		}
 		reply(data)
 	}()
+}
+
+func errorReply(e *status.Error) []byte {
+	if seconds := runop.HeldSeconds(e); seconds > 0 {
+		return clienterr.JSON(e, seconds)
+	}
+	return e.Response()
 }
 
 func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {

@@ -66,6 +66,9 @@ func (c call) request() state.Request {
 // unknown fields, so it must not get a call that depends on them.
 func (c call) subject() string {
 	r := c.Request
+	if r.Job || r.Op == runop.Release && (r.Error != nil || r.RetryIn != "" || r.Resume || r.WithParent) {
+		return jobSubject
+	}
 	usesQueue := r.Queued || r.QueueTimeout != "" || r.Op == runop.Release || strings.Contains(string(r.State), "queued")
 	inspects := c.Inspection != runop.Inspection{Nested: c.Inspection.Nested} // an earlier owner has no steps to omit
 	if inspects || r.IfExists || !r.AskedAt.IsZero() || usesQueue || r.Parent != "" || r.Steps != nil || r.Approvers != nil || r.NeedsWorker ||

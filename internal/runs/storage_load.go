@@ -46,7 +46,7 @@ func (s *storage) reloadText(r *run) error {
 		return err
 	}
 	if loaded.interruption != "" {
-		return state.NotResumableError(r.ID)
+		return errTextIncomplete
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()

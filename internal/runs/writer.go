@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -41,7 +42,8 @@ func (w *writer) facts(f state.Family, now time.Time) state.Facts {
 // factsAt is facts for a run of the catalog. The caller must hold table.mu.
 func (w *writer) factsAt(r *run, now time.Time) state.Facts {
 	facts := w.facts(r.Family(), now)
-	facts.Written = r.written
+	facts.Written, facts.TimeoutIn = r.written, w.table.clock.UntilSilent(r.timer)
+	facts.HasOutput = r.text.Length > 0 || r.text.Progress != nil
 	return facts
 }
 
@@ -65,10 +67,10 @@ func (w *writer) heartbeat(ctx context.Context, r *run, c call) (status.Run, err
 	return reply, err
 }
 
-// change executes a write other than a start. Only a cancel and a late end can change an ended run.
+// change executes a write other than a start.
 func (w *writer) change(ctx context.Context, r *run, c call) (status.Run, error) {
 	r.writeMu.Lock()
-	if op := c.Request.Op; !r.rec.State.Ended() || op != runop.Cancel && !(op == runop.End && r.rec.EndedWithoutWorker) { // it must not wait for deletions
+	if !r.rec.State.Ended() || !r.rec.MayChangeAfterEnd(c.Request.Op) { // it must not wait for deletions
 		defer r.writeMu.Unlock()
 		return w.write(ctx, r, c)
 	}
@@ -96,11 +98,10 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	if w.ctx.Err() != nil { // the record in memory may be outdated
 		return status.Run{}, errUnavailable
 	}
-	out, err := state.Decide(rec, c.request(), w.factsOf(r))
-	if out.Changed {
-		if err = w.prepare(r, &out.Record, c.Request); err == nil {
-			err = w.commit(r, out.Record, w.permitFor(ctx, c))
-		}
+	defer w.releaseLabel(r)
+	out, err := w.decide(r, rec, c, w.factsOf(r))
+	if err == nil && out.Changed {
+		err = w.commit(r, out.Record, w.permitFor(ctx, c))
 	}
 	if err != nil {
 		return status.Run{}, err
@@ -108,11 +109,27 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	return w.reply(r, out.Record, c)
 }
 
+// errTextIncomplete means that a change needs the run's whole text, and some is missing.
+var errTextIncomplete = errors.New("the text is incomplete")
+
+// decide is state.Decide with prepare. The text is read only if the outcome depends on it.
+func (w *writer) decide(r *run, rec state.Record, c call, facts state.Facts) (state.Outcome, error) {
+	out, err := state.Decide(rec, c.request(), facts)
+	if out.Changed {
+		err = w.prepare(r, &out.Record, c.Request)
+	}
+	if err == errTextIncomplete && !facts.TextIncomplete {
+		facts.TextIncomplete = true
+		return w.decide(r, rec, c, facts)
+	}
+	return out, err
+}
+
 // reply applies what follows from a request's record, and returns the result as the caller may see
 // it. The caller must hold r.writeMu.
 func (w *writer) reply(r *run, rec state.Record, c call) (_ status.Run, err error) {
 	// A cancel in the reply would make a worker skip the run that it has just taken, and must end.
-	if c.Request.Op != runop.Start || rec.Queued {
+	if c.Request.Op != runop.Start || rec.Queued || rec.State.Ended() {
 		rec, err = w.followUp(r, rec)
 	}
 	w.table.mu.Lock()
@@ -144,7 +161,7 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 	switch {
 	case e == nil:
 		return nil
-	case e.State == status.RunCompleted:
+	case e.State == status.RunCompleted && !r.rec.State.Ended():
 		return w.failIfIncomplete(r)
 	case e.Resume && r.rec.State.Ended():
 		if err := w.storage.reloadText(r); err != nil {
@@ -157,8 +174,8 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 	switch {
 	case e.Kind == state.EventAsked:
 		refusal = w.table.admit(r.Conversation, len(e.Text)+len(e.Metadata))
-	case e.Resume && r.missing.HasGap(&r.text):
-		refusal = state.NotResumableError(r.ID)
+	case e.Resume && r.missing.HasGap(&r.text), e.State == status.RunCompleted && len(r.stillMissing()) > 0:
+		return errTextIncomplete
 	case e.Kind == state.EventRestarted, next.Exclusive != r.rec.Exclusive:
 		refusal = w.reserveStart(r, next.Exclusive, req)
 	}

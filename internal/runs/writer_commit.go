@@ -88,6 +88,9 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
 	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
 	awaitedSteps := w.table.awaitsSteps(r.Entry)
+	if restarted && (!rec.Job || rec.Attempt != r.rec.Attempt) { // a job that goes on still owes these deltas
+		r.missing = nil
+	}
 	r.wakeReaders()
 	r.rec = rec
 	r.written = r.written && rec.Queued
@@ -101,7 +104,7 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	}
 	w.table.checkSoon(r.Entry)
 	w.checkRun(r.Parent())
-	if r.AsParent().Cancelled != wasCancelled {
+	if r.AsParent().Cancelled != wasCancelled || r.State != before && r.State.Ended() {
 		for _, step := range r.Steps() {
 			w.checkRun(step)
 		}
@@ -109,7 +112,7 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	switch {
 	case restarted:
 		w.pipeline.replyToDeferred(r)
-		r.closing, r.interruption, r.missing = false, "", nil
+		r.closing, r.interruption = false, ""
 		if before.Ended() {
 			r.seq = min(r.seq, w.table.lastSeq) // STATUS may have been re-created since the end
 			w.table.open[r] = struct{}{}

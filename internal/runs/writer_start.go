@@ -88,7 +88,6 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 	reply, err := w.write(ctx, r, c)
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	r.ReservedLabel = ""
 	if err == nil && !c.Request.Queued && (c.Request.Attempt == 0 || !r.rec.CancelRequested) { // a retry that skips the work is no heartbeat
 		w.table.recordHeartbeat(r, time.Now())
 	}
@@ -96,7 +95,7 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 }
 
 // reserveStart checks the storage and the label for another start of the run, and keeps other runs from
-// taking that label until startAgain returns. The caller must hold table.mu.
+// taking that label until releaseLabel. The caller must hold table.mu.
 func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
 	refusal := w.table.catalog.CheckExclusive(r.Conversation, label, req)
 	if refusal == nil && r.State.Ended() {
@@ -106,4 +105,10 @@ func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *stat
 		r.ReservedLabel = label
 	}
 	return refusal
+}
+
+func (w *writer) releaseLabel(r *run) {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	r.ReservedLabel = ""
 }

@@ -19,7 +19,7 @@ type Retry string
 const (
 	RetryNever    Retry = "no"         // the same attempt fails the same way
 	RetryBackoff  Retry = "yes"        // temporary: retry with backoff
-	RetryDelay    Retry = "after wait" // a rate limit: the error carries retry_after
+	RetryDelay    Retry = "after wait" // the error carries retry_after
 	RetryNewToken Retry = "new token"  // a fresh token may succeed
 	RetryRelease  Retry = "when freed" // a quota: the client must release something first
 )
@@ -101,6 +101,7 @@ var codes = withAPIErrors(withLimits([]CodeInfo{
 	newCodeInfo("too_many_subscriptions", RetryRelease, `this connection has \d+ subscriptions|your connections have|you have \d+ queue groups`),
 	newCodeInfo("too_many_conversations", RetryRelease, `this login has subscriptions`),
 	newCodeInfo("too_many_requests", RetryBackoff, `\d+ requests wait`),
+	newCodeInfo("run_held", RetryDelay, ""),
 
 	// Closed connections and refused upgrades.
 	newCodeInfo("expired", RetryNewToken, `grant expired`),
@@ -154,7 +155,7 @@ func (c Code) Retry() Retry {
 	return ""
 }
 
-// delay returns the retry_after to send with this code. Only rate limits have one.
+// delay returns the retry_after to send with this code. Only RetryDelay has one.
 func (c Code) delay(seconds int) int {
 	if c.Retry() != RetryDelay {
 		return 0

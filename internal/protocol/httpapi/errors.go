@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -47,7 +48,7 @@ func FromNATS(e *status.Error) *status.Error {
 // Encode sets the headers of the error response and returns its body.
 func (e *Error) Encode(h http.Header) []byte {
 	SetContentHeaders(h, "application/json")
-	retryAfter := e.RetryAfter
+	retryAfter := max(e.RetryAfter, runop.HeldSeconds(e.Err))
 	if e.Err.Retryable() {
 		retryAfter = max(retryAfter, 1)
 	}

@@ -38,6 +38,8 @@ type Ack struct {
 	Duplicate bool
 	// Unjoined means that the status is a delta, and its run does not exist.
 	Unjoined bool
+	// CancelRequested means that a user has cancelled the run of the status.
+	CancelRequested bool
 }
 
 // Reply is JetStream's reply to a publish, or a rejection by the broadcaster.
@@ -47,6 +49,8 @@ type Reply struct {
 	Sequence  uint64        `json:"seq"`
 	Duplicate bool          `json:"duplicate"`
 	Joined    *bool         `json:"joined"`
+
+	CancelRequested bool `json:"cancel_requested"`
 }
 
 // Unjoined reports whether the status is a delta whose run does not exist.

@@ -399,6 +399,10 @@ paths:
                 attempt: *attempt
                 worker: {<<: *optionalRunID, description: "The token of the start. The reply is 409 if another worker has taken the run since."}
                 keep_timeout: {type: boolean, description: "If the run has no `queue_timeout`, its `timeout` applies in the queue, instead of 24 hours."}
+                error: {description: "Why this attempt failed: any JSON value, cut to 4 KiB. The queued run shows it until the next attempt."}
+                retry_in: {<<: *duration, description: "When the next worker is expected. The queue timeout begins then. More than `30d` counts as `30d`."}
+                resume: {type: boolean, description: "The next start with `job` acts as if it had `resume`."}
+                with_parent: {type: boolean, description: "Only the parent's worker continues this step. It fails if the parent completes or fails first."}
               dependentRequired: {worker: [attempt]}
       responses:
         <<: *errors
@@ -1385,6 +1389,7 @@ components:
         stored: {<<: *count, description: "For an array or NDJSON: how many statuses are stored, including duplicates."}
         duplicates: {<<: *count, description: "For an array or NDJSON: how many an earlier request had stored."}
         joined: {type: boolean, description: "Present, as false, if a delta names a run that does not exist. It is stored as an ordinary status."}
+        cancel_requested: {type: boolean, description: "Present, as true, if a status belongs to a run that a user has cancelled."}
     BatchResults:
       type: object
       required: [results]
@@ -1514,6 +1519,12 @@ components:
         queued: {type: boolean, description: "No worker holds the run yet. Not together with `attempt`, `resume` or `worker`."}
         queue_timeout: {<<: *duration, description: "The longest wait for a worker, from `100ms` to `30d`. Default: `24h`."}
         parent: {<<: *optionalRunID, description: "Makes the run a step of this run, which must exist and must not be a step."}
+        job:
+          type: boolean
+          description: >-
+            Follow the rules for jobs. Needs `worker`, and `"attempt":"next"` for a new delivery. The reply is 409 (`run_held`)
+            with `retry_after` while another worker is alive. After a timeout, the attempt can still end or release the run,
+            or reopen it by repeating the start with its number.
     RunEnd:
       type: object
       required: [state]
@@ -1587,6 +1598,9 @@ components:
         queue_timeout: *duration
         parent: *runID
         children: {$ref: "#/components/schemas/StepCounts"}
+        job: {type: boolean, description: "The attempt was started with `job`."}
+        retries: {<<: *count, description: "For a job: how many attempts followed a failure. Absent for none."}
+        retry_at: {<<: *time, description: When the queued run expects its next worker.}
         no_return_attempt: {<<: *attempt, description: The last attempt that passed the point of no return.}
         cancelable: *boolean
         cancel_requested: *boolean

@@ -64,10 +64,10 @@ const (
 var All = []Operation{
 	{List, "", Reads, http.MethodGet, runsPath, []string{"state", "exclusive", "parent", "steps", "limit", "cursor"}},
 	{Get, "", Reads, http.MethodGet, runPath, []string{"run", "parts", "wait", "rev", "cursor"}},
-	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "if_exists", "replace", "queued", "queue_timeout", "parent"}},
+	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "if_exists", "replace", "queued", "queue_timeout", "parent", "job"}},
 	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run", "attempt"}},
 	{Update, "service", Writes, http.MethodPatch, runPath, []string{"run", "cancelable", "attempt"}},
-	{Release, "service", Writes, http.MethodPost, runPath + "/release", []string{"run", "attempt", "worker", "keep_timeout"}},
+	{Release, "service", Writes, http.MethodPost, runPath + "/release", []string{"run", "attempt", "worker", "keep_timeout", "error", "retry_in", "resume", "with_parent"}},
 	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt"}},
 	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt", "approvers", "needs_worker"}},
 	{Withdraw, "service", Writes, http.MethodDelete, questionPath, []string{"run", "question", "attempt"}},

@@ -123,21 +123,23 @@ func (x *Catalog) StartTime(now time.Time) time.Time {
 
 // Update follows each change of a run's record.
 func (x *Catalog) Update(e *Entry, rec *state.Record) {
-	wasEnded, in := e.State.Ended(), x.conversations[e.Conversation]
+	wasEnded, endedAt, in := e.State.Ended(), e.ended, x.conversations[e.Conversation]
 	in.count(e, -1)
 	x.update(e, func() { e.describe(rec) })
 	in.count(e, 1)
 	in.trackApproval(e)
 	x.trackFailure(e)
 	x.passExpectationOn(e)
-	switch {
-	case wasEnded == e.State.Ended():
-	case wasEnded:
+	if wasEnded == e.State.Ended() && endedAt == e.ended {
+		return
+	}
+	if wasEnded { // it has restarted, or its worker has ended it after a timeout
 		for _, list := range []*[]*Entry{&x.ended, &x.inRetryWindow, &x.recent} {
 			*list = slices.DeleteFunc(*list, func(other *Entry) bool { return other == e })
 		}
 		x.setPastRetryWindow(e, false)
-	default:
+	}
+	if e.State.Ended() {
 		x.noteEnd(in, e)
 		x.Unarchive(e)
 	}

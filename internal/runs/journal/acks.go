@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -37,4 +38,9 @@ func DuplicateAck(seq uint64) []byte {
 // StoredAck returns the reply of STATUS to the status at seq.
 func StoredAck(seq uint64) []byte {
 	return fmt.Appendf(nil, `{"stream":%q,"seq":%d}`, streamStatus, seq)
+}
+
+// WithField returns a copy of a reply with another member, given as JSON.
+func WithField(ack []byte, member string) []byte {
+	return fmt.Appendf(nil, "%s,%s}", bytes.TrimSuffix(ack, []byte("}")), member)
 }

@@ -13,7 +13,10 @@ import (
 
 func (r Record) isCancelled() bool { return r.CancelRequested || r.State == status.RunCancelled }
 
-func (r Record) isPastNoReturn() bool { return r.NoReturnAttempt == r.CurrentAttempt() }
+// isPastNoReturn stays true in the retries of a job, which repeat the commit.
+func (r Record) isPastNoReturn() bool {
+	return r.NoReturnAttempt == r.CurrentAttempt() || r.Job && r.NoReturnAttempt != 0
+}
 
 // isCancelable applies the point of no return to Cancelable, which stays the setting for later attempts.
 func (r Record) isCancelable() bool { return r.Cancelable && !r.isPastNoReturn() }
@@ -51,7 +54,7 @@ func (r Record) WorkerExpectedUntil() time.Time {
 	case r.State == status.RunCancelled && !r.EndedWithoutWorker, r.Attempt == 0 && r.QueueTimeout == "":
 		return time.Time{}
 	}
-	return since.Add(wait)
+	return latest(since, r.RetryAt).Add(wait)
 }
 
 func decideCancel(rec Record, user status.UserID, facts Facts) (*Event, error) {
@@ -95,7 +98,7 @@ func (r Record) inheritedCancel(facts Facts) Event {
 // endWithoutWorker returns the end of an open, cancelled run that nobody works on.
 func (r Record) endWithoutWorker() Event {
 	if !r.mayHaveCommitted(Facts{}) { // a run that is still open has not been through a power cut
-		return Event{Kind: EventEnded, State: status.RunCancelled, withoutWorker: true}
+		return Event{Kind: EventEnded, State: status.RunCancelled, Error: r.Error, withoutWorker: true}
 	}
 	reason := "the run was cancelled, but an attempt that the server has lost may have committed its work"
 	if r.NoReturnAttempt != 0 {
@@ -108,12 +111,13 @@ func (r Record) endWithoutWorker() Event {
 // AwaitsSteps reports whether the run was cancelled between two attempts, and becomes cancelled once
 // none of its steps is open. powerCut is as in Facts.
 func (r Record) AwaitsSteps(powerCut time.Time) bool {
-	return !r.CancelledAt.IsZero() && r.State != status.RunCancelled && !r.mayHaveCommitted(Facts{PowerCut: powerCut})
+	return !r.CancelledAt.IsZero() && r.State != status.RunCancelled && r.State != status.RunCompleted && !r.mayHaveCommitted(Facts{PowerCut: powerCut})
 }
 
 // FollowUp returns the event that a run needs without a request, for Record.After, or nil: the cancel
-// of its parent, its end after a cancel that found no worker, or the effect of Facts.Written. Apply
-// all of them before and after each Decide, and after a change of the run's parent or steps.
+// of its parent, its end after a cancel that found no worker or after its parent's end, or the effect
+// of Facts.Written. Apply all of them before and after each Decide, and after a change of the run's
+// parent or steps.
 func (r Record) FollowUp(facts Facts) *Event {
 	switch {
 	case facts.OpenSteps == 0 && r.AwaitsSteps(facts.PowerCut):
@@ -125,6 +129,8 @@ func (r Record) FollowUp(facts Facts) *Event {
 		return new(r.inheritedCancel(facts))
 	case r.CancelRequested && r.Queued && facts.OpenSteps == 0:
 		return new(r.endWithoutWorker())
+	case r.isLeftByParent(facts.Parent):
+		return r.leftByParentEvent()
 	}
 	return nil
 }

@@ -95,14 +95,14 @@ func (c *Clock) Unconfirmed(r *Record, t Timer) bool {
 	if !c.NeedsConfirmation || !r.needsWorker() {
 		return false
 	}
-	left := c.untilSilent(t)
+	left := c.UntilSilent(t)
 	return left+c.lag < 0 && c.Elapsed+left >= t.confirmed
 }
 
 // Silent reports whether a run's worker has used up more than half of its timeout. Workers send a
 // heartbeat every third of it, so a silent worker has missed at least one.
 func (c *Clock) Silent(r *Record, t Timer) bool {
-	return r.needsWorker() && c.untilSilent(t)+c.lag < t.timeout/2
+	return r.needsWorker() && c.UntilSilent(t)+c.lag < t.timeout/2
 }
 
 // Due returns the event of a timeout that had passed at the last tick, for Record.After. Otherwise
@@ -133,17 +133,17 @@ func (c *Clock) afterStall(left time.Duration) time.Duration {
 func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *Event) {
 	switch {
 	case r.Released && r.returnsToQueue(f):
-		left, e = c.untilSilent(t), r.queueEvent(true, f)
+		left, e = c.UntilSilent(t), r.queueEvent(true, f)
 	case r.needsWorker() && r.CancelledWaiting && f.OpenSteps == 0: // its worker had left
-		left, e = c.untilSilent(t), new(r.endWithoutWorker())
+		left, e = c.UntilSilent(t), new(r.endWithoutWorker())
 	case r.needsWorker():
-		left, e = c.untilSilent(t), &timedOut
+		left, e = c.UntilSilent(t), &timedOut
 	case r.Queued && r.State == status.RunRunning && f.OpenSteps == 0:
-		since := r.QueuedAt
-		if f.LastStepEnd.After(since) {
-			since = f.LastStepEnd
-		}
+		since := latest(r.QueuedAt, r.RetryAt, f.LastStepEnd)
 		left, e = c.untilDeadline(since, since.Add(t.queueTimeout)), &timedOut
+		if r.Error != nil {
+			e = &Event{Kind: EventEnded, State: status.RunTimedOut, Error: r.Error}
+		}
 	}
 	for id, q := range r.Questions {
 		if q.State != status.QuestionOpen {
@@ -158,8 +158,8 @@ func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *
 
 func (c *Clock) grace() time.Duration { return c.resumed + reconnectGrace - c.Elapsed }
 
-// untilSilent returns the time until the worker has been silent for its timeout.
-func (c *Clock) untilSilent(t Timer) time.Duration {
+// UntilSilent returns the time until the worker has been silent for its timeout.
+func (c *Clock) UntilSilent(t Timer) time.Duration {
 	if t.lastActivity <= c.resumed {
 		return c.grace() + t.timeout
 	}

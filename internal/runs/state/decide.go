@@ -37,6 +37,12 @@ type Facts struct {
 	PowerCut time.Time
 	// Written means that a status was accepted for which Record.IsTakenByStatus was true.
 	Written bool
+	// TimeoutIn is the result of Clock.UntilSilent.
+	TimeoutIn time.Duration
+	// HasOutput means that the run has text or progress, which the record may not show yet.
+	HasOutput bool
+	// TextIncomplete means that the stored text is damaged or has a gap.
+	TextIncomplete bool
 	Family
 }
 
@@ -87,6 +93,8 @@ func nextRecord(rec Record, req Request, facts Facts) (Record, error) {
 		return rec.passNoReturn(facts)
 	case runop.End:
 		return rec.end(req, facts)
+	case runop.Ask:
+		return rec.ask(req, facts)
 	}
 	e, err := eventFor(rec, req, facts)
 	if e == nil {
@@ -117,8 +125,6 @@ func eventFor(rec Record, req Request, facts Facts) (*Event, error) {
 	switch req.Op {
 	case runop.Heartbeat:
 		return rec.rejoinEvent(facts.Family), nil
-	case runop.Ask:
-		return decideAsk(rec, req.RunRequest, req.TextDigest, facts)
 	case runop.Withdraw:
 		return decideWithdraw(rec, req.Question)
 	case runop.Cancel:

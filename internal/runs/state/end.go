@@ -4,11 +4,17 @@ import "github.com/statuswire/statuswire/status"
 
 // end applies an end request.
 func (r Record) end(req Request, facts Facts) (Record, error) {
+	if r.Job && req.Role == RoleService {
+		req.State = r.jobEndState(req.State, facts)
+	}
 	switch {
 	case r.hasEndedWith(req.RunRequest):
 		return r, nil
 	case r.acceptsLateEnd(req.State):
 		return r.withLateReport(req.RunRequest, facts), nil
+	case r.acceptsLateReport(facts) && req.Role == RoleService:
+		r.EndedAt = facts.Now.UTC()
+		return r.After(Event{Kind: EventEnded, Rev: r.Rev + reloadRevGap, State: req.State, Error: req.Error, Result: req.Result}, facts.Now), nil
 	case r.State.Ended():
 		return r, EndedError(r.ID)
 	case req.State == status.RunCancelled && req.Role == RoleOperator && r.NoReturnAttempt != 0: // only a worker knows

@@ -10,8 +10,8 @@ func NotFoundError(id string) *status.Error {
 // EndedError is the error for a write to a run that has ended.
 func EndedError(id string) *status.Error { return status.ErrRunEnded.Withf("run %q has ended", id) }
 
-// NotResumableError is the error for resuming a run that may be incomplete.
-func NotResumableError(id string) *status.Error {
+// notResumableError is the error for resuming a run that may be incomplete.
+func notResumableError(id string) *status.Error {
 	return status.ErrRunEnded.Withf("run %q cannot be resumed, because text or answers may be missing: start the attempt without resume", id)
 }
 

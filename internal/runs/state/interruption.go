@@ -83,9 +83,19 @@ func (r Record) unusedAttempt(now time.Time) status.Attempt {
 	return status.Attempt(min(n, math.MaxInt32))
 }
 
+// withUnusedAttempt returns the record for a start, which may follow lost writes.
+func (r Record) withUnusedAttempt(facts Facts) Record {
+	if r.State.Ended() && r.LostWrites(facts.PowerCut) != "" {
+		r.UnusedAttempt = r.unusedAttempt(facts.Now)
+	}
+	return r
+}
+
+func (r Record) followingAttempt() status.Attempt { return max(r.CurrentAttempt()+1, r.UnusedAttempt) }
+
 // isResumable reports whether the record has all the text and answers that clients were told of.
 func (r Record) isResumable(facts Facts) bool {
-	return !r.Evicted && !r.Interrupted && r.LostWrites(facts.PowerCut) == ""
+	return !r.Evicted && !facts.TextIncomplete && !r.Interrupted && r.LostWrites(facts.PowerCut) == ""
 }
 
 // FromBackup returns the record that a restore stores, and whether it may differ from r. chunkBytes

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"errors"
 	"hash/crc32"
 	"maps"
 	"slices"
@@ -19,6 +20,23 @@ const (
 
 // maxDropped bounds Record.Dropped. Questions beyond it are forgotten, in no particular order.
 const maxDropped = 1024
+
+// ask applies an ask request. A job keeps its questions through retries, so a later attempt may
+// replace one, which then needs a new answer.
+func (r Record) ask(req Request, facts Facts) (Record, error) {
+	e, err := decideAsk(r, req.RunRequest, req.TextDigest, facts)
+	if errors.Is(err, status.ErrQuestionExists) && r.Job && max(r.Questions[req.Question].Attempt, 1) < r.Attempt {
+		r = r.withoutQuestions(req.Question)
+		e, err = decideAsk(r, req.RunRequest, req.TextDigest, facts)
+		if e != nil {
+			e.Rev = r.Rev + reloadRevGap
+		}
+	}
+	if e == nil {
+		return r, err
+	}
+	return r.After(*e, facts.Now), nil
+}
 
 // decideAsk takes the same id for a retry only if the content is the same too: an answer counts
 // only for the question that the user saw.
@@ -135,26 +153,28 @@ func (r Record) needsWorker() bool {
 	return needed && !r.Queued
 }
 
-// withoutQuestions returns the record with its questions moved to Dropped.
-func (r Record) withoutQuestions() Record {
-	if len(r.Questions) == 0 {
+// withoutQuestions returns the record with these questions moved to Dropped.
+func (r Record) withoutQuestions(ids ...string) Record {
+	if len(ids) == 0 {
 		return r
 	}
 	dropped := map[uint32]uint32{}
 	maps.Copy(dropped, r.Dropped)
 	for key := range dropped {
-		if len(dropped)+len(r.Questions) > maxDropped {
+		if len(dropped)+len(ids) > maxDropped {
 			delete(dropped, key)
 		}
 	}
-	for id := range r.Questions {
+	r.Questions, r.Digests, r.Dropped = maps.Clone(r.Questions), maps.Clone(r.Digests), dropped
+	for _, id := range ids {
 		key, sum := r.questionHashes(id)
 		if earlier, ok := dropped[key]; ok && earlier != sum {
 			sum = 0
 		}
 		dropped[key] = sum
+		delete(r.Questions, id)
+		delete(r.Digests, id)
 	}
-	r.Questions, r.Digests, r.Dropped = nil, nil, dropped
 	return r
 }
 

@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/status"
@@ -23,6 +24,7 @@ func (r Record) held(facts Facts) Record {
 		return r.inQueue(facts.Now)
 	}
 	r.Queued, r.QueuedAt, r.Released = false, time.Time{}, false
+	r.Error, r.RetryAt, r.ResumesNext, r.WithParent = nil, time.Time{}, false, false
 	return r
 }
 
@@ -40,22 +42,39 @@ func (r Record) take(req status.RunRequest, facts Facts) Record {
 
 func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 	switch {
-	case r.State.Ended(), r.Queued:
+	case r.State.Ended() && !r.acceptsLateReport(facts), r.Queued:
 		return r, nil
 	case req.Worker != "" && req.Worker != r.Worker: // a late retry, after another start has taken the run
 		return r, attemptTakenError(r)
+	case r.State.Ended() && r.CancelRequested:
+		r.Error = req.Error
+		return r.leftAfterCancel(facts), nil
 	}
 	next := r.inQueue(facts.Now)
-	next.Released = true
+	next.Released, next.Error, next.RetryAt = true, req.Error, time.Time{}
+	next.ResumesNext, next.WithParent = req.Resume, req.WithParent
+	if req.RetryIn != "" {
+		next.RetryAt = facts.Now.UTC().Add(min(durationOr(req.RetryIn, 0), maxWaitingTimeout))
+	}
 	if req.KeepTimeout { // programs that use no queue timeout rely on their timeout
 		next.QueueTimeout = r.QueueTimeout
 	}
-	return next.updated(facts), nil
+	if !r.State.Ended() {
+		return next.updated(facts), nil
+	}
+	next.EndedAt, next.KeepFor = time.Time{}, 0
+	e := next.settingsEvent(EventRestarted, reloadRevGap, facts.Family)
+	e.Resume = true
+	return next.After(e, facts.Now), nil
 }
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
 // A worker that writes holds the run, so a process can continue a released attempt without a start.
 // The write may also be a late one, or the application's. The run therefore returns to the queue when
-// the writes stop.
+// the writes stop. Only a start takes a job, or a late write would delay its next delivery.
+
+func (r Record) mayBeRejoined() bool { return r.Released && r.Queued && !r.Job }
 
 // isRejoined reports whether a write has taken the released run.
 func (r Record) isRejoined() bool { return r.Released && !r.Queued && !r.State.Ended() }
@@ -63,12 +82,12 @@ func (r Record) isRejoined() bool { return r.Released && !r.Queued && !r.State.E
 // IsTakenByStatus reports whether a status shows that a worker continues the released run. Steps
 // report on their parent, and the application on a run that waits for an answer.
 func (r Record) IsTakenByStatus(isDelta bool, f Family) bool {
-	return r.Released && r.Queued && f.OpenSteps == 0 && (isDelta || r.State == status.RunRunning)
+	return r.mayBeRejoined() && f.OpenSteps == 0 && (isDelta || r.State == status.RunRunning)
 }
 
 // rejoinEvent returns the event with which a write takes the run, or nil unless it is released.
 func (r Record) rejoinEvent(f Family) *Event {
-	if !r.Released || !r.Queued {
+	if !r.mayBeRejoined() {
 		return nil
 	}
 	return r.queueEvent(false, f)

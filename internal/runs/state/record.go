@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
@@ -67,6 +68,10 @@ type Record struct {
 	EndedWithoutWorker bool `json:"ended_without_worker,omitempty"`
 	// Tombstone means that the record only stands for a deleted run. See Record.AsTombstone.
 	Tombstone bool `json:"tombstone,omitempty"`
+
+	// ResumesNext and WithParent are the fields resume and with_parent of the attempt's release.
+	ResumesNext bool `json:"resumes_next,omitempty"`
+	WithParent  bool `json:"with_parent,omitempty"`
 }
 
 // CurrentAttempt returns the current attempt. Run.Attempt is 0 if no start has given one.
@@ -92,10 +97,18 @@ func (r Record) MayChange() bool {
 	return r.State != status.RunCompleted && r.State != status.RunCancelled || r.EndedWithoutWorker || r.Pending != nil
 }
 
+// MayChangeAfterEnd reports whether an operation other than a start can change this ended run.
+func (r Record) MayChangeAfterEnd(op string) bool {
+	return op == runop.Cancel || op == runop.End && r.EndedWithoutWorker || (op == runop.End || op == runop.Release) && r.isTimedOutJob()
+}
+
 // View returns the run as a caller may see it, without its text.
 func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	v := r.Run
 	v.Progress, v.Attempt, v.Cancelable, v.Controllers = nil, r.CurrentAttempt(), r.isCancelableIn(f), r.ControllersIn(f)
+	if !r.Queued {
+		v.RetryAt = time.Time{}
+	}
 	if f.Steps != (status.StepCounts{}) {
 		v.Children = new(f.Steps)
 	}

@@ -33,7 +33,7 @@ const (
 var fieldTypes = map[string]string{
 	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`, "queue_timeout": `a duration such as "1h"`,
 	"controllers": "an array of strings", "options": "an array of strings", "approvers": "an array of strings",
-	"rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
+	"retry_in": `a duration such as "60s"`, "rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
 }
 
 // idFields are the fields that accept an integer for a string.
@@ -182,6 +182,10 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 	switch {
 	case !waitOK:
 		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(r.Wait))
+	case r.RetryIn != "" && durationOr(r.RetryIn, -1) < 0:
+		return status.ErrBadRequest.Withf(`retry_in is %s: use a duration such as "60s"`, status.Quote(r.RetryIn))
+	case r.Job && (r.Queued || r.Attempt == 0 || r.Worker == ""):
+		return status.ErrBadRequest.Withf(`a start with job is a worker's: send "attempt":"next" and a random token as worker, and leave queued out`)
 	case r.Metadata != nil && r.Metadata[0] != '{':
 		return status.ErrBadMetadata.Withf("metadata is not an object: make it one or leave it out")
 	case r.Op == runop.End && (!r.State.Ended() || r.State == status.RunTimedOut):

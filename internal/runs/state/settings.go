@@ -44,7 +44,7 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	if req.Resume {
 		r.Resumed = new(r.Rev != 0)
 	}
-	r.Replace, r.Worker = r.Replace || req.Replace, req.Worker
+	r.Replace, r.Worker, r.Job = r.Replace || req.Replace || req.Job, req.Worker, req.Job
 	return r
 }
 

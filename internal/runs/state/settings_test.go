@@ -18,7 +18,7 @@ func TestEverySettingOfAStartIsStoredAndAnnounced(t *testing.T) {
 		"exclusive": `"label"`, "replace": "true", "queue_timeout": `"3h0m0s"`,
 	}
 	// These select the run and its worker. transitions.json has their cases.
-	others := []string{"run", "parent", "attempt", "resume", "worker", "queued", "if_newest", "if_exists"}
+	others := []string{"run", "parent", "attempt", "resume", "worker", "queued", "if_newest", "if_exists", "job"}
 	start, _ := runop.Find(runop.Start)
 	for _, field := range start.Fields {
 		if slices.Contains(others, field) {

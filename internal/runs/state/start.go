@@ -1,7 +1,9 @@
 package state
 
 import (
+	"maps"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/status"
@@ -39,6 +41,8 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 		return r, nil
 	case req.Queued: // the worker can be faster than the request that enqueued it
 		return r.join(req, facts), nil
+	case req.Job:
+		return r.startJob(req, facts)
 	case !r.Restartable():
 		return r.skipped(req, facts), nil
 	case r.isReachedBy(facts.Parent):
@@ -49,26 +53,26 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 
 // startAttempt takes, joins or restarts a run that still needs work.
 func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error) {
-	if r.State.Ended() && r.LostWrites(facts.PowerCut) != "" {
-		r.UnusedAttempt = r.unusedAttempt(facts.Now)
-	}
+	r = r.withUnusedAttempt(facts)
 	current, isRetry := r.CurrentAttempt(), req.Worker != "" && req.Worker == r.Worker
 	if req.Attempt == status.NextAttempt {
 		isFirstWorker := r.isVacant() && !r.Released && r.isResumable(facts)
 		req.Attempt = current
 		if !isRetry && !isFirstWorker {
-			req.Attempt = max(current+1, r.UnusedAttempt)
+			req.Attempt = r.followingAttempt()
 		}
 	}
 	switch {
+	case req.Attempt > current && req.Resume:
+		return r.restart(req, keepAll, facts)
 	case req.Attempt > current:
-		return r.restart(req, req.Resume, facts)
+		return r.restart(req, keepNothing, facts)
 	case max(req.Attempt, 1) < current:
 		return r, CheckAttempt(r.Run, req.Attempt)
 	case r.Queued, r.isRejoined():
 		return r.take(req, facts), nil
 	case r.timedOutInQueue(req) && r.isResumable(facts):
-		return r.restart(r.keepingMetadata(req), true, facts) // as if the worker had joined in time
+		return r.restart(r.keepingMetadata(req), keepAll, facts) // as if the worker had joined in time
 	case r.State.Ended() && req.Attempt != 0: // a worker would take the ended run as a reason to skip the job
 		return r, status.ErrRunEnded.Withf("attempt %d of run %q has ended as %s: start a higher attempt", current, r.ID, r.State)
 	case isRetry:
@@ -89,15 +93,24 @@ func (r Record) isUntouched() bool {
 	return r.ChunkBytes == 0 && r.Progress == nil && len(r.Questions) == 0
 }
 
-// restart begins the request's attempt, and keeps the text and the questions if keep is set.
-func (r Record) restart(req status.RunRequest, keep bool, facts Facts) (Record, error) {
+// kept is what a restart keeps of the earlier attempts.
+type kept int
+
+const (
+	keepNothing kept = iota
+	keepQuestions
+	keepAll // the text and the progress too
+)
+
+// restart begins the request's attempt.
+func (r Record) restart(req status.RunRequest, keep kept, facts Facts) (Record, error) {
 	switch {
 	case req.Attempt > math.MaxInt32:
 		return r, status.ErrRunLimit.Withf("run %q has no next attempt", r.ID)
-	case !keep:
-		r = r.withoutQuestions()
-	case !r.isResumable(facts):
-		return r, NotResumableError(r.ID)
+	case keep == keepNothing:
+		r = r.withoutQuestions(slices.Collect(maps.Keys(r.Questions))...)
+	case keep == keepAll && !r.isResumable(facts):
+		return r, notResumableError(r.ID)
 	}
 	revGap := uint64(reloadRevGap)
 	if r.LostWrites(facts.PowerCut) != "" && !r.Interrupted {
@@ -108,6 +121,6 @@ func (r Record) restart(req status.RunRequest, keep bool, facts Facts) (Record, 
 	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
 	r = r.held(facts)
 	e := r.settingsEvent(EventRestarted, revGap, facts.Family)
-	e.Resume = keep
+	e.Resume = keep == keepAll
 	return r.After(e, facts.Now), nil
 }

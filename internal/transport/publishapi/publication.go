@@ -54,6 +54,7 @@ type publication struct {
 	duplicates int    // how many of those were duplicates
 	sequence   uint64 // sequence of the last stored status
 	unjoined   bool   // one of them is a delta whose run does not exist
+	cancelled  bool   // one of them belongs to a run that a user has cancelled
 }
 
 func (p *publication) run() *failure {
@@ -200,6 +201,7 @@ func (p *publication) flush() *failure {
 		acks, err := p.api.sink.StoreIf(pending[:n], p.authorize)
 		for _, ack := range acks {
 			p.stored, p.sequence, p.unjoined = p.stored+1, ack.Sequence, p.unjoined || ack.Unjoined
+			p.cancelled = p.cancelled || ack.CancelRequested
 			if ack.Duplicate {
 				p.duplicates++
 			}

@@ -44,6 +44,9 @@ func (p *publication) result() []byte {
 	if p.unjoined {
 		out = append(out, `,"joined":false`...)
 	}
+	if p.cancelled {
+		out = append(out, `,"cancel_requested":true`...)
+	}
 	return append(out, '}')
 }
 
