@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
-	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 )
@@ -58,7 +57,7 @@ func ConnectWith(url, token string, opts PublisherOptions) (*Publisher, error) {
 	}
 	opts.AttemptTimeout = cmp.Or(opts.AttemptTimeout, httpAttemptTimeout)
 	transport := apiclient.NewHTTP(func() (apiclient.Server, error) { return server, nil })
-	return &Publisher{transport: transport, opts: options.Fill(opts, DefaultPublisherOptions())}, nil
+	return newPublisher(transport, opts), nil
 }
 
 func defaultClient() (*http.Client, error) {

@@ -35,16 +35,21 @@ func (r *Run) Replace(name, text string) error {
 	w := r.part(name)
 	w.lockAfterFlush()
 	defer w.mu.Unlock()
-	first := text
-	if encoded, _ := strictjson.Encode(text); len(encoded) > maxReplacementBytes {
-		first = shorten.Text(text, maxDeltaBytes)
-	}
+	first := firstStatusOf(text)
 	w.partialRune = nil
 	if w.err == nil {
 		w.err = w.send(r.lifetimeCtx, []byte(first), true)
 	}
 	_, err := w.write(r.lifetimeCtx, []byte(text[len(first):]))
 	return err
+}
+
+// firstStatusOf returns the text if it fits into one status, and otherwise its beginning.
+func firstStatusOf(text string) string {
+	if encoded, _ := strictjson.Encode(text); len(encoded) > maxReplacementBytes {
+		return shorten.Text(text, maxDeltaBytes)
+	}
+	return text
 }
 
 func (r *Run) part(name string) *partWriter {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"math"
 	"strings"
 	"sync"
@@ -26,15 +25,14 @@ const (
 // Call it as often as you like: it neither waits nor fails. It sends at most four statuses a second,
 // and the last value is sent before the run ends.
 func (r *Run) Progress(description string, done, total int) {
-	r.progress.set(description, max(done, 0), total, time.Now())
-	r.progress.changed()
+	r.progress.report(description, done, total)
 }
 
 // progress is the latest value of Run.Progress.
 type progress struct {
 	*reporter
-	run  *Run
-	warn sync.Once
+	target reportTarget
+	warn   sync.Once
 
 	mu          sync.Mutex // guards the fields below
 	description string
@@ -44,13 +42,15 @@ type progress struct {
 	firstAt, lastAt time.Time
 }
 
-func newProgress(ctx context.Context, r *Run) *progress {
-	p := &progress{run: r}
+func newProgress(ctx context.Context, target reportTarget) *progress {
+	p := &progress{target: target}
 	p.reporter = newReporter(ctx, progressInterval, p.sendLatest)
 	return p
 }
 
-func (p *progress) set(description string, done, total int, now time.Time) {
+func (p *progress) report(description string, done, total int) {
+	defer p.changed()
+	done, now := max(done, 0), time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.firstAt.IsZero() || done < p.done && (description != p.description || done <= p.firstDone+1) {
@@ -60,11 +60,9 @@ func (p *progress) set(description string, done, total int, now time.Time) {
 }
 
 func (p *progress) sendLatest(ctx context.Context) {
-	_, err := p.run.publish(ctx, apiclient.Status{Message: p.message()})
-	if err != nil && p.run.lifetimeCtx.Err() == nil { // the next value replaces a lost one
-		p.warn.Do(func() {
-			slog.Warn("cannot report the progress of a run", "conversation", p.run.c, "run", p.run.id, "error", err)
-		})
+	err := p.target.report(ctx, apiclient.Status{Message: p.message()})
+	if err != nil { // the next value replaces a lost one
+		p.warn.Do(func() { p.target.warn("cannot report the progress of a run", err) })
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -83,6 +84,11 @@ type Ack struct {
 type Publisher struct {
 	transport apiclient.Transport
 	opts      PublisherOptions
+	outage    *jobclaim.Outage
+}
+
+func newPublisher(transport apiclient.Transport, opts PublisherOptions) *Publisher {
+	return &Publisher{transport, options.Fill(opts, DefaultPublisherOptions()), new(jobclaim.Outage)}
 }
 
 // NewPublisher returns a Publisher that uses NATS. nc needs permission to publish statuses, and the
@@ -97,7 +103,7 @@ func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	return &Publisher{transport: apiclient.NewNATS(nc), opts: options.Fill(opts, DefaultPublisherOptions())}, nil
+	return newPublisher(apiclient.NewNATS(nc), opts), nil
 }
 
 // Publish sends a status to conversation c and returns once it is stored. m needs a Category

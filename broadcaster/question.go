@@ -14,9 +14,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Question is a question for Run.AskQuestion. A zero field other than Text selects its default.
+// Question is a question for Job.Ask or Run.AskQuestion. A zero field other than Text selects its default.
 type Question struct {
-	// ID lets a restarted worker wait for the same question again. Default: a random one.
+	// ID lets a restarted worker wait for the same question again. Default: a random one, and in a
+	// Job one that follows from the question.
 	ID   string
 	Text string
 	// Options are the valid answers. Without any, every JSON value but null is valid.
@@ -146,8 +147,12 @@ func (r *Run) sendQuestion(ctx context.Context, q Question) (status.Run, error) 
 			return status.Run{}, ctx.Err()
 		}
 	}
-	return r.call(ctx, status.RunRequest{
+	return r.call(ctx, q.request())
+}
+
+func (q Question) request() status.RunRequest {
+	return status.RunRequest{
 		Op: runop.Ask, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: durationOrNone(q.Timeout), Metadata: q.Metadata,
 		Approvers: q.Approvers, NeedsWorker: q.NeedsWorker,
-	})
+	}
 }

@@ -4,7 +4,24 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/status"
 )
+
+// reportTarget is the Run or the Job for which a reporter sends.
+type reportTarget interface {
+	report(context.Context, apiclient.Status) error
+	// storedBytes returns the size of what earlier workers have written to a part.
+	storedBytes(ctx context.Context, part string) int
+	// warn logs a failure to report, unless the worker was told to stop.
+	warn(message string, err error)
+}
+
+func (p *Publisher) storedBytes(ctx context.Context, c status.ConversationID, run, part string) int {
+	state, _ := p.GetRun(ctx, c, run) // the server's limit still applies
+	return len(state.Parts[part])
+}
 
 // reporter sends in the background what the work does not wait for, such as progress.
 type reporter struct {
@@ -65,35 +82,4 @@ func (r *reporter) flush(ctx context.Context) {
 func (r *reporter) close() {
 	r.abort()
 	r.sendNow() // only waits for its turn
-}
-
-// flushReports waits for the progress and the log so far. They may take only half of the caller's
-// time, and their failure is no error.
-func (r *Run) flushReports(ctx context.Context) {
-	if r.progress.isIdle() && r.log.isIdle() {
-		return
-	}
-	ctx, cancel := r.halfOfTime(ctx)
-	defer cancel()
-	r.progress.flush(ctx)
-	r.log.flush(ctx)
-}
-
-// finishReports is the last flushReports.
-func (r *Run) finishReports(ctx context.Context) {
-	r.flushReports(ctx)
-	r.progress.close()
-	r.log.close()
-	ctx, cancel := r.halfOfTime(ctx)
-	defer cancel()
-	r.log.finish(ctx)
-}
-
-// halfOfTime returns the context for a request that must leave time for a more important one.
-func (r *Run) halfOfTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	left := r.p.opts.Timeout
-	if deadline, ok := ctx.Deadline(); ok {
-		left = min(left, time.Until(deadline))
-	}
-	return context.WithTimeout(ctx, left/2)
 }

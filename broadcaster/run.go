@@ -13,12 +13,13 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
-// ErrRunCancelled is the cause of a Run's context after a user has requested cancellation.
-var ErrRunCancelled = errors.New("a user cancelled the run")
+// ErrRunCancelled is the cause of a Run's or a Job's context after a user has requested cancellation.
+var ErrRunCancelled = jobclaim.ErrCancelled
 
 // ErrRunDone is the error of StartRun for a run that is completed or cancelled, so that a job can skip
 // its work. It needs an Attempt, a step, or a run that was queued. The error also matches status.ErrRunEnded.
@@ -26,6 +27,8 @@ var ErrRunDone = errors.New("the run needs no more work")
 
 // errDetached is the cause of a Run's context after Detach.
 var errDetached = errors.New("the worker has detached from the run")
+
+const defaultCategory = "engine"
 
 // RunOptions configures a run. A zero field selects its default.
 type RunOptions struct {
@@ -94,7 +97,7 @@ type Run struct {
 	cancel      context.CancelCauseFunc
 	buffer      *textbuffer.Buffer
 	progress    *progress
-	log         *runLog
+	log         *backgroundPart
 
 	outer            *Run // the run whose Context startCtx is derived from, or nil
 	job              *Run // the parent, if this process is known to hold it
@@ -119,7 +122,7 @@ type Run struct {
 
 // StartRun starts the run id in conversation c, or continues it if it is open already. The error
 // is status.ErrRunEnded if a run with that id has ended and opts.Attempt does not restart it.
-// Call End when the work is done.
+// Call End when the work is done. Publisher.Job does both, and handles retries too.
 //
 // When ctx ends, so do the run's Context and its heartbeats. The Context of another run is an
 // exception: see Run.StartStep.
@@ -135,7 +138,7 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 	if err := checkConversation(c); err != nil {
 		return nil, err
 	}
-	r := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, "engine"), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
+	r := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, defaultCategory), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
 	if _, err := status.ParseCategory(string(r.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
@@ -194,7 +197,8 @@ func (r *Run) createContexts(opts RunOptions) {
 		stopSending(cause)
 	}
 	r.ctx, r.cancel = context.WithCancelCause(context.WithValue(r.lifetimeCtx, runKey{}, r))
-	r.buffer, r.progress, r.log = r.newBuffer(sendCtx, opts), newProgress(sendCtx, r), newRunLog(sendCtx, r, opts)
+	r.buffer, r.progress = r.newBuffer(sendCtx, opts), newProgress(sendCtx, r)
+	r.log = newBackgroundPart(sendCtx, r, jobclaim.LogPart, r.category, cmp.Or(opts.FlushInterval, defaultFlushInterval))
 }
 
 func (o RunOptions) startRequest() status.RunRequest {

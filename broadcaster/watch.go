@@ -5,8 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -67,9 +65,7 @@ func (r *Run) applyState(state status.Run, err error) {
 		r.cancelRequested.Store(true)
 	}
 	switch {
-	case errors.Is(err, status.ErrRunNotFound), errors.Is(err, status.ErrUnknownConversation), errors.Is(err, status.ErrWrongAttempt),
-		errors.Is(err, apiclient.ErrStopped),
-		errors.Is(err, nats.ErrConnectionClosed), errors.Is(err, status.ErrUnauthorized): // the last two follow a revoked key
+	case apiclient.RunIsGone(err), errors.Is(err, status.ErrWrongAttempt):
 		r.stop(err)
 	case state.Attempt > r.Attempt():
 		r.stop(status.ErrWrongAttempt.Withf("attempt %d of run %q has replaced attempt %d", state.Attempt, r.id, r.Attempt()))

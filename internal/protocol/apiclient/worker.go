@@ -2,8 +2,11 @@ package apiclient
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -34,9 +37,20 @@ func (w Worker) PassNoReturn(ctx context.Context) (status.Run, error) {
 	return w.Do(ctx, status.RunRequest{Op: runop.Update, Cancelable: new(false)})
 }
 
+// RunIsGone reports whether no later request about the run can succeed.
+func RunIsGone(err error) bool {
+	return errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation) || errors.Is(err, ErrStopped) ||
+		errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, status.ErrUnauthorized) // the last two follow a revoked key
+}
+
 // SendHeartbeats keeps a run with the timeout alive until stop is closed, and passes each outcome to
 // observe. It returns when the heartbeats under way have ended, which ctx can force.
 func (w Worker) SendHeartbeats(ctx context.Context, stop <-chan struct{}, timeout time.Duration, observe func(status.Run, error)) {
+	KeepAlive(ctx, stop, timeout, func(ctx context.Context) { observe(w.Heartbeat(ctx)) })
+}
+
+// KeepAlive is Worker.SendHeartbeats for a caller that sends each heartbeat itself.
+func KeepAlive(ctx context.Context, stop <-chan struct{}, timeout time.Duration, heartbeat func(context.Context)) {
 	var underWay sync.WaitGroup
 	defer underWay.Wait()
 	interval := timeout / 4
@@ -44,7 +58,7 @@ func (w Worker) SendHeartbeats(ctx context.Context, stop <-chan struct{}, timeou
 		underWay.Go(func() { // a slow or lost heartbeat must not delay the next
 			ctx, cancel := context.WithTimeout(ctx, max(interval, time.Second))
 			defer cancel()
-			observe(w.Heartbeat(ctx))
+			heartbeat(ctx)
 		})
 	}
 }

@@ -30,6 +30,9 @@ const MaxServiceRequestBytes = 1 << 20
 // MaxStartMetadataBytes limits the metadata of a start, as compact JSON.
 const MaxStartMetadataBytes = 1 << 10
 
+// MaxResultBytes limits the result of an end, as compact JSON.
+const MaxResultBytes = 32 << 10
+
 // Operation describes one kind of request.
 type Operation struct {
 	Name string

@@ -156,7 +156,7 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 	}{
 		{"controllers", len(r.Controllers), 100}, {"approvers", len(r.Approvers), 100},
 		{"bytes of metadata and options", len(r.Metadata) + optionBytes, metadataBytes},
-		{"bytes of result", len(r.Result), 32 << 10},
+		{"bytes of result", len(r.Result), runop.MaxResultBytes},
 		{"options", len(r.Options), 32},
 		{"bytes of value", len(r.Value), maxAnswerBytes}, {"as its limit", r.Limit, 100},
 	} {

@@ -1,0 +1,150 @@
+package broadcaster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
+	"github.com/statuswire/statuswire/status"
+)
+
+// statusOverheadBytes is added to the size of each unsent status, so that their number is bounded too.
+const statusOverheadBytes = 256
+
+// Part returns the writer for the named part of the job's output. Write neither waits nor fails, and
+// small writes are merged. If text is left out, because there is too much, the part says where.
+func (j *Job) Part(name string) io.Writer { return j.reports.part(name) }
+
+// Replace replaces the text of a part.
+func (j *Job) Replace(name, text string) { j.reports.part(name).replace(text) }
+
+// LogHandler is as for Run.
+func (j *Job) LogHandler(opts *slog.HandlerOptions) slog.Handler {
+	return slog.NewTextHandler(j.Part(jobclaim.LogPart), opts)
+}
+
+// Progress is as for Run.
+func (j *Job) Progress(description string, done, total int) {
+	j.reports.progress.report(description, done, total)
+}
+
+// Publish sends a status that belongs to the job, without waiting. A text that is too long is cut, and
+// a rejection is logged.
+func (j *Job) Publish(m status.Message) {
+	m.Text, m.Metadata = strings.ToValidUTF8(m.Text, "\uFFFD"), slices.Clone(m.Metadata)
+	if first := firstStatusOf(m.Text); len(first) < len(m.Text) {
+		m.Text = first + "…"
+	}
+	j.reports.add(m)
+}
+
+// flushBriefly lets the reports so far precede a request, unless the server does not take them.
+func (j *Job) flushBriefly(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, j.p.opts.Timeout/3)
+	defer cancel()
+	j.reports.flush(ctx)
+}
+
+func (j *Job) report(ctx context.Context, s apiclient.Status) error { return j.claim.Publish(ctx, s) }
+
+func (j *Job) storedBytes(ctx context.Context, part string) int {
+	if j.Attempt() <= 1 {
+		return 0
+	}
+	return j.p.storedBytes(ctx, j.c, j.id, part)
+}
+
+func (j *Job) warn(message string, err error) {
+	if j.claim.Decision() == nil {
+		slog.Warn(message, "conversation", j.c, "run", j.id, "error", err)
+	}
+}
+
+// jobReports has all that a job sends in the background.
+type jobReports struct {
+	job      *Job
+	progress *progress
+	statuses *reporter
+	rejected sync.Once
+
+	mu          sync.Mutex // guards the fields below
+	parts       []*backgroundPart
+	unsent      []status.Message
+	unsentBytes int
+	omitted     int // statuses after unsent that did not fit
+}
+
+func (r *jobReports) init(j *Job) {
+	ctx := j.claim.Context()
+	r.job, r.progress, r.statuses = j, newProgress(ctx, j), newReporter(ctx, 0, r.sendStatuses)
+}
+
+func (r *jobReports) part(name string) *backgroundPart {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if i := slices.IndexFunc(r.parts, func(p *backgroundPart) bool { return p.name == name }); i >= 0 {
+		return r.parts[i]
+	}
+	p := newBackgroundPart(r.job.claim.Context(), r.job, name, cmp.Or(r.job.opts.Category, defaultCategory), defaultFlushInterval)
+	r.parts = append(r.parts, p)
+	return p
+}
+
+func (r *jobReports) allParts() []*backgroundPart {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.parts
+}
+
+func (r *jobReports) add(m status.Message) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.unsentBytes > maxUnsentBytes {
+		r.omitted++
+		return
+	}
+	r.unsent = append(r.unsent, m)
+	r.unsentBytes += len(m.Text) + len(m.Metadata) + statusOverheadBytes
+	r.statuses.changed()
+}
+
+func (r *jobReports) sendStatuses(ctx context.Context) {
+	r.mu.Lock()
+	unsent := r.unsent
+	if r.omitted > 0 {
+		unsent = append(unsent, status.Message{Category: "info", Text: fmt.Sprintf("[… %d statuses omitted]", r.omitted)})
+	}
+	r.unsent, r.unsentBytes, r.omitted = nil, 0, 0
+	r.mu.Unlock()
+	for _, m := range unsent {
+		if err := r.job.report(ctx, apiclient.Status{Message: m}); err != nil {
+			r.rejected.Do(func() { r.job.warn("cannot publish a status of a job", err) })
+		}
+	}
+}
+
+func (r *jobReports) flush(ctx context.Context) {
+	r.statuses.flush(ctx)
+	r.progress.flush(ctx)
+	for _, p := range r.allParts() {
+		p.flush(ctx)
+	}
+}
+
+// finish is the last flush.
+func (r *jobReports) finish(ctx context.Context) {
+	r.flush(ctx)
+	r.statuses.close()
+	r.progress.close()
+	for _, p := range r.allParts() {
+		p.close()
+		p.finish(ctx)
+	}
+}

@@ -1,0 +1,84 @@
+package jobclaim
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nuid"
+
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// LogPart is the only part that a job's attempts add to. They write the others again.
+	LogPart = "log"
+	// GapNotice stands in a part for text that was lost.
+	GapNotice = "[… output may be missing here]\n"
+)
+
+// maxRefusals is how often a working server may refuse a status before the run ends without it.
+const maxRefusals = 5
+
+var errTextRefused = status.ErrRunLimit.Withf("the server takes no more text of the run")
+
+// Publish returns when a status of the run is stored, however long that takes.
+func (c *Claim) Publish(ctx context.Context, s apiclient.Status) error {
+	s.ID = cmp.Or(s.ID, nuid.Next())
+	_, err := c.send(ctx, func(attempt status.Attempt) (status.Run, error) {
+		_, written := c.parts.Load(s.Append)
+		s.Replace = s.Replace || c.rewrites && !written && s.Append != "" && s.Append != LogPart
+		return status.Run{}, c.store(ctx, s, attempt)
+	})
+	if err == nil && s.Append != "" {
+		c.parts.Store(s.Append, s.Category)
+	}
+	return err
+}
+
+// store retries a status. Once the work is over, it gives up if the server replies to other requests:
+// full storage refuses text, and only the end of runs frees it.
+func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.Attempt) error {
+	s.Run, s.Attempt = c.start.Run, attempt
+	prepared, err := apiclient.Prepare(c.deps.Client.Conversation, s)
+	if err != nil {
+		return err
+	}
+	var refusals atomic.Int32
+	return c.deps.Client.Retries.Do(ctx, func(ctx context.Context) error {
+		if s.Append != "" && c.refusesText.Load() {
+			return errTextRefused
+		}
+		_, err := c.deps.Client.Transport.Publish(ctx, prepared)
+		switch {
+		case err == nil:
+			c.storedAt.Store(time.Now().UnixNano())
+		case errors.Is(err, status.ErrUnavailable) && c.leaving.Load() && c.serverReplies(ctx) && refusals.Add(1) >= maxRefusals:
+			c.refusesText.Store(true)
+			return errTextRefused
+		}
+		return err
+	})
+}
+
+func (c *Claim) serverReplies(ctx context.Context) bool {
+	_, err := c.deps.Client.Try(ctx, apiclient.GetState(c.start.Run))
+	return err == nil
+}
+
+// markLostText begins each part of a new attempt with a notice.
+func (c *Claim) markLostText(ctx context.Context, attempt status.Attempt) error {
+	for part, category := range c.parts.Range {
+		id := fmt.Sprintf("gap-%.16x", sha256.Sum256([]byte(part.(string)))) // the same in a repeated rejoin
+		notice := status.Message{ID: id, Category: category.(status.Category), Text: GapNotice}
+		if err := c.store(ctx, apiclient.Status{Append: part.(string), Message: notice}, attempt); apiclient.Temporary(err) {
+			return err
+		}
+	}
+	return nil
+}
