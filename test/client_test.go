@@ -15,7 +15,7 @@ import (
 // and partition their own servers.
 func TestClient(t *testing.T) {
 	t.Parallel() // mostly idle
-	runClientTests(t, "create.mjs", "follow.mjs", "recover.mjs", "token.mjs", "runs.mjs", "backend.mjs")
+	runClientTests(t, "create.mjs", "follow.mjs", "recover.mjs", "token.mjs", "runs.mjs", "backend.mjs", "job-outcomes.mjs")
 }
 
 // TestClientDetails is TestClient for the package's other features.
@@ -24,7 +24,7 @@ func TestClient(t *testing.T) {
 func TestClientDetails(t *testing.T) {
 	t.Parallel() // mostly idle
 	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
-		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs")
+		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs", "job-call.mjs")
 }
 
 func runClientTests(t *testing.T, files ...string) {

@@ -19,6 +19,7 @@ const codes = {
   20316: "not_approver",
   20317: "bad_parent",
   20318: "run_open",
+  20319: "run_held",
 } as const;
 
 /** The `code` of an error about a run: docs/reference/errors.md. */

@@ -11,8 +11,8 @@ export const runStates: readonly RunState[] = ["running", "waiting", "completed"
 /** Whether the state is an end. */
 export const hasEnded = (state: RunState): boolean => state !== "running" && state !== "waiting";
 
-/** Whether a later attempt can restart this ended run. */
-export const canRestart = ({ state, cancelRequested }: RunSummary): boolean => (state === "failed" || state === "timed_out") && !cancelRequested;
+/** Whether this ended run can change: a later attempt restarts it, or the worker of a job reports after its timeout. */
+export const canRestart = ({ state, cancelRequested, job }: RunSummary): boolean => (state === "timed_out" && job === true) || ((state === "failed" || state === "timed_out") && !cancelRequested);
 
 /** How many steps are in each state. `running` does not include the queued ones. */
 export interface StepCounts {
@@ -54,8 +54,14 @@ export interface RunSummary {
   readonly parent?: string;
   /** Present if the run has steps. It changes without `rev`. */
   readonly children?: StepCounts;
-  /** The last attempt that passed the point of no return. During that attempt, `cancelable` is false. */
+  /** The last attempt that passed the point of no return. During that attempt, and a job's later ones, `cancelable` is false. */
   readonly noReturnAttempt?: number;
+  /** True once the job call has taken the run. Show `retries` for it, because `attempt` also grows after a wait. */
+  readonly job?: boolean;
+  /** How many attempts of a job have followed a failure. Absent if none has. */
+  readonly retries?: number;
+  /** When the queue is expected to deliver this queued run again. */
+  readonly retryAt?: Date;
 }
 
 export interface Run extends RunSummary {
@@ -64,7 +70,7 @@ export interface Run extends RunSummary {
   readonly questions: Readonly<Record<string, Question>>;
   /** The run's last status in the category `progress`. */
   readonly progress: Status | undefined;
-  /** As the worker gave them at the end: any JSON value. */
+  /** As the worker gave them at the end: any JSON value. A run that is queued for a retry has its last error. */
   readonly error: unknown;
   readonly result: unknown;
 }
@@ -133,6 +139,9 @@ export function readSummary(reply: unknown): RunSummary {
     ...(typeof run.parent === "string" && { parent: run.parent }),
     ...(isObject(run.children) && { children: readCounts(run.children) }),
     ...(typeof run.no_return_attempt === "number" && { noReturnAttempt: run.no_return_attempt }),
+    ...(run.job === true && { job: true }),
+    ...(typeof run.retries === "number" && { retries: run.retries }),
+    ...(typeof run.retry_at === "string" && { retryAt: dateOf(run.retry_at) }),
   };
 }
 
@@ -209,7 +218,7 @@ export function afterEvent(before: Run, event: Metadata): Run {
     case "question_expired":
       return withQuestion(asked && { ...asked, state: "expired" });
     case "ended": {
-      const { queued: _queued, ...ended } = run;
+      const { queued: _queued, retryAt: _retryAt, ...ended } = run;
       return { ...ended, questions: closed(run.questions), endedAt: dateOf(event.at), error: event.error, result: event.result };
     }
     default:

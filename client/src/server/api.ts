@@ -56,7 +56,16 @@ interface Call {
   readonly timeoutMillis?: number;
 }
 
+export type Reply = Record<string, unknown>;
+
 export const attemptMillis = 30_000;
+export const defaultRetryMillis = 60_000;
+
+export const isTemporary = (error: unknown): error is StatuswireError => error instanceof StatuswireError && error.retryable;
+
+/** The wait before a request is repeated. `attempt` counts from 0. */
+export const retryDelayOf = (error: StatuswireError, attempt: number): number =>
+  (error.retryAfterMillis ?? 0) + backoffMillis({ firstMillis: 50, lastMillis: 1_000 }, attempt, 0.5 + Math.random() / 2);
 
 export class Api {
   readonly #url: string;
@@ -65,7 +74,7 @@ export class Api {
   readonly #fetch: NonNullable<PublisherOptions["fetch"]>;
   readonly #batcher = new Batcher((json) => this.#attemptBatch(json), attemptMillis);
 
-  constructor({ url, token, retryMillis = 60_000, fetch: custom }: PublisherOptions) {
+  constructor({ url, token, retryMillis = defaultRetryMillis, fetch: custom }: PublisherOptions) {
     this.#url = baseOf(url);
     this.#token = typeof token === "string" ? token.trim() : "";
     // Checked here because fetch quotes an invalid header in its error.
@@ -77,13 +86,18 @@ export class Api {
 
   /** With `batchMillis`, the status may wait so long to share a request with others. */
   async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal, batchMillis?: number): Promise<Acknowledgement> {
+    const { seq, duplicate, joined } = await this.store(conversation, status, signal, batchMillis);
+    return { sequence: Number(seq), duplicate: duplicate === true, ...(joined === false && { joined }) };
+  }
+
+  /** Like `publish`, but returns the server's whole acknowledgement. */
+  async store(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal, batchMillis?: number): Promise<Reply> {
     if (!isObject(status as unknown)) bad("a status must be an object with category and text");
     const path = `${conversationPath(conversation)}/statuses`;
     const json = jsonOf({ ...status, id: status.id ?? randomId() });
     const sendAlone = (): Promise<Result> => this.#attempt("POST", path, json, attemptMillis, signal);
     const send = batchMillis === undefined ? sendAlone : () => unlessAborted(this.#batcher.send({ conversation, json, sendAlone }, batchMillis), signal);
-    const { seq, duplicate, joined } = await this.#retry(send, signal);
-    return { sequence: Number(seq), duplicate: duplicate === true, ...(joined === false && { joined }) };
+    return this.#retry(send, signal);
   }
 
   /** Sends an idempotent request and returns the reply. Retries temporary errors. */
@@ -99,7 +113,7 @@ export class Api {
       const reply = await send();
       if (!(reply instanceof StatuswireError)) return reply;
       throwIfAborted(signal);
-      const delay = (reply.retryAfterMillis ?? 0) + backoffMillis({ firstMillis: 50, lastMillis: 1_000 }, attempt, 0.5 + Math.random() / 2);
+      const delay = retryDelayOf(reply, attempt);
       if (!reply.retryable || Date.now() + delay > deadline) throw reply;
       await pause(delay, signal ?? new AbortController().signal);
     }
@@ -138,7 +152,7 @@ export class Api {
   #errorOf(status: number, reply: unknown): StatuswireError {
     const error = answerError(reply);
     const code = runCodeOf(error?.errCode);
-    if (error && code) return new RequestError("refused", error.message, { code, errCode: error.errCode });
+    if (error && code) return new RequestError("refused", error.message, { code, errCode: error.errCode, retryAfterMillis: error.retryAfterMillis });
     if (status !== 408 && status !== 429 && status < 500) {
       return error ?? new RequestError("not_served", `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`);
     }

@@ -148,19 +148,32 @@ export class Outbox {
     this.#waitingForSpace = undefined;
   }
 
-  /** Fails the run and throws unless text of this length fits. `replacing` is the part that it replaces, if any. */
-  #ensureSpace(length: number, replacing: string | undefined): void {
-    if (this.#length + length <= this.#maxLength) return;
+  /** The length of the text that waits to be stored. */
+  get length(): number {
+    return this.#length;
+  }
+
+  /**
+   * Returns the buffer's length with `length` more text, which replaces the part `replacing`, if any. Replaced text
+   * is dropped if that keeps the buffer within `limit`.
+   */
+  makeSpace(length: number, replacing: string | undefined, limit: number): number {
+    if (this.#length + length <= limit) return this.#length + length;
     // The server does not count replaced text towards its limit either.
     const obsolete = this.#obsolete(replacing);
     const needed = obsolete.reduce((sum, { text }) => sum - text.length, this.#length + length);
-    if (needed > this.#maxLength) {
-      this.#overflow = new RequestError("buffer_full", `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: await run.ready() between writes, or raise it`);
-      this.close(this.#overflow);
-      this.#onFailure(this.#overflow);
-      throw this.#overflow;
-    }
-    for (const delta of obsolete) this.#setText(delta, "");
+    if (needed <= limit) for (const delta of obsolete) this.#setText(delta, "");
+    return needed;
+  }
+
+  /** Fails the run and throws unless text of this length fits. */
+  #ensureSpace(length: number, replacing: string | undefined): void {
+    const needed = this.makeSpace(length, replacing, this.#maxLength);
+    if (needed <= this.#maxLength) return;
+    this.#overflow = new RequestError("buffer_full", `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: await run.ready() between writes, or raise it`);
+    this.close(this.#overflow);
+    this.#onFailure(this.#overflow);
+    throw this.#overflow;
   }
 
   /** The buffered deltas that a later replacement overwrites. */

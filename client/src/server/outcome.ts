@@ -29,12 +29,14 @@ const maxErrorBytes = 4_096;
 
 export const isFinal = (state: unknown): state is EndState => state === "completed" || state === "failed" || state === "cancelled" || state === "timed_out";
 
+/** Whether an error only reports that the work was stopped. */
+export const isAbort = (error: unknown, cancel: Error | undefined): boolean => fieldsOf(error).name === "AbortError" || error === cancel?.message || error === String(cancel);
+
 /** The fields of an `end` request. */
 export function endRequestOf({ state, error, result }: Outcome, { cancel, stopsByThrowing, noReturnAttempt }: Circumstances = {}): object {
   const hasError = error !== undefined && error !== null;
   const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
-  const isAbort = fieldsOf(error).name === "AbortError" || error === cancel?.message || error === String(cancel);
-  const otherError = isAbort ? undefined : error;
+  const otherError = isAbort(error, cancel) ? undefined : error;
   if (state === undefined && wasStopped && noReturnAttempt !== undefined) {
     const reason = `the run was cancelled, but attempt ${noReturnAttempt} had passed its point of no return and may have committed its work`;
     return { state: "failed", result, error: describe(otherError ?? reason) };
@@ -43,4 +45,4 @@ export function endRequestOf({ state, error, result }: Outcome, { cancel, stopsB
   return { state, result, error: describe(state === "cancelled" ? otherError : error) };
 }
 
-const describe = (error: unknown): unknown => shortened(error instanceof Error ? error.message : error, maxErrorBytes);
+export const describe = (error: unknown): unknown => shortened(error instanceof Error ? error.message : error, maxErrorBytes);

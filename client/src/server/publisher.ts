@@ -1,12 +1,21 @@
 import type { Added, Widened } from "../compatible.ts";
 import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
 import { type ConversationCalls, conversationCalls } from "./conversations.ts";
+import { runJob } from "./job/call.ts";
+import { Link } from "./job/link.ts";
+import type { JobOptions, Work } from "./job/types.ts";
 import { type QueueOptions, queueRun, type RunOptions, startRun, type WorkerRun } from "./run.ts";
 import { type RunCalls, runCalls, type StoredRun } from "./stored.ts";
 
 interface QueueCalls {
-  /** Creates a run that waits for a worker, which takes it with `startRun`. A run that exists is not queued again. */
+  /** Creates a run that waits for a worker, which takes it with `job` or `startRun`. A run that exists is not queued again. */
   queueRun(conversation: string | number, options?: QueueOptions): Promise<StoredRun>;
+  /**
+   * Does `work` as the run `id`, and reports how it ended: docs/reference/job-call.md. Resolves with the work's result,
+   * with the stored result if the run was completed before, and with undefined if the run is cancelled or waits for
+   * an answer. Let a rejection reach your queue: it is the work's error, or the queue's own postponement.
+   */
+  job<T>(conversation: string | number, id: string | number, work: Work<T>, options?: JobOptions): Promise<T | undefined>;
 }
 
 /**
@@ -23,10 +32,12 @@ export interface Publisher<Id = Widened, Text = Widened> extends Added<QueueCall
 /** Throws a RequestError for invalid options. Sends nothing yet. */
 export function createPublisher(options: PublisherOptions): Publisher<string | number, string | null | undefined> {
   const api = new Api({ ...options });
+  const link = new Link(options);
   return {
     publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
     startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
     queueRun: (conversation, queueOptions = {}) => queueRun(api, conversation, queueOptions),
+    job: (conversation, id, work, jobOptions = {}) => runJob(link, conversation, id, work, jobOptions),
     ...runCalls(api),
     ...conversationCalls(api),
   };

@@ -11,9 +11,10 @@ import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./
 import { timeoutOf } from "./durations.ts";
 import { checkBufferOptions, type PartWriter } from "./outbox.ts";
 import type { EndState, Outcome } from "./outcome.ts";
+import type { Answer, AskOptions } from "./questions.ts";
 import { readStoredRun, type StoredRun } from "./stored.ts";
 import { maxTextBytes, shortened } from "./text.ts";
-import { type Answer, type AskOptions, Worker, type WorkerOptions } from "./worker.ts";
+import { Worker, type WorkerOptions } from "./worker.ts";
 
 export type { Answer, AskOptions, EndState, Outcome };
 
@@ -178,7 +179,7 @@ export const attemptEnded = (id: string, attempt: number, state: EndState): Erro
   new RequestError("refused", `attempt ${attempt} of run ${JSON.stringify(id)} has ended as ${state}: start a higher attempt`, { code: "run_ended", errCode: 20302 });
 
 /** Options that are not in use are left out, because older servers reject them. */
-function startRequestOf(options: RunOptions<string | number>): object {
+export function startRequestOf(options: RunOptions<string | number>): object {
   const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace, parent } = options;
   check("attempt", attempt, attempt === "next" || (isSequence(attempt) && attempt >= 1), `an integer from 1, or "next"`);
   if (resume && attempt === undefined) bad(`resume needs an attempt: add \`attempt: "next"\``);

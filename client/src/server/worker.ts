@@ -1,38 +1,20 @@
 // One attempt at a run. Heartbeats keep the run open, and a long poll reports cancels, answers,
 // timeouts and later attempts.
 
-import { checkSignal, shown } from "../checks.ts";
-import type { Widened } from "../compatible.ts";
+import { checkSignal } from "../checks.ts";
 import { deferred, pause, reasonOf, throwIfAborted, unlessAborted } from "../deferred.ts";
-import { ClosedError, RequestError, StatuswireError } from "../errors.ts";
+import { ClosedError, RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { hasCode } from "../runs/codes.ts";
-import { checkId, textOfIds } from "../runs/ids.ts";
+import { checkId } from "../runs/ids.ts";
 import { attemptOf, type Question, readQuestion } from "../runs/run.ts";
-import { fieldsOf, type Metadata } from "../status.ts";
-import { type Api, attemptMillis, questionPath, runPath } from "./api.ts";
-import { millisOf, timeoutOf } from "./durations.ts";
+import { fieldsOf } from "../status.ts";
+import { type Api, isTemporary, questionPath, type Reply, runPath } from "./api.ts";
+import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "./liveness.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
 import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
+import { type Answer, answerOf, type AskOptions, askRequestOf, questionExpired, questionWithdrawn } from "./questions.ts";
 import { shortenedQuestion } from "./text.ts";
-
-export interface AskOptions<Id = Widened> {
-  /** Default: a random one. Asking again with the same id and content, also after a resume, gives the same question. */
-  readonly id?: Id;
-  /** The valid answers. Default: any value. */
-  readonly options?: readonly string[];
-  /** Default a day, at most 30 days. */
-  readonly timeoutMillis?: number;
-  /** The same as text, such as `"7d"`. It takes precedence. */
-  readonly timeout?: string;
-  readonly metadata?: Metadata;
-  /** The users who may answer, in place of the run's `controllers`. An empty list means nobody. */
-  readonly approvers?: readonly Id[] | undefined;
-  /** The run still times out without heartbeats while this question is open. */
-  readonly needsWorker?: boolean | undefined;
-  /** Stops the wait of `ask` and withdraws the question. If an answer was accepted first, `ask` resolves with it. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 export interface WorkerOptions extends BufferOptions {
   /**
@@ -41,16 +23,6 @@ export interface WorkerOptions extends BufferOptions {
    */
   readonly stopsByThrowing?: boolean | undefined;
 }
-
-export interface Answer {
-  readonly user: string;
-  readonly value: unknown;
-}
-
-type Reply = Record<string, unknown>;
-
-const pollMillis = 25_000;
-const defaultTimeoutMillis = 300_000;
 
 export class Worker {
   readonly aborted = new AbortController();
@@ -95,19 +67,13 @@ export class Worker {
       this.#ending = Promise.resolve(this.alreadyEnded);
       this.#stop(reasonOf(this.aborted.signal));
     }
-    const interval = (millisOf(started.timeout) || defaultTimeoutMillis) / 3;
+    const { intervalMillis, timeoutMillis } = heartbeatsOf(started);
     const { signal } = this.#stopped;
     void this.#repeat(async () => {
-      await pause(interval, signal);
-      const timeoutMillis = Math.min(Math.max(interval, 5_000), attemptMillis);
+      await pause(intervalMillis, signal);
       return this.#write(() => api.call("POST", `${path}/heartbeat`, { signal, timeoutMillis, ...(hasAttempt && { body: this.#fence }) }));
     });
-    void this.#repeat(async () => {
-      const rev = Number(this.#run.rev);
-      const run = await api.call("GET", `${path}?parts=false&wait=${pollMillis}ms&rev=${rev}`, { signal, timeoutMillis: pollMillis + attemptMillis });
-      if (!(Number(run.rev) > rev)) await pause(100, signal); // a stopping server or a cache may reply at once
-      return run;
-    });
+    void this.#repeat(() => nextChange(api, path, Number(this.#run.rev), signal));
   }
 
   /** Gets the stored run. If it shows a cancel, the signal is aborted before the caller sees it. */
@@ -119,9 +85,9 @@ export class Worker {
 
   /** Stores a question and returns it in its current state. */
   async openQuestion(text: string, asking: AskOptions): Promise<Question> {
-    const { id: given = randomId(), options, metadata, approvers, needsWorker, signal } = asking;
+    const { id: given = randomId(), signal } = asking;
     const id = checkId("question", given);
-    const body = { options, timeout: timeoutOf(asking), metadata, approvers: textOfIds(approvers), needs_worker: needsWorker || undefined, ...this.#fence };
+    const body = { ...askRequestOf(asking), ...this.#fence };
     checkSignal(signal);
     await this.outbox.flush();
     throwIfAborted(signal);
@@ -137,11 +103,11 @@ export class Worker {
     for (let hasWithdrawn = false; ; ) {
       throwIfAborted(signal);
       const { state, answer } = fieldsOf(fieldsOf(this.#run.questions)[id]);
-      if (state === "answered") return { user: String(fieldsOf(answer).user), value: fieldsOf(answer).value };
+      if (state === "answered") return answerOf(answer);
       if (hasWithdrawn) throwIfAborted(options.signal);
-      if (state === "expired") throw new RequestError("timeout", `nobody answered the question ${shown(text)} in time`);
+      if (state === "expired") throw questionExpired(text);
       throwIfAborted(this.#stopped.signal);
-      if (state === "closed") throw new RequestError("refused", `the question ${shown(text)} was withdrawn`, { code: "question_closed", errCode: 20305 });
+      if (state === "closed") throw questionWithdrawn(text);
       hasWithdrawn = options.signal?.aborted === true;
       // The caller has stopped waiting, also if the server is too old to withdraw.
       if (hasWithdrawn) await this.withdraw(id).catch(() => {});
@@ -235,8 +201,7 @@ export class Worker {
   }
 
   #supersede(): Error {
-    const error = new RequestError("refused", `a later attempt has taken over the run from attempt ${this.attempt}`, { code: "stale_attempt", errCode: 20311 });
-    this.#superseded ??= Object.assign(error, { name: "AbortError" });
+    this.#superseded ??= takeoverReason(this.attempt);
     this.#takenOver.abort(this.#superseded);
     this.#stop(this.#superseded);
     return this.#superseded;
@@ -275,7 +240,7 @@ export class Worker {
   }
 
   #noteCancel(): void {
-    this.aborted.abort((this.#cancel ??= named("AbortError", "a user cancelled the run")));
+    this.aborted.abort((this.#cancel ??= cancelReason()));
   }
 
   /** With a reason, the end is not the application's own. */
@@ -286,8 +251,3 @@ export class Worker {
     this.#changed.resolve();
   }
 }
-
-const isTemporary = (error: unknown): boolean => error instanceof StatuswireError && error.retryable;
-
-/** `fetch` and model SDKs recognize an abort by the name of the error. */
-const named = (name: string, message: string): Error => Object.assign(new Error(message), { name });

@@ -1,0 +1,227 @@
+// A job's hold on its run. Unlike a Worker, it can start late, and it rejoins a run that has timed out.
+
+import { deferred, pause, throwIfAborted } from "../../deferred.ts";
+import { messageOf, type StatuswireError } from "../../errors.ts";
+import { randomId } from "../../id.ts";
+import { hasCode } from "../../runs/codes.ts";
+import { attemptOf } from "../../runs/run.ts";
+import { type Api, isTemporary, type Reply, runPath } from "../api.ts";
+import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "../liveness.ts";
+import { isFinal } from "../outcome.ts";
+import { attemptEnded, startRequestOf } from "../run.ts";
+import { idle } from "./link.ts";
+import type { Requests } from "./requests.ts";
+import type { JobOptions } from "./types.ts";
+
+/** Why an attempt can write no more. Only after `unreported` does the work go on. */
+export interface Loss {
+  readonly kind: "completed" | "cancelled" | "failed" | "held" | "replaced" | "unreported";
+  readonly error: unknown;
+}
+
+interface WriteOptions {
+  /** Runs before the request, and again after each rejoin. */
+  readonly prepare?: () => Promise<void>;
+  /** Ends the retries. */
+  readonly signal?: AbortSignal;
+}
+
+/** A job that ends sooner needs no long poll, whose abort would cost it the connection. */
+const watchDelayMillis = 50;
+
+export const heldMillisOf = (error: unknown): number => (error as StatuswireError).retryAfterMillis ?? 1_000;
+
+const needsRejoin = (error: unknown): boolean => hasCode(error, "run_ended") || hasCode(error, "stale_attempt");
+
+export class Attempt {
+  readonly conversation: string;
+  readonly id: string;
+  readonly path: string;
+  /** Resolves when the attempt has started or is lost. */
+  readonly started: Promise<void>;
+  /** The newest record of the run. */
+  run: Reply = { rev: 0 };
+  /** 0 until the attempt has started. */
+  number = 0;
+  rejoins = 0;
+  /** Whether the run may have text that the work writes again. */
+  repeatsText = false;
+  cancel: Error | undefined;
+  loss: Loss | undefined;
+  readonly #requests: Requests;
+  readonly #settings: Reply;
+  readonly #onStop: (reason: unknown) => void;
+  readonly #worker = randomId();
+  readonly #quiet = new AbortController(); // ends the heartbeats and the poll
+  #changed = deferred<void>();
+  #rejoining: Promise<void> | undefined;
+  #isDetached = false;
+
+  /** `onStop` is called for a cancel and for a loss. */
+  constructor(requests: Requests, conversation: string, id: string, options: JobOptions, parent: Attempt | undefined, onStop: (reason: unknown) => void) {
+    this.conversation = conversation;
+    this.id = id;
+    this.path = runPath(conversation, id);
+    this.#requests = requests;
+    this.#settings = { ...startRequestOf({ ...options, attempt: "next", resume: options.keepText }), job: true, worker: this.#worker };
+    this.#onStop = onStop;
+    this.started = this.#start(parent);
+  }
+
+  /** Resolves at the next change of `run` or `loss`. */
+  get changed(): Promise<void> {
+    return this.#changed.promise;
+  }
+
+  /** Sends a request that only the current attempt may make. It waits out an outage, and rejoins if necessary. */
+  async write(request: (api: Api) => Promise<Reply>, { prepare, signal }: WriteOptions = {}): Promise<Reply> {
+    await this.started;
+    for (let count = 0; ; count++) {
+      await this.#rejoining;
+      await prepare?.();
+      const { number } = this;
+      try {
+        const reply = await this.#persist(async (api) => (this.number === number ? request(api) : undefined), signal);
+        if (reply) return reply;
+      } catch (error) {
+        if (hasCode(error, "run_not_found")) this.lose("unreported", error);
+        if (this.loss || !needsRejoin(error)) throw error;
+        if (count > 0) await idle(Math.min(100 * count, 1_000));
+        await this.#rejoin();
+      }
+    }
+  }
+
+  /** A write whose reply is the run. */
+  async change(method: string, route: string, body: object, options: WriteOptions): Promise<void> {
+    await this.#observe(await this.write((api) => api.call(method, this.path + route, { body: { ...body, attempt: this.number } }), options));
+  }
+
+  /** The last write. */
+  async report(route: "end" | "release", body: object, flush: () => Promise<void>): Promise<void> {
+    const prepare = async (): Promise<void> => {
+      await flush();
+      this.#quiet.abort(); // they would take the report's effect for a reason to rejoin
+      await this.#rejoining;
+    };
+    const claim = route === "release" && { worker: this.#worker };
+    this.#store(await this.write((api) => api.call("POST", `${this.path}/${route}`, { body: { ...body, ...claim, attempt: this.number } }), { prepare }));
+  }
+
+  /** Nobody waits for the report any more, so a held run can no longer be left to the queue. */
+  detach(): void {
+    this.#isDetached = true;
+    this.#quiet.abort();
+  }
+
+  noteCancel(): void {
+    this.#onStop((this.cancel ??= cancelReason()));
+  }
+
+  lose(kind: Loss["kind"], error: unknown): void {
+    if (this.loss) return;
+    this.loss = { kind, error };
+    this.#quiet.abort();
+    this.#changed.resolve();
+    this.#onStop(error);
+  }
+
+  warn(message: string, error?: unknown): void {
+    console.warn(`statuswire: run ${JSON.stringify(this.id)} in ${this.conversation}: ${message}${error === undefined ? "" : `: ${messageOf(error)}`}`);
+  }
+
+  #persist<T>(request: (api: Api) => Promise<T>, signal?: AbortSignal): Promise<T> {
+    if (this.loss) return Promise.reject(this.loss.error);
+    return this.#requests.persist(() => {
+      throwIfAborted(signal);
+      if (this.loss) throw this.loss.error;
+      return request(this.#requests.link.api);
+    });
+  }
+
+  async #start(parent: Attempt | undefined): Promise<void> {
+    await parent?.started;
+    if (parent?.loss) return this.lose(parent.loss.kind === "unreported" ? "unreported" : "failed", parent.loss.error);
+    this.#settings.timeout ??= parent?.run.timeout;
+    const run = await this.#claim();
+    if (!run) return;
+    this.#store(run);
+    // An open run that is not queued is this worker's: the reply to its first request was lost.
+    if (this.cancel && (isFinal(run.state) || run.queued === true)) this.lose("cancelled", this.cancel);
+    if (this.loss) return;
+    this.number = attemptOf(run.attempt);
+    this.repeatsText = this.number > 1 && run.resumed !== true;
+    this.#keepInTouch();
+  }
+
+  async #claim(): Promise<Reply | undefined> {
+    while (!this.loss) {
+      try {
+        return await this.#persist((api) => api.call("PUT", this.path, { body: this.#settings }));
+      } catch (error) {
+        if (!hasCode(error, "run_held")) this.lose("unreported", error);
+        else if (this.#isDetached) await idle(heldMillisOf(error));
+        else this.lose("held", error);
+      }
+    }
+    return undefined;
+  }
+
+  #rejoin(): Promise<void> {
+    return (this.#rejoining ??= this.#startAgain().finally(() => (this.#rejoining = undefined)));
+  }
+
+  async #startAgain(): Promise<void> {
+    try {
+      const run = await this.#persist((api) => api.call("PUT", this.path, { body: { ...this.#settings, attempt: this.number, if_exists: true } }));
+      this.rejoins++;
+      this.#store(run);
+      if (!isFinal(run.state) && run.queued !== true) this.number = attemptOf(run.attempt);
+      else if (this.cancel) this.lose("cancelled", this.cancel);
+      else this.lose("failed", attemptEnded(this.id, this.number, "failed"));
+    } catch (error) {
+      if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) this.lose("replaced", takeoverReason(this.number));
+      else this.lose(hasCode(error, "run_ended") ? "failed" : "unreported", error);
+    }
+  }
+
+  #keepInTouch(): void {
+    const { signal } = this.#quiet;
+    const { api } = this.#requests.link;
+    const { intervalMillis, timeoutMillis } = heartbeatsOf(this.run);
+    void this.#repeat(intervalMillis, intervalMillis, () => api.call("POST", `${this.path}/heartbeat`, { body: { attempt: this.number }, signal, timeoutMillis }));
+    void this.#repeat(watchDelayMillis, 0, () => nextChange(api, this.path, Number(this.run.rev), signal));
+  }
+
+  async #repeat(firstMillis: number, intervalMillis: number, request: () => Promise<Reply>): Promise<void> {
+    const { signal } = this.#quiet;
+    for (let millis = firstMillis; ; ) {
+      await pause(millis, signal);
+      if (signal.aborted) return;
+      millis = intervalMillis;
+      try {
+        await this.#observe(await this.#requests.link.send(request));
+      } catch (error) {
+        if (signal.aborted) return;
+        if (isTemporary(error)) millis = Math.min(intervalMillis || Infinity, 1_000);
+        else if (needsRejoin(error)) await this.#rejoin();
+        else this.lose("unreported", error);
+      }
+    }
+  }
+
+  async #observe(run: Reply): Promise<void> {
+    if (this.#quiet.signal.aborted || !(Number(run.rev) > Number(this.run.rev))) return;
+    if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number) await this.#rejoin();
+    else this.#store(run);
+  }
+
+  #store(run: Reply): void {
+    this.run = run;
+    if (run.state === "completed") this.lose("completed", named("AbortError", "the run is completed"));
+    else if (run.state === "cancelled" || run.cancel_requested === true) this.noteCancel();
+    if (run.state === "cancelled") this.lose("cancelled", this.cancel);
+    this.#changed.resolve();
+    this.#changed = deferred();
+  }
+}

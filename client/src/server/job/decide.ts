@@ -1,0 +1,96 @@
+// How a job's work ended decides what the server is told, and what the call does. Pure.
+
+import { shown } from "../../checks.ts";
+import { fieldsOf } from "../../status.ts";
+import { describe, isAbort } from "../outcome.ts";
+import type { Loss } from "./attempt.ts";
+import type { Retry } from "./types.ts";
+
+export type Exit = { readonly kind: "returned"; readonly result: unknown } | { readonly kind: "threw"; readonly error: unknown };
+
+/** A signal that the job has raised in its work. It counts even if the work catches it. */
+export interface Unwinding {
+  readonly kind: "waiting" | "cancelled";
+  readonly error: unknown;
+}
+
+/** What the call does. After `interrupted`, only a postponement brings the job back. */
+export type Verdict =
+  | Exit
+  | Unwinding
+  | { readonly kind: "stored"; readonly result: unknown }
+  | { readonly kind: "held" | "replaced" | "interrupted"; readonly error: unknown };
+
+export interface Facts {
+  readonly exit: Exit;
+  readonly unwinding: Unwinding | undefined;
+  readonly cancel: Error | undefined;
+  /** What the queue says about the error. Undefined without a queue. */
+  readonly retry: Retry | undefined;
+  readonly canPostpone: boolean;
+  readonly isShutdown: boolean;
+  /** It is a step whose job has lost its run. */
+  readonly isOrphan: boolean;
+}
+
+export interface Decision {
+  readonly route: "end" | "release";
+  readonly body: Readonly<Record<string, unknown>>;
+  readonly verdict: Verdict;
+  /** The queue or a framework needs this verdict, whatever the server replies. */
+  readonly isBinding?: boolean;
+}
+
+/** The longest `retry_in` that the server accepts. */
+const maxRetryMillis = 30 * 86_400_000;
+
+export function decide(facts: Facts): Decision {
+  const { exit, unwinding, cancel, retry } = facts;
+  if (isPause(exit)) return { route: "release", body: { resume: true }, verdict: exit, isBinding: true };
+  if (fieldsOf(retry).postponed === true) return { route: "release", body: { retry_in: retryInOf(retry) }, verdict: exit, isBinding: true };
+  if (unwinding?.kind === "waiting") return { route: "release", body: {}, verdict: unwinding };
+  if (unwinding) return cancelled(exit, unwinding.error as Error);
+  if (exit.kind === "returned") return { route: "end", body: { state: "completed", result: exit.result }, verdict: exit };
+  if (facts.isShutdown && retry !== false) return { route: "release", body: { keep_timeout: retry === undefined || undefined }, verdict: exit, isBinding: true };
+  if (cancel) return cancelled(exit, cancel);
+  if (facts.isShutdown && facts.canPostpone) return { route: "release", body: {}, verdict: { kind: "interrupted", error: exit.error } };
+  if (facts.isOrphan) return { route: "release", body: {}, verdict: exit };
+  const error = textOf(exit.error);
+  return retry ? { route: "release", body: { error, retry_in: retryInOf(retry) }, verdict: exit } : { route: "end", body: { state: "failed", error }, verdict: exit };
+}
+
+/** The verdict after the report, which may have shown a cancel or another worker. */
+export function revise({ verdict, isBinding }: Decision, { loss, cancel, run }: { loss: Loss | undefined; cancel: Error | undefined; run: Record<string, unknown> }): Verdict {
+  if (isBinding || (verdict.kind === "returned" && loss?.kind === "completed")) return verdict;
+  if (loss && loss.kind !== "unreported") return verdictOf(loss, run.result);
+  if (cancel && verdict.kind !== "returned") return { kind: "cancelled", error: cancel };
+  // A step was cancelled after the job's point of no return.
+  return verdict.kind === "cancelled" && run.state === "failed" ? { kind: "threw", error: verdict.error } : verdict;
+}
+
+export function verdictOf({ kind, error }: Loss, result: unknown): Verdict {
+  if (kind === "completed") return { kind: "stored", result };
+  return { kind: kind === "failed" || kind === "unreported" ? "threw" : kind, error };
+}
+
+function cancelled(exit: Exit, cancel: Error): Decision {
+  const hasError = exit.kind === "threw" && !isAbort(exit.error, cancel) && fieldsOf(exit.error).cause !== cancel;
+  return { route: "end", body: { state: "cancelled", error: hasError ? textOf(exit.error) : undefined }, verdict: { kind: "cancelled", error: cancel } };
+}
+
+/** LangGraph's `interrupt()` throws inside a node, and shows in the result of the graph. */
+function isPause(exit: Exit): boolean {
+  if (exit.kind === "threw") return ["GraphInterrupt", "NodeInterrupt"].includes(fieldsOf(exit.error).name as string);
+  return Array.isArray(fieldsOf(exit.result)["__interrupt__"]);
+}
+
+function retryInOf(retry: Retry | undefined): string | undefined {
+  const millis = Number(fieldsOf(retry).afterMillis);
+  return millis > 0 ? `${Math.min(Math.ceil(millis), maxRetryMillis)}ms` : undefined;
+}
+
+/** Never empty, because a release without an error is a postponement. */
+function textOf(error: unknown): unknown {
+  const { message, name } = fieldsOf(error);
+  return describe([error, message, name].find((text) => typeof text === "string" && text !== "") ?? shown(error));
+}

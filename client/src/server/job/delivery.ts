@@ -1,0 +1,186 @@
+// One execution of a job or a step: start the attempt, call the work, and report how it ended.
+
+import { reasonOf, throwIfAborted, unlessAborted } from "../../deferred.ts";
+import { ClosedError } from "../../errors.ts";
+import { Attempt } from "./attempt.ts";
+import { decide, type Decision, type Exit, revise, type Unwinding, type Verdict, verdictOf } from "./decide.ts";
+import { Output } from "./output.ts";
+import { report } from "./report.ts";
+import { graceMillis, type Requests } from "./requests.ts";
+import type { JobOptions, Retry } from "./types.ts";
+
+/** A run to work on. */
+export interface Target {
+  readonly requests: Requests;
+  readonly conversation: string;
+  readonly id: string;
+  readonly options: JobOptions;
+  readonly parent?: Delivery;
+}
+
+export class Delivery {
+  readonly target: Target;
+  readonly attempt: Attempt;
+  readonly output: Output;
+  unwinding: Unwinding | undefined;
+  /** Set while the last commit was refused. It takes the place of a return. */
+  refusal: Exit | undefined;
+  /** The calls of steps and commits that are in progress. */
+  readonly #calls = new Set<Promise<unknown>>();
+  /** The steps that have not reported yet. */
+  readonly #steps = new Set<Delivery>();
+  readonly #aborted = new AbortController();
+  #phase: "starting" | "working" | "reporting" = "starting";
+  /** What the work of this step's job threw while the step was running. */
+  #parentExit: Exit | undefined;
+  #reported: Promise<void> = Promise.resolve();
+  #isQuiet = false;
+
+  constructor(target: Target) {
+    const { requests, conversation, id, options, parent } = target;
+    this.target = target;
+    this.attempt = new Attempt(requests, conversation, id, options, parent?.attempt, (reason) => this.#onStop(reason));
+    this.output = new Output(this.attempt, Math.max(requests.link.retryMillis, graceMillis), options);
+  }
+
+  get signal(): AbortSignal {
+    return this.#aborted.signal;
+  }
+
+  async run(work: () => unknown): Promise<Verdict> {
+    const { requests, options, parent } = this.target;
+    const { signal } = options;
+    const shutDown = (): void => this.#aborted.abort(signal && reasonOf(signal));
+    const siblings = parent && parent.#steps;
+    siblings?.add(this);
+    signal?.addEventListener("abort", shutDown);
+    try {
+      await requests.unlessDown(this.attempt.started, graceMillis).catch(() => {});
+      const { loss, run } = this.attempt;
+      // The step of a job that is no longer reported goes on, as its job does.
+      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported")) return verdictOf(loss, run.result);
+      const decision = await this.#decide(await this.#work(work));
+      await this.#report(decision);
+      return revise(decision, this.attempt);
+    } finally {
+      signal?.removeEventListener("abort", shutDown);
+      void this.#reported.then(() => siblings?.delete(this));
+    }
+  }
+
+  /** Throws if the work must not go on. `ignoresCancel` is for a step that cannot be cancelled. */
+  check(ignoresCancel = false): void {
+    const { cancel } = this.attempt;
+    if (this.#phase === "reporting") throw new ClosedError("the job's work has ended: await every call of the job");
+    if (ignoresCancel && cancel && !this.attempt.loss) return;
+    if (cancel) this.unwinding ??= { kind: "cancelled", error: cancel };
+    if (this.unwinding) throw this.unwinding.error;
+    throwIfAborted(this.signal);
+  }
+
+  /** Makes the report wait for a call, even if the work does not. */
+  track<T>(call: Promise<T>): Promise<T> {
+    this.#calls.add(call);
+    return call.finally(() => this.#calls.delete(call));
+  }
+
+  /** Waits for a request whose reply the work needs, for at most the retry window. `request` must give up at its signal. */
+  async need<T>(request: (signal: AbortSignal) => Promise<T>, interrupt?: AbortSignal): Promise<T> {
+    const { requests } = this.target;
+    const abandoned = new AbortController();
+    try {
+      return await requests.unlessDown(unlessAborted(request(abandoned.signal), interrupt), requests.link.retryMillis, Date.now());
+    } finally {
+      abandoned.abort();
+    }
+  }
+
+  async #work(work: () => unknown): Promise<Exit> {
+    let exit: Exit;
+    this.#phase = "working";
+    try {
+      this.check();
+      exit = { kind: "returned", result: await work() };
+    } catch (error) {
+      exit = this.#parentExit ?? { kind: "threw", error };
+      if (!this.unwinding && !this.attempt.cancel) this.#stopSteps(error, exit);
+    }
+    while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
+    this.#phase = "reporting";
+    this.output.close();
+    return exit.kind === "returned" ? (this.refusal ?? exit) : exit;
+  }
+
+  async #decide(exit: Exit): Promise<Decision> {
+    const { options, parent } = this.target;
+    const retry = exit.kind === "threw" && exit.error !== this.unwinding?.error ? await this.#retryOf(exit.error) : undefined;
+    return decide({
+      exit,
+      retry,
+      unwinding: this.unwinding,
+      cancel: this.attempt.cancel,
+      canPostpone: options.queue?.postpone !== undefined,
+      isShutdown: options.signal?.aborted === true,
+      isOrphan: parent?.attempt.loss !== undefined,
+    });
+  }
+
+  async #retryOf(error: unknown): Promise<Retry | undefined> {
+    const { queue } = this.target.options;
+    try {
+      return queue && ((typeof queue.retry === "function" ? await queue.retry(error) : queue.retry) || false);
+    } catch (failure) {
+      this.attempt.warn("the queue did not say whether a retry follows", failure);
+      return false; // a retry can still restart the failed run
+    }
+  }
+
+  async #report({ route, body }: Decision): Promise<void> {
+    const { requests, parent } = this.target;
+    const flush = async (): Promise<void> => void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
+    this.#reported = report(this.attempt, route, { ...body, ...(parent && route === "release" && { with_parent: true }) }, flush).then(flush);
+    try {
+      // A step leaves the longer wait to its job, so that an outage does not hold up the work.
+      await requests.unlessDown(this.#reported, parent ? Math.min(graceMillis, requests.link.retryMillis) : requests.link.retryMillis);
+    } catch {
+      this.attempt.detach();
+      if (route === "release" && this.attempt.number === 0) this.#drop();
+      else if (!parent) this.#reportInBackground();
+    }
+  }
+
+  #reportInBackground(): void {
+    const { requests } = this.target;
+    const length = [this, ...this.#steps].reduce((sum, { output }) => sum + output.length, 0);
+    requests.inBackground = true;
+    void requests.link.keep(this.#reported, length, () => {
+      this.attempt.warn("its outcome is not reported, because the server has been unreachable for too long");
+      this.#drop();
+    });
+  }
+
+  #drop(): void {
+    this.#isQuiet = true;
+    this.attempt.lose("unreported", new ClosedError("the server is unreachable"));
+    for (const step of this.#steps) step.#drop();
+  }
+
+  #onStop(reason: unknown): void {
+    const { loss } = this.attempt;
+    if (loss?.kind === "unreported") {
+      if (this.#phase !== "starting" && !this.#isQuiet) this.attempt.warn("it is no longer reported", reason);
+      this.#isQuiet = true;
+    } else if (this.#phase !== "reporting") {
+      this.#aborted.abort(reason);
+      if (loss) this.#stopSteps(reason); // the server decides which steps a cancel stops
+    }
+  }
+
+  #stopSteps(reason: unknown, exit?: Exit): void {
+    for (const step of this.#steps) {
+      if (step.#phase === "reporting") continue;
+      step.#parentExit = exit;
+      step.#aborted.abort(reason);
+    }
+  }
+}

@@ -1,0 +1,93 @@
+// The calls of a job that decide whether its work may go on: questions and the commit. They fail closed.
+
+import { bad } from "../../checks.ts";
+import { unlessAborted } from "../../deferred.ts";
+import { RequestError } from "../../errors.ts";
+import { hasCode } from "../../runs/codes.ts";
+import { checkId, textOfIds } from "../../runs/ids.ts";
+import { fieldsOf } from "../../status.ts";
+import { questionPath } from "../api.ts";
+import { digestOf } from "../digest.ts";
+import { named } from "../liveness.ts";
+import { type Answer, answerOf, askRequestOf, questionExpired, questionWithdrawn } from "../questions.ts";
+import { shortenedQuestion } from "../text.ts";
+import type { Delivery } from "./delivery.ts";
+import type { QuestionOptions } from "./types.ts";
+
+export class Guards {
+  readonly #delivery: Delivery;
+  /** How often each content was asked, by its digest. */
+  readonly #asked = new Map<string, number>();
+
+  constructor(delivery: Delivery) {
+    this.#delivery = delivery;
+  }
+
+  async ask(text: string, options: QuestionOptions, releases: boolean): Promise<Answer> {
+    const delivery = this.#delivery;
+    const { attempt } = delivery;
+    const id = checkId("question", options.id ?? (await this.#idOf(text, options)));
+    const body = { ...askRequestOf(options), text: await shortenedQuestion(text) };
+    for (let rejoins = -1; ; ) {
+      // A timeout or a restore may have closed the question.
+      while (rejoins !== attempt.rejoins) {
+        rejoins = attempt.rejoins;
+        await this.#change("PUT", questionPath("", id), body, () => delivery.output.flush());
+      }
+      this.#check();
+      const { state, answer } = fieldsOf(fieldsOf(attempt.run.questions)[id]);
+      if (state === "answered") return answerOf(answer);
+      if (state !== "open") throw state === "expired" ? questionExpired(text) : questionWithdrawn(text);
+      if (releases) delivery.unwinding = { kind: "waiting", error: named("AbortError", "the job waits for an answer: let this error pass") };
+      else await unlessAborted(attempt.changed, delivery.signal).catch(() => {});
+    }
+  }
+
+  async commit<T>(action: () => T | Promise<T>): Promise<T> {
+    const delivery = this.#delivery;
+    const { parent } = delivery.target;
+    try {
+      if (typeof action !== "function") bad("commit takes a function, which it calls after the point of no return");
+      this.#check();
+      if (parent) await new Guards(parent).#passNoReturn(); // or a cancelled job could have committed
+      await this.#passNoReturn();
+    } catch (error) {
+      delivery.unwinding ??= parent?.unwinding;
+      delivery.refusal = { kind: "threw", error };
+      throw error;
+    }
+    delivery.refusal = undefined;
+    return action();
+  }
+
+  async #passNoReturn(): Promise<void> {
+    await this.#change("PATCH", "", { cancelable: false });
+    this.#check();
+    if (this.#delivery.attempt.run.no_return_attempt === undefined) throw new RequestError("not_served", "the server did not confirm the point of no return");
+  }
+
+  async #change(method: string, route: string, body: object, prepare = async (): Promise<void> => {}): Promise<void> {
+    const delivery = this.#delivery;
+    this.#check();
+    try {
+      await delivery.need((signal) => delivery.attempt.change(method, route, body, { prepare, signal }), delivery.signal);
+    } catch (error) {
+      if (hasCode(error, "run_cancelled")) delivery.attempt.noteCancel();
+      this.#check();
+      throw error;
+    }
+  }
+
+  #check(): void {
+    const { loss } = this.#delivery.attempt;
+    this.#delivery.check();
+    if (loss) throw loss.error;
+  }
+
+  async #idOf(text: string, { options, metadata, approvers }: QuestionOptions): Promise<string> {
+    const digest = (await digestOf({ text, options, metadata, approvers: textOfIds(approvers) })).slice(0, 32);
+    const count = (this.#asked.get(digest) ?? 0) + 1;
+    this.#asked.set(digest, count);
+    return `${digest}-${count}`;
+  }
+}

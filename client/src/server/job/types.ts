@@ -1,0 +1,79 @@
+// The public types of the job call.
+
+import type { OutgoingStatus } from "../api.ts";
+import type { Answer, AskOptions } from "../questions.ts";
+import type { RunOptions } from "../run.ts";
+import type { StoredRun } from "../stored.ts";
+
+export type Work<T> = (job: Job) => T | Promise<T>;
+
+/** Whether the queue delivers the job again. An object means that it does. */
+export type Retry =
+  | boolean
+  | {
+      /** The error is the queue's way to put the job off, and no failure. */
+      readonly postponed?: boolean | undefined;
+      readonly afterMillis?: number | undefined;
+    };
+
+/** A queue's adapter. The smallest is `{ retry: triesLeft > 0 }`. */
+export interface JobQueue {
+  /** What follows an error of the work. A function is called for a failed step, and again for its job. */
+  readonly retry: Retry | ((error: unknown) => Retry | Promise<Retry>);
+  /** Puts this delivery off without using up a retry, and returns the error that the call then throws. Without it, a second delivery waits in place. */
+  readonly postpone?: ((millis: number) => Error | Promise<Error>) | undefined;
+}
+
+/** Settings that you omit stay as the run was queued. */
+export interface JobOptions extends Omit<RunOptions<string | number>, "id" | "attempt" | "resume" | "replace" | "ifNewest" | "stopsByThrowing" | "bufferLength"> {
+  /** Without it, an error fails the run. */
+  readonly queue?: JobQueue | undefined;
+  /** Abort it when the worker shuts down. That aborts `job.signal`, and if the work then throws, the run is queued again without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Keeps the text of earlier attempts and appends to it, for work that continues from its own checkpoint. */
+  readonly keepText?: boolean | undefined;
+  /** The category of the text and the log. Default `engine`. */
+  readonly category?: string | undefined;
+  /** The most text, as string length, that may wait to be stored. More is dropped, and the part says so. Default 16 Mi. */
+  readonly bufferLength?: number | undefined;
+}
+
+/** The default `title` is the step's name. The default `timeout` and `category` are the job's. */
+export type StepOptions = Omit<JobOptions, "parent" | "queue" | "signal">;
+
+export interface QuestionOptions extends Omit<AskOptions, "id" | "approvers" | "signal"> {
+  /** Default: derived from the content, so that a later attempt finds the answer. */
+  readonly id?: string | number | undefined;
+  /** The users who may answer, in place of the run's `controllers`. An empty list means nobody. */
+  readonly approvers?: readonly (string | number)[] | undefined;
+}
+
+/** What the work gets. Its text, log, progress and statuses neither wait for the server nor throw. */
+export interface Job {
+  readonly id: string;
+  readonly conversation: string;
+  /** Also grows after a postponement or a wait. It is 1 while the server has not been reached. */
+  readonly attempt: number;
+  /** How many attempts have followed a failure. */
+  readonly retries: number;
+  /** Aborted when the work should stop: after a cancel, at a shutdown, or if another worker has the run. Stop by throwing, because a return means that the work finished. */
+  readonly signal: AbortSignal;
+  part(name: string | number): { write(text: string | null | undefined): void };
+  replace(part: string | number, text: string): void;
+  /** Adds a line to the part `log`, which users can read. Beyond 1 MiB, only the last lines are kept. */
+  log(line: string): void;
+  /** With `done` and `total`, pages show a bar. Of calls in quick succession, only the last is sent. */
+  progress(text: string, done?: number, total?: number): void;
+  /** Publishes a status of the run, after the text written so far. */
+  publish(status: OutgoingStatus): void;
+  /** The stored run, after the text written so far. */
+  get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
+  /** Waits for the answer, and holds the worker meanwhile. Rejects with the signal's reason, or with the kind `timeout` when the question expires. */
+  ask(text: string, options?: QuestionOptions): Promise<Answer>;
+  /** Like `ask` if the question has an answer. Otherwise it rejects to unwind the work, and the call queues the run and returns. Enqueue the job again after the answer. */
+  askAndRelease(text: string, options?: Omit<QuestionOptions, "needsWorker">): Promise<Answer>;
+  /** Passes the point of no return and calls `action`, unless a cancel came first. A retry calls `action` again, so make it idempotent. */
+  commit<T>(action: () => T | Promise<T>): Promise<T>;
+  /** Does `work` as the step `<id>.<name>`. A completed step is skipped, and gives its result as stored in JSON. Rejects if the step is cancelled or waits. */
+  step<T>(name: string | number, work: Work<T>, options?: StepOptions): Promise<T>;
+}

@@ -1,0 +1,207 @@
+// The job call beyond its table of outcomes, against the real server.
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { after, before, describe, mock, test } from "node:test";
+import { promisify } from "node:util";
+import { deferred } from "../../../client/dist/deferred.js";
+import { runsOf } from "../../../client/dist/runs.js";
+import { createPublisher } from "../../../client/dist/server.js";
+import { MAY_HANG, until } from "../until.mjs";
+import { jobsOn, untilStopped } from "./job-fixture.mjs";
+import { Server } from "./statuswire.mjs";
+
+const warn = mock.method(console, "warn", () => {});
+const warningsOf = (c) => warn.mock.calls.map((call) => call.arguments[0]).filter((text) => text.includes(` in ${c}:`));
+const boom = () => Promise.reject(new Error("boom"));
+const retried = { queue: { retry: true } };
+const is = (wanted) => ({ state }) => state === wanted;
+
+describe("the job call", { concurrency: 3 }, () => {
+  let server;
+  let begin;
+  before(async () => (begin = await jobsOn((server = await Server.start()))));
+  after(() => server.close());
+
+  const jobTest = (name, body, options) => test(name, MAY_HANG, async (t) => body(await begin(t, options), t));
+
+  jobTest("an empty job takes a start, an end and at most a watch", async ({ c, service }) => {
+    const methods = [];
+    await createPublisher({ ...service, fetch: (url, init) => (methods.push(init.method), fetch(url, init)) }).job(c, "j", () => {});
+    assert.match(methods.join(" "), /^PUT (GET )?POST$/);
+  });
+
+  jobTest("a mistake in the call is raised before the work", async ({ worker, job }) => {
+    const work = mock.fn();
+    await assert.rejects(worker.job("unknown", "j", work), { retryable: false });
+    await assert.rejects(job(work, { ifExists: true }), { code: "run_not_found" });
+    for (const options of [{ timeout: 5 }, { queue: {} }, { signal: true }, { category: "No" }, { bufferLength: 0 }]) await assert.rejects(job(work, options), { name: "RequestError" });
+    assert.equal(work.mock.callCount(), 0);
+  });
+
+  jobTest("invalid output is dropped with one warning, and the last progress is kept", async ({ c, job, get }) => {
+    await job(({ publish, part, progress, log }) => {
+      publish({ category: "nonsense", text: "a" });
+      publish({ category: "info", text: "a", metadata: { id: 1n } });
+      part("answer").write({});
+      for (let row = 1; row <= 10_000; row++) progress("Rows", row, 10_000);
+      log("one");
+      log("two\n");
+    });
+    const { state, parts, progress } = await get();
+    assert.deepEqual([state, parts, progress.metadata], ["completed", { log: "one\ntwo\n" }, { step: 10_000, total_steps: 10_000 }]);
+    assert.equal(warningsOf(c).length, 1);
+  });
+
+  jobTest("a result that cannot be stored is omitted, and a skipped step says so", async ({ c, worker, job, get }) => {
+    for (const [id, result] of ["x".repeat(40_000), 1n, new Map([[1, 2]]), JSON.parse("[".repeat(500) + "]".repeat(500))].entries()) {
+      assert.equal(await worker.job(c, id, () => result), result);
+      assert.deepEqual((await get(id)).result, { result_omitted: true });
+    }
+    await assert.rejects(job(({ step }) => step("s", () => 1n).then(boom)), /boom/);
+    await assert.rejects(job(({ step }) => step("s", boom)), /its result was not stored/);
+  });
+
+  jobTest("text beyond the buffer is marked as missing, and replaced text takes no space", async ({ job, get }) => {
+    await job(async (running) => {
+      for (let i = 0; i < 1_000; i++) running.replace("count", `${i}`);
+      for (let i = 0; i < 1_000; i++) running.part("answer").write("a");
+      await running.get();
+      running.part("answer").write("end");
+    }, { bufferLength: 100 });
+    assert.deepEqual((await get()).parts, { count: "999", answer: `${"a".repeat(97)}\n[… text is missing here]\nend` });
+  });
+
+  jobTest("keepText appends to the text of a failed attempt", async ({ job, get }) => {
+    await assert.rejects(job(({ part }) => boom(part("answer").write("a")), retried));
+    await job(({ part, retries }) => part("answer").write(`${retries}`), { keepText: true });
+    assert.equal((await get()).parts.answer, "a1");
+  });
+
+  jobTest("ask waits for the answer, also over a timeout, and raises an expiry", async ({ job, answer, reaches, disconnect, reconnect }) => {
+    const call = job(async ({ ask }) => {
+      const given = await ask("Go?", { needsWorker: true });
+      await assert.rejects(ask("Again?", { timeout: "100ms" }), { kind: "timeout" });
+      return given;
+    }, { timeout: "3s" });
+    await reaches(is("waiting"));
+    disconnect();
+    await reaches(is("timed_out"));
+    reconnect();
+    await answer();
+    assert.deepEqual(await call, { user: "alice", value: "yes" });
+  });
+
+  jobTest("without a way to postpone, a second delivery waits for the first one's result", async ({ c, job, reaches }) => {
+    const result = deferred();
+    const first = job(() => result.promise, { timeout: "5s" });
+    await reaches(is("running"));
+    const shutdown = new AbortController();
+    const [second, third] = [job(untilStopped), job(untilStopped, { signal: shutdown.signal })];
+    await until(() => warningsOf(c).length === 2, "both to wait");
+    shutdown.abort();
+    await assert.rejects(third, { name: "AbortError" });
+    result.resolve(7);
+    assert.deepEqual([await first, await second], [7, 7]);
+  });
+
+  jobTest("a late start that finds the run completed stops the work and its step", async ({ job, get, disconnect, reconnect }) => {
+    await job(() => 7);
+    disconnect();
+    assert.equal(await job(({ step }) => step("s", (running) => (reconnect(), untilStopped(running)))), 7);
+    assert.equal(await get("j.s"), undefined);
+  });
+
+  jobTest("a failed step stops the steps beside it", async ({ job, get, reaches }) => {
+    await assert.rejects(job(({ step }) => Promise.all([step("a", ({ ask }) => ask("Go?")), step("b", () => reaches(is("waiting"), "j.a").then(boom))])), /boom/);
+    for (const id of ["j", "j.a", "j.b"]) assert.equal((await get(id)).state, "failed");
+  });
+
+  jobTest("a cancel of one step cancels the job, even if the work ignores it", async ({ job, get, cancel }) => {
+    await job(({ step }) => step("s", (running) => running.get().then(() => cancel("j.s")).then(() => untilStopped(running))).catch(() => {}));
+    assert.equal((await get()).state, "cancelled");
+  });
+
+  jobTest("a run that an operator fails stops the work", async ({ c, job }) => {
+    const call = job(async (running) => {
+      await running.get();
+      await server.run("run", "end", c, "j", "--state", "failed");
+      await untilStopped(running);
+    });
+    await assert.rejects(call, { code: "run_ended" });
+  });
+
+  jobTest("after its key is revoked, the work goes on but cannot commit", async ({ c, service }) => {
+    const token = await server.run("key", "create", "brief", "--role", "service", "--bearer");
+    const action = mock.fn();
+    const call = createPublisher({ ...service, token }).job(c, "j", async (job) => {
+      await job.get();
+      await server.run("key", "revoke", "brief");
+      await until(() => warningsOf(c).length > 0, "the warning");
+      job.log("ignored");
+      assert.equal(await job.step("s", () => 7), 7);
+      await job.commit(action).catch(() => {});
+    }, { timeout: "1s" });
+    await assert.rejects(call, { name: "AuthenticationError" });
+    assert.deepEqual([action.mock.callCount(), warningsOf(c).length], [0, 1]);
+  });
+
+  jobTest("a long outage neither slows the jobs nor keeps the process alive", async ({ c, service, disconnect }) => {
+    disconnect();
+    const program = `
+      import { createPublisher } from "${new URL("../../../client/dist/server.js", import.meta.url)}";
+      const publisher = createPublisher(${JSON.stringify(service)});
+      for (let id = 0; id < 70; id++) await publisher.job("${c}", id, (job) => job.log("a"));
+      console.log("done");`;
+    // A wait of 2 s for each job would exceed the timeout.
+    assert.equal((await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program], MAY_HANG)).stdout, "done\n");
+  }, { retryMillis: 2_000 });
+
+  jobTest("a page follows a wait, a retry that keeps the answer, and two timeouts", async ({ c, job, answer, disconnect, reconnect }, t) => {
+    const alice = await server.connect(t, { token: await server.sign("alice", 3_600) });
+    let run;
+    runsOf(alice, c).follow("j", { onChange: (view) => ({ run } = view) });
+    const shows = (holds) => until(() => run && holds(run), () => `${holds}; the page has ${JSON.stringify(run)}`);
+    const stall = async () => (disconnect(), await shows(is("timed_out")));
+    await job(({ askAndRelease }) => askAndRelease("Go?"));
+    await answer();
+    await assert.rejects(job(({ part }) => boom(part("answer").write("old")), { queue: { retry: { afterMillis: 60_000 } } }));
+    await shows(({ queued, error, retryAt, retries }) => queued && error === "boom" && retryAt instanceof Date && retries === undefined);
+    await job(async ({ part }) => {
+      part("answer").write("a");
+      await shows(({ parts, retries, error, retryAt }) => parts.answer === "a" && retries === 1 && !error && !retryAt);
+      await stall();
+      reconnect();
+      part("answer").write("b");
+      await shows(({ state, parts, endedAt }) => state === "running" && parts.answer === "ab" && !endedAt);
+      await stall();
+      setImmediate(reconnect);
+    }, { timeout: "1s" });
+    await shows(is("completed"));
+    assert.deepEqual([run.job, run.error, run.parts, Object.values(run.questions).map(({ state }) => state)], [true, undefined, { answer: "ab" }, ["answered"]]);
+  });
+
+  test("work goes on over a restore, and its text says what is missing", MAY_HANG, async (t) => {
+    const restored = await Server.start(t);
+    const { job, get, disconnect, reconnect } = await (await jobsOn(restored))(t);
+    const backup = join(server.data, "job.backup");
+    await job(async (running) => {
+      running.part("answer").write("lost");
+      await running.get();
+      await restored.run("backup", backup);
+      disconnect();
+      await restored.run("restore", backup, "--replace");
+      running.part("answer").write("kept");
+      reconnect();
+      await running.commit(() => {});
+    });
+    const { state, parts } = await get();
+    assert.deepEqual([state, parts.answer], ["completed", "[… text is missing here]\nkept"]);
+  });
+
+  test("full storage does not keep a run open", MAY_HANG, async (t) => {
+    const { job, reaches } = await (await jobsOn(await Server.start(t, "runs { storage: 1MB, text: 1MB }")))(t, { retryMillis: 200 });
+    await job(({ part }) => part("answer").write("x".repeat(1_000_000)));
+    await reaches(is("completed"));
+  });
+});

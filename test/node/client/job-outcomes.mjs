@@ -1,0 +1,106 @@
+// Runs the job call's table of outcomes, which the Go and Python libraries share, against the real server.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { after, before, describe, test } from "node:test";
+import { createPublisher } from "../../../client/dist/server.js";
+import { MAY_HANG } from "../until.mjs";
+import { jobsOn, untilStopped } from "./job-fixture.mjs";
+import { Server } from "./statuswire.mjs";
+
+const { cases } = JSON.parse(await readFile(new URL("../../../internal/testutil/runstest/job_outcomes.json", import.meta.url), "utf8"));
+const [later, postponed] = [new Error("the work postpones the job"), new Error("the call postpones the job")];
+
+const queueOf = (kind) =>
+  kind && {
+    retry: (error) => (error === later ? { postponed: true, afterMillis: 60_000 } : kind === "retries" && { afterMillis: 60_000 }),
+    postpone: () => postponed,
+  };
+
+const matchers = {
+  text: (run, text) => run.parts.answer === text,
+  error: (run, error) => (error === "" ? run.error === undefined : run.error?.includes(error)),
+  notice: (run, part) => run.parts[part]?.includes("[…"),
+  queued: (run, queued) => Boolean(run.queued) === queued,
+  retries: (run, retries) => (run.retries ?? 0) === retries,
+  retry_at: (run, isSet) => run.retryAt instanceof Date === isSet,
+};
+const matching = (wanted) => (run) => Object.entries(wanted).every(([field, value]) => (matchers[field] ? matchers[field](run, value) : run[field] === value));
+
+/** Returns a function that does a list of actions. `seen` records what the call could hide from the test. */
+function performerOf(t, world, seen, shutdown) {
+  const { app, c } = world;
+  const started = () => world.reaches(() => true);
+  const actions = {
+    queue: () => app.queueRun(c, { id: "j", title: "Queued" }),
+    cancel: () => started().then(() => world.cancel()),
+    cancel_refused: () => assert.rejects(world.cancel(), { code: "run_not_cancelable" }),
+    answer: () => world.answer(),
+    async take(job) {
+      await job?.get();
+      const run = await app.startRun(c, { id: "j", attempt: "next" });
+      t.after(() => run.end());
+    },
+    disconnect: world.disconnect,
+    reconnect: world.reconnect,
+    async stall() {
+      await started();
+      world.disconnect();
+      await world.reaches(({ state }) => state === "timed_out");
+      world.reconnect();
+    },
+    write: (job, text) => job.part("answer").write(text),
+    flood(job, part) {
+      for (let i = 0; i < 5_000; i++) job.part(part).write(`${"x".repeat(999)}\n`);
+    },
+    ask: async (job) => assert.equal((await job.askAndRelease("Go?")).value, "yes"),
+    commit: (job) => job.commit(() => seen.commits++),
+    stop: untilStopped,
+    fail: () => Promise.reject(new Error("boom")),
+    panic: () => Promise.reject("boom"),
+    postpone: () => Promise.reject(later),
+    shut_down: (job) => (shutdown.abort(), untilStopped(job)),
+    step: async (job, list) => assert.equal(await job.step("s", (step) => perform(list.split(","), step)), "ok"),
+    ignore: (job, action) => perform([action], job).catch(() => {}),
+    forbidden: () => assert.fail("the work went too far"),
+  };
+  async function perform(list, job) {
+    try {
+      for (const [name, ...words] of list.map((action) => action.split(" "))) await (actions[name] ?? assert.fail(`unknown action ${name}`))(job, words.join(" "));
+      return "ok";
+    } catch (error) {
+      if (error instanceof assert.AssertionError) seen.mistake ??= error;
+      throw (seen.thrown = error);
+    }
+  }
+  return perform;
+}
+
+async function deliver(t, world, delivery) {
+  const [seen, shutdown] = [{ commits: 0 }, new AbortController()];
+  const perform = performerOf(t, world, seen, shutdown);
+  const worker = delivery.impatient ? createPublisher({ ...world.service, retryMillis: 200 }) : world.worker;
+  await perform(delivery.before ?? []);
+  const options = { queue: queueOf(delivery.queue), timeout: delivery.timeout, signal: shutdown.signal };
+  const [{ status, value, reason }] = await Promise.allSettled([worker.job(world.c, "j", (job) => perform(delivery.work, job), options)]);
+  world.reconnect();
+  assert.ifError(seen.mistake);
+  assert.equal(status === "fulfilled" ? "returns" : reason === postponed ? "postponed" : reason === seen.thrown ? "raises" : reason, delivery.call);
+  if ("result" in delivery) assert.equal(value, delivery.result);
+  assert.equal(seen.commits, delivery.commits ?? 0);
+  await world.reaches(matching(delivery.run));
+  if (delivery.step) await world.reaches(matching(delivery.step), "j.s");
+}
+
+describe("the outcomes of the job call", { concurrency: 3 }, () => {
+  let server;
+  let begin;
+  before(async () => (begin = await jobsOn((server = await Server.start()))));
+  after(() => server.close());
+
+  for (const [name, deliveries] of Object.entries(cases)) {
+    test(name, MAY_HANG, async (t) => {
+      const world = await begin(t);
+      for (const delivery of deliveries) await deliver(t, world, delivery);
+    });
+  }
+});
