@@ -10,7 +10,7 @@ import (
 //go:embed LICENSE
 //go:embed client/package.json client/tsconfig.json client/tsconfig.cjs.json client/src
 //go:embed python/README.md python/pyproject.toml python/src/statuswire/py.typed
-//go:embed python/src/statuswire/*.py python/src/statuswire/_chat/*.py
+//go:embed python/src/statuswire/*.py python/src/statuswire/_chat/*.py python/src/statuswire/_job/*.py
 //go:embed examples/assistant/.gitignore examples/assistant/README.md examples/assistant/statuswire.conf
 //go:embed examples/assistant/package.json examples/assistant/package-lock.json examples/assistant/tsconfig.json
 //go:embed examples/assistant/index.html examples/assistant/*.js examples/assistant/server examples/assistant/src

@@ -2,7 +2,7 @@ import itertools
 
 import pytest
 from proxy import Proxy
-from server import Server
+from server import MAY_HANG, Server
 
 from statuswire import Client, sign_token
 
@@ -13,6 +13,13 @@ numbers = itertools.count()
 def server(tmp_path_factory):
     with Server(tmp_path_factory.mktemp("server")) as server:
         yield server
+
+
+@pytest.fixture(autouse=True)
+def job_start_limits(monkeypatch):
+    """A job must not take a busy machine for an outage, and need not wait long in a real one."""
+    monkeypatch.setattr("statuswire._job.worker._SILENCE_SECONDS", MAY_HANG)
+    monkeypatch.setattr("statuswire._job.worker._DOWN_SECONDS", 0.1)
 
 
 @pytest.fixture

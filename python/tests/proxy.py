@@ -51,6 +51,12 @@ class Proxy(ThreadingHTTPServer):
         self.intercept = intercept
         return release
 
+    def disconnect(self):
+        self.intercept = lambda request: (502, b"")
+
+    def reconnect(self):
+        self.intercept = lambda request: None
+
     def seen(self, suffix):
         return [request for request in self.requests if request.path.endswith(suffix)]
 

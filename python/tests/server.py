@@ -33,9 +33,10 @@ def until(condition):
 def running(*command, **options):
     with subprocess.Popen(command, start_new_session=True, **options) as process:
         try:
-            yield
+            yield process
         finally:
-            os.killpg(process.pid, signal.SIGKILL)
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
 
 
 def _ports():
@@ -107,6 +108,13 @@ class Server:
         done = subprocess.run(command, cwd=self.directory, capture_output=True, text=True)
         assert done.returncode == 0, done.stderr
         return done.stdout
+
+    def back_up(self):
+        self.cli("backup", backup := self.directory / "backup.tar.gz")
+        return backup
+
+    def restore(self, backup):
+        self.cli("restore", backup, "--replace")
 
     def key(self, name, *flags):
         return self.cli("key", "create", name, "--role=service", "--bearer", *flags).strip()

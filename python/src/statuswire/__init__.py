@@ -23,6 +23,9 @@ from ._errors import (
     UnavailableError,
 )
 from ._follow import Status
+from ._job.async_job import AsyncJob
+from ._job.job import Job
+from ._job.queue import JobQueue, Retry
 from ._logs import LogHandler
 from ._models import Acknowledgement, Conversation, Question, RunPage, RunState, StepCounts, StoredRun
 from ._run import AsyncRun, Run
@@ -35,6 +38,7 @@ __all__ = [
     "Acknowledgement",
     "AgentError",
     "AsyncClient",
+    "AsyncJob",
     "AsyncRun",
     "AsyncSubscription",
     "AsyncTurn",
@@ -45,10 +49,13 @@ __all__ = [
     "ClosedError",
     "ConflictError",
     "Conversation",
+    "Job",
+    "JobQueue",
     "LogHandler",
     "NotFoundError",
     "Question",
     "QuestionExpiredError",
+    "Retry",
     "Run",
     "RunCancelledError",
     "RunDoneError",

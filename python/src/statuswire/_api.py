@@ -7,6 +7,7 @@ import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from typing import TypeVar
 
 import httpx
@@ -56,9 +57,11 @@ class Api:
         self.token = check_token(token)
         self.timeout = timeout
         self.retry_for = retry_for
-        self._connections = ProcessLocal(lambda: Connections(parsed, verify))
-        self._slots = ProcessLocal(lambda: asyncio.Semaphore(_MAX_REQUESTS))
+        self._connections = ProcessLocal(partial(Connections, parsed, verify))
+        self._slots = ProcessLocal(partial(asyncio.Semaphore, _MAX_REQUESTS))
         self.reached = False
+        self.down_since: float | None = None
+        """The monotonic time of the first temporary error since the last success."""
         self._closed = False
 
     def call(self, read: Callable[[Object], T], method: str, path: str, body: object = None) -> Call[T]:
@@ -83,13 +86,17 @@ class Api:
             return await self.send(read, method, path, data, self.timeout)
 
     async def send(self, read: Callable[[Object], T], method: str, path: str, data: bytes | None, timeout: float) -> T:
-        async with self.open(method, path, data, timeout, self.token) as response:
-            reply = decode(await response.aread())
         try:
-            result = read(reply)
-        except (LookupError, TypeError, ValueError, AttributeError):
-            raise self.unexpected(response) from None
-        self.reached = True
+            async with self.open(method, path, data, timeout, self.token) as response:
+                reply = decode(await response.aread())
+            try:
+                result = read(reply)
+            except (LookupError, TypeError, ValueError, AttributeError):
+                raise self.unexpected(response) from None
+        except UnavailableError:
+            self.down_since = self.down_since or time.monotonic()
+            raise
+        self.reached, self.down_since = True, None
         return result
 
     @asynccontextmanager

@@ -1,8 +1,8 @@
 """The client for asyncio. It differs from Client only in how it waits for the background thread."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from datetime import datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from . import _conversations, _runs, _starts
 from ._arguments import Id, Priority
@@ -12,15 +12,20 @@ from ._chat.ag_ui import ag_ui
 from ._chat.ai_sdk import chat
 from ._chat.turn import AsyncTurn
 from ._follow import follow
+from ._job.async_job import AsyncJob, perform
+from ._job.delivery import Pauses, delivery_of
+from ._job.queue import JobQueue
 from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
 from ._opening import Opening, opening
-from ._options import QueueOptions, RunOptions, TurnOptions, settings_of, takes
+from ._options import JobOptions, QueueOptions, RunOptions, TurnOptions, settings_of, takes
 from ._run import AsyncRun
 from ._runs import EndState, StateFilter
 from ._subscription import AsyncSubscription
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
+
+T = TypeVar("T")
 
 
 class AsyncClient(BaseClient):
@@ -50,6 +55,21 @@ class AsyncClient(BaseClient):
                 timestamp=timestamp,
             )
         )
+
+    @takes(JobOptions)
+    async def job(
+        self,
+        conversation: Id,
+        id: Id,
+        work: Callable[[AsyncJob], Awaitable[T]],
+        *,
+        queue: JobQueue | None = None,
+        will_retry: bool | None = None,
+        pause_on: Pauses = (),
+        **options: "Unpack[JobOptions]",
+    ) -> T | None:
+        """See Client.job."""
+        return await perform(delivery_of(self._core, conversation, id, queue, will_retry, pause_on, options), work)
 
     @takes(RunOptions)
     def run(self, conversation: Id, **options: "Unpack[RunOptions]") -> Opening[AsyncRun]:

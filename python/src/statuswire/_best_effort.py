@@ -18,14 +18,13 @@ from ._errors import (
     UnavailableError,
     log,
 )
-from ._json import Object, cut_text, encode
+from ._json import MAX_RESULT_BYTES, Object, encode
 from ._models import Acknowledgement, RunState, StoredRun
 from ._session import Session
 from ._worker import Worker
 
 _START_SECONDS = 2
 _STALL_SECONDS = 4
-_MAX_RESULT_BYTES = 32 << 10  # the server's limit
 
 
 class BestEffortWorker(Worker):
@@ -86,11 +85,7 @@ class BestEffortWorker(Worker):
 
     def publish(self, status: Callable[[], Object]) -> Call[Acknowledgement]:
         self.check()
-        try:
-            fields = status()
-            self.outbox.report(fields | {"text": cut_text(str(fields.get("text", "")))})
-        except BadRequestError as error:
-            log.warning("could not publish a status of the run %r: %s", self.run.id, error)
+        self.publish_later(status)
         return self._unacknowledged()
 
     async def _unacknowledged(self) -> Acknowledgement:
@@ -110,7 +105,7 @@ class BestEffortWorker(Worker):
 
     async def _end(self, result: object, error: object) -> None:
         await self.outbox.flush()
-        if isinstance(result, BadRequestError) or len(encode(result)) > _MAX_RESULT_BYTES - 32:
+        if isinstance(result, BadRequestError) or len(encode(result)) > MAX_RESULT_BYTES - 32:
             log.warning("the result of the run %r is too large or has no JSON form, and is left out", self.run.id)
             result = {"result_omitted": True}
         if self.tails.is_incomplete and isinstance(result, dict | None):

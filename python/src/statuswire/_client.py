@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable
 from datetime import datetime
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from . import _conversations, _runs, _starts
 from ._arguments import Id, Priority
@@ -12,15 +12,20 @@ from ._chat.ag_ui import ag_ui
 from ._chat.ai_sdk import chat
 from ._chat.turn import Turn
 from ._follow import follow
+from ._job.delivery import Pauses, delivery_of
+from ._job.job import Job, perform
+from ._job.queue import JobQueue
 from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
 from ._opening import opened
-from ._options import QueueOptions, RunOptions, TurnOptions, settings_of, takes
+from ._options import JobOptions, QueueOptions, RunOptions, TurnOptions, settings_of, takes
 from ._run import Run
 from ._runs import EndState, StateFilter
 from ._subscription import Subscription
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
+
+T = TypeVar("T")
 
 
 class Client(BaseClient):
@@ -50,6 +55,35 @@ class Client(BaseClient):
                 timestamp=timestamp,
             )
         )
+
+    @takes(JobOptions)
+    def job(
+        self,
+        conversation: Id,
+        id: Id,
+        work: Callable[[Job], T],
+        *,
+        queue: JobQueue | None = None,
+        will_retry: bool | None = None,
+        pause_on: Pauses = (),
+        **options: "Unpack[JobOptions]",
+    ) -> T | None:
+        """Takes the queued run or creates one, calls `work(job)`, and reports how that ended.
+
+        Returns the work's result, which members of the conversation can read. A completed job is skipped, and
+        returns its stored result. A job that is cancelled or waits for an answer returns None. An exception of
+        the work is raised again. If the server is unreachable, the work goes on, but cannot ask or commit.
+
+        Args:
+            queue: The queue's adapter, such as statuswire.celery.CeleryQueue().
+            will_retry: For a queue without an adapter: whether it retries this delivery after an exception.
+            pause_on: Exceptions with which a framework pauses the work, in addition to LangGraph's. They queue
+                the run with its text, and their message is sent nowhere.
+            keep_text: Appends to the earlier attempt's text, for work that continues from its own checkpoint.
+
+        The other options are those of `run`. Settings that are left out stay as `queue_run` has set them.
+        """
+        return perform(delivery_of(self._core, conversation, id, queue, will_retry, pause_on, options), work)
 
     @takes(RunOptions)
     def run(self, conversation: Id, **options: "Unpack[RunOptions]") -> Run:

@@ -19,6 +19,9 @@ Object = dict[str, Any]
 MAX_TEXT_BYTES = 60_000
 """Leaves room for the other fields in a status's 65,536 bytes."""
 
+MAX_RESULT_BYTES = 32 << 10
+"""The server's limit."""
+
 _MAX_DEPTH = 128
 _MAX_QUESTION_BYTES = 4_096
 

@@ -20,7 +20,7 @@ from ._worker import Worker, current_worker
 class LogHandler(logging.Handler):
     """Publishes records without waiting for the network. Every member of the conversation can read them.
 
-    `LogHandler()` sends each record to the run in whose `with` block it is logged, and ignores others.
+    `LogHandler()` sends each record to the job or the run in whose work or block it is logged, and ignores others.
     `LogHandler(run)` sends to that run, also from other threads, but not from the block of another run.
     `LogHandler(client, conversation)` sends to a conversation.
 

@@ -131,6 +131,12 @@ class StoredRun:
     parent: str | None = None
     children: StepCounts | None = None
     """None for a run without steps."""
+    job: bool = False
+    """The job call has taken the run."""
+    retries: int = 0
+    """How many attempts of a job have followed a failure."""
+    retry_at: datetime | None = None
+    """When the queue is expected to deliver a released job again."""
 
     @property
     def ended(self) -> bool:
@@ -161,6 +167,9 @@ def read_run(reply: Object) -> StoredRun:
         no_return_attempt=reply.get("no_return_attempt"),
         parent=reply.get("parent"),
         children=_read_step_counts(reply["children"]) if reply.get("children") else None,
+        job=reply.get("job", False),
+        retries=reply.get("retries", 0),
+        retry_at=time_of(reply["retry_at"]) if reply.get("retry_at") else None,
     )
 
 

@@ -47,6 +47,19 @@ class RunOptions(StepOptions, total=False):
     best_effort: bool
 
 
+class JobStepOptions(_Settings, total=False):
+    timeout: Duration | None
+    queue_timeout: Duration | None
+    exclusive: str | None
+    category: str
+    keep_text: bool
+
+
+class JobOptions(JobStepOptions, total=False):
+    parent: Id | None
+    if_exists: bool
+
+
 class TurnOptions(_Settings, total=False):
     """A chat decides the other options for its turns."""
 
@@ -80,6 +93,7 @@ _CONVERSIONS: dict[str, Callable[[Any], object]] = {
     "controllers": partial(ids_of, "controller"),
     "parent": partial(id_of, "parent"),
     "attempt": _attempt_of,
+    "keep_text": bool,
     "as_step": bool,
     "best_effort": bool,
 }

@@ -11,10 +11,11 @@ import io
 import itertools
 import threading
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
+from typing import TypeVar
 
 from ._arguments import conversation_path, random_id
 from ._background import background
@@ -22,6 +23,8 @@ from ._errors import StatuswireError, log
 from ._json import Object, encode, encode_exactly, fitting
 from ._models import Acknowledgement, read_acknowledgement
 from ._session import Session
+
+T = TypeVar("T")
 
 _LINGER_SECONDS = 1
 _MAX_ARRAY_LENGTH = 100
@@ -166,6 +169,10 @@ class Outbox:
     def is_busy(self) -> bool:
         return self._awake
 
+    @property
+    def is_server_down(self) -> bool:
+        return self._session.api.down_since is not None
+
     async def flush(self) -> None:
         await self._request(b"")
 
@@ -249,29 +256,38 @@ class Outbox:
             await self._send_text(entry)
             return 1
         try:
-            entry.finish(await self._post(self._of_run(entry.data)) if entry.data else None)
+            entry.finish(await self._post(partial(self._of_run, entry.data)) if entry.data else None)
         except StatuswireError as error:
             entry.finish(error)
         return 1
 
-    async def _post(self, data: bytes) -> Acknowledgement:
+    async def _deliver(self, send: Callable[[], Awaitable[T]]) -> T:
+        """`send` adds the run's fields each time, because a job's attempt can change between two tries."""
+        return await self._session.api.retry(send)
+
+    def _must_replace(self, part: str, category: str) -> bool:
+        """Reports whether the appended text that is sent next must replace the part."""
+        return False
+
+    async def _send_delta(self, delta: bytes) -> None:
+        await self._session.batcher.get().send(self._conversation, self._of_run(delta))
+
+    async def _post(self, body: Callable[[], bytes]) -> Acknowledgement:
         api = self._session.api
-        acknowledgement = await api.retry(partial(api.queue, read_acknowledgement, "POST", self._path, data))
+        acknowledgement = await self._deliver(lambda: api.queue(read_acknowledgement, "POST", self._path, body()))
         self.stored_at = self._background.loop.time()
         return acknowledgement
 
     async def _send_text(self, entry: _Text) -> None:
         """A long replacement is sent as one replacing delta and then appending ones."""
         text, sent, replace = entry.text.getvalue(), 0, entry.replace
-        batcher = self._session.batcher.get()
         try:
             while (sent < len(text) or replace) and not self._failure:
                 piece = fitting(text, sent)
                 delta: Object = {"category": entry.category, "append": entry.part, "text": piece, "id": next(self._ids)}
-                if replace:
+                if self._must_replace(entry.part, entry.category) or replace:
                     delta["replace"] = True
-                data = self._of_run(encode_exactly(delta))
-                await self._session.api.retry(partial(batcher.send, self._conversation, data))
+                await self._deliver(partial(self._send_delta, encode_exactly(delta)))
                 sent, replace = sent + len(piece), False
                 self.stored_at = self._background.loop.time()
         except StatuswireError as error:
@@ -296,7 +312,7 @@ class Outbox:
             dropped, self._dropped = self._dropped, 0
         notices = [self._notice(first.category, dropped)] if dropped else []
         try:
-            await self._post(b"[%b]" % b",".join(map(self._of_run, items + notices)))
+            await self._post(lambda: b"[%b]" % b",".join(map(self._of_run, items + notices)))
             self._warned = None
         except StatuswireError as error:
             if error.code != self._warned and not self._failure:

@@ -92,15 +92,19 @@ class Questions:
                 worker.check_open()
                 await worker.changed.wait()
                 worker.check()
-                question = worker.run.questions[id]
+                question = worker.run.questions.get(id) or await self._ask(id, body)  # a restore has lost it
         except asyncio.CancelledError:
             self._abandoned[id] = body
             worker.background.spawn(self._withdraw_abandoned(id))
             raise
         finally:
             self._waiting.remove(id)
+        return self.answer_of(question)
+
+    def answer_of(self, question: Question) -> Any:
+        """Raises if the question was closed without an answer."""
         if question.state != "answered":
-            worker.check_open()
+            self._worker.check_open()
             outcome = "in time" if question.state == "expired" else "before it was withdrawn"
             raise QuestionExpiredError(f"nobody answered {question.text!r:.80} {outcome}")
         return question.answer

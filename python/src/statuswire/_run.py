@@ -24,11 +24,28 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-class _BaseRun(Scope):
+class TrackingScope(Scope):
+    def __init__(self, worker: Worker) -> None:
+        super().__init__(worker)
+        self._edges = Edges(worker)
+
+    def track(
+        self,
+        iterable: Iterable[T] | AsyncIterable[T],
+        desc: str | None = None,
+        total: int | None = None,
+        *,
+        interval: Duration = 0.25,
+    ) -> Tracked[T]:
+        """Yields the items, and publishes `progress` at the start, at most every `interval`, and at the end."""
+        check = partial(self._check, "track")
+        return Tracked(self._core, self._edges, check, iterable, desc, total, seconds_of("interval", interval))
+
+
+class _BaseRun(TrackingScope):
     def __init__(self, worker: Worker) -> None:
         super().__init__(worker)
         self._questions = Questions(worker)
-        self._edges = Edges(worker)
 
     @property
     def parent(self) -> str | None:
@@ -44,18 +61,6 @@ class _BaseRun(Scope):
     def resumed(self) -> bool:
         """Whether the start had `resume` and found the run. A new run has no earlier answers or controllers."""
         return self._core.resumed
-
-    def track(
-        self,
-        iterable: Iterable[T] | AsyncIterable[T],
-        desc: str | None = None,
-        total: int | None = None,
-        *,
-        interval: Duration = 0.25,
-    ) -> Tracked[T]:
-        """Yields the items, and publishes `progress` at the start, at most every `interval`, and at the end."""
-        check = partial(self._check, "track")
-        return Tracked(self._core, self._edges, check, iterable, desc, total, seconds_of("interval", interval))
 
     def _step_starter(self, options: StepOptions, handle: Callable[[Worker], T]) -> Callable[[], Call[T]]:
         best_effort = isinstance(self._core, BestEffortWorker)

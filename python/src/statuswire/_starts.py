@@ -50,7 +50,7 @@ def _is_open_in(worker: Worker, conversation: str) -> bool:
     return worker.run.conversation == conversation and worker.in_block and not worker.background.inherited
 
 
-def _read_reply(reply: Object) -> Object:
+def read_reply(reply: Object) -> Object:
     read_run(reply)
     return reply
 
@@ -59,7 +59,7 @@ async def _put(session: Session, path: str, body: Object, parent: Worker | None)
     """Sends a start once. Raises unless there is work to do."""
     if parent and not parent.run.rev:  # with best_effort, the parent may still be starting
         await parent.prepare_decision()
-    reply = await session.api.queue(_read_reply, "PUT", path, encode(body))
+    reply = await session.api.queue(read_reply, "PUT", path, encode(body))
     stored = read_run(reply)
     if stored.state == "completed":
         raise RunDoneError(f"the run {stored.id!r} is already completed")
@@ -83,13 +83,18 @@ async def _start(session: Session, path: str, body: Object, category: str, paren
     return worker
 
 
-async def _start_best_effort(
-    session: Session, conversation: str, id: str, body: Object, category: str, parent: Worker | None
-) -> Worker:
+def unstarted_run(conversation: str, id: str, body: Object) -> StoredRun:
+    """Stands in for the run until the server has replied to the start. Its `rev` is 0."""
     known = body | {"id": id, "conversation": conversation, "state": "running", "rev": 0}
     known["started_at"] = datetime.now(timezone.utc).isoformat()
     known["attempt"] = 0 if body.get("attempt") == "next" else body.get("attempt", 1)
-    worker = BestEffortWorker(session, read_run(known), category)
+    return read_run(known)
+
+
+async def _start_best_effort(
+    session: Session, conversation: str, id: str, body: Object, category: str, parent: Worker | None
+) -> Worker:
+    worker = BestEffortWorker(session, unstarted_run(conversation, id, body), category)
     try:
         await worker.start(body, partial(_put, session, run_path(conversation, id), body, parent))
     except BaseException:
@@ -105,7 +110,7 @@ def join(session: Session, conversation: Id, id: Id, attempt: int, category: str
 
 
 async def _join(session: Session, path: str, attempt: int, category: str) -> Worker:
-    reply = await session.api.call(_read_reply, "GET", f"{path}?parts=false")
+    reply = await session.api.call(read_reply, "GET", f"{path}?parts=false")
     stored = read_run(reply)
     if stored.attempt > attempt:
         raise RunReplacedError(f"attempt {stored.attempt} has taken over from attempt {attempt}")

@@ -24,7 +24,7 @@ from ._errors import (
     is_unsupported,
     log,
 )
-from ._json import Object, encode, fitting, given
+from ._json import Object, cut_text, encode, fitting, given
 from ._models import Acknowledgement, RunState, StoredRun, read_run
 from ._outbox import Outbox
 from ._session import Session
@@ -69,7 +69,7 @@ class Worker:
         self.changed = asyncio.Event()
         """Set and replaced at each change."""
         self.fence: Object = {}
-        self.outbox = Outbox(session, run.conversation, self._lose)
+        self.outbox = self._open_outbox()
         self.tails = Tails(self.outbox, run.id)
         self._api = session.api
         self._path = run_path(run.conversation, run.id)
@@ -82,6 +82,9 @@ class Worker:
         self._polls: asyncio.Task[None] | None = None
         session.register(self.shut_down)
         open_workers.get().add(self)
+
+    def _open_outbox(self) -> Outbox:
+        return Outbox(self.session, self.run.conversation, self._lose)
 
     def begin(self, request: Object, reply: Object) -> None:
         """Takes the run that the server has returned for a start. Only for the background thread."""
@@ -147,9 +150,12 @@ class Worker:
 
     def write_log(self, text: str, part: str, category: str | None) -> None:
         """Queues text that may be cut, and whose loss does not fail the run."""
+        self._check_log_part(part)
+        self.tails.write(*self._part(part, category), text, limit=_MAX_LOG_BYTES)
+
+    def _check_log_part(self, part: str) -> None:
         if part in self._parts and part not in self.tails:
             raise BadRequestError(f"the run writes to the part {part!r}: give the LogHandler another")
-        self.tails.write(*self._part(part, category), text, limit=_MAX_LOG_BYTES)
 
     def _part(self, part: Id, category: str | None) -> tuple[str, str]:
         if part not in self._parts:
@@ -167,6 +173,14 @@ class Worker:
     def publish(self, status: Callable[[], Object]) -> Call[Acknowledgement]:
         self.check()
         return self.outbox.publish(status())
+
+    def publish_later(self, status: Callable[[], Object]) -> None:
+        """Queues a status whose loss is only logged."""
+        try:
+            fields = status()
+            self.outbox.report(fields | {"text": cut_text(str(fields.get("text", "")))})
+        except BadRequestError as error:
+            log.warning("could not publish a status of the run %r: %s", self.run.id, error)
 
     def get(self, parts: bool) -> Call[StoredRun]:
         self.check_process()
@@ -311,9 +325,12 @@ class Worker:
         steps = self.run.children
         return bool(self.run.cancel_requested and steps and (steps.cancelled or steps.running))
 
+    def _fit_error(self, text: str) -> str:
+        return fitting(text.replace(self._api.token, "[token]"), 0, _MAX_ERROR_BYTES)
+
     def _outcome(self, result: object, error: Any) -> Object:
         if isinstance(error, str):
-            error = fitting(error.replace(self._api.token, "[token]"), 0, _MAX_ERROR_BYTES)
+            error = self._fit_error(error)
         stopped = self.stopped_by_cancel or (self.run.cancel_requested and error is not None)
         if stopped and not self.run.no_return_attempt:
             return given(state="cancelled", result=result, error=error)

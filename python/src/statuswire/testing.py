@@ -69,6 +69,13 @@ class Server:
         """
         self._answers.append((value, user, question))
 
+    def answer(self, run: Id, value: object, *, user: Id = "alice") -> None:
+        """Answers the open question of a run now, for example after `ask_and_release`."""
+        questions = [one.id for one in self.get_run(run).questions.values() if one.state == "open"]
+        if len(questions) != 1:
+            raise ConflictError(f"the run {run!r} has {len(questions)} open questions, but needs one")
+        self.client.answer_run(self.conversation, run, question=questions[0], value=value, user=user)
+
     def get_run(self, run: Id) -> StoredRun:
         return self.client.get_run(self.conversation, run)
 

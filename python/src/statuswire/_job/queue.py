@@ -1,0 +1,44 @@
+"""What the job call needs to know about a task queue."""
+
+from dataclasses import dataclass
+from typing import Protocol
+
+
+@dataclass(frozen=True, kw_only=True)
+class Retry:
+    """What a queue does after an exception."""
+
+    follows: bool = False
+    """The job will be delivered again."""
+    postponed: bool = False
+    """The exception is a request to run later, and no failure. This implies `follows`."""
+    after: float | None = None
+    """The seconds until the next delivery, if they are known."""
+    cause: BaseException | None = None
+    """The failure, if the exception is the queue's own and only carries it."""
+
+
+class JobQueue(Protocol):
+    """A queue's adapter for one delivery, such as statuswire.celery.CeleryQueue."""
+
+    def retry_for(self, error: BaseException) -> Retry:
+        """Predicts what the queue does when the task raises `error`. It must change nothing."""
+
+    def postpone(self, seconds: float) -> BaseException | None:
+        """Has the job delivered again without using up a retry.
+
+        Returns the exception that the task must raise, or None if the queue cannot postpone.
+        """
+
+
+@dataclass(frozen=True)
+class PlainQueue:
+    """Stands for the option `will_retry`."""
+
+    will_retry: bool
+
+    def retry_for(self, error: BaseException) -> Retry:
+        return Retry(follows=self.will_retry)
+
+    def postpone(self, seconds: float) -> None:
+        return None

@@ -1,0 +1,97 @@
+"""Tells the job call what Celery does with a task: `sw.job(conversation, id, work, queue=CeleryQueue())`."""
+
+import time
+from datetime import datetime
+from typing import Any
+
+from celery import current_task, exceptions, signals  # type: ignore[import-untyped]
+
+from ._errors import BadRequestError, log
+from ._job.queue import Retry
+
+__all__ = ["CeleryQueue"]
+
+_CLOCK_SLACK_SECONDS = 0.5  # the pool starts its timer shortly before the task starts
+
+
+def _record_start(task: Any, **_: object) -> None:
+    task.request.statuswire_started = time.monotonic()
+
+
+signals.task_prerun.connect(_record_start)
+
+
+class CeleryQueue:
+    """The adapter for one delivery. Create it inside the task."""
+
+    def __init__(self, task: Any = None) -> None:
+        """`task` is the `self` of a bound task. Default: the task that is running in this thread."""
+        if task is None and not current_task:
+            raise BadRequestError("no Celery task is running in this thread: create the CeleryQueue inside the task")
+        self._task = current_task.app.tasks[current_task.name] if task is None else task
+        self._request = self._task.request  # it is thread-local, and a step may run in another thread
+        self._started: float = getattr(self._request, "statuswire_started", time.monotonic())
+
+    def retry_for(self, error: BaseException) -> Retry:
+        """Predicts what Celery does when the task raises `error`."""
+        request = self._request
+        if request.called_directly or (request.is_eager and self._task.app.conf.task_eager_propagates):
+            return Retry()
+        if isinstance(error, exceptions.Retry):
+            return Retry(follows=True, postponed=error.exc is None, after=self._delay(error.when), cause=error.exc)
+        if not isinstance(error, Exception):
+            return self._after_termination()
+        retry = self._autoretry(error)
+        if isinstance(error, exceptions.Reject) and error.requeue and (retry.follows or self._is_unacknowledged):
+            cause = error.reason if isinstance(error.reason, BaseException) else None
+            return Retry(follows=True, postponed=cause is None, after=retry.after, cause=cause)
+        return retry
+
+    def postpone(self, seconds: float) -> BaseException | None:
+        """Sends the task again, with the same id, count of retries, chain and chord."""
+        if self._request.called_directly or self._request.is_eager:
+            return None
+        signature = self._task.signature_from_request(self._request, countdown=seconds)
+        try:
+            signature.apply_async()
+        except exceptions.OperationalError as error:
+            log.warning("could not postpone the task %s: %s", self._request.id, error)
+            return None
+        signal: BaseException = exceptions.Retry("another worker holds the job", when=seconds, sig=signature)
+        return signal
+
+    @property
+    def _is_unacknowledged(self) -> bool:
+        return bool(self._task.acks_late) and not self._request.is_eager
+
+    def _after_termination(self) -> Retry:
+        """A shutdown and the hard time limit send the same signal, so only the clock tells them apart."""
+        task = self._task
+        limit = (self._request.timelimit or [None])[0] or task.time_limit or task.app.conf.task_time_limit
+        if limit and time.monotonic() - self._started >= limit - _CLOCK_SLACK_SECONDS:
+            follows = self._is_unacknowledged and not task.acks_on_failure_or_timeout
+            return Retry(follows=follows, cause=TimeoutError(f"the task exceeded its time limit of {limit:g} s"))
+        return Retry(follows=self._is_unacknowledged)
+
+    def _autoretry(self, error: Exception) -> Retry:
+        task, retries = self._task, self._request.retries
+        excluded = (exceptions.Ignore, *getattr(task, "dont_autoretry_for", ()))
+        if isinstance(error, excluded) or not isinstance(error, tuple(getattr(task, "autoretry_for", ()))):
+            return Retry()
+        options = getattr(task, "retry_kwargs", {})
+        limit = getattr(task, "override_max_retries", options.get("max_retries"))
+        limit = task.max_retries if limit is None else limit
+        if limit is not None and retries >= limit:
+            return Retry()
+        if not (factor := getattr(task, "retry_backoff", False)):
+            when = options.get("eta") or options.get("countdown", task.default_retry_delay)
+        elif getattr(task, "retry_jitter", True):
+            when = None  # Celery has yet to draw it
+        else:
+            when = min(max(int(factor), 1) * 2**retries, getattr(task, "retry_backoff_max", 600))
+        return Retry(follows=True, after=self._delay(when))
+
+    def _delay(self, when: object) -> float | None:
+        if isinstance(when, datetime):
+            return when.replace(tzinfo=when.tzinfo or self._task.app.timezone).timestamp() - time.time()
+        return when if isinstance(when, int | float) else None

@@ -1,0 +1,169 @@
+"""Runs the table of outcomes that the three libraries share, with both clients."""
+
+import asyncio
+import inspect
+import json
+from contextlib import suppress
+
+import pytest
+from server import MAY_HANG, ROOT, until
+
+from statuswire import AsyncClient, Client, ConflictError, NotFoundError, Retry, UnavailableError
+
+CASES = json.loads((ROOT / "internal/testutil/runstest/job_outcomes.json").read_text())["cases"]
+
+
+class Later(Exception):
+    """The work's postponement."""
+
+
+class Postponed(Later):
+    """The call's postponement."""
+
+
+class Queue:
+    def __init__(self, kind):
+        self.kind = kind
+
+    def retry_for(self, error):
+        return Retry(follows=self.kind == "retries", postponed=isinstance(error, Later), after=60)
+
+    def postpone(self, seconds):
+        return Postponed()
+
+
+async def settled(value):
+    return await value if inspect.isawaitable(value) else value
+
+
+def without_loop(coroutine):
+    """With the synchronous client, the actions never suspend."""
+    with pytest.raises(StopIteration) as stop:
+        coroutine.send(None)
+    return stop.value.value
+
+
+class Script:
+    def __init__(self, server, proxy, sw, c, is_async):
+        self.server, self.proxy, self.sw, self.c, self.is_async = server, proxy, sw, c, is_async
+        self.commits, self.raised, self.mistakes = [], None, []
+
+    def stored(self, id="j"):
+        with suppress(NotFoundError):
+            return self.sw.get_run(self.c, id)
+
+    def work(self, actions):
+        async def work(job):
+            for action in actions:
+                await self.do(job, action)
+            return "ok"
+
+        return work if self.is_async else lambda job: without_loop(work(job))
+
+    def expect(self, got, want):
+        """The call would take a failed assertion for an error of the work."""
+        if got != want:
+            self.mistakes.append((got, want))
+
+    def act(self, action):
+        match action:
+            case "queue":
+                self.sw.queue_run(self.c, id="j", title="Queued")
+            case "cancel":
+                self.sw.cancel_run(self.c, "j", user="alice")
+            case "cancel_refused":
+                with suppress(ConflictError):
+                    self.mistakes.append(self.sw.cancel_run(self.c, "j", user="alice"))
+            case "answer":
+                (id,) = [one.id for one in self.stored().questions.values() if one.state == "open"]
+                self.sw.answer_run(self.c, "j", question=id, value="yes", user="alice")
+            case "take":
+                self.sw.run(self.c, id="j", attempt="next")
+            case "disconnect":
+                self.proxy.disconnect()
+            case "reconnect":
+                self.proxy.reconnect()
+            case "stall":
+                self.proxy.disconnect()
+                until(lambda: self.stored().state == "timed_out")
+                self.proxy.reconnect()
+            case _:
+                self.mistakes.append(action)
+
+    async def do(self, job, action):
+        errors = {
+            "fail": ValueError("boom"),
+            "panic": AssertionError("boom"),
+            "postpone": Later(),
+            "shut_down": asyncio.CancelledError() if self.is_async else SystemExit(0),
+        }
+        match action.split(" ", 1):
+            case ["write", text]:
+                await settled(job.write(text))
+            case ["flood", part]:
+                for _ in range(5_000):
+                    job.write("x" * 999 + "\n", part=part)
+            case ["ask"]:
+                self.expect(await settled(job.ask_and_release("Go?")), "yes")
+            case ["commit"]:
+                await settled(job.commit(lambda: self.commits.append(1)))
+            case ["stop"]:
+                await settled(asyncio.sleep(MAY_HANG) if self.is_async else until(job.check))
+            case ["step", actions]:
+                self.expect(await settled(job.step("s", self.work(actions.split(",")))), "ok")
+            case ["ignore", inner]:
+                with suppress(BaseException):
+                    await self.do(job, inner)
+            case [name] if name in errors:
+                self.raised = errors[name]
+                raise self.raised
+            case _:
+                self.act(action)
+
+    async def call(self, client, delivery):
+        options = {"queue": delivery.get("queue") and Queue(delivery["queue"]), "timeout": delivery.get("timeout")}
+        try:
+            return "returns", await settled(client.job(self.c, "j", self.work(delivery["work"]), **options))
+        except Postponed:
+            return "postponed", None
+        except BaseException as error:
+            assert error is self.raised or (delivery.get("impatient") and isinstance(error, UnavailableError))
+            return "raises", None
+
+    def differences(self, id, want):
+        if not (run := self.stored(id)):
+            return {"run": None}
+        got = vars(run) | {
+            "text": run.parts.get("answer", ""),
+            "retry_at": bool(run.retry_at),
+            "error": run.error or "",
+        }
+        if want.get("error") and want["error"] in got["error"]:
+            got["error"] = want["error"]
+        got["notice"] = next((part for part, text in run.parts.items() if "[…" in text), None)
+        return {name: got[name] for name in want if got[name] != want[name]}
+
+    async def deliver(self, delivery):
+        for action in delivery.get("before", []):
+            self.act(action)
+        kind, is_impatient = AsyncClient if self.is_async else Client, delivery.get("impatient")
+        client = kind(self.proxy.url, self.server.token, retry_for=0.1 if is_impatient else 60)
+        try:
+            call, result = await self.call(client, delivery)
+            assert (call, len(self.commits), self.mistakes) == (delivery["call"], delivery.get("commits", 0), [])
+            assert result == delivery.get("result", "ok" if delivery["run"]["state"] == "completed" else None)
+            if is_impatient:
+                self.proxy.reconnect()
+                until(lambda: (run := self.stored()) and run.ended)
+            assert self.differences("j", delivery["run"]) == {}
+            if "step" in delivery:
+                until(lambda: not self.differences("j.s", delivery["step"]))
+        finally:
+            await settled(client.aclose() if self.is_async else client.close())
+
+
+@pytest.mark.parametrize("is_async", [False, True], ids=["sync", "async"])
+@pytest.mark.parametrize("name", CASES)
+def test_outcome(server, proxy, sw, c, name, is_async):
+    for delivery in CASES[name]:
+        (asyncio.run if is_async else without_loop)(Script(server, proxy, sw, c, is_async).deliver(delivery))
