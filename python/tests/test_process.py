@@ -120,3 +120,29 @@ def test_a_pools_children_write_to_the_current_attempt(server, sw, c, tmp_path, 
     stored = sw.get_run(c, "r")
     assert (done.stdout, stored.state, stored.attempt) == ("running\n", "completed", 2)
     assert stored.parts == {str(n): f"rows of {n}" for n in range(3)}
+
+
+POOL_LOG = """
+import logging, multiprocessing, sys, statuswire
+
+sw = statuswire.Client()
+logging.root.addHandler(statuswire.LogHandler(sw, sys.argv[1]))
+
+def work(client, n):
+    client.publish(sys.argv[1], "info", f"first {n}")
+    logging.warning(f"last {n}")
+
+if __name__ == "__main__":
+    sw.get_conversation(sys.argv[1])
+    with multiprocessing.get_context(sys.argv[2]).Pool(2) as pool:
+        pool.starmap(work, [(sw, n) for n in range(4)])
+"""
+
+
+@pytest.mark.parametrize("method", ["fork", "spawn"])
+def test_a_pool_takes_a_used_client_and_loses_no_last_record(server, c, history, tmp_path, method):
+    (script := tmp_path / "job.py").write_text(POOL_LOG)
+    server.script(f"import runpy; runpy.run_path({str(script)!r}, run_name='__main__')", c, method)
+    assert sorted(s["text"] for s in history("info")) == [
+        f"{which} {n}" for which in ("first", "last") for n in range(4)
+    ]

@@ -141,6 +141,10 @@ class ProcessLocal(Generic[T]):
         owner = background()
         return self._values[owner] if owner in self._values else self._values.setdefault(owner, self._create())
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """A pickle leaves the values out, so the process that loads it creates its own too."""
+        return type(self), (self._create,)
+
     def peek(self) -> T | None:
         """Returns the value if this process has created it."""
         return next((value for owner, value in list(self._values.items()) if not owner.inherited), None)

@@ -4,6 +4,7 @@ import asyncio
 import atexit
 import concurrent.futures
 from collections.abc import Awaitable, Callable
+from functools import partial
 
 from ._api import Api
 from ._background import ProcessLocal, is_started, wait
@@ -24,7 +25,7 @@ class Session:
         self.api = api
         self.flush_interval = flush_interval
         self.buffer_size = buffer_size
-        self.batcher = ProcessLocal(lambda: Batcher(api))
+        self.batcher = ProcessLocal(partial(Batcher, api))
 
     def register(self, close: Close) -> None:
         """Has `close` called when the client closes or the process exits. Only for the background thread."""
