@@ -120,6 +120,21 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 		service.want(t, "POST /c/statuses", `{"category":"info","text":"x","timestamp":"2026-01-19 12:00:00"}`, 400, "RFC 3339")
 	})
 
+	t.Run("what a job's worker is told", func(t *testing.T) {
+		service.want(t, "PUT /c/runs/job", `{"job":true}`, 400, "a random token as worker")
+		service.want(t, "PUT /c/runs/job", `{"job":true,"attempt":"next","worker":"a"}`, 200, `"job":true`)
+		service.want(t, "PUT /c/runs/job", `{"job":true,"attempt":"next","worker":"b"}`, 409, `"reason":"run_held","retry_after":10}`)
+		overNATS(t, "_run", `{"op":"start","run":"job","job":true,"attempt":"next","worker":"b"}`, `"retry_after":10}`)
+		text := delta(`"job"`, `,"text":"x"`)
+		service.want(t, "POST /c/statuses", text, 200, `"duplicate":false}`)
+		s.alice.want(t, "POST /c/runs/job/cancel", "", 200, "")
+		service.want(t, "POST /c/statuses", text, 200, `"cancel_requested":true`)
+		service.want(t, "POST /c/statuses", "["+text+`,{"category":"info","text":"x"}]`, 200, `"cancel_requested":true`)
+		overNATS(t, "engine", text, `"cancel_requested":true`)
+		service.want(t, "POST /c/runs/job/release", `{"retry_in":"-1s"}`, 400, "retry_in is")
+		service.want(t, "POST /c/runs/job/release", `{"retry_in":60}`, 400, "use a duration")
+	})
+
 	t.Run("a misspelled run", func(t *testing.T) {
 		typo := delta(`"tpyo"`, `,"text":"kept"`)
 		service.want(t, "POST /c/statuses", typo, 200, `"joined":false`)

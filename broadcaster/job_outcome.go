@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -117,7 +118,7 @@ func (j *Job) complete(result any) error {
 // leave sends the last request. The run is zero if that has failed.
 func (j *Job) leave(request status.RunRequest) status.Run {
 	run, err := j.claim.Leave(j.reports.finish, request)
-	if err != nil && j.claim.Decision() == nil {
+	if err != nil && (j.parent == nil || !apiclient.Temporary(err)) { // a job waits for its steps' reports
 		j.warn("the server has not stored the outcome of a job", err)
 	}
 	return run

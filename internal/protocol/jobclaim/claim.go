@@ -39,8 +39,9 @@ type Deps struct {
 
 // Claim is a worker's hold on a run. It is safe for concurrent use.
 type Claim struct {
-	deps  Deps
-	start status.RunRequest
+	deps      Deps
+	start     status.RunRequest
+	createdAt time.Time
 
 	ctx          context.Context // ends when nothing more will be sent
 	close        context.CancelCauseFunc
@@ -63,7 +64,10 @@ type Claim struct {
 // Leave at the end, unless Err reports that the claim is over.
 func Start(ctx context.Context, deps Deps, start status.RunRequest) *Claim {
 	start.Job, start.Attempt, start.Worker = true, status.NextAttempt, rand.Text()
-	c := &Claim{deps: deps, start: start, started: make(chan struct{}), failed: make(chan struct{}, 1), rejoining: make(chan struct{}, 1)}
+	c := &Claim{
+		deps: deps, start: start, createdAt: time.Now(),
+		started: make(chan struct{}), failed: make(chan struct{}, 1), rejoining: make(chan struct{}, 1),
+	}
 	c.deps.Client = deps.Client.OnFailure(func(error) {
 		deps.Outage.note(time.Now())
 		pause.Wake(c.failed)

@@ -99,19 +99,28 @@ func (c *Claim) awaitSteps() {
 	}
 }
 
-// awaitClose reports whether the claim is over in time. Each stored status extends the time.
+// awaitClose reports whether the claim is over in time.
 func (c *Claim) awaitClose() bool {
+	const checkInterval = 100 * time.Millisecond
 	begin := time.Now()
-	for {
-		left := c.deps.Patience - min(time.Since(c.deps.Outage.earlier(begin)), time.Since(time.Unix(0, c.storedAt.Load())))
-		if left <= 0 && c.ctx.Err() == nil {
+	// An outage may just have ended, and the process may exit next. Long work can afford one more try.
+	wait := min(begin.Sub(c.createdAt), 2*c.deps.Client.Retries.MaxWait, c.patience())
+	for ; pause.For(c.ctx.Done(), wait); wait = checkInterval {
+		sinceStored := time.Since(time.Unix(0, c.storedAt.Load()))
+		if min(time.Since(c.deps.Outage.earlier(begin)), sinceStored) >= c.patience() {
 			c.deps.Outage.note(begin)
 			return false
 		}
-		if !pause.For(c.ctx.Done(), left) {
-			return true
-		}
 	}
+	return true
+}
+
+// patience is how long Leave waits without progress. After a step, the work must go on.
+func (c *Claim) patience() time.Duration {
+	if c.deps.Parent != nil && c.deps.Outage.since.Load() != nil {
+		return 0
+	}
+	return c.deps.Patience
 }
 
 func (c *Claim) linger(op string) {

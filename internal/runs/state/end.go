@@ -5,7 +5,7 @@ import "github.com/statuswire/statuswire/status"
 // end applies an end request.
 func (r Record) end(req Request, facts Facts) (Record, error) {
 	if r.Job && req.Role == RoleService {
-		req.State = r.jobEndState(req.State, facts)
+		req.RunRequest = r.jobEnd(req.RunRequest, facts)
 	}
 	switch {
 	case r.hasEndedWith(req.RunRequest):

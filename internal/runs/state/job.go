@@ -86,17 +86,20 @@ func (r Record) leftAfterCancel(facts Facts) Record {
 	return r.updated(facts)
 }
 
-// jobEndState returns the state in which a job ends. Its worker may know neither of a recent cancel,
-// nor of a commit that a restore has lost.
-func (r Record) jobEndState(requested status.RunState, facts Facts) status.RunState {
+// jobEnd corrects the end that a job's worker requests. It may know neither of a recent cancel, nor of
+// a commit that a restore has lost.
+func (r Record) jobEnd(req status.RunRequest, facts Facts) status.RunRequest {
 	switch {
-	case requested == status.RunCompleted:
+	case req.State == status.RunCompleted:
 	case r.mayHaveCommitted(facts):
-		return status.RunFailed
+		if req.State == status.RunCancelled && req.Error == nil {
+			req.Error = r.endWithoutWorker().Error
+		}
+		req.State = status.RunFailed
 	case r.CancelRequested && r.CancelledAt.IsZero():
-		return status.RunCancelled
+		req.State = status.RunCancelled
 	}
-	return requested
+	return req
 }
 
 // isLeftByParent reports whether the run is a step that waits for an attempt of its parent, and none

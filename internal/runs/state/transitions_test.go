@@ -147,3 +147,23 @@ func TestQueueTimeoutWaitsForQuestionsAndSteps(t *testing.T) {
 		}
 	}
 }
+
+func TestRunOutlastsItsExpectedRetry(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	for _, run := range []string{"cancelled", "forgotten"} {
+		for _, fields := range []string{`"op":"start","queue_timeout":"1m"`, `"op":"release","error":"boom","retry_in":"5m"`} {
+			_, err := m.Do("", []byte(`{"run":"`+run+`",`+fields+`}`))
+			testkit.Must(t, err)
+		}
+	}
+	releasedAt := m.facts.Now
+	_, err := m.Do("alice", []byte(`{"op":"cancel","run":"cancelled"}`))
+	testkit.Must(t, err)
+	if kept := m.records["cancelled"].WorkerExpectedUntil().Sub(releasedAt); kept.Round(time.Minute) != 6*time.Minute {
+		t.Errorf("the cancel is kept for %v", kept)
+	}
+	if run := m.TimeOut("forgotten"); run.EndedAt.Sub(releasedAt).Round(time.Second) != 6*time.Minute || string(run.Error) != `"boom"` {
+		t.Errorf("the run times out after %v, with the error %s", run.EndedAt.Sub(releasedAt), run.Error)
+	}
+}

@@ -1,0 +1,28 @@
+package runstest
+
+import (
+	_ "embed"
+	"encoding/json"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+//go:embed job_outcomes.json
+var jobOutcomes []byte
+
+// Delivery is one job call and its outcome. The legend of job_outcomes.json describes the fields.
+type Delivery struct {
+	Before, Work                 []string
+	Queue, Timeout, Call, Result string
+	Impatient                    bool
+	Commits                      int
+	Run, Step                    map[string]any
+}
+
+// JobOutcomes returns the cases that every library's job call must pass, by name.
+func JobOutcomes(t *testing.T) map[string][]Delivery {
+	var file struct{ Cases map[string][]Delivery }
+	testkit.Must(t, json.Unmarshal(jobOutcomes, &file))
+	return file.Cases
+}
