@@ -51,6 +51,8 @@ type Event struct {
 	Inherited   bool            `json:"inherited,omitempty"` // the cancel is that of the parent
 	Approvers   []status.UserID `json:"approvers,omitzero"`
 	NeedsWorker bool            `json:"needs_worker,omitempty"`
+	Job         bool            `json:"job,omitempty"`
+	Retries     int             `json:"retries,omitempty"`
 
 	// These affect only the record, which is stored before the event is published.
 	setsQueued    bool // it moves the run into or out of the queue, as Queued says

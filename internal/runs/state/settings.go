@@ -113,7 +113,10 @@ func (r Record) hasSettingsOf(other Record) bool {
 
 // settingsEvent returns an event with the settings that subscribers are told.
 func (r Record) settingsEvent(kind string, revGap uint64, f Family) Event {
-	return Event{Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: new(r.isCancelableIn(f)), Exclusive: r.Exclusive, Replace: r.Replace}
+	return Event{
+		Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: new(r.isCancelableIn(f)), Exclusive: r.Exclusive, Replace: r.Replace,
+		Job: r.Job, Retries: r.Retries,
+	}
 }
 
 // updated returns the record with the event that reports a change of its settings or its holder.
