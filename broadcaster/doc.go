@@ -5,12 +5,10 @@
 //	if err != nil {
 //		return err
 //	}
-//	run, err := publisher.StartRun(ctx, "c1", "export-7", broadcaster.RunOptions{Title: "Export"})
-//	if err != nil {
-//		return err
-//	}
-//	result, err := export(run.Context(), run) // the context ends when a user cancels
-//	return errors.Join(err, run.End(ctx, result, err))
+//	return publisher.Job(ctx, "c1", "export-7", func(ctx context.Context, job *broadcaster.Job) (any, error) {
+//		job.Progress("Pages", 1, 3)
+//		return export(ctx) // ctx ends when a user cancels
+//	}, broadcaster.JobOptions{Title: "Export"})
 //
 // # Connecting
 //
@@ -23,15 +21,15 @@
 // A status is one message to the users of a conversation: see [Publisher.Publish] and
 // [Publisher.PublishBatch].
 //
-// A [Run] is a piece of work with a state. It sends its own heartbeats, and has
-//   - text: [Run.Part], and [Run.BufferedPart] for a model's tokens;
-//   - progress and a log: [Run.Progress] and [Run.LogHandler];
-//   - questions: [Run.Ask], whose answer has the methods Text and Decode;
-//   - steps: [Run.StartStep];
-//   - a point after which users cannot cancel it: [Run.PointOfNoReturn].
+// A run is a piece of work with a state. [Publisher.Job] reports a function as one, and gives it
+//   - text: [Job.Part];
+//   - progress and a log: [Job.Progress] and [Job.LogHandler];
+//   - questions: [Job.Ask], and [Job.AskAndRelease] if the answer can take days;
+//   - steps, which a retry skips once they are completed: [Job.Step];
+//   - a point after which users cannot cancel it: [Job.Commit].
 //
-// For a job in a queue, call [Publisher.QueueRun] when you enqueue it, and set RunOptions.Attempt
-// in its worker.
+// For a job in a queue, call [Publisher.QueueRun] when you enqueue it, and pass a [Queue] in its
+// worker. [Publisher.StartRun] is for work that is not one function, or must fail if text is lost.
 //
 // # In a web application
 //

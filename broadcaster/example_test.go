@@ -247,3 +247,36 @@ func ExampleBroadcaster_replies() {
 	// {"error":{"code":400,"err_code":20012,"description":"text is a number: make it a string"}}
 	// {"error":{"code":400,"err_code":20007,"description":"payload is not valid JSON: 'h' at byte 0, want a value"}}
 }
+
+// A retry calls the work again, and skips the steps that are completed.
+func ExamplePublisher_Job() {
+	publisher, stop := connect()
+	defer stop()
+
+	work := func(ctx context.Context, job *broadcaster.Job) (any, error) {
+		var rows int
+		err := job.Step(ctx, "read", func(context.Context, *broadcaster.Job) (any, error) {
+			fmt.Println("reading")
+			return 60, nil
+		}, broadcaster.JobOptions{Result: &rows})
+		if err != nil {
+			return nil, err
+		}
+		return rows, job.Commit(ctx, func(context.Context) error {
+			if job.Retries() == 0 {
+				return errors.New("the database did not reply")
+			}
+			fmt.Println("imported", rows, "rows")
+			return nil
+		})
+	}
+	for range 2 { // a queue would do this
+		if err := publisher.Job(context.Background(), "c1", "import-7", work); err != nil {
+			fmt.Println(err)
+		}
+	}
+	// Output:
+	// reading
+	// the database did not reply
+	// imported 60 rows
+}

@@ -23,7 +23,8 @@ const replacedWait = 5 * time.Second
 // Work is the work of a job or a step. Each attempt calls it from the beginning.
 //
 // ctx ends when a user cancels. Return an error then, such as ctx.Err(): nil means that the work has
-// finished. The users of the conversation see the result and the error's text.
+// finished. ErrRunCancelled ends the run as cancelled also without a cancel, for example after a denied
+// approval. The users of the conversation see the result and the error's text.
 type Work func(ctx context.Context, job *Job) (result any, err error)
 
 // JobOptions configures a job or a step. A zero field keeps what QueueRun has set, or else the default.

@@ -1,3 +1,5 @@
+//test:tier check
+
 package broadcaster_test
 
 import (
