@@ -81,7 +81,7 @@ async function continuedRun(run: Run, named: string | undefined, foreign: Readon
 
 /**
  * A beginning as a page's chat may get it. The page has had these calls before, and at `tool-input-available`
- * the SDK would call `onToolCall` again. A call whose result only the page knew is left out: it would stay open for ever.
+ * the SDK would call `onToolCall` again. A call whose result only another tab knew is left out: it would stay open for ever.
  */
 export function withoutToolCallbacks(beginning: readonly UIMessageChunk[], following: readonly UIMessageChunk[]): UIMessageChunk[] {
   const callsWith = (type: RegExp): Set<unknown> => new Set([...beginning, ...following].filter((chunk) => type.test(chunk.type)).map((chunk) => fieldsOf(chunk).toolCallId));
@@ -122,7 +122,7 @@ const streamedCall = ({ input, ...call }: Record<string, unknown>): UIMessageChu
   as({ type: "tool-input-delta", toolCallId: call.toolCallId, inputTextDelta: JSON.stringify(input) ?? "" }),
 ];
 
-function chunksOf({ parts, metadata }: UIMessage): UIMessageChunk[] {
+export function chunksOf({ parts, metadata }: UIMessage): UIMessageChunk[] {
   const chunks = parts.flatMap((part, index): UIMessageChunk[] => {
     const { text, providerMetadata, citations, id = `restored-${index}` } = fieldsOf(part);
     if (part.type === "step-start") return [{ type: "start-step" }];

@@ -11,6 +11,7 @@ import { Parts, withoutId } from "./message.ts";
 import type { Output } from "./output.ts";
 import { ChunkReader } from "./reader.ts";
 import { beginningOf, isTelling, messageIdOf, type Previous, withoutToolCallbacks } from "./replay.ts";
+import { withKeptResults } from "./results.ts";
 
 export const isChatRun = ({ id, exclusive, metadata }: RunSummary): boolean =>
   metadata.format === chatFormat || (isRequested(id) && (exclusive === undefined || metadata.worker === undefined));
@@ -22,7 +23,7 @@ export type Mode = "new message" | "continuation" | "replay";
 export function followRun(client: Client, chatId: string, id: string, output: Output, mode: Mode): void {
   const runs = runsOf(client, chatId);
   const reader = new ChunkReader();
-  const write = mode === "replay" ? replayTo(output, previousIn(runs)) : sendTo(output, mode);
+  const write = mode === "replay" ? replayTo(output, chatId, previousIn(runs)) : sendTo(output, mode);
   const take = async ({ run, state, reason }: RunView): Promise<void> => {
     if (output.ended.aborted) return;
     // The SDK cannot take back what it has shown.
@@ -52,7 +53,7 @@ export function sendTo(output: Output, mode: Mode): (chunks: UIMessageChunk[], r
 }
 
 /** In a replay the SDK clears the message. So nothing is written until it is known whether the run continues one. */
-function replayTo(output: Output, previous: Previous): Write {
+function replayTo(output: Output, chatId: string, previous: Previous): Write {
   const parts = new Parts();
   let held: UIMessageChunk[] | undefined = [];
   return async (chunks, run) => {
@@ -62,7 +63,7 @@ function replayTo(output: Output, previous: Previous): Write {
       const beginning = await beginningOf(run, held, previous);
       if (beginning === undefined && inputOf(run) === undefined && !isTelling(held) && !hasEnded(run.state) && (await previous(run, false))) return;
       output.push({ type: "start", messageId: beginning?.id ?? messageIdOf(run, held) });
-      chunks = [...withoutToolCallbacks(beginning?.chunks ?? [], held), ...held];
+      chunks = [...withoutToolCallbacks(beginning ? withKeptResults(chatId, beginning.id, beginning.chunks) : [], held), ...held];
       held = undefined;
     }
     for (const chunk of chunks.flatMap((one) => parts.accept(withoutId(one)))) output.push(chunk);

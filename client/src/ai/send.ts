@@ -15,6 +15,7 @@ import { isRequested, newRunId } from "../turns/turn.ts";
 import { answerApprovals } from "./decide.ts";
 import { isData, isLast, Parts } from "./message.ts";
 import { onAbort, Output, type Settings } from "./output.ts";
+import { keepResults } from "./results.ts";
 import { followRun, isChatRun } from "./run.ts";
 import { chunkOf, lingerMillis, StatusAnswer } from "./statuses.ts";
 import type { Ending } from "./stop.ts";
@@ -88,6 +89,7 @@ class Exchange {
 
   async begin(start: (runId: string) => Promise<unknown>): Promise<ReadableStream<UIMessageChunk>> {
     const { ending, messages } = this.#request;
+    keepResults(this.#request.chatId, this.#continued);
     try {
       const exists = await this.#subscribe({ snapshot: true }).then(() => true, falseIfNotTheirs);
       if (exists && this.#hasRival) await this.#awaitRival();

@@ -1,9 +1,9 @@
 // Chats whose page and back end were written before turns, for release 0.3.
 import assert from "node:assert/strict";
-import { describe, test } from "node:test";
+import { after, before, describe, test } from "node:test";
 import { MAY_HANG } from "../until.mjs";
 import { sdkVersion } from "./peers.mjs";
-import { denied, eventually, holdEnds, lineOf, project, publisher, refunded, Room } from "./room.mjs";
+import { denied, eventually, holdEnds, lineOf, plain, project, publisher, refunded, Room } from "./room.mjs";
 
 const { streamChat } = await project.load("@statuswire/client/server");
 
@@ -11,7 +11,7 @@ const decide = (tab, approved) => tab.decide(approved).then(() => tab.chat.sendM
 
 describe("a reload calls onToolCall for no earlier call", { concurrency: 4 }, () => {
   const cases = {
-    "a tool of the page": { text: "locate", shown: "locate.done." },
+    "a tool of another tab": { text: "locate", shown: "locate.done." },
     "an approved tool": { text: "refund", approved: true, shown: refunded[1] },
     "a denied tool": { text: "refund", approved: false, shown: denied[1] },
     "both kinds": { text: "locate refund", approved: true, shown: "locate.refund.[refund output-available]done." },
@@ -37,6 +37,42 @@ describe("a reload calls onToolCall for no earlier call", { concurrency: 4 }, ()
       assert.deepEqual([calls, reloaded.chat.messages.map(lineOf)], [[], [text, shown]]);
       await reloaded.chat.sendMessage({ text: "next" });
       await reloaded.shows([text, shown, "next", "next."]);
+    });
+  }
+});
+
+describe("a reload after addToolOutput keeps the tool's result", () => {
+  const stored = new Map();
+  before(() => (globalThis.sessionStorage = { getItem: (key) => stored.get(key) ?? null, setItem: (key, value) => stored.set(key, value), removeItem: (key) => stored.delete(key) }));
+  after(() => delete globalThis.sessionStorage);
+
+  const cases = {
+    "an output": { result: { output: "here" } },
+    "an error": { result: { state: "output-error", errorText: "lost" } },
+    "a back end that passes the messages": { result: { output: "here" }, stores: true },
+  };
+  for (const [name, { result, stores = false }] of Object.entries(cases)) {
+    test(name, MAY_HANG, async (t) => {
+      const room = await Room.create(t, { stores });
+      const { holding, resume } = holdEnds();
+      t.after(resume);
+      const send = (request) => room.send(request, { publisher: request.messages.length > 1 ? holding : publisher, stream: { originalMessages: request.messages, generateMessageId: () => "answer" } });
+      const { chat } = await room.plain("alice", { send });
+      await chat.sendMessage({ text: "locate" });
+      const saved = structuredClone(chat.messages);
+      await chat.addToolOutput({ tool: "locate", toolCallId: chat.lastMessage.parts.at(-1).toolCallId, ...result });
+      const sent = chat.sendMessage();
+      await eventually(() => lineOf(chat.lastMessage).endsWith("done."));
+      const onToolCall = t.mock.fn();
+      const { chat: reloaded } = await room.plain("alice", { messages: saved, onToolCall });
+      const resumed = reloaded.resumeStream();
+      await eventually(() => lineOf(reloaded.lastMessage).endsWith("done."));
+      resume();
+      await Promise.all([sent, resumed]);
+      assert.deepEqual([plain(reloaded.messages), onToolCall.mock.callCount()], [plain(chat.messages), 0]);
+      await reloaded.sendMessage({ text: "next" });
+      assert.match(JSON.stringify(room.prompts.at(-1)), /"(here|lost)"/);
+      assert.equal(stored.size, 0);
     });
   }
 });
