@@ -60,3 +60,15 @@ test("startRun of the test server follows the rules for workers", () => {
   assert.throws(() => server.startRun("c", "r", { attempt: 1 }), { code: "run_ended" });
   assert.deepEqual(["r", "new"].map((id) => server.startRun("c", id, { attempt: "next", resume: true }).resumed), [true, false]);
 });
+
+test("startRun of the test server can act as the job call", () => {
+  const server = createTestServer();
+  server.createConversation("c", ["alice"]);
+  const first = server.startRun("c", "r", { job: true });
+  assert.throws(() => server.startRun("c", "r", { job: true }), { code: "run_held" });
+  first.release({ error: "boom", retryIn: "60s" });
+  const second = server.startRun("c", "r", { job: true });
+  second.end("timed_out");
+  second.end("completed");
+  assert.equal(second.attempt, 2);
+});

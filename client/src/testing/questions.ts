@@ -12,8 +12,10 @@ export function ask(record: RunRecord, { question: id = "", text = "", options, 
   const reopens = known?.state === "closed" && !record.outcome && !record.cancel; // it was withdrawn, or an earlier attempt ended
   if (isRepeat && !reopens) return { record };
   checkOpen(record);
-  if (known && !isRepeat) refuse(20306, `run ${JSON.stringify(record.id)} already has the question ${JSON.stringify(id)}`);
-  return { record: withQuestion(record, id, question), event: ["asked", text, { question: id, ...asked }], skipsRev: approvers !== undefined };
+  const replaced = isRepeat ? undefined : known; // only a later attempt of a job may do that
+  if (replaced && !(record.job && replaced.attempt < record.attempt)) refuse(20306, `run ${JSON.stringify(record.id)} already has the question ${JSON.stringify(id)}`);
+  const dropped = replaced ? [...record.dropped, [id, replaced] as const] : record.dropped;
+  return { record: withQuestion({ ...record, dropped }, id, question), event: ["asked", text, { question: id, ...asked }], skipsRev: approvers !== undefined || replaced !== undefined };
 }
 
 export function withdraw(record: RunRecord, { question: id = "" }: RunRequest): Change {

@@ -19,6 +19,9 @@ interface Settings {
 export interface RunRequest extends Settings {
   readonly op: "start" | "heartbeat" | "release" | "update" | "end" | "ask" | "withdraw" | "cancel" | "answer";
   readonly keep_timeout?: boolean | undefined;
+  readonly job?: boolean | undefined;
+  readonly retry_in?: string | undefined;
+  readonly with_parent?: boolean | undefined;
   readonly run: string;
   readonly user?: string;
   readonly attempt?: number | "next" | undefined;
@@ -71,6 +74,10 @@ export interface RunRecord {
   readonly queued?: true | undefined;
   /** Set from the time that the run is queued until a start takes it: whether a worker held this attempt before. */
   readonly vacancy?: "new" | "released" | undefined;
+  /** What the worker said at its release, until a start takes the run. */
+  readonly release?: { readonly error: unknown; readonly retryAt: Date | undefined; readonly resume: boolean | undefined; readonly withParent: boolean | undefined } | undefined;
+  readonly job?: true | undefined;
+  readonly retries?: number | undefined;
   readonly noReturnAttempt?: number;
   /** Whether a start has set `cancelable` to true. */
   readonly isExplicitlyCancelable?: boolean | undefined;
@@ -132,8 +139,14 @@ export const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) ===
 
 export const isCancelled = ({ cancel, state }: RunRecord): boolean => cancel !== undefined || state === "cancelled";
 
+/** It stays true in the retries of a job, which repeat the commit. */
+export const isPastNoReturn = ({ noReturnAttempt, attempt, job }: RunRecord): boolean => (job ? noReturnAttempt !== undefined : noReturnAttempt === attempt);
+
+/** Whether the run is a job whose worker has been silent, and may still report. */
+export const acceptsLateReport = ({ job, state, worker }: RunRecord): boolean => job === true && state === "timed_out" && worker !== undefined;
+
 /** The setting stays for later attempts. */
-export const isCancelable = ({ settings, noReturnAttempt, attempt }: RunRecord): boolean => settings.cancelable === true && noReturnAttempt !== attempt;
+export const isCancelable = (record: RunRecord): boolean => record.settings.cancelable === true && !isPastNoReturn(record);
 
 /** A step follows its parent, unless its own start says otherwise. */
 export const isCancelableIn = (record: RunRecord, parent: RunRecord | undefined): boolean =>

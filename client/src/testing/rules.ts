@@ -3,8 +3,9 @@
 
 import { millisOf } from "../server/durations.ts";
 import { cancel, endAfterSteps, endWithoutWorker, inheritedCancel, isReachedBy, passNoReturn } from "./cancel.ts";
+import { endWithParent, jobEndState, startJob } from "./job.ts";
 import { answer, ask, withdraw } from "./questions.ts";
-import { announceSettings, type Change, checkCurrent, checkOpen, type Decision, ended, type Facts, isControlledBy, isSame, laterAttemptOf, refuse, type RunRecord, type RunRequest } from "./record.ts";
+import { acceptsLateReport, announceSettings, type Change, checkCurrent, checkOpen, type Decision, ended, type Facts, isControlledBy, isSame, laterAttemptOf, refuse, type RunRecord, type RunRequest } from "./record.ts";
 import { create, rejoin, release, startAgain } from "./starts.ts";
 
 /** Throws a RequestError for a refusal. The caller checks exclusive labels, and applies `followUp`. */
@@ -13,14 +14,15 @@ export function decide(before: RunRecord | undefined, request: RunRequest, facts
   return complete(before, before ? change(before, request, facts) : create(request, facts), facts);
 }
 
-/** What a run needs without a request: the cancel of its parent, or its end after a cancel that found no worker. */
+/** What a run needs without a request: the cancel of its parent, or its end after a cancel that found no worker or after its parent's end. */
 export function followUp(record: RunRecord, facts: Facts): Decision | undefined {
   if (record.outcome) {
     const last = endAfterSteps(record, facts);
     return last && complete(record, last, facts);
   }
   if (isReachedBy(record, facts)) return complete(record, inheritedCancel(record, facts), facts);
-  return record.cancel && record.queued && !facts.hasOpenSteps ? complete(record, endWithoutWorker(record, facts), facts) : undefined;
+  const last = record.cancel && record.queued && !facts.hasOpenSteps ? endWithoutWorker(record, facts) : endWithParent(record, facts);
+  return last && complete(record, last, facts);
 }
 
 /** The event that reports the deletion of an ended run. */
@@ -47,8 +49,9 @@ function settled(record: RunRecord): RunRecord {
   return { ...record, questions, state: [...questions.values()].some(({ state }) => state === "open") ? "waiting" : "running" };
 }
 
-function checkValues({ op, run, parent, queued, attempt, resume, cancelable, queue_timeout: queueTimeout }: RunRequest): void {
+function checkValues({ op, run, parent, queued, attempt, resume, job, worker, cancelable, queue_timeout: queueTimeout }: RunRequest): void {
   if (queued && (attempt !== undefined || resume)) refuse(20101, "a start with queued has no worker: leave attempt and resume to the start that takes the run");
+  if (job && (attempt === undefined || worker === undefined)) refuse(20101, "a start with job needs attempt and worker");
   if (queueTimeout !== undefined && (millisOf(queueTimeout) < 100 || millisOf(queueTimeout) > millisOf("30d"))) refuse(20101, `queue_timeout must be a duration from "100ms" to "30d"`);
   if (op === "update" && cancelable !== false) refuse(20101, `an update must have "cancelable":false`);
   if (parent === run) refuse(20317, `run ${JSON.stringify(run)} cannot be its own parent`);
@@ -56,7 +59,8 @@ function checkValues({ op, run, parent, queued, attempt, resume, cancelable, que
 
 function change(record: RunRecord, request: RunRequest, facts: Facts): Change {
   const { op, user } = request;
-  if (op === "start") return startAgain(record, request, facts);
+  if (request.parent !== undefined && request.parent !== record.parent) refuse(20317, `run ${JSON.stringify(record.id)} exists and is not a step of ${JSON.stringify(request.parent)}`);
+  if (op === "start") return (request.job ? startJob : startAgain)(record, request, facts);
   if (user !== undefined) {
     const approvers = op === "answer" ? record.questions.get(request.question ?? "")?.approvers : undefined;
     if (approvers?.includes(user) === false) refuse(20316, `only the approvers of question ${JSON.stringify(request.question)} may answer it`);
@@ -81,8 +85,9 @@ function change(record: RunRecord, request: RunRequest, facts: Facts): Change {
 }
 
 /** An end as `timed_out` stands for the passing of the timeout. */
-function end(record: RunRecord, { state = "completed", error, result }: RunRequest, facts: Facts): Change {
+function end(record: RunRecord, { state: requested = "completed", error, result }: RunRequest, facts: Facts): Change {
   const { outcome } = record;
+  const state = record.job ? jobEndState(record, requested) : requested;
   const isSameState = state === record.state || (state === "failed" && record.state === "cancelled" && record.cancel?.cameAfterEnd);
   if (isSameState && isSame([error, result], [outcome?.error, outcome?.result])) return { record };
   const isJob = record.settings.queue_timeout !== undefined || record.parent !== undefined || record.noReturnAttempt !== undefined;
@@ -90,7 +95,8 @@ function end(record: RunRecord, { state = "completed", error, result }: RunReque
     const reported = { ...outcome, error: outcome.error ?? error, result: outcome.result ?? result };
     return isSame(reported, outcome) ? { record } : announceSettings("updated", { ...record, outcome: reported }, facts);
   }
+  if (acceptsLateReport(record)) return { ...ended({ ...record, outcome: undefined }, state, facts.now, error, result), skipsRev: true };
   checkOpen(record);
   if (state === "timed_out" && record.cancel?.neededNoWorker && !facts.hasOpenSteps) return endWithoutWorker(record, facts);
-  return ended(record, state, facts.now, error, result);
+  return ended(record, state, facts.now, state === "timed_out" ? (error ?? record.release?.error) : error, result);
 }

@@ -88,7 +88,8 @@ export class MemoryRun {
     const { id, state, rev, attempt, resumed, startedAt, outcome, cancel, queued, parent, noReturnAttempt, settings: { controllers: _controllers, queue_timeout: queueTimeout, ...settings } } = this.record;
     const control = { cancelable: isCancelableIn(this.record, this.parent?.record), cancel_requested: cancel !== undefined, cancelled_by: cancel?.user, can_control: this.#isControlledBy(user), no_return_attempt: noReturnAttempt };
     const job = { queued, queue_timeout: queueTimeout && durationOf(queueTimeout), parent, children: this.hasSteps ? this.#countSteps() : undefined };
-    return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, ended_at: outcome?.ended_at, ...control, ...job };
+    const retry = { job: this.record.job, retries: this.record.retries, retry_at: queued && this.record.release?.retryAt };
+    return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, ended_at: outcome?.ended_at, ...control, ...job, ...retry };
   }
 
   /** Describes the job of this run and its steps. After the parent's end, an open step stands for it. */
@@ -109,7 +110,7 @@ export class MemoryRun {
     const { last, epoch } = this.#publisher.stream;
     const parts = withParts ? Object.fromEntries(this.#parts) : undefined;
     const questions = Object.fromEntries([...this.record.questions].map(([id, question]) => [id, { ...question, can_answer: question.approvers?.includes(user) }]));
-    return { ...this.summary(user), ...this.record.outcome, questions, parts, progress: this.#progress, up_to_seq: last, epoch };
+    return { ...this.summary(user), error: this.record.release?.error, ...this.record.outcome, questions, parts, progress: this.#progress, up_to_seq: last, epoch };
   }
 }
 

@@ -7,7 +7,7 @@ import { isSelected, type RunFilter } from "../runs/requests.ts";
 import { hasEnded, type RunState } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import type { PublishOptions } from "./options.ts";
-import { checkCurrent, checkOpen, type Facts, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
+import { acceptsLateReport, checkCurrent, checkOpen, type Facts, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
 import { decide, deletion, followUp } from "./rules.ts";
 import { MemoryRun, type Publisher } from "./run.ts";
 import type { Outline } from "./summary.ts";
@@ -31,6 +31,8 @@ export interface TestRunOptions {
   readonly ifNewest?: string | null;
   /** Allows `replace`. */
   readonly replace?: boolean;
+  /** Starts the next attempt as `publisher.job` does. It throws with the code `run_held` while another worker has the run. */
+  readonly job?: boolean;
   /** Makes it a step of that run. */
   readonly parent?: string;
 }
@@ -43,14 +45,14 @@ interface TestRunExtras {
   pointOfNoReturn(): void;
   /** Closes an open question. */
   withdraw(question: string): void;
-  /** Queues the run again. */
-  release(): void;
+  /** Queues the run again. With an `error`, it waits for a retry, which is expected after `retryIn`, such as `"60s"`. */
+  release(retry?: { readonly error?: unknown; readonly retryIn?: string }): void;
 }
 
 /** The calls about runs that need no worker. */
 export interface TestRunCalls {
   /** Creates a run that waits for `startRun`. */
-  queueRun(conversation: string, id: string, options?: Omit<TestRunOptions, "attempt" | "resume">): void;
+  queueRun(conversation: string, id: string, options?: Omit<TestRunOptions, "attempt" | "resume" | "job">): void;
   /** Ends a run without holding it, such as a queued parent. */
   endRun(conversation: string, id: string, ...end: Parameters<TestRun["end"]>): void;
   /** Deletes an ended run with its steps and their statuses. */
@@ -95,8 +97,9 @@ export class MemoryRuns {
     const known = this.#find(conversation, id)?.record;
     // A test may start an attempt twice, so only the first start claims it.
     const isClaimed = known?.worker !== undefined && known.attempt === options.attempt;
-    const worker = options.attempt === undefined || isClaimed ? undefined : `${++this.#claims}`;
-    return this.#workerOf(this.execute(conversation, { ...startOf(id, options), worker }));
+    const { attempt = options.job ? "next" : undefined } = options;
+    const worker = attempt === undefined || isClaimed ? undefined : `${++this.#claims}`;
+    return this.#workerOf(this.execute(conversation, { ...startOf(id, options), attempt, worker }));
   }
 
   queue(conversation: string, id: string, options: TestRunOptions): void {
@@ -192,7 +195,7 @@ export class MemoryRuns {
       return run;
     };
     const held = (): MemoryRun => (run.record.queued && run.openSteps.length === 0 ? this.execute(writable().conversation, { op: "heartbeat", run: id, attempt }) : writable());
-    const send = (request: Omit<RunRequest, "run">): void => void this.execute(writable().conversation, { ...request, run: id, attempt });
+    const send = (request: Omit<RunRequest, "run">): void => void this.execute((acceptsLateReport(run.record) ? run : writable()).conversation, { ...request, run: id, attempt });
     return {
       attempt,
       resumed,
@@ -209,7 +212,7 @@ export class MemoryRuns {
       },
       withdraw: (question) => send({ op: "withdraw", question }),
       pointOfNoReturn: () => send({ op: "update", cancelable: false }),
-      release: () => send({ op: "release", worker, keep_timeout: true }),
+      release: (retry) => send({ op: "release", worker, keep_timeout: true, error: retry?.error, retry_in: retry?.retryIn }),
       step: (step, options) => this.start(run.conversation, step, { ...options, parent: id }),
       answerTo: (question) => run.record.questions.get(question)?.answer,
       end: (state, outcome) => send({ op: "end", state, error: outcome?.error, result: outcome?.result }),

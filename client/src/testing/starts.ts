@@ -1,7 +1,8 @@
 // Who holds a run in the server in memory: starts, the queue and releases. They repeat start.go and queue.go in internal/runs/state. Pure.
 
-import { endWithoutWorker, inheritedCancel, isReachedBy } from "./cancel.ts";
-import { announceSettings, type Change, checkCurrent, type Facts, isControlledBy, isRejoined, isRestartable, isSame, isUntouched, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
+import { millisOf } from "../server/durations.ts";
+import { endWithoutWorker, inheritedCancel, isReachedBy, leftAfterCancel } from "./cancel.ts";
+import { acceptsLateReport, announceSettings, type Change, checkCurrent, type Facts, isControlledBy, isRejoined, isRestartable, isSame, isUntouched, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
 
 const maxSteps = 1_000;
 
@@ -23,30 +24,33 @@ function checkNewStep(id: string, { parent, siblings }: Facts): void {
 }
 
 export function startAgain(record: RunRecord, request: RunRequest, facts: Facts): Change {
-  if (request.parent !== undefined && request.parent !== record.parent) refuse(20317, `run ${JSON.stringify(record.id)} exists and is not a step of ${JSON.stringify(request.parent)}`);
   if (request.queued) return record.outcome && !isRestartable(record) && !facts.hasSteps ? { record } : join(record, request, facts);
   if (!isRestartable(record)) return skip(record, request, facts);
   if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
   const isRetry = request.worker !== undefined && request.worker === record.worker;
   const isFirstWorker = isVacant(record) && record.vacancy === "new";
   const attempt = request.attempt === "next" ? record.attempt + (isRetry || isFirstWorker ? 0 : 1) : (request.attempt ?? 1);
-  if (attempt > record.attempt) return restart({ ...record, attempt }, request, request.resume === true, facts);
+  if (attempt > record.attempt) return restart({ ...record, attempt }, request, request.resume ? "all" : "nothing", facts);
   checkCurrent(record, attempt);
   if (record.queued || isRejoined(record)) return announceSettings("updated", held(withSettings(record, keepingMetadata(record, request)), facts), facts);
   if (record.outcome) return reopen(record, request, facts);
   return isRetry ? { record } : join(record, request, facts);
 }
 
-export function release(record: RunRecord, { worker, keep_timeout: keepsTimeout }: RunRequest, facts: Facts): Change {
-  if (record.outcome || record.queued) return { record };
+export function release(record: RunRecord, request: RunRequest, facts: Facts): Change {
+  const { worker, error, resume, retry_in: retryIn, with_parent: withParent, keep_timeout: keepsTimeout } = request;
+  const { outcome } = record;
+  if ((outcome && !acceptsLateReport(record)) || record.queued) return { record };
   if (worker !== undefined && worker !== record.worker) refuseTaken(record);
-  const queued = inQueue({ ...record, vacancy: "released" });
-  return announceSettings("updated", keepsTimeout ? { ...queued, settings: record.settings } : queued, facts);
+  if (outcome && record.cancel) return leftAfterCancel({ ...record, outcome: { ...outcome, error } }, facts);
+  const retryAt = retryIn === undefined ? undefined : new Date(facts.now.getTime() + millisOf(retryIn));
+  const queued = inQueue({ ...record, vacancy: "released", outcome: undefined, release: { error, retryAt, resume, withParent } });
+  return announceSettings(outcome ? "restarted" : "updated", keepsTimeout ? { ...queued, settings: record.settings } : queued, facts, outcome && { resume: true });
 }
 
-/** A worker that writes holds the run. */
+/** A worker that writes holds the run. Only a start takes a job. */
 export const rejoin = (record: RunRecord, facts: Facts): Change =>
-  record.queued && record.vacancy === "released" ? announceSettings("updated", { ...record, queued: undefined }, facts) : { record };
+  record.queued && record.vacancy === "released" && !record.job ? announceSettings("updated", { ...record, queued: undefined }, facts) : { record };
 
 const refuseTaken = ({ id, attempt }: RunRecord): never => refuse(20312, `another worker has started attempt ${attempt} of run ${JSON.stringify(id)}`);
 
@@ -54,13 +58,13 @@ const inQueue = (record: RunRecord): RunRecord =>
   ({ ...record, queued: true, vacancy: record.vacancy ?? "new", worker: undefined, settings: { ...record.settings, queue_timeout: record.settings.queue_timeout ?? "24h" } });
 
 /** The worker skips a step that its parent's cancel reaches, so that one stays in the queue, where it is ended. */
-const held = (record: RunRecord, facts: Facts): RunRecord => (isReachedBy(record, facts) ? inQueue(record) : { ...record, queued: undefined, vacancy: undefined });
+const held = (record: RunRecord, facts: Facts): RunRecord => (isReachedBy(record, facts) ? inQueue(record) : { ...record, queued: undefined, vacancy: undefined, release: undefined });
 
 /** Whether the attempt waits for a worker, or has timed out doing so. */
-const isVacant = ({ vacancy, queued, state }: RunRecord): boolean => vacancy !== undefined && (queued === true || state === "timed_out");
+export const isVacant = ({ vacancy, queued, state }: RunRecord): boolean => vacancy !== undefined && (queued === true || state === "timed_out");
 
 /** If this is the first worker of a cancelled run that was started when its job was enqueued, nobody else will end the run. */
-function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts): Change {
+export function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts): Change {
   const claims = record.usesAttempts ? worker !== undefined && attempt === record.attempt : attempt !== undefined;
   if (record.worker !== undefined || !claims || record.queued || isRejoined(record) || facts.hasOpenSteps) return { record };
   const timedOutUnclaimed = record.state === "timed_out" && !record.usesAttempts && record.noReturnAttempt === undefined;
@@ -70,14 +74,14 @@ function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts):
 /** Only the first worker of a run that timed out in the queue may start an attempt that has ended. */
 function reopen(record: RunRecord, request: RunRequest, facts: Facts): Change {
   const isFirstWorker = isVacant(record) || (record.worker === undefined && request.attempt !== undefined && (isClaim(record, request) || isUntouched(record, facts)));
-  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker) return restart(record, keepingMetadata(record, request), true, facts);
+  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker) return restart(record, keepingMetadata(record, request), "all", facts);
   if (request.attempt !== undefined) refuse(20302, `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: start a higher attempt`);
   return join(record, request, facts);
 }
 
-function restart(record: RunRecord, request: RunRequest, keeps: boolean, facts: Facts): Change {
-  const kept = keeps ? record : { ...record, questions: new Map(), dropped: [...record.dropped, ...record.questions] };
-  return announceSettings("restarted", held({ ...withSettings(kept, request), outcome: undefined }, facts), facts, keeps ? { resume: true } : {});
+export function restart(record: RunRecord, request: RunRequest, keeps: "nothing" | "questions" | "all", facts: Facts): Change {
+  const kept = keeps !== "nothing" ? record : { ...record, questions: new Map(), dropped: [...record.dropped, ...record.questions] };
+  return announceSettings("restarted", held({ ...withSettings(kept, request), outcome: undefined }, facts), facts, keeps === "all" ? { resume: true } : {});
 }
 
 /** The start that claims the attempt applies its settings. Any other only applies its guards. */
@@ -117,9 +121,9 @@ function withSettings(record: RunRecord, request: RunRequest): RunRecord {
     controllers: request.controllers ?? before.controllers,
     metadata: request.metadata ?? before.metadata,
     exclusive: request.exclusive || before.exclusive,
-    replace: request.replace || before.replace,
+    replace: request.replace || request.job || before.replace,
     queue_timeout: request.queue_timeout ?? before.queue_timeout,
   };
   const isExplicitlyCancelable = request.cancelable ?? record.isExplicitlyCancelable;
-  return { ...record, settings, isExplicitlyCancelable, worker: request.worker, usesAttempts: record.usesAttempts || request.attempt !== undefined, resumed: request.resume ? record.rev > 0 : undefined };
+  return { ...record, settings, isExplicitlyCancelable, job: request.job || undefined, worker: request.worker, usesAttempts: record.usesAttempts || request.attempt !== undefined, resumed: request.resume ? record.rev > 0 : undefined };
 }
