@@ -238,7 +238,7 @@ func (p *backgroundPart) finish(ctx context.Context) {
 		err = p.target.report(ctx, apiclient.Status{Message: m})
 	}
 	if err != nil {
-		p.target.warn("the "+p.noun+" of a run is incomplete", err)
+		p.target.logger().Warn("a part of a run is incomplete", "part", p.name, "error", err)
 	}
 }
 

@@ -105,7 +105,7 @@ func (j *Job) complete(result any) error {
 	}
 	request := status.RunRequest{Op: runop.End, State: status.RunCompleted, Result: data}
 	if err != nil || len(data) > runop.MaxResultBytes || !status.WellFormed(slices.Concat([]byte(`{"a":[`), data, []byte(`]}`))) {
-		j.warn("the result of a job is left out", cmp.Or(err, errors.New("it is too large, or nests too deep")))
+		j.logger().Warn("the result of a job is left out", "error", cmp.Or(err, errors.New("it is too large, or nests too deep")))
 		request.Result = omittedResult
 	}
 	j.leave(request)
@@ -119,7 +119,7 @@ func (j *Job) complete(result any) error {
 func (j *Job) leave(request status.RunRequest) status.Run {
 	run, err := j.claim.Leave(j.reports.finish, request)
 	if err != nil && (j.parent == nil || !apiclient.Temporary(err)) { // a job waits for its steps' reports
-		j.warn("the server has not stored the outcome of a job", err)
+		j.logger().Warn("the server has not stored the outcome of a job", "error", err)
 	}
 	return run
 }

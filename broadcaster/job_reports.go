@@ -61,11 +61,7 @@ func (j *Job) storedBytes(ctx context.Context, part string) int {
 	return j.p.storedBytes(ctx, j.c, j.id, part)
 }
 
-func (j *Job) warn(message string, err error) {
-	if j.claim.Decision() == nil {
-		slog.Warn(message, "conversation", j.c, "run", j.id, "error", err)
-	}
-}
+func (j *Job) logger() *slog.Logger { return runLogger(j.c, j.id, j.claim.Decision() != nil) }
 
 // jobReports has all that a job sends in the background.
 type jobReports struct {
@@ -125,7 +121,7 @@ func (r *jobReports) sendStatuses(ctx context.Context) {
 	r.mu.Unlock()
 	for _, m := range unsent {
 		if err := r.job.report(ctx, apiclient.Status{Message: m}); err != nil {
-			r.rejected.Do(func() { r.job.warn("cannot publish a status of a job", err) })
+			r.rejected.Do(func() { r.job.logger().Warn("cannot publish a status of a job", "error", err) })
 		}
 	}
 }

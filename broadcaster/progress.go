@@ -62,7 +62,7 @@ func (p *progress) report(description string, done, total int) {
 func (p *progress) sendLatest(ctx context.Context) {
 	err := p.target.report(ctx, apiclient.Status{Message: p.message()})
 	if err != nil { // the next value replaces a lost one
-		p.warn.Do(func() { p.target.warn("cannot report the progress of a run", err) })
+		p.warn.Do(func() { p.target.logger().Warn("cannot report the progress of a run", "error", err) })
 	}
 }
 

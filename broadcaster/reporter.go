@@ -2,6 +2,7 @@ package broadcaster
 
 import (
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
@@ -14,8 +15,16 @@ type reportTarget interface {
 	report(context.Context, apiclient.Status) error
 	// storedBytes returns the size of what earlier workers have written to a part.
 	storedBytes(ctx context.Context, part string) int
-	// warn logs a failure to report, unless the worker was told to stop.
-	warn(message string, err error)
+	// logger is for failures to report.
+	logger() *slog.Logger
+}
+
+// runLogger returns the logger of a reportTarget. A worker that was told to stop expects failures.
+func runLogger(c status.ConversationID, run string, isStopped bool) *slog.Logger {
+	if isStopped {
+		return slog.New(slog.DiscardHandler)
+	}
+	return slog.With("conversation", c, "run", run)
 }
 
 func (p *Publisher) storedBytes(ctx context.Context, c status.ConversationID, run, part string) int {

@@ -31,11 +31,7 @@ func (r *Run) storedBytes(ctx context.Context, part string) int {
 	return r.p.storedBytes(ctx, r.c, r.id, part)
 }
 
-func (r *Run) warn(message string, err error) {
-	if r.lifetimeCtx.Err() == nil {
-		slog.Warn(message, "conversation", r.c, "run", r.id, "error", err)
-	}
-}
+func (r *Run) logger() *slog.Logger { return runLogger(r.c, r.id, r.lifetimeCtx.Err() != nil) }
 
 // flushReports waits for the progress and the log so far. They may take only half of the caller's
 // time, and their failure is no error.
