@@ -93,7 +93,7 @@ test-release: ## run what must also pass before a release: other platforms, stre
 	@$(GATE) stages lint-systems test-python-versions test-jobs-guide test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: test-changed
-test-changed: system-deps setup-go node-deps ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
+test-changed: system-deps setup-go node-deps python-tools ## repeat the tests that were added or edited since SINCE=commit, on busy cores, for at most 5 minutes
 	@$(E2E_ENV) $(GATE) changed -limit 4m40s -since '$(SINCE)' -race-flags '$(RACE)'
 
 .PHONY: test-quick

@@ -16,10 +16,10 @@ NPM_CI    := { npm ci --silent --prefer-offline --no-audit --no-fund || npm ci -
 REQUIRE       := test/prerequisites.sh
 PYTHON_NEEDS  := python3 python3-httpx python3-jwt python3-pydantic python3-pytest openssl
 BROWSER_NEEDS := node chromium
-E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests curl less strace
+E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests curl less redis-server ruby strace
 TEST_NEEDS    := go postgresql pgbouncer $(BROWSER_NEEDS) $(PYTHON_NEEDS) curl
-CHANGED_NEEDS := $(sort $(TEST_NEEDS) $(E2E_NEEDS) gcc libc6-dev history)
-CHECK_NEEDS   := $(CHANGED_NEEDS) prometheus redis-server conda
+CHANGED_NEEDS := $(sort $(TEST_NEEDS) $(E2E_NEEDS) gcc libc6-dev history conda)
+CHECK_NEEDS   := $(CHANGED_NEEDS) prometheus
 ENGINE_NEEDS  := firefox-esr webkit2gtk-driver xvfb
 RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd uidmap $(ENGINE_NEEDS)
 
@@ -40,7 +40,7 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 main-node-deps: client/dist/mod.js $(STAMP)/test-node $(STAMP)/test-page
 
 .PHONY: node-deps
-node-deps: main-node-deps $(STAMP)/web $(STAMP)/console $(STAMP)/test-peers $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
+node-deps: main-node-deps $(STAMP)/web $(STAMP)/console $(STAMP)/test-peers $(STAMP)/test-queue $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build

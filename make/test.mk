@@ -37,7 +37,7 @@ test-bench: postgresql ## test the benchmark programs
 	$(SELECT) $(GO_TEST)
 
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-queue $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
+test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
 	$(E2E_ENV) $(SELECT) $(GO_TEST) -v -timeout 25m -parallel 3
 
 .PHONY: test-web
@@ -49,7 +49,7 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 	cd client && $(OFFLINE) npm test --silent
 
 .PHONY: e2e-deps
-e2e-deps: setup-go node-deps postgresql strace
+e2e-deps: setup-go node-deps python-tools postgresql strace
 	@$(REQUIRE) $(E2E_NEEDS)
 
 .PHONY: test-e2e
