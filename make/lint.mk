@@ -17,6 +17,9 @@ lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck
 	@out=$$(gofmt -l $(GO_SOURCE) </dev/null) && test -z "$$out" || { echo "not formatted, run gofmt -w on:"; echo "$$out"; exit 1; }
 	$(LESS_GC) go vet -tags $(ALL_TAGS) ./...
 	$(LESS_GC) $(TOOLS)/staticcheck -tags $(ALL_TAGS) ./...
+	cd examples/river && for code in ./... ../../test/queue/scenario.go; do \
+		$(LESS_GC) go vet $$code && $(LESS_GC) $(TOOLS)/staticcheck $$code || exit 1; \
+	done
 
 .PHONY: lint-systems
 lint-systems: ## run go vet for the other platforms

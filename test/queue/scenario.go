@@ -1,0 +1,121 @@
+//go:build ignore
+
+// The River worker of the job scenario, which is built in the module of examples/river.
+// ../job_scenario_director_linux_test.go describes it.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver/riverpgxv5"
+	"github.com/riverqueue/river/rivermigrate"
+
+	"example.com/exports/adapter"
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/status"
+)
+
+var publisher = must(broadcaster.Connect("", ""))
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+type args struct{ ID string }
+
+func (args) Kind() string { return "job" }
+
+func (a args) report(point string, attempt status.Attempt) (action string) {
+	reply := must(http.Get(fmt.Sprintf("%s/%s/%s/%d", os.Getenv("DIRECTOR"), a.ID, point, attempt)))
+	defer reply.Body.Close()
+	return string(must(io.ReadAll(reply.Body)))
+}
+
+func (a args) reach(ctx context.Context, point string, job *broadcaster.Job) error {
+	switch a.report(point, job.Attempt()) {
+	case "ask":
+		_, err := job.AskAndRelease(ctx, broadcaster.Question{ID: "go", Text: "Go?"})
+		return err
+	case "crash":
+		panic("boom")
+	case "fail":
+		return errors.New("boom")
+	case "give up":
+		return river.JobCancel(errors.New("boom"))
+	case "postpone":
+		return river.JobSnooze(time.Second)
+	case "stop":
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return nil
+}
+
+func (a args) work(ctx context.Context, job *broadcaster.Job) (any, error) {
+	fmt.Fprint(job.Part("answer"), "a")
+	for _, point := range []string{"approval", "begin"} {
+		if err := a.reach(ctx, point, job); err != nil {
+			return nil, err
+		}
+	}
+	step := func(ctx context.Context, step *broadcaster.Job) (any, error) { return nil, a.reach(ctx, "step", step) }
+	if err := job.Step(ctx, "s", step); err != nil {
+		return nil, err
+	}
+	if err := job.Commit(ctx, func(ctx context.Context) error { return a.reach(ctx, "commit", job) }); err != nil {
+		return nil, err
+	}
+	fmt.Fprint(job.Part("answer"), "b")
+	return "ok", a.reach(ctx, "committed", job)
+}
+
+func deliver(ctx context.Context, task *river.Job[args]) error {
+	options := broadcaster.JobOptions{Timeout: must(time.ParseDuration(task.Args.report("delivered", 0))), Queue: adapter.River(ctx, task.JobRow)}
+	outcome := "raised"
+	defer func() { task.Args.report(outcome, 0) }()
+	if err := publisher.Job(ctx, "c1", task.Args.ID, task.Args.work, options); err != nil {
+		log.Println(task.Args.ID, err)
+		return err
+	}
+	outcome = "returned"
+	return nil
+}
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	driver := riverpgxv5.New(must(pgxpool.New(ctx, os.Getenv("QUEUE_URL"))))
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(deliver))
+	client := must(river.NewClient(driver, &river.Config{
+		Queues:  map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: 16}},
+		Workers: workers, JobTimeout: 30 * time.Minute, SoftStopTimeout: time.Millisecond,
+	}))
+	switch os.Args[1] {
+	case "migrate":
+		must(must(rivermigrate.New(driver, nil)).Migrate(ctx, rivermigrate.DirectionUp, nil))
+	case "enqueue":
+		for _, id := range os.Args[2:] {
+			must(client.Insert(ctx, args{id}, nil))
+		}
+	case "cancel":
+		must(client.JobCancel(ctx, must(strconv.ParseInt(os.Args[2], 10, 64))))
+	default:
+		<-must(client, client.Start(ctx)).Stopped()
+	}
+}

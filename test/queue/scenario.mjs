@@ -1,0 +1,57 @@
+// The BullMQ worker of the job scenario. ../job_scenario_director_linux_test.go describes it.
+import { once } from "node:events";
+import { DelayedError, Queue, Worker } from "bullmq";
+import { bullmq } from "../../client/dist/bullmq.js";
+import { createPublisher } from "../../client/dist/server.js";
+
+const { DIRECTOR, QUEUE_URL, STATUSWIRE_URL, STATUSWIRE_TOKEN } = process.env;
+const connection = { url: QUEUE_URL };
+const publisher = createPublisher({ url: STATUSWIRE_URL, token: STATUSWIRE_TOKEN });
+
+async function deliver(task, token) {
+  async function reach(point, job) {
+    const action = await (await fetch(`${DIRECTOR}/${task.name}/${point}/${job?.attempt ?? 0}`)).text();
+    if (action === "ask") await job.askAndRelease("Go?", { id: "go" });
+    if (action === "crash") throw new TypeError("boom");
+    if (action === "postpone") {
+      await task.moveToDelayed(Date.now() + 1000, token);
+      throw new DelayedError();
+    }
+    if (action === "stop") {
+      if (!job.signal.aborted) await once(job.signal, "abort");
+      throw job.signal.reason;
+    }
+    return action;
+  }
+
+  async function work(job) {
+    job.part("answer").write("a");
+    await reach("approval", job);
+    await reach("begin", job);
+    await job.step("s", (step) => reach("step", step));
+    await job.commit(() => reach("commit", job));
+    job.part("answer").write("b");
+    await reach("committed", job);
+    return "ok";
+  }
+
+  const timeout = await reach("delivered");
+  try {
+    await publisher.job("c1", task.name, work, { timeout, queue: bullmq(task, token) });
+  } catch (error) {
+    console.error(task.name, String(error));
+    await reach("raised");
+    throw error;
+  }
+  await reach("returned");
+}
+
+const [command, ...ids] = process.argv.slice(2);
+if (command === "enqueue") {
+  const queue = new Queue("jobs", { connection });
+  await queue.addBulk(ids.map((name) => ({ name, data: {}, opts: { attempts: 25, backoff: 1000 } })));
+  await queue.close();
+} else {
+  const worker = new Worker("jobs", deliver, { connection, concurrency: 16, lockDuration: 3_600_000, stalledInterval: 500 });
+  worker.on("error", (error) => console.error(String(error)));
+}

@@ -1,0 +1,57 @@
+"""The Celery worker of the job scenario. ../job_scenario_director_linux_test.go describes it."""
+
+import os
+import sys
+import time
+from urllib.request import ProxyHandler, build_opener
+
+from celery import Celery
+
+from statuswire import Client
+from statuswire.celery import CeleryQueue
+
+app = Celery("scenario", broker=os.environ["QUEUE_URL"])
+sw = Client()
+director = build_opener(ProxyHandler({}))
+
+
+@app.task(bind=True, name="job", acks_late=True, autoretry_for=(Exception,), max_retries=25, default_retry_delay=1)
+def deliver(self, id):
+    def reach(point, job=None):
+        with director.open(f"{os.environ['DIRECTOR']}/{id}/{point}/{job.attempt if job else 0}") as reply:
+            action = reply.read().decode()
+        if action == "ask":
+            job.ask_and_release("Go?", id="go")
+        if action == "crash":
+            raise AssertionError("boom")
+        if action == "postpone":
+            raise self.retry(countdown=1)
+        while action == "stop":
+            job.check()
+            time.sleep(0.02)
+        return action
+
+    def work(job):
+        job.write("a")
+        reach("approval", job)
+        reach("begin", job)
+        job.step("s", lambda step: reach("step", step))
+        job.commit(lambda: reach("commit", job))
+        job.write("b")
+        reach("committed", job)
+        return "ok"
+
+    timeout = reach("delivered")
+    try:
+        sw.job("c1", id, work, timeout=timeout, queue=CeleryQueue(self))
+    except Exception:
+        reach("raised")
+        raise
+    reach("returned")
+
+
+if sys.argv[1] == "enqueue":
+    for id in sys.argv[2:]:
+        deliver.delay(id)
+else:
+    app.worker_main(["--quiet", "worker", "--concurrency=16", "--without-mingle", "--without-gossip"])
