@@ -148,26 +148,21 @@ func (a *app) start(w http.ResponseWriter, r *http.Request, user string) error {
 
 // report runs the job as a run of the conversation.
 func (a *app) report(ctx context.Context, conversation status.ConversationID) {
-	run, err := a.publisher.StartRun(ctx, conversation, rand.Text(), broadcaster.RunOptions{Title: "Report"})
-	if err == nil {
-		err = build(run.Context(), run)
-		err = errors.Join(err, run.End(ctx, nil, err))
-	}
-	if err != nil {
+	if err := a.publisher.Job(ctx, conversation, rand.Text(), build, broadcaster.JobOptions{Title: "Report"}); err != nil {
 		log.Print(err)
 	}
 }
 
 // build simulates the work. ctx ends when a user cancels the run.
-func build(ctx context.Context, run *broadcaster.Run) error {
+func build(ctx context.Context, job *broadcaster.Job) (any, error) {
 	steps := []string{"Reading the orders", "Adding them up", "The report is ready"}
 	for i, text := range steps {
 		select {
 		case <-time.After(300 * time.Millisecond):
-			run.Progress(text, i+1, len(steps))
+			job.Progress(text, i+1, len(steps))
 		case <-ctx.Done():
-			return context.Cause(ctx)
+			return nil, context.Cause(ctx)
 		}
 	}
-	return nil
+	return nil, nil
 }
