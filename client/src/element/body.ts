@@ -1,7 +1,7 @@
 // What a followed run shows below its heading: progress, steps, text, questions and outcome.
 
 import { hasEnded, type Question, type Run } from "../runs/run.ts";
-import { arrange, make, setText } from "./dom.ts";
+import { arrange, make, setNames, setText } from "./dom.ts";
 import { ProgressView } from "./progress.ts";
 import { QuestionView } from "./question.ts";
 import type { RunRequest, Scene, View } from "./scene.ts";
@@ -55,6 +55,7 @@ export class RunBody implements View {
     this.#drawSteps(run, isExpanded);
     this.#drawParts(isExpanded ? Object.entries(run.parts) : []);
     setText(this.#error, isStale ? "" : errorOf(run, labels));
+    setNames(this.#error, run.queued ? "error note" : "error");
     setText(this.#outcome, isStale ? "" : outcomeOf(run, labels));
     this.#drawQuestions(run, isEnabled);
     this.element.hidden = [...this.element.children].every((child) => (child as HTMLElement).hidden || !child.hasChildNodes());

@@ -9,7 +9,7 @@ import { keepingFocus, make, makeButton, setNames, setText } from "./dom.ts";
 import { Guard } from "./guard.ts";
 import { fill } from "./labels.ts";
 import { drawEach, type RunRequest, type Scene, type View } from "./scene.ts";
-import { sentence, shownStateOf, titleOf } from "./words.ts";
+import { awaitsRetry, sentence, shownStateOf, titleOf, triesOf } from "./words.ts";
 
 /** `heading` needs only a list's entry. `brief` adds progress, questions and the outcome, and `full` the text and the steps. */
 export type Detail = "heading" | "brief" | "full";
@@ -112,10 +112,9 @@ export class RunCard implements View {
     const { labels } = this.#scene;
     const state = shownStateOf(run);
     setText(this.#name, titleOf(run));
-    setText(this.#state, labels[state] ?? state); // a later server may know another end
+    setText(this.#state, labels[awaitsRetry(run) ? "queuedForRetry" : state] ?? state); // a later server may know another end
     setNames(this.#state, `state ${state === "timedOut" ? "timed-out" : state}`);
-    // After a restore, the numbers jump to 1,000 and no longer count tries.
-    setText(this.#attempt, run.attempt > 1 && run.attempt < 1_000 ? fill(labels.attempt, { attempt: run.attempt }) : "");
+    setText(this.#attempt, triesOf(run, labels));
     this.element.setAttribute("aria-label", fill(this.#placement === "step" ? labels.step : labels.run, { title: titleOf(run) }));
     if (this.#placement !== "alone") this.#title.setAttribute("aria-expanded", `${detail === "full"}`);
   }

@@ -1,8 +1,10 @@
 // The element's own words, which a page can replace. `{name}` stands for a value.
 
 /** These are optional in the type, because a page may have written out all labels of an earlier release. */
-const laterLabels: { userChanged?: string } = {
+const laterLabels: { userChanged?: string; queuedForRetry?: string; retries?: string } = {
   userChanged: "Nothing was sent, because the signed-in user has changed.",
+  queuedForRetry: "Queued for a retry",
+  retries: "Retry {retries}",
 };
 
 export const defaultLabels = {

@@ -36,6 +36,8 @@ export function applyEvent(steps: Map<string, RunSummary>, status: Status): void
     rev,
     state,
     attempt: attemptOf(event.attempt),
+    ...(event.job === true && { job: true }),
+    ...(typeof event.retries === "number" && { retries: event.retries }),
     queued: event.queued === true && !hasEnded(state),
     title: typeof event.title === "string" ? event.title : before.title,
     cancelRequested: before.cancelRequested || event.run_event === "cancel_requested",

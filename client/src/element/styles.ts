@@ -27,7 +27,8 @@ bdi, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line }
 .head, .controls, .progress, .notice { display: flex; flex-wrap: wrap; align-items: center; gap: .35em .6em }
 .note, .error, .state, .notice, .link { font-size: .875em }
 .note { color: var(--_muted) }
-.error { color: var(--_danger); white-space: pre-wrap }
+.error { white-space: pre-wrap }
+.error:not(.note) { color: var(--_danger) }
 .run { padding: .8em 1em; border: 1px solid var(--_border); border-radius: calc(1.5 * var(--_radius)); background: var(--_background) }
 .title { font-weight: 600 }
 button, input { font: inherit; color: inherit }

@@ -14,6 +14,15 @@ export function shownStateOf({ state, queued, children, cancelRequested }: RunSu
   return children?.waiting ? "waiting" : "queued";
 }
 
+/** Only a followed run has its error. */
+export const awaitsRetry = (run: RunSummary & Partial<Run>): boolean => shownStateOf(run) === "queued" && run.error !== undefined;
+
+/** A job's attempt also grows after a wait. After a restore, the numbers jump to 1,000 and no longer count tries. */
+export function triesOf({ job, retries, attempt }: RunSummary, labels: Labels): string {
+  if (job) return retries ? fill(labels.retries ?? "", { retries }) : "";
+  return attempt > 1 && attempt < 1_000 ? fill(labels.attempt, { attempt }) : "";
+}
+
 export const titleOf = ({ title, id }: RunSummary): string => title.trim() || id;
 
 /** An upper-case first letter and a full stop. */

@@ -163,7 +163,7 @@ export const isUntouched = ({ questions }: RunRecord, { hasOutput }: Facts): boo
 export function announceSettings(kind: string, record: RunRecord, { parent }: Facts, fields: object = {}): Change {
   const { title, exclusive, replace } = record.settings;
   const text = kind === "started" && record.queued ? "Run queued" : `Run ${kind}`;
-  return { record, event: [kind, text, { title, cancelable: isCancelableIn(record, parent), exclusive, replace, ...fields }], skipsRev: kind !== "started" };
+  return { record, event: [kind, text, { title, cancelable: isCancelableIn(record, parent), exclusive, replace, job: record.job, retries: record.retries, ...fields }], skipsRev: kind !== "started" };
 }
 
 export function ended(record: RunRecord, state: RunState, now: Date, error?: unknown, result?: unknown, fields: object = {}): Change {

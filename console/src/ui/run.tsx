@@ -14,8 +14,12 @@ export const hasFailed = ({ state }: Run): boolean => tones[state] === "bad";
 
 export function State({ run }: { run: Run }): VNode {
   const state = run.queued && run.state === "running" ? "queued" : run.state;
-  return <span class="state"><Tag tone={tones[state] ?? "plain"}>{words(state)}</Tag> {run.cancel_requested && !run.ended_at && <Tag tone="wait">cancel requested</Tag>}</span>;
+  const label = state === "queued" && run.error != null ? "queued for a retry" : words(state);
+  return <span class="state"><Tag tone={tones[state] ?? "plain"}>{label}</Tag> {run.cancel_requested && !run.ended_at && <Tag tone="wait">cancel requested</Tag>}</span>;
 }
+
+/** A job's attempt also grows after a wait, so only its retries count. */
+export const shownAttempt = ({ job, retries = 0, attempt = 1 }: Run): number => (job ? retries + 1 : attempt);
 
 export function Heartbeat({ run }: { run: Run }): VNode {
   if (run.queued) return <span class="quiet">no worker</span>;

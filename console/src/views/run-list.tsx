@@ -10,7 +10,7 @@ import { useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
 import { Filters } from "../ui/forms.tsx";
 import { Card, type Column, NoteRow, Page, Pager, Row, TableFrame } from "../ui/layout.tsx";
-import { errorMessage, hasFailed, Heartbeat, State, stepCount, stepSummary } from "../ui/run.tsx";
+import { errorMessage, hasFailed, Heartbeat, shownAttempt, State, stepCount, stepSummary } from "../ui/run.tsx";
 import { describe, Empty, Loaded } from "../ui/states.tsx";
 import { Ago, ConversationLink } from "../ui/values.tsx";
 import { useEnding } from "./run-ending.tsx";
@@ -121,7 +121,7 @@ export function RunList({ conversation, state = "all", q = "", parent, allStates
     },
     !conversation && { name: "Conversation", render: (run) => <ConversationLink id={run.conversation} /> },
     { name: "State", render: (run) => <><State run={run} />{run.ended_at && <p class="hint"><Ago at={run.ended_at} /></p>}</> },
-    { name: "Attempt", kind: "short", render: ({ attempt = 1 }) => attempt },
+    { name: "Attempt", kind: "short", render: shownAttempt },
     { name: "Started", kind: "short", render: ({ started_at }) => <Ago at={started_at} /> },
     { name: "Last heartbeat", kind: "short", render: (run) => !run.ended_at && <Heartbeat run={run} /> },
     { name: "Question or error", render: questionOrError },

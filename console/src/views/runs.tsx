@@ -8,7 +8,7 @@ import type { Question, Run } from "../api/types.ts";
 import { href, runHref } from "../router.ts";
 import { readChat } from "../text/chat.ts";
 import { Card, Facts, Table } from "../ui/layout.tsx";
-import { errorMessage, hasFailed, Heartbeat, State, stepSummary } from "../ui/run.tsx";
+import { errorMessage, hasFailed, Heartbeat, shownAttempt, State, stepSummary } from "../ui/run.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { RunText } from "../ui/text.tsx";
 import { Json, Tag, Time, UserLink } from "../ui/values.tsx";
@@ -44,7 +44,8 @@ export function RunView({ conversation, id }: { conversation: string; id: string
                 State: <State run={run} />,
                 Id: <code>{run.id}</code>,
                 "Step of": run.parent && <a href={runHref(conversation, run.parent)}><bdi>{run.parent}</bdi></a>,
-                Attempt: run.attempt ?? 1,
+                Attempt: shownAttempt(run),
+                "Expected again": run.retry_at && <Time at={run.retry_at} />,
                 "Last heartbeat": !run.ended_at && <Heartbeat run={run} />,
                 Started: <Time at={run.started_at} />,
                 Ended: run.ended_at && <Time at={run.ended_at} />,

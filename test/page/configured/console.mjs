@@ -396,6 +396,18 @@ test("steps appear under their parent", async () => {
   await hasTexts(runRows, ["Import customers", ...parts.filter((title) => title !== "Part 9"), "Other"]);
 });
 
+test("a job that waits for its retry is queued with its error, and a wait is no attempt", async () => {
+  const id = "ticket-1006";
+  for (const [attempt, release] of [[1, {}], [2, { error: "no route", retry_in: "1h" }]]) {
+    await work(id, "PUT", "/runs/sync", { job: true, attempt: "next", worker: `w${attempt}`, timeout: "1h" });
+    await work(id, "POST", "/runs/sync/release", { attempt, ...release });
+  }
+  await visit(`conversations/${id}/runs`, "queued for a retry");
+  await link("sync").click();
+  await hasTexts(".run-error.wait", ["no route"]);
+  await shows(page.locator(".facts > div"), /^Statequeued for a retry.*Attempt1\nExpected again/s, patience);
+});
+
 test("a question names its approvers, and then who answered", async () => {
   const id = "ticket-1006";
   await work(id, "PUT", "/runs/deploy", { timeout: "1h" });

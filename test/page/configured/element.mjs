@@ -48,6 +48,37 @@ async function checkLooks(page, name) {
 }
 
 describe("the element", { concurrency: 2 }, () => {
+  test("a job shows its retries, but not the attempts that follow a wait", async (t) => {
+    const { tag, start } = await host.team();
+    const { page, card } = await open(t, tag('run="j"'));
+    const head = card.locator("> .head");
+    const take = (id, worker, more) => start(id, { job: true, attempt: "next", worker, ...more });
+    const job = await take("j", "a");
+    await job.ask("q", "Go?", ["yes"]);
+    await job.send({ op: "release" });
+    await button(card, "yes").click();
+    await shows(stateOf(card), /^Queued$/);
+    await take("j", "b");
+    await shows(head, /^jRunningCancel$/);
+
+    const step = await take("s", "c", { parent: "j" });
+    await shows(stepOf(page, "s"), /^sRunning/);
+    await step.send({ op: "release" });
+    await take("s", "d");
+    await step.send({ op: "release", attempt: 2, error: "boom" });
+    await job.send({ op: "release", attempt: 2, error: "boom", retry_in: "1h" });
+    await shows(card, /^jQueued for a retryCancel.*answered: yes.*Error: boom/);
+    await button(head, "Cancel").waitFor();
+    await checkLooks(page, "retry");
+
+    await take("j", "e", { timeout: "100ms" });
+    await take("s", "f");
+    await step.end("completed", { attempt: 3 });
+    await shows(head, /^jTimed outRetry 1/);
+    await job.end("completed", { attempt: 3 });
+    await shows(card, /^jCompletedRetry 1(?!.*boom).*sCompletedRetry 1.*answered: yes/);
+  });
+
   test("a job is queued, runs its steps, and is approved by the one who may", async (t) => {
     const { owner, member, tag, start } = await host.team();
     const [mine, theirs] = await Promise.all([open(t, tag('run="job/7"')), open(t, tag('run="job/7"', member))]);
