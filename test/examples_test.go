@@ -67,7 +67,7 @@ func (e example) run(t *testing.T, pg *pgtest.Server) {
 	shell(strings.Replace(commands[0], "npm ci\n", "", 1)) // already done by `make node-deps`
 
 	s := launchWrapped(t, append([]string{"env"}, pg.Env()...), filepath.Join(dir, "data"), "--config", filepath.Join(dir, "statuswire.conf")).mustBeReady(t)
-	e.start(t, dir, append(env, "LISTEN="+address, "STATUSWIRE_URL="+map[string]string{"go": s.HTTP, "node": s.WS}[e.name], "NATS_URL="+s.NATS))
+	e.start(t, dir, append(env, "LISTEN="+address, "STATUSWIRE_URL="+s.HTTP, "NATS_URL="+s.NATS))
 	url := "http://" + address
 	testkit.Eventually(t, "the page requires a login", func() bool {
 		res, err := http.Get(url + "/statuswire")

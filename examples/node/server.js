@@ -1,24 +1,19 @@
 // The back end of a team that has Statuswire show what its assistant is doing: it signs
-// a token for each user, keeps in PostgreSQL who may see what, and publishes.
+// a token for each user, keeps in PostgreSQL who may see what, and runs a job for each question.
+import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { jetstream } from "@nats-io/jetstream";
-import { connect, nkeyAuthenticator } from "@nats-io/transport-node";
+import { createPublisher } from "@statuswire/client/server";
 import { SignJWT } from "jose";
 import pg from "pg";
 
-const {
-  LISTEN = "127.0.0.1:3000",
-  STATUSWIRE_URL = "ws://127.0.0.1:8080", // as browsers reach it
-  NATS_URL = "nats://127.0.0.1:4222",
-} = process.env;
+const { LISTEN = "127.0.0.1:3000", STATUSWIRE_URL = "http://127.0.0.1:8080" } = process.env;
 
-const read = async (file) => new TextEncoder().encode((await readFile(file, "utf8")).trim());
-const secret = await read("app.secret");
+const read = async (file) => (await readFile(file, "utf8")).trim();
+const secret = new TextEncoder().encode(await read("app.secret"));
 const db = new pg.Pool({ database: "chats" }); // where PGHOST, PGUSER and so on say
-const nc = await connect({ servers: NATS_URL, authenticator: nkeyAuthenticator(await read("data/keys/service.nk")), maxReconnectAttempts: -1 });
-const statuses = jetstream(nc);
+const publisher = createPublisher({ url: STATUSWIRE_URL, token: await read("data/keys/service.token") });
 
 /** Stands for the login that you have: here the browser asks for name and password. */
 async function signedIn(request) {
@@ -30,15 +25,14 @@ async function signedIn(request) {
 const token = (user) =>
   new SignJWT().setProtectedHeader({ alg: "HS256" }).setIssuer("chats").setSubject(user).setExpirationTime("15m").sign(secret);
 
-/** The job. Whoever watches the conversation sees what it is at. */
-async function answer(conversation, question) {
-  const say = (category, text, metadata) =>
-    statuses.publish(`status.${conversation}.${category}`, JSON.stringify({ text, metadata })).catch(console.error); // the answer matters more
-  await say("engine", "Thinking about it", { question });
-  await sleep(300); // the work
-  await say("tool", "Counting the letters");
-  await sleep(300);
-  await say("info", `It has ${question.length} letters`);
+/** The job's work. Everyone in the conversation sees its statuses, and a cancel aborts its signal. */
+async function answer({ publish, signal }, question) {
+  publish({ category: "engine", text: "Thinking about it", metadata: { question } });
+  await sleep(300, undefined, { signal }); // the work
+  publish({ category: "tool", text: "Counting the letters" });
+  await sleep(300, undefined, { signal });
+  publish({ category: "info", text: `It has ${question.length} letters` });
+  return question.length;
 }
 
 const json = (body) => ({ type: "application/json", body: JSON.stringify(body) });
@@ -47,7 +41,7 @@ const file = async (type, name) => ({ type, body: await readFile(`public/${name}
 const routes = {
   "GET /": () => file("text/html", "index.html"),
   "GET /page.js": () => file("text/javascript", "page.js"),
-  "GET /statuswire": async ({ user }) => json({ servers: STATUSWIRE_URL, token: await token(user) }),
+  "GET /statuswire": async ({ user }) => json({ servers: STATUSWIRE_URL.replace(/^http/, "ws"), token: await token(user) }),
   "GET /conversations": async ({ user }) => {
     const sql = "select id, title from conversations join members on conversation = id where user_id = $1 order by title limit 3";
     return json((await db.query(sql, [user])).rows);
@@ -56,7 +50,8 @@ const routes = {
     const sql = "select conversation from members where user_id = $1 and conversation::text = $2";
     const { rows } = await db.query(sql, [user, query.get("conversation")]);
     if (rows.length === 0) return undefined;
-    void answer(rows[0].conversation, query.get("question") ?? "");
+    const question = query.get("question") ?? "";
+    publisher.job(rows[0].conversation, randomUUID(), (job) => answer(job, question), { title: question }).catch(console.error);
     return json({});
   },
 };

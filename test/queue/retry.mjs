@@ -13,16 +13,17 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { Queue } from "bullmq";
 import { runsOf } from "../../client/dist/runs.js";
 import { createPublisher } from "../../client/dist/server.js";
-import { freePort } from "../node/client/port.mjs";
 import { Server } from "../node/client/statuswire.mjs";
 import { MAY_HANG, until } from "../node/until.mjs";
 import { launch, openPage, shows, watchWith } from "../page/chromium.mjs";
+import { startRedis } from "./redis.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const slow = { timeout: 3 * MAY_HANG.timeout };
 const howTo = await readFile(join(root, "docs", "how-to", "retry-and-wait.md"), "utf8");
 const printed = Object.fromEntries([...howTo.matchAll(/<!-- file: (\S+) -->\n```\w*\n([^]*?)```/g)].map(([, name, text]) => [name, text]));
-const connection = { host: "127.0.0.1", port: await freePort() };
+const redis = await startRedis();
+const { connection } = redis;
 
 /** The modules that the how-to leaves to the application. */
 const application = {
@@ -35,19 +36,17 @@ const application = {
       yield* process.env.SAYS.split(/(?= )/);
       if (process.env.HANGS) await new Promise(() => {});
     }`,
-  "payments.mjs": `export const payOnce = async (id) => console.log("paid " + id);`,
-  "ask.mjs": `
-    import { refund } from "./refund.mjs";
-    await refund({ conversation: "agent", run: "refund-1017" });`,
-  "resume.mjs": `
+  "payments.mjs": `
+    export const amountOf = async () => (console.log("checked"), 40);
+    export const payOnce = async (id, amount) => console.log("paid", id, amount);`,
+  "refunds.mjs": `
     import { Worker } from "bullmq";
     import { queueOptions } from "./queue.mjs";
     import { refund } from "./refund.mjs";
-    new Worker("refunds", (job) => refund(job.data), queueOptions);`,
+    new Worker("refunds", refund, queueOptions);`,
 };
 
 let folder;
-let redis;
 let server;
 let publisher;
 
@@ -58,22 +57,16 @@ const receiver = createServer(async (request, response) => {
   response.writeHead(status).end();
 });
 
-function start(command, args, env) {
-  const child = spawn(command, args, { cwd: folder, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "inherit"] });
+function startNode(t, file, env) {
+  const child = spawn(process.execPath, [file], { cwd: folder, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "inherit"] });
   const program = { output: "", exited: once(child, "exit"), kill: () => (child.kill("SIGKILL"), program.exited) };
   child.stdout.on("data", (text) => (program.output += text));
-  return program;
-}
-
-function startNode(t, file, env) {
-  const program = start(process.execPath, [file], env);
   t.after(program.kill);
   return program;
 }
 
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), "statuswire-queue-"));
-  redis = start("redis-server", ["--bind", connection.host, "--port", `${connection.port}`, "--save", ""]);
   await once(receiver.listen(0, "127.0.0.1"), "listening");
   process.env.WEBHOOK_SECRET = `whsec_${randomBytes(32).toString("base64")}`;
   server = await Server.start(undefined, printed["statuswire.conf"].replace("https://app.example.com", `http://127.0.0.1:${receiver.address().port}`));
@@ -85,12 +78,11 @@ before(async () => {
     await symlink(join(root, target), join(folder, "node_modules", name));
   }
   for (const [name, text] of Object.entries({ ...printed, ...application })) await writeFile(join(folder, name), text.replaceAll("http://127.0.0.1:8080", server.http));
-  await until(() => redis.output.includes("Ready to accept connections"), () => `Redis; it printed ${redis.output}`);
 }, slow);
 
 after(async () => {
   receiver.close();
-  await Promise.all([server?.close(), redis?.kill()]);
+  await Promise.all([server?.close(), redis.close()]);
   await rm(folder, { recursive: true });
 });
 
@@ -132,18 +124,20 @@ test("a worker that is killed in mid-sentence is retried, and Chromium shows onl
 });
 
 test("a worker asks and exits, and the webhook of the answer resumes the run", slow, async (t) => {
-  const asking = startNode(t, "ask.mjs");
-  assert.deepEqual(await asking.exited, [0, null]);
-  assert.equal((await publisher.getRun("agent", "refund-1017")).state, "waiting");
-  const resuming = startNode(t, "resume.mjs");
+  const asking = startNode(t, "refunds.mjs");
   const { refunds } = await import(pathToFileURL(join(folder, "queue.mjs")));
   t.after(() => refunds.close());
+  const job = await refunds.add("refund", { conversation: "agent", run: "refund-1017" });
+  await until(() => job.isCompleted(), "the job to free its worker");
+  await asking.kill();
+  assert.equal((await publisher.getRun("agent", "refund-1017")).state, "waiting");
+  const resuming = startNode(t, "refunds.mjs");
 
   const alice = await server.connect(t, { token: await server.sign("alice", 3_600) });
   await runsOf(alice, "agent").answer("refund-1017", "approval", "yes");
   await until(async () => (await publisher.getRun("agent", "refund-1017")).state === "completed", "the run to complete");
-  const { attempt, parts } = await publisher.getRun("agent", "refund-1017");
-  assert.deepEqual([attempt, parts], [2, { plan: "Refund 40 EUR for order 1017.", outcome: "Approved by alice." }]);
+  const { retries, result } = await publisher.getRun("agent", "refund-1017");
+  assert.deepEqual([retries, result], [undefined, "Approved by alice."]);
   await until(() => resuming.output !== "", "the payment");
-  assert.equal(asking.output + resuming.output, "paid refund-1017\n");
+  assert.equal(asking.output + resuming.output, "checked\npaid refund-1017 40\n");
 });

@@ -1,0 +1,187 @@
+// The job call with its adapter, in real BullMQ workers on Redis.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { after, before, test } from "node:test";
+import { DelayedError, Queue, RateLimitError, UnrecoverableError, WaitingChildrenError, WaitingError, Worker } from "bullmq";
+import Redis from "ioredis";
+import { bullmq } from "../../client/dist/bullmq.js";
+import { deferred } from "../../client/dist/deferred.js";
+import { jobsOn, untilStopped } from "../node/client/job-fixture.mjs";
+import { Server } from "../node/client/statuswire.mjs";
+import { MAY_HANG, until } from "../node/until.mjs";
+import { startRedis } from "./redis.mjs";
+
+const hour = 3_600_000;
+const boom = () => Promise.reject(new Error("boom"));
+const becomes = (task, state) => until(async () => (await task.getState()) === state, async () => `the job to be ${state}; it is ${await task.getState()}`);
+
+let redis, server, begin;
+before(async () => {
+  [redis, server] = await Promise.all([startRedis(), Server.start()]);
+  begin = await jobsOn(server);
+});
+after(() => Promise.all([server?.close(), redis?.close()]));
+
+function queueTest(name, body, publisherOptions) {
+  test(name, MAY_HANG, async (t) => {
+    const { connection } = redis;
+    const world = await begin(t, publisherOptions);
+    const queue = new Queue(world.c, { connection });
+    t.after(() => queue.close());
+    function serve(work, options, workerOptions) {
+      const processor = (task, token) => world.job((job) => work(job, task, token), { ...options, queue: bullmq(task, token) });
+      const worker = new Worker(world.c, processor, { connection, lockDuration: hour, ...workerOptions });
+      t.after(() => worker.close(true));
+      return worker;
+    }
+    const has = async (wanted) => {
+      const run = await world.get();
+      assert.deepEqual(Object.fromEntries(Object.keys(wanted).map((field) => [field, run[field]])), wanted);
+      return run;
+    };
+    await body({ ...world, queue, serve, has, add: (options) => queue.add("j", {}, options) }, t);
+  });
+}
+
+const hoursUntil = ({ retryAt }) => Math.round((retryAt - Date.now()) / hour);
+
+queueTest("work that blocks beyond its timeout is completed", async ({ c, service, add, serve, has }) => {
+  const untilTimedOut = `
+    const get = () => fetch("${server.http}/v1/conversations/${c}/runs/j?wait=25s", { headers: { Authorization: "Bearer ${service.token}" } });
+    while ((await (await get()).json()).state !== "timed_out");`;
+  serve((job) => {
+    job.part("answer").write("a");
+    execFileSync(process.execPath, ["--input-type=module", "-e", untilTimedOut], MAY_HANG);
+    job.part("answer").write("b");
+  }, { timeout: "1s" });
+  await becomes(await add(), "completed");
+  await has({ state: "completed", attempt: 1, parts: { answer: "ab" } });
+});
+
+for (const [type, hours] of Object.entries({ fixed: [1, 1], exponential: [1, 2], custom: [3, 6] })) {
+  queueTest(`a job with ${type} backoff is queued until its last try fails`, async ({ add, serve, has }) => {
+    serve(boom, {}, { settings: { backoffStrategy: (made) => 3 * made * hour } });
+    const task = await add({ attempts: 3, backoff: { type, delay: hour } });
+    for (const wanted of hours) {
+      await becomes(task, "delayed");
+      assert.equal(hoursUntil(await has({ queued: true, error: "boom", cancelable: true })), wanted);
+      await task.promote();
+    }
+    await becomes(task, "failed");
+    await has({ state: "failed", retries: 2 });
+  });
+}
+
+const lastTries = {
+  UnrecoverableError: [() => Promise.reject(new UnrecoverableError("boom")), { settings: { backoffStrategy: () => 1 } }],
+  maxStartedAttempts: [boom, { maxStartedAttempts: 1 }],
+  "a backoff of -1": [boom, { settings: { backoffStrategy: () => -1 } }],
+};
+for (const [name, [work, workerOptions]] of Object.entries(lastTries)) {
+  queueTest(`${name} fails a job that has attempts left`, async ({ add, serve, has }) => {
+    serve(work, {}, workerOptions);
+    await becomes(await add({ attempts: 3, backoff: { type: "custom" } }), "failed");
+    await has({ state: "failed", error: "boom", attempt: 1 });
+  });
+}
+
+queueTest("a manual retry runs after the queue's counts are reset", async ({ add, serve, has }) => {
+  serve((job) => job.retries === 2 || boom());
+  const task = await add({ attempts: 2 });
+  await becomes(task, "failed");
+  await task.retry("failed", { resetAttemptsMade: true, resetAttemptsStarted: true });
+  await becomes(task, "completed");
+  await has({ state: "completed", retries: 2 });
+});
+
+queueTest("a delayed job is queued, and a cancel skips it", async ({ add, serve, has, reaches, cancel }) => {
+  serve((_job, task, token) => task.moveToDelayed(Date.now() + hour, token).then(() => Promise.reject(new DelayedError())));
+  const task = await add();
+  await reaches(({ queued }) => queued);
+  assert.equal(hoursUntil(await has({ error: undefined })), 1);
+  await cancel();
+  await task.promote();
+  await becomes(task, "completed");
+  await has({ state: "cancelled", attempt: 1 });
+});
+
+queueTest("a job that waits for its children is queued", async ({ c, add, serve, has, reaches }, t) => {
+  const children = new Queue(`${c}-children`, { connection: redis.connection });
+  t.after(() => children.close());
+  serve(async (_job, task, token) => {
+    await children.add("child", {}, { parent: { id: task.id, queue: task.queueQualifiedName } });
+    if (await task.moveToWaitingChildren(token)) throw new WaitingChildrenError();
+  });
+  await becomes(await add(), "waiting-children");
+  await reaches(({ queued }) => queued);
+  await has({ error: undefined });
+});
+
+queueTest("a rate limit and a move to the waiting list are no failures", async ({ queue, add, serve, has }) => {
+  serve(async (job, task, token) => {
+    if (job.attempt === 1) throw await queue.rateLimit(50).then(() => new RateLimitError());
+    if (job.attempt === 2) throw await task.moveToWait(token).then(() => new WaitingError());
+  }, {}, { limiter: { max: 100, duration: 50 } });
+  await becomes(await add(), "completed");
+  await has({ state: "completed", attempt: 3, retries: undefined });
+});
+
+for (const attempts of [1, 2]) {
+  queueTest(`a shutdown on try 1 of ${attempts} leaves the job to the next worker`, async ({ add, serve, has, reaches }) => {
+    const shutdown = new AbortController();
+    const worker = serve(untilStopped, { signal: shutdown.signal });
+    const task = await add({ attempts });
+    await reaches(() => true);
+    await Promise.all([worker.close(), shutdown.abort()]);
+    await has({ queued: true, error: undefined });
+    serve(() => {});
+    await becomes(task, "completed");
+    await has({ state: "completed", retries: undefined });
+  });
+}
+
+for (const [name, finish, wanted] of [["returns", () => "first", { state: "completed" }], ["throws", boom, { queued: true, error: "boom" }]]) {
+  queueTest(`a duplicate uses no retry, and the worker that lost its lock ${name}`, async ({ queue, add, serve, has, reaches }) => {
+    const gate = deferred();
+    const first = serve(() => gate.promise.then(finish), {}, { skipStalledCheck: true });
+    const task = await add();
+    await reaches(() => true);
+    const client = new Redis(redis.connection);
+    assert.equal(await client.del(`${task.queueQualifiedName}:${task.id}:lock`).finally(() => client.quit()), 1);
+    const second = serve(() => assert.fail("the duplicate ran"), {}, { stalledInterval: 100 });
+    await becomes(task, "delayed");
+    await second.close();
+    await task.changeDelay(hour);
+    assert.equal((await queue.getJob(task.id)).attemptsMade, 0);
+    await has({ attempt: 1, queued: undefined });
+
+    await Promise.all([once(first, "error"), gate.resolve()]);
+    await first.close();
+    await has(wanted);
+    serve(() => "third");
+    await task.promote();
+    await becomes(task, "completed");
+    assert.equal((await queue.getJob(task.id)).returnvalue, name === "returns" ? "first" : "third");
+  });
+}
+
+queueTest("a log of 5 MB keeps its beginning and its end", async ({ add, serve, has }) => {
+  serve((job) => {
+    for (let line = 1; line <= 5_000; line++) job.log(`${line} ${"x".repeat(1_000)}`);
+  });
+  await becomes(await add(), "completed");
+  assert.match((await has({ state: "completed" })).parts.log, /^1 x.*\n\[… \d+ bytes of output omitted\]\n\d+ x.*\n5000 x+\n$/s);
+});
+
+queueTest("a job completes while the server is down, and is reported afterwards", async ({ add, serve, has, reaches }) => {
+  serve(async (job) => {
+    job.log("before");
+    await server.kill();
+    job.log("after");
+  });
+  await becomes(await add(), "completed");
+  await server.launch();
+  await reaches(({ state }) => state === "completed");
+  await has({ parts: { log: "before\nafter\n" } });
+}, { retryMillis: 200 });
