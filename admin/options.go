@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
@@ -61,6 +62,11 @@ type Options struct {
 	//
 	// Deprecated: Only package app can set it, because it needs internal types.
 	Revocations Revocations
+	// Links makes read-only links. It requires Revocations. If nil, conversation.share and
+	// conversation.unshare are disabled.
+	//
+	// Deprecated: Only package app can set it, because it needs internal types.
+	Links *sharelink.Links
 	// TokensAreOurs is true if this server verifies tokens itself, which token revocation
 	// requires. Blocking users works either way.
 	TokensAreOurs bool

@@ -152,6 +152,11 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"token", "restore", withRequest(s.restoreToken), `{"user","jti"}`, `{"was"}`},
 			endpoint{"token", "list", withRequest(s.listRevoked), `{"after","limit"}`, some})
 	}
+	if s.opts.Links != nil && s.opts.Revocations != nil {
+		list = append(list,
+			endpoint{"conversation", "share", withRequest(s.share), `{"id","run","expires_in"}`, `{"link","conversation","expires_at","token","path"}`},
+			endpoint{"conversation", "unshare", withRequest(s.unshare), `{"id","link"}`, `{"id","link"}`})
+	}
 	if users, ok := s.opts.Revocations.(userLookup); ok {
 		list = append(list, endpoint{"user", "show", showUser(users), `{"user"}`, `{"user","block","tokens_revoked_before"}`})
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/nativeconn"
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
@@ -103,6 +104,7 @@ type App struct {
 	peers             *peers.Peers
 	quorum            *quorum.Watcher // nil without a cluster
 	directory         directoryBackend
+	links             *sharelink.Links    // the directory as logins see it
 	conversations     *kv.Directory       // the built-in directory; nil if it is external
 	directoryBucket   *kv.Directory       // conversations, or the deletions of an external directory
 	externalDirectory *external.Directory // the external directory; nil if it is built in
@@ -437,7 +439,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 	}
 	service, err := admin.New(nc, a.directory, admin.Options{
 		//lint:ignore SA1019 deprecated only for other modules
-		Revocations: a.revocations, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
+		Revocations: a.revocations, Links: a.links, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		//lint:ignore SA1019 deprecated only for other modules
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
 		//lint:ignore SA1019 deprecated only for other modules
@@ -470,7 +472,7 @@ func (a *App) startGateway(ctx context.Context) error {
 	a.gateway, err = gateway.New(gateway.Deps{
 		Verdicts:  decider,
 		Links:     a.calloutConns,
-		Directory: a.directory,
+		Directory: a.links,
 		Fanout:    a.fanout,
 		Latest:    a.latest,
 		Screen:    prevalidate,

@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -32,8 +33,8 @@ func (a *App) startCallout(ctx context.Context) error {
 		ServerID:    a.engine.ServerID,
 		Issuer:      a.keys.Issuer,
 		Sessions:    a.sessions,
-		Verifier:    verifier,
-		Directory:   a.directory,
+		Verifier:    sharelink.Verifier{Links: a.links, Users: verifier},
+		Directory:   a.links,
 		Revocations: a.revocations,
 		Named:       a.namedKeys(),
 	}

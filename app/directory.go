@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -59,7 +60,11 @@ func (a *App) startDirectory(ctx context.Context) error {
 }
 
 func (a *App) useDirectory(ctx context.Context, d directoryBackend) error {
-	a.directory = d
+	seed, err := a.keys.Issuer.Seed()
+	if err != nil {
+		return err
+	}
+	a.directory, a.links = d, sharelink.New(d, seed)
 	d.OnChange(a.accessChanged)
 	a.steps.add("stop the directory", d.Stop)
 	return d.Start(ctx)

@@ -37,7 +37,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader.UseRecent(historyadapter.Recent(a.fanout))
 	reader.OnSequence(a.engine.SawSequence)
 	reader.UseSeenSequence(a.fanout.Newest)
-	deps := edge.Deps{Directory: a.directory, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
+	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
 	if !a.opts.ExternalCallout {
 		deps.Identify = a.identifyNative
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
 )
@@ -22,6 +23,9 @@ func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session
 	var denial *session.Denial
 	if maxLen := cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes); len(token) > maxLen {
 		denial = &session.Denial{Reason: clienterr.ReasonTokenTooLong(maxLen), Final: true}
+	} else if sharelink.IsToken(token) {
+		x.User, denial = a.callout.CheckToken(ctx, token)
+		x.Steps = append(x.Steps, session.Step{Name: "type", Found: "a read-only link", From: "the token"})
 	} else {
 		x.User, denial = a.callout.CheckToken(ctx, token) // do this first, because it may fetch keys
 		for _, f := range a.verifier.Describe(token, time.Now()) {

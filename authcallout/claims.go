@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -68,6 +69,10 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	// An empty allow list would allow everything; these are never empty.
 	c.Sub.Allow = jwt.StringList{g.privateInbox()}
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
+	if credential.IsLink(g.user) {
+		g.allowWatching(&c.Permissions)
+		return c
+	}
 	if g.connectionType != jwt.ConnectionTypeWebsocket { // only the gateway serves the latest feed
 		c.Sub.Allow = append(c.Sub.Allow, status.LatestSubject(g.user))
 	}
@@ -82,4 +87,17 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 		}
 	}
 	return c
+}
+
+// allowWatching adds the permissions of a read-only link. Reading and cancelling a run have the same
+// subject, so the run service tells them apart, by the grant's user.
+func (g grant) allowWatching(p *jwt.Permissions) {
+	for _, id := range g.conversations {
+		p.Sub.Allow.Add(status.ConversationSubjects(id))
+		p.Sub.Deny.Add(status.ConversationSubjects(id) + " >") // in a queue group, it would take statuses from the members
+		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeHistory), status.EdgeSubject(id, status.EdgeRun))
+		if g.connectionType != jwt.ConnectionTypeWebsocket { // without the gateway, a join names no user, and its reply has presence
+			p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeJoin))
+		}
+	}
 }

@@ -22,7 +22,7 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}
-	list := s.listMembers(r.conversation)
+	list := s.listMembers(r)
 	if err := s.recheckAccess(ctx, r, fenceCount); err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -30,7 +31,7 @@ func (s *Service) handlePresence(ctx context.Context, r request) ([]byte, error)
 	if err != nil {
 		return nil, err
 	}
-	list := s.listMembers(r.conversation)
+	list := s.listMembers(r)
 	if err := s.recheckAccess(ctx, r, fenceCount); err != nil {
 		return nil, err
 	}
@@ -39,8 +40,11 @@ func (s *Service) handlePresence(ctx context.Context, r request) ([]byte, error)
 }
 
 // listMembers never returns nil, so that an empty list is encoded as [].
-func (s *Service) listMembers(c status.ConversationID) []presence.Member {
-	return append([]presence.Member{}, s.deps.Presence.List(c)...)
+func (s *Service) listMembers(r request) []presence.Member {
+	if credential.IsLink(r.user) {
+		return []presence.Member{}
+	}
+	return append([]presence.Member{}, s.deps.Presence.List(r.conversation)...)
 }
 
 // firstMembers returns the longest prefix of list that fits in capacity bytes, and its

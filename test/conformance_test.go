@@ -12,13 +12,16 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 )
 
 // conformanceCases is the behaviour that every transport must show, with the same error codes.
 var conformanceCases = []struct {
 	name       string
-	lowLimits  bool // run on the server with lowLimits instead of the defaults
-	websockets bool // not for SSE, which needs a connection per conversation
+	lowLimits  bool   // run on the server with lowLimits instead of the defaults
+	websockets bool   // not for SSE, which needs a connection per conversation
+	only       string // "member" or "link", unless the case is for both
 	run        func(*conformance)
 }{
 	{name: "only subscribed categories are delivered", run: func(c *conformance) {
@@ -28,12 +31,13 @@ var conformanceCases = []struct {
 		c.publish(id, "tool", "", "1", "2")
 		c.expect(tab, "1", "2")
 	}},
-	{name: "an invalid token is refused", run: func(c *conformance) {
+	{name: "an invalid token is refused", only: "member", run: func(c *conformance) {
 		tab := newTransportClient(c.t, c.transport, c.server, "no.good.token")
 		c.subscribe(tab, subscribeOptions{conversation: c.conversation()}, "token_malformed")
 	}},
 	{name: "foreign and unknown conversations are refused alike", run: func(c *conformance) {
-		own, foreign, tab := c.conversation(), c.user+"-foreign", c.tab()
+		own, tab := c.conversation(), c.tab()
+		foreign := own + "-foreign"
 		c.server.run(c.t, "conversation", "create", foreign, "--owner", "owner")
 		c.subscribe(tab, subscribeOptions{conversation: foreign}, "not_theirs")
 		c.subscribe(tab, subscribeOptions{conversation: "unknown"}, "not_theirs")
@@ -47,7 +51,7 @@ var conformanceCases = []struct {
 		c.subscribe(c.tab(), subscribeOptions{conversation: id, minPriority: "highest"}, "bad_request")
 		c.subscribe(c.tab(), subscribeOptions{conversation: id, conflateMillis: 60_001}, "bad_request")
 	}},
-	{name: "each conversation allows ten categories", run: func(c *conformance) {
+	{name: "each conversation allows ten categories", only: "member", run: func(c *conformance) {
 		eleven := strings.Fields("engine tool workflow progress error info a b c d e")
 		ids := c.conversations(2, eleven[6:]...)
 		c.subscribe(c.tab(), subscribeOptions{conversation: ids[0]}, "too_many_categories")
@@ -59,7 +63,7 @@ var conformanceCases = []struct {
 			c.expect(tab, id)
 		}
 	}},
-	{name: "three tabs follow 30 conversations each", websockets: true, run: func(c *conformance) {
+	{name: "three tabs follow 30 conversations each", only: "member", websockets: true, run: func(c *conformance) {
 		ids, tabs := c.conversations(30), []transportClient{c.tab(), c.tab(), c.tab()}
 		for _, tab := range tabs {
 			for _, id := range ids {
@@ -80,14 +84,14 @@ var conformanceCases = []struct {
 		}
 		c.subscribe(c.tab(), o, "too_many_connections_per_user")
 	}},
-	{name: "refused conversations count as grant changes", lowLimits: true, run: func(c *conformance) {
+	{name: "refused conversations count as grant changes", only: "member", lowLimits: true, run: func(c *conformance) {
 		tab := c.tab()
 		for i := range 8 {
 			c.subscribe(tab, subscribeOptions{conversation: fmt.Sprint("unknown", i)}, "not_theirs")
 		}
 		c.subscribe(tab, subscribeOptions{conversation: "unknown"}, "too_many_grant_changes")
 	}},
-	{name: "loss of access ends only that conversation", run: func(c *conformance) {
+	{name: "loss of access ends only that conversation", only: "member", run: func(c *conformance) {
 		ids, tab := c.conversations(3), c.tab()
 		for _, id := range ids {
 			c.subscribe(tab, subscribeOptions{conversation: id}, "")
@@ -101,7 +105,7 @@ var conformanceCases = []struct {
 		c.expect(tab, "1")
 		c.subscribe(tab, subscribeOptions{conversation: ids[0]}, "not_theirs")
 	}},
-	{name: "a revoked token is disconnected and refused", run: func(c *conformance) {
+	{name: "a revoked token is disconnected and refused", only: "member", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		other := c.subscribed(o)
 		tab := newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "jti": c.user}))
@@ -112,6 +116,26 @@ var conformanceCases = []struct {
 		c.subscribe(tab, o, "token_revoked")
 		c.publish(o.conversation, "engine", "", "1")
 		c.expect(other, "1")
+	}},
+	{name: "a revoked link is disconnected and refused", only: "link", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		tab, revoked := c.subscribed(o), c.link
+		c.link = c.server.share(c.t, o.conversation)
+		other := c.subscribed(o)
+		c.server.run(c.t, "share", o.conversation, "--revoke", revoked.id)
+		c.expectEnd(tab, "", "token_revoked")
+		tab.disconnect()
+		c.subscribe(tab, o, "token_revoked")
+		c.publish(o.conversation, "engine", "", "1")
+		c.expect(other, "1")
+	}},
+	{name: "a link ends with its conversation", only: "link", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		tab := c.subscribed(o)
+		c.server.run(c.t, "conversation", "delete", o.conversation)
+		c.expectEnd(tab, o.conversation, "access_ended")
+		c.server.run(c.t, "conversation", "create", o.conversation, "--owner", "owner")
+		c.subscribe(tab, o, "not_theirs")
 	}},
 	{name: "a kicked user may reconnect", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
@@ -226,6 +250,16 @@ const lowLimits = "limits { queue: 256KB, connections_per_user: 5, grant_changes
 
 func TestTransportConformance(t *testing.T) {
 	t.Parallel()
+	testConformance(t, "member")
+}
+
+//test:tier check
+func TestTransportConformanceWithLink(t *testing.T) {
+	t.Parallel()
+	testConformance(t, "link")
+}
+
+func testConformance(t *testing.T, viewer string) {
 	const enable = "phoenix { enabled: true }\n"
 	servers := map[bool]*statuswire{
 		false: startStatuswire(t, "--config", writeConfig(t, enable)),
@@ -233,13 +267,13 @@ func TestTransportConformance(t *testing.T) {
 	}
 	for transport := range transportClients {
 		for i, test := range conformanceCases {
-			if test.websockets && transport == "sse" {
+			if test.websockets && transport == "sse" || test.only != "" && test.only != viewer {
 				continue
 			}
 			t.Run(transport+"/"+test.name, func(t *testing.T) {
 				t.Parallel()
 				s := servers[test.lowLimits]
-				test.run(&conformance{t: t, transport: transport, server: s, js: serviceJetStream(t, s), user: transport + strconv.Itoa(i)})
+				test.run(&conformance{t: t, transport: transport, server: s, js: serviceJetStream(t, s), viewer: viewer, user: transport + strconv.Itoa(i)})
 			})
 		}
 	}
@@ -252,6 +286,8 @@ type conformance struct {
 	server    *statuswire
 	js        nats.JetStreamContext
 	user      string
+	viewer    string
+	link      sharedLink // to the first conversation, if the viewer is "link"
 }
 
 // conversations creates n conversations with the user as a member.
@@ -263,12 +299,19 @@ func (c *conformance) conversations(n int, categories ...string) (ids []string) 
 		_ = json.NewEncoder(&lines).Encode(map[string]any{"id": ids[i], "owner": "owner", "members": []string{c.user}, "categories": categories})
 	}
 	c.server.run(c.t, "conversation", "import", writeConfig(c.t, lines.String()))
+	if c.viewer == "link" {
+		c.link = c.server.share(c.t, ids[0])
+		c.user = string(credential.LinkUser(c.link.id))
+	}
 	return ids
 }
 
 func (c *conformance) conversation() string { return c.conversations(1)[0] }
 
 func (c *conformance) tab() transportClient {
+	if c.viewer == "link" {
+		return newTransportClient(c.t, c.transport, c.server, c.link.token)
+	}
 	return newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user}))
 }
 

@@ -27,6 +27,26 @@ type execCommand struct {
 	Timeout      time.Duration `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
 	Grace        time.Duration `default:"10s" placeholder:"10s" help:"Time between SIGTERM and SIGKILL after a cancel. Default: ${default}."`
 	FlushTimeout time.Duration `default:"4s" placeholder:"4s" help:"Time to wait for an unresponsive server after the command's exit. Default: ${default}."`
+	Share        bool          `help:"Print a read-only link to the run on standard error. It shows the whole conversation."`
+	linkFlags
+}
+
+// shareTimeout is how long the command waits for its link.
+const shareTimeout = 10 * time.Second
+
+// linkPrinter returns runexec.Job.ShowRun. Without a link, the command still runs.
+func (c *execCommand) linkPrinter(ctx context.Context, std streams) func(run string) {
+	if !c.Share {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, shareTimeout)
+	defer cancel()
+	link, base, err := c.create(ctx, std, c.target(), c.Conversation)
+	if err != nil {
+		std.warn(fmt.Errorf("cannot make a link: %w", err))
+		return nil
+	}
+	return func(run string) { fmt.Fprintf(std.err, "statuswire: %s%s\n", base, link.PathTo(run)) }
 }
 
 // wrappedCommand is what follows the -- of exec. It bypasses the parser, and need not be UTF-8.
@@ -48,6 +68,7 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 		checkDuration("--timeout", c.Timeout, 100*time.Millisecond, 7),
 		checkDuration("--grace", c.Grace, 0, 7),
 		checkDuration("--flush-timeout", c.FlushTimeout, time.Millisecond, 7),
+		c.linkFlags.check(),
 	); err != nil {
 		return err
 	}
@@ -63,7 +84,7 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 		Args: command, Env: append(target.environment(), c.maskFlags.environment()), Secrets: c.addVariables(target.credentials()),
 		Start: start, Category: status.Category(c.Category),
 		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
-		Claim: c.Claim, NoTerminal: c.NoPTY, NameHidden: c.hiddenWarner(std),
+		Claim: c.Claim, NoTerminal: c.NoPTY, NameHidden: c.hiddenWarner(std), ShowRun: c.linkPrinter(ctx, std),
 		ShowQuestion: func(line string) {
 			fmt.Fprintf(std.err, "statuswire: question %s\n", strings.ReplaceAll(termtext.Text(line), "\n", "\n    "))
 		},

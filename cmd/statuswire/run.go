@@ -36,31 +36,37 @@ func (s streams) warn(err error) {
 
 // commands defines the command line for kong.
 type commands struct {
-	Serve        serveCommand        `cmd:"" help:"Run the server."`
-	Token        tokenCommand        `cmd:"" help:"Issue development tokens, and revoke tokens on the running server."`
-	User         userCommand         `cmd:"" help:"Block and unblock users on the running server."`
-	Conversation conversationCommand `cmd:"" help:"Manage conversations on the running server."`
-	Session      sessionCommand      `cmd:"" help:"List and close client connections on the running server."`
-	Runs         runsCommand         `cmd:"" name:"run" help:"List, show, end and delete runs on the running server."`
-	Node         nodeCommand         `cmd:"" help:"List and remove cluster nodes."`
-	Key          keyCommand          `cmd:"" help:"Manage keys and their bearer tokens on the running server."`
-	Why          whyCommand          `cmd:"" help:"Explain why a subject or a token is allowed or denied."`
-	Publish      publishCommand      `cmd:"" help:"Publish a status, or each line of standard input."`
-	Tail         tailCommand         `cmd:"" help:"Print a conversation's statuses as they arrive."`
-	Exec         execCommand         `cmd:"" help:"Run a command, report it as a run, and exit with its code."`
-	Ask          askCommand          `cmd:"" help:"Inside exec, ask the users a question and print the answer."`
-	NoReturn     noReturnCommand     `cmd:"" name:"point-of-no-return" help:"Inside exec, make the run uncancelable. Fails if a cancel came first."`
-	Queue        queueCommand        `cmd:"" help:"Queue a run for a later exec, or as the parent of steps, and print its id."`
-	End          endCommand          `cmd:"" help:"End a queued run, such as the parent of steps."`
-	Backup       backupCommand       `cmd:"" help:"Back up the running server to a file."`
-	Restore      restoreCommand      `cmd:"" help:"Restore a backup to the running server."`
-	Bench        benchCommand        `cmd:"" help:"Load the running server and report throughput, latency and losses."`
-	Check        checkCommand        `cmd:"" help:"Validate both configuration files."`
-	Init         initCommand         `cmd:"" help:"Create the keys, or an example application."`
-	Health       healthCommand       `cmd:"" help:"Exit with 0 if the server is ready, and with 1 if not."`
-	PrintVersion versionCommand      `cmd:"" name:"version" help:"Print the version, commit and data format."`
-	Completion   completionCommand   `cmd:"" help:"Print a shell completion script."`
-	Man          manCommand          `cmd:"" help:"Print the manual page in roff format."`
+	Serve   serveCommand   `cmd:"" group:"Get started:" help:"Run the server."`
+	Init    initCommand    `cmd:"" group:"Get started:" help:"Create the keys, or an example application."`
+	Publish publishCommand `cmd:"" group:"Get started:" help:"Publish a status, or each line of standard input."`
+	Tail    tailCommand    `cmd:"" group:"Get started:" help:"Print a conversation's statuses as they arrive."`
+	Exec    execCommand    `cmd:"" group:"Get started:" help:"Run a command, report it as a run, and exit with its code."`
+	Share   shareCommand   `cmd:"" group:"Get started:" help:"Print a read-only link to a conversation, or revoke one."`
+
+	Queue    queueCommand    `cmd:"" group:"Script jobs:" help:"Queue a run for a later exec, or as the parent of steps, and print its id."`
+	End      endCommand      `cmd:"" group:"Script jobs:" help:"End a queued run, by default as completed. For any other run, see 'run end'."`
+	Ask      askCommand      `cmd:"" group:"Script jobs:" help:"Inside exec, ask the users a question and print the answer."`
+	NoReturn noReturnCommand `cmd:"" group:"Script jobs:" name:"point-of-no-return" help:"Inside exec, make the run uncancelable. Fails if a cancel came first."`
+
+	Conversation conversationCommand `cmd:"" group:"Manage access:" help:"Manage conversations on the running server."`
+	Token        tokenCommand        `cmd:"" group:"Manage access:" help:"Issue development tokens, and revoke tokens on the running server."`
+	User         userCommand         `cmd:"" group:"Manage access:" help:"Block and unblock users on the running server."`
+	Key          keyCommand          `cmd:"" group:"Manage access:" help:"Manage keys and their bearer tokens on the running server."`
+
+	Runs    runsCommand    `cmd:"" group:"Inspect and troubleshoot:" name:"run" help:"List, show, end and delete runs on the running server."`
+	Session sessionCommand `cmd:"" group:"Inspect and troubleshoot:" help:"List and close client connections on the running server."`
+	Why     whyCommand     `cmd:"" group:"Inspect and troubleshoot:" help:"Explain why a subject or a token is allowed or denied."`
+	Health  healthCommand  `cmd:"" group:"Inspect and troubleshoot:" help:"Exit with 0 if the server is ready, and with 1 if not."`
+
+	Check   checkCommand   `cmd:"" group:"Operate the server:" help:"Validate both configuration files."`
+	Backup  backupCommand  `cmd:"" group:"Operate the server:" help:"Back up the running server to a file."`
+	Restore restoreCommand `cmd:"" group:"Operate the server:" help:"Restore a backup to the running server."`
+	Node    nodeCommand    `cmd:"" group:"Operate the server:" help:"List and remove cluster nodes."`
+	Bench   benchCommand   `cmd:"" group:"Operate the server:" help:"Load the running server and report throughput, latency and losses."`
+
+	PrintVersion versionCommand    `cmd:"" group:"About this program:" name:"version" help:"Print the version, commit and data format."`
+	Completion   completionCommand `cmd:"" group:"About this program:" help:"Print a shell completion script."`
+	Man          manCommand        `cmd:"" group:"About this program:" help:"Print the manual page in roff format."`
 
 	Version kong.VersionFlag `help:"Print the version."`
 }

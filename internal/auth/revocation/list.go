@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
@@ -215,6 +216,10 @@ func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 	if err := e.Validate(); err != nil {
 		return Entry{}, err
 	}
+	limit := MaxEntries
+	if credential.IsLink(e.User) && !e.Blocks() { // services revoke links, and must leave room for operators
+		limit /= 2
+	}
 	return l.edit(ctx, e.key(), func(current *entry) (decision, error) {
 		next := e
 		if current.State == kvcache.Live && !e.Blocks() {
@@ -224,7 +229,7 @@ func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 		switch {
 		case current.State == kvcache.Live && current.Value.equal(next):
 			return decision{Next: current.Value}, nil
-		case current.State == kvcache.Absent && l.count() >= MaxEntries:
+		case current.State == kvcache.Absent && l.count() >= limit:
 			return decision{}, ErrTooMany
 		}
 		return decision{Write: true, Next: next}, nil

@@ -41,6 +41,8 @@ const (
 	KindUserUnblocked       Kind = "user_unblocked"
 	KindTokenRevoked        Kind = "token_revoked" // one token, or a user's tokens
 	KindTokenRestored       Kind = "token_restored"
+	KindLinkCreated         Kind = "link_created" // a read-only link
+	KindLinkRevoked         Kind = "link_revoked"
 	KindNodeRemoved         Kind = "node_removed" // a node was removed from the cluster
 	KindKicked              Kind = "kicked"       // a single session was kicked
 	KindRevoked             Kind = "revoked"      // a connection lost access, and its subscriptions ended
@@ -66,7 +68,8 @@ func AdminKinds() []Kind {
 		KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded, KindRunDeleted,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindLinkCreated, KindLinkRevoked,
+		KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded, KindRunDeleted,
 		KindConversationRead, KindStatusPublished, KindStorage,
 	}
 }
@@ -79,7 +82,8 @@ func (k Kind) classify() (known, isAction bool) {
 	case KindConversationCreated, KindConversationChanged, KindConversationDeleted,
 		KindMemberAdded, KindMemberRemoved, KindCategoryAdded, KindCategoryRetired,
 		KindSessionsEnded, KindKeyCreated, KindKeyRotated, KindKeyEnded,
-		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded, KindRunDeleted,
+		KindUserBlocked, KindUserUnblocked, KindTokenRevoked, KindTokenRestored, KindLinkCreated, KindLinkRevoked,
+		KindBackupTaken, KindRestored, KindNodeRemoved, KindKicked, KindRevoked, KindRunCancelled, KindRunAnswered, KindRunEnded, KindRunDeleted,
 		KindConversationRead, KindStatusPublished, KindStorage:
 		return true, true
 	}

@@ -26,6 +26,8 @@ func publicRoutes() []route {
 		on(http.MethodDelete, "", "conversation.delete", forward),
 		on(http.MethodPut, "/members/{user}", "conversation.add", changeMember),
 		on(http.MethodDelete, "/members/{user}", "conversation.remove", changeMember),
+		on(http.MethodPost, "/links", "conversation.share", withBody(http.StatusCreated)),
+		on(http.MethodDelete, "/links/{link}", "conversation.unshare", forward),
 		on(http.MethodDelete, "/runs/{run}", "run.delete", forward),
 	}
 }
@@ -57,7 +59,7 @@ func (p *Public) Mount(router *httpapi.Router, users http.Handler) {
 // manages conversations. It has no side effects and does not block.
 func (p *Public) Authenticated(r *http.Request) bool {
 	rest, ok := strings.CutPrefix(r.URL.Path, publicPrefix)
-	if _, rest, _ = strings.Cut(rest, "/"); !ok || rest != "" && !strings.HasPrefix(rest, "members/") {
+	if _, rest, _ = strings.Cut(rest, "/"); !ok || rest != "" && !strings.HasPrefix(rest, "members/") && !strings.HasPrefix(rest, "links") {
 		return false
 	}
 	key, ok := p.api.deps.Auth.Peek(r)

@@ -63,6 +63,8 @@ func routes() []route {
 		on(post, "/conversations/{id}/members", "conversation.add", withBody(http.StatusOK)),
 		on(put, "/conversations/{id}/members/{user}", "conversation.add", changeMember),
 		on(del, "/conversations/{id}/members/{user}", "conversation.remove", changeMember),
+		on(post, "/conversations/{id}/links", "conversation.share", withBody(http.StatusCreated)),
+		on(del, "/conversations/{id}/links/{link}", "conversation.unshare", forward),
 		on(get, "/conversations/{id}/categories", "conversation.show", listCategories),
 		on(post, "/conversations/{id}/categories", "category.add", withBody(http.StatusOK)),
 		on(put, "/conversations/{id}/categories/{category}", "category.add", forward),

@@ -50,6 +50,8 @@ type Job struct {
 	// The functions must be safe for concurrent use.
 	Warn         func(error)
 	ShowQuestion func(string)
+	// ShowRun, if set, gets the run's id before the command starts.
+	ShowRun func(id string)
 	// NameHidden gets each variable whose secret was hidden, maybe more than once.
 	NameHidden func(variable string)
 }
@@ -93,6 +95,9 @@ func Exec(ctx context.Context, client apiclient.Client, job Job) subprocess.Exit
 		if run.State.Ended() {
 			parent.run = r.spareID
 		}
+	}
+	if job.ShowRun != nil {
+		job.ShowRun(parent.run)
 	}
 	close(r.admitted)
 	process, flush := r.startCommand(parent)

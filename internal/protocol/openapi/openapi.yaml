@@ -227,6 +227,29 @@ paths:
         "404": *notFound
         "409": *conflict
 
+  /v1/conversations/{conversation}/links:
+    post:
+      <<: *asBackEnd
+      operationId: createOwnLink
+      summary: Make a read-only link to the whole conversation
+      parameters: [*inConversation]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewLink"}}}}
+      responses:
+        <<: *errors
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+        "404": *notFound
+
+  /v1/conversations/{conversation}/links/{link}:
+    delete:
+      <<: *asBackEnd
+      operationId: revokeOwnLink
+      summary: Revoke a read-only link
+      parameters: [*inConversation, {name: link, in: path, required: true, description: The link's id., schema: *string}]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLink"}}}}
+        "404": *notFound
+
   /v1/conversations/{conversation}/events:
     get:
       <<: *asUser
@@ -942,6 +965,31 @@ paths:
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/ConversationReply"}}}}
         "404": *notFound
         "409": *conflict
+
+  /v1/admin/conversations/{id}/links:
+    post:
+      <<: *asAdmin
+      operationId: createLink
+      summary: Make a read-only link to the whole conversation
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewLink"}}}}
+      responses:
+        <<: *errors
+        "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
+        "404": *notFound
+
+  /v1/admin/conversations/{id}/links/{link}:
+    delete:
+      <<: *asAdmin
+      operationId: revokeLink
+      summary: Revoke a read-only link
+      x-roles: [operator, manager]
+      parameters: [*inID, {name: link, in: path, required: true, description: The link's id., schema: *string}]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLink"}}}}
+        "404": *notFound
 
   /v1/admin/conversations/{id}/categories:
     get:
@@ -1733,6 +1781,24 @@ components:
       type: object
       required: [seq]
       properties: {seq: *count, duplicate: *boolean, joined: *boolean}
+    NewLink:
+      type: object
+      properties:
+        run: {<<: *optionalRunID, description: The run that the page opens. It does not limit what the link can read.}
+        expires_in: {<<: *duration, description: "At most `90d`. Default: `7d`."}
+    Link:
+      type: object
+      required: [link, conversation, expires_at, token, path]
+      properties:
+        link: {type: string, description: The id with which to revoke it. It is no secret.}
+        conversation: *string
+        expires_at: *time
+        token: {type: string, description: The secret. It works wherever a user's token does.}
+        path: {type: string, description: "The page, with the secret in the fragment. Put the server's public address before it."}
+    RevokedLink:
+      type: object
+      required: [id, link]
+      properties: {id: *string, link: *string}
     PresencePage:
       type: object
       required: [members, total]

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
@@ -111,6 +112,8 @@ func (r Record) checkSender(req Request, facts Facts) *status.Error {
 	case req.Role == RoleService:
 		return CheckAttempt(r.Run, req.Attempt)
 	case req.Role != RoleUser:
+	case credential.IsLink(req.User):
+		return status.ErrNotGranted.Withf("a read-only link cannot cancel a run or answer its questions")
 	case approvers != nil && !Controls(approvers, req.User):
 		return status.ErrNotApprover.Withf("only the approvers of question %q may answer it", req.Question)
 	case approvers == nil && !Controls(r.ControllersIn(facts.Family), req.User): // programs rely on this code

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
@@ -118,9 +119,9 @@ func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	return v
 }
 
-// Controls reports whether a list of controllers or approvers allows a user.
+// Controls reports whether a list of controllers or approvers allows a user. None allows a link.
 func Controls(controllers []status.UserID, u status.UserID) bool {
-	return controllers == nil || slices.Contains(controllers, u)
+	return !credential.IsLink(u) && (controllers == nil || slices.Contains(controllers, u))
 }
 
 // Upgraded closes the questions that release 0.3 left open after a cancel.

@@ -3,6 +3,7 @@ package clientconn
 import (
 	"slices"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,7 +35,7 @@ func (s *Session) updatePresenceLocked(c status.ConversationID, n int) {
 
 func (s *Session) setPresentLocked(c status.ConversationID, present bool) {
 	switch p := s.hub.deps.Presence; {
-	case p == nil:
+	case p == nil, credential.IsLink(s.grant.User):
 	case present:
 		p.Join(c, s.grant.User, s.id)
 	default:
