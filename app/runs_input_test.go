@@ -135,6 +135,20 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 		service.want(t, "POST /c/runs/job/release", `{"retry_in":60}`, 400, "use a duration")
 	})
 
+	t.Run("the end of a long text", func(t *testing.T) {
+		service.want(t, "PUT /c/runs/build", "", 200, "")
+		service.want(t, "POST /c/statuses", `{"category":"engine","run":"build","append":"plan","text":"first"}`, 200, "")
+		for i := range 10 {
+			lines := strings.Repeat(fmt.Sprintf(`line %d\n`, i), 7000)
+			service.want(t, "POST /c/statuses", `{"category":"engine","run":"build","append":"log","text":"`+lines+`"}`, 200, "")
+		}
+		reply := s.alice.want(t, "GET /c/runs/build?tail=true", "", 200, `line 9\n","plan":"first"}`)
+		omitted := fmt.Sprintf(`"omitted":{"log":%d}`, (70_000-strings.Count(reply, "line"))*len("line 9\n"))
+		if len(reply) > 129<<10 || !strings.Contains(reply, omitted) {
+			t.Errorf("the reply has %d bytes, and ends with %s", len(reply), reply[len(reply)-100:])
+		}
+	})
+
 	t.Run("a misspelled run", func(t *testing.T) {
 		typo := delta(`"tpyo"`, `,"text":"kept"`)
 		service.want(t, "POST /c/statuses", typo, 200, `"joined":false`)

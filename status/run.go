@@ -159,6 +159,7 @@ type RunRequest struct {
 	Job        bool   `json:"job,omitempty"`         // the start follows the rules for jobs
 	RetryIn    string `json:"retry_in,omitempty"`    // after a release, when the next worker is expected
 	WithParent bool   `json:"with_parent,omitempty"` // only its parent's worker continues the released step
+	Tail       bool   `json:"tail,omitempty"`        // a get returns only the end of a long text
 }
 
 // Run is the reply to a RunRequest.
@@ -209,6 +210,8 @@ type Run struct {
 	UpToSeq  uint64            `json:"up_to_seq,omitempty"`
 	Epoch    string            `json:"epoch,omitempty"`
 	More     string            `json:"more,omitempty"`
+	// Omitted has, for each part that RunRequest.Tail has cut, the number of bytes before it.
+	Omitted map[string]int `json:"omitted,omitempty"`
 }
 
 // StepCounts counts the steps of a run by state. Running does not include Queued.

@@ -71,7 +71,11 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 		return v, err
 	}
 	rest, err := strictjson.Encode(v) // with many questions, text would not fit into the same message
-	if err == nil {
+	switch {
+	case err != nil:
+	case c.Request.Tail:
+		v.Parts, v.Omitted, err = rd.tails(ctx, r, view, pageBytes-len(rest))
+	default:
 		v.Parts, v.More, err = rd.page(ctx, r, view, 0, pageBytes-len(rest))
 	}
 	return v, err

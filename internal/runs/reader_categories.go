@@ -33,7 +33,12 @@ func (rd *reader) redact(ctx context.Context, r *run, c call, v *status.Run) err
 	if rd.table.view(r, c).Attempt != v.Attempt { // these are the parts of another attempt
 		return errTextChanged
 	}
-	maps.DeleteFunc(v.Parts, func(name, _ string) bool { return all[name] == nil || slices.ContainsFunc(all[name], denied) })
+	for name := range v.Parts {
+		if all[name] == nil || slices.ContainsFunc(all[name], denied) {
+			delete(v.Parts, name)
+			delete(v.Omitted, name)
+		}
+	}
 	return err
 }
 

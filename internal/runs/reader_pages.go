@@ -67,6 +67,19 @@ func (rd *reader) page(ctx context.Context, r *run, view textView, after uint64,
 	return maps.Clone(p.parts), cursor, nil
 }
 
+// tails returns the end of each part. It reads every page, because a short part can be in any of them.
+func (rd *reader) tails(ctx context.Context, r *run, view textView, maxBytes int) (parts map[string]string, omitted map[string]int, err error) {
+	tails := text.NewTails(maxBytes)
+	for p := (textPage{}); p.last < view.upTo; {
+		if p, err = rd.sharedPage(ctx, r, view, p.last, pageBytes); err != nil {
+			return nil, nil, err
+		}
+		tails.Add(p.parts)
+	}
+	parts, omitted = tails.Parts()
+	return parts, omitted, nil
+}
+
 // sharedPage is readPage with a cache of full pages.
 func (rd *reader) sharedPage(ctx context.Context, r *run, view textView, after uint64, maxBytes int) (textPage, error) {
 	key := pageKey{r.Entry, view, after, maxBytes}

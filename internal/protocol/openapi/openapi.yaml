@@ -379,6 +379,7 @@ paths:
         - *inConversation
         - *inRun
         - {name: parts, in: query, description: "`false` omits the text.", schema: {type: boolean, default: true}}
+        - {name: tail, in: query, description: "Return only the end of long parts, up to 128 KiB together.", schema: *boolean}
         - {name: wait, in: query, description: "Services only: wait this long, at most 60s, for an event. Not a heartbeat.", schema: *duration}
         - {name: rev, in: query, description: "With `wait`: reply at once if the run has had events after this one.", schema: *sequence}
         - {name: cursor, in: query, description: "Returns the text in pages: send `first`, then each reply's `more`, and append the `parts`.", schema: *string}
@@ -1666,6 +1667,7 @@ components:
         up_to_seq: {<<: *count, description: "Only from getRun: subscribe after this sequence to follow the run."}
         epoch: *epoch
         more: {type: string, description: "Only from getRun with `cursor`: the cursor of the remaining text, if any."}
+        omitted: {type: object, additionalProperties: *count, description: "Only from getRun with `tail`: for each part that is cut, the bytes before it."}
     RunList:
       type: object
       required: [runs]

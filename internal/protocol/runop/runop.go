@@ -66,7 +66,7 @@ const (
 // All lists every operation. Do not modify it.
 var All = []Operation{
 	{List, "", Reads, http.MethodGet, runsPath, []string{"state", "exclusive", "parent", "steps", "limit", "cursor"}},
-	{Get, "", Reads, http.MethodGet, runPath, []string{"run", "parts", "wait", "rev", "cursor"}},
+	{Get, "", Reads, http.MethodGet, runPath, []string{"run", "parts", "wait", "rev", "cursor", "tail"}},
 	{Start, "service", Writes, http.MethodPut, runPath, []string{"run", "title", "timeout", "cancelable", "controllers", "metadata", "attempt", "resume", "worker", "exclusive", "if_newest", "if_exists", "replace", "queued", "queue_timeout", "parent", "job"}},
 	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run", "attempt"}},
 	{Update, "service", Writes, http.MethodPatch, runPath, []string{"run", "cancelable", "attempt"}},

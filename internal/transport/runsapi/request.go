@@ -81,6 +81,8 @@ func queryFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMes
 		switch name {
 		case "parts", "steps":
 			value, err = q.LenientBool(name, true)
+		case "tail":
+			value, err = q.LenientBool(name, false)
 		case "rev":
 			value, err = q.Sequence(name)
 		case "limit":

@@ -1,0 +1,71 @@
+package text
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// Tails collects the end of each part from the pages of a text.
+type Tails struct {
+	maxBytes int
+	ends     map[string]string
+	sizes    map[string]int // of the whole parts
+}
+
+// NewTails returns a collector whose parts take at most maxBytes together, as JSON.
+func NewTails(maxBytes int) *Tails {
+	return &Tails{max(maxBytes, 0), map[string]string{}, map[string]int{}}
+}
+
+// Add takes the next page.
+func (t *Tails) Add(page map[string]string) {
+	for name, text := range page {
+		t.sizes[name] += len(text)
+		if len(text) < t.maxBytes+utf8.UTFMax {
+			text = t.ends[name] + text
+		}
+		t.ends[name] = text[max(len(text)-t.maxBytes-utf8.UTFMax, 0):] // Parts never reaches a split character
+	}
+}
+
+// Parts returns the ends, and how many bytes precede those that are cut. Short parts stay whole, and
+// the long ones share the rest equally.
+func (t *Tails) Parts() (parts map[string]string, omitted map[string]int) {
+	parts, omitted = map[string]string{}, map[string]int{}
+	bySize := func(a, b string) int { return cmp.Or(t.sizes[a]-t.sizes[b], cmp.Compare(a, b)) }
+	left := t.maxBytes
+	for i, name := range slices.SortedFunc(maps.Keys(t.ends), bySize) {
+		end, used := endWithin(t.ends[name], left/(len(t.ends)-i))
+		if len(end) < t.sizes[name] {
+			if _, lines, _ := strings.Cut(end, "\n"); len(lines) > len(end)/2 {
+				end = lines
+			}
+			omitted[name] = t.sizes[name] - len(end)
+		}
+		parts[name], left = end, left-used
+	}
+	return parts, omitted
+}
+
+// endWithin returns the longest end of text that takes at most maxBytes as JSON, and that size.
+func endWithin(text string, maxBytes int) (end string, used int) {
+	start := len(text)
+	for start > 0 {
+		r, size := utf8.DecodeLastRuneInString(text[:start])
+		encoded := size
+		switch {
+		case r == '"', r == '\\', r == '\n', r == '\r', r == '\t':
+			encoded = len(`\n`)
+		case r < ' ', r == '\u2028', r == '\u2029':
+			encoded = len(`\u0000`)
+		}
+		if used+encoded > maxBytes {
+			break
+		}
+		start, used = start-size, used+encoded
+	}
+	return text[start:], used
+}
