@@ -202,6 +202,8 @@ type Run struct {
 	Retries int  `json:"retries,omitempty"`
 	// RetryAt is when a queued run expects its next worker, if the last one has said so.
 	RetryAt time.Time `json:"retry_at,omitzero"`
+	// TakenAt is when the first worker took a run that was created as queued.
+	TakenAt time.Time `json:"taken_at,omitzero"`
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.

@@ -1649,6 +1649,7 @@ components:
         children: {$ref: "#/components/schemas/StepCounts"}
         job: {type: boolean, description: "The attempt was started with `job`."}
         retries: {<<: *count, description: "For a job: how many attempts followed a failure. Absent for none."}
+        taken_at: {<<: *time, description: When the first worker took a run that was created as queued.}
         retry_at: {<<: *time, description: When the queued run expects its next worker.}
         no_return_attempt: {<<: *attempt, description: The last attempt that passed the point of no return.}
         cancelable: *boolean

@@ -23,6 +23,9 @@ func (r Record) held(facts Facts) Record {
 	if r.isReachedBy(facts.Parent) {
 		return r.inQueue(facts.Now)
 	}
+	if !r.QueuedAt.IsZero() && !r.Released && r.TakenAt.IsZero() {
+		r.TakenAt = facts.Now.UTC()
+	}
 	r.Queued, r.QueuedAt, r.Released = false, time.Time{}, false
 	r.Error, r.RetryAt, r.ResumesNext, r.WithParent = nil, time.Time{}, false, false
 	return r

@@ -167,3 +167,17 @@ func TestRunOutlastsItsExpectedRetry(t *testing.T) {
 		t.Errorf("the run times out after %v, with the error %s", run.EndedAt.Sub(releasedAt), run.Error)
 	}
 }
+
+func TestTakenAtIsTheFirstWorkersStart(t *testing.T) {
+	t.Parallel()
+	for first, want := range map[string]time.Duration{`"queued":true`: time.Second, `"attempt":1`: 0} {
+		m := newMachine(t)
+		for _, fields := range []string{`"op":"start",` + first, `"op":"start","attempt":1`, `"op":"release"`, `"op":"start","attempt":2`} {
+			_, err := m.Do("", []byte(`{"run":"r",`+fields+`}`))
+			testkit.Must(t, err)
+		}
+		if run := m.records["r"]; cmp.Or(run.TakenAt, run.StartedAt).Sub(run.StartedAt) != want {
+			t.Errorf("with %s, the run starts at %v and is taken at %v", first, run.StartedAt, run.TakenAt)
+		}
+	}
+}
