@@ -106,6 +106,21 @@ func TestShellExecGivesCommandTerminal(t *testing.T) {
 	r.awaitRun(t, "pipe", status.RunCompleted)
 }
 
+func TestShellExecKeepsWhatTheTerminalShows(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	shell := r.startTerminal(t)
+	for id, c := range map[string]struct{ flag, printed, want string }{
+		"redrawn": {"", `'\e[2K\e[1GUploaded %s' 1 2`, "\x1b[2K\x1b[1GUploaded 1\x1b[2K\x1b[1GUploaded 2"},
+		"saved":   {"", `'\e7a\e8b'`, "\x1b[sa\x1b[ub"},
+		"plain":   {"", `'\e]0;title\a\e[?25l\e[31m\e[Kred\e[m\e[K'`, "red"},
+		"colored": {"--color", `'\e[31mhun\e[0mter\e[1C22 \e[32mok'`, "\x1b[31m[hidden]\x1b[0m \x1b[32mok"},
+	} {
+		shell.send(t, "DB_PASSWORD=hunter22 $EXEC --id "+id+" "+c.flag+" -- printf "+c.printed+"\n")
+		r.wantOutput(t, id, status.RunCompleted, c.want)
+	}
+}
+
 func TestShellJobOutlivesItsTerminal(t *testing.T) {
 	t.Parallel()
 	r := newShellRig(t)

@@ -23,6 +23,7 @@ type execCommand struct {
 	startFlags   `set:"id_help=An id that has failed or is still open gets a new attempt. " set:"title_help= Default: the program's name." set:"parent_help= Inside exec, that is the variable STATUSWIRE_RUN. Implies --claim." set:"condition_help= Implies --claim."`
 	Claim        bool          `help:"Start the command only once the server confirms that the run is neither completed nor cancelled."`
 	NoPTY        bool          `name:"no-pty" help:"Give the command a pipe instead of a pseudo-terminal for output that goes to a terminal."`
+	Color        bool          `help:"Keep the colours of output that goes to a terminal, for the run element. --share implies it."`
 	Category     category      `default:"engine" placeholder:"NAME" help:"Category of the output. Default: ${default}."`
 	Timeout      time.Duration `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
 	Grace        time.Duration `default:"10s" placeholder:"10s" help:"Time between SIGTERM and SIGKILL after a cancel. Default: ${default}."`
@@ -84,7 +85,7 @@ func (c *execCommand) Run(ctx context.Context, std streams, command wrappedComma
 		Args: command, Env: append(target.environment(), c.maskFlags.environment()), Secrets: c.addVariables(target.credentials()),
 		Start: start, Category: status.Category(c.Category),
 		Timeout: c.Timeout, Grace: c.Grace, FlushTimeout: c.FlushTimeout, Warn: std.warn,
-		Claim: c.Claim, NoTerminal: c.NoPTY, NameHidden: c.hiddenWarner(std), ShowRun: c.linkPrinter(ctx, std),
+		Claim: c.Claim, NoTerminal: c.NoPTY, Colors: c.Color || c.Share, NameHidden: c.hiddenWarner(std), ShowRun: c.linkPrinter(ctx, std),
 		ShowQuestion: func(line string) {
 			fmt.Fprintf(std.err, "statuswire: question %s\n", strings.ReplaceAll(termtext.Text(line), "\n", "\n    "))
 		},

@@ -41,6 +41,8 @@ type Job struct {
 	Claim bool
 	// NoTerminal gives the command a pipe also for output that goes to a terminal.
 	NoTerminal bool
+	// Colors keeps the colour codes of output that goes to a terminal.
+	Colors bool
 	// Timeout ends the run if this process disappears.
 	Timeout time.Duration
 	// Grace is the time between SIGTERM and SIGKILL after a cancel.
@@ -128,7 +130,7 @@ func (r *reporter) startCommand(parent Parent) (process *subprocess.Process, flu
 		masked := newMaskedStream(r.job.Secrets, r.output.newStream())
 		streams = append(streams, masked)
 		if isTerminal {
-			return &plainStream{WriteCloser: masked}
+			return &screenStream{WriteCloser: masked, keepsColors: r.job.Colors}
 		}
 		return masked
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/redact"
-	"github.com/statuswire/statuswire/internal/platform/termtext"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -22,18 +21,6 @@ type maskedStream struct {
 	mu     sync.Mutex // guards masker and to
 	masker *redact.Stream
 	to     io.WriteCloser
-}
-
-// plainStream removes the codes that a command writes to a terminal. Not every page can show them,
-// and a colour within a secret would keep it from being hidden.
-type plainStream struct {
-	io.WriteCloser
-	codes termtext.Stripper
-}
-
-func (s *plainStream) Write(p []byte) (int, error) {
-	_, err := io.WriteString(s.WriteCloser, s.codes.Next(string(p)))
-	return len(p), err
 }
 
 func newMaskedStream(secrets *redact.Secrets, to io.WriteCloser) *maskedStream {

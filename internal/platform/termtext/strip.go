@@ -22,19 +22,41 @@ const (
 // Stripper removes the escape sequences of ECMA-48 from text that arrives in pieces, and keeps
 // everything else. It holds no text back. The zero value is ready to use.
 type Stripper struct {
-	state  stripState
-	length int // of the current sequence
+	state   stripState
+	length  int    // of the current sequence
+	control []byte // the current control sequence so far, after ESC [
 }
 
 // Next returns the piece without the bytes that belong to a sequence.
 func (s *Stripper) Next(piece string) string {
+	return s.Replace(piece, func([]byte) string { return "" })
+}
+
+// shortControls has the control sequences with the effect of ESC 7, ESC 8 and ESC M: save the cursor,
+// restore it, and move it up.
+var shortControls = map[byte]string{'7': "s", '8': "u", 'M': "A"}
+
+// Replace is like Next, but puts the result of with in place of each control sequence. Those set
+// colours, move the cursor and erase. with gets what follows ESC [.
+func (s *Stripper) Replace(piece string, with func(control []byte) string) string {
 	if s.state == inText && strings.IndexByte(piece, escape) < 0 {
 		return piece
 	}
 	kept := make([]byte, 0, len(piece))
 	for _, b := range []byte(piece) {
-		if !s.consume(b) {
+		before := s.state
+		switch {
+		case !s.consume(b):
 			kept = append(kept, b)
+		case before == afterEscape && shortControls[b] != "":
+			kept = append(kept, with([]byte(shortControls[b]))...)
+		case before != inControl:
+			s.control = s.control[:0]
+		case s.state == inControl:
+			s.control = append(s.control, b)
+		case s.state == inText:
+			s.control = append(s.control, b)
+			kept = append(kept, with(s.control)...)
 		}
 	}
 	return string(kept)

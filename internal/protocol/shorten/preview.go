@@ -27,7 +27,7 @@ func Readable(beginning string) bool {
 
 // Beginning returns the beginning of a text as one short line, without terminal codes.
 func Beginning(text string) string {
-	text = termtext.Strip(text)
+	text = withoutOverwritten(termtext.Strip(text))
 	line := []rune(oneLine(Text(text, PreviewBytes)))
 	if len(line) <= previewLength && len(text) <= PreviewBytes {
 		return string(line)
@@ -38,6 +38,7 @@ func Beginning(text string) string {
 // End returns the end of a text as one short line. The text may begin within a character, so the
 // caller removes terminal codes, with a termtext.Stripper.
 func End(text string) string {
+	text = withoutOverwritten(text)
 	line := []rune(oneLine(strings.ToValidUTF8(text[max(len(text)-PreviewBytes, 0):], "")))
 	if len(line) <= previewLength && len(text) <= PreviewBytes {
 		return string(line)
@@ -47,6 +48,18 @@ func End(text string) string {
 		end = rest
 	}
 	return ellipsis + end
+}
+
+// withoutOverwritten keeps of each line what follows its last carriage return, as a progress bar means it.
+func withoutOverwritten(text string) string {
+	if !strings.Contains(text, "\r") {
+		return text
+	}
+	var kept strings.Builder
+	for line := range strings.Lines(text) {
+		kept.WriteString(line[strings.LastIndexByte(strings.TrimRight(line, "\r\n"), '\r')+1:])
+	}
+	return kept.String()
 }
 
 func oneLine(text string) string {

@@ -44,7 +44,7 @@ func (p *previewer) add(part, text string, replace bool, seq uint64) {
 	if replace {
 		*end = partEnd{}
 	}
-	text = end.codes.Next(text)
+	text = end.codes.Replace(text, asCarriageReturn)
 	if len(end.head) < headBytes {
 		head := strings.TrimLeft(end.head+text, " \t\r\n")
 		end.head = strings.Clone(head[:min(len(head), headBytes)])
@@ -62,6 +62,15 @@ func (p *previewer) add(part, text string, replace bool, seq uint64) {
 	if end.readable {
 		p.newest, p.seq = end, seq
 	}
+}
+
+// asCarriageReturn keeps the effect of the codes with which a line is drawn again.
+func asCarriageReturn(control []byte) string {
+	switch string(control) {
+	case "G", "0G", "1G", "2K":
+		return "\r"
+	}
+	return ""
 }
 
 // Preview returns the end of the newest readable part, or else the title.
