@@ -63,7 +63,7 @@ $(BIN):
 	$(LESS_GC) go build -ldflags '-X $(BUILDINFO).commit=$(COMMIT)' -o $@ ./cmd/statuswire
 
 .PHONY: page
-page: $(STAMP)/web $(STAMP)/console ## rebuild web/dist and console/dist, which are committed, after a change to the page, console or client
+page: $(STAMP)/client $(STAMP)/web $(STAMP)/console ## rebuild web/dist and console/dist, which are committed, after a change to the page, console or client
 	cd web && NODE_ENV=production npm run --silent build
 	cd console && NODE_ENV=production npm run --silent build
 

@@ -40,7 +40,7 @@ vulncheck: $(TOOLS)/govulncheck ## look for known vulnerabilities in the Go code
 	$< ./...
 
 .PHONY: check-page
-check-page: $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is stale
+check-page: $(STAMP)/client $(STAMP)/web $(STAMP)/console ## fail if web/dist or console/dist is stale
 	@fresh=$$(mktemp -d) && trap 'rm -rf "$$fresh"' EXIT && for site in console web; do \
 		(cd $$site && NODE_ENV=production node_modules/.bin/vite build --logLevel error --outDir "$$fresh/$$site") || exit 1; \
 		diff -rq $$site/dist "$$fresh/$$site" || { echo "$$site/dist is stale: run make page and commit the result"; exit 1; }; \

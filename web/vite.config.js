@@ -20,7 +20,8 @@ export default defineConfig({
       build: {
         emptyOutDir: false,
         copyPublicDir: false,
-        rolldownOptions: { input: "src/script.ts", preserveEntrySignatures: "strict", output: { entryFileNames: "statuswire.js" } },
+        license: { fileName: "licenses.txt" },
+        rolldownOptions: { input: "src/script.ts", preserveEntrySignatures: "strict", output: { entryFileNames: "statuswire.js", chunkFileNames: "statuswire-[name].js" } },
       },
     },
   },

@@ -27,6 +27,10 @@ const pageDir = "dist"
 // holds no secret, and it must run on a page whose origin is not allowed in order to say so.
 const scriptPath = "/statuswire.js"
 
+// markdownPath is the module that the script loads on demand. Its name has no hash, so a page
+// that was opened before an upgrade still finds it.
+const markdownPath = "/statuswire-markdown-parser.js"
+
 // contentSecurityPolicy allows only the page's own files and a WebSocket to its own host: no
 // inline scripts or styles, frames or form targets. 'self' covers WebSockets only in newer
 // browsers (CSP level 3), so the request's host is listed explicitly.
@@ -89,6 +93,7 @@ func newHandler(page fs.FS) http.Handler {
 		}
 	}
 	site.Publish(scriptPath)
+	site.Publish(markdownPath)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		site.Serve(w, r, r.URL.Path, contentSecurityPolicy(r.Host), "not found; the page is at /")
 	})

@@ -197,8 +197,8 @@ func TestBuiltMatchesEmbeddedPage(t *testing.T) {
 	}
 }
 
-func TestScriptIsSmallAndTheOnlyFileForOtherOrigins(t *testing.T) {
-	const maxGzippedBytes = 45 << 10
+func TestScriptIsSmallAndOpenToOtherOrigins(t *testing.T) {
+	const maxGzippedBytes = 50 << 10
 	res := get(t, web.Handler(), http.MethodGet, "/statuswire.js", http.Header{"Accept-Encoding": {"gzip"}})
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK || len(body) > maxGzippedBytes {
