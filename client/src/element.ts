@@ -5,6 +5,7 @@ import type { RunEventMap } from "./element/events.ts";
 import { RunElement } from "./element/run-element.ts";
 
 export type { RunEventDetails, RunEventMap } from "./element/events.ts";
+export type { RunAction } from "./element/hooks.ts";
 export type { Labels } from "./element/labels.ts";
 export { RunElement };
 

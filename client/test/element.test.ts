@@ -5,6 +5,7 @@ import { RunElement } from "../src/element.ts";
 import { makeReporter, type RunEventDetails } from "../src/element/events.ts";
 import { defaultLabels, fill } from "../src/element/labels.ts";
 import { attributeNames } from "../src/element/settings.ts";
+import { durationOf } from "../src/element/times.ts";
 import { shownStateOf } from "../src/element/words.ts";
 import { readSummary, type RunSummary } from "../src/runs/run.ts";
 
@@ -23,6 +24,10 @@ test("the state that is shown", () => {
     ["completed", { cancel_requested: true }, "completed"],
     ["timed_out", { cancel_requested: true }, "timedOut"],
   ] as const) assert.equal(shownStateOf(run("r", state, more)), want, JSON.stringify([state, more]));
+});
+
+test("a duration has its two largest units", () => {
+  assert.deepEqual([-5, 0.9, 59.9, 60, 200, 3_605, 90_061].map((seconds) => durationOf(seconds * 1_000, "en")), ["<1s", "<1s", "59s", "1m", "3m 20s", "1h", "1d 1h"]);
 });
 
 test("a user's text is not a pattern", () => assert.equal(fill("{user}: {answer} {constructor}", { user: "{answer}$&", answer: 1 }), "{answer}$&: 1 {constructor}"));

@@ -1,15 +1,18 @@
-// What a followed run shows below its heading: progress, steps, text, questions and outcome.
+// What a followed run shows below its heading: progress, steps, text, questions, outcome and statuses.
 
 import { hasEnded, type Question, type Run } from "../runs/run.ts";
 import { arrange, make, setNames, setText } from "./dom.ts";
+import { linkOf, setUrl } from "./links.ts";
+import { canShowMarkdown, MarkdownView } from "./markdown.ts";
 import { ProgressView } from "./progress.ts";
 import { QuestionView } from "./question.ts";
 import type { RunRequest, Scene, View } from "./scene.ts";
+import { StatusList } from "./statuses.ts";
 import { PartView } from "./text.ts";
 import { countsOf, errorOf, outcomeOf, shorten } from "./words.ts";
 
 export interface BodyOptions {
-  /** False omits the text and the list of steps. */
+  /** False omits the text, the statuses and the list of steps. */
   readonly isExpanded: boolean;
   /** Whether an answer can be sent now. */
   readonly isEnabled: boolean;
@@ -17,8 +20,13 @@ export interface BodyOptions {
   readonly isStale: boolean;
 }
 
+export interface Steps extends View {
+  /** The completed steps, plus the finished fractions of others. The event `advance` bubbles when it changes. */
+  done(): number;
+}
+
 export interface BodyActions {
-  readonly makeSteps: () => View;
+  readonly makeSteps: () => Steps;
   /** Sends a request, and shows its refusal. */
   readonly act: (request: RunRequest) => void;
 }
@@ -34,8 +42,10 @@ export class RunBody implements View {
   readonly #questionList = make("div", "stack");
   readonly #error = make("bdi", "error");
   readonly #outcome = make("bdi", "note outcome");
-  #steps: View | undefined;
-  #parts = new Map<string, PartView>();
+  readonly #link = make("a", "button primary result-link");
+  readonly #statuses: StatusList;
+  #steps: Steps | undefined;
+  #parts = new Map<string, PartView | MarkdownView>();
   #questions = new Map<string, QuestionView>();
   #run: Run | undefined;
 
@@ -44,24 +54,43 @@ export class RunBody implements View {
     this.#actions = actions;
     this.#progress = new ProgressView(scene.labels);
     this.#counts = new ProgressView(scene.labels);
-    this.element = make("div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList, this.#questionList, this.#error, this.#outcome);
+    this.#statuses = new StatusList(scene);
+    this.#stepList.addEventListener("advance", () => this.#fillBar());
+    // The statuses come last, so that new ones do not move the buttons of a question.
+    this.element = make("div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList, this.#questionList, this.#error, this.#outcome, this.#link, this.#statuses.element);
+  }
+
+  /** How much of its work the run has reported as done, from 0 to 1. */
+  get fraction(): number {
+    return this.#progress.fraction;
   }
 
   draw(run: Run, { isExpanded, isEnabled, isStale }: BodyOptions): void {
-    const { labels } = this.#scene;
+    const { labels, hooks } = this.#scene;
     this.#run = run;
     const progress = hasEnded(run.state) ? undefined : run.progress;
     this.#progress.draw(shorten(progress?.text ?? "", 280), progress?.metadata.step, progress?.metadata.total_steps);
     this.#drawSteps(run, isExpanded);
+    if (isExpanded) this.#statuses.follow(run);
+    else this.#statuses.stop();
     this.#drawParts(isExpanded ? Object.entries(run.parts) : []);
     setText(this.#error, isStale ? "" : errorOf(run, labels));
     setNames(this.#error, run.queued ? "error note" : "error");
-    setText(this.#outcome, isStale ? "" : outcomeOf(run, labels));
+    const link = isStale ? undefined : linkOf(run.result);
+    this.#link.hidden = !link;
+    setText(this.#link, link ? shorten(link.text, 200) || labels.openResult : "");
+    if (link) setUrl(this.#link, link.href);
+    setText(this.#outcome, isStale ? "" : outcomeOf(run, labels, hooks.nameOf, link !== undefined));
     this.#drawQuestions(run, isEnabled);
-    this.element.hidden = [...this.element.children].every((child) => (child as HTMLElement).hidden || !child.hasChildNodes());
+    this.element.hidden = false;
   }
 
   stop(): void {
+    this.#statuses.stop();
+    this.#stopSteps();
+  }
+
+  #stopSteps(): void {
     this.#steps?.stop();
     this.#steps = undefined;
   }
@@ -70,12 +99,21 @@ export class RunBody implements View {
     if (children) this.#counts.draw(`${this.#scene.labels.steps}: ${countsOf(children, this.#scene.labels)}`, children.completed, Object.values(children).reduce((sum: number, count: number) => sum + count));
     else this.#counts.draw("");
     if (children && isExpanded) this.#steps ??= this.#actions.makeSteps();
-    else this.stop();
+    else this.#stopSteps();
     arrange(this.#stepList, this.#steps ? [this.#steps.element] : []);
+    this.#fillBar();
+  }
+
+  #fillBar(): void {
+    this.#counts.fillTo(Math.max(this.#run?.children?.completed ?? 0, this.#steps?.done() ?? 0));
   }
 
   #drawParts(parts: readonly (readonly [string, string])[]): void {
-    this.#parts = new Map(parts.map(([name]) => [name, this.#parts.get(name) ?? new PartView(name, this.#scene.labels)]));
+    this.#parts = new Map(parts.map(([name, text]) => {
+      const Kind = this.#scene.isMarkdown && canShowMarkdown(name, text) ? MarkdownView : PartView;
+      const known = this.#parts.get(name);
+      return [name, known instanceof Kind ? known : new Kind(name, this.#scene.labels)];
+    }));
     arrange(this.#partList, Array.from(this.#parts.values(), ({ element }) => element));
     for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1);
   }
@@ -87,7 +125,7 @@ export class RunBody implements View {
     for (const question of Object.values(run.questions).toSorted((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
       // An id can be asked again, and what the user typed or focused belongs to the earlier question.
       const key = JSON.stringify([question.id, question.askedAt, question.text, question.options]);
-      const view = known.get(key) ?? new QuestionView(question, this.#scene.labels, (value) => this.#answer(key, question, value));
+      const view = known.get(key) ?? new QuestionView(question, this.#scene, (value) => this.#answer(key, question, value));
       view.draw(question, isEnabled);
       this.#questions.set(key, view);
       if (!known.has(key) && question.state === "open") added.push(question);

@@ -1,15 +1,19 @@
-// One run or step: a heading with its state and Cancel, and a body while the run is followed.
+// One run or step: a heading with its state, times and buttons, and a body while the run is followed.
 
 import { LimitError } from "../errors.ts";
 import type { RunView } from "../runs/follower.ts";
+import { RunRequests } from "../runs/requests.ts";
 import { hasEnded, type RunSummary } from "../runs/run.ts";
 import { runOf } from "../stores/runs.ts";
-import { RunBody } from "./body.ts";
+import { ActionList } from "./actions.ts";
+import { RunBody, type Steps } from "./body.ts";
 import { keepingFocus, make, makeButton, setNames, setText } from "./dom.ts";
 import { Guard } from "./guard.ts";
 import { fill } from "./labels.ts";
+import { makeQueue } from "./read-queue.ts";
 import { drawEach, type RunRequest, type Scene, type View } from "./scene.ts";
-import { awaitsRetry, sentence, shownStateOf, titleOf, triesOf } from "./words.ts";
+import { timesOf } from "./times.ts";
+import { awaitsRetry, mayAwaitRetry, sentence, shownStateOf, titleOf, triesOf } from "./words.ts";
 
 /** `heading` needs only a list's entry. `brief` adds progress, questions and the outcome, and `full` the text and the steps. */
 export type Detail = "heading" | "brief" | "full";
@@ -17,12 +21,16 @@ export type Detail = "heading" | "brief" | "full";
 /** A run that the element shows alone, a run in a list, or a step. */
 export type Placement = "alone" | "listed" | "step";
 
+const enqueue = makeQueue();
+
 export class RunCard implements View {
   readonly element: HTMLElement;
+  /** How much of the run is done, from 0 to 1. */
+  fraction = 0;
   readonly #scene: Scene;
   readonly #id: string;
   readonly #placement: Placement;
-  readonly #makeSteps: (parent: string) => View;
+  readonly #makeSteps: (parent: string) => Steps;
   readonly #name = make("bdi", "");
   readonly #title: HTMLElement;
   readonly #attempt = make("span", "note attempt");
@@ -30,7 +38,14 @@ export class RunCard implements View {
   readonly #cancel: HTMLElement;
   readonly #cancelGuard: Guard;
   readonly #problem = make("p", "error refusal");
+  readonly #times = make("bdi", "note times");
+  readonly #actions = new ActionList((work) => void this.#act(work));
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isStopped = false;
   #summary: RunSummary | undefined;
+  /** The same with its error, for a run that is not followed. */
+  #fetched: RunSummary | undefined;
+  #shown: RunSummary | undefined;
   #suggested: Detail = "heading";
   /** The user's choice, which outranks the suggestion. */
   #isExpanded: boolean | undefined;
@@ -38,7 +53,7 @@ export class RunCard implements View {
   #isSending = false;
   #refusal: { readonly text: string; readonly attempt: number | undefined } | undefined;
 
-  constructor(scene: Scene, id: string, placement: Placement, makeSteps: (parent: string) => View) {
+  constructor(scene: Scene, id: string, placement: Placement, makeSteps: (parent: string) => Steps) {
     [this.#scene, this.#id, this.#placement, this.#makeSteps] = [scene, id, placement, makeSteps];
     this.#title = placement === "alone" ? make("span", "title", this.#name) : makeButton("title", this.#name, () => this.#choose(this.detail !== "full"));
     if (placement === "alone") this.#title.tabIndex = -1;
@@ -46,9 +61,10 @@ export class RunCard implements View {
     this.#problem.setAttribute("role", "alert");
     this.#cancel = makeButton("button cancel", scene.labels.cancel, () => this.#askToCancel());
     this.#cancelGuard = new Guard(this.#cancel, { mayDrift: true });
-    const head = make("div", "head", this.#title, this.#state, this.#attempt, this.#cancel);
+    const head = make("div", "head", this.#title, this.#state, this.#attempt, this.#actions.element, this.#cancel);
     if (placement === "listed" && scene.runUrl !== undefined) head.append(Object.assign(make("a", "link", scene.labels.open), { href: fill(scene.runUrl, { run: encodeURIComponent(id) }) }));
-    this.element = make("article", placement === "step" ? "step" : "run", head, this.#problem);
+    this.element = make("article", placement === "step" ? "step" : "run", head, this.#times, this.#problem);
+    scene.hooks.listeners.add(this.#draw);
   }
 
   /** `summary` is the run's entry in a list. */
@@ -59,6 +75,13 @@ export class RunCard implements View {
   }
 
   stop(): void {
+    this.#isStopped = true;
+    this.#scene.hooks.listeners.delete(this.#draw);
+    clearTimeout(this.#timer);
+    this.#unfollow();
+  }
+
+  #unfollow(): void {
     this.#followed?.stop();
     this.#followed?.body.stop();
     this.#followed?.body.element.remove();
@@ -77,24 +100,47 @@ export class RunCard implements View {
   }
 
   #follow(): void {
-    const body = new RunBody(this.#scene, { makeSteps: () => this.#makeSteps(this.#id), act: (request) => void this.#act(request) });
+    const body = new RunBody(this.#scene, { makeSteps: () => this.#makeSteps(this.#id), act: (request) => this.#send(request) });
     const stop = drawEach(runOf(this.#scene.site, this.#scene.conversation, this.#id), (view) => {
       if (this.#followed) this.#followed.view = view;
       this.#draw();
     });
     this.#followed = { body, stop };
     body.element.hidden = true;
-    this.#problem.before(body.element);
+    this.#times.after(body.element);
   }
 
-  #draw(): void {
+  async #fetch(summary: RunSummary): Promise<void> {
+    const { site, conversation } = this.#scene;
+    const isWanted = (): boolean => this.#fetched === summary && !this.#isStopped;
+    this.#fetched = summary;
+    // Without a reply, the run is shown as queued.
+    const reply = await enqueue(site, async () => isWanted() && new RunRequests(site.client, conversation).get(this.#id, false)).catch(() => undefined);
+    if (!reply || !isWanted() || reply.run.rev !== summary.rev) return;
+    this.#fetched = reply.run;
+    this.#draw();
+  }
+
+  /** The list's entry. If the run may await a retry, it is replaced by one that has the error. */
+  #entry(): RunSummary | undefined {
+    const summary = this.#summary;
+    if (!summary || !mayAwaitRetry(summary)) return summary;
+    if (this.#fetched?.rev === summary.rev) return this.#fetched;
+    if (!this.#followed) void this.#fetch(summary);
+    return summary;
+  }
+
+  readonly #draw = (): void => {
+    if (this.#isStopped) return;
     keepingFocus(this.element, this.#title, () => {
       const detail = this.detail;
-      if (detail === "heading") this.stop();
+      if (detail === "heading") this.#unfollow();
       else if (!this.#followed) this.#follow();
       const { body, view } = this.#followed ?? {};
       const run = view?.run;
-      const newest = run && run.rev >= (this.#summary?.rev ?? 0) ? run : this.#summary;
+      const newest = run && run.rev >= (this.#summary?.rev ?? 0) ? run : this.#entry();
+      this.#shown = newest;
+      this.#drawTimes();
       this.element.hidden = !newest;
       if (!newest) return;
       const isEnabled = !this.#isSending && view?.state !== "offline" && view?.state !== "ended";
@@ -103,9 +149,25 @@ export class RunCard implements View {
       this.#cancelGuard.draw(!this.#cancel.hidden, isEnabled, `${newest.attempt} ${titleOf(newest)}`);
       if (body && !run) body.element.hidden = true;
       if (run) body?.draw(run, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });
+      this.#actions.draw(this.#scene.hooks.actionsOf(newest), !this.#isSending);
+      this.#advance(newest.state === "completed" ? 1 : (body?.fraction ?? 0));
       const failure = this.#placement !== "alone" && view && (view.state === "ended" ? !run : view.reason instanceof LimitError) ? view.reason : undefined;
       setText(this.#problem, failure ? sentence(failure.message) : this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "");
     });
+  };
+
+  #advance(fraction: number): void {
+    if (fraction === this.fraction) return;
+    this.fraction = fraction;
+    this.element.dispatchEvent(new Event("advance", { bubbles: true }));
+  }
+
+  #drawTimes(): void {
+    const run = this.#shown;
+    const text = run ? timesOf(run, Date.now(), this.#placement === "step", this.#scene.labels, this.#scene.locale) : "";
+    setText(this.#times, text);
+    clearTimeout(this.#timer);
+    if (run && text && !hasEnded(run.state)) this.#timer = setTimeout(() => this.#drawTimes(), 1_000);
   }
 
   #drawHead(run: RunSummary, detail: Detail): void {
@@ -113,7 +175,7 @@ export class RunCard implements View {
     const state = shownStateOf(run);
     setText(this.#name, titleOf(run));
     setText(this.#state, labels[awaitsRetry(run) ? "queuedForRetry" : state] ?? state); // a later server may know another end
-    setNames(this.#state, `state ${state === "timedOut" ? "timed-out" : state}`);
+    setNames(this.#state, `state ${state === "timedOut" ? "timed-out" : state}${awaitsRetry(run) ? " retrying" : ""}`);
     setText(this.#attempt, triesOf(run, labels));
     this.element.setAttribute("aria-label", fill(this.#placement === "step" ? labels.step : labels.run, { title: titleOf(run) }));
     if (this.#placement !== "alone") this.#title.setAttribute("aria-expanded", `${detail === "full"}`);
@@ -121,20 +183,25 @@ export class RunCard implements View {
 
   #askToCancel(): void {
     const view = this.#followed?.view;
-    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run })) void this.#act((runs) => runs.cancel(this.#id));
+    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run })) this.#send((runs) => runs.cancel(this.#id));
   }
 
-  async #act(request: RunRequest): Promise<void> {
-    const attempt = this.#followed?.view?.run?.attempt;
+  #send(request: RunRequest): void {
+    void this.#act(() => this.#scene.send(request));
+  }
+
+  async #act(work: () => unknown): Promise<void> {
+    const attempt = this.#shown?.attempt;
     [this.#isSending, this.#refusal] = [true, undefined];
     this.#choose(true); // the user wants to see what follows
     try {
-      await this.#scene.send(request);
-    } catch (error) {
-      this.#refusal = { text: sentence((error as Error).message), attempt };
-      this.#scene.emit("statuswire-error", { error: error as Error });
+      await work();
+    } catch (thrown) {
+      const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+      this.#refusal = { text: sentence(error.message), attempt };
+      this.#scene.emit("statuswire-error", { error });
     }
     this.#isSending = false;
-    if (this.#followed) this.#draw();
+    this.#draw();
   }
 }

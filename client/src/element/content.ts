@@ -9,7 +9,9 @@ import { runListOf, runOf } from "../stores/runs.ts";
 import type { Share } from "./connections.ts";
 import { arrange, keepingFocus, make, makeButton } from "./dom.ts";
 import { type Emit, makeReporter } from "./events.ts";
+import type { Hooks } from "./hooks.ts";
 import { CardList, drawRuns, makeCard } from "./lists.ts";
+import { loadMarkdown } from "./markdown.ts";
 import { type Situation, noticeOf, NoticeView } from "./notice.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
 import { maxListed, type Settings } from "./settings.ts";
@@ -34,10 +36,11 @@ export class Content implements View {
   #lastError = "";
 
   /** Throws if the server's address is invalid. */
-  constructor(settings: Settings, share: Share, emit: Emit, send: Scene["send"]) {
-    const { conversation, labels, runUrl, run } = settings;
+  constructor(settings: Settings, share: Share, hooks: Hooks, emit: Emit, send: Scene["send"]) {
+    const { labels, run } = settings;
     this.#settings = settings;
-    this.#scene = { site: share.site, conversation, labels, runUrl, emit, send };
+    this.#scene = { ...settings, site: share.site, hooks, emit, send };
+    if (settings.isMarkdown) void loadMarkdown().then(() => hooks.redraw());
     this.#report = makeReporter(emit, run === undefined);
     this.#notice = new NoticeView(labels.retry, () => (this.#connection.state === "refused" ? share.replace() : this.#standing.retry()));
     this.element = make("div", "stack", this.#notice.element);

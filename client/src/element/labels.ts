@@ -1,10 +1,25 @@
 // The element's own words, which a page can replace. `{name}` stands for a value.
 
 /** These are optional in the type, because a page may have written out all labels of an earlier release. */
-const laterLabels: { userChanged?: string; queuedForRetry?: string; retries?: string } = {
+const laterLabels = {
   userChanged: "Nothing was sent, because the signed-in user has changed.",
   queuedForRetry: "Queued for a retry",
   retries: "Retry {retries}",
+  started: "Started {time}",
+  elapsed: "{duration} so far",
+  took: "Took {duration}",
+  inQueue: "{duration} in the queue",
+  nextTry: "Next try in {duration}",
+  deadline: "Expires {time}",
+  engineStatus: "Engine",
+  toolStatus: "Tool",
+  infoStatus: "Info",
+  errorStatus: "Error",
+  showEarlierStatuses: "Show earlier activity",
+  statusesMissing: "Some activity may be missing.",
+  openResult: "Open the result",
+  exitCode: "Exit code {code}.",
+  outputIncomplete: "Some output is missing.",
 };
 
 export const defaultLabels = {
@@ -52,7 +67,8 @@ export const defaultLabels = {
   ...laterLabels,
 };
 
-export type Labels = Readonly<typeof defaultLabels>;
+export type AllLabels = Readonly<typeof defaultLabels>;
+export type Labels = Omit<AllLabels, keyof typeof laterLabels> & Partial<AllLabels>;
 
 /** A value is inserted as it is, even if it contains braces. */
 export const fill = (label: string, values: Readonly<Record<string, string | number>>): string =>

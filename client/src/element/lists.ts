@@ -2,11 +2,12 @@
 // text, so only a few entries are followed until the user expands others.
 
 import { hasEnded, type RunSummary } from "../runs/run.ts";
+import type { Steps } from "./body.ts";
 import { type Detail, type Placement, RunCard } from "./card.ts";
 import { arrange, keepingFocus, make, setNames } from "./dom.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
 import { stepsOf } from "./step-list.ts";
-import { shownStateOf } from "./words.ts";
+import { mayAwaitRetry, shownStateOf } from "./words.ts";
 
 const maxFollowed = 10;
 /** In a longer job, steps may start by the hundred, and the counts show its progress. */
@@ -40,6 +41,10 @@ export class CardList implements View {
     for (const [i, run] of runs.entries()) this.#cards.get(run.id)?.show(detailOf(run, i), run);
   }
 
+  done(): number {
+    return [...this.#cards.values()].reduce((sum, { fraction }) => sum + fraction, 0);
+  }
+
   isExpanded(id: string): boolean {
     return this.#cards.get(id)?.detail === "full";
   }
@@ -61,7 +66,7 @@ export function drawRuns(list: CardList, all: readonly RunSummary[], limit: numb
   return runs.length;
 }
 
-function makeSteps(scene: Scene, parent: string): View {
+function makeSteps(scene: Scene, parent: string): Steps {
   const list = new CardList(scene, "step", scene.labels.steps);
   /** In a long list, a step moves to the top when it needs attention, and stays there. */
   const raised = new Set<string>();
@@ -69,12 +74,13 @@ function makeSteps(scene: Scene, parent: string): View {
     const isLong = all.length > fewSteps;
     for (const step of all) if (isLong && (isWaiting(step) || hasFailed(step))) raised.add(step.id);
     const steps = [...all.filter(({ id }) => raised.has(id)), ...all.filter(({ id }) => !raised.has(id))];
-    const followed = pick(steps, isWaiting, hasFailed, (step) => !isLong && shownStateOf(step) === "running");
+    const followed = pick(steps, isWaiting, hasFailed, (step) => !isLong && (shownStateOf(step) === "running" || mayAwaitRetry(step)));
     setNames(list.element, isLong ? "steps long" : "steps");
     list.draw(steps, (step) => (!followed.has(step) ? "heading" : isWaiting(step) ? "full" : "brief"));
   });
   return {
     element: list.element,
+    done: () => list.done(),
     stop() {
       stop();
       list.stop();

@@ -6,7 +6,7 @@ import { fill, type Labels } from "./labels.ts";
 export class ProgressView {
   readonly #labels: Labels;
   readonly #text = make("bdi", "note");
-  readonly #count = make("span", "note count");
+  readonly #count = make("bdi", "note count");
   readonly #bar = make("progress", "bar");
   readonly element = make("div", "progress", this.#text, this.#count, this.#bar);
 
@@ -26,5 +26,15 @@ export class ProgressView {
     if (!hasBar) return;
     Object.assign(this.#bar, { max: total, value: step });
     this.#bar.setAttribute("aria-label", count);
+  }
+
+  /** Moves the bar without changing the count. */
+  fillTo(value: number): void {
+    this.#bar.value = value;
+  }
+
+  /** From 0 to 1. */
+  get fraction(): number {
+    return this.#bar.hidden ? 0 : Math.max(0, this.#bar.position);
   }
 }

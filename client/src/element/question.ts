@@ -3,23 +3,28 @@
 import type { Question } from "../runs/run.ts";
 import { make, makeButton, setNames, setText } from "./dom.ts";
 import { Guard } from "./guard.ts";
-import type { Labels } from "./labels.ts";
-import { noteOf, shorten } from "./words.ts";
+import { fill, type Labels } from "./labels.ts";
+import type { Scene } from "./scene.ts";
+import { timeOf } from "./times.ts";
+import { detailsOf, noteOf, shorten } from "./words.ts";
 
 export class QuestionView {
   readonly element: HTMLElement;
-  readonly #labels: Labels;
+  readonly #scene: Scene;
   readonly #controls: HTMLElement;
   readonly #guards: readonly Guard[];
   readonly #note = make("bdi", "note");
+  readonly #deadline = make("bdi", "note deadline");
 
-  constructor({ text, options }: Question, labels: Labels, answer: (value: string) => void) {
-    this.#labels = labels;
+  constructor(question: Question, scene: Scene, answer: (value: string) => void) {
+    const [{ text, options }, { labels }] = [question, scene];
+    this.#scene = scene;
+    const details = make("dl", "details", ...detailsOf(question, scene.details).flatMap(([name, value]) => [make("dt", "", make("bdi", "", name)), make("dd", "", make("bdi", "", value))]));
     const buttons = options.map((option, i) => makeButton(i === 0 ? "button primary" : "button", make("bdi", "", option), () => answer(option)));
     this.#controls = options.length > 0 ? make("div", "controls", ...buttons) : makeField(labels, answer);
     const field = this.#controls.querySelector("input");
     this.#guards = Array.from(this.#controls.querySelectorAll("button"), (button) => new Guard(button, field ? { field } : {}));
-    this.element = make("div", "question", make("bdi", "question-text", text), this.#controls, this.#note);
+    this.element = make("div", "question", make("bdi", "question-text", text), details, this.#controls, make("div", "notes", this.#note, this.#deadline));
     this.element.setAttribute("role", "group");
     this.element.setAttribute("aria-label", shorten(text, 200));
   }
@@ -29,8 +34,16 @@ export class QuestionView {
     setNames(this.element, question.state === "open" ? "question open" : "question");
     this.#controls.hidden = question.state !== "open" || !question.canAnswer;
     for (const guard of this.#guards) guard.draw(!this.#controls.hidden, isEnabled);
-    setText(this.#note, noteOf(question, this.#labels));
+    const { labels, locale, hooks } = this.#scene;
+    setText(this.#note, noteOf(question, labels, hooks.nameOf));
+    setText(this.#deadline, question.state === "open" ? fill(labels.deadline, { time: timeOf(question.expiresAt, locale) }) : "");
   }
+}
+
+/** To the page, a key's target is the element and not a field, so its shortcuts would take what the user types. */
+function hideTyping(event: KeyboardEvent): void {
+  const isCommand = event.metaKey || (event.ctrlKey && !event.altKey); // Ctrl with Alt is AltGr
+  if (!isCommand && event.key !== "Escape" && event.key !== "Tab") event.stopPropagation();
 }
 
 function makeField(labels: Labels, answer: (value: string) => void): HTMLElement {
@@ -38,6 +51,7 @@ function makeField(labels: Labels, answer: (value: string) => void): HTMLElement
   input.required = true;
   input.autocomplete = "off";
   input.setAttribute("aria-label", labels.answer);
+  for (const type of ["keydown", "keypress", "keyup"] as const) input.addEventListener(type, hideTyping);
   const send = make("button", "button primary", labels.send);
   const form = make("form", "controls", input, send);
   form.addEventListener("submit", (event) => {

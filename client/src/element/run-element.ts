@@ -3,9 +3,11 @@
 import type { Client } from "../client.ts";
 import { RunRequests } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
+import { Bookmark } from "./bookmark.ts";
 import { type Share, share } from "./connections.ts";
 import { Content } from "./content.ts";
 import type { Emit } from "./events.ts";
+import { Hooks } from "./hooks.ts";
 import type { Labels } from "./labels.ts";
 import { type Notice, NoticeView } from "./notice.ts";
 import type { RunRequest } from "./scene.ts";
@@ -16,11 +18,47 @@ import { sentence } from "./words.ts";
 /** A server that renders pages can import this module, but has no DOM. */
 const Base = (globalThis.HTMLElement ?? Object) as typeof HTMLElement;
 
+/** An element that returns to the page within this time has only been moved. */
+const moveMillis = 1_000;
+
+const propertyOf = (attribute: string): string => attribute.replace("-url", "Url");
+
 /** `<statuswire-run>`. See docs/reference/element.md. */
 export class RunElement extends Base {
   static readonly observedAttributes: readonly string[] = attributeNames;
 
+  static {
+    for (const name of attributeNames.filter((other) => other !== "labels")) {
+      Object.defineProperty(this.prototype, propertyOf(name), {
+        configurable: true,
+        get(this: Element) {
+          return name === "cookie" || name === "markdown" ? this.hasAttribute(name) : (this.getAttribute(name) ?? undefined);
+        },
+        set(this: Element, value: string | number | boolean | null | undefined) {
+          if ((value ?? false) === false) this.removeAttribute(name);
+          else this.setAttribute(name, value === true ? "" : `${value}`);
+        },
+      });
+    }
+  }
+
+  // Each of these reads and sets its attribute.
+  declare conversation?: string | undefined;
+  declare run?: string | number | undefined;
+  declare tokenUrl?: string | undefined;
+  declare cookie?: boolean | undefined;
+  declare server?: string | undefined;
+  declare limit?: string | number | undefined;
+  declare runUrl?: string | undefined;
+  declare details?: string | undefined;
+  declare markdown?: boolean | undefined;
+
   readonly #root = this.attachShadow({ mode: "open" });
+  readonly #bookmark = new Bookmark(this.#root);
+  readonly #hooks = new Hooks();
+  /** Events that could not bubble, because the element was being moved. */
+  #held: Event[] = [];
+  #leaving: ReturnType<typeof setTimeout> | undefined;
   #client: Client | undefined;
   #labels: Partial<Labels> | string | undefined;
   #share: Share | undefined;
@@ -33,7 +71,7 @@ export class RunElement extends Base {
   constructor() {
     super();
     // A property that was set before the element was defined hides its accessor.
-    for (const name of ["client", "labels"] as const) {
+    for (const name of ["client", "actions", "userName", ...attributeNames.map(propertyOf)] as (keyof this)[]) {
       if (!Object.hasOwn(this, name)) continue;
       const value = this[name];
       delete this[name];
@@ -63,6 +101,26 @@ export class RunElement extends Base {
     this.#restart();
   }
 
+  /** Returns the page's own buttons for a run or a step. It is called whenever that is drawn. */
+  get actions(): Hooks["actions"] {
+    return this.#hooks.actions;
+  }
+
+  set actions(actions: Hooks["actions"]) {
+    this.#hooks.actions = actions;
+    this.#hooks.redraw();
+  }
+
+  /** Returns the name to show for a user's id. Set it again when more names are known. */
+  get userName(): Hooks["userName"] {
+    return this.#hooks.userName;
+  }
+
+  set userName(userName: Hooks["userName"]) {
+    this.#hooks.userName = userName;
+    this.#hooks.redraw();
+  }
+
   /** The run, or the list's runs, newest first. Empty until they are loaded. */
   get runs(): readonly RunSummary[] {
     return this.#content?.runs ?? [];
@@ -75,6 +133,7 @@ export class RunElement extends Base {
 
   connectedCallback(): void {
     this.#root.adoptedStyleSheets = [styleSheet(this.ownerDocument)];
+    this.#bookmark.restore();
     this.#schedule();
   }
 
@@ -97,16 +156,29 @@ export class RunElement extends Base {
     this.#isScheduled = true;
     queueMicrotask(() => {
       this.#isScheduled = false;
-      // A page that keeps an element across a navigation moves it.
-      if (this.isConnected && !this.#isOutdated) return this.#share?.check();
-      this.#isOutdated = !this.isConnected;
-      this.#stop();
-      if (this.isConnected) this.#start();
+      clearTimeout(this.#leaving);
+      if (this.#isOutdated) {
+        this.#isOutdated = !this.isConnected;
+        this.#stop();
+        if (this.isConnected) this.#start();
+      } else if (this.isConnected) this.#resume();
+      else this.#leaving = setTimeout(this.#restart, moveMillis);
     });
   }
 
-  readonly #emit: Emit = (type, detail) =>
-    this.dispatchEvent(new CustomEvent(type, { detail, bubbles: true, composed: true, cancelable: type === "statuswire-cancel" || type === "statuswire-answer" }));
+  /** A page that keeps an element across a navigation moves it, so the user may have changed. */
+  #resume(): void {
+    this.#share?.check();
+    this.#hooks.redraw(); // the buttons' guards stop outside the page
+    for (const event of this.#held.splice(0)) this.dispatchEvent(event);
+  }
+
+  readonly #emit: Emit = (type, detail) => {
+    const event = new CustomEvent(type, { detail, bubbles: true, composed: true, cancelable: type === "statuswire-cancel" || type === "statuswire-answer" });
+    if (this.isConnected || !this.#content) return this.dispatchEvent(event);
+    this.#held.push(event);
+    return true;
+  };
 
   /** A connection that was there before may be a former user's, so the content waits for a check. */
   #start(): void {
@@ -128,11 +200,11 @@ export class RunElement extends Base {
     const send = async (request: RunRequest): Promise<void> => {
       this.#forgetUnsent();
       if (await joined.send((client) => request(new RunRequests(client, settings.conversation)))) return;
-      const text = settings.labels.userChanged ?? "";
+      const text = settings.labels.userChanged;
       this.#root.prepend((this.#unsent ??= noticeOf({ kind: "problem", text })));
       throw new Error(text);
     };
-    this.#content = new Content(settings, joined, this.#emit, send);
+    this.#content = new Content(settings, joined, this.#hooks, this.#emit, send);
     this.#show(this.#content.element);
   }
 
@@ -163,6 +235,7 @@ export class RunElement extends Base {
     this.#content?.stop();
     this.#share?.release();
     this.#content = this.#share = this.#unsent = undefined;
+    this.#held = [];
     this.#root.replaceChildren();
   }
 }

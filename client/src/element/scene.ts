@@ -4,16 +4,14 @@ import type { RunRequests } from "../runs/requests.ts";
 import type { Site } from "../stores/site.ts";
 import type { Store } from "../stores/store.ts";
 import type { Emit } from "./events.ts";
-import type { Labels } from "./labels.ts";
+import type { Hooks } from "./hooks.ts";
+import type { Settings } from "./settings.ts";
 
 export type RunRequest = (runs: RunRequests) => Promise<void>;
 
-export interface Scene {
+export interface Scene extends Settings {
   readonly site: Site;
-  readonly conversation: string;
-  readonly labels: Labels;
-  /** The address of a run's own page, with `{run}` for its id. */
-  readonly runUrl: string | undefined;
+  readonly hooks: Hooks;
   readonly emit: Emit;
   /** Sends an answer or a cancel. Rejects, and sends nothing, unless the user is still the one who saw the run. */
   readonly send: (request: RunRequest) => Promise<void>;

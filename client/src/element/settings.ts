@@ -5,9 +5,10 @@ import type { Client } from "../client.ts";
 import { checkId } from "../runs/ids.ts";
 import { isConversationId, isObject, parseJson } from "../status.ts";
 import type { Source } from "./connections.ts";
-import { defaultLabels, fill, type Labels } from "./labels.ts";
+import { type AllLabels, defaultLabels, fill } from "./labels.ts";
+import { webUrlOf } from "./links.ts";
 
-export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels"];
+export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels", "details", "markdown"];
 
 /** The script that the server serves sets its own address here. */
 export const defaults: { server?: string } = {};
@@ -23,8 +24,14 @@ export interface Settings {
   /** Undefined for a list. */
   readonly run: string | undefined;
   readonly limit: number;
+  /** The address of a run's own page, with `{run}` for its id. */
   readonly runUrl: string | undefined;
-  readonly labels: Labels;
+  readonly labels: AllLabels;
+  /** The fields of a question's metadata that are shown. */
+  readonly details: readonly string[];
+  readonly isMarkdown: boolean;
+  /** For times and durations. Undefined is the browser's. */
+  readonly locale: string | undefined;
 }
 
 const defaultLimit = 10;
@@ -50,7 +57,19 @@ export function readSettings(element: Element, { client, labels }: Properties): 
     limit,
     runUrl,
     labels: labelsOf(labels ?? read("labels") ?? {}),
+    details: element.getAttribute("details")?.match(/[^\s,]+/g) ?? [],
+    isMarkdown: (element.getAttribute("markdown") ?? "false") !== "false",
+    locale: localeOf(element.closest("[lang]")?.getAttribute("lang") ?? document.documentElement.lang),
   };
+}
+
+/** The page's language, in the user's regional form. */
+function localeOf(language: string): string | undefined {
+  try {
+    return Intl.getCanonicalLocales(navigator.languages.find((own) => own.startsWith(`${language}-`)) ?? language)[0];
+  } catch {
+    return undefined;
+  }
 }
 
 function sourceOf(client: Client | undefined, server: string | undefined, tokenUrl: string | undefined, hasCookie: boolean): Source {
@@ -69,18 +88,10 @@ function checkRunUrl(template: string): void {
   if (one !== other) bad("run-url must have {run} in its path, query or fragment");
 }
 
-function urlOf(name: string, text: string): string {
-  let url = "";
-  try {
-    url = new URL(text, document.baseURI).href;
-  } catch {
-    // It is reported below.
-  }
-  return /^https?:/.test(url) ? url : bad(`${name} must be a path, or an address with http or https`);
-}
+const urlOf = (name: string, text: string): string => webUrlOf(text) ?? bad(`${name} must be a path, or an address with http or https`);
 
 /** Takes an object, or its JSON. */
-function labelsOf(given: unknown): Labels {
+function labelsOf(given: unknown): AllLabels {
   const labels = typeof given === "string" ? parseJson(given) : given;
   if (!isObject(labels)) bad(`labels must be a JSON object, such as {"cancel":"Stop"}`);
   for (const [name, text] of Object.entries(labels)) {

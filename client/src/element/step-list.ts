@@ -27,12 +27,16 @@ export const stepsOf = (site: Site, conversation: string, parent: string): Store
 export function applyEvent(steps: Map<string, RunSummary>, status: Status): void {
   const { run: id = "", metadata: event } = status;
   const rev = revOf(status) ?? 0;
-  const before = steps.get(id) ?? (event.run_event === "started" ? readSummary({ id, rev: 0, state: "running" }) : undefined);
+  const before = steps.get(id) ?? (event.run_event === "started" ? readSummary({ id, rev: 0, state: "running", started_at: event.at }) : undefined);
   if (isDeletion(status)) steps.delete(id);
   if (!before || rev <= before.rev || isDeletion(status)) return;
   const state = (event.state as RunState | undefined) ?? before.state;
+  const at = new Date(event.at as string);
+  const { retryAt: _retryAt, ...lasting } = before;
   steps.set(id, {
-    ...before,
+    ...lasting,
+    ...(before.queued && before.rev === 1 && event.queued !== true && !hasEnded(state) && { takenAt: at }),
+    endedAt: hasEnded(state) ? (event.run_event === "ended" ? at : before.endedAt) : undefined,
     rev,
     state,
     attempt: attemptOf(event.attempt),

@@ -8,20 +8,22 @@ const css = `
   --_border: var(--statuswire-border, light-dark(#d8dde4, #323b46));
   --_accent: var(--statuswire-accent, light-dark(#0f766e, #2dd4bf));
   --_on-accent: var(--statuswire-on-accent, light-dark(#fff, #06201d));
-  --_success: var(--statuswire-success, light-dark(#15803d, #4ade80));
+  --_success: var(--statuswire-success, light-dark(#147638, #4ade80));
   --_warning: var(--statuswire-warning, light-dark(#854d0e, #fbbf24));
   --_danger: var(--statuswire-danger, light-dark(#b91c1c, #f98f86));
   --_radius: var(--statuswire-radius, 8px);
   --_height: var(--statuswire-text-height, 20em);
+  --_mono: var(--statuswire-log-font, ui-monospace, Menlo, Consolas, "DejaVu Sans Mono", monospace);
   display: block;
   min-width: 0;
   color: var(--_text);
   line-height: 1.45;
 }
 * { box-sizing: border-box; min-width: 0 }
-:host([hidden]), [hidden], :is(.stack, .runs, .note, .error):empty { display: none !important }
+:host([hidden]), [hidden], :is(.stack, .runs, .note, .error, .actions, .details):empty { display: none !important }
 :focus-visible { outline: 2px solid var(--_accent); outline-offset: 2px }
-:is(.stack, .runs, .steps):focus { outline: none }
+:is(.stack, .runs, .steps, .status-list):focus { outline: none }
+.body:not(:has(> :not([hidden], :empty))) { display: none }
 bdi, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line }
 .stack, .runs, .run, .step, .question { display: grid; grid-template-columns: minmax(0, 1fr); gap: .6em }
 .head, .controls, .progress, .notice { display: flex; flex-wrap: wrap; align-items: center; gap: .35em .6em }
@@ -36,9 +38,18 @@ button { cursor: pointer }
 button.title { display: flex; align-items: center; gap: .55em; min-height: 1.7em; padding: 0; border: 0; background: none; text-align: start }
 button.title::before { content: ""; flex: none; width: .45em; height: .45em; border: solid var(--_muted); border-width: 0 2px 2px 0; rotate: -45deg }
 button.title[aria-expanded=true]::before { rotate: 45deg }
-.state { padding: 0 .65em; border: 1px solid; border-radius: 1em; color: var(--_muted); font-weight: 600 }
-.running { color: var(--_accent) }
-.waiting, .cancelling { color: var(--_warning) }
+.state { display: flex; align-items: center; gap: .4em; padding: .05em .65em; border-radius: 1em; background: color-mix(in srgb, currentColor 7%, var(--_background)); color: var(--_muted); font-weight: 600 }
+.state, .button { unicode-bidi: plaintext }
+.state::before { content: ""; flex: none; box-sizing: border-box; width: .75em; height: .75em; border: 2px solid; border-radius: 50% }
+.running::before { border-right-color: transparent }
+.waiting::before { width: .55em; border-width: 0 .2em; border-radius: 0 }
+.completed::before { width: .42em; margin: -.2em .15em 0; border-width: 0 2px 2px 0; border-radius: 0; rotate: 45deg }
+:is(.failed, .timed-out)::before { border: 0; background: linear-gradient(currentColor 0 0) 50% / 2px 100% no-repeat, linear-gradient(currentColor 0 0) 50% / 100% 2px no-repeat; rotate: 45deg; scale: 1.2 }
+.cancelled::before { height: 0; border-width: 1px; border-radius: 0 }
+@media (prefers-reduced-motion: no-preference) { .running::before { animation: spin 1.2s steps(12) infinite } }
+@keyframes spin { to { rotate: 1turn } }
+.running { color: var(--statuswire-accent, light-dark(#1d4ed8, #8ab8ff)) }
+.waiting, .cancelling, .retrying { color: var(--_warning) }
 .completed { color: var(--_success) }
 .failed, .timed-out { color: var(--_danger) }
 .button, .input { min-height: 2.5em; padding: .3em .9em; border: 1px solid var(--_muted); border-radius: var(--_radius); background: var(--_background) }
@@ -47,8 +58,27 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .button[aria-disabled=true] { opacity: .5; cursor: default; box-shadow: none }
 .button[data-moved] { pointer-events: none }
 .primary { border-color: var(--_accent); background: var(--_accent); color: var(--_on-accent) }
-.cancel, .earlier, .more, .retry { justify-self: start; min-height: 2.2em; padding-block: 0; border-color: var(--_border); font-size: .875em }
-.cancel, .cancel[hidden] + .link, .count, .retry { margin-inline-start: auto }
+.action, .cancel, .earlier, .more, .retry { justify-self: start; min-height: 2.2em; padding-block: 0; border-color: var(--_border); font-size: .875em }
+.actions, .actions:empty + .cancel, .actions:empty + [hidden] + .link, .retry { margin-inline-start: auto }
+.progress, .notes { justify-content: space-between }
+.progress > .note:empty + .count { flex: 1; text-align: end }
+.notes { display: flex; flex-wrap: wrap; gap: 0 1em }
+.result-link { justify-self: start; display: flex; align-items: center; text-decoration: none; overflow-wrap: anywhere }
+.times { justify-self: start; font-variant-numeric: tabular-nums }
+.run > .times { margin-top: -.5em }
+.statuses { container-type: inline-size; display: grid; gap: .3em }
+.status-list { display: grid; grid-template-columns: auto minmax(0, 1fr) auto; gap: .3em .8em; margin: 0; padding: 0; font-size: .875em }
+.status { display: grid; grid-column: 1 / -1; grid-template-columns: subgrid; place-items: baseline start }
+.category, .status-time { color: var(--_muted); font-size: .9em; font-variant-numeric: tabular-nums }
+.category { font-weight: 600 }
+.status-tool .category { color: var(--_accent) }
+.status-error, .status-error .category { color: var(--_danger) }
+@container (width < 26em) { .status-time { display: none } }
+.earlier-statuses { justify-self: start; padding: .2em 0; border: 0; background: none; color: var(--_accent); font-size: .875em; text-decoration: underline }
+.details { display: grid; grid-template-columns: fit-content(40%) minmax(0, 1fr); gap: .2em 1em; margin: 0; font-size: .9375em }
+dt { color: var(--_muted) }
+dd { margin: 0 }
+dd bdi { white-space: pre-wrap }
 .link { padding: .25em; color: var(--_accent) }
 .input { flex: 1 1 8em }
 .count { font-variant-numeric: tabular-nums; overflow-wrap: anywhere }
@@ -59,11 +89,22 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .steps { border-top: 1px solid var(--_border) }
 .steps:empty { display: none }
 .long { max-height: calc(1.5 * var(--_height)); overflow-y: auto; padding-inline: 4px }
-.step { gap: .35em; padding: .4em 0; border-bottom: 1px solid var(--_border) }
+.step { grid-template-columns: minmax(0, 1fr) fit-content(30%); align-items: center; gap: .35em .6em; padding: .4em 0; border-bottom: 1px solid var(--_border) }
 .step .title { font-weight: 400 }
-.step .body { padding-inline-start: 1em }
+.step > :not(.head, .times) { grid-column: 1 / -1; padding-inline-start: 1em }
 .text { max-height: var(--_height); overflow-y: auto; overflow-anchor: none; padding: .6em .8em; border-radius: var(--_radius); background: color-mix(in srgb, var(--_text) 5%, var(--_background)); white-space: pre-wrap; overflow-wrap: anywhere }
-.log { color-scheme: dark; background: #0e1216; color: #e7ecf1; font: .85em/1.45 var(--statuswire-log-font, ui-monospace, Menlo, Consolas, "DejaVu Sans Mono", monospace) }
+.log { color-scheme: dark; background: #0e1216; color: #e7ecf1; font: .85em/1.45 var(--_mono) }
+.markdown { display: grid; gap: .6em; max-height: none; white-space: normal }
+.markdown * { margin: 0 }
+.markdown :is(h2, h3, h4, h5, h6) { font-size: 1em }
+.markdown h2 { font-size: 1.1em }
+.markdown a { color: var(--_accent) }
+.markdown :is(ul, ol) { padding-inline-start: 1.6em }
+pre, code { padding: .1em .3em; border-radius: 4px; background: var(--_background); font: .875em/1.45 var(--_mono); white-space: pre-wrap }
+pre { padding: .6em .8em; direction: ltr }
+blockquote { padding-inline-start: .8em; border-inline-start: 3px solid var(--_border); color: var(--_muted) }
+table { display: block; overflow-x: auto; border-collapse: collapse; overflow-wrap: normal; font-size: .9375em }
+th, td { padding: .25em .6em; border-bottom: 1px solid var(--_border); text-align: start }
 .question, .notice { padding: .6em .8em; border: 1px solid var(--_border); border-radius: var(--_radius); background: var(--_background) }
 .question-text { font-weight: 600 }
 .open, .temporary, .problem { --_tone: var(--_warning); border-color: color-mix(in srgb, var(--_tone) 45%, var(--_background)); background: color-mix(in srgb, var(--_tone) 7%, var(--_background)) }

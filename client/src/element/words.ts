@@ -1,8 +1,8 @@
 // What the element says about a run and its questions. Pure.
 
 import { hasEnded, type Question, type Run, type RunSummary, type StepCounts } from "../runs/run.ts";
-import { fieldsOf } from "../status.ts";
-import { fill, type Labels } from "./labels.ts";
+import { fieldsOf, isObject } from "../status.ts";
+import { type AllLabels, fill, type Labels } from "./labels.ts";
 
 export type ShownState = keyof StepCounts | "cancelling";
 
@@ -14,12 +14,15 @@ export function shownStateOf({ state, queued, children, cancelRequested }: RunSu
   return children?.waiting ? "waiting" : "queued";
 }
 
+/** Whether a worker may have put it back in the queue. A list does not say whether that was for an error. */
+export const mayAwaitRetry = (run: RunSummary): boolean => shownStateOf(run) === "queued" && run.rev > 1;
+
 /** Only a followed run has its error. */
 export const awaitsRetry = (run: RunSummary & Partial<Run>): boolean => shownStateOf(run) === "queued" && run.error !== undefined;
 
 /** A job's attempt also grows after a wait. After a restore, the numbers jump to 1,000 and no longer count tries. */
-export function triesOf({ job, retries, attempt }: RunSummary, labels: Labels): string {
-  if (job) return retries ? fill(labels.retries ?? "", { retries }) : "";
+export function triesOf({ job, retries, attempt }: RunSummary, labels: AllLabels): string {
+  if (job) return retries ? fill(labels.retries, { retries }) : "";
   return attempt > 1 && attempt < 1_000 ? fill(labels.attempt, { attempt }) : "";
 }
 
@@ -38,21 +41,45 @@ export function errorOf({ error }: Run, labels: Labels): string {
   return error === undefined ? "" : fill(labels.error, { error: typeof message === "string" ? message : plain(error) });
 }
 
-export function outcomeOf({ state, result, cancelledBy, noReturnAttempt }: Run, labels: Labels): string {
+const pairsOf = (fields: object): string => Object.entries(fields).map(([name, value]) => `${name}: ${plain(value)}`).join(", ");
+
+/** Without JSON's punctuation, as far as that stays clear. A list has a line for each item. */
+const readable = (value: unknown): string => [value].flat().map((item) => (isObject(item) ? pairsOf(item) : plain(item))).join("\n") || plain(value);
+
+/** The names and values that the worker or the page has chosen for display. They are never cut, because the user approves them. */
+export function detailsOf({ metadata }: Question, chosen: readonly string[]): (readonly [string, string])[] {
+  const fields = [...Object.entries(fieldsOf(metadata.statuswire_details)), ...chosen.filter((name) => Object.hasOwn(metadata, name)).map((name) => [name, metadata[name]] as const)];
+  return fields.map(([name, value]) => [name, readable(value)]);
+}
+
+/** `statuswire exec` reports `exit_code` and `output_incomplete`, and its error often has the code too. */
+function resultOf({ result, error }: Run, labels: AllLabels, hasLink: boolean): (string | false)[] {
+  const { exit_code: code, output_incomplete: isIncomplete } = fieldsOf(result);
+  const known = [hasLink && "link", typeof code === "number" && "exit_code", isIncomplete === true && "output_incomplete"];
+  const rest = isObject(result) ? pairsOf(Object.fromEntries(Object.entries(result).filter(([name]) => !known.includes(name)))) : plain(result);
+  return [
+    typeof code === "number" && code !== 0 && error !== `exit code ${code}` && fill(labels.exitCode, { code }),
+    isIncomplete === true && labels.outputIncomplete,
+    rest && fill(labels.result, { result: shorten(rest, 500) }),
+  ];
+}
+
+export function outcomeOf(run: Run, labels: AllLabels, nameOf: (user: string) => string, hasLink: boolean): string {
+  const { state, cancelledBy, noReturnAttempt } = run;
   if (!hasEnded(state)) return "";
   return [
-    state === "cancelled" && cancelledBy && fill(labels.cancelledBy, { user: cancelledBy }),
+    state === "cancelled" && cancelledBy && fill(labels.cancelledBy, { user: nameOf(cancelledBy) }),
     state === "timed_out" && labels.silent,
     state !== "completed" && noReturnAttempt !== undefined && labels.mayHaveCommitted,
-    result !== undefined && fill(labels.result, { result: shorten(plain(result), 500) }),
+    ...resultOf(run, labels, hasLink),
   ].filter(Boolean).join(" ");
 }
 
 /** Who has answered, or who may. */
-export function noteOf({ state, answer, approvers, canAnswer }: Question, labels: Labels): string {
-  if (answer) return fill(labels.answered, { user: answer.user, answer: plain(answer.value) });
+export function noteOf({ state, answer, approvers, canAnswer }: Question, labels: Labels, nameOf: (user: string) => string): string {
+  if (answer) return fill(labels.answered, { user: nameOf(answer.user), answer: plain(answer.value) });
   if (state !== "open") return state === "expired" ? labels.expired : labels.closed;
-  const who = approvers && (approvers.length > 0 ? fill(labels.approvers, { users: approvers.join(", ") }) : labels.noApprovers);
+  const who = approvers && (approvers.length > 0 ? fill(labels.approvers, { users: approvers.map(nameOf).join(", ") }) : labels.noApprovers);
   return canAnswer ? (who ?? "") : `${labels.unanswered} ${who ?? labels.notAllowed}`;
 }
 

@@ -60,6 +60,8 @@ export interface RunSummary {
   readonly job?: boolean;
   /** How many attempts of a job have followed a failure. Absent if none has. */
   readonly retries?: number;
+  /** When the first worker took a run that was created as queued. It had waited since `startedAt`. */
+  readonly takenAt?: Date;
   /** When the queue is expected to deliver this queued run again. */
   readonly retryAt?: Date;
 }
@@ -141,6 +143,7 @@ export function readSummary(reply: unknown): RunSummary {
     ...(typeof run.no_return_attempt === "number" && { noReturnAttempt: run.no_return_attempt }),
     ...(run.job === true && { job: true }),
     ...(typeof run.retries === "number" && { retries: run.retries }),
+    ...(typeof run.taken_at === "string" && { takenAt: dateOf(run.taken_at) }),
     ...(typeof run.retry_at === "string" && { retryAt: dateOf(run.retry_at) }),
   };
 }

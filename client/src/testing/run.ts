@@ -89,7 +89,7 @@ export class MemoryRun {
     const control = { cancelable: isCancelableIn(this.record, this.parent?.record), cancel_requested: cancel !== undefined, cancelled_by: cancel?.user, can_control: this.#isControlledBy(user), no_return_attempt: noReturnAttempt };
     const job = { queued, queue_timeout: queueTimeout && durationOf(queueTimeout), parent, children: this.hasSteps ? this.#countSteps() : undefined };
     const retry = { job: this.record.job, retries: this.record.retries, retry_at: queued && this.record.release?.retryAt };
-    return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, ended_at: outcome?.ended_at, ...control, ...job, ...retry };
+    return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, taken_at: this.record.takenAt, ended_at: outcome?.ended_at, ...control, ...job, ...retry };
   }
 
   /** Describes the job of this run and its steps. After the parent's end, an open step stands for it. */

@@ -58,7 +58,8 @@ const inQueue = (record: RunRecord): RunRecord =>
   ({ ...record, queued: true, vacancy: record.vacancy ?? "new", worker: undefined, settings: { ...record.settings, queue_timeout: record.settings.queue_timeout ?? "24h" } });
 
 /** The worker skips a step that its parent's cancel reaches, so that one stays in the queue, where it is ended. */
-const held = (record: RunRecord, facts: Facts): RunRecord => (isReachedBy(record, facts) ? inQueue(record) : { ...record, queued: undefined, vacancy: undefined, release: undefined });
+const held = (record: RunRecord, facts: Facts): RunRecord =>
+  isReachedBy(record, facts) ? inQueue(record) : { ...record, queued: undefined, vacancy: undefined, release: undefined, takenAt: record.takenAt ?? (record.vacancy === "new" ? facts.now : undefined) };
 
 /** Whether the attempt waits for a worker, or has timed out doing so. */
 export const isVacant = ({ vacancy, queued, state }: RunRecord): boolean => vacancy !== undefined && (queued === true || state === "timed_out");

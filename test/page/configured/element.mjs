@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
-import axe from "axe-core";
 import { until } from "../../node/until.mjs";
 import { startRun } from "../../node/worker.mjs";
-import { launch, newContext, openPage, shows, takeShot } from "../chromium.mjs";
+import { launch, newContext, openPage, shows } from "../chromium.mjs";
+import { button, checkLooks, notice, stateOf, stepOf } from "../element-parts.mjs";
 import { startHost } from "../host.mjs";
 
 let browser, host;
@@ -13,10 +13,6 @@ before(async () => ([browser, host] = await Promise.all([launch(), startHost('co
 after(() => Promise.all([browser?.close(), host?.close()]));
 
 const markup = `<img src=x onerror="document.title='owned'">`;
-const button = (within, name) => within.getByRole("button", { name, exact: true });
-const stateOf = (card) => card.locator("> .head > .state");
-const stepOf = (page, title) => page.getByRole("article", { name: `Step: ${title}`, exact: true });
-const notice = (page) => page.locator(".notice:visible");
 
 /** Opens a page that records its sockets, and the element's events except changes. */
 async function open(t, content, from = host) {
@@ -33,18 +29,6 @@ async function open(t, content, from = host) {
   };
   const page = await openPage(t, browser, { url: from.page(content), before: record });
   return { page, sockets, events: () => page.evaluate(() => window.events), card: page.locator("article.run") };
-}
-
-async function checkLooks(page, name) {
-  await page.evaluate(axe.source);
-  for (const [colorScheme, width] of [["light", 1100], ["dark", 1100], ["dark", 360], ["light", 360]]) {
-    await page.emulateMedia({ colorScheme });
-    await page.setViewportSize({ width, height: 900 });
-    const { violations } = await page.evaluate(() => window.axe.run({ preload: false }));
-    assert.deepEqual(violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`)), [], colorScheme);
-    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `the page scrolls sideways at ${width} px`);
-    await takeShot(page, `element-${name}-${colorScheme}-${width}`);
-  }
 }
 
 describe("the element", { concurrency: 2 }, () => {

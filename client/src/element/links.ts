@@ -1,0 +1,24 @@
+// Links whose address a worker has chosen.
+
+import { fieldsOf } from "../status.ts";
+
+/** The absolute address, if it has http or https, or the page's own origin, as in a packaged app. A path is relative to the page. */
+export function webUrlOf(text: unknown): string | undefined {
+  if (typeof text !== "string" || text.trim() === "" || !URL.canParse(text, document.baseURI)) return undefined;
+  const { href, protocol, host } = new URL(text, document.baseURI);
+  return /^https?:/.test(href) || (host !== "" && host === location.host && protocol === location.protocol) ? href : undefined;
+}
+
+/** Another origin opens in a new tab, and does not learn the page's address. */
+export function setUrl(link: HTMLAnchorElement, href: string): HTMLAnchorElement {
+  const isOwn = new URL(href).origin === location.origin;
+  return Object.assign(link, { href, target: isOwn ? "" : "_blank", rel: isOwn ? "" : "noreferrer" });
+}
+
+/** The link that a run's result offers. */
+export function linkOf(result: unknown): { readonly href: string; readonly text: string } | undefined {
+  const { link } = fieldsOf(result);
+  const { url = link, text } = fieldsOf(link);
+  const href = webUrlOf(url);
+  return href === undefined ? undefined : { href, text: typeof text === "string" ? text.trim() : "" };
+}
