@@ -8,7 +8,7 @@ import pytest
 
 from statuswire import AsyncClient, AsyncRun, BadRequestError, Client, Run
 
-METHODS = ["run", "queue_run", "chat", "ag_ui"]
+METHODS = ["job", "run", "queue_run", "chat", "ag_ui"]
 
 
 @pytest.mark.parametrize(

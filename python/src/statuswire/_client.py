@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
 
 T = TypeVar("T")
+Work = Callable[[Job], T]  # quoted where it is used, so that both clients have equal signatures
 
 
 class Client(BaseClient):
@@ -61,7 +62,7 @@ class Client(BaseClient):
         self,
         conversation: Id,
         id: Id,
-        work: Callable[[Job], T],
+        work: "Work[T]",
         *,
         queue: JobQueue | None = None,
         will_retry: bool | None = None,
