@@ -1,4 +1,4 @@
-"""The package with real task groups, RQ, Django and Click. Run by `make check-python`."""
+"""The package with real task groups, RQ, Django, LangGraph, joblib and Click. Run by `make check-python`."""
 
 import asyncio
 import sys
@@ -7,11 +7,14 @@ from contextlib import suppress
 import anyio
 import click
 import pytest
+from langgraph.checkpoint.memory import InMemorySaver
+from langgraph.graph import StateGraph
+from langgraph.types import Command, interrupt
 from redis import Redis
 from rq import Queue
 from server import running, until
 
-from statuswire import AsyncClient, RunCancelledError
+from statuswire import AsyncClient, Client, RunCancelledError
 
 
 async def with_asyncio(*jobs, body=None):
@@ -222,3 +225,40 @@ def test_lazy_text_is_translated_in_the_callers_language(server, sw, c, history)
     texts = [run.title, run.parts["answer"], run.result["a"], run.error, question.text, *question.options]
     assert {*texts, turn.title, turn.error, status["text"], *status["metadata"]["a"]} == {"Ja"}
     assert run.progress["text"] == "Ja: 0 of 0"
+
+
+JOBLIB = """
+import sys, joblib, statuswire
+
+c, sw = sys.argv[1], statuswire.Client()
+sw.publish(c, "info", "used")
+print(joblib.Parallel(2)(joblib.delayed(sw.job)(c, n, lambda job: job.id) for n in range(2)))
+"""
+
+
+def test_joblib_pickles_a_client_that_has_been_used(server, c):
+    assert server.script(JOBLIB, c).stdout == "['0', '1']\n"
+
+
+@pytest.mark.parametrize("where", ["in a node", "v1", "v2"])
+def test_a_langgraph_interrupt_postpones_the_job_and_its_payload_is_not_sent(server, proxy, c, where):
+    def node(state):
+        if where == "in a node":
+            return sw.job(c, "j", lambda job: job.step("s", lambda step: interrupt("secret")))
+        return interrupt("secret")
+
+    def invoke(value, text):
+        config = {"configurable": {"thread_id": "t"}}
+        if where == "in a node":
+            return graph.invoke(value, config)
+        return sw.job(c, "j", lambda job: job.write(text) or graph.invoke(value, config, version=where))
+
+    graph = StateGraph(dict).add_node(node).set_entry_point("node").compile(checkpointer=InMemorySaver())
+    with Client(proxy.url, server.token) as sw:
+        assert "secret" in repr(invoke({"n": 1}, "a"))
+        assert {(run.state, run.queued) for run in sw.list_runs(c).runs} == {("running", True)}
+        assert sw.get_run(c, "j").error is None
+        invoke(Command(resume={"n": 2}), "b")
+        run = sw.get_run(c, "j")
+    assert (run.state, run.retries, run.parts) == ("completed", 0, {} if where == "in a node" else {"answer": "ab"})
+    assert not any(b"secret" in request.body for request in proxy.requests)

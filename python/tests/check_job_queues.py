@@ -1,0 +1,229 @@
+"""The job call with real Celery and RQ workers on Redis. Run by `make check-python`."""
+
+import os
+import signal
+import sys
+from contextlib import ExitStack, suppress
+
+import pytest
+import rq
+from celery import Celery, chord
+from redis import Redis
+from server import ROOT, Server, running, until
+
+from statuswire import Client, NotFoundError
+from statuswire.celery import CeleryQueue
+
+
+class Site:
+    def __init__(self, directory, stack):
+        self.directory = directory
+        self.server = stack.enter_context(Server(directory))
+        self.sw = stack.enter_context(Client(self.server.url, self.server.token))
+        self.sw.put_conversation("c", owner="alice")
+        self.socket = directory / "redis"
+        stack.enter_context(
+            running("redis-server", "--port", "0", "--unixsocket", self.socket, "--save", "", cwd=directory)
+        )
+        until(self.socket.exists)
+        self.redis, url = Redis(unix_socket_path=str(self.socket)), f"redis+socket://{self.socket}"
+        self.app = stack.enter_context(Celery(broker=url, backend=url, set_as_current=False))
+        self.env = self.server.environment(CELERY_BROKER_URL=url, CELERY_RESULT_BACKEND=url)
+        self.env["PYTHONPATH"] += os.pathsep + str(ROOT / "python" / "tests")
+
+    def launch(self, *command):
+        return running(sys.executable, "-m", *command, cwd=self.directory, env=self.env)
+
+    def worker(self, queue="celery"):
+        return self.launch("celery", "-A", "queue_tasks", "worker", "-c", "3", "-Q", queue, "--without-mingle")
+
+    def send(self, task, *args, **options):
+        self.app.send_task(task, args, ignore_result=True, **options)
+
+    def count(self, name):
+        return len(file.read_text()) if (file := self.directory / name).exists() else 0
+
+    def let_go(self, id):
+        (self.directory / f"{id}.go").touch()
+
+    def run(self, id):
+        with suppress(NotFoundError):
+            return self.sw.get_run("c", id)
+
+    def after(self, id, deliveries=1):
+        until(lambda: self.count(f"{id}.left") >= deliveries)
+        return self.run(id)
+
+    def holds(self, id):
+        until(lambda: (run := self.run(id)) and run.parts)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with ExitStack() as stack:
+        site = Site(tmp_path_factory.mktemp("site"), stack)
+        stack.enter_context(site.worker())
+        yield site
+
+
+@pytest.mark.parametrize(
+    "task, action, error",
+    [
+        ("later", "postpone", None),
+        ("plain", "postpone quietly", None),
+        ("plain", "retry", "ValueError: boom"),
+        ("later", "fail", "ValueError: boom"),
+    ],
+)
+def test_a_job_that_celery_delivers_again_is_queued_and_can_be_cancelled(site, task, action, error):
+    site.send(task, id := f"{task} {action}", action)
+    run = site.after(id)
+    assert (run.state, run.queued, run.error) == ("running", True, error)
+    assert (run.retry_at - run.started_at).total_seconds() >= 600
+    assert site.sw.cancel_run("c", id, user="alice").state == "cancelled"
+
+
+@pytest.mark.parametrize(
+    "task, action, tries, error",
+    [
+        ("plain", "fail", 1, "ValueError"),
+        ("twice", "fail", 2, "ValueError"),
+        ("later", "fail for good", 1, "KeyError"),
+        ("once", "retry", 1, "ValueError"),
+        ("once", "postpone", 1, "MaxRetriesExceededError"),
+        ("plain", "reject", 1, "Reject"),
+        ("later", "ignore", 1, "Ignore"),
+    ],
+)
+def test_a_job_that_celery_gives_up_is_failed(site, task, action, tries, error):
+    site.send(task, id := f"{task} {action}", action)
+    run = site.after(id, tries)
+    assert (run.state, run.retries, run.error.split(":")[0]) == ("failed", tries - 1, error)
+
+
+def test_a_requeued_job_has_not_failed(site):
+    site.send("plain", "requeued", "requeue")
+    run = site.after("requeued", 2)
+    assert (run.state, run.attempt, run.retries) == ("completed", 2, 0)
+
+
+def test_the_soft_time_limit_is_an_error_that_can_be_retried(site):
+    site.send("later", "soft", "hold", soft_time_limit=3)
+    run = site.after("soft")
+    assert (run.queued, run.error.split(":")[0]) == (True, "SoftTimeLimitExceeded")
+
+
+def test_only_the_hard_time_limit_keeps_a_terminated_task_from_returning():
+    @Celery(set_as_current=False).task(acks_late=True, shared=False)
+    def task():
+        pass
+
+    for limit, follows in ((None, True), (3_600, True), (0.1, False)):
+        task.push_request(called_directly=False, timelimit=(limit, None))
+        assert CeleryQueue(task).retry_for(SystemExit(1)).follows is follows
+
+
+def test_a_cold_shutdown_queues_the_job_for_the_next_worker(site):
+    with site.worker("deploy") as worker:
+        site.send("once", "deploy", "hold", queue="deploy")
+        site.holds("deploy")
+        worker.send_signal(signal.SIGQUIT)
+        until(lambda: worker.poll() is not None)
+    run = site.run("deploy")
+    assert (run.state, run.queued, run.error) == ("running", True, None)
+    site.let_go("deploy")
+    with site.worker("deploy"):
+        run = site.after("deploy", 2)
+    assert (run.state, run.retries, run.parts) == ("completed", 0, {"answer": "before after"})
+
+
+def test_deliveries_after_a_lost_redis_connection_do_not_fight(site):
+    with site.worker("dropped"), site.worker("dropped"):
+        site.send("once", "dropped", "hold", queue="dropped")
+        site.holds("dropped")
+        # A worker that reconnects restores the tasks that are older than the visibility timeout.
+        (newest,) = site.redis.zrange("unacked_index", -1, -1)
+        site.redis.zincrby("unacked_index", -7_200, newest)
+        site.redis.client_kill_filter(_type="normal", skipme=True)
+        assert site.after("dropped").attempt == 1
+        site.let_go("dropped")
+        until(lambda: site.count("dropped.succeeded") >= 2)
+    run = site.run("dropped")
+    assert (run.state, run.attempt, site.count("dropped.committed")) == ("completed", 1, 1)
+
+
+@pytest.mark.parametrize("shape", ["chain", "chord"])
+def test_a_postponed_duplicate_uses_no_retry_and_keeps_its_place(site, shape):
+    held, collect = site.app.signature("once", [shape]), site.app.signature("collect", [f"after {shape}"])
+    flow = (
+        held | collect
+        if shape == "chain"
+        else chord([held, site.app.signature("once", ["other"])], collect, app=site.app)
+    )
+
+    def first_worker(job):
+        flow.delay()
+        site.after(shape)
+        assert not site.run(f"after {shape}")
+        return "first"
+
+    site.sw.job("c", shape, first_worker)
+    result = until(lambda: (run := site.run(f"after {shape}")) and run.result)
+    assert (result, site.count(f"{shape}.committed")) == ("first" if shape == "chain" else ["first", "other"], 0)
+    assert site.count(f"{shape}.retried") == 0
+
+
+def test_jobs_finish_after_a_restore(site):
+    site.sw.queue_run("c", id="untaken")
+    site.send("once", "asked", "ask")
+    site.after("asked")
+    site.server.restore(site.server.back_up())
+    site.send("once", "untaken")
+    site.send("once", "asked", "ask")
+    assert (site.after("untaken").state, site.after("asked", 2).state) == ("completed", "waiting")
+    site.sw.answer_run("c", "asked", question="q", value="yes", user="alice", attempt=site.run("asked").attempt)
+    site.send("once", "asked", "ask")
+    assert (site.after("asked", 3).state, site.count("asked.committed")) == ("completed", 1)
+
+
+def test_a_long_log_does_not_fail_the_job(site):
+    site.send("once", "flood", "flood")
+    run = site.after("flood")
+    assert (run.state, run.parts["log"][:2]) == ("completed", "[…")
+
+
+def test_an_outage_does_not_fail_the_job(site):
+    site.send("once", "outage", "hold")
+    site.holds("outage")
+    site.server.kill()
+    site.let_go("outage")
+    until(lambda: site.count("outage.wrote"))
+    site.server.start()
+    run = site.after("outage")
+    assert (run.state, run.parts) == ("completed", {"answer": "before after"})
+
+
+@pytest.mark.parametrize(
+    "mode, states", [("eager", ["running", "failed"]), ("propagating", ["failed"]), ("direct", ["failed"])]
+)
+def test_a_task_without_a_worker_is_queued_only_before_a_retry(site, mode, states):
+    app, seen = Celery(broker="memory://", set_as_current=False), []
+    app.conf.update(task_always_eager=True, task_eager_propagates=mode == "propagating")
+
+    @app.task(bind=True, autoretry_for=(Exception,), max_retries=1, shared=False)
+    def task(self):
+        try:
+            site.sw.job("c", mode, lambda job: 1 / 0, queue=CeleryQueue(self))
+        finally:
+            seen.append(site.run(mode).state)
+
+    with suppress(Exception):
+        task() if mode == "direct" else task.delay()
+    assert seen == states
+
+
+def test_rq_needs_one_argument(site):
+    rq.Queue(connection=site.redis).enqueue("queue_tasks.with_rq", retry=rq.Retry(max=2))
+    with site.launch("rq.cli", "worker", "--url", f"unix://{site.socket}"):
+        until(lambda: site.count("rq.failed"))
+    assert (site.count("rq.running"), site.run("rq").retries) == (2, 2)
