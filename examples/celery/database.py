@@ -38,6 +38,11 @@ def set_regions(job: str, regions: dict[int, str]) -> None:
         db.executemany("update staged set region = ? where job = ? and line = ?", changes)
 
 
+def is_prepared(job: str) -> bool:
+    with transaction() as db:
+        return not db.execute("select 1 from staged where job = ? and region is null", (job,)).fetchone()
+
+
 def commit(job: str) -> None:
     """Moves the staged rows, so a second call changes nothing."""
     with transaction() as db:

@@ -2,12 +2,12 @@
 
 import time
 import uuid
-from contextlib import suppress
 
 import database
 from celery import Celery, chord  # type: ignore[import-untyped]
 
-from statuswire import Client, RunCancelledError, RunDoneError, RunEndedError, RunStoppedError
+from statuswire import Client, Job, QuestionExpiredError
+from statuswire.celery import CeleryQueue
 
 CONVERSATION = "imports"
 USERS = ["alice", "bob"]
@@ -16,9 +16,18 @@ PARTS = 3
 app = Celery("tasks")  # reads CELERY_BROKER_URL and CELERY_RESULT_BACKEND
 sw = Client()  # reads STATUSWIRE_URL and STATUSWIRE_TOKEN; the worker's forked processes can use it
 
-# A task that is redelivered after a crash keeps its `request.retries`, so the server counts the attempts.
+
+class NotImported(Exception):
+    """A failure that no retry can change."""
+
+
 task = app.task(
-    autoretry_for=(Exception,), max_retries=6, retry_backoff=True, acks_late=True, reject_on_worker_lost=True
+    autoretry_for=(Exception,),
+    dont_autoretry_for=(NotImported, QuestionExpiredError),
+    max_retries=6,
+    retry_backoff=True,
+    acks_late=True,
+    reject_on_worker_lost=True,
 )
 
 
@@ -43,45 +52,40 @@ def find_region(email: str, is_flaky: bool) -> str:
 
 
 @task  # type: ignore[untyped-decorator]
-def prepare(job: str, part: int) -> None:
-    """A step. The second one fails once, to show a retry."""
-    with (
-        suppress(RunDoneError, RunCancelledError),
-        sw.run(CONVERSATION, id=f"{job}.{part}", attempt="next", if_exists=True) as step,
-    ):
-        rows = step.track(database.share_of(job, part, PARTS), "Rows")
-        is_flaky = part == 1 and step.attempt == 1
-        database.set_regions(job, {line: find_region(email, is_flaky) for line, email in rows})
+def prepare(job_id: str, part: int) -> None:
+    """A step with a worker of its own. The second one fails once, to show a retry."""
+
+    def work(step: Job) -> None:
+        rows = step.track(database.share_of(job_id, part, PARTS), "Rows")
+        is_flaky = part == 1 and step.retries == 0
+        database.set_regions(job_id, {line: find_region(email, is_flaky) for line, email in rows})
+
+    sw.job(CONVERSATION, f"{job_id}.{part}", work, parent=job_id, queue=CeleryQueue())
 
 
 @task  # type: ignore[untyped-decorator]
-def finish(job: str) -> None:
+def finish(job_id: str) -> None:
     """Runs after the steps, and again when the webhook reports the answer."""
-    # RunStoppedError means cancelled, already completed or taken over, none of which needs a retry.
-    with suppress(RunStoppedError), sw.run(CONVERSATION, id=job, attempt="next", resume=True, if_exists=True) as run:
-        if run.no_return_attempt is None:  # otherwise an earlier attempt died while it committed
-            steps = run.get(parts=False).children
-            if not steps or steps.completed < PARTS:
-                run.end(error="Some rows were not prepared.")
-                return
-            question = run.ask_without_waiting(
-                f"Import {run.metadata['rows']} contacts?",
-                id="approval",
-                options=["yes", "no"],
-                approvers=[user for user in USERS if user != run.metadata["user"]],
-            )
-            if question.state == "open":
-                run.release()
-                return
-            if question.answer != "yes":
-                run.end(error="The import was not approved.")
-                return
-            run.point_of_no_return()
-        database.commit(job)
+    sw.job(CONVERSATION, job_id, approve_and_commit, queue=CeleryQueue())
 
 
 @task  # type: ignore[untyped-decorator]
-def give_up(job: str) -> None:
-    """Runs when a task has used up its retries."""
-    with suppress(RunEndedError):
-        sw.end_run(CONVERSATION, job, error="A part kept failing.", attempt=sw.get_run(CONVERSATION, job).attempt)
+def give_up(job_id: str) -> None:
+    """Runs when a task has failed. If that was a step, `finish` has yet to report the missing rows."""
+    if not sw.get_run(CONVERSATION, job_id, parts=False).ended:
+        finish.delay(job_id)
+
+
+def approve_and_commit(job: Job) -> None:
+    run = job.get(parts=False)
+    if not database.is_prepared(job.id):
+        raise NotImported("Some rows were not prepared.")
+    answer = job.ask_and_release(
+        f"Import {run.metadata['rows']} contacts?",
+        id="approval",
+        options=["yes", "no"],
+        approvers=[user for user in USERS if user != run.metadata["user"]],
+    )
+    if answer != "yes":
+        raise NotImported("The import was not approved.")
+    job.commit(lambda: database.commit(job.id))

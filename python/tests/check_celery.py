@@ -108,7 +108,7 @@ def test_jobs_are_queued_retried_approved_and_cancelled(importer):
     importer.start_worker()
     for job in (approved, in_approval, declined):
         importer.wait(job, lambda run: run.state == "waiting" and run.queued)
-    assert [importer.sw.get_run(C, f"{approved}.{part}").attempt for part in range(3)] == [1, 2, 1]
+    assert [importer.sw.get_run(C, f"{approved}.{part}").retries for part in range(3)] == [0, 1, 0]
     assert importer.act("alice", approved, "answer", value="yes") == 403
     assert importer.act("alice", in_approval, "cancel") == 200
     assert importer.sw.get_run(C, in_approval).state == "cancelled"
@@ -118,7 +118,7 @@ def test_jobs_are_queued_retried_approved_and_cancelled(importer):
 
     assert importer.wait(approved, lambda run: run.ended).state == "completed"
     assert importer.contacts(approved) == [("<b>Zoë</b>", "a@example.org", "ORG"), ("Bo", "b@example.com", "COM")]
-    assert importer.wait(declined, lambda run: run.ended).error == "The import was not approved."
+    assert importer.wait(declined, lambda run: run.ended).error == "NotImported: The import was not approved."
     assert [importer.contacts(job) for job in (in_queue, in_approval, declined)] == [[], [], []]
 
 
@@ -192,7 +192,7 @@ def test_the_state_matches_the_database_after_cancels_and_crashes(importer):
         else:
             assert rows in ([], all_rows), run
         assert cancels[job].result() == run.cancel_requested, run
-        assert run.state != "completed" or not run.cancel_requested or run.no_return_attempt < run.attempt, run
+        assert run.state != "completed" or not run.cancel_requested, run
     states = [run.state for run in final.values()]
     print({state: states.count(state) for state in states})
     assert states.count("completed") >= 7 and states.count("cancelled") >= 7

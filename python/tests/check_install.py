@@ -11,7 +11,7 @@ from server import MAY_HANG, ROOT, until
 
 APPLICATION = """
 import pathlib, sys, statuswire
-url, token, job_id, retries = *sys.argv[1:], 0
+url, token, job_id = sys.argv[1:]
 model = lambda: ["All ", "done."]
 send = lambda: print(*pathlib.Path(statuswire.__file__).parent.glob("py.typed"))
 """

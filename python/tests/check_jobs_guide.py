@@ -89,7 +89,6 @@ class Reader:
 
     def add_steps(self):
         self.add_commit()
-        self.start_application()
 
     def add_approval(self):
         self.edit("tasks.py")
@@ -105,3 +104,4 @@ def test_the_guide_leads_to_what_it_promises(tmp_path):
         url = f"http://127.0.0.1:{reader.ports['8000']}"
         code = run_browser("jobs-guide.mjs", url, do=lambda step: getattr(reader, step)())
         assert (code, reader.blocks) == (0, [])
+    assert not re.search("attempt|resume|if_exists|suppress", (tmp_path / "tasks.py").read_text())

@@ -29,13 +29,13 @@ try {
   let alice = await startImport();
   await shows(job(alice), /^ImportQueued/);
   await request("start_worker");
-  await shows(job(alice), /Attempt 2.*Read row 6/s);
+  await shows(job(alice), /Retry 1.*Read row 6/s);
   await alice.reload();
-  await shows(job(alice), /Attempt 2.*Read row 6/s);
+  await shows(job(alice), /Retry 1.*Read row 6/s);
   await shows(job(alice), /^ImportCompleted.*Read row 20/s);
 
   alice = await startImport();
-  await shows(job(alice), /Attempt 2.*Read row 1/s);
+  await shows(job(alice), /Retry 1.*Read row 1/s);
   await button(alice, "Cancel").click();
   await shows(job(alice), /^ImportCancelled/);
 
@@ -47,13 +47,13 @@ try {
 
   await request("add_steps");
   alice = await startImport();
-  await shows(job(alice), /^ImportRunning.*3 Running/s);
-  await shows(job(alice), /^ImportCompleted.*3 Completed/s);
+  await shows(job(alice), /^ImportRunning.*CustomersCompleted.*OrdersRunning/s);
+  await shows(job(alice), /^ImportCompleted.*2 Completed/s);
 
   await request("add_approval");
   for (const [answer, end] of [["yes", /^ImportCompleted/], ["no", /^ImportFailed.*The import was not approved\./s]]) {
     alice = await startImport();
-    await shows(job(alice), /^ImportWaiting.*Import 60 rows\?.*Only bob may answer/s);
+    await shows(job(alice), /^ImportWaiting.*Import 40 rows\?.*Only bob may answer/s);
     const bob = await logIn("bob");
     await bob.getByText("Waiting", { exact: true }).click();
     await takeShot(bob, "jobs-guide");
