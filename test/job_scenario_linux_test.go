@@ -14,6 +14,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -126,7 +127,7 @@ func (s *jobScenario) playRound(fault jobFault) (jobs []*scenarioJob) {
 	s.await(all, "is finished", func(j *scenarioJob) bool {
 		return j.count(anyWorker, "returned") > 0 && !j.isInCall(s.number) && s.run(j.id).State.Ended()
 	})
-	testkit.Eventually(s.t, "the queue has finished all jobs after the fault "+fault.name, func() bool { return s.queue.unfinished() == 0 })
+	s.awaitEmptyQueue()
 	return all
 }
 
@@ -257,7 +258,7 @@ func (s *jobScenario) replaceStalledWorker(jobs []*scenarioJob) {
 	}
 	s.proceed(jobs, false)
 	s.await(jobs, "has ended", func(j *scenarioJob) bool { return s.run(j.id).State.Ended() })
-	testkit.Eventually(s.t, "both workers are idle", func() bool { return s.queue.unfinished() == 0 })
+	s.awaitEmptyQueue()
 	stalled.stop(s.t)
 }
 
@@ -329,10 +330,23 @@ func (s *jobScenario) awaitParked(jobs []*scenarioJob) {
 func (s *jobScenario) await(jobs []*scenarioJob, what string, condition func(*scenarioJob) bool) {
 	s.t.Helper()
 	for _, j := range jobs {
-		if !testkit.Poll(func() bool { return condition(j) }) {
+		if !testkit.Poll(func() bool { return pauseUnless(condition(j)) }) {
 			s.t.Fatalf("timed out waiting until the job %s: %s", what, s.describe(j))
 		}
 	}
+}
+
+func (s *jobScenario) awaitEmptyQueue() {
+	s.t.Helper()
+	testkit.Eventually(s.t, "the queue has finished all jobs", func() bool { return pauseUnless(s.queue.unfinished() == 0) })
+}
+
+// pauseUnless slows down polls that last seconds and start a request or a process each time.
+func pauseUnless(done bool) bool {
+	if !done {
+		time.Sleep(200 * time.Millisecond)
+	}
+	return done
 }
 
 func (s *jobScenario) describe(j *scenarioJob) string {

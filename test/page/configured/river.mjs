@@ -22,6 +22,12 @@ async function startExport(t, { crash = false } = {}) {
   return page;
 }
 
+/** Waits for the steps first, because a button ignores a click while they push it down. */
+async function answer(page, value) {
+  await page.getByText("Write the file", { exact: true }).waitFor();
+  await button(page, value).click();
+}
+
 async function assertUnpublished(page) {
   assert.equal(await downloadLink(page).count(), 0);
   assert.equal((await fetch(`${page.url()}/report.csv`)).status, 404);
@@ -35,9 +41,10 @@ test("after a panic, the retry does the work, and Bob's approval publishes the r
   const bob = await openPage(t, browser, { url: `${http}/as/bob/exports` });
   await bob.locator("[part~=link]").click();
   await bob.waitForURL(/exports\/\w+$/);
-  await button(bob, "yes").click();
+  await answer(bob, "yes");
   await showsState(alice, /Completed/);
   await downloadLink(alice).waitFor();
+  await alice.getByText("Retry 1", { exact: true }).nth(1).waitFor(); // the job and its step count the panic, and not the approval
   await takeShot(alice, "river");
 
   await alice.reload();
@@ -48,7 +55,8 @@ test("after a panic, the retry does the work, and Bob's approval publishes the r
 test("a rejected report is not published", async (t) => {
   const page = await startExport(t);
   await page.getByRole("link", { name: "Switch to bob" }).click();
-  await button(page, "no").click();
+  await page.waitForURL(/bob/);
+  await answer(page, "no");
   await shows(page.locator("[part~=outcome]"), /rejected/);
   await assertUnpublished(page);
 });
