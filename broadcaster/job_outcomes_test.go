@@ -260,3 +260,21 @@ func (s scenario) answerOpenQuestion(name string) {
 		return false
 	})
 }
+
+func TestJobCompletesWhenRunStorageIsFull(t *testing.T) {
+	var opts app.Options
+	opts.Runs.StorageBytes = 1 << 20
+	inEachForm(t, opts, map[string]func(scenario){"text": func(s scenario) {
+		statuses := s.server.subscribe("status.c1.info")
+		testkit.Must(s, s.job(func(_ context.Context, job *broadcaster.Job) (any, error) {
+			return fmt.Fprint(job.Part("answer"), strings.Repeat("x", 2<<20))
+		}))
+		if notice := get(statuses.NextMsg(testkit.WaitLimit)); !strings.Contains(string(notice.Data), "incomplete") {
+			s.Errorf("the notice is %s", notice.Data)
+		}
+		testkit.Eventually(s, "the run is completed", func() bool {
+			runs, _, _ := s.server.operator.Runs(s.ctx, "c1", "completed", 1)
+			return len(runs) == 1
+		})
+	}})
+}

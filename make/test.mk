@@ -37,7 +37,7 @@ test-bench: postgresql ## test the benchmark programs
 	$(SELECT) $(GO_TEST)
 
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, retries with BullMQ, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
+test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
 	$(E2E_ENV) $(SELECT) $(GO_TEST) -v -timeout 25m -parallel 3
 
 .PHONY: test-web

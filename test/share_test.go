@@ -6,10 +6,13 @@ package test
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -159,4 +162,56 @@ func TestExecSharesItsRun(t *testing.T) {
 		t.Errorf("with a key that may not share: %+v", got)
 	}
 	wantContains(t, "--public-url", with(manager, "share", "c1", "--public-url", "https://example.com/status/").out, "https://example.com/status/share#")
+}
+
+func TestLinkIgnoresWhomAnExternalDirectoryAdmits(t *testing.T) {
+	t.Parallel()
+	var deleted atomic.Bool
+	backEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(map[string]bool{"allowed": !deleted.Load()})
+	}))
+	t.Cleanup(backEnd.Close)
+	config := fmt.Sprintf("directory { kind: http, url: %q, secret_file: %q }\n", backEnd.URL, writeConfig(t, strings.Repeat("secret", 6)))
+	s := startStatuswire(t, "--config", writeConfig(t, config))
+	s.run(t, "queue", "c1", "--id", "build")
+	link := s.share(t, "c1")
+	holder := httpPublisher{s, link.token, "c1"}
+	holder.mustRun(t, "GET", "build", "")
+	holder.wantRunCode(t, http.StatusForbidden, "POST", "build/cancel", "")
+	if code, body := s.get(t, "/v1/conversations/other/runs", link.token); code != http.StatusNotFound {
+		t.Errorf("another conversation gets %d %s", code, body)
+	}
+	deleted.Store(true)
+	s.run(t, "conversation", "delete", "c1")
+	deleted.Store(false)
+	member := s.run(t, "token", "--user", "alice")
+	testkit.Eventually(t, "a later conversation with the id is not shared", func() bool {
+		asMember, _ := s.get(t, "/v1/conversations/c1/runs", member)
+		asHolder, _ := s.get(t, "/v1/conversations/c1/runs", link.token)
+		return asMember == http.StatusOK && asHolder == http.StatusNotFound
+	})
+}
+
+func TestLinksAndJobsWorkOnEveryNode(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	first := c.Nodes[0].statuswire
+	service := newHTTPPublisher(t, first, "c1")
+	service.mustRun(t, "PUT", "job", `{"job":true,"attempt":"next","worker":"a"}`)
+	link := first.share(t, "c1")
+	var holders []*nats.Conn
+	for _, node := range c.Nodes {
+		service.s = node.statuswire
+		_, reply, _ := service.runRetried(t.Context(), "PUT", "job", `{"job":true,"attempt":"next","worker":"b"}`)
+		wantContains(t, "a second delivery", string(reply), `"retry_after":10`)
+		nc, err := nats.Connect(node.WS, nats.UserInfo("c1", link.token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
+		testkit.Must(t, err)
+		t.Cleanup(nc.Close)
+		holders = append(holders, nc)
+	}
+	c.Nodes[1].run(t, "share", "c1", "--revoke", link.id)
+	for _, nc := range holders {
+		testkit.Eventually(t, "the holder is disconnected", nc.IsClosed)
+	}
 }
