@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -98,6 +99,10 @@ func (e *explainer) explainMembership(ctx context.Context) error {
 	id, ok := status.ConversationOf(e.Subject)
 	if !ok {
 		e.add("membership", "the subject", "the subject does not name a single conversation, so membership is not checked")
+		return nil
+	}
+	if credential.IsLink(e.User) {
+		e.add("membership", "the user id", "%q is a read-only link, which needs no membership in its own conversation", e.User)
 		return nil
 	}
 	if e.ev.Conversation == nil {
