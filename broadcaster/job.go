@@ -82,7 +82,8 @@ type Job struct {
 	claim  *jobclaim.Claim
 	ctx    context.Context // of the work
 
-	reports jobReports
+	reports   jobReports
+	stepNames sync.Map // of the steps that this attempt is doing, or has done
 
 	mu        sync.Mutex     // guards the fields below
 	halted    error          // errWaiting or ErrRunCancelled, once a call has returned it to the work
@@ -114,7 +115,8 @@ func (p *Publisher) Job(ctx context.Context, c status.ConversationID, id string,
 }
 
 // Step is Publisher.Job for a part of the work, with the id "<the job's id>.<name>". A later attempt
-// skips a completed step, so read its result through JobOptions.Result. A step cannot have steps.
+// skips a completed step, so read its result through JobOptions.Result. Each step needs its own name,
+// and cannot have steps.
 //
 // Return Step's error: unlike Publisher.Job, it also reports a cancel, and a wait for an answer.
 func (j *Job) Step(ctx context.Context, name string, work Work, opts ...JobOptions) error {
@@ -122,11 +124,17 @@ func (j *Job) Step(ctx context.Context, name string, work Work, opts ...JobOptio
 	if err = cmp.Or(err, j.checkGoesOn()); err != nil {
 		return err
 	}
+	if _, isUsed := j.stepNames.LoadOrStore(name, nil); isUsed { // it would be skipped as completed
+		return status.ErrBadRequest.Withf("run %q already has a step %q: give each step its own name", j.id, name)
+	}
 	o.Parent, o.Title, o.Category = j.id, cmp.Or(o.Title, name), cmp.Or(o.Category, j.opts.Category)
 	o.Queue = Queue{Retry: j.opts.Queue.Retry}
 	ctx, cancel := j.stepContext(ctx, o.NotCancelable)
 	defer cancel()
-	return j.note(j.p.deliver(ctx, j.c, j.id+"."+name, work, o, j))
+	if err = j.p.deliver(ctx, j.c, j.id+"."+name, work, o, j); err != nil {
+		j.stepNames.Delete(name) // the work may retry it
+	}
+	return j.note(err)
 }
 
 // stepContext returns a context that ends with ctx and with the job's work.

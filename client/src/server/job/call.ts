@@ -37,9 +37,12 @@ async function runStep<T>(parent: Delivery, name: string | number, work: Work<T>
   const { queue, signal, category } = target.options;
   const id = checkId("run", `${target.id}.${checkId("step", name)}`);
   const options = { ...given, title: given.title ?? `${name}`, category: given.category ?? category, parent: target.id, queue, signal };
+  if (parent.stepIds.has(id)) bad(`the job already has a step ${JSON.stringify(name)}: give each step its own name`);
+  parent.stepIds.add(id);
   const verdict = await deliver({ ...target, id, options, parent }, work);
   if (verdict.kind === "stored" && isOmitted(verdict.result)) bad(`step ${JSON.stringify(id)} is completed, but its result was not stored: return at most 32 KiB of JSON from a step`);
   if ("result" in verdict) return verdict.result as T;
+  parent.stepIds.delete(id); // the work may retry it
   if (verdict.kind === "cancelled" || verdict.kind === "waiting") parent.unwinding ??= verdict;
   throw verdict.error;
 }

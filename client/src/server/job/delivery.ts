@@ -22,6 +22,8 @@ export class Delivery {
   readonly target: Target;
   readonly attempt: Attempt;
   readonly output: Output;
+  /** The steps that this attempt is doing, or has done. Another one with such an id would be skipped. */
+  readonly stepIds = new Set<string>();
   unwinding: Unwinding | undefined;
   /** Set while the last commit was refused. It takes the place of a return. */
   refusal: Exit | undefined;

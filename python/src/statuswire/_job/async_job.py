@@ -99,7 +99,7 @@ class AsyncJob(BaseJob[Awaitable[None]]):
         self, name: Id, work: Callable[["AsyncJob"], Awaitable[T]], **options: "Unpack[JobStepOptions]"
     ) -> T:
         """See Job.step."""
-        with self._deciding("step"):
+        with self._doing_step(name):
             return cast(T, await perform(self._attempt.step(name, options), work))
 
     async def get(self, *, parts: bool = True) -> StoredRun:

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Generic, TypeVar
 
 from .._arguments import Id, Priority, id_of, status_of
-from .._errors import StatuswireError
+from .._errors import BadRequestError, StatuswireError
 from .._json import Object, given, text_of
 from .._models import Question
 from .._run import TrackingScope
@@ -33,6 +33,7 @@ class BaseJob(TrackingScope, Generic[Q]):
         super().__init__(attempt.worker)
         self._attempt = attempt
         self._asked: Counter[str] = Counter()
+        self._steps: dict[str, object] = {}
 
     @property
     def retries(self) -> int:
@@ -101,6 +102,19 @@ class BaseJob(TrackingScope, Generic[Q]):
             yield
         except StatuswireError as error:
             self._deliver(error, method, handled)
+            raise
+
+    @contextmanager
+    def _doing_step(self, name: Id) -> Iterator[None]:
+        """Refuses a name that this attempt has used, because the step would be skipped as completed."""
+        name, claim = id_of("step name", name), object()
+        if self._steps.setdefault(name, claim) is not claim:
+            raise BadRequestError(f"the job already has a step {name!r}: give each step its own name")
+        try:
+            with self._deciding("step"):
+                yield
+        except BaseException:
+            del self._steps[name]  # the work may retry it
             raise
 
     @contextmanager

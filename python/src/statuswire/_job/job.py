@@ -80,7 +80,7 @@ class Job(BaseJob[None]):
         A completed step is skipped, and returns its stored result, which has only JSON's types.
         If the step is cancelled or waits for an answer, the job stops too.
         """
-        with self._deciding("step"):
+        with self._doing_step(name):
             return cast(T, perform(self._attempt.step(name, options), work))
 
     def get(self, *, parts: bool = True) -> StoredRun:
