@@ -2,7 +2,7 @@
 
 import type { VNode } from "preact";
 import type { Run } from "../api/types.ts";
-import { count, plural } from "./format.ts";
+import { count, duration, plural } from "./format.ts";
 import { Ago, Tag, type Tone } from "./values.tsx";
 
 const tones: Readonly<Record<string, Tone>> = {
@@ -20,6 +20,15 @@ export function State({ run }: { run: Run }): VNode {
 
 /** A job's attempt also grows after a wait, so only its retries count. */
 export const shownAttempt = ({ job, retries = 0, attempt = 1 }: Run): number => (job ? retries + 1 : attempt);
+
+/** Until now, if there is no end. */
+const between = (start: string, end: string | undefined): string =>
+  duration(end ? Math.max(0, Date.parse(end) - Date.parse(start)) / 1000 : Math.max(1, Math.round((Date.now() - Date.parse(start)) / 1000)));
+
+const awaitsFirstWorker = ({ queued, rev, children }: Run): boolean => queued === true && rev === 1 && !children;
+
+export const queueWait = (run: Run): string | undefined => (run.taken_at || awaitsFirstWorker(run) ? between(run.started_at, run.taken_at) : undefined);
+export const runDuration = (run: Run): string | undefined => (awaitsFirstWorker(run) ? undefined : between(run.taken_at ?? run.started_at, run.ended_at));
 
 export function Heartbeat({ run }: { run: Run }): VNode {
   if (run.queued) return <span class="quiet">no worker</span>;

@@ -10,7 +10,7 @@ import { useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
 import { Filters } from "../ui/forms.tsx";
 import { Card, type Column, NoteRow, Page, Pager, Row, TableFrame } from "../ui/layout.tsx";
-import { errorMessage, hasFailed, Heartbeat, shownAttempt, State, stepCount, stepSummary } from "../ui/run.tsx";
+import { errorMessage, hasFailed, Heartbeat, queueWait, runDuration, shownAttempt, State, stepCount, stepSummary } from "../ui/run.tsx";
 import { describe, Empty, Loaded } from "../ui/states.tsx";
 import { Ago, ConversationLink } from "../ui/values.tsx";
 import { useEnding } from "./run-ending.tsx";
@@ -123,6 +123,7 @@ export function RunList({ conversation, state = "all", q = "", parent, allStates
     { name: "State", render: (run) => <><State run={run} />{run.ended_at && <p class="hint"><Ago at={run.ended_at} /></p>}</> },
     { name: "Attempt", kind: "short", render: shownAttempt },
     { name: "Started", kind: "short", render: ({ started_at }) => <Ago at={started_at} /> },
+    { name: "Duration", kind: "short", render: (run) => <>{runDuration(run)}{queueWait(run) && <p class="hint">waited {queueWait(run)}</p>}</> },
     { name: "Last heartbeat", kind: "short", render: (run) => !run.ended_at && <Heartbeat run={run} /> },
     { name: "Question or error", render: questionOrError },
     may.operate && { name: "Actions", kind: "actions", render: ending.button },

@@ -8,7 +8,7 @@ import type { Question, Run } from "../api/types.ts";
 import { href, runHref } from "../router.ts";
 import { readChat } from "../text/chat.ts";
 import { Card, Facts, Table } from "../ui/layout.tsx";
-import { errorMessage, hasFailed, Heartbeat, shownAttempt, State, stepSummary } from "../ui/run.tsx";
+import { errorMessage, hasFailed, Heartbeat, queueWait, runDuration, shownAttempt, State, stepSummary } from "../ui/run.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { RunText } from "../ui/text.tsx";
 import { Json, Tag, Time, UserLink } from "../ui/values.tsx";
@@ -49,6 +49,8 @@ export function RunView({ conversation, id }: { conversation: string; id: string
                 "Last heartbeat": !run.ended_at && <Heartbeat run={run} />,
                 Started: <Time at={run.started_at} />,
                 Ended: run.ended_at && <Time at={run.ended_at} />,
+                "Wait in the queue": queueWait(run),
+                Duration: runDuration(run),
                 Timeout: shortDuration(run.timeout),
                 "Queue timeout": run.queued && shortDuration(run.queue_timeout),
                 "Cancelled by": run.cancelled_by && <UserLink user={run.cancelled_by} />,

@@ -287,7 +287,7 @@ test("deltas are joined by attempt and part, in colour, and a stuck run can be e
   await hasTexts(texts, whole);
 
   await visit("runs", "Build");
-  await shows(row("Build").locator("td"), /running\s+2\n.* ago\n.* ago/, patience);
+  await shows(row("Build").locator("td"), /running\s+2\n.* ago\n\d+ (s|min)\n.* ago/, patience);
   await button(`End run ${run}`).click();
   await dialog().evaluate((opened) => opened.addEventListener("submit", () => (opened.dataset.submitted = "true")));
   await button("End run", dialog()).evaluate((confirm) => confirm.dispatchEvent(new MouseEvent("click", { detail: 2, bubbles: true, cancelable: true })));
@@ -388,7 +388,7 @@ test("steps appear under their parent", async () => {
   await link("Part 9").click();
   await hasTexts(".run-error", ["row 17 has no address"]);
   await link("import").click();
-  await shows(page.locator(".facts > div"), /^Statequeued.*heartbeatno worker.*Queue timeout24h$/s, patience);
+  await shows(page.locator(".facts > div"), /^Statequeued.*heartbeatno worker.*Wait in the queue\d.*Queue timeout24h$/s, patience);
 
   await visit(`runs?conversation=${id}&state=failed`, "Steps of import");
   await hasTexts(".nested strong", ["Part 9"]);
@@ -405,7 +405,7 @@ test("a job that waits for its retry is queued with its error, and a wait is no 
   await visit(`conversations/${id}/runs`, "queued for a retry");
   await link("sync").click();
   await hasTexts(".run-error.wait", ["no route"]);
-  await shows(page.locator(".facts > div"), /^Statequeued for a retry.*Attempt1\nExpected again/s, patience);
+  await shows(page.locator(".facts > div"), /^Statequeued for a retry.*Attempt1\nExpected again.*Duration\d/s, patience);
 });
 
 test("a question names its approvers, and then who answered", async () => {
