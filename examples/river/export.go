@@ -47,6 +47,7 @@ func (a *app) work(ctx context.Context, task *river.Job[exportArgs]) error {
 		case answer.Text() != "yes":
 			return "rejected", nil
 		}
-		return "published", job.Commit(ctx, func(ctx context.Context) error { return a.publish(ctx, id) })
+		link := map[string]string{"url": "exports/" + id + "/report.csv", "text": "Download the report"}
+		return map[string]any{"link": link}, job.Commit(ctx, func(ctx context.Context) error { return a.publish(ctx, id) })
 	}, broadcaster.JobOptions{Queue: adapter.River(ctx, task.JobRow)})
 }
