@@ -43,8 +43,10 @@ test("a follower and a list see a run enter and leave the queue", mayHang, async
   const [live, queue] = [runs.follow("r"), runs.watch({ queued: true })];
   const shows = (queued: true | undefined): Promise<void> => until(() => live.current.state === "live" && live.current.run?.queued === queued && idsOf(queue.current) === (queued ? "r" : ""));
   await shows(true);
+  assert.equal((await runs.get("r")).takenAt, undefined);
   const worker = server.startRun("c", "r", { attempt: "next" });
   await shows(undefined);
+  assert.ok(live.current.run?.takenAt instanceof Date);
   worker.release();
   await shows(true);
   await runs.cancel("r");

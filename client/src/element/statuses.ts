@@ -12,7 +12,7 @@ const shownAtFirst = 8;
 const maxKept = 200;
 
 export class StatusList implements View {
-  readonly element: HTMLElement;
+  readonly element = make("div", "statuses");
   readonly #scene: Scene;
   readonly #list = make("ol", "status-list");
   readonly #earlier: HTMLElement;
@@ -34,8 +34,6 @@ export class StatusList implements View {
       keepingFocus(this.element, this.#list, () => this.#draw());
     });
     this.#list.tabIndex = -1;
-    this.element = make("div", "statuses", this.#missing, this.#earlier, this.#list);
-    this.element.hidden = true;
   }
 
   follow(run: RunSummary): void {
@@ -62,8 +60,7 @@ export class StatusList implements View {
     this.#reader?.stop();
     clearTimeout(this.#timer);
     this.#run = this.#timer = undefined;
-    this.#list.replaceChildren();
-    this.element.hidden = true;
+    this.element.replaceChildren();
   }
 
   #add({ sequence, category, text, timestamp }: Status): void {
@@ -80,8 +77,7 @@ export class StatusList implements View {
     if (this.#rows.size > maxKept) this.#isComplete = false;
     this.#rows = new Map([...this.#rows].toSorted(([a], [b]) => a - b).slice(-maxKept));
     arrange(this.#list, [...this.#rows.values()].slice(-this.#shown));
-    this.#earlier.hidden = this.#rows.size <= this.#shown;
-    this.#missing.hidden = this.#isComplete;
-    this.element.hidden = this.#rows.size === 0 && this.#isComplete;
+    const { size } = this.#rows;
+    arrange(this.element, [!this.#isComplete && this.#missing, size > this.#shown && this.#earlier, size > 0 && this.#list].filter((child) => child !== false));
   }
 }
