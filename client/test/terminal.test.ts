@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { type Span, spansOf, Terminal } from "../src/element/terminal.ts";
+import type { Span } from "../src/element/row.ts";
+import { spansOf, Terminal } from "../src/element/terminal.ts";
 
 const e = "\u001b";
 const textOf = (spans: readonly Span[]): string => spans.map(({ text }) => text).join("");
@@ -12,10 +13,14 @@ for (const [name, output, want] of [
   ["a bar stays until its next version arrives", "10%\r", "10%"],
   ["an erased line is empty", `10%\r${e}[K\nwait${e}[2K${e}[1Gdone`, "\ndone"],
   ["erasing after the cursor keeps the line", `match${e}[K here`, "match here"],
-  ["a backspace removes a character", "a|\b/\b😀\b!", "a!"],
+  ["a backspace moves back by a column", "a|\b/\b😀\b\b!!", "a!!"],
+  ["text after a carriage return replaces a longer line", `downloading\r${e}[32mdone`, "done"],
+  ["clearing the screen keeps its lines", `a${e}[2J${e}[3J${e}[Hb\n${e}[H${e}[Jc${e}[9Ad`, "a\nb\ncd"],
+  ["scrolling keeps all lines", `a\n${e}[5S${e}[5Tb`, "a\nb"],
+  ["a row's number is ignored after much output", `${"a\n".repeat(300)}${e}[H${e}[Jb`, `${"a\n".repeat(300)}b`],
   ["titles, links and character sets are hidden", `${e}]0;title\u0007${e}]8;;https://example.com${e}\\link${e}]8;;${e}\\${e}(B.`, "link."],
   ["a title without an end hides only its line", `${e}]0;title\nnext`, "\nnext"],
-  ["moving up hides no line", `a\nb\n${e}[2A${e}[?25lc`, "a\nb\nc"],
+  ["moving up rewrites a line", `a\nb\n${e}[2A${e}[?25lc`, "c\nb\n"],
   ["a code that has not ended is held back", `a${e}[3`, "a"],
   ["other control characters are dropped, and tabs stay", "a\u0000\u0007\tb", "a\tb"],
   ["a long line is rewritten whole", `${"x".repeat(9_000)}\ry`, "y"],
@@ -50,19 +55,27 @@ test("the end of an output has the colour that was set before it, wherever it is
   }
 });
 
-test("any output gives the same result in any pieces, changes no settled row, and shows no control character", () => {
-  const atom = fc.oneof(fc.constantFrom(e, `${e}[`, `${e}]`, `${e}[31m`, `${e}[K`, "m", "G", "K", "0", "2", "38", "5", ";", ":", " ", "\\", "\r", "\n", "\b", "\u0007", "😀", "x".repeat(1_500)), fc.string({ unit: "binary", maxLength: 3 }));
-  const flat = ({ rows }: Terminal): string[] => rows.flat().flatMap(({ text, style }) => Array.from(text, (character) => character + Object.values(style).join()));
+test("huge parameters add at most a short row for each code", () => {
+  for (const name of "@ABCDEFGHJKLMPSTXdf") {
+    for (const between of ["", "\n", `${e}[2J`, `${e}[G`]) {
+      const terminal = new Terminal();
+      terminal.write(`${e}[${"9".repeat(100)};999999999${name}x${between}`.repeat(300));
+      const { rows } = terminal.screen;
+      assert.ok(rows.length <= 900 && rows.every(({ cells }) => textOf(cells).length <= 600), name + JSON.stringify(between));
+    }
+  }
+});
+
+test("any output gives the same result in any pieces, and shows no control character", () => {
+  const atom = fc.oneof(fc.constantFrom(e, `${e}[`, `${e}]`, `${e}[31m`, `${e}[K`, ..."m@ABCDGHJKLMPXsu\t", "0", "2", "38", "5", ";", ":", " ", "\\", "\r", "\n", "\b", "\u0007", "😀", "x".repeat(1_500)), fc.string({ unit: "binary", maxLength: 3 }));
+  const flat = ({ screen }: Terminal): string[] => screen.rows.flatMap((_, i) => screen.spansAt(i)).flatMap(({ text, style }) => Array.from(text, (character) => character + Object.values(style).join()));
   fc.assert(fc.property(fc.array(atom, { maxLength: 40, size: "max" }), fc.nat(6), (atoms, step) => {
     const [whole, divided] = [new Terminal(), new Terminal()];
     whole.write(atoms.join(""));
     for (const piece of atoms.flatMap((one) => (one.length > 100 ? one : (one.match(new RegExp(`.{1,${step + 1}}`, "gsu")) ?? [])))) {
-      const { settled } = divided;
-      const before = JSON.stringify(divided.rows.slice(0, settled));
       divided.write(piece);
-      assert.equal(JSON.stringify(divided.rows.slice(0, settled)), before);
     }
     assert.deepEqual(flat(divided), flat(whole));
-    assert.ok(![...textOf(whole.rows.flat())].some((character) => character < " " && !"\n\t".includes(character)));
+    assert.ok(![...textOf(spansOf(atoms.join("")))].some((character) => character < " " && !"\n\t".includes(character)));
   }), { seed: 1, numRuns: 500 });
 });

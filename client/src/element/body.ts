@@ -1,6 +1,6 @@
 // What a followed run shows below its heading: progress, steps, text, questions, outcome and statuses.
 
-import { hasEnded, type Question, type Run } from "../runs/run.ts";
+import { entryOf, hasEnded, type Question, type Run } from "../runs/run.ts";
 import { arrange, make, setNames, setText } from "./dom.ts";
 import { linkOf, setUrl } from "./links.ts";
 import { canShowMarkdown, MarkdownView } from "./markdown.ts";
@@ -27,6 +27,7 @@ export interface Steps extends View {
 
 export interface BodyActions {
   readonly makeSteps: () => Steps;
+  readonly loadEarlier: () => void;
   /** Sends a request, and shows its refusal. */
   readonly act: (request: RunRequest) => void;
 }
@@ -73,7 +74,7 @@ export class RunBody implements View {
     this.#drawSteps(run, isExpanded);
     if (isExpanded) this.#statuses.follow(run);
     else this.#statuses.stop();
-    this.#drawParts(isExpanded ? Object.entries(run.parts) : []);
+    this.#drawParts(isExpanded ? Object.entries(run.parts) : [], run.omitted);
     setText(this.#error, isStale ? "" : errorOf(run, labels));
     setNames(this.#error, run.queued ? "error note" : "error");
     const link = isStale ? undefined : linkOf(run.result);
@@ -108,14 +109,14 @@ export class RunBody implements View {
     this.#counts.fillTo(Math.max(this.#run?.children?.completed ?? 0, this.#steps?.done() ?? 0));
   }
 
-  #drawParts(parts: readonly (readonly [string, string])[]): void {
+  #drawParts(parts: readonly (readonly [string, string])[], omitted: Run["omitted"] = {}): void {
     this.#parts = new Map(parts.map(([name, text]) => {
-      const Kind = this.#scene.isMarkdown && canShowMarkdown(name, text) ? MarkdownView : PartView;
+      const Kind = this.#scene.isMarkdown && !entryOf(omitted, name) && canShowMarkdown(name, text) ? MarkdownView : PartView;
       const known = this.#parts.get(name);
-      return [name, known instanceof Kind ? known : new Kind(name, this.#scene.labels)];
+      return [name, known instanceof Kind ? known : new Kind(name, this.#scene.labels, this.#actions.loadEarlier)];
     }));
     arrange(this.#partList, Array.from(this.#parts.values(), ({ element }) => element));
-    for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1);
+    for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1, entryOf(omitted, name));
   }
 
   #drawQuestions(run: Run, isEnabled: boolean): void {

@@ -1,10 +1,8 @@
 // One run or step: a heading with its state, times and buttons, and a body while the run is followed.
 
 import { LimitError } from "../errors.ts";
-import type { RunView } from "../runs/follower.ts";
 import { RunRequests } from "../runs/requests.ts";
 import { hasEnded, type RunSummary } from "../runs/run.ts";
-import { runOf } from "../stores/runs.ts";
 import { ActionList } from "./actions.ts";
 import { RunBody, type Steps } from "./body.ts";
 import { keepingFocus, make, makeButton, setNames, setText } from "./dom.ts";
@@ -12,6 +10,7 @@ import { Guard } from "./guard.ts";
 import { fill } from "./labels.ts";
 import { makeQueue } from "./read-queue.ts";
 import { drawEach, type RunRequest, type Scene, type View } from "./scene.ts";
+import { tailOf, type TailView } from "./tail.ts";
 import { timesOf } from "./times.ts";
 import { awaitsRetry, mayAwaitRetry, sentence, shownStateOf, titleOf, triesOf } from "./words.ts";
 
@@ -49,7 +48,7 @@ export class RunCard implements View {
   #suggested: Detail = "heading";
   /** The user's choice, which outranks the suggestion. */
   #isExpanded: boolean | undefined;
-  #followed: { readonly body: RunBody; readonly stop: () => void; view?: RunView } | undefined;
+  #followed: { readonly body: RunBody; readonly stop: () => void; view?: TailView } | undefined;
   #isSending = false;
   #refusal: { readonly text: string; readonly attempt: number | undefined } | undefined;
 
@@ -100,8 +99,8 @@ export class RunCard implements View {
   }
 
   #follow(): void {
-    const body = new RunBody(this.#scene, { makeSteps: () => this.#makeSteps(this.#id), act: (request) => this.#send(request) });
-    const stop = drawEach(runOf(this.#scene.site, this.#scene.conversation, this.#id), (view) => {
+    const body = new RunBody(this.#scene, { makeSteps: () => this.#makeSteps(this.#id), loadEarlier: () => this.#followed?.view?.loadEarlier?.(), act: (request) => this.#send(request) });
+    const stop = drawEach(tailOf(this.#scene, this.#id), (view) => {
       if (this.#followed) this.#followed.view = view;
       this.#draw();
     });
@@ -137,7 +136,7 @@ export class RunCard implements View {
       if (detail === "heading") this.#unfollow();
       else if (!this.#followed) this.#follow();
       const { body, view } = this.#followed ?? {};
-      const run = view?.run;
+      const run = view?.run ?? view?.preview;
       const newest = run && run.rev >= (this.#summary?.rev ?? 0) ? run : this.#entry();
       this.#shown = newest;
       this.#drawTimes();

@@ -5,7 +5,7 @@ import { maxPageSize } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
 import { type Connection, connectionOf } from "../stores/connection.ts";
 import { Following, type Standing } from "../stores/following.ts";
-import { runListOf, runOf } from "../stores/runs.ts";
+import { runListOf } from "../stores/runs.ts";
 import type { Share } from "./connections.ts";
 import { arrange, keepingFocus, make, makeButton } from "./dom.ts";
 import { type Emit, makeReporter } from "./events.ts";
@@ -15,6 +15,7 @@ import { loadMarkdown } from "./markdown.ts";
 import { type Situation, noticeOf, NoticeView } from "./notice.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
 import { maxListed, type Settings } from "./settings.ts";
+import { tailOf } from "./tail.ts";
 
 const moreRuns = 25;
 const ignore = (): void => {};
@@ -80,12 +81,11 @@ export class Content implements View {
   }
 
   #showRun(id: string): void {
-    const { site, conversation } = this.#scene;
     const card = makeCard(this.#scene, id, "alone");
     this.element.append(card.element);
     card.show("full");
-    this.#stops.push(() => card.stop(), drawEach(runOf(site, conversation, id), (view) => {
-      this.#take(view, view.run ? [view.run] : [], !view.run && !view.reason);
+    this.#stops.push(() => card.stop(), drawEach(tailOf(this.#scene, id), (view) => {
+      this.#take(view, view.run ? [view.run] : [], !view.run && !view.reason, view.preview !== undefined);
     }));
   }
 
@@ -120,10 +120,10 @@ export class Content implements View {
     this.#stops.push(() => shared.stop(), () => list.stop(), () => stopReading());
   }
 
-  #take(standing: Standing, runs: readonly RunSummary[], isLoading: boolean): void {
+  #take(standing: Standing, runs: readonly RunSummary[], isLoading: boolean, hasPreview = false): void {
     this.#standing = standing;
     this.runs = runs;
-    this.#content = runs.length > 0 ? "shown" : isLoading ? "loading" : "empty";
+    this.#content = runs.length > 0 || hasPreview ? "shown" : isLoading ? "loading" : "empty";
     this.#drawNotice();
     if (!isLoading) this.#report(runs);
   }

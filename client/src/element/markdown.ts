@@ -3,13 +3,23 @@
 import { arrange, make } from "./dom.ts";
 import { fill, type Labels } from "./labels.ts";
 import { setUrl, webUrlOf } from "./links.ts";
-import type { parse } from "./markdown-parser.ts";
+import { logNames } from "./text.ts";
 
-type Token = ReturnType<typeof parse>[number];
+/** What is used of markdown-it's tokens. An application does not have the library's own types. */
+export interface Token {
+  readonly type: string;
+  readonly tag: string;
+  readonly nesting: number;
+  readonly content: string;
+  readonly block: boolean;
+  readonly hidden: boolean;
+  readonly children: readonly Token[] | null;
+  attrGet(name: string): string | number | null;
+}
 
 /** The whole text is parsed again after each change. */
 const maxCharacters = 50_000;
-let parser: typeof parse | undefined;
+let parser: ((text: string) => Token[]) | undefined;
 
 /** If the parser cannot be loaded, text stays plain. */
 export async function loadMarkdown(): Promise<void> {
@@ -17,7 +27,7 @@ export async function loadMarkdown(): Promise<void> {
 }
 
 export const canShowMarkdown = (name: string, text: string): boolean =>
-  parser !== undefined && text.length <= maxCharacters && !/^(output|logs?|stdout|stderr)$/.test(name) && !text.includes("\u001b");
+  parser !== undefined && text.length <= maxCharacters && !logNames.test(name) && !text.includes("\u001b");
 
 export class MarkdownView {
   readonly element: HTMLElement;

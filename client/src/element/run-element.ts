@@ -32,7 +32,7 @@ export class RunElement extends Base {
       Object.defineProperty(this.prototype, propertyOf(name), {
         configurable: true,
         get(this: Element) {
-          return name === "cookie" || name === "markdown" ? this.hasAttribute(name) : (this.getAttribute(name) ?? undefined);
+          return name === "cookie" || name === "markdown" || name === "tail" ? this.hasAttribute(name) : (this.getAttribute(name) ?? undefined);
         },
         set(this: Element, value: string | number | boolean | null | undefined) {
           if ((value ?? false) === false) this.removeAttribute(name);
@@ -52,6 +52,7 @@ export class RunElement extends Base {
   declare runUrl?: string | undefined;
   declare details?: string | undefined;
   declare markdown?: boolean | undefined;
+  declare tail?: boolean | undefined;
 
   readonly #root = this.attachShadow({ mode: "open" });
   readonly #bookmark = new Bookmark(this.#root);

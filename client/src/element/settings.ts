@@ -8,7 +8,7 @@ import type { Source } from "./connections.ts";
 import { type AllLabels, defaultLabels, fill } from "./labels.ts";
 import { webUrlOf } from "./links.ts";
 
-export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels", "details", "markdown"];
+export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels", "details", "markdown", "tail"];
 
 /** The script that the server serves sets its own address here. */
 export const defaults: { server?: string } = {};
@@ -30,6 +30,8 @@ export interface Settings {
   /** The fields of a question's metadata that are shown. */
   readonly details: readonly string[];
   readonly isMarkdown: boolean;
+  /** Whether earlier text is loaded only on demand. */
+  readonly isTail: boolean;
   /** For times and durations. Undefined is the browser's. */
   readonly locale: string | undefined;
 }
@@ -59,6 +61,7 @@ export function readSettings(element: Element, { client, labels }: Properties): 
     labels: labelsOf(labels ?? read("labels") ?? {}),
     details: element.getAttribute("details")?.match(/[^\s,]+/g) ?? [],
     isMarkdown: (element.getAttribute("markdown") ?? "false") !== "false",
+    isTail: (element.getAttribute("tail") ?? "false") !== "false",
     locale: localeOf(element.closest("[lang]")?.getAttribute("lang") ?? document.documentElement.lang),
   };
 }

@@ -20,7 +20,7 @@ const css = `
   line-height: 1.45;
 }
 * { box-sizing: border-box; min-width: 0 }
-:host([hidden]), [hidden], :is(.stack, .runs, .note, .error, .actions, .details):empty { display: none !important }
+:host([hidden]), [hidden], :is(.stack, .runs, .note, .error, .actions, .details, .statuses):empty { display: none !important }
 :focus-visible { outline: 2px solid var(--_accent); outline-offset: 2px }
 :is(.stack, .runs, .steps, .status-list):focus { outline: none }
 .body:not(:has(> :not([hidden], :empty))) { display: none }
@@ -32,6 +32,7 @@ bdi, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line }
 .error { white-space: pre-wrap }
 .error:not(.note) { color: var(--_danger) }
 .run { padding: .8em 1em; border: 1px solid var(--_border); border-radius: calc(1.5 * var(--_radius)); background: var(--_background) }
+.run > .head { min-height: 1.925em }
 .title { font-weight: 600 }
 button, input { font: inherit; color: inherit }
 button { cursor: pointer }
@@ -41,7 +42,7 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .state { display: flex; align-items: center; gap: .4em; padding: .05em .65em; border-radius: 1em; background: color-mix(in srgb, currentColor 7%, var(--_background)); color: var(--_muted); font-weight: 600 }
 .state, .button { unicode-bidi: plaintext }
 .state::before { content: ""; flex: none; box-sizing: border-box; width: .75em; height: .75em; border: 2px solid; border-radius: 50% }
-.running::before { border-right-color: transparent }
+.running::before { width: .85em; height: .85em; border-color: color-mix(in srgb, currentColor 30%, transparent); border-top-color: currentColor }
 .waiting::before { width: .55em; border-width: 0 .2em; border-radius: 0 }
 .completed::before { width: .42em; margin: -.2em .15em 0; border-width: 0 2px 2px 0; border-radius: 0; rotate: 45deg }
 :is(.failed, .timed-out)::before { border: 0; background: linear-gradient(currentColor 0 0) 50% / 2px 100% no-repeat, linear-gradient(currentColor 0 0) 50% / 100% 2px no-repeat; rotate: 45deg; scale: 1.2 }
@@ -60,9 +61,9 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .primary { border-color: var(--_accent); background: var(--_accent); color: var(--_on-accent) }
 .action, .cancel, .earlier, .more, .retry { justify-self: start; min-height: 2.2em; padding-block: 0; border-color: var(--_border); font-size: .875em }
 .actions, .actions:empty + .cancel, .actions:empty + [hidden] + .link, .retry { margin-inline-start: auto }
-.progress, .notes { justify-content: space-between }
-.progress > .note:empty + .count { flex: 1; text-align: end }
-.notes { display: flex; flex-wrap: wrap; gap: 0 1em }
+.progress { display: grid; grid-template-columns: minmax(0, 1fr) fit-content(50%); place-items: end start }
+.count { grid-column: 2 }
+.notes { display: flex; justify-content: space-between; flex-wrap: wrap; gap: 0 1em }
 .result-link { justify-self: start; display: flex; align-items: center; text-decoration: none; overflow-wrap: anywhere }
 .times { justify-self: start; font-variant-numeric: tabular-nums }
 .run > .times { margin-top: -.5em }
@@ -82,7 +83,7 @@ dd bdi { white-space: pre-wrap }
 .link { padding: .25em; color: var(--_accent) }
 .input { flex: 1 1 8em }
 .count { font-variant-numeric: tabular-nums; overflow-wrap: anywhere }
-.bar { appearance: none; flex: 1 0 100%; height: .4em; overflow: hidden; border: 0; border-radius: 1em; background: var(--_border) }
+.bar { appearance: none; grid-column: 1 / -1; width: 100%; height: .4em; overflow: hidden; border: 0; border-radius: 1em; background: var(--_border) }
 .bar::-webkit-progress-bar { background: none }
 .bar::-webkit-progress-value { background: var(--_accent) }
 .bar::-moz-progress-bar { background: var(--_accent) }
@@ -90,6 +91,7 @@ dd bdi { white-space: pre-wrap }
 .steps:empty { display: none }
 .long { max-height: calc(1.5 * var(--_height)); overflow-y: auto; padding-inline: 4px }
 .step { grid-template-columns: minmax(0, 1fr) fit-content(30%); align-items: center; gap: .35em .6em; padding: .4em 0; border-bottom: 1px solid var(--_border) }
+.step:last-child { border-bottom: 0 }
 .step .title { font-weight: 400 }
 .step > :not(.head, .times) { grid-column: 1 / -1; padding-inline-start: 1em }
 .text { max-height: var(--_height); overflow-y: auto; overflow-anchor: none; padding: .6em .8em; border-radius: var(--_radius); background: color-mix(in srgb, var(--_text) 5%, var(--_background)); white-space: pre-wrap; overflow-wrap: anywhere }
@@ -111,6 +113,13 @@ th, td { padding: .25em .6em; border-bottom: 1px solid var(--_border); text-alig
 .problem { --_tone: var(--_danger) }
 :host > .notice:not(:last-child) { margin-bottom: .6em }
 .loading, .missing { color: var(--_muted) }
+@media (width < 30em) {
+  .head { column-gap: .4em }
+  .run > .head > .title { flex-basis: 100% }
+  .run > .head > .cancel { margin-block: -.35em }
+  .run > .times { margin-top: -.25em }
+  .state, .action, .cancel { font-size: .8em }
+}
 @media (forced-colors: active) { .bar { appearance: auto; height: 1em } }
 `;
 

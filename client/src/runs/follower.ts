@@ -116,11 +116,21 @@ export class RunFollower extends Tracker {
     else if (revOf(status) !== undefined) void this.#load();
   }
 
+  protected fetch(signal: AbortSignal, parts: true | "tail" = true): Promise<Snapshot> {
+    return this.#requests.get(this.#id, parts, signal);
+  }
+
+  /** Replaces the run with one that is at the same place in the stream. */
+  protected amend(run: Run): void {
+    this.#run = run;
+    this.valueChanged();
+  }
+
   /** Replaces a load that is under way. */
   async #load(): Promise<void> {
     const { signal } = this.#beginLoading();
     try {
-      this.#replace(await this.persist(() => this.#requests.get(this.#id, true, signal), signal));
+      this.#replace(await this.persist(() => this.fetch(signal), signal));
     } catch (error) {
       if (signal.aborted) return;
       if (!isNotFound(error)) this.end(this.isDormant && this.#isFinal ? undefined : error);
@@ -159,8 +169,7 @@ export class RunFollower extends Tracker {
 
   #takeCounts(stored: Run): void {
     if (!this.#run || this.session.signal.aborted || JSON.stringify(stored.children) === JSON.stringify(this.#run.children)) return;
-    this.#run = withChildren(this.#run, stored);
-    this.valueChanged();
+    this.amend(withChildren(this.#run, stored));
   }
 
   /** Gets the run without its text, while statuses are held. Loads it if it differs, and calls `proceed` otherwise. */
@@ -202,7 +211,7 @@ export class RunFollower extends Tracker {
     this.#place = place;
     this.#applied.clear();
     this.#appended.clear();
-    this.isDormant &&= run.rev === before?.rev && run.state === before.state && run.startedAt.getTime() === before.startedAt.getTime();
+    this.isDormant &&= run.rev === before?.rev && !before.omitted && run.state === before.state && run.startedAt.getTime() === before.startedAt.getTime();
     for (const change of changes) this.#tellChange(...change);
     this.#settle();
   }

@@ -96,10 +96,10 @@ export class RunRequests {
     this.conversation = client.conversation(conversation).id;
   }
 
-  async get(id: string | number, withParts: boolean, signal?: AbortSignal): Promise<Snapshot> {
+  async get(id: string | number, withParts: boolean | "tail", signal?: AbortSignal): Promise<Snapshot> {
     const request = { op: "get", run: checkId("run", id) };
     for (let tries = 1; ; tries++) {
-      const first = await this.#send(withParts ? request : { ...request, parts: false }, signal);
+      const first = await (withParts === "tail" ? this.#getTail(request, signal) : this.#send(withParts ? request : { ...request, parts: false }, signal));
       const run = readRun(first);
       const place = { epoch: typeof first.epoch === "string" ? first.epoch : undefined, after: isSequence(first.up_to_seq) ? first.up_to_seq : 0, seen: {} };
       try {
@@ -108,6 +108,11 @@ export class RunRequests {
         if ((error as StatuswireError).kind !== "unavailable" || tries === maxGetTries) throw error;
       }
     }
+  }
+
+  /** A server up to 0.5 rejects the field, and is asked for the whole text. */
+  #getTail(request: object, signal?: AbortSignal): Promise<Record<string, unknown>> {
+    return this.#send({ ...request, tail: true }, signal).catch((error: unknown) => ((error as StatuswireError).errCode === badRequest ? this.#send(request, signal) : Promise.reject(error)));
   }
 
   async #withLaterPages(request: object, parts: Run["parts"], cursor: unknown): Promise<Run["parts"]> {

@@ -69,6 +69,8 @@ export interface RunSummary {
 export interface Run extends RunSummary {
   /** The text so far, by the name of the part. */
   readonly parts: Readonly<Record<string, string>>;
+  /** Only from an element with the attribute `tail`: how many earlier bytes are not loaded, for each part that is cut. */
+  readonly omitted?: Readonly<Record<string, number>>;
   readonly questions: Readonly<Record<string, Question>>;
   /** The run's last status in the category `progress`. */
   readonly progress: Status | undefined;
@@ -111,7 +113,7 @@ const dateOf = (value: unknown): Date => new Date(textOf(value));
 /** A record's own entry: `constructor` is a valid name for a part or a question. */
 export const entryOf = <T>(record: Readonly<Record<string, T>>, name: string): T | undefined => (Object.hasOwn(record, name) ? record[name] : undefined);
 
-const mapValues = <T, U>(record: Readonly<Record<string, T>>, change: (value: T, name: string) => U): Record<string, U> =>
+export const mapValues = <T, U>(record: Readonly<Record<string, T>>, change: (value: T, name: string) => U): Record<string, U> =>
   Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value, name)]));
 
 export const withText = (parts: Run["parts"], part: string, text: string): Run["parts"] => ({ ...parts, [part]: (entryOf(parts, part) ?? "") + text });
@@ -157,10 +159,11 @@ export const readParts = (reply: unknown): Run["parts"] => mapValues(fieldsOf(fi
 
 export function readRun(reply: unknown): Run {
   const summary = readSummary(reply);
-  const { questions, progress, error, result, up_to_seq: upTo, can_control: canControl } = fieldsOf(reply);
+  const { omitted, questions, progress, error, result, up_to_seq: upTo, can_control: canControl } = fieldsOf(reply);
   return {
     ...summary,
     parts: readParts(reply),
+    ...(isObject(omitted) && { omitted: mapValues(omitted, Number) }),
     questions: mapValues(fieldsOf(questions), (question, id) => readQuestion(question, id, canControl)),
     // The reply lacks the sequence of this status. `upTo` orders it correctly before later ones.
     progress: isObject(progress) ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true }) : undefined,

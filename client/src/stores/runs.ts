@@ -15,9 +15,10 @@ const noRuns: RunsView = { ...standing, runs: [], hasMore: false, isLoading: fal
 const loadingRuns: RunsView = { ...noRuns, isLoading: true };
 
 export const runOf = (site: Site, conversation: string | undefined, id: string | number | undefined): Store<RunView> =>
-  conversation === undefined || id === undefined ? idle(noRun) : site.shared(["run", conversation, id], () =>
-    live(noRun, (changed) => track(noRun, () => Object.assign(new RunFollower(site, conversation, id, changed), { outlivesEnd: true }), changed), site.lingering, conversation),
-  );
+  conversation === undefined || id === undefined ? idle(noRun) : site.shared(["run", conversation, id], () => followedBy(site, conversation, (changed) => new RunFollower(site, conversation, id, changed)));
+
+export const followedBy = (site: Site, conversation: string, make: (changed: () => void) => RunFollower): Store<RunView> =>
+  live(noRun, (changed) => track(noRun, () => Object.assign(make(changed), { outlivesEnd: true }), changed), site.lingering, conversation);
 
 export function runListOf(site: Site, conversation: string | undefined, { states, queued, exclusive, parent, steps, limit }: RunsOptions = {}): Store<RunsView> {
   if (conversation === undefined) return idle(noRuns);
