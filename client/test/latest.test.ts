@@ -93,7 +93,7 @@ test("an entry has its title, a readable preview and the open runs, whatever the
   server.setTitle("a", "Refund");
   const job = server.startRun("a", "job", { title: "Export", controllers: ["bob"] });
   const running = { id: "job", state: "running", title: "Export", canControl: false } as const;
-  for (const text of ["Dear", " customer,\n"]) job.append("answer", text);
+  for (const text of ["1/3\r2/3", "\rDear", " customer,\n"]) job.append("answer", text);
   job.append("call", '{"order":7}');
   await shows({ title: "Refund", preview: "Dear customer,", runs: [running] });
   job.ask("q", "Send it?");

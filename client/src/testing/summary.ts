@@ -20,7 +20,10 @@ const previewLength = 160;
 /** False for blank text, JSON and the records of a chat. */
 export const isReadable = (text: string): boolean => !/^($|[{\p{Cc}]|\[\s*([[\]{"]|$)|data: ?[[{])/u.test(text.trim());
 
-const lettersOf = (text: string): string[] => [...text.trim().replace(/\s+/g, " ")];
+/** Keeps of each line what follows its last carriage return, as a progress bar means it. */
+const withoutOverwritten = (text: string): string => text.split("\n").map((line) => line.split("\r").filter(Boolean).at(-1) ?? "").join("\n");
+
+const lettersOf = (text: string): string[] => [...withoutOverwritten(text).trim().replace(/\s+/g, " ")];
 
 function beginningOf(text: string): string {
   const letters = lettersOf(text);
