@@ -1,8 +1,15 @@
 // An application on an origin of its own, whose pages load /statuswire.js under a strict policy.
 import { once } from "node:events";
+import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { Server } from "../node/client/statuswire.mjs";
 import { startRun } from "../node/worker.mjs";
+
+/** The code in the manual's script tag, for a server at this address. */
+export async function loaderOf(address) {
+  const manual = await readFile(new URL("../../docs/how-to/show-a-run.md", import.meta.url), "utf8");
+  return /<script>(.*?)<\/script>/s.exec(manual)[1].replace("https://status.example.com", address);
+}
 
 /** Starts the application and a Statuswire server with default settings. `routes` adds or replaces replies, as [status, body, headers]. */
 export async function startHost(config = "") {

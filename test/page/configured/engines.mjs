@@ -10,7 +10,7 @@ import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
 import { MAY_HANG, until } from "../../node/until.mjs";
 import { Application, buildPage, eventually } from "../assistant.mjs";
-import { startHost } from "../host.mjs";
+import { loaderOf, startHost } from "../host.mjs";
 import { engines, openBrowser } from "../webdriver.mjs";
 
 const slow = { timeout: 3 * MAY_HANG.timeout };
@@ -151,6 +151,20 @@ for (const engine of engines) {
 }
 
 for (const engine of engines) {
+  test(`the manual's script tag does not delay the page, and tries again in ${engine}`, slow, async (t) => {
+    const host = await startHost();
+    t.after(() => host.close());
+    let reply;
+    const hanging = new Promise((resolve) => (reply = resolve));
+    let requests = 0;
+    host.routes.set("/statuswire.js", () => (requests++ === 0 ? hanging : [307, "", { Location: `${host.server.http}/statuswire.js` }]));
+    host.routes.set("/", [200, `<!doctype html><script>${await loaderOf(host.origin)}</script><link rel="stylesheet" href="/style.css">`, { "Content-Type": "text/html" }]);
+    const tab = await (await openBrowser(t, engine)).open(host.origin);
+    await until(() => tab.evaluate(() => document.readyState === "complete"), "the page to load");
+    reply([503, ""]);
+    await until(() => tab.evaluate(() => Boolean(customElements.get("statuswire-run"))), "the element");
+  });
+
   test(`the run element shows a log and takes an answer in ${engine}`, slow, async (t) => {
     const host = await startHost();
     t.after(() => host.close());
@@ -160,7 +174,7 @@ for (const engine of engines) {
     await worker.append("log", "10%\r\u001b[32mdone");
     await worker.ask("q", "Go?", ["Go"]);
     const tab = await (await openBrowser(t, engine)).open(host.page(tag()));
-    const read = () => tab.evaluate(() => [".step .title", ".log span span", ".primary"].map((selector) => {
+    const read = () => tab.evaluate(() => [".step .title", ".log span span", "button.primary"].map((selector) => {
       const found = document.querySelector("statuswire-run").shadowRoot?.querySelector(selector);
       return found && `${found.textContent} ${getComputedStyle(found).color}`;
     }));
