@@ -56,6 +56,32 @@ func TestElementInChromium(t *testing.T) {
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element.mjs")
 }
 
+// TestElementShowsTheWholeRun runs page/configured/element-run.mjs: statuses, details, times,
+// results and Markdown, and pages that move the element or have shortcuts.
+//
+//test:tier check
+//test:browser
+func TestElementShowsTheWholeRun(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element-run.mjs")
+}
+
+// TestLogsAndLinksInChromium runs the tests of long logs, of the manual's script tag during an
+// outage, and of a read-only link's page. It also saves screenshots.
+//
+//test:tier check
+//test:browser
+func TestLogsAndLinksInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	for _, file := range []string{"element-log.mjs", "element-loading.mjs", "share.mjs"} {
+		t.Run(file, func(t *testing.T) {
+			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
+		})
+	}
+}
+
 // TestElementActsForThePersonAtTheScreen runs page/configured/element-user.mjs, in which the page's
 // user changes, and element-clicks.mjs, in which buttons appear and move under the pointer.
 //

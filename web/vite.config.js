@@ -1,9 +1,16 @@
 import { defineConfig } from "vite";
 
+/** The element's style sheet is a string, which the minifier leaves alone. */
+const compactStyles = {
+  name: "compact-styles",
+  transform: (code, id) => (id.endsWith("/element/styles.ts") ? code.replace(/(?<=const css = `)[^`]+/, (css) => css.replace(/\s*([{};,>])\s*|(:) /g, "$1$2")) : undefined),
+};
+
 // The page is embedded into the server (web.go), which serves it under a strict
 // Content-Security-Policy: nothing inline, nothing from elsewhere.
 export default defineConfig({
   base: "./",
+  plugins: [compactStyles],
   resolve: { tsconfigPaths: true }, // @statuswire/client is the one beside it, from its sources
   build: {
     outDir: "dist", // public/.gitkeep goes with it, so that the folder stays
@@ -14,14 +21,15 @@ export default defineConfig({
   },
   builder: {}, // builds each environment, in this order
   environments: {
-    client: {},
+    client: { build: { rolldownOptions: { input: ["index.html", "share.html"] } } },
     script: {
       consumer: "client",
       build: {
         emptyOutDir: false,
         copyPublicDir: false,
         license: { fileName: "licenses.txt" },
-        rolldownOptions: { input: "src/script.ts", preserveEntrySignatures: "strict", output: { entryFileNames: "statuswire.js", chunkFileNames: "statuswire-[name].js" } },
+        lib: { entry: "src/script.ts", formats: ["es"] }, // a library gets no code for preloading
+        rolldownOptions: { output: { minify: true, comments: false, entryFileNames: "statuswire.js", chunkFileNames: "statuswire-[name].js" } },
       },
     },
   },

@@ -69,9 +69,10 @@ func Built() bool {
 	return err == nil
 }
 
-// Handler serves the page at /, its files, and /statuswire.js for other pages. Files under
-// /assets/ have a hash in their name and are cached for a year; all others are revalidated on
-// each request. It accepts only GET and HEAD, and is safe for concurrent use.
+// Handler serves the page at /, the page of a read-only link at /share, their files, and
+// /statuswire.js for other pages. Files under /assets/ have a hash in their name and are cached
+// for a year; all others are revalidated on each request. It accepts only GET and HEAD, and is
+// safe for concurrent use.
 func Handler() http.Handler {
 	if !Built() {
 		return newHandler(nil)

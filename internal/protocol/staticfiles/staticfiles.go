@@ -31,9 +31,10 @@ type file struct {
 // Site holds files by URL path. It is safe for concurrent use once it is filled.
 type Site map[string]file
 
-// Add adds one file. A file named index.html is served at the path of its directory.
+// Add adds one file. A file named index.html is served at the path of its directory, and
+// another page without its extension.
 func (s Site) Add(name string, body []byte) {
-	s["/"+strings.TrimSuffix(name, "index.html")] = newFile(name, body)
+	s["/"+strings.TrimSuffix(strings.TrimSuffix(name, "index.html"), ".html")] = newFile(name, body)
 }
 
 // AddAll adds every file that is not hidden.

@@ -1,8 +1,10 @@
 // The page, the console and the npm package behind a proxy. Both addresses end with /status.
 import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { after, before, test } from "node:test";
+import { promisify } from "node:util";
 import { httpFallback } from "../../../client/dist/http.js";
 import { createClient } from "../../../client/dist/mod.js";
 import { createPublisher } from "../../../client/dist/server.js";
@@ -19,15 +21,22 @@ before(async () => (browser = await launch()));
 after(() => browser?.close());
 
 /** Opens the address, and collects the requests that leave it or find nothing. */
-async function open(t, url) {
+async function open(t, url, path = "") {
   const strays = [];
   const record = (response) => (response.status() === 404 || !response.url().startsWith(url)) && strays.push(response.url());
-  return { strays, page: await openPage(t, browser, { url, ignoreHTTPSErrors: true, before: (page) => page.on("response", record) }) };
+  return { strays, page: await openPage(t, browser, { url: url + path, ignoreHTTPSErrors: true, before: (page) => page.on("response", record) }) };
 }
 
 test("the page goes live", async (t) => {
   const { page, strays } = await open(t, http);
   await shows(link(page), /^Live$/);
+  assert.deepEqual(strays, []);
+});
+
+test("a read-only link opens", async (t) => {
+  const { stdout } = await promisify(execFile)(process.env.STATUSWIRE_BIN, ["share", "demo", "later", "--data", process.env.STATUSWIRE_DATA, "--public-url", http]);
+  const { page, strays } = await open(t, http, stdout.trim().slice(http.length));
+  await shows(page.locator(".notice"), /“later” has not started/);
   assert.deepEqual(strays, []);
 });
 

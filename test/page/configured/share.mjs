@@ -1,0 +1,97 @@
+// The page of a read-only link.
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { after, before, test } from "node:test";
+import { until } from "../../node/until.mjs";
+import { launch, openPage, shows } from "../chromium.mjs";
+import { button, checkLooks, notice, stateOf } from "../element-parts.mjs";
+import { startHost } from "../host.mjs";
+
+let browser, host;
+before(async () => ([browser, host] = await Promise.all([launch(), startHost()])));
+after(() => Promise.all([browser?.close(), host?.close()]));
+
+const e = "\u001b";
+const urlIn = (output) => /http\S+\/share#\S+/.exec(output)?.[0];
+const share = async (...args) => urlIn(await host.server.run("share", ...args));
+
+async function showsOnly(page, problem) {
+  await shows(page.locator("#problem"), problem);
+  assert.equal(await page.locator("statuswire-run").count(), 0);
+}
+
+test("a shared build fills the window, and disappears when its link is revoked", async (t) => {
+  const { c } = await host.team();
+  const build = spawn(process.env.STATUSWIRE_BIN, ["exec", c, "--data", host.server.data, "--title", "Build and push shop:1.8", "--share", "--", "cat"], { stdio: ["pipe", "ignore", "pipe"] });
+  const exited = once(build, "exit");
+  t.after(() => build.stdin.end() && exited);
+  let printed = "";
+  build.stderr.on("data", (text) => (printed += text));
+  await until(() => urlIn(printed) && /--revoke \S+\s/.test(printed), () => `the link; exec printed ${printed}`);
+  const url = urlIn(printed);
+  for (let n = 1; n <= 120; n++) build.stdin.write(`${e}[32mok${e}[0m  example.com/shop/module${n}\t${(n % 17) / 10}s\n`);
+  build.stdin.write(`${e}[1;34m==> Pushing shop:1.8${e}[0m\napp: Waiting\nassets: Waiting\n`);
+  const sent = [];
+  const record = (page) => page.on("request", (request) => sent.push([request.url(), request.headers()])).on("websocket", (socket) => sent.push(socket.url()));
+  const page = await openPage(t, browser, { url, before: record });
+  const log = page.locator(".log");
+  await shows(log, /assets: Waiting\n$/);
+  build.stdin.write(`${e}[2A${e}[2K\rapp: Pushed\n${e}[2Kassets: ${e}[33mPushing 41 MB${e}[0m\n`);
+  await shows(log, /1\.8\napp: Pushed\nassets: Pushing 41 MB\n$/);
+  assert.deepEqual([await page.title(), await page.getByRole("button").count()], ["Running: Build and push shop:1.8", 0]);
+  const fillsWindow = () => log.evaluate((box) => box.clientHeight > 0.75 * innerHeight && box.scrollHeight - box.scrollTop - box.clientHeight < 8 && document.documentElement.scrollHeight <= innerHeight);
+  await until(fillsWindow, "the log to fill the window");
+  await checkLooks(page, "shared-build");
+  await until(fillsWindow, "the log to fill a phone's window");
+  assert.ok(!JSON.stringify([sent, await page.evaluate(() => [{ ...localStorage }, { ...sessionStorage }, document.cookie])]).includes(url.split(".").at(-1)));
+
+  const revokedAt = performance.now();
+  await Promise.all([host.server.run("share", c, "--revoke", /--revoke (\S+)/.exec(printed)[1]), showsOnly(page, /has been revoked/)]);
+  t.diagnostic(`the page stopped within ${Math.round(performance.now() - revokedAt)} ms of the command's start`);
+  await page.reload();
+  await showsOnly(page, /has been revoked/);
+  await checkLooks(page, "shared-revoked");
+});
+
+test("a link without a run lists the runs, and offers no answer", async (t) => {
+  const { c, start } = await host.team();
+  await (await start("a", { title: "Test" })).end("completed");
+  await (await start("b", { title: "Deploy" })).ask("q", "Go on?", ["Yes"]);
+  const page = await openPage(t, browser, { url: await share(c) });
+  await shows(page.locator("article"), /^Deploy.*You may not answer.*\nTest/);
+  assert.equal(await button(page, "Yes").or(button(page, "Cancel")).count(), 0);
+  await checkLooks(page, "shared-list");
+  await Promise.all([page.waitForEvent("load"), page.getByRole("link", { name: "Open" }).last().click()]);
+  await shows(page.locator("article"), /^TestCompleted.*$/);
+});
+
+test("a deleted conversation ends the pages of its links", async (t) => {
+  const { c, start } = await host.team();
+  await (await start("r")).end("completed");
+  const pages = [await openPage(t, browser, { url: await share(c, "r") }), await openPage(t, browser, { url: await share(c) })];
+  for (const page of pages) await shows(stateOf(page.locator("article")), /Completed/);
+  await host.server.run("conversation", "delete", c);
+  for (const page of pages) {
+    await showsOnly(page, /has been deleted/);
+    await page.reload();
+    await showsOnly(page, /has been deleted/);
+  }
+});
+
+test("a link that has expired, is cut or names no run says so", async (t) => {
+  const { c } = await host.team();
+  const page = await openPage(t, browser, { url: await share(c, "--expires-in", "3s") });
+  await showsOnly(page, /has expired/);
+  await page.reload();
+  await showsOnly(page, /has expired/);
+  const url = await share(c, "r");
+  for (const end of [-1, url.lastIndexOf("."), -70, url.indexOf("&"), url.indexOf("#")]) {
+    await page.goto("about:blank");
+    await page.goto(url.slice(0, end));
+    await showsOnly(page, /is incomplete/);
+  }
+  await page.goto("about:blank");
+  await page.goto(url);
+  await shows(notice(page), /has not started, or no longer exists/);
+});

@@ -1,0 +1,58 @@
+// The page of a read-only link: /share#conversation=C&run=R&token=T. The token leaves the fragment
+// only in the connection's login.
+
+import { createClient, type StatuswireError } from "@statuswire/client";
+import { RunElement } from "@statuswire/client/element";
+import { make } from "../../../client/src/element/dom.ts";
+import { defaultLabels } from "../../../client/src/element/labels.ts";
+import { shownStateOf, titleOf } from "../../../client/src/element/words.ts";
+import { isConversationId } from "../../../client/src/status.ts";
+import { expiryOf } from "../../../client/src/token.ts";
+import { webSocketUrl } from "../address.ts";
+import { fitText } from "./fit.ts";
+import { incomplete, type Problem, problemOf } from "./problems.ts";
+
+const terms = document.getElementById("terms") as HTMLElement;
+const problemBox = document.getElementById("problem") as HTMLElement;
+
+function showProblem([title, advice]: Problem): void {
+  document.title = title;
+  terms.textContent = "";
+  problemBox.replaceChildren(make("h2", "", title), make("p", "", advice));
+}
+
+function showLink(conversation: string, run: string | undefined, token: string): void {
+  const client = createClient({ servers: webSocketUrl(location.href), token, name: "statuswire-share" });
+  const element = Object.assign(new RunElement(), { client, conversation, run, tail: true });
+  const check = (error: Partial<StatuswireError> | undefined): void => {
+    const problem = problemOf(error?.kind);
+    if (!problem || !element.isConnected) return;
+    element.remove();
+    void client.close();
+    showProblem(problem);
+  };
+  client.on(() => check(client.reason));
+  element.addEventListener("statuswire-error", ({ detail }) => check(detail.error));
+  problemBox.after(element);
+  if (run === undefined) {
+    element.runUrl = `#${new URLSearchParams({ conversation })}&run={run}&${new URLSearchParams({ token })}`;
+    return;
+  }
+  // The element has no subscription after the run's end, so it would not notice a deleted conversation.
+  client.conversation(conversation).subscribe(["workflow"], { onStatus: () => {} }).then(({ closed }) => closed).then(check, check);
+  element.addEventListener("statuswire-change", ({ detail: { runs: [shown] } }) => {
+    document.title = shown ? `${defaultLabels[shownStateOf(shown)]}: ${titleOf(shown)}` : "Statuswire";
+  });
+  fitText(element);
+}
+
+function start(): void {
+  const { conversation = "", run, token = "" } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  const expiry = expiryOf(token);
+  if (!isConversationId(conversation) || expiry === undefined) return showProblem(incomplete);
+  terms.textContent = `Read-only link, valid until ${new Date(expiry).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" })}`;
+  showLink(conversation, run || undefined, token);
+}
+
+addEventListener("hashchange", () => location.reload());
+start();
