@@ -331,6 +331,7 @@ test("the overview counts more runs than fit on a page, and each count links to 
 
   await tile("Queued runs").click();
   await until(async () => (await row("no worker").filter({ hasText: "queued" }).count()) === 50, "a page of queued runs", patience);
+  await shows(row("no worker").first(), /waited \d/, patience);
   await button("Next").click();
   await until(async () => (await page.locator("tbody tr").count()) === 3, "the other queued runs", patience);
   await link("Overview").click();
@@ -388,7 +389,7 @@ test("steps appear under their parent", async () => {
   await link("Part 9").click();
   await hasTexts(".run-error", ["row 17 has no address"]);
   await link("import").click();
-  await shows(page.locator(".facts > div"), /^Statequeued.*heartbeatno worker.*Wait in the queue\d.*Queue timeout24h$/s, patience);
+  await shows(page.locator(".facts > div"), /^Statequeued.*heartbeatno worker.*Duration\d.*Queue timeout24h$/s, patience);
 
   await visit(`runs?conversation=${id}&state=failed`, "Steps of import");
   await hasTexts(".nested strong", ["Part 9"]);
