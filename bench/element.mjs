@@ -22,7 +22,7 @@ function watch({ selector, count, end }) {
 
 async function timeLoad(fill, complete, attributes = "") {
   const { tag, start } = await host.team();
-  await fill(await start("r"), start);
+  await fill(await start("r", { replace: true }), start);
   const context = await newContext(browser);
   await context.addInitScript(watch, complete);
   const page = await context.newPage();

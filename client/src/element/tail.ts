@@ -32,7 +32,7 @@ class TailFollower extends RunFollower {
     if (this.view.run) return super.fetch(signal);
     const tail = await super.fetch(signal, "tail");
     const { run } = tail;
-    if (!run.omitted || (this.isOnDemand && !run.replace)) return tail; // a replacement would void `omitted`
+    if (!run.omitted || this.isOnDemand) return tail;
     this.#preview = { ...run, questions: {}, cancelable: false };
     this.changed();
     return super.fetch(signal).finally(() => (this.#preview = undefined));

@@ -291,7 +291,7 @@ export class RunFollower extends Tracker {
     if (append !== undefined) this.#appended.set(category, sequence);
     if (append !== undefined && status.replace && run.replace) {
       if (this.#endIfMixed(!text.startsWith(textOf(run, append)))) return;
-      this.#run = { ...run, parts: { ...run.parts, [append]: text } };
+      this.#run = { ...run, parts: { ...run.parts, [append]: text }, ...(run.omitted && { omitted: { ...run.omitted, [append]: 0 } }) };
       this.#tellChange(append, textOf(run, append), text);
     } else if (append !== undefined) {
       this.#run = { ...run, parts: withText(run.parts, append, text) };

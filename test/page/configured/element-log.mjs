@@ -21,7 +21,7 @@ async function write(worker, from, to) {
 /** Opens a run with 3,000 lines. Requests for its whole text wait in `held` until `release`. */
 async function open(t, attributes, { prepare, rewrite = (frame) => frame } = {}) {
   const { tag, start } = await host.team();
-  const worker = await start("r");
+  const worker = await start("r", { replace: true }); // as exec and the job call do
   await write(worker, 0, 3_000);
   await prepare?.(worker);
   const held = [];
@@ -96,6 +96,14 @@ test("with tail, a new attempt has no earlier text", async (t) => {
   await start("r", { attempt: 2 });
   await worker.publish("engine", "again", { append: "log", attempt: 2 });
   await release();
+  await shows(log, /^again$/);
+  assert.equal(await page.locator(".earlier:visible").count(), 0);
+});
+
+test("with tail, a part that was replaced has no earlier text", async (t) => {
+  const { page, worker, log } = await open(t, 'run="r" tail');
+  await button(page, "Show earlier text").waitFor();
+  await worker.publish("engine", "again", { append: "log", replace: true });
   await shows(log, /^again$/);
   assert.equal(await page.locator(".earlier:visible").count(), 0);
 });
