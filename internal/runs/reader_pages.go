@@ -67,17 +67,25 @@ func (rd *reader) page(ctx context.Context, r *run, view textView, after uint64,
 	return maps.Clone(p.parts), cursor, nil
 }
 
-// tails returns the end of each part. It reads every page, because a short part can be in any of them.
+// tails returns the end of each part. It reads every chunk, because a short part can be in any of them.
 func (rd *reader) tails(ctx context.Context, r *run, view textView, maxBytes int) (parts map[string]string, omitted map[string]int, err error) {
-	tails := text.NewTails(maxBytes)
-	for p := (textPage{}); p.last < view.upTo; {
-		if p, err = rd.sharedPage(ctx, r, view, p.last, pageBytes); err != nil {
-			return nil, nil, err
-		}
-		tails.Add(p.parts)
+	if err := rd.storage.textReads.Acquire(ctx, 1); err != nil {
+		return nil, nil, err
+	}
+	defer rd.storage.textReads.Release(1)
+	tails, last := text.NewTails(maxBytes), uint64(0)
+	if view.upTo > 0 {
+		err = rd.store.Chunks(ctx, r.key(), view.generation, 0, func(c journal.StoredChunk) bool {
+			tails.Add(c.Chunk)
+			last = c.Seq
+			return last < view.upTo
+		})
+	}
+	if err == nil && last != view.upTo {
+		err = rd.whyMissing(r)
 	}
 	parts, omitted = tails.Parts()
-	return parts, omitted, nil
+	return parts, omitted, err
 }
 
 // sharedPage is readPage with a cache of full pages.

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Tails collects the end of each part from the pages of a text.
+// Tails collects the end of each part from the chunks of a text.
 type Tails struct {
 	maxBytes int
 	ends     map[string]string
@@ -20,9 +20,12 @@ func NewTails(maxBytes int) *Tails {
 	return &Tails{max(maxBytes, 0), map[string]string{}, map[string]int{}}
 }
 
-// Add takes the next page.
-func (t *Tails) Add(page map[string]string) {
-	for name, text := range page {
+// Add takes the next chunk.
+func (t *Tails) Add(c Chunk) {
+	for name, text := range c.Parts {
+		if c.replaces(name) {
+			t.ends[name], t.sizes[name] = "", 0
+		}
 		t.sizes[name] += len(text)
 		if len(text) < t.maxBytes+utf8.UTFMax {
 			text = t.ends[name] + text

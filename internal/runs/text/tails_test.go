@@ -16,10 +16,14 @@ func TestTailsAreEndsThatFit(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		limit := 100 + random.IntN(400)
 		tails, whole := text.NewTails(limit), map[string]string{"short": "ok\nyes"}
-		tails.Add(whole)
+		tails.Add(text.Chunk{Parts: whole})
 		for range random.IntN(20) {
 			name, added := []string{"log", "answer"}[random.IntN(2)], strings.Repeat(pieces[random.IntN(len(pieces))], random.IntN(200))
-			tails.Add(map[string]string{name: added})
+			chunk := text.Chunk{Parts: map[string]string{name: added}}
+			if random.IntN(8) == 0 { // a replacement
+				chunk.Length, chunk.Starts, whole[name] = 1, map[string]int{name: 1}, ""
+			}
+			tails.Add(chunk)
 			whole[name] += added
 		}
 		parts, omitted := tails.Parts()
