@@ -54,8 +54,12 @@ class Script:
 
     def work(self, actions):
         async def work(job):
-            for action in actions:
-                await self.do(job, action)
+            try:
+                for action in actions:
+                    await self.do(job, action)
+            except BaseException as error:
+                self.raised = error
+                raise
             return "ok"
 
         return work if self.is_async else lambda job: without_loop(work(job))
@@ -115,8 +119,7 @@ class Script:
                 with suppress(BaseException):
                     await self.do(job, inner)
             case [name] if name in errors:
-                self.raised = errors[name]
-                raise self.raised
+                raise errors[name]
             case _:
                 self.act(action)
 
@@ -127,7 +130,8 @@ class Script:
         except Postponed:
             return "postponed", None
         except BaseException as error:
-            assert error is self.raised or (delivery.get("impatient") and isinstance(error, UnavailableError))
+            assert error is self.raised
+            assert isinstance(error, UnavailableError) == bool(delivery.get("impatient"))
             return "raises", None
 
     def differences(self, id, want):
