@@ -1,7 +1,6 @@
 package runs
 
 import (
-
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
