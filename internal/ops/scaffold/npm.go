@@ -21,7 +21,8 @@ func standalone(packageJSON []byte) ([]byte, error) {
 		return nil, err
 	}
 	delete(manifest, "overrides")
-	manifest["devDependencies"] = encode(object{"typescript": tools["typescript"]})
+	// This build does not bundle the Markdown parser. The example lists both, so that its lock file has them.
+	manifest["devDependencies"] = encode(object{"typescript": tools["typescript"], "markdown-it": tools["markdown-it"]})
 	manifest["scripts"] = encode(map[string]string{"build": "tsc --noCheck -p tsconfig.json && tsc --noCheck -p tsconfig.cjs.json"})
 	return encode(manifest), nil
 }
