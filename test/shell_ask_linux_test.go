@@ -25,6 +25,21 @@ func TestShellAskPrintsOnlyTheAnswer(t *testing.T) {
 `, "")
 }
 
+func TestShellAskReportsCancelIfSignalComesFirst(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	for signal, want := range map[string]string{"STOP": "exit 1\n", "TERM": "exit 143\n"} {
+		job := r.start(t, `$EXEC --id `+signal+` --grace 1h -- sh -c 'statuswire ask Go? & trap "" TERM; read -r line; kill -`+signal+` $!; echo sent; wait $!; echo exit $?'`)
+		r.awaitRun(t, signal, status.RunWaiting)
+		job.send(t, "\n")
+		awaitPrinted(t, &job.out, "sent")
+		if signal == "STOP" { // exec continues it after the SIGTERM
+			r.wantRunReply(t, r.alice, "POST runs/STOP/cancel", "", "cancel_requested")
+		}
+		job.want(t, 0, "sent\n"+want, "question")
+	}
+}
+
 func TestShellAskFailsClosed(t *testing.T) {
 	t.Parallel()
 	r := newShellRig(t)
@@ -33,7 +48,6 @@ func TestShellAskFailsClosed(t *testing.T) {
 	r.start(t, `statuswire exec c2 -- statuswire ask Go?`).want(t, 1, "", "cannot ask: unknown conversation")
 	r.start(t, `$EXEC -- sh -c 'STATUSWIRE_EXEC=x$STATUSWIRE_EXEC statuswire ask Go?'`).want(t, 1, "", "cannot ask")
 
-	// In its own session, ask does not get the SIGTERM.
 	job := r.start(t, `$EXEC --id cancel --grace 1h -- sh -c 'trap : TERM; setsid statuswire ask Go?; exit $?'`)
 	r.awaitRun(t, "cancel", status.RunWaiting)
 	r.wantRunReply(t, r.alice, "POST runs/cancel/cancel", "", "cancel_requested")

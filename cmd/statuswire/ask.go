@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/runexec"
@@ -29,7 +32,12 @@ func (c *askCommand) Run(ctx context.Context, std streams) error {
 	}
 	target := c.target()
 	question := runexec.Question{ID: target.credentials().ID(string(c.ID)), Text: c.Text, Options: c.Option, Timeout: c.Timeout, Approvers: users(c.Approver)}
+	// The handler stays until the exit, because the SIGTERM of a cancel can also follow the server's reply.
+	ctx, _ = signal.NotifyContext(ctx, syscall.SIGTERM)
 	answer, err := parent.Ask(ctx, target.client(parent.Conversation), target.secrets(std), question)
+	if errors.Is(err, runexec.ErrInterrupted) {
+		return exitCode(128 + syscall.SIGTERM)
+	}
 	if err != nil {
 		return err
 	}

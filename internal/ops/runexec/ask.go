@@ -36,10 +36,26 @@ type Question struct {
 	Approvers []status.UserID
 }
 
+// ErrInterrupted means that the context of Ask has ended, and not because of a cancel of the run.
+var ErrInterrupted = errors.New("no answer: interrupted")
+
+var errAskCancelled = errors.New("no answer: the run was cancelled")
+
 // Ask waits for the answer, and returns it as text, or as JSON if it is not a string. An answer
 // counts only while the attempt may continue. Users see the question without its secrets, and a
 // chosen option is returned as it was given.
 func (p Parent) Ask(ctx context.Context, client apiclient.Client, secrets *redact.Secrets, q Question) (string, error) {
+	answer, err := p.ask(ctx, client, secrets, q)
+	switch {
+	case ctx.Err() == nil:
+		return answer, err
+	case isEnclosingCancelled(context.WithoutCancel(ctx)): // the signal of Exec was faster than the server's reply
+		return "", errAskCancelled
+	}
+	return "", ErrInterrupted
+}
+
+func (p Parent) ask(ctx context.Context, client apiclient.Client, secrets *redact.Secrets, q Question) (string, error) {
 	q.ID = cmp.Or(q.ID, RandomID())
 	given, err := q.hide(secrets)
 	if err != nil {
@@ -62,7 +78,7 @@ func (p Parent) Ask(ctx context.Context, client apiclient.Client, secrets *redac
 	case err != nil:
 		return "", fmt.Errorf("no answer: %w", err)
 	case run.CancelRequested:
-		return "", errors.New("no answer: the run was cancelled")
+		return "", errAskCancelled
 	case asked.Answer == nil:
 		return "", fmt.Errorf("no answer: the question has %s", cmp.Or(asked.State, "disappeared"))
 	}
