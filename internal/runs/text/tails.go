@@ -11,26 +11,25 @@ import (
 // Tails collects the end of each part from the chunks of a text.
 type Tails struct {
 	maxBytes int
-	ends     map[string]string
+	ends     map[string][]byte
 	sizes    map[string]int // of the whole parts
 }
 
 // NewTails returns a collector whose parts take at most maxBytes together, as JSON.
 func NewTails(maxBytes int) *Tails {
-	return &Tails{max(maxBytes, 0), map[string]string{}, map[string]int{}}
+	return &Tails{max(maxBytes, 0), map[string][]byte{}, map[string]int{}}
 }
 
 // Add takes the next chunk.
 func (t *Tails) Add(c Chunk) {
+	keep := t.maxBytes + utf8.UTFMax // Parts never reaches a split character
 	for name, text := range c.Parts {
 		if c.replaces(name) {
-			t.ends[name], t.sizes[name] = "", 0
+			t.ends[name], t.sizes[name] = nil, 0
 		}
 		t.sizes[name] += len(text)
-		if len(text) < t.maxBytes+utf8.UTFMax {
-			text = t.ends[name] + text
-		}
-		t.ends[name] = text[max(len(text)-t.maxBytes-utf8.UTFMax, 0):] // Parts never reaches a split character
+		end := append(t.ends[name], text...)
+		t.ends[name] = end[max(len(end)-keep, 0):]
 	}
 }
 
@@ -41,7 +40,7 @@ func (t *Tails) Parts() (parts map[string]string, omitted map[string]int) {
 	bySize := func(a, b string) int { return cmp.Or(t.sizes[a]-t.sizes[b], cmp.Compare(a, b)) }
 	left := t.maxBytes
 	for i, name := range slices.SortedFunc(maps.Keys(t.ends), bySize) {
-		end, used := endWithin(t.ends[name], left/(len(t.ends)-i))
+		end, used := endWithin(string(t.ends[name]), left/(len(t.ends)-i))
 		if len(end) < t.sizes[name] {
 			if _, lines, _ := strings.Cut(end, "\n"); len(lines) > len(end)/2 {
 				end = lines
