@@ -49,7 +49,6 @@ func (r Record) hasLiveWorker(facts Facts) bool {
 // nextJobAttempt gives the run to a new delivery, with as much of the earlier attempts as is of use.
 func (r Record) nextJobAttempt(req status.RunRequest, facts Facts) (Record, error) {
 	if r.isVacant() && !r.Released && r.isResumable(facts) {
-		req.Attempt = status.NextAttempt
 		return r.startAttempt(req, facts)
 	}
 	r = r.withUnusedAttempt(facts)
