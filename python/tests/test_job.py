@@ -61,8 +61,8 @@ def test_a_mistake_in_the_call_raises_before_the_work(server, sw, c):
     ]:
         with pytest.raises(kind):
             sw.job(c, "j", forbidden, **options)
-    with Client(server.url, "swk_wrong") as stranger, pytest.raises(AuthenticationError):
-        stranger.job(c, "j", forbidden)
+    with Client(server.url, "swk_wrong") as unauthenticated, pytest.raises(AuthenticationError):
+        unauthenticated.job(c, "j", forbidden)
     assert sw.list_runs(c).runs == []
 
 
