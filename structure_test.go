@@ -97,6 +97,9 @@ type goPackage struct {
 func listPackages(t *testing.T) []goPackage {
 	t.Helper()
 	out, err := exec.Command("go", "list", "-json=ImportPath,Doc,Imports,Deps,GoFiles,Dir", "./...").Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		t.Fatalf("go list: %v: %s", err, exit.Stderr)
+	}
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
