@@ -5,6 +5,7 @@ package broadcaster_test
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -39,9 +40,11 @@ func TestJobOutcomes(t *testing.T) {
 		for name, deliveries := range runstest.JobOutcomes(t) {
 			cases.Go(func() {
 				t.Run(form+"/"+name, func(t *testing.T) {
+					var sent sentRequests
 					for _, row := range deliveries {
-						d := delivery{scenario: scenario{t, server.app.Publisher(), form, server, waitContext(t)}, row: row}
+						d := delivery{scenario: scenario{t, server.app.Publisher(), form, server, waitContext(t)}, row: row, sent: &sent}
 						d.run(token)
+						d.sendDuplicates()
 					}
 				})
 			})
@@ -86,6 +89,7 @@ type delivery struct {
 	scenario
 	row      runstest.Delivery
 	network  network
+	sent     *sentRequests
 	shutDown context.CancelFunc
 	commits  int
 }
@@ -102,7 +106,7 @@ func (d *delivery) connect(token string) *broadcaster.Publisher {
 		return get(broadcaster.NewPublisher(nc, opts))
 	}
 	dial := func(_ context.Context, kind, address string) (net.Conn, error) { return d.network.Dial(kind, address) }
-	opts.HTTPClient = &http.Client{Transport: &http.Transport{DialContext: dial}}
+	opts.HTTPClient = &http.Client{Transport: recordingTransport{&http.Transport{DialContext: dial}, d.sent}}
 	return get(broadcaster.ConnectWith(d.server.app.Endpoints().HTTP, token, opts))
 }
 
@@ -152,9 +156,16 @@ func (d *delivery) run(token string) {
 
 // await waits until a run has the fields.
 func (d *delivery) await(name string, want map[string]any) {
+	var run status.Run
+	var err error
+	defer func() {
+		if d.Failed() {
+			d.Logf("%s is %s, with the error %v", name, get(json.Marshal(run)), err)
+		}
+	}()
 	for field, value := range want {
 		testkit.Eventually(d, fmt.Sprintf("%s of %s is %v", field, name, value), func() bool {
-			run, _ := d.GetRun(d.ctx, "c1", d.id(name))
+			run, err = d.GetRun(d.Context(), "c1", d.id(name))
 			text := fmt.Sprint(value)
 			switch field {
 			case "error":

@@ -71,6 +71,9 @@ func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
+	if rec.Job && rec.Worker != "" && next.Worker != rec.Worker {
+		next = next.withFormerWorker(rec.Worker)
+	}
 	changed := next.Pending != nil || next.Worker != rec.Worker || next.Attempt != rec.Attempt
 	return Outcome{next, changed}, nil
 }

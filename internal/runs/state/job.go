@@ -1,6 +1,8 @@
 package state
 
 import (
+	"hash/crc32"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -14,6 +16,9 @@ import (
 // long before its timeout.
 const maxHeldWait = 10 * time.Second
 
+// maxFormerWorkers is how many deliveries may overtake a duplicate of a start.
+const maxFormerWorkers = 16
+
 // startJob applies a job's start to a run that exists. With the number of an attempt, it comes from a
 // worker that has begun its work, and wants to go on.
 func (r Record) startJob(req status.RunRequest, facts Facts) (Record, error) {
@@ -23,6 +28,8 @@ func (r Record) startJob(req status.RunRequest, facts Facts) (Record, error) {
 		return r.restart(r.sameAttempt(), keepAll, facts)
 	case isHolder && (!r.State.Ended() || !r.Restartable()):
 		return r, nil
+	case isNew && slices.Contains(r.FormerWorkers, workerHash(req.Worker)):
+		return r, status.ErrWrongAttempt.Withf("this worker has left run %q: give each delivery a new random token", r.ID)
 	case r.hasLiveWorker(facts):
 		return r, runop.HeldError(r.ID, min(facts.TimeoutIn, maxHeldWait))
 	case r.CancelRequested && r.State == status.RunTimedOut && r.CancelledAt.IsZero():
@@ -38,6 +45,16 @@ func (r Record) startJob(req status.RunRequest, facts Facts) (Record, error) {
 	}
 	return r, status.ErrWrongAttempt.Withf(`this worker does not hold attempt %d of run %q: stop the work; a new delivery starts with "attempt":"next"`, req.Attempt, r.ID)
 }
+
+// withFormerWorker records a token that no longer holds the run. Its worker may have repeated the
+// start, and that duplicate must not begin an attempt that nobody works on.
+func (r Record) withFormerWorker(token string) Record {
+	kept := r.FormerWorkers[max(len(r.FormerWorkers)+1-maxFormerWorkers, 0):]
+	r.FormerWorkers = append(slices.Clone(kept), workerHash(token))
+	return r
+}
+
+func workerHash(token string) uint32 { return crc32.ChecksumIEEE([]byte(token)) }
 
 // hasLiveWorker reports whether a worker holds the run, and was heard within the timeout. An
 // application may also have started the run without queued, when it enqueued the job.

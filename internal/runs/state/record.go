@@ -34,6 +34,8 @@ type Record struct {
 	PendingKey string `json:"pending_key,omitempty"`
 	// Worker is the token of the worker that has claimed the current attempt.
 	Worker string `json:"worker,omitempty"`
+	// FormerWorkers has the hashes of the tokens that last held the run as a job, the oldest first.
+	FormerWorkers []uint32 `json:"former_workers,omitempty"`
 	// Generation selects the subject of the chunks. It changes when the text is emptied or compacted.
 	Generation string `json:"generation,omitempty"`
 	// Interrupted means that the server ended the run because writes may be missing.
