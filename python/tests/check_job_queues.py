@@ -138,14 +138,22 @@ def test_a_cold_shutdown_queues_the_job_for_the_next_worker(site):
 
 
 def test_deliveries_after_a_lost_redis_connection_do_not_fight(site):
-    with site.worker("dropped"), site.worker("dropped"):
+    with site.worker("dropped") as first, ExitStack() as stack:
         site.send("once", "dropped", "hold", queue="dropped")
         site.holds("dropped")
+        (message,) = site.redis.zrange("unacked_index", -1, -1)
+        stack.enter_context(site.worker("dropped,second"))
+        site.send("once", "second", queue="second")
+        site.after("second")
+        # After a reconnect, Celery forgets which of its processes are busy, and would queue the duplicate
+        # behind the original. So the first worker reconnects later, while its task goes on.
+        first.send_signal(signal.SIGSTOP)
         # A worker that reconnects restores the tasks that are older than the visibility timeout.
-        (newest,) = site.redis.zrange("unacked_index", -1, -1)
-        site.redis.zincrby("unacked_index", -7_200, newest)
-        site.redis.client_kill_filter(_type="normal", skipme=True)
+        with site.redis.pipeline() as drop:
+            drop.zincrby("unacked_index", -7_200, message).delete("unacked_mutex")
+            drop.client_kill_filter(_type="normal", skipme=True).execute()
         assert site.after("dropped").attempt == 1
+        first.send_signal(signal.SIGCONT)
         site.let_go("dropped")
         until(lambda: site.count("dropped.succeeded") >= 2)
     run = site.run("dropped")

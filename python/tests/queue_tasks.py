@@ -12,7 +12,6 @@ from statuswire.celery import CeleryQueue
 
 app = Celery("queue_tasks")
 app.conf.update(task_acks_late=True, worker_cancel_long_running_tasks_on_connection_loss=False)
-app.conf.broker_transport_options = {"unacked_mutex_expire": 1}  # a test may disconnect its holder
 sw = Client()
 
 
