@@ -2,6 +2,15 @@ module github.com/statuswire/statuswire
 
 go 1.26.0
 
+// These have no Go packages. The pattern ./... fails if another tool removes a directory during its walk.
+ignore (
+	./bin
+	./client
+	./data
+	./python
+	node_modules
+)
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/KimMachineGun/automemlimit v1.0.2
