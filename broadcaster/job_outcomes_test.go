@@ -112,6 +112,9 @@ func (d *delivery) connect(token string) *broadcaster.Publisher {
 
 func (d *delivery) options() (o broadcaster.JobOptions) {
 	o.Timeout = get(time.ParseDuration(cmp.Or(d.row.Timeout, "0s")))
+	if d.row.Exclusive {
+		o.Exclusive = d.id(d.form)
+	}
 	if d.row.Queue == "" {
 		return o
 	}
@@ -144,7 +147,10 @@ func (d *delivery) run(token string) {
 		}, opts)
 	}()
 	d.network.setDown(false)
-	if want := map[string]any{"raises": raised, "postponed": errPostponed}[d.row.Call]; got != want {
+	if err, _ := got.(error); errors.Is(err, status.ErrRunExclusive) {
+		got = status.ErrRunExclusive
+	}
+	if want := map[string]any{"raises": raised, "postponed": errPostponed, "excluded": status.ErrRunExclusive}[d.row.Call]; got != want {
 		d.Fatalf("the call gave %v, want %v", got, want)
 	}
 	if d.commits != d.row.Commits || d.row.Result != "" && result != d.row.Result {
@@ -248,12 +254,13 @@ func (d *delivery) interfere(action string) {
 		d.answerOpenQuestion(d.form)
 	case "take":
 		d.start(d.form, broadcaster.RunOptions{Attempt: status.NextAttempt})
+	case "take_label":
+		d.start(d.form+".other", broadcaster.RunOptions{Exclusive: id})
 	case "disconnect", "reconnect":
 		d.network.setDown(action == "disconnect")
-	case "stall":
+	case "time_out":
 		d.network.setDown(true)
 		d.await(d.form, map[string]any{"state": "timed_out"})
-		d.network.setDown(false)
 	default:
 		d.Errorf("the work has reached the action %q", action)
 	}

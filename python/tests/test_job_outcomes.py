@@ -83,14 +83,15 @@ class Script:
                 self.sw.answer_run(self.c, "j", question=id, value="yes", user="alice")
             case "take":
                 self.sw.run(self.c, id="j", attempt="next")
+            case "take_label":
+                self.sw.run(self.c, id="other", exclusive="label")
             case "disconnect":
                 self.proxy.disconnect()
             case "reconnect":
                 self.proxy.reconnect()
-            case "stall":
+            case "time_out":
                 self.proxy.disconnect()
                 until(lambda: self.stored().state == "timed_out")
-                self.proxy.reconnect()
             case _:
                 self.mistakes.append(action)
 
@@ -125,11 +126,14 @@ class Script:
 
     async def call(self, client, delivery):
         options = {"queue": delivery.get("queue") and Queue(delivery["queue"]), "timeout": delivery.get("timeout")}
+        options["exclusive"] = delivery.get("exclusive") and "label"
         try:
             return "returns", await settled(client.job(self.c, "j", self.work(delivery["work"]), **options))
         except Postponed:
             return "postponed", None
         except BaseException as error:
+            if isinstance(error, ConflictError) and error.code == "run_exclusive":
+                return "excluded", None
             assert error is self.raised
             assert isinstance(error, UnavailableError) == bool(delivery.get("impatient"))
             return "raises", None

@@ -15,7 +15,7 @@ var jobOutcomes []byte
 type Delivery struct {
 	Before, Work                 []string
 	Queue, Timeout, Call, Result string
-	Impatient                    bool
+	Impatient, Exclusive         bool
 	Commits                      int
 	Run, Step                    map[string]any
 }

@@ -40,13 +40,16 @@ function performerOf(t, world, seen, shutdown) {
       const run = await app.startRun(c, { id: "j", attempt: "next" });
       t.after(() => run.end());
     },
+    async take_label() {
+      const run = await app.startRun(c, { id: "other", exclusive: "label" });
+      t.after(() => run.end());
+    },
     disconnect: world.disconnect,
     reconnect: world.reconnect,
-    async stall() {
+    async time_out() {
       await started();
       world.disconnect();
       await world.reaches(({ state }) => state === "timed_out");
-      world.reconnect();
     },
     write: (job, text) => job.part("answer").write(text),
     flood(job, part) {
@@ -80,11 +83,12 @@ async function deliver(t, world, delivery) {
   const perform = performerOf(t, world, seen, shutdown);
   const worker = delivery.impatient ? createPublisher({ ...world.service, retryMillis: 200 }) : world.worker;
   await perform(delivery.before ?? []);
-  const options = { queue: queueOf(delivery.queue), timeout: delivery.timeout, signal: shutdown.signal };
+  const options = { queue: queueOf(delivery.queue), timeout: delivery.timeout, exclusive: delivery.exclusive && "label", signal: shutdown.signal };
   const [{ status, value, reason }] = await Promise.allSettled([worker.job(world.c, "j", (job) => perform(delivery.work, job), options)]);
   world.reconnect();
   assert.ifError(seen.mistake);
-  assert.equal(status === "fulfilled" ? "returns" : reason === postponed ? "postponed" : reason === seen.thrown ? "raises" : reason, delivery.call);
+  const calls = { returns: status === "fulfilled", postponed: reason === postponed, excluded: reason?.code === "run_exclusive", raises: reason === seen.thrown };
+  assert.equal(Object.keys(calls).find((name) => calls[name]) ?? reason, delivery.call);
   if ("result" in delivery) assert.equal(value, delivery.result);
   assert.equal(seen.commits, delivery.commits ?? 0);
   await world.reaches(matching(delivery.run));

@@ -33,6 +33,9 @@ export const heldMillisOf = (error: unknown): number => (error as StatuswireErro
 
 const needsRejoin = (error: unknown): boolean => hasCode(error, "run_ended") || hasCode(error, "stale_attempt");
 
+/** Work that has begun stops if its run has ended, or another run has its label. */
+const lossOfRefusal = (error: unknown): Loss["kind"] => (hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported");
+
 export class Attempt {
   readonly conversation: string;
   readonly id: string;
@@ -159,7 +162,7 @@ export class Attempt {
       try {
         return await this.#persist((api) => api.call("PUT", this.path, { body: this.#settings }));
       } catch (error) {
-        if (!hasCode(error, "run_held")) this.lose("unreported", error);
+        if (!hasCode(error, "run_held")) this.lose(lossOfRefusal(error), error);
         else if (this.#isDetached) await idle(heldMillisOf(error));
         else this.lose("held", error);
       }
@@ -181,7 +184,7 @@ export class Attempt {
       else this.lose("failed", attemptEnded(this.id, this.number, "failed"));
     } catch (error) {
       if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) this.lose("replaced", takeoverReason(this.number));
-      else this.lose(hasCode(error, "run_ended") ? "failed" : "unreported", error);
+      else this.lose(lossOfRefusal(error), error);
     }
   }
 
