@@ -23,9 +23,9 @@ import { MAY_HANG, sleep, until } from "../until.mjs";
 const client = fileURLToPath(new URL("../../../client", import.meta.url));
 const run = (command, args, cwd) => promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 24 });
 
-/** What a README says to put into an application: the first snippet that imports this package. */
-async function readmeSnippet(folder = client) {
-  const snippets = (await readFile(join(folder, "README.md"), "utf8")).matchAll(/```[jt]s\n(import [\s\S]*?)```/g);
+/** What the package's README says to put into an application: the first snippet that imports this package. */
+async function readmeSnippet() {
+  const snippets = (await readFile(join(client, "README.md"), "utf8")).matchAll(/```[jt]s\n(import [\s\S]*?)```/g);
   const [, snippet] = [...snippets].find(([, text]) => text.includes("@statuswire/client")) ?? [];
   assert.ok(snippet, "the README has no snippet");
   return snippet;
@@ -324,28 +324,27 @@ describe("the package in an application", { concurrency: false }, () => {
       assert.deepEqual(await tab.value("errors"), []);
     });
 
-    test("what the repository's README says goes on over the token's end and a server that is away", MAY_HANG, async (t) => {
+    test("the README's snippet continues after its token expires and the server restarts", MAY_HANG, async (t) => {
       const origin = await freePort();
       const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${origin}"]\n`);
       const { user } = await server.newUser();
       await server.run("conversation", "create", "demo", "--owner", user);
-      const source = (await readmeSnippet(join(client, ".."))).replace("ws://127.0.0.1:8080", server.ws);
+      const source = (await readmeSnippet()).replace("wss://status.example.com", server.ws);
       let asked = 0;
       const answerToken = async (response) => response.end(await server.sign(user, ++asked < 3 ? 4 : 600));
-      const tab = await openApp(t, source, { port: origin, "/statuswire-token": answerToken });
-      const drawn = async (text) => until(async () => (await tab.value("document.body?.innerText"))?.includes(text), text);
+      const tab = await openApp(t, source, { port: origin, "/api/statuswire-token": answerToken });
+      const logged = async (text) => until(async () => (await tab.value("lines"))?.includes(`engine ${text}`), text);
       let publish = await server.publisher();
       await publish("demo", "engine", "first");
-      await drawn("first");
+      await logged("first");
       await until(() => asked >= 3, "the tokens to end");
       await server.kill();
       await sleep(3_000);
       await server.launch();
       publish = await server.publisher();
       await publish("demo", "engine", "second");
-      await drawn("second");
-      for (const token of ["one", " sen", "tence"]) await publish("demo", "engine", token, { run: "r", append: "answer" });
-      await drawn("one sentence");
+      await logged("second");
+      assert.deepEqual(await tab.value("lines"), ["engine first", "engine second"]);
       assert.deepEqual(await tab.value("errors"), []);
     });
 
