@@ -143,7 +143,7 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 			service.want(t, "POST /c/statuses", `{"category":"engine","run":"build","append":"log","text":"`+lines+`"}`, 200, "")
 		}
 		reply := s.alice.want(t, "GET /c/runs/build?tail=true", "", 200, `line 9\n","plan":"first"}`)
-		omitted := fmt.Sprintf(`"omitted":{"log":%d}`, (70_000-strings.Count(reply, "line"))*len("line 9\n"))
+		omitted := fmt.Sprintf(`"omitted":{"log":%d}`, (70_000-strings.Count(reply, "line "))*len("line 9\n"))
 		if len(reply) > 129<<10 || !strings.Contains(reply, omitted) {
 			t.Errorf("the reply has %d bytes, and ends with %s", len(reply), reply[len(reply)-100:])
 		}
@@ -155,7 +155,7 @@ func TestRunInputAsWorkersSendIt(t *testing.T) {
 		service.want(t, "POST /c/statuses", "["+typo+`,{"category":"info","text":"x"}]`, 200, `"joined":false`)
 		s.operator.want(t, "POST /conversations/c/statuses", typo, 200, `"joined":false`)
 		overNATS(t, "engine", typo, `"joined":false`)
-		if history := s.operator.want(t, "GET /conversations/c/history?run=tpyo", "", 200, ""); strings.Count(history, "kept") != 4 {
+		if history := s.operator.want(t, "GET /conversations/c/history?run=tpyo", "", 200, ""); strings.Count(history, `"kept"`) != 4 {
 			t.Errorf("the history is %s", history)
 		}
 		service.want(t, "POST /c/statuses", delta(`"tpyo"`, `,"text":""`), 400, "is not found")
