@@ -72,6 +72,22 @@ describe("the job call", { concurrency: 3 }, () => {
     assert.deepEqual((await get()).parts, { count: "999", answer: `${"a".repeat(97)}\n[… text is missing here]\nend` });
   });
 
+  jobTest("work stops if the reply to its start is lost and another worker takes the job", async ({ c, service, job, reaches }) => {
+    const working = deferred();
+    let isFirst = true;
+    async function loseFirstReply(url, init) {
+      const response = await fetch(url, init);
+      if (!isFirst) return response;
+      isFirst = false;
+      await Promise.all([working.promise, reaches(is("timed_out"))]);
+      await job(() => "second");
+      throw new TypeError("fetch failed");
+    }
+    const first = createPublisher({ ...service, fetch: loseFirstReply });
+    await assert.rejects(first.job(c, "j", (running) => (working.resolve(), untilStopped(running)), { timeout: "2s" }), { name: "AbortError", code: "stale_attempt" });
+    assert.equal(await first.job(c, "j", boom), "second");
+  });
+
   jobTest("keepText appends to the text of a failed attempt", async ({ job, get }) => {
     await assert.rejects(job(({ part }) => boom(part("answer").write("a")), retried));
     await job(({ part, retries }) => part("answer").write(`${retries}`), { keepText: true });

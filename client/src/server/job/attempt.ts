@@ -33,9 +33,6 @@ export const heldMillisOf = (error: unknown): number => (error as StatuswireErro
 
 const needsRejoin = (error: unknown): boolean => hasCode(error, "run_ended") || hasCode(error, "stale_attempt");
 
-/** Work that has begun stops if its run has ended, or another run has its label. */
-const lossOfRefusal = (error: unknown): Loss["kind"] => (hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported");
-
 export class Attempt {
   readonly conversation: string;
   readonly id: string;
@@ -162,7 +159,7 @@ export class Attempt {
       try {
         return await this.#persist((api) => api.call("PUT", this.path, { body: this.#settings }));
       } catch (error) {
-        if (!hasCode(error, "run_held")) this.lose(lossOfRefusal(error), error);
+        if (!hasCode(error, "run_held")) this.#onRefusedStart(error);
         else if (this.#isDetached) await idle(heldMillisOf(error));
         else this.lose("held", error);
       }
@@ -183,9 +180,14 @@ export class Attempt {
       else if (this.cancel) this.lose("cancelled", this.cancel);
       else this.lose("failed", attemptEnded(this.id, this.number, "failed"));
     } catch (error) {
-      if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) this.lose("replaced", takeoverReason(this.number));
-      else this.lose(lossOfRefusal(error), error);
+      this.#onRefusedStart(error);
     }
+  }
+
+  /** Work that has begun stops if another worker has its run, the run has ended, or another run has its label. */
+  #onRefusedStart(error: unknown): void {
+    if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) this.lose("replaced", takeoverReason(this.number || 1));
+    else this.lose(hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported", error);
   }
 
   #keepInTouch(): void {
