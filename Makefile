@@ -74,15 +74,15 @@ test: ## run the unit, library and main end-to-end tests
 	@$(REQUIRE) $(TEST_NEEDS)
 	@$(GATE) stages -jobs $(STAGE_JOBS) build main-node-deps test-web then test-unit test-e2e test-client test-python
 
-# Light stages run beside check-e2e first, because its servers and browsers use more CPU time when
-# they are slowed down. test-unit-race keeps every core busy, and another stage would starve its
-# servers. check-stress needs the machine to itself too.
+# Browsers run before check-e2e, which would starve them. test-unit-race keeps every core busy,
+# and another stage would starve its servers. check-stress needs the machine to itself too.
 .PHONY: check
 check: ## run what must also pass before a merge: linters, the race detector, clusters, old releases, the other end-to-end tests
 	@test -d $(TOOLS) || echo "will install into this clone: npm packages, the nats CLI, staticcheck, and Python's tools and actionlint from conda-forge"
 	@$(REQUIRE) $(CHECK_NEEDS)
 	@$(GATE) stages -jobs $(STAGE_JOBS) setup-go node-deps python-tools then \
-		check-e2e lint-go lint-js lint-workflows check-page test-monitoring $(PYTHON_STAGES) check-unit test-compat \
+		check-browser lint-go lint-js lint-workflows check-page test-monitoring $(PYTHON_STAGES) \
+		then check-e2e check-unit then test-compat \
 		then test-unit-race then check-stress
 
 # One stage at a time, because test-stress and test-bench measure time.

@@ -11,8 +11,8 @@ KEEP_UNIT := -keep bin/test-unit
 # Most tests start a server. That takes less CPU with their files in memory, if there is room,
 # and with fewer collections. test-compat and test-release use the disk and the default GOGC.
 MEMORY_DIR = $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
-test-quick test-unit check-unit test-unit-race test-e2e check-e2e: export TMPDIR ?= $(or $(MEMORY_DIR),/tmp)
-test-quick test-unit check-unit test-unit-race test-e2e check-e2e: export GOGC ?= 400
+test-quick test-unit check-unit test-unit-race test-e2e check-e2e check-browser: export TMPDIR ?= $(or $(MEMORY_DIR),/tmp)
+test-quick test-unit check-unit test-unit-race test-e2e check-e2e check-browser: export GOGC ?= 400
 # With the race detector, tests compute more than they wait.
 test-unit-race test-race: UNIT_PARALLEL = 2
 
@@ -57,13 +57,19 @@ test-e2e: build main-node-deps ## run the main end-to-end tests: the built binar
 	@$(REQUIRE) $(TEST_NEEDS)
 	$(E2E_TEST)
 
-.PHONY: check-e2e
-check-e2e: e2e-deps ## run the other end-to-end tests: clusters, faults, the manual, the examples, older libraries
+# A page must draw text as fast as it arrives. With too little CPU time it falls minutes behind,
+# and handles no click until it has caught up.
+check-browser: E2E_PARALLEL = 2
+
+.PHONY: check-e2e check-browser
+check-browser: ## run the other browser tests: the console, the run element, chats, the examples
+check-e2e: ## run the other end-to-end tests: clusters, faults, the manual, older libraries
+check-e2e check-browser: e2e-deps
 	$(E2E_TEST)
 
-# The variants are part of check-e2e.
+# The variants are part of these stages.
 .PHONY: test-variants
-test-variants: check-e2e
+test-variants: check-e2e check-browser
 
 .PHONY: check-stress test-stress
 check-stress: ## run the cluster tests that need the machine to themselves
@@ -76,7 +82,7 @@ test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each
 	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl
 	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL)
 
-# test-e2e and check-e2e use Chromium's headless shell without animations, which takes less CPU time.
+# The other stages use Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)
 test-browser test-frameworks: export MOTION ?= no-preference
 

@@ -8,7 +8,7 @@ PYTHON_VERSIONS := 3.10 3.14
 PYTHON_TEST     := httpx pyjwt pytest 'pydantic>=2'
 PYTHON_ENV      := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PYTHONPATH=$(CURDIR)/python/src
 # Stages of both check and check-python.
-PYTHON_STAGES   := test-python-assistant test-python-current lint-python test-python-install
+PYTHON_STAGES   := lint-python test-python-install test-python-current test-python-assistant
 WHEEL_DIR       ?= $(CURDIR)/bin/python
 
 PYTHON_PACKAGES := python=3.12 $(PYTHON_TEST) ruff=0.16 mypy=1.20 hatchling python-build pip \

@@ -61,8 +61,7 @@ func TestAgentsInChromium(t *testing.T) {
 // walk, and with STATUSWIRE_SHOTS=DIR it saves screenshots there.
 //
 //test:browser
-func TestAssistantInChromium(t *testing.T) {
-	t.Parallel() // mostly idle
+func TestAssistantInChromium(t *testing.T) { // not parallel: it streams text to several tabs
 	needNodeModules(t, "../examples/assistant")
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/assistant.mjs")
 }

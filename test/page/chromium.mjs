@@ -21,7 +21,7 @@ const quiet = [
 /** The server that all tests of a file share; those with servers of their own have none. */
 export const http = process.env.STATUSWIRE_HTTP;
 
-/** Set by `make test-e2e` and `make check-e2e`, which leave the costliest checks to `make test-browser`. */
+/** Set by `make test` and `make check`, which leave the costliest checks to `make test-browser`. */
 export const isShort = Boolean(process.env.STATUSWIRE_SHORT);
 
 export const launch = () => chromium.launch({ executablePath: findHeadlessChromium(), headless: true, args: quiet });
@@ -57,7 +57,7 @@ function healthOf(page) {
     requestAnimationFrame(() => resolve("the page responds"));
     setTimeout(resolve, 5_000, "scripts run, but no frame is drawn");
   }));
-  return Promise.race([drawn.catch(String), sleep(10_000).then(() => "scripts are blocked")]);
+  return Promise.race([drawn.catch(String), sleep(10_000).then(() => "scripts are blocked, or far behind for lack of CPU time")]);
 }
 
 /**

@@ -32,6 +32,7 @@ var homeStages = []goStage{
 	{"test-e2e", tiers.Test, e2eTags, inGroup("")},
 
 	{"check-unit", tiers.Check, nil, inGroup("")},
+	{"check-browser", tiers.Check, e2eTags, func(f tiers.Func) bool { return f.Browser && f.Group == "" }},
 	{"check-e2e", tiers.Check, e2eTags, inGroup("")},
 	{"test-compat", tiers.Check, compatTags, inGroup("")},
 	{"test-monitoring", tiers.Check, e2eTags, inGroup("monitoring")},

@@ -39,11 +39,13 @@ func TestListGivesTierAndStages(t *testing.T) {
 	enterRepository(t, files{
 		"a/a_test.go":         "//test:race\npackage a\nfunc TestUnit() {}\n//test:tier check\n//test:norace\nfunc TestBulk() {}",
 		"a/a_windows_test.go": "package a\nfunc TestWindows() {}",
+		"a/b_test.go":         "//go:build e2e\n\n//test:tier check\npackage a\n//test:browser\nfunc TestTabs() {}\nfunc TestCluster() {}",
 		"a/e_test.go":         "//go:build e2e\n\npackage a\n//test:browser\nfunc TestPage() {}\n//test:tier release\n//test:group stress\nfunc TestLoad() {}",
 	})
 	out, err := gate(t, "list")
 	testkit.Must(t, err)
 	expectLines(t, out, "^a\tTestUnit\ttest\ttest-unit,test-unit-race$", "^a\tTestBulk\tcheck\tcheck-unit$", "^a\tTestWindows\t",
+		"^a\tTestTabs\tcheck\tcheck-browser,test-browser$", "^a\tTestCluster\tcheck\tcheck-e2e$",
 		"^a\tTestPage\ttest\ttest-e2e,test-browser$", "^a\tTestLoad\trelease\ttest-stress$")
 }
 
