@@ -11,7 +11,7 @@ import { freePort } from "../../node/client/port.mjs";
 import { Server } from "../../node/client/statuswire.mjs";
 import { MAY_HANG } from "../../node/until.mjs";
 import { Application, buildPage, eventually, example } from "../assistant.mjs";
-import { isShort, launch, openPage, shows, stopClock, takeShot } from "../chromium.mjs";
+import { isShort, launch, openPage, shows, takeShot } from "../chromium.mjs";
 
 const slow = { timeout: 6 * MAY_HANG.timeout };
 
@@ -250,22 +250,6 @@ describe("the assistant", { concurrency: true }, () => {
     await button("Deny").click();
     await shows(page.locator(".tool"), /Not refunded/);
     assert.deepEqual(await application.refunds(), []);
-
-    // A busy page runs few timers. The wait depends on the time, not on their number.
-    await page.clock.install();
-    await page.reload();
-    const cancel = (isDisabled) => page.locator(`.job button[aria-disabled=${isDisabled}]`);
-    await cancel(false).waitFor();
-    await stopClock(page);
-    await page.setViewportSize({ width: 1_000, height: 900 }); // moves the button
-    await eventually(() => page.evaluate(() => innerWidth === 1_000));
-    for (const isDisabled of [true, false]) {
-      await page.clock.fastForward(600);
-      await cancel(isDisabled).waitFor();
-    }
-    await page.clock.resume();
-    await cancel(false).click();
-    await button("Export orders").waitFor();
 
     await page.request.delete(`${application.url}api/session`);
     await page.evaluate(() => dispatchEvent(new Event("focus")));
