@@ -41,15 +41,15 @@ type Engine struct {
 
 	mu            sync.Mutex // guards the fields down to conns
 	state         state
-	srv           *server.Server      // nil before Start and during a restart
-	log           *serverLog          // the log of srv
-	booted        chan struct{}       // closed when the server's own Start has returned
-	indexes       *filestore.Repairer // runs until srv has stopped
-	stopRepair    func()              // stops repairDiverged for srv
-	serverStopped chan struct{}       // closed when the previous server has stopped; nil if there was none
-	ports         ports               // the previous server's ports
-	knownStreams  []stream            // recorded by createStreams
-	conns         []*nats.Conn        // returned by Connect, closed by Stop
+	srv           *server.Server        // nil before Start and during a restart
+	log           *serverLog            // the log of srv
+	booted        chan struct{}         // closed when the server's own Start has returned
+	maintainer    *filestore.Maintainer // runs until srv has stopped
+	stopRepair    func()                // stops repairDiverged for srv
+	serverStopped chan struct{}         // closed when the previous server has stopped; nil if there was none
+	ports         ports                 // the previous server's ports
+	knownStreams  []stream              // recorded by createStreams
+	conns         []*nats.Conn          // returned by Connect, closed by Stop
 
 	waitingFor atomic.Pointer[string]       // see Waits
 	replicas   atomic.Pointer[replicaWatch] // nil unless this is a data node of a cluster

@@ -1,9 +1,13 @@
 package engine
 
 import (
+	"reflect"
+	"sync"
+
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
 
+	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -50,4 +54,23 @@ var StreamHealth = streamHealth
 func (e *Engine) LocalState(name string) server.StreamState {
 	detail, _ := detailOf(e.running(), stream{account: natsconf.AccountStatus, name: name})
 	return detail.State
+}
+
+// UseLargeBlocks gives STATUS the blocks of the other streams and of earlier releases, until the next
+// start. It reports whether this node has the stream yet.
+func (e *Engine) UseLargeBlocks() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	store := filestore.Find(e.srv, natsconf.AccountStatus, StreamStatus)
+	if store == nil {
+		return false
+	}
+	e.maintainer.Stop()
+	e.maintainer = filestore.StartMaintainer(e.srv, "", natsconf.AccountStatus, natsconf.AccountState)
+	fields := reflect.ValueOf(store).Elem()
+	mu := (*sync.RWMutex)(fields.FieldByName("mu").Addr().UnsafePointer())
+	mu.Lock()
+	defer mu.Unlock()
+	(*server.FileStoreConfig)(fields.FieldByName("fcfg").Addr().UnsafePointer()).BlockSize = 8 << 20
+	return true
 }

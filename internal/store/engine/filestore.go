@@ -4,9 +4,9 @@ package engine
 // indexes. That also happens periodically; see package filestore.
 func RepairIndexes(e *Engine) {
 	e.mu.Lock()
-	indexes := e.indexes
+	maintainer := e.maintainer
 	e.mu.Unlock()
-	if indexes != nil {
-		indexes.Repair()
+	if maintainer != nil {
+		maintainer.Maintain()
 	}
 }

@@ -27,7 +27,15 @@ type deletedTail struct {
 	ingest, manager *nats.Conn
 }
 
-func newDeletedTail(t *testing.T, e *engine.Engine) deletedTail {
+// newDeletedTail uses large blocks, because only those are compacted by the deletion itself.
+func newDeletedTail(t *testing.T, nodes ...*engine.Engine) deletedTail {
+	for _, e := range nodes {
+		testkit.Eventually(t, e.Node()+" has the stream", e.UseLargeBlocks)
+	}
+	return connectDeletedTail(t, nodes[0])
+}
+
+func connectDeletedTail(t *testing.T, e *engine.Engine) deletedTail {
 	return deletedTail{t, enginetest.Connect(t, e, natsconf.ComponentBroadcaster), enginetest.Connect(t, e, natsconf.ComponentStreams)}
 }
 
@@ -144,7 +152,7 @@ func TestSubjectLimitAppliesAfterReplayedDeletions(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	d := newDeletedTail(t, e)
 	doomed := d.fill()
-	blocks := filepath.Join(e.StoreDir(), "jetstream", natsconf.AccountStatus, "streams", engine.StreamStatus, "msgs")
+	blocks := blockDir(e)
 	uncompacted, err := os.ReadFile(filepath.Join(blocks, "1.blk"))
 	testkit.Must(t, err)
 	d.publish("kept") // so that the block with the tombstones stays
@@ -165,7 +173,7 @@ func TestSubjectLimitAppliesAfterDeletionsOnEveryReplica(t *testing.T) {
 		options[i].Retention.MaxPerSubject = perSubject
 	}
 	nodes := enginetest.StartAll(t, options)
-	d := newDeletedTail(t, nodes[0])
+	d := newDeletedTail(t, nodes...)
 	d.delete(d.fill())
 	last := d.passLimit()
 	for _, e := range nodes {

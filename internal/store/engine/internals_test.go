@@ -59,7 +59,7 @@ func TestNATSLogsFailedRaftWrite(t *testing.T) {
 	})
 }
 
-// Writeback and the startup checks depend on these file names.
+// The startup checks depend on these file names.
 func TestNATSFileLayout(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)

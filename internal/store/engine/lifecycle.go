@@ -14,7 +14,6 @@ import (
 	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/warmup"
-	"github.com/statuswire/statuswire/internal/store/writeback"
 )
 
 // Errors for calls made in the wrong lifecycle state.
@@ -48,10 +47,6 @@ func (e *Engine) Start(ctx context.Context) error {
 		return errors.Join(err, stopErr)
 	}
 	e.warnIfListenerExposed()
-	if e.Stores() {
-		dir := e.storeDir().streamDir(natsconf.AccountStatus, StreamStatus)
-		e.tasks.Go(func() { writeback.Run(e.tasks.Context(), dir) })
-	}
 	return nil
 }
 
@@ -138,7 +133,7 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 	booted = make(chan struct{})
 	e.srv, e.log, e.booted, e.stopRepair = srv, log, booted, func() {}
 	if e.Stores() {
-		e.indexes = filestore.StartRepairer(srv, natsconf.AccountStatus, natsconf.AccountState)
+		e.maintainer = filestore.StartMaintainer(srv, StreamStatus, natsconf.AccountStatus, natsconf.AccountState)
 	}
 	if e.conf.Clustered() && e.Stores() {
 		e.stopRepair = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
@@ -219,7 +214,7 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 		return e.serverStopped
 	}
 	srv, load, booted, stopRepair, ended := e.srv, e.log.load, e.booted, e.stopRepair, make(chan struct{})
-	indexes := e.indexes
+	maintainer := e.maintainer
 	e.srv, e.log, e.booted, e.stopRepair, e.serverStopped = nil, nil, nil, nil, ended
 	go func() {
 		defer close(ended)
@@ -227,8 +222,8 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 		<-booted
 		srv.Shutdown()
 		srv.WaitForShutdown()
-		if indexes != nil { // only now, because the shutdown waits for writes
-			indexes.Stop()
+		if maintainer != nil { // only now, because the shutdown waits for writes
+			maintainer.Stop()
 		}
 		load.finish()
 	}()

@@ -1,6 +1,6 @@
 // Package filestore reaches this node's copy of each stream inside the embedded nats-server, which
-// has no API for that, and repairs a fault of its per-subject index (repair.go). Package engine is
-// its only user.
+// has no API for that. It repairs a fault of the per-subject index (repair.go), and chooses the
+// size of new blocks (blocksize.go). Package engine is its only user.
 package filestore
 
 import (

@@ -2,16 +2,13 @@ package filestore
 
 import (
 	"reflect"
+	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats-server/v2/server/avl"
 	"github.com/nats-io/nats-server/v2/server/stree"
-
-	"github.com/statuswire/statuswire/internal/platform/lifecycle"
-	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // Each block of a stream has an index with the first and last sequence of every subject. After a
@@ -29,104 +26,42 @@ import (
 // file uses are those of that version.
 const faultyVersion = "2.15.3"
 
-// repairInterval is about the longest that the fault can delay a write.
-const repairInterval = 100 * time.Millisecond
-
-// Repairer keeps the per-subject indexes of one server correct. It is safe for concurrent use.
-type Repairer struct {
-	srv   *server.Server
-	tasks lifecycle.Group
-
-	mu       sync.Mutex                     // guards accounts, and is held during a pass
-	accounts map[string]map[string]*watched // by account and stream
-}
-
-// StartRepairer starts a Repairer for the streams of the accounts. The server need not be running
-// yet.
-func StartRepairer(srv *server.Server, accounts ...string) *Repairer {
-	r := &Repairer{srv: srv, accounts: map[string]map[string]*watched{}}
-	if server.VERSION != faultyVersion {
-		return r
-	}
-	for _, account := range accounts {
-		r.accounts[account] = nil
-	}
-	r.tasks.Go(func() {
-		for pause.UntilAligned(r.tasks.Done(), repairInterval) {
-			r.Repair()
-		}
-	})
-	return r
-}
-
-// Stop returns when the Repairer's goroutine has ended.
-func (r *Repairer) Stop() { r.tasks.Stop() }
-
-// Repair corrects the indexes for every removal so far.
-func (r *Repairer) Repair() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for account, known := range r.accounts {
-		// Whoever has the account's locks may be waiting for the stream that needs the repair.
-		if stores, ok := storesOf(r.srv, account, (*sync.RWMutex).TryRLock); ok {
-			r.accounts[account] = watch(stores, known)
-		}
-		for _, w := range r.accounts[account] {
-			w.repair()
-		}
-	}
-}
-
-// watched is a store, as the previous pass saw it.
-type watched struct {
-	store             server.StreamStore
-	messages, lastSeq uint64
-	blocks            map[any]*block // by the server's pointer
-}
-
-func watch(stores map[string]server.StreamStore, known map[string]*watched) map[string]*watched {
-	all := make(map[string]*watched, len(stores))
-	for name, store := range stores {
-		if w := known[name]; w != nil && w.store == store {
-			all[name] = w
-		} else if store.Type() == server.FileStorage {
-			all[name] = &watched{store: store}
-		}
-	}
-	return all
-}
-
 func (w *watched) repair() {
 	var state server.StreamState
 	w.store.FastState(&state)
 	if state.Msgs == w.messages && state.LastSeq == w.lastSeq {
 		return
 	}
-	w.messages, w.lastSeq, w.blocks = state.Msgs, state.LastSeq, w.fullBlocks()
+	w.messages, w.lastSeq = state.Msgs, state.LastSeq
+	w.updateBlocks()
 	for _, b := range w.blocks {
 		b.repair(w.store)
 	}
 }
 
-// fullBlocks returns every block but the last, which is never compacted.
-func (w *watched) fullBlocks() map[any]*block {
+// updateBlocks lists every block but the last, which is never compacted. The server removes blocks
+// anywhere, but adds them only at the end.
+func (w *watched) updateBlocks() {
 	store := reflect.ValueOf(w.store)
 	mu, list := fieldAs[sync.RWMutex](store, "mu"), field(store, "blks")
 	mu.RLock()
 	defer mu.RUnlock()
-	blocks := make(map[any]*block, list.Len())
-	for i := range list.Len() - 1 {
-		mb := list.Index(i).Interface()
-		blocks[mb] = w.blocks[mb]
-		if blocks[mb] == nil {
-			blocks[mb] = newBlock(reflect.ValueOf(mb))
+	kept, full := 0, list.Len()-1
+	w.blocks = slices.DeleteFunc(w.blocks, func(b *block) bool {
+		if kept >= full || b.address != list.Index(kept).Pointer() {
+			return true
 		}
+		kept++
+		return false
+	})
+	for i := kept; i < full; i++ {
+		w.blocks = append(w.blocks, newBlock(list.Index(i)))
 	}
-	return blocks
 }
 
 // block points into a msgBlock of the server.
 type block struct {
+	address     uintptr
 	mu          *sync.RWMutex // guards deleted and subjects
 	first, last *uint64       // atomic
 	deleted     *avl.SequenceSet
@@ -138,6 +73,7 @@ type block struct {
 
 func newBlock(mb reflect.Value) *block {
 	return &block{
+		address:  mb.Pointer(),
 		mu:       fieldAs[sync.RWMutex](mb, "mu"),
 		first:    fieldAs[uint64](field(mb, "first"), "seq"),
 		last:     fieldAs[uint64](field(mb, "last"), "seq"),
