@@ -2,8 +2,10 @@ package app
 
 import (
 	"context"
+	"maps"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
@@ -26,7 +28,18 @@ func (a *App) startCheckpoints(ctx context.Context) error {
 	if err := a.steps.start(ctx, a.checkpointKeeper, "write checkpoints"); err != nil {
 		return err
 	}
+	if nc.ConnectedClusterName() == "" { // in a cluster, clients move to the other nodes
+		a.steps.add("save the subscribed subjects", a.saveSubscriptions)
+	}
 	a.restoreSubscriptions(ctx)
+	return nil
+}
+
+// saveSubscriptions runs after the clients have been disconnected, which has left their topics idle.
+func (a *App) saveSubscriptions(ctx context.Context) error {
+	if err := a.checkpointKeeper.SaveSubjects(ctx, a.fanout.IdleSubjects()); err != nil {
+		a.log.Warn("failed to save the subscribed subjects; they will be opened when clients reconnect", "error", err)
+	}
 	return nil
 }
 
@@ -34,7 +47,12 @@ func (a *App) startCheckpoints(ctx context.Context) error {
 // because they all reconnect at once. If it fails, each client is served from the stream
 // instead.
 func (a *App) restoreSubscriptions(ctx context.Context) {
-	if err := a.fanout.Restore(ctx, a.checkpoints.Places()); err != nil {
+	positions := map[string]streampos.Position{}
+	for _, subject := range a.checkpointKeeper.TakeSavedSubjects() {
+		positions[subject] = streampos.Position{} // its cache begins with the next status
+	}
+	maps.Copy(positions, a.checkpoints.Places())
+	if err := a.fanout.Restore(ctx, positions); err != nil {
 		a.log.Warn("failed to restore subscriptions from checkpoints; they will be opened when clients reconnect", "error", err)
 	}
 }

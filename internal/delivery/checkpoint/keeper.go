@@ -27,8 +27,9 @@ type Keeper struct {
 	node     string               // name of this node
 	peerSubs []*nats.Subscription // subscriptions to other nodes' records
 
-	mu      sync.Mutex // guards started
-	started bool
+	mu            sync.Mutex // guards the fields below
+	started       bool
+	savedSubjects []string
 
 	tasks         lifecycle.Group // run
 	broadcastLoop sync.WaitGroup
@@ -162,7 +163,7 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 		if len(pending) == 0 {
 			return nil
 		}
-		err := k.publish(ctx, message)
+		err := k.publish(ctx, newMessageWithClock(subjectRoot+k.node, message))
 		if err != nil {
 			k.store.markWriteFailed(pending)
 			k.failures.Add(1)
@@ -200,9 +201,9 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 	return size, send()
 }
 
-func (k *Keeper) publish(ctx context.Context, lines []byte) error {
+func (k *Keeper) publish(ctx context.Context, m *nats.Msg) error {
 	ctx, cancel := context.WithTimeout(ctx, k.opts.Timeout)
 	defer cancel()
-	_, err := k.js.PublishMsg(ctx, newMessageWithClock(subjectRoot+k.node, lines), jetstream.WithRetryAttempts(0))
+	_, err := k.js.PublishMsg(ctx, m, jetstream.WithRetryAttempts(0))
 	return err
 }

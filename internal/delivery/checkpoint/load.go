@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -87,6 +88,9 @@ func (k *Keeper) loadMessage(p *loadState, m *jetstream.RawStreamMsg, createdAt 
 	}
 	adjustForClockSkew(records, m.Header, createdAt)
 	node := nodeOf(m.Subject)
+	if node == k.node {
+		k.savedSubjects = append(k.savedSubjects, strings.Fields(m.Header.Get(subjectsHeader))...)
+	}
 	if p.newest[node] == nil {
 		p.newest[node] = map[Key]record{}
 	}

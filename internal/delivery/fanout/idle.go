@@ -6,6 +6,16 @@ import "time"
 // After a network failure many clients reconnect at once, and reopening a topic requires
 // reading the stream. Idle topics are evicted, oldest first, when their resources are needed.
 
+// IdleSubjects returns the subjects of the idle topics.
+func (f *Fanout) IdleSubjects() (subjects []string) {
+	f.set.mu.Lock()
+	defer f.set.mu.Unlock()
+	for e := f.set.idle.Front(); e != nil; e = e.Next() {
+		subjects = append(subjects, e.Value.(*upstream).key.subject)
+	}
+	return subjects
+}
+
 // markIdleLocked adds the upstream to the idle list. It returns false if the upstream should be
 // closed instead. upstreamSet.mu must be held.
 func (s *upstreamSet) markIdleLocked(f *upstream) bool {

@@ -183,6 +183,26 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.equal(events.count("truncated"), 0);
   });
 
+  test("over a normal restart, from the replay cache", MAY_HANG, async (t) => {
+    const server = await Server.start(t, "metrics: http");
+    const proxy = await Proxy.start(t, server.port);
+    const { user, token } = await server.newUser();
+    const c = await server.newConversation(user);
+    const client = await server.connect(t, { servers: proxy.ws, token });
+    const { statuses } = collect(await client.conversation(c).subscribe());
+    const publish = (text) => server.run("publish", c, "engine", text);
+    await publish("before");
+    await until(() => statuses.length === 1, "the first status");
+    proxy.refuse(true);
+    await server.kill("SIGTERM");
+    await server.launch();
+    await publish("missed");
+    proxy.refuse(false);
+    await until(() => statuses.length === 2, "the missed status");
+    assert.deepEqual(statuses.map(({ text }) => text), ["before", "missed"]);
+    await until(async () => /^statuswire_resumed_subscriptions_total 1$/m.test(await server.metrics()), "the server to have resumed the subscription");
+  });
+
   test("for a consumer that takes its time, in bounded memory", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const { user, token } = await server.newUser();
