@@ -21,6 +21,10 @@ type CapacityOptions struct {
 	Duration   time.Duration // measurement time of each trial
 	Budget     time.Duration // each search begins no trial after this time
 	Log        io.Writer     // receives progress and the server logs; may be nil
+
+	Centrifugo, Redis string        // paths of the binaries; "" omits their rows
+	Full              int           // conversations that are filled to retention.max_per_subject first
+	Confirm           time.Duration // measurement time of the trial that confirms a search; 0 omits it
 }
 
 // Validate reports the first option that is missing or out of range.
@@ -36,6 +40,8 @@ func (o CapacityOptions) Validate() error {
 		checkRange(o.Rate, "tokens per second", 1, 10_000),
 		checkRange(o.Max, "answers at most", 1, 16_000),
 		checkRange(o.First, "answers at first", 1, o.Max),
+		checkRange(o.Full, "full conversations", 0, 16_000),
+		checkDuration("confirm", o.Confirm, 0),
 		checkDuration("p99", o.P99, time.Millisecond),
 		checkDuration("duration", o.Duration, 100*time.Millisecond),
 		checkDuration("budget", o.Budget, time.Millisecond))
@@ -51,10 +57,12 @@ type CapacityReport struct {
 
 // capacityRow is one search.
 type capacityRow struct {
-	nodes int
-	via   string
+	server string
+	nodes  int
+	via    string
 	// The largest trial that met the limit, and the smallest that did not. Zero if there was none.
 	carried, missed capacityTrial
+	confirmed       capacityTrial // the first long trial that met the limit
 }
 
 type capacityTrial struct {
@@ -90,6 +98,21 @@ func (r *capacityRow) search(o CapacityOptions, try func(answers int) (capacityT
 	}
 }
 
+// confirm repeats the carried load in a long trial, with a sixth fewer answers after each failure.
+func (r *capacityRow) confirm(o CapacityOptions, try func(answers int) (capacityTrial, error)) error {
+	for answers := r.carried.answers; answers > 0 && o.Confirm > 0; answers = answers * 5 / 6 {
+		trial, err := try(answers)
+		if err != nil {
+			return fmt.Errorf("confirm %d answers: %w", answers, err)
+		}
+		if trial.p99 <= o.P99 {
+			r.confirmed = trial
+			break
+		}
+	}
+	return nil
+}
+
 // saturatedShare is the share of the cores from which a process or the machine counts as full.
 const saturatedShare = 0.85
 
@@ -104,18 +127,19 @@ func (t capacityTrial) saturated(cores int) string {
 	return "no CPU"
 }
 
-// Print writes a Markdown table with the two trials of each search that lie closest to the limit.
+// Print writes a Markdown table with each search's long trial, and the two short ones that lie closest
+// to the limit.
 func (r CapacityReport) Print(w io.Writer) error {
 	if len(r.rows) == 0 {
 		return nil
 	}
 	o := r.opts
-	fmt.Fprintf(w, "answers of %d tokens/s with one viewer each, at a p99 of %v (trials of %v on %d cores); all text arrived once and in order\n\n", o.Rate, o.P99, o.Duration, runtime.NumCPU())
-	t := newTable(w, "nodes | worker | result | answers | p50 ms | p99 ms | tokens per message | server cores | generator cores | of which npm | others | saturated")
+	fmt.Fprintf(w, "answers of %d tokens/s with one viewer each, at a p99 of %v (%d full conversations, trials of %v, confirmed for %v, %d cores); all text arrived once and in order\n\n", o.Rate, o.P99, o.Full, o.Duration, o.Confirm, runtime.NumCPU())
+	t := newTable(w, "server | nodes | worker | result | answers | p50 ms | p99 ms | tokens per message | server cores | generator cores | of which npm | others | saturated")
 	for _, row := range r.rows {
-		for i, trial := range []capacityTrial{row.carried, row.missed} {
+		for i, trial := range []capacityTrial{row.confirmed, row.carried, row.missed} {
 			if trial.answers > 0 {
-				t.row("%d | %s | %s | %d | %.0f | %.0f | %.1f | %.2f | %.2f | %.2f | %.0f %% | %s", row.nodes, row.via, []string{"carried", "too slow"}[i], trial.answers,
+				t.row("%s | %d | %s | %s | %d | %.0f | %.0f | %.1f | %.2f | %.2f | %.2f | %.0f %% | %s", row.server, row.nodes, row.via, []string{"confirmed", "carried", "too slow"}[i], trial.answers,
 					millis(trial.p50), millis(trial.p99), trial.perMessage, trial.servers, trial.own+trial.npm, trial.npm, 100*trial.others, trial.saturated(runtime.NumCPU()))
 			}
 		}

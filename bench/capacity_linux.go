@@ -3,10 +3,14 @@ package bench
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
-	"sync/atomic"
+	"slices"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // RunCapacity searches for the number of concurrent answers that a server or a cluster delivers
@@ -22,68 +26,153 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 	if opts.NPM != "" {
 		workers = append(workers, viaNPM)
 	}
-	first := map[string]int{} // by worker: more nodes on the same cores carry less, so their search begins lower
 	for _, nodes := range opts.Nodes {
-		for _, via := range workers {
-			row, search := capacityRow{nodes: nodes, via: via}, opts
-			search.First = cmp.Or(first[via], opts.First)
-			if err := row.search(search, func(answers int) (capacityTrial, error) { return row.try(ctx, opts, answers) }); err != nil {
-				return report, fmt.Errorf("%d nodes, %s: %w", nodes, via, err)
-			}
-			report.rows, first[via] = append(report.rows, row), row.carried.answers/2
+		if err := report.measure(ctx, Statuswire, nodes, workers...); err != nil {
+			return report, fmt.Errorf("%d nodes: %w", nodes, err)
+		}
+	}
+	if opts.Centrifugo == "" {
+		return report, nil
+	}
+	for _, name := range withRedis([]string{Centrifugo}, opts.Redis) {
+		if err := report.measure(ctx, name, 1, viaMergedBatches); err != nil {
+			return report, fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return report, nil
 }
 
-// try runs one trial on new servers. Workers and viewers are divided evenly among the nodes.
-func (r capacityRow) try(ctx context.Context, opts CapacityOptions, answers int) (t capacityTrial, err error) {
+// measure adds a row for each worker. Every row has new servers, whose store it fills first.
+func (r *CapacityReport) measure(ctx context.Context, name string, nodes int, workers ...string) error {
+	for _, via := range workers {
+		t := &capacityTarget{capacityRow: capacityRow{server: name, nodes: nodes, via: via}, opts: r.opts}
+		// More nodes on the same cores carry less, so their search begins lower.
+		if i := slices.IndexFunc(r.rows, func(row capacityRow) bool { return row.via == via && row.nodes < nodes }); i >= 0 {
+			t.opts.First = max(1, r.rows[i].carried.answers/2)
+		}
+		if err := t.run(ctx); err != nil {
+			return fmt.Errorf("%s: %w", via, err)
+		}
+		r.rows = append(r.rows, t.capacityRow)
+	}
+	return nil
+}
+
+// capacityTarget is a row with its servers, which all of its trials share.
+type capacityTarget struct {
+	capacityRow
+	opts       CapacityOptions
+	servers    []server
+	statuswire cluster // the same servers; nil for Centrifugo
+	trials     int
+}
+
+func (c *capacityTarget) run(ctx context.Context) (err error) {
+	e, err := newEnv(c.opts.Validate, c.opts.Log)
+	if err != nil {
+		return err
+	}
+	defer e.close(&err)
+	if err := c.start(ctx, e); err != nil {
+		return err
+	}
+	if err := fillSubjects(ctx, c.servers[0], c.opts.Full, fullSubject); err != nil {
+		return err
+	}
+	lasting := func(d time.Duration) func(int) (capacityTrial, error) {
+		return func(answers int) (capacityTrial, error) { return c.try(ctx, answers, d) }
+	}
+	if err := c.search(c.opts, lasting(c.opts.Duration)); err != nil {
+		return err
+	}
+	return c.confirm(c.opts, lasting(c.opts.Confirm))
+}
+
+func (c *capacityTarget) start(ctx context.Context, e *env) (err error) {
+	n := max(c.opts.Max, c.opts.Full)
+	if c.server != Statuswire {
+		s, err := e.startCentrifugo(c.server, Options{Row: Row{Sockets: n, Subjects: n, Rate: batchRate}, Centrifugo: c.opts.Centrifugo, Redis: c.opts.Redis})
+		c.servers = []server{s}
+		return err
+	}
+	all := conversations(n, func(i int) []string { return []string{userName(i / maxPerUser)} })
+	c.statuswire, err = e.startClusterWith(ctx, c.opts.Statuswire, c.nodes, limitsBlock(raisedLimits()), all)
+	for _, s := range c.statuswire {
+		c.servers = append(c.servers, s)
+	}
+	return err
+}
+
+// try runs one trial. Workers and viewers are divided evenly among the nodes.
+func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Duration) (t capacityTrial, err error) {
+	opts := c.opts
 	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {
 		return t, err
 	}
 	defer e.close(&err)
-	all := conversations(answers, func(i int) []string { return []string{userName(i / maxPerUser)} })
-	nodes, err := e.startClusterWith(ctx, opts.Statuswire, r.nodes, limitsBlock(raisedLimits()), all)
-	if err != nil {
-		return t, err
-	}
-	// Each viewer uses the node after its worker's.
-	var viewed []server
-	for i := range nodes {
-		viewed = append(viewed, nodes[(i+1)%len(nodes)])
-	}
-	warmUp := max(1, int(min(time.Second, opts.Duration).Seconds()*float64(opts.Rate)))
-	count := warmUp + max(1, int(opts.Duration.Seconds()*float64(opts.Rate)))
+	warmUp, measured := max(1, int(min(time.Second, duration).Seconds()*float64(opts.Rate))), max(1, int(duration.Seconds()*float64(opts.Rate)))
 	latency := &tokenLatency{runs: answers, rate: opts.Rate, first: warmUp}
+	viewed := slices.Concat(c.servers[1:], c.servers[:1]) // each viewer uses the node after its worker's
 	readers, err := e.startTextReaders(ctx, Row{Sockets: answers, Subjects: answers}, latency, viewed...)
 	if err != nil {
 		return t, err
 	}
-	load, npm := TokensOptions{NPM: opts.NPM, Runs: answers, Rate: opts.Rate, Duration: opts.Duration}, (*process)(nil)
+	c.trials++
+	load, run, npm := TokensOptions{NPM: opts.NPM, Runs: answers, Rate: opts.Rate, Duration: duration}, fmt.Sprint("trial", c.trials), (*process)(nil)
 	target := tokensTarget{readers: readers}
-	if r.via == viaNPM {
-		target.write, npm, err = e.startNPMWorker(ctx, nodes, load)
-	} else {
-		target.write, err = e.startGoWorker(ctx, nodes, load)
+	switch c.via {
+	case viaNPM:
+		target.write, npm, err = e.startNPMWorker(ctx, c.statuswire, run, load)
+	case viaBufferedPart:
+		target.write, err = e.startGoWorker(ctx, c.statuswire, run, load)
+	default:
+		target.write, err = e.startMergingWorker(ctx, c.servers[0].(*batchPublisher), load)
 	}
 	if err = cmp.Or(err, sleep(ctx, propagationDelay)); err != nil {
 		return t, err
 	}
-	if err := t.measureCPU(nodes, npm, func() error {
+	trialCtx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	go func() { // ends a long trial that can no longer meet the limit
+		for duration > opts.Duration && pause.For(trialCtx.Done(), time.Second) {
+			if latency.late(opts.P99) > int64(answers*measured/100) {
+				end(errTooSlow)
+			}
+		}
+	}()
+	err = t.measureCPU(c.servers, npm, func() error {
 		latency.start.Store(new(time.Now()))
-		return target.deliver(ctx, load, count)
-	}); err != nil {
+		return target.deliver(trialCtx, load, warmUp+measured)
+	})
+	if errors.Is(context.Cause(trialCtx), errTooSlow) {
+		t, err = capacityTrial{}, readers.clients.failure.Err() // only its latency is known
+	} else {
+		t.perMessage = float64(answers*(warmUp+measured)) / float64(readers.messages.Load())
+	}
+	if err != nil {
 		return t, err
 	}
 	t.answers, t.p50, t.p99 = answers, latency.percentile(50), latency.percentile(99)
-	t.perMessage = float64(answers*count) / float64(readers.messages.Load())
-	e.logf("%d nodes, %s: %+v", r.nodes, r.via, t)
-	return t, nil
+	e.logf("%s, %d nodes, %s, %v: %+v", c.server, c.nodes, c.via, time.Since(*latency.start.Load()).Round(time.Second), t)
+	e.stop()
+	return t, c.endRuns(ctx, run, answers)
+}
+
+// endRuns keeps a trial's late text and timeouts out of the next trial.
+func (c *capacityTarget) endRuns(ctx context.Context, run string, answers int) error {
+	if c.statuswire == nil {
+		return nil
+	}
+	return loadtest.ForEach(ctx, answers, setUpWorkers, func(ctx context.Context, i int) error {
+		return untilAccepted(ctx, requestTimeout, func(ctx context.Context) error {
+			return c.statuswire[0].requestOnRun(ctx, i, run, `"op":"end","state":"completed"`)
+		})
+	})
 }
 
 // measureCPU records the cores that the processes use during work. npm may be nil.
-func (t *capacityTrial) measureCPU(nodes cluster, npm *process, work func() error) error {
+func (t *capacityTrial) measureCPU(nodes []server, npm *process, work func() error) error {
 	include := func(p *process, cores *float64) {
 		inner := work
 		work = func() error {
@@ -93,46 +182,15 @@ func (t *capacityTrial) measureCPU(nodes cluster, npm *process, work func() erro
 		}
 	}
 	for _, s := range nodes[1:] {
-		include(s.child, &t.servers)
+		include(s.process(), &t.servers)
 	}
 	if npm != nil {
 		include(npm, &t.npm)
 	}
 	before := ownCPU()
-	used, err := nodes[0].child.measure(work)
+	used, err := nodes[0].process().measure(work)
 	t.others = max(0, used.others-(t.servers+t.npm)/float64(runtime.NumCPU())) + used.stolen
 	t.servers += used.cores()
 	t.own = float64(ownCPU()-before) / float64(used.wall)
 	return err
-}
-
-// tokenLatency is a histogram of the time from when a token was due until it arrived. A worker that
-// falls behind its schedule therefore raises the latency, instead of hiding an overload.
-type tokenLatency struct {
-	runs, rate int
-	first      int // earlier tokens are the warm-up
-	start      atomic.Pointer[time.Time]
-	counts     [60_000]atomic.Int64 // by millisecond; the last also counts everything later
-}
-
-// record counts the tokens of a run with the numbers from up to, but not including, to.
-func (l *tokenLatency) record(run, from, to int) {
-	elapsed := time.Since(*l.start.Load())
-	for number := max(from, l.first); number < to; number++ {
-		due := time.Duration(number*l.runs+run) * time.Second / time.Duration(l.rate*l.runs)
-		l.counts[min(max(0, int((elapsed-due).Milliseconds())), len(l.counts)-1)].Add(1)
-	}
-}
-
-// percentile rounds up to a millisecond.
-func (l *tokenLatency) percentile(p int64) time.Duration {
-	var total, seen int64
-	for i := range l.counts {
-		total += l.counts[i].Load()
-	}
-	i := 0
-	for ; 100*seen < p*total; i++ {
-		seen += l.counts[i].Load()
-	}
-	return time.Duration(i) * time.Millisecond
 }

@@ -21,3 +21,17 @@ func TestCapacitySearchEnclosesTheLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestCapacityIsLoweredUntilLongTrialMeetsTheLimit(t *testing.T) {
+	t.Parallel()
+	opts := CapacityOptions{P99: time.Second, Confirm: time.Minute}
+	for limit, want := range map[int]int{0: 0, 900: 833, 1200: 1200} {
+		row := capacityRow{carried: capacityTrial{answers: 1200}}
+		err := row.confirm(opts, func(answers int) (capacityTrial, error) {
+			return capacityTrial{answers: answers, p99: opts.P99 + time.Duration(answers-limit)}, nil
+		})
+		if err != nil || row.confirmed.answers != want {
+			t.Errorf("limit %d: %d, %v; want %d", limit, row.confirmed.answers, err, want)
+		}
+	}
+}

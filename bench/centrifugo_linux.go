@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -70,6 +71,14 @@ func (e *env) startCentrifugo(name string, opts Options) (_ server, err error) {
 		return &batchPublisher{centrifugoPublisher: s}, s.dial(s.address)
 	}
 	return s, s.dial(s.address)
+}
+
+// withRedis adds CentrifugoRedis to servers that include Centrifugo, if there is a redis-server.
+func withRedis(servers []string, redis string) []string {
+	if redis == "" || !slices.Contains(servers, Centrifugo) || slices.Contains(servers, CentrifugoRedis) {
+		return servers
+	}
+	return append(slices.Clip(servers), CentrifugoRedis)
 }
 
 // startRedis starts a Redis server without persistence.

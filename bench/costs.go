@@ -29,7 +29,7 @@ type CostsOptions struct {
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultCosts() CostsOptions {
 	return CostsOptions{
-		Rows:    []string{"restart", "failover", "inbox", "webhooks", "batches", "timeouts", "bulk", "queue-inbox", "idle-queues"},
+		Rows:    []string{"restart", "failover", "inbox", "webhooks", "batches", "timeouts", "bulk", "queue-inbox", "idle-queues", "full"},
 		Waiting: 100, Later: 300_000, Inbox: 200, TextBytes: 1_000_000, Settle: 11 * time.Second, Hold: 3 * time.Second,
 		Hung: 40, Patience: 90 * time.Second, Batches: 40,
 	}

@@ -27,7 +27,7 @@ type costRow struct {
 
 var costRows = map[string]func(*costRow, context.Context) error{
 	"restart": (*costRow).restart, "failover": (*costRow).failover, "inbox": (*costRow).inbox,
-	"webhooks": (*costRow).webhooks, "batches": (*costRow).batches,
+	"webhooks": (*costRow).webhooks, "batches": (*costRow).batches, "full": (*costRow).fullSubjects,
 	"timeouts": (*costRow).timeouts, "bulk": (*costRow).bulk, "queue-inbox": (*costRow).queueInbox, "idle-queues": (*costRow).idleQueues,
 }
 

@@ -23,6 +23,8 @@ type IdleOptions struct {
 	// Statuswire and Centrifugo are the paths of the binaries. Before is the optional path of a
 	// second Statuswire binary to compare with.
 	Statuswire, Centrifugo, Before string
+	// Redis is the path of redis-server. If it is set, Centrifugo is also measured with Redis.
+	Redis string
 	// Self is the path of a program that passes the arguments after "serve" to Serve. It is run
 	// as "serve crowd" to hold the sockets.
 	Self string

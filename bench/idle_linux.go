@@ -25,7 +25,7 @@ func RunIdle(ctx context.Context, opts IdleOptions) (report IdleReport, err erro
 	maxSockets := max(1, descriptors.Allocate(descriptors.Available()).Clients/100*100) // what Statuswire accepts
 	var crowds []IdleCrowd
 	for _, row := range opts.Rows {
-		for _, name := range (Options{Servers: opts.Servers, Before: opts.Before}).servers() {
+		for _, name := range (Options{Servers: withRedis(opts.Servers, opts.Redis), Before: opts.Before}).servers() {
 			crowds = append(crowds, IdleCrowd{Row: row.limitedTo(maxSockets), Server: name})
 		}
 	}
@@ -84,7 +84,7 @@ func measureIdle(ctx context.Context, opts IdleOptions, row IdleRow, name string
 		return m, err
 	}
 	defer e.close(&err)
-	s, err := e.startServer(ctx, name, Options{Row: row.workload(), Statuswire: opts.Statuswire, Centrifugo: opts.Centrifugo, Before: opts.Before})
+	s, err := e.startServer(ctx, name, Options{Row: row.workload(), Statuswire: opts.Statuswire, Centrifugo: opts.Centrifugo, Redis: opts.Redis, Before: opts.Before})
 	if err != nil {
 		return m, err
 	}

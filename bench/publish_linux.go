@@ -18,7 +18,10 @@ import (
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunPublish(ctx context.Context, opts Options) (report Report, err error) {
-	e, err := newEnv(func() error { return opts.validate(Statuswire, Before, Centrifugo, HTTP, NDJSON, externalNATS) }, opts.Log)
+	opts.Servers = withRedis(opts.Servers, opts.Redis)
+	e, err := newEnv(func() error {
+		return opts.validate(Statuswire, Before, Centrifugo, CentrifugoRedis, HTTP, NDJSON, externalNATS)
+	}, opts.Log)
 	if err != nil {
 		return report, err
 	}

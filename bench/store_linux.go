@@ -32,12 +32,7 @@ func RunStore(ctx context.Context, opts StoreOptions) (report StoreReport, err e
 		return nil, err
 	}
 	for _, n := range opts.Conversations {
-		s := e.newStatuswire(Statuswire, opts.Statuswire, n)
-		s.dir = filepath.Join(dir, strconv.Itoa(n))
-		if err := s.fillStore(ctx); err != nil {
-			return nil, fmt.Errorf("store %d conversations: %w", n, err)
-		}
-		rows, err := e.readStoreRounds(ctx, s, opts)
+		rows, err := e.readStoreRounds(ctx, dir, n, opts)
 		if err != nil {
 			return nil, fmt.Errorf("%d conversations, %w", n, err)
 		}
@@ -53,20 +48,29 @@ func RunStore(ctx context.Context, opts StoreOptions) (report StoreReport, err e
 	return report, nil
 }
 
-// readStoreRounds lets the Statuswire binaries take turns on the store of s.
-func (e *env) readStoreRounds(ctx context.Context, s *statuswireServer, opts StoreOptions) ([]StoreRow, error) {
-	size, err := dirSize(s.dir)
-	if err != nil {
-		return nil, err
-	}
+// readStoreRounds lets the Statuswire binaries take turns. Each reads a store that it has written,
+// because their blocks differ.
+func (e *env) readStoreRounds(ctx context.Context, dir string, n int, opts StoreOptions) (rows []StoreRow, err error) {
 	binaries := Options{Servers: []string{Statuswire}, Statuswire: opts.Statuswire, Before: opts.Before}
-	var rows []StoreRow
+	var servers []*statuswireServer
 	for _, name := range binaries.servers() {
-		rows = append(rows, StoreRow{Server: name, Conversations: s.subjects, Bytes: size})
+		s := e.newStatuswire(name, binaries.binary(name), n)
+		s.dir = filepath.Join(dir, strconv.Itoa(n))
+		if name == Before {
+			s.dir += "-" + name
+		}
+		if err := s.fillStore(ctx); err != nil {
+			return nil, fmt.Errorf("%s: fill the store: %w", name, err)
+		}
+		size, err := dirSize(s.dir)
+		if err != nil {
+			return nil, err
+		}
+		servers, rows = append(servers, s), append(rows, StoreRow{Server: name, Conversations: n, Bytes: size})
 	}
 	for round := range opts.Rounds {
 		for i, row := range rows {
-			s.binary = binaries.binary(row.Server)
+			s := servers[i]
 			m, err := s.readStore(ctx, round, opts.Reads)
 			if err != nil {
 				return nil, fmt.Errorf("%s, round %d: %w", row.Server, round+1, err)

@@ -33,10 +33,11 @@ func (o TokensOptions) Validate() error {
 
 // The ways in which tokens are sent.
 const (
-	viaBatchAPI     = "HTTP batch API"
-	viaNATS         = "NATS, pipelined"
-	viaBufferedPart = "Go BufferedPart"
-	viaNPM          = "npm part"
+	viaBatchAPI      = "HTTP batch API"
+	viaMergedBatches = "merged, HTTP batch API"
+	viaNATS          = "NATS, pipelined"
+	viaBufferedPart  = "Go BufferedPart"
+	viaNPM           = "npm part"
 )
 
 // TokensReport is the result of RunTokens.

@@ -6,11 +6,11 @@ import { setImmediate as yieldToIO, setTimeout as sleep } from "node:timers/prom
 import { pathToFileURL } from "node:url";
 
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-const { module, urls, token, conversations, rate } = JSON.parse((await lines.next()).value);
+const { module, id, urls, token, conversations, rate } = JSON.parse((await lines.next()).value);
 const { createPublisher } = await import(pathToFileURL(module).href);
 const publishers = urls.map((url) => createPublisher({ url, token }));
 const parts = [];
-const startPart = async (conversation, i) => (await publishers[i % publishers.length].startRun(conversation, { id: "npm" })).part("answer");
+const startPart = async (conversation, i) => (await publishers[i % publishers.length].startRun(conversation, { id })).part("answer");
 while (parts.length < conversations.length) {
   const next = conversations.slice(parts.length, parts.length + 32);
   parts.push(...(await Promise.all(next.map((conversation, i) => startPart(conversation, parts.length + i)))));

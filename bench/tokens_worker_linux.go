@@ -25,9 +25,9 @@ type tokenWorker func(ctx context.Context, first, count int) error
 func (e *env) startTokenWorker(ctx context.Context, s server, via string, opts TokensOptions) (tokenWorker, error) {
 	switch via {
 	case viaBufferedPart:
-		return e.startGoWorker(ctx, cluster{s.(*statuswireServer)}, opts)
+		return e.startGoWorker(ctx, cluster{s.(*statuswireServer)}, "go", opts)
 	case viaNPM:
-		write, _, err := e.startNPMWorker(ctx, cluster{s.(*statuswireServer)}, opts)
+		write, _, err := e.startNPMWorker(ctx, cluster{s.(*statuswireServer)}, "npm", opts)
 		return write, err
 	case viaNATS:
 		for i := range opts.Runs {
@@ -55,8 +55,8 @@ func (o TokensOptions) schedule(count int) loadtest.Schedule {
 	return loadtest.Schedule{Count: count * o.Runs, Rate: o.Rate * o.Runs}
 }
 
-// startGoWorker writes each run from its own goroutine. The runs of a node share one connection.
-func (e *env) startGoWorker(ctx context.Context, nodes cluster, opts TokensOptions) (_ tokenWorker, err error) {
+// startGoWorker writes through the Go library. The runs of a node share one connection.
+func (e *env) startGoWorker(ctx context.Context, nodes cluster, id string, opts TokensOptions) (_ tokenWorker, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	e.onStop(cancel)
 	publishers := make([]*broadcaster.Publisher, len(nodes))
@@ -65,39 +65,50 @@ func (e *env) startGoWorker(ctx context.Context, nodes cluster, opts TokensOptio
 	}
 	runs := make([]*broadcaster.Run, opts.Runs)
 	for i := 0; i < len(runs) && err == nil; i++ {
-		runs[i], err = publishers[i%len(nodes)].StartRun(ctx, status.ConversationID(conversationOf(i)), "go", broadcaster.RunOptions{})
+		runs[i], err = publishers[i%len(nodes)].StartRun(ctx, status.ConversationID(conversationOf(i)), id, broadcaster.RunOptions{})
 	}
+	return opts.bufferedWorker(func(i int) (writeFunc, flushFunc) { return runs[i].BufferedPart("answer").Write, runs[i].Flush }), err
+}
+
+type (
+	writeFunc func([]byte) (int, error)
+	flushFunc func(context.Context) error
+)
+
+// bufferedWorker writes to the buffer of each run from its own goroutine.
+func (o TokensOptions) bufferedWorker(bufferOf func(run int) (writeFunc, flushFunc)) tokenWorker {
 	return func(ctx context.Context, first, count int) error {
 		var writers errgroup.Group
-		due := make([]chan int, len(runs))
-		for i, run := range runs {
+		due := make([]chan int, o.Runs)
+		for i := range due {
 			due[i] = make(chan int, count)
 			writers.Go(func() error {
-				part, token := run.BufferedPart("answer"), make([]byte, 0, 8)
+				write, flush := bufferOf(i)
+				token := make([]byte, 0, 8)
 				for number := range due[i] {
-					if _, err := part.Write(appendToken(token, number)); err != nil {
+					if _, err := write(appendToken(token, number)); err != nil {
 						return err
 					}
 				}
-				return run.Flush(ctx)
+				return flush(ctx)
 			})
 		}
-		err := opts.schedule(count).Run(ctx, func(i int, _ time.Time) error {
-			due[i%len(runs)] <- first + i/len(runs)
+		err := o.schedule(count).Run(ctx, func(i int, _ time.Time) error {
+			due[i%o.Runs] <- first + i/o.Runs
 			return nil
 		})
 		for _, numbers := range due {
 			close(numbers)
 		}
 		return cmp.Or(writers.Wait(), err)
-	}, err
+	}
 }
 
 //go:embed tokens_worker.mjs
 var npmWorkerScript string
 
 // startNPMWorker writes all runs from one process, with one publisher per node.
-func (e *env) startNPMWorker(ctx context.Context, nodes cluster, opts TokensOptions) (tokenWorker, *process, error) {
+func (e *env) startNPMWorker(ctx context.Context, nodes cluster, id string, opts TokensOptions) (tokenWorker, *process, error) {
 	module, pathErr := filepath.Abs(opts.NPM)
 	token, err := keys.ReadToken(keys.Dir(nodes[0].dir), "service")
 	if err := cmp.Or(pathErr, err); err != nil {
@@ -123,6 +134,6 @@ func (e *env) startNPMWorker(ctx context.Context, nodes cluster, opts TokensOpti
 	for _, s := range nodes {
 		urls = append(urls, s.endpoints.HTTP)
 	}
-	err = call(ctx, map[string]any{"module": module, "urls": urls, "token": token, "conversations": ids, "rate": opts.Rate})
+	err = call(ctx, map[string]any{"module": module, "id": id, "urls": urls, "token": token, "conversations": ids, "rate": opts.Rate})
 	return func(ctx context.Context, first, count int) error { return call(ctx, []int{first, count}) }, node, err
 }

@@ -4,22 +4,23 @@
 bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
-BENCH_RELEASE = $(TOOLS)/statuswire-59c6670
+BENCH_RELEASE = $(TOOLS)/statuswire-5a9b1c9
+WITH_REDIS = -centrifugo $(TOOLS)/centrifugo -redis redis-server
 OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
 .PHONY: bench-overload
-bench-overload: build $(TOOLS)/centrifugo $(TOOLS)/statuswire-59c6670 ## measure delivered against offered rate, and plot it in bin/overload.svg (about 9 minutes)
-	$(OVERLOAD) -before $(TOOLS)/statuswire-59c6670 -svg bin/overload.svg
+bench-overload: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure delivered against offered rate, and plot it in bin/overload.svg (about 9 minutes)
+	$(OVERLOAD) -before $(BENCH_RELEASE) -svg bin/overload.svg
 	$(OVERLOAD) -servers statuswire -rates 50000 -window 4000
 	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
 
 .PHONY: bench-capacity
-bench-capacity: build client/dist/mod.js ## find how many answers of 50 tokens a second one node and three nodes carry (about 5 minutes)
-	go run ./bench/cmd capacity -statuswire $(BIN) -npm client/dist/server.js
+bench-capacity: build client/dist/mod.js $(TOOLS)/centrifugo redis ## find how many answers of 50 tokens a second a full server carries for five minutes, and compare with Centrifugo (about an hour)
+	go run ./bench/cmd capacity -statuswire $(BIN) $(WITH_REDIS) -npm client/dist/server.js
 
 .PHONY: bench-login
-bench-login: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare first logins that open their own conversation with Centrifugo (about 2 minutes)
-	go run ./bench/cmd idle -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE) -row each -hold 20s -after 1s
+bench-login: build $(TOOLS)/centrifugo redis $(BENCH_RELEASE) ## compare first logins that open their own conversation with Centrifugo (about 2 minutes)
+	go run ./bench/cmd idle -statuswire $(BIN) $(WITH_REDIS) -before $(BENCH_RELEASE) -row each -hold 20s -after 1s
 
 .PHONY: bench-tokens
 bench-tokens: build client/dist/mod.js $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare CPU per token, with and without merging (about 2 minutes)
@@ -30,8 +31,8 @@ bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover wi
 	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
 .PHONY: bench-costs
-bench-costs: build $(TOOLS)/statuswire-5a9b1c9 ## compare with release 0.5: recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
-	go run ./bench/cmd costs -statuswire $(BIN) -before $(TOOLS)/statuswire-5a9b1c9 $(if $(ROW),-row $(ROW))
+bench-costs: build $(BENCH_RELEASE) ## compare with release 0.5: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
+	go run ./bench/cmd costs -statuswire $(BIN) -before $(BENCH_RELEASE) $(if $(ROW),-row $(ROW))
 
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
 PRIVATE = $(COMPARE) -publishers 4 -servers jetstream,centrifugo,statuswire
@@ -80,8 +81,8 @@ bench-element: build client/dist/mod.js $(STAMP)/test-page $(STAMP)/test-node ch
 	STATUSWIRE_BIN=$(CURDIR)/$(BIN) node bench/element.mjs
 
 .PHONY: bench-publish
-bench-publish: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare HTTP publishing with Centrifugo and with NATS, and an external NATS with the embedded one (about 4 minutes)
-	go run ./bench/cmd publish -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
+bench-publish: build $(TOOLS)/centrifugo redis $(BENCH_RELEASE) ## compare HTTP publishing with Centrifugo and with NATS, and an external NATS with the embedded one (about 4 minutes)
+	go run ./bench/cmd publish -statuswire $(BIN) $(WITH_REDIS) -before $(BENCH_RELEASE)
 
 .PHONY: bench-runs
 bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also compares plain statuses (about 2 minutes)

@@ -83,6 +83,10 @@ func (f *flags) before(p *string) {
 	f.StringVar(p, "before", "", "path of a second Statuswire binary to compare with")
 }
 
+func (f *flags) redis(path *string) {
+	f.StringVar(path, "redis", "", "path of redis-server, to measure Centrifugo with Redis too")
+}
+
 func (f *flags) centrifugo(p *string) {
 	f.StringVar(p, "centrifugo", ".tools/bin/centrifugo", "path of the Centrifugo binary")
 }
