@@ -22,7 +22,7 @@ func TestPublishingContinuesAfterLargeRunIsDeleted(t *testing.T) {
 	s.service.want(t, "PUT /c/runs/job", `{}`, 200, "")
 	large := fmt.Sprintf(`{"category":"tool","run":"job","text":"x","data":{"filler":%q}}`, strings.Repeat("x", 60_000))
 	for i := range 150 {
-		if i == 5 || i == 10 {
+		if i == 1 || i == 2 { // both are in the first block
 			s.service.want(t, "POST /c/statuses", fmt.Sprintf(`{"category":"tool","text":"kept %d"}`, i), 200, "")
 		}
 		s.service.want(t, "POST /c/statuses", large, 200, "")
@@ -30,7 +30,7 @@ func TestPublishingContinuesAfterLargeRunIsDeleted(t *testing.T) {
 	s.service.want(t, "POST /c/runs/job/end", `{"state":"completed"}`, 200, "")
 	s.bearerKey(t, "shop", `"manage_conversations":true`).want(t, "DELETE /c/runs/job", "", 200, "")
 	testkit.Eventually(t, "the first block is compacted to its end", func() bool { return blockBytes(t, s.dataDir, "STATUS") < 60_000 })
-	s.alice.want(t, "GET /c", "", 200, "kept 10")
+	s.alice.want(t, "GET /c", "", 200, "kept 2")
 
 	for i := 0; i < limit+3 && !t.Failed(); i++ {
 		s.service.want(t, "POST /c/statuses", `{"category":"tool","text":"later"}`, 200, "")

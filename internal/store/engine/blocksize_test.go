@@ -110,3 +110,25 @@ func TestStoreOpensWithSeveralUnwrittenBlocks(t *testing.T) {
 		}
 	}
 }
+
+// The operating system may write a later block before an earlier one.
+func TestStoreOpensWithUnwrittenBlocksBeforeWrittenOnes(t *testing.T) {
+	t.Parallel()
+	for _, settings := range []string{"", `key: "k1"`} {
+		opts := enginetest.Options(t)
+		opts.Config = withJetStream(settings)
+		e := enginetest.Start(t, opts)
+		d := connectDeletedTail(t, e)
+		firstLost, firstKept, last := d.publishUpToBlock(e, 3), d.publishUpToBlock(e, 5), d.publishUpToBlock(e, 6)
+		enginetest.Stop(t, e)
+		testkit.Must(t, os.Truncate(filepath.Join(blockDir(e), "3.blk"), 4096))
+		testkit.Must(t, os.Truncate(filepath.Join(blockDir(e), "4.blk"), 0))
+		testkit.Must(t, os.Remove(filepath.Join(blockDir(e), "index.db")))
+
+		e = enginetest.Start(t, opts)
+		next := connectDeletedTail(t, e).publish("later")
+		if stored, want := e.LocalState(engine.StreamStatus).Msgs, last+1-(firstKept-firstLost); stored != want || next != last+1 {
+			t.Errorf("with %q: %d statuses up to sequence %d, want %d up to %d", settings, stored, next, want, last+1)
+		}
+	}
+}

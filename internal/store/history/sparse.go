@@ -12,7 +12,7 @@ import (
 // once per block, and stops at the subject's last block. So a conversation whose statuses are
 // far apart is read subject by subject.
 const (
-	// wideRange is the smallest range, about one block of sequences, for which that is faster.
+	// wideRange is the smallest range of sequences for which that is faster.
 	wideRange = 20_000
 	// sparseGap is the smallest mean distance between messages for which it is faster. Closer
 	// messages share blocks, which would then be scanned once per subject.
