@@ -78,10 +78,11 @@ type (
 // bufferedWorker writes to the buffer of each run from its own goroutine.
 func (o TokensOptions) bufferedWorker(bufferOf func(run int) (writeFunc, flushFunc)) tokenWorker {
 	return func(ctx context.Context, first, count int) error {
-		var writers errgroup.Group
+		writers, ctx := errgroup.WithContext(ctx)
 		due := make([]chan int, o.Runs)
 		for i := range due {
-			due[i] = make(chan int, count)
+			// Allocating room for a whole long trial would delay the schedule, and so count as latency.
+			due[i] = make(chan int, o.Rate)
 			writers.Go(func() error {
 				write, flush := bufferOf(i)
 				token := make([]byte, 0, 8)
@@ -94,8 +95,12 @@ func (o TokensOptions) bufferedWorker(bufferOf func(run int) (writeFunc, flushFu
 			})
 		}
 		err := o.schedule(count).Run(ctx, func(i int, _ time.Time) error {
-			due[i%o.Runs] <- first + i/o.Runs
-			return nil
+			select {
+			case due[i%o.Runs] <- first + i/o.Runs:
+				return nil
+			case <-ctx.Done():
+				return ctx.Err()
+			}
 		})
 		for _, numbers := range due {
 			close(numbers)
