@@ -90,7 +90,7 @@ func (e *env) startClusterWith(ctx context.Context, binary string, size int, set
 		}
 	}
 	// A new cluster becomes ready only when all nodes are running.
-	if err := loadtest.ForEach(ctx, size, size, func(_ context.Context, i int) error { return nodes[i].launch() }); err != nil {
+	if err := loadtest.ForEach(ctx, size, size, func(ctx context.Context, i int) error { return nodes[i].launchContext(ctx) }); err != nil {
 		return nil, err
 	}
 	return nodes, nodes[0].importConversations(ctx, all)

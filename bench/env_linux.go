@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
@@ -106,13 +107,20 @@ func ignoreDone(ctx context.Context, err error) error {
 	return err
 }
 
-// freeAddress returns a loopback address that was free a moment ago, for a server whose address
-// must be known before it starts.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
+// These ports lie above those of the tests, and below those that the kernel assigns to other sockets.
+const firstPort, portCount = 32_000, 768
+
+var portsTried atomic.Int64
+
+// freeAddress returns an unused loopback address, for a server whose address must be known before it
+// starts.
+func freeAddress() (_ string, err error) {
+	for range portCount {
+		address := fmt.Sprint("127.0.0.1:", firstPort+(os.Getpid()+int(portsTried.Add(1)))%portCount)
+		var l net.Listener
+		if l, err = net.Listen("tcp", address); err == nil {
+			return address, l.Close()
+		}
 	}
-	defer l.Close()
-	return l.Addr().String(), nil
+	return "", err
 }

@@ -112,7 +112,10 @@ func (s *statuswireServer) configure(settings string) error {
 func (s *statuswireServer) configFile() string { return filepath.Join(s.dir, "statuswire.conf") }
 
 // launch starts the binary on the configured data directory and connects the publisher.
-func (s *statuswireServer) launch() (err error) {
+func (s *statuswireServer) launch() error { return s.launchContext(context.Background()) }
+
+// launchContext is like launch, but stops the server if ctx ends before it is ready.
+func (s *statuswireServer) launchContext(ctx context.Context) (err error) {
 	args := []string{"serve", "--config", s.configFile(), "--data", s.dir, "--http", "127.0.0.1:0", "--nats-listen", "127.0.0.1:0"}
 	if s.natsConf != "" {
 		args = append(args, "--nats", s.natsConf)
@@ -120,6 +123,7 @@ func (s *statuswireServer) launch() (err error) {
 	if s.child, err = startProcess(s.log, s.binary, args...); err != nil {
 		return err
 	}
+	defer context.AfterFunc(ctx, s.child.stop)()
 	if err := s.child.awaitLine(func(line string) bool { return line == "ready" }); err != nil {
 		return err
 	}
