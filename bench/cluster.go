@@ -23,7 +23,7 @@ type ClusterOptions struct {
 	Log         io.Writer     // receives the server logs; nil discards them
 }
 
-// DefaultCluster returns the options used for docs/reference/benchmarks.md.
+// DefaultCluster returns the defaults of the cluster benchmark.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultCluster() ClusterOptions {

@@ -51,7 +51,7 @@ type Hostile struct {
 	Joiners      int // sockets of one user that join in a loop; each reply has several hundred KiB
 }
 
-// DefaultSiege returns the options used for docs/reference/benchmarks.md.
+// DefaultSiege returns the defaults of the hostile-load benchmark.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultSiege() SiegeOptions {

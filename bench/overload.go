@@ -21,7 +21,7 @@ type OverloadOptions struct {
 	Window int
 }
 
-// DefaultOverload returns the options of the curve in docs/reference/benchmarks.md.
+// DefaultOverload returns the defaults of the overload benchmark.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultOverload() OverloadOptions {
