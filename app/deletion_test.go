@@ -1,6 +1,8 @@
 package app_test
 
 import (
+	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -55,8 +57,8 @@ func saveBlocks(t *testing.T, dataDir string) (bringBack func()) {
 	}
 }
 
-// dropCutoff stores the conversation as release 0.5 does.
-func dropCutoff(t *testing.T, e *engine.Engine) {
+// replaceHeader stores the conversation again, with another header.
+func replaceHeader(t *testing.T, e *engine.Engine, header nats.Header) {
 	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentDirectory))
 	testkit.Must(t, err)
 	bucket, err := js.KeyValue(t.Context(), engine.BucketDirectory)
@@ -64,7 +66,7 @@ func dropCutoff(t *testing.T, e *engine.Engine) {
 	watcher, err := bucket.Watch(t.Context(), "c")
 	testkit.Must(t, err)
 	entry := <-watcher.Updates()
-	_, err = js.PublishMsg(t.Context(), &nats.Msg{Subject: "$KV.directory.c", Data: entry.Value(), Header: nats.Header{kvcache.GenerationHeader: {"x"}}})
+	_, err = js.PublishMsg(t.Context(), &nats.Msg{Subject: "$KV.directory.c", Data: entry.Value(), Header: header})
 	testkit.Must(t, err)
 }
 
@@ -83,15 +85,11 @@ func wantNoSecretStored(t *testing.T, e *engine.Engine) {
 func TestNewOwnerNeverReadsWhatTheStoreBringsBack(t *testing.T) {
 	t.Parallel()
 	const create, eve = "POST /conversations", `{"id":"c","owner":"eve"}`
-	for name, c := range map[string]struct {
-		request, body string
-		released      bool
-	}{
+	for name, c := range map[string]struct{ request, body string }{
 		"create":                  {request: create, body: eve},
 		"put":                     {request: "PUT /conversations/c", body: `{"owner":"eve"}`},
 		"import with an old date": {request: "POST /imports", body: `{"id":"c","owner":"eve","created":"2001-01-01T00:00:00Z"}`},
 		"import with a late date": {request: "POST /imports", body: `{"id":"c","owner":"eve","created":"2999-01-01T00:00:00Z"}`},
-		"created by release 0.5":  {request: create, body: eve, released: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -111,12 +109,7 @@ func TestNewOwnerNeverReadsWhatTheStoreBringsBack(t *testing.T) {
 			if code, reply := s.operator.do(t, c.request, c.body); code >= 300 {
 				t.Fatalf("%s: %d %s", c.request, code, reply)
 			}
-			s.restart(t, func() {
-				if c.released {
-					s.withEngine(t, func(e *engine.Engine) { dropCutoff(t, e) })
-				}
-				bringBack()
-			})
+			s.restart(t, bringBack)
 
 			s.eve.want(t, "GET /c/runs/ended", "", 404, "")
 			s.service.want(t, "POST /c/statuses", `{"category":"tool","text":"hers"}`, 200, "")
@@ -143,6 +136,29 @@ func TestNewOwnerNeverReadsWhatTheStoreBringsBack(t *testing.T) {
 				s.withEngine(t, func(e *engine.Engine) { wantNoSecretStored(t, e) })
 			})
 			wantOnlyHers()
+		})
+	}
+}
+
+func TestImportedCreationTimeDeletesNothing(t *testing.T) {
+	t.Parallel()
+	fromCreated := fmt.Sprintf("%d %[1]d %d", uint64(math.MaxUint64), time.Now().Add(time.Hour).UnixNano())
+	for name, header := range map[string]nats.Header{
+		"reused by release 0.5":         {kvcache.GenerationHeader: {"x"}},
+		"imported again by release 0.6": {kvcache.GenerationHeader: {"x"}, kvcache.CutoffHeader: {fromCreated}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := startRunsServer(t, app.Options{})
+			s.service.want(t, "POST /c/statuses", `{"category":"tool","text":"live status"}`, 200, "")
+			s.service.want(t, "PUT /c/runs/r", `{"title":"live run"}`, 200, "")
+			now := time.Now().Format(time.RFC3339Nano)
+			s.operator.want(t, "POST /imports", `{"id":"c","owner":"alice","created":"`+now+`"}`, 200, `"updated":1`)
+			s.restart(t, func() {
+				s.withEngine(t, func(e *engine.Engine) { replaceHeader(t, e, header) })
+			})
+			s.alice.want(t, "GET /c/history?after=0", "", 200, "live status")
+			s.alice.want(t, "GET /c/runs/r", "", 200, "live run")
 		})
 	}
 }

@@ -26,11 +26,6 @@ type Cutoff struct {
 	Time           time.Time
 }
 
-// Before returns a cutoff for which only the time is known.
-func Before(t time.Time) Cutoff {
-	return Cutoff{math.MaxUint64, math.MaxUint64, t.Add(-time.Nanosecond)}
-}
-
 // String returns the stored form.
 func (c Cutoff) String() string {
 	if c.Time.Unix() <= 0 {
@@ -49,6 +44,9 @@ func Parse(text string) Cutoff {
 	runs, runsErr := strconv.ParseUint(fields[1], 10, 64)
 	nanos, timeErr := strconv.ParseInt(fields[2], 10, 64)
 	if statusesErr != nil || runsErr != nil || timeErr != nil {
+		return Cutoff{}
+	}
+	if statuses == math.MaxUint64 { // release 0.6 made it from the conversation's created, which users can set
 		return Cutoff{}
 	}
 	return Cutoff{statuses, runs, time.Unix(0, nanos)}

@@ -2,10 +2,8 @@ package kv
 
 import (
 	"context"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/store/cutoff"
-	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -25,31 +23,14 @@ func (d *Directory) Cutoff(id status.ConversationID) cutoff.Cutoff {
 	if d.Generation(id) == "" {
 		return cutoff.Cutoff{}
 	}
-	return cutoffOf(d.bucket.Get(string(id)))
+	return cutoff.Parse(d.bucket.Get(string(id)).Cutoff)
 }
 
 // Cutoffs returns the cutoff of every id that was ever deleted.
 func (d *Directory) Cutoffs() map[status.ConversationID]cutoff.Cutoff {
 	all := map[status.ConversationID]cutoff.Cutoff{}
 	for id, e := range d.bucket.EverDeleted() {
-		all[status.ConversationID(id)] = cutoffOf(e)
+		all[status.ConversationID(id)] = cutoff.Parse(e.Cutoff)
 	}
 	return all
-}
-
-// cutoffOf uses the time of creation for an id that release 0.5 has reused, because that stored no
-// cutoff. An import can set any time, so one in the future is ignored.
-func cutoffOf(e *entry) cutoff.Cutoff {
-	if e.Cutoff == "" && e.Generation != "" && e.State == kvcache.Live && e.Value.Created.Before(time.Now()) {
-		return cutoff.Before(e.Value.Created)
-	}
-	return cutoff.Parse(e.Cutoff)
-}
-
-// pinnedCutoff returns the Decision.Cutoff with which a change of Created leaves the cutoff as it is.
-func pinnedCutoff(e *entry) string {
-	if e.Cutoff != "" || e.Generation == "" {
-		return ""
-	}
-	return cutoffOf(e).String()
 }

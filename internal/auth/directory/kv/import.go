@@ -72,5 +72,5 @@ func importDecision(c directory.Conversation, e *entry) (decision, directory.Res
 	if c.Equal(e.Value) && c.Created.Equal(e.Value.Created) {
 		return decision{Next: c}, directory.Unchanged, nil
 	}
-	return decision{Write: true, Next: c, Cutoff: pinnedCutoff(e)}, directory.Updated, nil
+	return decision{Write: true, Next: c}, directory.Updated, nil
 }
