@@ -2,7 +2,9 @@
 
 import asyncio
 import copy
+import logging
 import pickle
+import pprint
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -135,6 +137,24 @@ def test_work_that_reads_only_its_text_after_a_cancel_is_completed(sw, alice, c,
     assert run.state == "completed"
     assert stored == copy.deepcopy(stored) == pickle.loads(pickle.dumps(stored))
     assert repr(stored).startswith("StoredRun(")
+
+
+PRINTINGS = {
+    "print": lambda sw, run: print(run.get()),
+    "format": lambda sw, run: print(f"{run.get()} {run.get()!r}"),
+    "pprint": lambda sw, run: pprint.pprint(sw.get_run(run.conversation, run.id)),
+    "list": lambda sw, run: print(sw.list_runs(run.conversation)),
+    "log": lambda sw, run: logging.getLogger("work").warning("finished %s", run.get()),
+}
+
+
+@pytest.mark.parametrize("how", PRINTINGS)
+def test_work_that_prints_its_run_after_a_cancel_is_completed(sw, c, cancel, capsys, caplog, how):
+    with sw.run(c, id="r") as run:
+        cancel(run)
+        PRINTINGS[how](sw, run)
+    assert "cancel_requested=True" in capsys.readouterr().out + caplog.text
+    assert sw.get_run(c, "r").state == "completed"
 
 
 @pytest.mark.parametrize("noticed", [False, True])

@@ -44,5 +44,9 @@ class _WatchedRun(StoredRun):
             saw_cancel(self.conversation, self.id, session)
         return StoredRun if name == "__class__" else super().__getattribute__(name)
 
+    def __repr__(self) -> str:
+        """Printing reads every field, but the work learns nothing from it."""
+        return repr(StoredRun(**super().__getattribute__("__dict__")))
+
     def __reduce_ex__(self, protocol: SupportsIndex) -> Any:
         return replace(self).__reduce_ex__(protocol)
