@@ -55,6 +55,17 @@ test("a follower and a list see a run enter and leave the queue", mayHang, async
   await until(() => idsOf(queue.current) === "");
 });
 
+test("only a delta takes a released run that the application queued", mayHang, async (t) => {
+  const { server, runs } = begin(t);
+  server.queueRun("c", "r");
+  const worker = server.startRun("c", "r", { attempt: "next" });
+  worker.release();
+  worker.publish("info", "Number 3 in the queue");
+  assert.equal((await runs.get("r")).queued, true);
+  worker.append("log", "more");
+  assert.equal((await runs.get("r")).queued, undefined);
+});
+
 test("a parent's end does not wait for the history of its steps, unless onStatus needs it", mayHang, async (t) => {
   const { server, runs, requests } = begin(t);
   const parent = server.startRun("c", "job");

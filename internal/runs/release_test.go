@@ -1,6 +1,7 @@
 package runs_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -77,6 +78,46 @@ func TestReportsAboutRunLeaveItQueued(t *testing.T) {
 		s.check(run, s.publish("info", `{"run":"`+run+`","text":"A reminder was sent"}`), nil)
 		if got := s.do("alice", nil, `{"op":"cancel","run":%q}`, run); !got.Queued && got.State != status.RunCancelled {
 			t.Errorf("%s waits for a worker to stop: %+v", run, got)
+		}
+	}
+}
+
+func TestApplicationsStatusLeavesItsRunInTheQueue(t *testing.T) {
+	const (
+		queue     = `"op":"start","queued":true`
+		take      = `"op":"start","attempt":"next","worker":"w"`
+		takeAgain = `"op":"start","attempt":"next","worker":"w2"`
+		release   = `"op":"release","keep_timeout":true`
+		plain     = `"text":"Number 3 in the queue"`
+	)
+	cases := map[string]struct {
+		requests    []string
+		status      string
+		afterCancel status.RunState
+	}{
+		"queued":             {[]string{queue, take, release}, plain, status.RunCancelled},
+		"queued-late":        {[]string{take, queue, release}, plain, status.RunCancelled},
+		"second-attempt":     {[]string{queue, take, release, takeAgain, release}, plain, status.RunCancelled},
+		"delta":              {[]string{queue, take, release}, `"append":"log","text":"more"`, status.RunRunning},
+		"never-queued":       {[]string{take, `"op":"release"`}, plain, status.RunRunning},
+		"only-queue-timeout": {[]string{take + `,"queue_timeout":"1h"`, release}, plain, status.RunRunning},
+	}
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for run, c := range cases {
+		attempt := status.Attempt(1)
+		for _, fields := range c.requests {
+			if fields == release {
+				fields += fmt.Sprintf(`,"attempt":%d`, attempt)
+			}
+			attempt = s.do("", nil, `{"run":%q,%s}`, run, fields).Attempt
+		}
+	}
+	s.restart()
+	for run, c := range cases {
+		payload := fmt.Sprintf(`{"run":%q,"attempt":%d,%s}`, run, s.get(run).Attempt, c.status)
+		s.check(run, s.publish("info", payload), nil)
+		if got := s.do("alice", nil, `{"op":"cancel","run":%q}`, run); got.State != c.afterCancel {
+			t.Errorf("%s is %s after a cancel, want %s", run, got.State, c.afterCancel)
 		}
 	}
 }

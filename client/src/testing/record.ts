@@ -74,6 +74,8 @@ export interface RunRecord {
   readonly queued?: true | undefined;
   /** Set from the time that the run is queued until a start takes it: whether a worker held this attempt before. */
   readonly vacancy?: "new" | "released" | undefined;
+  /** The application queued the run, before or after its first worker started. */
+  readonly isFromQueue?: boolean | undefined;
   readonly takenAt?: Date | undefined;
   /** What the worker said at its release, until a start takes the run. */
   readonly release?: { readonly error: unknown; readonly retryAt: Date | undefined; readonly resume: boolean | undefined; readonly withParent: boolean | undefined } | undefined;

@@ -204,7 +204,10 @@ export class MemoryRuns {
       },
       append: (part, text, category = "engine") => held().write(part, text, category, false),
       replace: (part, text, category = "engine") => held().write(part, text, category, true),
-      publish: (category, text, options) => (run.record.state === "waiting" ? writable() : held()).publish(category, text, options),
+      publish(category, text, options) {
+        const applicationMayReport = run.record.isFromQueue || run.record.state === "waiting";
+        return (applicationMayReport ? writable() : held()).publish(category, text, options);
+      },
       ask(question, text, options, more) {
         const { rev } = run.record;
         send({ op: "ask", question, text, options, approvers: more?.approvers });

@@ -12,7 +12,7 @@ export function create(request: RunRequest, facts: Facts): Change {
   if (parent !== undefined) checkNewStep(parent, facts);
   const empty: RunRecord = { id, state: "running", rev: 0, attempt: typeof attempt === "number" ? attempt : 1, settings: { title: "", cancelable: true }, startedAt: facts.now, questions: new Map(), dropped: [], parent };
   const record = withSettings(empty, request);
-  return announceSettings("started", request.queued ? inQueue(record) : held(record, facts), facts);
+  return announceSettings("started", request.queued ? inQueue({ ...record, isFromQueue: true }) : held(record, facts), facts);
 }
 
 function checkNewStep(id: string, { parent, siblings }: Facts): void {
@@ -24,7 +24,7 @@ function checkNewStep(id: string, { parent, siblings }: Facts): void {
 }
 
 export function startAgain(record: RunRecord, request: RunRequest, facts: Facts): Change {
-  if (request.queued) return record.outcome && !isRestartable(record) && !facts.hasSteps ? { record } : join(record, request, facts);
+  if (request.queued) return record.outcome && !isRestartable(record) && !facts.hasSteps ? { record } : join({ ...record, isFromQueue: true }, request, facts);
   if (!isRestartable(record)) return skip(record, request, facts);
   if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
   const isRetry = request.worker !== undefined && request.worker === record.worker;

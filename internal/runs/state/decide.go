@@ -74,7 +74,7 @@ func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 	if rec.Job && rec.Worker != "" && next.Worker != rec.Worker {
 		next = next.withFormerWorker(rec.Worker)
 	}
-	changed := next.Pending != nil || next.Worker != rec.Worker || next.Attempt != rec.Attempt
+	changed := next.Pending != nil || next.Worker != rec.Worker || next.Attempt != rec.Attempt || next.origin() != rec.origin()
 	return Outcome{next, changed}, nil
 }
 

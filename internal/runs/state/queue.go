@@ -10,8 +10,28 @@ import (
 
 const defaultQueueTimeout = 24 * time.Hour
 
+// Origin says how a run came to its workers.
+type Origin string
+
+const (
+	fromQueue  Origin = "queue"  // the application queued it, before or after its first worker started
+	fromWorker Origin = "worker" // it was only started
+)
+
+// origin falls back on the queue timeout, which every release gives to a run that is created as queued.
+func (r Record) origin() Origin {
+	switch {
+	case r.Origin != "":
+		return r.Origin
+	case r.QueueTimeout != "":
+		return fromQueue
+	}
+	return fromWorker
+}
+
 // inQueue returns the record of a run that no worker holds from now on.
 func (r Record) inQueue(now time.Time) Record {
+	r.Origin = r.origin() // before the queue timeout is set
 	r.Queued, r.QueuedAt, r.Worker = true, now.UTC(), ""
 	r.QueueTimeout = cmp.Or(r.QueueTimeout, defaultQueueTimeout.String())
 	return r
@@ -83,9 +103,13 @@ func (r Record) mayBeRejoined() bool { return r.Released && r.Queued && !r.Job }
 func (r Record) isRejoined() bool { return r.Released && !r.Queued && !r.State.Ended() }
 
 // IsTakenByStatus reports whether a status shows that a worker continues the released run. Steps
-// report on their parent, and the application on a run that waits for an answer.
+// report on their parent. The application reports on a run that it has queued, or that waits for an answer.
 func (r Record) IsTakenByStatus(isDelta bool, f Family) bool {
-	return r.mayBeRejoined() && f.OpenSteps == 0 && (isDelta || r.State == status.RunRunning)
+	if !r.mayBeRejoined() || f.OpenSteps > 0 {
+		return false
+	}
+	applicationMayReport := r.origin() == fromQueue || r.State != status.RunRunning
+	return isDelta || !applicationMayReport
 }
 
 // rejoinEvent returns the event with which a write takes the run, or nil unless it is released.

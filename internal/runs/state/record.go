@@ -54,6 +54,8 @@ type Record struct {
 	// KeepFor is the setting runs.max_age at the end of the run.
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 
+	// Origin is empty in the records of release 0.6 and earlier. Read it with Record.origin.
+	Origin Origin `json:"origin,omitempty"`
 	// QueuedAt is when the queue timeout began. It is zero once a worker has taken the run, and stays
 	// set if the run ends in the queue.
 	QueuedAt time.Time `json:"queued_at,omitzero"`

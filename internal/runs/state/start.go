@@ -26,7 +26,9 @@ func start(req Request, facts Facts) (Record, error) {
 	if req.Attempt == status.NextAttempt {
 		r.Attempt = 1
 	}
+	r.Origin = fromWorker
 	if req.Queued {
+		r.Origin = fromQueue
 		r = r.inQueue(facts.Now)
 	}
 	return r.After(r.settingsEvent(EventStarted, 1, facts.Family), facts.Now), nil
@@ -40,6 +42,7 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 	case req.Queued && r.State.Ended() && !r.Restartable() && !facts.hasSteps(): // nothing is left to decide
 		return r, nil
 	case req.Queued: // the worker can be faster than the request that enqueued it
+		r.Origin = fromQueue
 		return r.join(req, facts), nil
 	case req.Job:
 		return r.startJob(req, facts)
