@@ -5,7 +5,7 @@ import _ "embed"
 //go:embed nats.conf
 var natsConfig string
 
-//go:embed statuswire.conf
+//go:embed config/defaults.conf
 var config string
 
 // DefaultNATSConfig returns the default nats.conf. The caller may modify the slice.

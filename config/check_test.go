@@ -56,7 +56,7 @@ func TestBadNATSConf(t *testing.T) {
 func trim(part []byte) string { return strings.TrimSuffix(string(part), "\n") }
 
 func TestDefaultFilesAreValid(t *testing.T) {
-	if _, err := config.Load(config.Files{Statuswire: "../statuswire.conf", NATS: "../nats.conf"}, nil); err != nil {
+	if _, err := config.Load(config.Files{Statuswire: "defaults.conf", NATS: "../nats.conf"}, nil); err != nil {
 		t.Error(err)
 	}
 }

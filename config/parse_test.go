@@ -174,7 +174,7 @@ func TestMissingFileFailsOnlyIfExplicit(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	shipped, err := os.ReadFile("../statuswire.conf")
+	shipped, err := os.ReadFile("defaults.conf")
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -17,7 +17,7 @@ type setting struct {
 }
 
 // settings lists every key of statuswire.conf with its range and the option that it sets. The
-// default statuswire.conf in the repository root documents them.
+// file defaults.conf documents them.
 func settings() []setting {
 	const kb, mb, gb = 1 << 10, 1 << 20, 1 << 30
 	type o = app.Options

@@ -67,7 +67,7 @@ nfpms:
         type: config|noreplace
         file_info: *config
       - { src: deploy/systemd/statuswire.service, dst: /usr/lib/systemd/system/statuswire.service, file_info: &public { mode: 0644 } }
-      - { src: statuswire.conf, dst: /usr/share/statuswire/defaults.conf, file_info: *public }
+      - { src: config/defaults.conf, dst: /usr/share/statuswire/defaults.conf, file_info: *public }
       - { src: LICENSE, dst: /usr/share/doc/statuswire/copyright, file_info: *public }
       - { src: bin/dist/statuswire.1.gz, dst: /usr/share/man/man1/statuswire.1.gz }
       - { src: bin/dist/completions/statuswire.bash, dst: /usr/share/bash-completion/completions/statuswire }
