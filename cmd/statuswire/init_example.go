@@ -41,8 +41,9 @@ func writeLibraries(ctx context.Context, std streams, dir string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(std.out, "the libraries are in %s\n\n%s:\n\n  npm install %[3]s && npm run build --prefix %[3]s\n  pip install %[4]s\n",
-		dir, advice, shellPath(filepath.Join(dir, "client")), shellPath(filepath.Join(dir, "python")))
+	inDir := func(name string) string { return shellPath(filepath.Join(dir, name)) }
+	_, err = fmt.Fprintf(std.out, "the libraries are in %s\n\n%s:\n\n  node %s && npm install %s\n  pip install %s\n",
+		dir, advice, inDir(scaffold.PackScript), inDir(scaffold.PackedClient), inDir("python"))
 	return err
 }
 

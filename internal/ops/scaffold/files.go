@@ -21,7 +21,10 @@ var libraryNames = []string{"client", "python"}
 
 // Libraries returns the npm package in client/ and the Python package in python/.
 func Libraries(sources fs.FS) (Files, error) {
-	files := Files{"client/dist/cjs/package.json": []byte(`{ "type": "commonjs" }` + "\n")}
+	files := Files{
+		"client/dist/cjs/package.json": []byte(`{ "type": "commonjs" }` + "\n"),
+		PackScript:                     packScript,
+	}
 	for _, dir := range libraryNames {
 		if err := errors.Join(files.add(sources, dir, dir), files.add(sources, "LICENSE", dir+"/LICENSE")); err != nil {
 			return nil, err

@@ -2,9 +2,19 @@ package scaffold
 
 import (
 	"bytes"
+	_ "embed"
 	"encoding/json"
 	"errors"
 )
+
+// PackScript is the file of Libraries that builds PackedClient. Both are relative to the libraries' directory.
+const (
+	PackScript   = "client/pack.mjs"
+	PackedClient = "statuswire-client.tar.gz"
+)
+
+//go:embed pack.mjs
+var packScript []byte
 
 // object is a JSON object whose values keep their order of keys, which matters in "exports".
 type object map[string]json.RawMessage
