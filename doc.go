@@ -17,7 +17,7 @@
 //
 // The other packages are components of the server. To run it as a separate process, in a clone:
 //
-//	go install ./cmd/statuswire
+//	go install -trimpath ./cmd/statuswire
 //	statuswire serve --demo
 //
 // The manual is in the directory docs.

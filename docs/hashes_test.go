@@ -24,7 +24,7 @@ var (
 func TestManualCitesNoCommitHashes(t *testing.T) {
 	t.Parallel()
 	names := repositoryFiles(t,
-		"*.md", "docs/*.svg", "statuswire.conf", "nats.conf", "deploy/*.yaml", "deploy/*.conf", "*/openapi.yaml", "*.go",
+		"*.md", "docs/*.svg", "config/defaults.conf", "nats.conf", "deploy/*.yaml", "deploy/*.conf", "*/openapi.yaml", "*.go",
 		":!*_test.go", ":!*/testdata/*", ":!test/*.go", ":!internal/testutil")
 	if !slices.Contains(names, "docs/how-to/upgrade.md") {
 		t.Fatal("the manual was not found")

@@ -14,10 +14,9 @@ import (
 //test:tier check
 func TestInstallCommandWorksInClone(t *testing.T) {
 	t.Parallel()
-	texts, installLine := manual(t), regexp.MustCompile(`(?m)^go install .*$`)
-	command := installLine.FindString(texts["README.md"])
-	if other := installLine.FindString(texts["docs/how-to/install.md"]); command == "" || other != command {
-		t.Fatalf("README.md installs with %q, and install.md with %q", command, other)
+	command := regexp.MustCompile(`(?m)^go install .*$`).FindString(manual(t)["docs/how-to/install.md"])
+	if !strings.Contains(command, " -trimpath ") {
+		t.Fatalf("install.md installs with %q, which does not share the build cache with make", command)
 	}
 	if strings.Contains(command, "@") {
 		t.Fatalf("%q needs a published module", command)

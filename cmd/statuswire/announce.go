@@ -37,8 +37,9 @@ endpoint, and its origin must be listed in allowed_origins:
 
   import { wsconnect } from "@nats-io/nats-core";
   const { users: [user] } = await (await fetch("{{.HTTP}}/demo.json")).json();
-  const nc = await wsconnect({ servers: "{{.WS}}", token: user.token });
+  const nc = await wsconnect({ servers: "{{.WS}}", token: user.token, maxReconnectAttempts: -1 });
   for await (const m of nc.subscribe("status.{{.Conversation}}.*")) console.log(m.subject, m.string());
+  console.error("disconnected:", await nc.closed());
 
 {{- end}}
 ready
