@@ -60,7 +60,7 @@ func populateJobs(w worker, users map[string]string) storedJobs {
 func (jobs storedJobs) record(w worker, prefix string) {
 	for _, id := range jobRuns {
 		jobs.runs[prefix+id] = w.get(prefix + id)
-		delete(jobs.runs[prefix+id], ".taken_at") // no release has the field, so none returns it after a rollback
+		delete(jobs.runs[prefix+id], ".taken_at") // 0.5 does not return it after a rollback
 	}
 }
 

@@ -47,6 +47,10 @@ type fixture struct {
 
 	// Since 0.5.
 	jobs storedJobs
+
+	// Since 0.6.
+	jobCalls storedJobCalls
+	links    storedLinks
 }
 
 func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
@@ -119,6 +123,10 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 	}
 	if r.atLeast("5a9b1c9") {
 		f.jobs = populateJobs(worker{t, n, f.bearer["service"]}, f.tokens)
+	}
+	if r.atLeast("118e086e") {
+		f.jobCalls = populateJobCalls(worker{t, n, f.bearer["service"]})
+		f.links = populateLinks(t, n)
 	}
 
 	service := n.connect(t, "service")
@@ -213,6 +221,10 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 	}
 	if f.release.atLeast("5a9b1c9") {
 		f.jobs = f.jobs.checkAndContinue(worker{t, n, f.bearer["service"]}, f.tokens)
+	}
+	if f.release.atLeast("118e086e") {
+		f.jobCalls = f.jobCalls.checkAndContinue(worker{t, n, f.bearer["service"]})
+		f.links.check(t, n)
 	}
 }
 

@@ -20,11 +20,12 @@ import (
 
 // releases is the list of released commits, oldest first.
 var releases = []*release{
-	{Name: "eef58af", Commit: "eef58af1228b155b11c6037047414acf439047bc", Format: 1}, // 0.1
-	{Name: "3b1b47a", Commit: "3b1b47a12654c2e2b884fa0d7e237d5e8ec63b2d", Format: 2}, // 0.2
-	{Name: "db59649", Commit: "db59649bc8e1ba7302775a2699a0dfffbf7edd05", Format: 2}, // 0.3
-	{Name: "59c6670", Commit: "59c6670b28fee03c474d921bdb348daa664cf92b", Format: 2}, // 0.4
-	{Name: "5a9b1c9", Commit: "5a9b1c901d461ae8acc0e51312677d6a41e996e9", Format: 2}, // 0.5
+	{Name: "eef58af", Commit: "eef58af1228b155b11c6037047414acf439047bc", Format: 1},  // 0.1
+	{Name: "3b1b47a", Commit: "3b1b47a12654c2e2b884fa0d7e237d5e8ec63b2d", Format: 2},  // 0.2
+	{Name: "db59649", Commit: "db59649bc8e1ba7302775a2699a0dfffbf7edd05", Format: 2},  // 0.3
+	{Name: "59c6670", Commit: "59c6670b28fee03c474d921bdb348daa664cf92b", Format: 2},  // 0.4
+	{Name: "5a9b1c9", Commit: "5a9b1c901d461ae8acc0e51312677d6a41e996e9", Format: 2},  // 0.5
+	{Name: "118e086e", Commit: "118e086e50d5145e580ab202dd55c5355738f8ee", Format: 2}, // 0.6
 }
 
 // release is a released commit.

@@ -33,7 +33,7 @@ type routeRequest struct {
 	// compare selects what must match the release's reply: "type" (the media type only, for a
 	// body that depends on timing), "fields" (also the JSON fields) or "text" (the whole body).
 	compare        string
-	method, target string // as for node.request
+	method, target string // as for node.request; in a DELETE, LINK stands for the link in the previous reply
 	body           string // PREVIOUS stands for the previous reply
 }
 
@@ -190,6 +190,8 @@ func (s *routeServer) exchange(t *testing.T, q routeRequest) reply {
 	case body == "PREVIOUS":
 		body = s.previous.body
 		header.Set("Content-Type", "application/octet-stream")
+	case q.method == http.MethodDelete && strings.HasSuffix(q.target, "/LINK"):
+		q.target = strings.TrimSuffix(q.target, "LINK") + fmt.Sprint(flattenJSON(t, s.previous.body)[".link"])
 	case q.code == http.StatusSwitchingProtocols:
 		header.Set("Connection", "Upgrade")
 		header.Set("Upgrade", "websocket")

@@ -44,7 +44,7 @@ func (r *release) extractTests(t *testing.T, module, dir string, files []string)
 	tests, used := map[string][]string{}, names{}
 	for _, file := range files {
 		for _, decl := range sources[path.Base(file)].Decls {
-			if name := functionName(decl); strings.HasPrefix(name, "Test") && !strings.HasPrefix(name, "TestStress") {
+			if name := functionName(decl); strings.HasPrefix(name, "Test") && !omittedGoTests.MatchString(name) {
 				tests[file], used[name] = append(tests[file], name), true
 			}
 		}

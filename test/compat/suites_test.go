@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,13 +27,13 @@ const firstWithWorkerTests = "59c6670"
 // suite is a group of a release's test files in one language.
 type suite struct {
 	name  string
-	files []string // an older release may lack some
+	files []string // an older release may lack some or all
 }
 
 // The suites select the tests of what a worker or a back end can call. They leave out:
 //   - files about pages, or about a private module;
 //   - files that need a cluster, a browser, Redis or packages from conda-forge;
-//   - Go's TestStress functions, which measure real time.
+//   - the Go functions that omittedGoTests matches.
 var (
 	workerSuites = []suite{
 		{"go", append(expand("app/runs_%s_test.go", "input library retry"), "broadcaster/publisher_buffer_test.go")},
@@ -40,6 +41,11 @@ var (
 		{"exec", expand("test/shell_%s_linux_test.go", "ask cancel exec output publish queue secrets")},
 		{"npm", slices.Concat(expand("client/test/%s.test.ts", "ai publisher worker"), expand("test/node/client/%s.mjs", "attempts backend jobs late"))},
 		{"python", expand("python/tests/test_%s.py", "async best_effort logs outcome process queue run testing")},
+		{"go-jobs", expand("broadcaster/%s_test.go", "forms_job job_outcomes")},
+		{"npm-jobs", expand("test/node/client/%s.mjs", "job-call job-outcomes")},
+		{"python-jobs", expand("python/tests/test_%s.py", "job job_outcomes")},
+		{"links", []string{"test/share_test.go"}},
+		{"external-nats", []string{"test/external_nats_test.go"}},
 	}
 	// backEndSuites would double the time of workerSuites, so only `make test-release` runs them.
 	backEndSuites = []suite{
@@ -49,6 +55,9 @@ var (
 		{"python", expand("python/tests/test_%s.py", "chat client")},
 	}
 )
+
+// omittedGoTests measure real time, or need a cluster or a browser.
+var omittedGoTests = regexp.MustCompile(`^TestStress|OnEveryNode$|InBrowser$`)
 
 func expand(format, names string) (files []string) {
 	for name := range strings.FieldsSeq(names) {
@@ -88,7 +97,7 @@ func runSuites(t *testing.T, suites []suite) {
 				t.Parallel()
 				files := s.changedIn(t, r)
 				if len(files) == 0 {
-					t.Log("an earlier release has the same files")
+					t.Log("the release has no new or changed file")
 					return
 				}
 				results := runners[path.Ext(files[0])](t, r, files)
@@ -129,7 +138,7 @@ func (s suite) changedIn(t *testing.T, r *release) []string {
 		return string(text)
 	}
 	files := slices.DeleteFunc(slices.Clone(s.files), func(file string) bool { return textIn(r, file) == "" })
-	if newest := r == releases[len(releases)-1]; len(files) == 0 || newest && len(files) < len(s.files) {
+	if newest := r == releases[len(releases)-1]; newest && len(files) < len(s.files) {
 		t.Fatalf("%s lacks %q: update the suites", r.Name, missingFrom(files, s.files))
 	}
 	if r.Name == firstWithWorkerTests {
@@ -153,12 +162,14 @@ func (r *release) stage(t *testing.T) string {
 		"client/src":             "client/dist",
 		"client/node_modules":    "client/node_modules",
 		"test/node/node_modules": "test/node/node_modules",
+		"go.mod":                 "go.mod",
+		"go.sum":                 "go.sum",
 		"python/src":             "python/src",
 	} {
 		testkit.Must(t, os.Symlink(filepath.Join(repoRoot(t), target), filepath.Join(root, link)))
 	}
-	// Some tests run the examples of their manual.
-	for _, dir := range []string{"docs", "examples"} {
+	// Some tests run the examples of their manual, or read a table of cases.
+	for _, dir := range []string{"docs", "examples", "internal"} {
 		testkit.Must(t, os.Symlink(filepath.Join(r.Source(t), dir), filepath.Join(root, dir)))
 	}
 	return root

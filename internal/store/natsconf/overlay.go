@@ -25,6 +25,8 @@ var (
 	released59C6670 []byte
 	//go:embed released/5a9b1c9.conf
 	released5A9B1C9 []byte
+	//go:embed released/118e086e.conf
+	released118E086E []byte
 )
 
 // original is a file that an operator may have copied.
@@ -41,6 +43,7 @@ var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
+	{release: "0.6", tree: parseOnce(released118E086E)},
 	{release: "0.5", tree: parseOnce(released5A9B1C9)},
 	{release: "0.4", tree: parseOnce(released59C6670)},
 	{release: "0.3", tree: parseOnce(releasedDB59649)},
