@@ -38,6 +38,6 @@ test-deploy: test-monitoring build curl systemd prometheus $(DEPLOY_TOOLS)/bin/h
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist
 test-dist: dist build curl systemd prometheus chromium $(STAMP)/test-page $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, follow the tutorials with them, and apply the chart to a kube-apiserver
-	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(SELECT) -except test $(GO_TEST) -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare')
+	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(SELECT) -except test/e2e $(GO_TEST) -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare')
 	NATS_CLI=$(TOOLS)/nats $(SELECT) -except test/dist $(GO_TEST) -v -timeout 20m
 	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist

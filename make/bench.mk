@@ -95,7 +95,7 @@ bench-steps: ## measure a step among 100 and among 1,000, and a cancel of 1,000 
 .PHONY: bench-job
 bench-job: build client/dist/mod.js ## count the requests of an empty job in each library, with and without the job call (about 15 seconds)
 	@$(REQUIRE) $(PYTHON_NEEDS)
-	$(E2E_ENV) $(GO_TEST) -tags e2e ./test -run TestEmptyJob -v
+	$(E2E_ENV) $(GO_TEST) -tags e2e ./test/e2e -run TestEmptyJob -v
 
 .PHONY: bench-tracing
 bench-tracing: build ## compare CPU per status at 1 % sampling, with tracing off, and with the optional binary BEFORE=path (about 80 seconds)

@@ -15,19 +15,19 @@ test-stalls: postgresql shells ## run the unit tests while pausing their process
 
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut connections, kill servers and retry publishes for 5 minutes
-	$(E2E_ENV) go test -tags e2e -count=1 -v -timeout 15m -run "^TestChaos|^TestRoamingClientsLoseNothing" ./test -chaos.full
+	$(E2E_ENV) go test -tags e2e -count=1 -v -timeout 15m -run "^TestChaos|^TestRoamingClientsLoseNothing" ./test/e2e -chaos.full
 
 .PHONY: test-chaos-cluster
 test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
-	$(E2E_ENV) go test -tags e2e -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test -chaos.full -chaos.time $(CHAOS_TIME)
+	$(E2E_ENV) go test -tags e2e -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test/e2e -chaos.full -chaos.time $(CHAOS_TIME)
 
 .PHONY: pictures
 pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, and of the example application to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags e2e -count=1 -run '^Test(Page|AssistantInChromium)' ./test
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags e2e -count=1 -run '^Test(Page|AssistantInChromium)' ./test/e2e
 
 .PHONY: test-console
 test-console: build node-deps chromium ## check every view of the console in light, dark and phone size; saves screenshots to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags e2e -count=1 -run '^TestConsoleInChromium' ./test
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags e2e -count=1 -run '^TestConsoleInChromium' ./test/e2e
 
 # By default Go spends up to a minute minimizing each new input, which would leave a slow
 # target no time for fuzzing.

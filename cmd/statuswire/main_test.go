@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"statuswire": main})
 }
 
-// TestScripts runs the scripts that need no server. The others are in test/.
+// TestScripts runs the scripts that need no server. The others are in test/e2e.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",

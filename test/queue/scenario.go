@@ -1,7 +1,7 @@
 //go:build ignore
 
 // The River worker of the job scenario, which is built in the module of examples/river.
-// ../job_scenario_director_linux_test.go describes it.
+// ../e2e/job_scenario_director_linux_test.go describes it.
 package main
 
 import (

@@ -1,4 +1,4 @@
-// The BullMQ worker of the job scenario. ../job_scenario_director_linux_test.go describes it.
+// The BullMQ worker of the job scenario. ../e2e/job_scenario_director_linux_test.go describes it.
 import { once } from "node:events";
 import { DelayedError, Queue, Worker } from "bullmq";
 import { bullmq } from "../../client/dist/bullmq.js";

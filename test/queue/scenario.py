@@ -1,4 +1,4 @@
-"""The Celery worker of the job scenario. ../job_scenario_director_linux_test.go describes it."""
+"""The Celery worker of the job scenario. ../e2e/job_scenario_director_linux_test.go describes it."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-// Drives the npm package for TestWorkerScenarios. ../worker_drivers_test.go describes the commands.
+// Drives the npm package for TestWorkerScenarios. ../e2e/worker_drivers_test.go describes the commands.
 
 import { once } from "node:events";
 import { createInterface } from "node:readline";

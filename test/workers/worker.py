@@ -1,6 +1,6 @@
 """Drives Client, or with --async AsyncClient, for TestWorkerScenarios.
 
-../worker_drivers_test.go describes the commands.
+../e2e/worker_drivers_test.go describes the commands.
 """
 
 import asyncio

@@ -14,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// This test reads the files as the CLI would. test/cli_test.go runs the CLI itself.
+// This test reads the files as the CLI would. test/e2e/cli_test.go runs the CLI itself.
 func TestWrittenContextsCanConnect(t *testing.T) {
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// fakeStream injects faults that test/powercut_linux_test.go cannot time on a real server.
+// fakeStream injects faults that test/e2e/powercut_linux_test.go cannot time on a real server.
 type fakeStream struct {
 	state   State
 	syncErr error

@@ -33,7 +33,7 @@ import (
 )
 
 // These tests need a stream that fails on demand, or short timeouts. The route is tested with
-// the real stream in test/http_publish_test.go.
+// the real stream in test/e2e/http_publish_test.go.
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

@@ -10,7 +10,7 @@ export const root = fileURLToPath(new URL("../../../", import.meta.url));
 /** By the major version of the AI SDK. */
 export const peerSets = { 6: join(root, "client", "node_modules"), 7: join(root, "test", "peers", "node_modules") };
 
-/** The version that test/ai_test.go asks for. */
+/** The version that test/e2e/ai_test.go asks for. */
 export const sdkVersion = Number(process.env.AI_SDK ?? 6);
 
 /** Makes a project directory, with the peers of an SDK version or of a directory in test/. The client is copied, because a link would lead it to its own peers. */

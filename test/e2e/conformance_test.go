@@ -1,0 +1,373 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/credential"
+)
+
+// conformanceCases is the behaviour that every transport must show, with the same error codes.
+var conformanceCases = []struct {
+	name       string
+	lowLimits  bool   // run on the server with lowLimits instead of the defaults
+	websockets bool   // not for SSE, which needs a connection per conversation
+	only       string // "member" or "link", unless the case is for both
+	run        func(*conformance)
+}{
+	{name: "only subscribed categories are delivered", run: func(c *conformance) {
+		id := c.conversation()
+		tab := c.subscribed(subscribeOptions{conversation: id, categories: []string{"tool"}})
+		c.publish(id, "engine", "", "other")
+		c.publish(id, "tool", "", "1", "2")
+		c.expect(tab, "1", "2")
+	}},
+	{name: "an invalid token is refused", only: "member", run: func(c *conformance) {
+		tab := newTransportClient(c.t, c.transport, c.server, "no.good.token")
+		c.subscribe(tab, subscribeOptions{conversation: c.conversation()}, "token_malformed")
+	}},
+	{name: "foreign and unknown conversations are refused alike", run: func(c *conformance) {
+		own, tab := c.conversation(), c.tab()
+		foreign := own + "-foreign"
+		c.server.run(c.t, "conversation", "create", foreign, "--owner", "owner")
+		c.subscribe(tab, subscribeOptions{conversation: foreign}, "not_theirs")
+		c.subscribe(tab, subscribeOptions{conversation: "unknown"}, "not_theirs")
+		c.subscribe(tab, subscribeOptions{conversation: own}, "")
+		c.publish(foreign, "engine", "", "secret")
+		c.publish(own, "engine", "", "1")
+		c.expect(tab, "1")
+	}},
+	{name: "an invalid filter is refused", run: func(c *conformance) {
+		id := c.conversation()
+		c.subscribe(c.tab(), subscribeOptions{conversation: id, minPriority: "highest"}, "bad_request")
+		c.subscribe(c.tab(), subscribeOptions{conversation: id, conflateMillis: 60_001}, "bad_request")
+	}},
+	{name: "each conversation allows ten categories", only: "member", run: func(c *conformance) {
+		eleven := strings.Fields("engine tool workflow progress error info a b c d e")
+		ids := c.conversations(2, eleven[6:]...)
+		c.subscribe(c.tab(), subscribeOptions{conversation: ids[0]}, "too_many_categories")
+		c.subscribe(c.tab(), subscribeOptions{conversation: ids[0], categories: eleven}, "too_many_categories")
+		tab := c.tab()
+		for _, id := range ids {
+			c.subscribe(tab, subscribeOptions{conversation: id, categories: eleven[:10]}, "")
+			c.publish(id, "d", "", id)
+			c.expect(tab, id)
+		}
+	}},
+	{name: "three tabs follow 30 conversations each", only: "member", websockets: true, run: func(c *conformance) {
+		ids, tabs := c.conversations(30), []transportClient{c.tab(), c.tab(), c.tab()}
+		for _, tab := range tabs {
+			for _, id := range ids {
+				c.subscribe(tab, subscribeOptions{conversation: id}, "")
+			}
+		}
+		for _, id := range ids {
+			c.publish(id, "info", "", id)
+			for _, tab := range tabs {
+				c.expect(tab, id)
+			}
+		}
+	}},
+	{name: "connections per user are limited", lowLimits: true, run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		for range 5 {
+			c.subscribed(o)
+		}
+		c.subscribe(c.tab(), o, "too_many_connections_per_user")
+	}},
+	{name: "refused conversations count as grant changes", only: "member", lowLimits: true, run: func(c *conformance) {
+		tab := c.tab()
+		for i := range 8 {
+			c.subscribe(tab, subscribeOptions{conversation: fmt.Sprint("unknown", i)}, "not_theirs")
+		}
+		c.subscribe(tab, subscribeOptions{conversation: "unknown"}, "too_many_grant_changes")
+	}},
+	{name: "loss of access ends only that conversation", only: "member", run: func(c *conformance) {
+		ids, tab := c.conversations(3), c.tab()
+		for _, id := range ids {
+			c.subscribe(tab, subscribeOptions{conversation: id}, "")
+		}
+		c.server.run(c.t, "conversation", "remove", ids[0], "--member", c.user)
+		c.expectEnd(tab, ids[0], "access_ended")
+		c.server.run(c.t, "conversation", "delete", ids[1])
+		c.expectEnd(tab, ids[1], "access_ended")
+		c.publish(ids[0], "engine", "", "secret")
+		c.publish(ids[2], "engine", "", "1")
+		c.expect(tab, "1")
+		c.subscribe(tab, subscribeOptions{conversation: ids[0]}, "not_theirs")
+	}},
+	{name: "a revoked token is disconnected and refused", only: "member", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		other := c.subscribed(o)
+		tab := newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "jti": c.user}))
+		c.subscribe(tab, o, "")
+		c.server.run(c.t, "token", "revoke", "--jti", c.user)
+		c.expectEnd(tab, "", "token_revoked")
+		tab.disconnect()
+		c.subscribe(tab, o, "token_revoked")
+		c.publish(o.conversation, "engine", "", "1")
+		c.expect(other, "1")
+	}},
+	{name: "a revoked link is disconnected and refused", only: "link", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		tab, revoked := c.subscribed(o), c.link
+		c.link = c.server.share(c.t, o.conversation)
+		other := c.subscribed(o)
+		c.server.run(c.t, "share", o.conversation, "--revoke", revoked.id)
+		c.expectEnd(tab, "", "token_revoked")
+		tab.disconnect()
+		c.subscribe(tab, o, "token_revoked")
+		c.publish(o.conversation, "engine", "", "1")
+		c.expect(other, "1")
+	}},
+	{name: "a link ends with its conversation", only: "link", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		tab := c.subscribed(o)
+		c.server.run(c.t, "conversation", "delete", o.conversation)
+		c.expectEnd(tab, o.conversation, "access_ended")
+		c.server.run(c.t, "conversation", "create", o.conversation, "--owner", "owner")
+		c.subscribe(tab, o, "not_theirs")
+	}},
+	{name: "a kicked user may reconnect", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		tab := c.subscribed(o)
+		c.server.run(c.t, "session", "kick", "--user", c.user)
+		c.expectEnd(tab, "", "kicked")
+		tab.disconnect()
+		c.subscribe(tab, o, "")
+	}},
+	{name: "resume delivers what was missed", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		c.publish(o.conversation, "engine", "", "earlier")
+		tab := c.subscribed(o)
+		c.publish(o.conversation, "engine", "", "1", "2")
+		c.expect(tab, "1", "2")
+		tab.disconnect()
+		c.publish(o.conversation, "engine", "", "3")
+		c.publish(o.conversation, "tool", "", "4") // a category without a status so far
+		c.subscribe(tab, o, "")
+		c.publish(o.conversation, "engine", "", "5")
+		c.expectResumed(tab, []string{"1", "2"}, "3", "4", "5")
+	}},
+	{name: "a slow client is disconnected and can resume", lowLimits: true, run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		slow, quick := c.subscribed(o), c.subscribed(o)
+		c.publish(o.conversation, "engine", "", "first")
+		c.expect(slow, "first")
+		c.expect(quick, "first")
+		var sent []string
+		for len(c.server.sessions(c.t, "--user", c.user)) == 2 {
+			if len(sent) > 1000 {
+				c.t.Fatal("the slow client is still connected")
+			}
+			for range 40 {
+				text := strconv.Itoa(len(sent)) + strings.Repeat("x", 60<<10)
+				sent = append(sent, text)
+				c.publish(o.conversation, "engine", "", text)
+				c.expect(quick, text)
+			}
+		}
+		seen, e := []string{"first"}, slow.next()
+		for ; e.code == ""; e = slow.next() {
+			seen = append(seen, e.text)
+		}
+		if e.code != connectionLost {
+			c.t.Fatalf("the connection ended with %q", e.code)
+		}
+		slow.disconnect()
+		c.subscribe(slow, o, "")
+		c.expectResumed(slow, seen, sent[len(seen)-1:]...)
+	}},
+	{name: "min_priority skips lower priorities", run: func(c *conformance) {
+		id := c.conversation()
+		filtered, all := c.subscribed(subscribeOptions{conversation: id, minPriority: "high"}), c.subscribed(subscribeOptions{conversation: id})
+		for _, priority := range []string{"low", "high", "", "normal", "urgent"} {
+			c.publish(id, "engine", priority, "is "+priority)
+		}
+		c.expect(filtered, "is high", "is urgent")
+		c.expect(all, "is low", "is high", "is ", "is normal", "is urgent")
+	}},
+	{name: "conflation delivers the first and the last status", run: func(c *conformance) {
+		id, sent := c.conversation(), numberedTexts("step", 50)
+		tab := c.subscribed(subscribeOptions{conversation: id, conflateMillis: 1000})
+		c.publish(id, "progress", "", sent...)
+		c.expect(tab, sent[0])
+		for last, received := 0, 2; last < len(sent)-1; received++ {
+			e := tab.next()
+			i := slices.Index(sent, e.text)
+			if i <= last || received == len(sent) {
+				c.t.Fatalf("event %d is %+v, after %q", received, e, sent[last])
+			}
+			last = i
+		}
+	}},
+	{name: "conflation never delays errors and urgent statuses", run: func(c *conformance) {
+		id := c.conversation()
+		tab := c.subscribed(subscribeOptions{conversation: id, conflateMillis: 60_000})
+		c.publish(id, "engine", "", "1", "held")
+		c.publish(id, "error", "", "2", "3")
+		c.publish(id, "tool", "urgent", "4", "5")
+		c.expect(tab, "1", "2", "3", "4", "5")
+	}},
+	{name: "resume applies min_priority and reports no gap", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation(), minPriority: "high"}
+		tab := c.subscribed(o)
+		publish := func(text string) {
+			c.publish(o.conversation, "engine", "low", "skipped")
+			c.publish(o.conversation, "engine", "high", text)
+			c.publish(o.conversation, "engine", "", "skipped")
+		}
+		publish("1")
+		c.expect(tab, "1")
+		tab.disconnect()
+		publish("2")
+		c.subscribe(tab, o, "")
+		publish("3")
+		c.expectResumed(tab, []string{"1"}, "2", "3")
+	}},
+	{name: "resume delivers a status that conflation still held", run: func(c *conformance) {
+		id := c.conversation()
+		tab := c.subscribed(subscribeOptions{conversation: id, conflateMillis: 60_000})
+		c.publish(id, "engine", "", "1", "held")
+		c.publish(id, "error", "", "2")
+		c.expect(tab, "1", "2")
+		tab.disconnect()
+		c.subscribe(tab, subscribeOptions{conversation: id}, "")
+		c.expectResumed(tab, []string{"1", "2"}, "held")
+	}},
+}
+
+const lowLimits = "limits { queue: 256KB, connections_per_user: 5, grant_changes: 8 }"
+
+func TestTransportConformance(t *testing.T) {
+	t.Parallel()
+	testConformance(t, "member")
+}
+
+//test:tier check
+func TestTransportConformanceWithLink(t *testing.T) {
+	t.Parallel()
+	testConformance(t, "link")
+}
+
+func testConformance(t *testing.T, viewer string) {
+	const enable = "phoenix { enabled: true }\n"
+	servers := map[bool]*statuswire{
+		false: startStatuswire(t, "--config", writeConfig(t, enable)),
+		true:  startStatuswire(t, "--config", writeConfig(t, enable+lowLimits)),
+	}
+	for transport := range transportClients {
+		for i, test := range conformanceCases {
+			if test.websockets && transport == "sse" || test.only != "" && test.only != viewer {
+				continue
+			}
+			t.Run(transport+"/"+test.name, func(t *testing.T) {
+				t.Parallel()
+				s := servers[test.lowLimits]
+				test.run(&conformance{t: t, transport: transport, server: s, js: serviceJetStream(t, s), viewer: viewer, user: transport + strconv.Itoa(i)})
+			})
+		}
+	}
+}
+
+// conformance is one case on one transport, with its own user and conversations.
+type conformance struct {
+	t         *testing.T
+	transport string
+	server    *statuswire
+	js        nats.JetStreamContext
+	user      string
+	viewer    string
+	link      sharedLink // to the first conversation, if the viewer is "link"
+}
+
+// conversations creates n conversations with the user as a member.
+func (c *conformance) conversations(n int, categories ...string) (ids []string) {
+	c.t.Helper()
+	var lines strings.Builder
+	for i := range n {
+		ids = append(ids, fmt.Sprintf("%s-%d", c.user, i))
+		_ = json.NewEncoder(&lines).Encode(map[string]any{"id": ids[i], "owner": "owner", "members": []string{c.user}, "categories": categories})
+	}
+	c.server.run(c.t, "conversation", "import", writeConfig(c.t, lines.String()))
+	if c.viewer == "link" {
+		c.link = c.server.share(c.t, ids[0])
+		c.user = string(credential.LinkUser(c.link.id))
+	}
+	return ids
+}
+
+func (c *conformance) conversation() string { return c.conversations(1)[0] }
+
+func (c *conformance) tab() transportClient {
+	if c.viewer == "link" {
+		return newTransportClient(c.t, c.transport, c.server, c.link.token)
+	}
+	return newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user}))
+}
+
+// subscribe checks the error code of a subscription; "" means accepted.
+func (c *conformance) subscribe(tab transportClient, o subscribeOptions, want string) {
+	c.t.Helper()
+	if code := tab.subscribe(o); code != want {
+		c.t.Fatalf("subscribe %+v: code %q, want %q", o, code, want)
+	}
+}
+
+func (c *conformance) subscribed(o subscribeOptions) transportClient {
+	c.t.Helper()
+	tab := c.tab()
+	c.subscribe(tab, o, "")
+	return tab
+}
+
+func (c *conformance) publish(conversation, category, priority string, texts ...string) {
+	c.t.Helper()
+	for _, text := range texts {
+		status := map[string]string{"text": text}
+		if priority != "" {
+			status["priority"] = priority
+		}
+		payload, _ := json.Marshal(status)
+		if _, err := c.js.Publish("status."+conversation+"."+category, payload); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+}
+
+func (c *conformance) expect(tab transportClient, texts ...string) {
+	c.t.Helper()
+	c.expectResumed(tab, nil, texts...)
+}
+
+// expectResumed is like expect but first skips statuses that were already seen, since delivery
+// is at least once.
+func (c *conformance) expectResumed(tab transportClient, seen []string, texts ...string) {
+	c.t.Helper()
+	for i, want := range texts {
+		e := tab.next()
+		for i == 0 && slices.Contains(seen, e.text) {
+			e = tab.next()
+		}
+		if e.text != want {
+			c.t.Fatalf("got status %.20q, code %q; want status %.20q", e.text, e.code, want)
+		}
+	}
+}
+
+// expectEnd checks why a subscription ended, or the connection if conversation is "".
+func (c *conformance) expectEnd(tab transportClient, conversation, code string) {
+	c.t.Helper()
+	if e := tab.next(); e.code != code || conversation != "" && e.conversation != conversation {
+		c.t.Fatalf("got %+v, want the end of %q with %q", e, conversation, code)
+	}
+}

@@ -1,0 +1,222 @@
+//go:build e2e
+
+//test:tier check
+
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// tutorialDir has the pages that start their own server and install packages. They run in
+// `make test-dist`.
+const tutorialDir = "../../docs/tutorial/"
+
+// TestPageSnippetsProduceDocumentedOutput runs the snippets of each manual page against its own
+// server. The working directory resembles the repository root after `make run`, with
+// bin/statuswire, data/ and the npm packages.
+func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
+	t.Parallel()
+	found := runPages(t, func(all []docstest.Snippet) []docstest.Snippet {
+		return slices.DeleteFunc(all, docstest.Snippet.NeedsElixir)
+	})
+	if found < 80 {
+		t.Errorf("found only %d snippets: have pages moved or lost their directives?", found)
+	}
+}
+
+// TestQuickStartProducesDocumentedOutput does the same for the README, without the nats CLI.
+//
+//test:tier test
+func TestQuickStartProducesDocumentedOutput(t *testing.T) {
+	t.Parallel()
+	const page = "../../README.md"
+	snippets := slices.DeleteFunc(docstest.ReadSnippets(t, page), func(s docstest.Snippet) bool { return strings.Contains(s.Directive, "needs the nats CLI") })
+	if len(snippets) == 0 {
+		t.Fatal("found no snippets: have they lost their directives?")
+	}
+	s := startStatuswire(t, "--demo")
+	run := newPageRunWithCLI(t, s, os.DevNull)
+	for _, snippet := range snippets {
+		snippet.Text = strings.Replace(snippet.Text, "ALICE_TOKEN", s.run(t, "token", "--user", "alice"), 1)
+		if !run.Execute(t, page, snippet) {
+			return // later snippets depend on it
+		}
+	}
+	testkit.Must(t, run.Start(t, docstest.Snippet{Text: `
+		node --input-type=module -e 'globalThis.WebSocket = (await import("ws")).default; await import("./subscribe.mjs")' &
+		while sleep 0.2; do statuswire publish demo info Hello; done`,
+		Want: []string{"status.demo.info Hello"},
+	}))
+}
+
+// runPages runs the snippets that choose returns for each page, and returns their number.
+func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) int {
+	var pages []string
+	err := filepath.WalkDir("../../docs", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" && !strings.HasPrefix(path, tutorialDir) && path != ownNATSGuide {
+			pages = append(pages, path)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := 0
+	for _, page := range append([]string{"../../README.md", "../../client/README.md"}, pages...) {
+		snippets := choose(docstest.ReadSnippets(t, page))
+		found += len(snippets)
+		if len(snippets) == 0 {
+			continue
+		}
+		t.Run(strings.TrimPrefix(page, "../../"), func(t *testing.T) {
+			t.Parallel()
+			run, application := newPageRun(t, startStatuswire(t, "--demo")), freeAddress(t)
+			for _, s := range snippets {
+				s.Text = strings.ReplaceAll(s.Text, "127.0.0.1:3000", application)
+				if !run.Execute(t, page, s) {
+					break // later snippets depend on it
+				}
+			}
+		})
+	}
+	return found
+}
+
+// The guide's nats-core example keeps receiving statuses after the server's data is reset.
+func TestConnectGuideResumesAfterReset(t *testing.T) {
+	t.Parallel()
+	const page = "../../docs/how-to/connect.md"
+	dir := t.TempDir()
+	s := startStatuswireIn(t, dir)
+	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	proxy := s.startProxy(t)
+	run := newPageRun(t, s)
+	run.Addresses = strings.NewReplacer("127.0.0.1:8080", proxy.address(), `"demo"`, `"c1"`)
+	for _, snippet := range docstest.ReadSnippets(t, page) {
+		if strings.HasSuffix(snippet.Directive, "follow.mjs") || strings.Contains(snippet.Directive+snippet.Text, "main.mjs") {
+			run.Execute(t, page, snippet)
+		}
+	}
+	wantOutput := func(what string) {
+		t.Helper()
+		if err := run.WaitForBackgroundOutput([]string{what}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	newPublisher(t, s).publish("engine", numberedTexts("old", 5)...)
+	wantOutput("engine old 5")
+
+	proxy.setTarget("")
+	if err := s.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	deleteStreamFiles(t, dir, "STATUS")
+	s = startStatuswireIn(t, dir)
+	p := newPublisher(t, s)
+	p.publish("engine", "new 1")
+	proxy.setTarget(s.address())
+	wantOutput("engine new 1")
+	p.publish("engine", "new 2")
+	wantOutput("engine new 2")
+}
+
+// The guide's example must outlive its token, because a laptop may sleep past the token's
+// expiry.
+func TestConnectGuideRefreshesToken(t *testing.T) {
+	t.Parallel()
+	const page = "../../docs/how-to/connect.md"
+	s := startStatuswire(t)
+	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	tokens := make(chan string, 2)
+	for _, id := range []string{"first", "second"} {
+		tokens <- signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": id})
+	}
+	application := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, <-tokens) }))
+	defer application.Close()
+	run := newPageRun(t, s)
+	run.Addresses = strings.NewReplacer("127.0.0.1:8080", strings.TrimPrefix(s.HTTP, "http://"), `"demo"`, `"c1"`,
+		"process.env.TOKEN", fmt.Sprintf("(await fetch(%q)).text()", application.URL))
+	for _, snippet := range docstest.ReadSnippets(t, page) {
+		if strings.HasSuffix(snippet.Directive, "follow.mjs") || strings.Contains(snippet.Directive+snippet.Text, "main.mjs") {
+			run.Execute(t, page, snippet)
+		}
+	}
+	s.run(t, "token", "revoke", "--jti", "first")
+	newPublisher(t, s).publish("engine", "meanwhile")
+	if err := run.WaitForBackgroundOutput([]string{"engine meanwhile"}); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newPageRun(t *testing.T, s *statuswire) *docstest.PageRun {
+	t.Helper()
+	return newPageRunWithCLI(t, s, newNATSCLI(t, s).bin)
+}
+
+func newPageRunWithCLI(t *testing.T, s *statuswire, cli string) *docstest.PageRun {
+	t.Helper()
+	root, err := filepath.Abs("../..")
+	if err != nil {
+		t.Fatal(err)
+	}
+	nats, err := filepath.Abs(cli)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return docstest.NewPageRun(t, root, nats, docstest.Server{Bin: s.Bin, DataDir: s.DataDir, HTTP: s.HTTP, Admin: s.Admin, NATS: s.NATS, Metrics: s.Metrics})
+}
+
+var (
+	helpCommand = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+){0,2})(?: \([a-z]+\))?  `) // an alias follows in parentheses
+	helpFlag    = regexp.MustCompile(`--[a-z][a-z-]*`)
+)
+
+// TestCLIReferenceHasEveryCommandAndFlag compares docs/reference/cli.md with --help.
+func TestCLIReferenceHasEveryCommandAndFlag(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/reference/cli.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	help := func(args ...string) string {
+		out, err := exec.Command(binary(t), append(args, "--help")...).Output()
+		if err != nil {
+			t.Fatalf("statuswire %s --help: %v", strings.Join(args, " "), err)
+		}
+		return string(out)
+	}
+	commands := helpCommand.FindAllStringSubmatch(help(), -1)
+	if len(commands) < 5 {
+		t.Fatalf("statuswire --help lists %d commands", len(commands))
+	}
+	for _, m := range commands {
+		command := m[1]
+		if !regexp.MustCompile("`" + command + "[ `]").Match(page) {
+			t.Errorf("docs/reference/cli.md does not have the command %q", command)
+		}
+		flags := helpFlag.FindAllString(help(strings.Fields(command)...), -1)
+		slices.Sort(flags)
+		for _, flag := range slices.Compact(flags) {
+			if !strings.Contains(string(page), flag) {
+				t.Errorf("docs/reference/cli.md does not have %s of %q", flag, command)
+			}
+		}
+	}
+}

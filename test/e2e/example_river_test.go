@@ -1,0 +1,74 @@
+//go:build e2e
+
+//test:tier check
+
+package e2e
+
+import (
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
+	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+const riverExample = "../../examples/river"
+
+// riverBuilds lets one build run at a time, so that the others find River in the build cache.
+var riverBuilds sync.Mutex
+
+// buildWithRiver builds a program in the example's module, because the main one does not have River.
+func buildWithRiver(t *testing.T, source string) string {
+	t.Helper()
+	riverBuilds.Lock()
+	defer riverBuilds.Unlock()
+	program := filepath.Join(t.TempDir(), "program")
+	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", riverExample, "-ldflags=-w", "-o", program, source).CombinedOutput(); err != nil {
+		t.Fatalf("go build: %v\n%s", err, out)
+	}
+	return program
+}
+
+// TestRiverExample follows the example's README, and changes only the addresses.
+//
+//test:browser
+func TestRiverExample(t *testing.T) {
+	t.Parallel()
+	pg, dir, address, serverAddress := pgtest.Start(t), t.TempDir(), freeAddress(t), freeAddress(t)
+	shell := &docstest.PageRun{
+		Dir: dir, Env: append(append(os.Environ(), pg.Env()...), "LISTEN="+address),
+		Addresses: strings.NewReplacer("127.0.0.1:3000", address, "127.0.0.1:8080", serverAddress,
+			"statuswire ", binary(t)+" ", "go run .", buildWithRiver(t, ".")),
+	}
+	settings, err := os.ReadFile(filepath.Join(riverExample, "statuswire.conf"))
+	testkit.Must(t, err)
+	config := filepath.Join(dir, "statuswire.conf")
+	testkit.Must(t, os.WriteFile(config, []byte(freeListeners+shell.Addresses.Replace(string(settings))), 0o600))
+
+	commands := example{name: "river"}.commands(t)
+	testkit.Must(t, shell.Run(t, docstest.Snippet{Text: commands[0]}))
+	launch(t, filepath.Join(dir, "data"), "--config", config, "--http", serverAddress).mustBeReady(t)
+	testkit.Must(t, shell.Run(t, docstest.Snippet{Text: commands[2]}))
+	testkit.Must(t, shell.Start(t, docstest.Snippet{Text: commands[3]}))
+	defer func() { t.Logf("output of the application:\n%s", shell.Background) }()
+	testkit.Eventually(t, "the application serves its page", func() bool {
+		res, err := http.Get("http://" + address)
+		return err == nil && res.Body.Close() == nil
+	})
+
+	runNodeTests(t, "page", []string{"STATUSWIRE_HTTP=http://" + address}, "configured/river.mjs")
+
+	db := pg.Connect(t, "exports")
+	testkit.Eventually(t, "River has completed every job, and only the panic has cost an attempt", func() bool {
+		var ok bool
+		testkit.Must(t, db.QueryRow(t.Context(), `select bool_and(state = 'completed') and sum(attempt - 1) = 1
+			and count(*) filter (where errors[1]->>'error' = 'simulated crash' and errors[1]->>'trace' like '%export.go%') = 1 from river_job`).Scan(&ok))
+		return ok
+	})
+}

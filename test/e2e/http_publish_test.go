@@ -1,0 +1,460 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	root "github.com/statuswire/statuswire"
+	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+const ndjsonType = "Content-Type: application/x-ndjson"
+
+// httpPublisher publishes to one conversation, which alice owns.
+type httpPublisher struct {
+	s                   *statuswire
+	token, conversation string
+}
+
+type publishReply struct {
+	Code               int `json:"-"`
+	Seq                uint64
+	Epoch              string
+	Duplicate          bool
+	Stored, Duplicates int
+	Error              struct {
+		Reason, Description string
+		Index, Line         *int
+		Stored              int
+	}
+}
+
+// String summarizes the reply for comparisons.
+func (r publishReply) String() string {
+	e := r.Error
+	switch {
+	case r.Code == 200:
+		return fmt.Sprintf("200 stored %d duplicates %d %t", r.Stored, r.Duplicates, r.Duplicate)
+	case e.Index != nil:
+		return fmt.Sprintf("%d %s index %d stored %d", r.Code, e.Reason, *e.Index, e.Stored)
+	case e.Line != nil:
+		return fmt.Sprintf("%d %s line %d stored %d", r.Code, e.Reason, *e.Line, e.Stored)
+	}
+	return fmt.Sprintf("%d %s", r.Code, e.Reason)
+}
+
+func (r publishReply) want(t *testing.T, want string) publishReply {
+	t.Helper()
+	if r.String() != want {
+		t.Fatalf("got %s (%s), want %s", r, r.Error.Description, want)
+	}
+	return r
+}
+
+func newHTTPPublisher(t *testing.T, s *statuswire, conversation string) httpPublisher {
+	t.Helper()
+	s.run(t, "conversation", "create", conversation, "--owner", "alice")
+	token, err := keys.ReadToken(keys.Dir(s.DataDir), "service")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return httpPublisher{s, token, conversation}
+}
+
+func (p httpPublisher) withKey(t *testing.T, name string, flags ...string) httpPublisher {
+	t.Helper()
+	var created struct{ Token string }
+	out := p.s.run(t, append([]string{"key", "create", name, "--role", "service", "--bearer", "--json"}, flags...)...)
+	if err := json.Unmarshal([]byte(out), &created); err != nil {
+		t.Fatal(err)
+	}
+	p.token = created.Token
+	return p
+}
+
+// publishConn is a raw connection, so that a test controls when it writes and reads.
+type publishConn struct {
+	net.Conn
+	p httpPublisher
+	r *bufio.Reader
+}
+
+func (p httpPublisher) dial(t *testing.T) publishConn {
+	t.Helper()
+	conn, err := net.Dial("tcp", strings.TrimPrefix(p.s.HTTP, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	conn.SetDeadline(time.Now().Add(time.Minute))
+	return publishConn{conn, p, bufio.NewReader(conn)}
+}
+
+func (c publishConn) head(headers ...string) publishConn {
+	if c.p.token != "" {
+		headers = append(headers, "Authorization: Bearer "+c.p.token)
+	}
+	fmt.Fprintf(c, "POST /v1/conversations/%s/statuses HTTP/1.1\r\nHost: localhost\r\n%s\r\n\r\n", c.p.conversation, strings.Join(headers, "\r\n"))
+	return c
+}
+
+func (c publishConn) chunk(data string) error {
+	_, err := fmt.Fprintf(c, "%x\r\n%s\r\n", len(data), data)
+	return err
+}
+
+func (c publishConn) reply(t *testing.T) publishReply {
+	t.Helper()
+	resp, err := http.ReadResponse(c.r, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	r := publishReply{Code: resp.StatusCode}
+	if err := json.NewDecoder(resp.Body).Decode(&r); err != nil && r.Code != http.StatusContinue {
+		t.Fatalf("%s: %v", resp.Status, err)
+	}
+	if r.Code == 503 && resp.Header.Get("Retry-After") == "" {
+		t.Error("503 without Retry-After")
+	}
+	return r
+}
+
+// post sends the whole body before it reads, as most clients do.
+func (c publishConn) post(t *testing.T, body string, headers ...string) publishReply {
+	t.Helper()
+	c.head(append(headers, fmt.Sprint("Content-Length: ", len(body)))...)
+	if _, err := io.WriteString(c, body); err != nil {
+		t.Fatal(err)
+	}
+	return c.reply(t)
+}
+
+func (p httpPublisher) post(t *testing.T, body string, headers ...string) publishReply {
+	t.Helper()
+	c := p.dial(t)
+	defer c.Close()
+	return c.post(t, body, headers...)
+}
+
+func (p httpPublisher) stream(t *testing.T, headers ...string) publishConn {
+	t.Helper()
+	return p.dial(t).head(append(headers, ndjsonType, "Transfer-Encoding: chunked")...)
+}
+
+// texts returns the texts of the stored statuses, and the sequence and epoch of the last one.
+func (p httpPublisher) texts(t *testing.T) (texts []string, seq uint64, epoch string) {
+	t.Helper()
+	req, _ := http.NewRequest("GET", p.s.HTTP+"/v1/conversations/"+p.conversation+"/history?limit=10000", nil)
+	req.Header.Set("Authorization", "Bearer "+signedToken(t, p.s, jwt.MapClaims{"sub": "alice"}))
+	resp, err := p.s.client().Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	for lines := json.NewDecoder(resp.Body); ; {
+		var line struct {
+			Seq    uint64
+			Status struct{ Text string }
+			End    *struct{ Epoch string }
+		}
+		if err := lines.Decode(&line); err != nil {
+			t.Fatalf("history: %s: %v", resp.Status, err)
+		}
+		if line.End != nil {
+			return texts, seq, line.End.Epoch
+		}
+		texts, seq = append(texts, line.Status.Text), line.Seq
+	}
+}
+
+func (p httpPublisher) wantTexts(t *testing.T, want ...string) {
+	t.Helper()
+	if got, _, _ := p.texts(t); !slices.Equal(got, want) {
+		t.Fatalf("stored %d statuses, want %d:\n%.400s", len(got), len(want), fmt.Sprint(got))
+	}
+}
+
+func (p httpPublisher) awaitSequence(t *testing.T, minSeq uint64) {
+	t.Helper()
+	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
+		if _, seq, _ := p.texts(t); seq >= minSeq {
+			return
+		} else if time.Now().After(deadline) {
+			t.Fatalf("the last sequence is %d, want %d", seq, minSeq)
+		}
+	}
+}
+
+func toolStatus(text any) string { return fmt.Sprintf(`{"category":"tool","text":"%v"}`, text) }
+
+// numberedLines returns NDJSON with the texts from, …, to-1, and those texts.
+func numberedLines(from, to int) (string, []string) {
+	var body strings.Builder
+	var texts []string
+	for i := from; i < to; i++ {
+		body.WriteString(toolStatus(i) + "\n")
+		texts = append(texts, fmt.Sprint(i))
+	}
+	return body.String(), texts
+}
+
+func numberedArray(n int) (string, []string) {
+	lines, texts := numberedLines(0, n)
+	return "[" + strings.ReplaceAll(strings.TrimSpace(lines), "\n", ",") + "]", texts
+}
+
+func settingsFile(t *testing.T, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "test.conf")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestHTTPPublish(t *testing.T) {
+	t.Parallel()
+	natsConf := strings.Replace(string(root.DefaultNATSConfig()), `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"] }`, `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"], deny: ["submit.*.denied.*"] }`, 1)
+	s := startStatuswire(t, "--nats", settingsFile(t, natsConf))
+	a, b, wrong := toolStatus("a"), toolStatus("b"), `{"category":"nope","text":"x"}`
+
+	t.Run("bodies", func(t *testing.T) {
+		p := newHTTPPublisher(t, s, "bodies")
+		tooMany, _ := numberedArray(1001)
+		largest := strings.Repeat("x", 65536-len(toolStatus("")))
+		var stored []string
+		for _, c := range []struct{ body, header, want, texts string }{
+			{a, "Content-Type: application/x-www-form-urlencoded", "200 stored 0 duplicates 0 false", "a"},
+			{"\ufeff " + a + "\r\n", "X: y", "200 stored 0 duplicates 0 false", "a"},
+			{toolStatus(largest) + "\r\n", ndjsonType, "200 stored 1 duplicates 0 false", largest},
+			{"\ufeff[\r\n" + a + " ,\r\n" + toolStatus(`],\"{`) + "\r\n]\r\n", "X: y", "200 stored 2 duplicates 0 false", `a ],"{`},
+			{"[ ]", "X: y", "200 stored 0 duplicates 0 false", ""},
+			{"\ufeff" + a + "\r\n\r\n \n" + b, "Content-Type: Application/X-NDJSON ; charset=UTF-8", "200 stored 2 duplicates 0 false", "a b"},
+			{"", ndjsonType, "200 stored 0 duplicates 0 false", ""},
+			{"", "X: y", "400 not_json", ""},
+			{`{"text":"a"}`, "X: y", "400 unknown_category", ""},
+			{`{"category":"tool"}`, "X: y", "400 no_text", ""},
+			{a + "\n" + b, "X: y", "400 not_json", ""},
+			{toolStatus(largest + "x"), "X: y", "413 too_large", ""},
+			{a, "Content-Encoding: gzip", "415 bad_request", ""},
+			{a, "Idempotency-Key: ", "400 bad_id", ""},
+			{"[" + a + "," + wrong + "]", "X: y", "400 unknown_category index 1 stored 0", ""},
+			{"[" + a + ",]", "X: y", "400 not_json index 1 stored 0", ""},
+			{"[" + a + "," + b, "X: y", "400 not_json index 1 stored 0", ""},
+			{"[" + a + "]]", "X: y", "400 not_json", ""},
+			{tooMany, "X: y", "413 too_large", ""},
+			{a + "\n\n" + wrong + "\n" + b + "\n", ndjsonType, "400 unknown_category line 3 stored 1", "a"},
+			{a + "\n{\n" + strings.Repeat(b+"\n", 500_000), ndjsonType, "400 not_json line 2 stored 1", "a"},
+		} {
+			if got := p.post(t, c.body, c.header); got.String() != c.want {
+				t.Errorf("%.80q: got %s (%s), want %s", c.body, got, got.Error.Description, c.want)
+			}
+			stored = append(stored, strings.Fields(c.texts)...)
+		}
+		p.wantTexts(t, stored...)
+		r := p.post(t, a)
+		if _, seq, epoch := p.texts(t); r.Seq != seq || r.Epoch != epoch || epoch == "" {
+			t.Errorf("the reply has %d of %q, the history %d of %q", r.Seq, r.Epoch, seq, epoch)
+		}
+		p.conversation = "missing"
+		p.post(t, a).want(t, "404 unknown_conversation")
+	})
+
+	t.Run("idempotency", func(t *testing.T) {
+		p, key := newHTTPPublisher(t, s, "retries"), "Idempotency-Key: k"
+		first := p.post(t, a, key)
+		if again := p.post(t, a, key).want(t, "200 stored 0 duplicates 0 true"); again.Seq != first.Seq {
+			t.Errorf("sequence %d, then %d", first.Seq, again.Seq)
+		}
+		p.withKey(t, "other").post(t, b, key).want(t, "200 stored 0 duplicates 0 false")
+		newHTTPPublisher(t, s, "elsewhere").post(t, a, key).want(t, "200 stored 0 duplicates 0 false")
+
+		array, texts := numberedArray(1000)
+		first = p.post(t, array, key+"2").want(t, "200 stored 1000 duplicates 0 false")
+		if again := p.post(t, array, key+"2").want(t, "200 stored 1000 duplicates 1000 true"); again.Seq != first.Seq {
+			t.Errorf("sequence %d, then %d", first.Seq, again.Seq)
+		}
+		p.post(t, a+"\n"+wrong, ndjsonType, key+"3").want(t, "400 unknown_category line 2 stored 1")
+		p.post(t, a+"\n\n"+b, ndjsonType, key+"3").want(t, "200 stored 2 duplicates 1 false")
+
+		own := `{"category":"tool","text":"own","id":"1"}`
+		p.post(t, own, key+"4")
+		p.post(t, own, key+"5").want(t, "200 stored 0 duplicates 0 true")
+		p.wantTexts(t, slices.Concat([]string{"a", "b"}, texts, []string{"a", "b", "own"})...)
+	})
+
+	t.Run("rights", func(t *testing.T) {
+		p := newHTTPPublisher(t, s, "acme-1")
+		limited := p.withKey(t, "limited", "--category", "tool", "--conversation", "acme-")
+		limited.post(t, "["+a+`,{"category":"engine","text":"x"}]`).want(t, "403 not_granted index 1 stored 0")
+		limited.post(t, b).want(t, "200 stored 0 duplicates 0 false")
+		limited.conversation = "missing"
+		limited.post(t, a).want(t, "403 not_granted")
+		newHTTPPublisher(t, s, "denied").post(t, a).want(t, "403 not_granted")
+
+		service, user := p.token, s.run(t, "token", "--user", "alice")
+		for _, c := range [][2]string{{user, "X: y"}, {"", "Cookie: token=" + user}, {"", "Cookie: token=" + service}} {
+			p.token = c[0]
+			if r := p.post(t, a, c[1]); r.Code != 401 {
+				t.Errorf("got %s, want 401", r)
+			}
+		}
+		p.wantTexts(t, "b")
+	})
+
+	t.Run("Expect: 100-continue", func(t *testing.T) {
+		p := newHTTPPublisher(t, s, "expect")
+		c := p.stream(t, "Expect: 100-continue")
+		c.reply(t).want(t, "100 ")
+		c.chunk(a)
+		c.chunk("")
+		c.reply(t).want(t, "200 stored 1 duplicates 0 false")
+		p.stream(t, "Expect: 100-continue", "Content-Encoding: gzip").reply(t).want(t, "415 bad_request")
+	})
+
+	t.Run("a line that is cut off is not published", func(t *testing.T) {
+		p := newHTTPPublisher(t, s, "cut")
+		c := p.stream(t)
+		c.chunk(a + "\n" + b)
+		c.Conn.(*net.TCPConn).CloseWrite()
+		c.reply(t).want(t, "400 bad_request line 2 stored 1")
+		p.wantTexts(t, "a")
+	})
+
+	t.Run("endless bodies are refused at their beginning", func(t *testing.T) {
+		p := newHTTPPublisher(t, s, "endless")
+		p.dial(t).head("Content-Length: 1073741824").reply(t).want(t, "413 too_large")
+		for _, c := range []struct{ header, start, filler, want string }{
+			{"X: y", `{"text":"`, "x", "413 too_large"},
+			{"X: y", `[{"text":"`, "x", "413 too_large index 0 stored 0"},
+			{"X: y", "[", "[", "400 too_deep index 0 stored 0"},
+			{ndjsonType, a + "\n", "x", "413 too_large line 2 stored 1"},
+		} {
+			conn := p.dial(t).head(c.header, "Transfer-Encoding: chunked")
+			conn.chunk(c.start + strings.Repeat(c.filler, 256<<10)) // and the body never ends
+			conn.reply(t).want(t, c.want)
+			conn.Close()
+		}
+		p.post(t, strings.Repeat(`{"a":`, 1000)).want(t, "400 too_deep")
+	})
+
+	t.Run("revocation and shutdown end open streams", func(t *testing.T) {
+		p := newHTTPPublisher(t, s, "open")
+		last := p.post(t, a).Seq
+		revoked, other := p.withKey(t, "revoked").stream(t), p.stream(t)
+		revoked.chunk(a + "\n")
+		other.chunk(b + "\n")
+		p.awaitSequence(t, last+2)
+		s.run(t, "key", "revoke", "revoked")
+		revoked.reply(t).want(t, "401 unauthorized line 2 stored 1")
+		if err := s.Stop(); err != nil {
+			t.Error(err)
+		}
+		other.reply(t).want(t, "503 unavailable line 2 stored 1")
+	})
+}
+
+// The request has more statuses than a subject retains, so JetStream no longer knows the first
+// message ids.
+func TestHTTPStreamRetriedAfterCrashIsStoredOnce(t *testing.T) {
+	t.Parallel()
+	const total, kept, key = 20_000, 100, "Idempotency-Key: job-7"
+	flags := []string{"--config", settingsFile(t, fmt.Sprintf("retention { max_per_subject: %d }\n", kept))}
+	p := newHTTPPublisher(t, startStatuswire(t, flags...), "c1")
+	body, texts := numberedLines(0, total)
+	c := p.stream(t, key)
+	c.chunk(body[:len(body)/4])
+	p.awaitSequence(t, total/5)
+	c.chunk(body[len(body)/4 : len(body)-50])
+	p.s.Kill()
+
+	p.s = startStatuswireIn(t, p.s.DataDir, flags...)
+	p.post(t, toolStatus("another publisher"))
+	r := p.post(t, body, ndjsonType, key)
+	if r.Stored != total || r.Duplicates < total/5 || r.Seq != total+1 {
+		t.Fatalf("got %s at sequence %d, want %d statuses and one more", r, r.Seq, total)
+	}
+	got, _, _ := p.texts(t)
+	got = slices.DeleteFunc(got, func(text string) bool { return text == "another publisher" })
+	if len(got) < kept-1 || !slices.Equal(got, texts[total-len(got):]) {
+		t.Errorf("stored: %v", got)
+	}
+}
+
+func TestHTTPPublishIsExemptFromPerAddressLimits(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t, "--config", settingsFile(t, "limits { connections_per_address: 2, upgrades_per_address: 5 }\n"))
+	p := newHTTPPublisher(t, s, "c1")
+	var conns []publishConn
+	for range 400 { // if limited to five per second, the first connection would time out
+		c := p.dial(t)
+		c.post(t, toolStatus("a")).want(t, "200 stored 0 duplicates 0 false")
+		conns = append(conns, c)
+	}
+	for _, c := range conns { // none was evicted
+		c.post(t, toolStatus("b")).want(t, "200 stored 0 duplicates 0 false")
+	}
+	// Requests without the token count toward the limit, so the third one evicts an idle
+	// connection.
+	for _, c := range conns[:3] {
+		io.WriteString(c, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		resp, err := http.ReadResponse(c.r, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		io.Copy(io.Discard, resp.Body)
+	}
+	closed := make(chan error, 3)
+	for _, c := range conns[:3] {
+		go func() { _, err := c.r.ReadByte(); closed <- err }()
+	}
+	if err := <-closed; err != io.EOF {
+		t.Errorf("got %v, want a connection to be closed", err)
+	}
+}
+
+//test:tier check
+func TestHTTPPublishOnEdgeNode(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	edge := c.joinEdge(t, "edge")
+	if err := edge.waitReady(); err != nil {
+		t.Fatal(err)
+	}
+	p := newHTTPPublisher(t, c.Nodes[0].statuswire, "c1")
+	onEdge := p
+	onEdge.s = edge.statuswire
+	body, texts := numberedLines(0, 3000)
+	// A retry on another node that overlaps the original request.
+	first, second := onEdge.stream(t, "Idempotency-Key: k"), p.stream(t, "Idempotency-Key: k")
+	for _, data := range []string{body, ""} {
+		first.chunk(data)
+		second.chunk(data)
+	}
+	if a, b := first.reply(t), second.reply(t); a.Stored != 3000 || b.Stored != 3000 || a.Duplicates+b.Duplicates != 3000 {
+		t.Fatalf("got %s and %s", a, b)
+	}
+	onEdge.post(t, body, ndjsonType, "Idempotency-Key: k").want(t, "200 stored 3000 duplicates 3000 true")
+	onEdge.wantTexts(t, texts...)
+
+	alice := edge.run(t, "token", "--user", "alice")
+	edge.appendToRun(t, alice, "a", "a")
+	edge.wantRunReply(t, alice, "POST runs/r/cancel", "", `"cancel_requested":true`)
+	edge.wantRunReply(t, "", "GET runs/r?wait=60s", "", `"cancelled_by":"alice"`)
+}

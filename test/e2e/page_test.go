@@ -1,0 +1,109 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// mainPageTests are the files of page/ that `make test` runs.
+var mainPageTests = []string{"demo.test.mjs", "runs.test.mjs"}
+
+// TestPageInChromium tests the embedded page in a real browser: the demo, and runs with
+// approval and cancellation.
+//
+//test:browser
+func TestPageInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	runPageTests(t, mainPageTests)
+}
+
+// TestPageDetailsInChromium runs the other files of page/.
+//
+//test:tier check
+//test:browser
+func TestPageDetailsInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	runPageTests(t, slices.DeleteFunc(fileNames(t, "../page/*.test.mjs"), func(file string) bool { return slices.Contains(mainPageTests, file) }))
+}
+
+// runPageTests runs files of page/. With STATUSWIRE_SHOTS=DIR they save screenshots there. All
+// tests run as one user within a minute, so the subscription change limit is raised.
+func runPageTests(t *testing.T, files []string) {
+	config := filepath.Join(t.TempDir(), "statuswire.conf")
+	if err := os.WriteFile(config, []byte("limits { subscription_changes: 10000 }\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s := startStatuswire(t, "--demo", "--config", config)
+	env := nodeEnv(t, s)
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(file, ".test.mjs"), func(t *testing.T) { runNodeTests(t, "page", env, file) })
+	}
+}
+
+// TestElementInChromium runs page/configured/element.mjs: <statuswire-run> in a page of another
+// origin. It also saves screenshots.
+//
+//test:tier check
+//test:browser
+func TestElementInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element.mjs")
+}
+
+// TestElementShowsTheWholeRun runs page/configured/element-run.mjs: statuses, details, times,
+// results and Markdown, and pages that move the element or have shortcuts.
+//
+//test:tier check
+//test:browser
+func TestElementShowsTheWholeRun(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element-run.mjs")
+}
+
+// TestLogsAndLinksInChromium runs the tests of long logs, of the manual's script tag during an
+// outage, and of a read-only link's page. It also saves screenshots.
+//
+//test:tier check
+//test:browser
+func TestLogsAndLinksInChromium(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	for _, file := range []string{"element-log.mjs", "element-loading.mjs", "share.mjs"} {
+		t.Run(file, func(t *testing.T) {
+			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
+		})
+	}
+}
+
+// TestElementActsForThePersonAtTheScreen runs page/configured/element-user.mjs, in which the page's
+// user changes, and element-clicks.mjs, in which buttons appear and move under the pointer.
+//
+//test:tier check
+//test:browser
+func TestElementActsForThePersonAtTheScreen(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	for _, file := range []string{"element-user.mjs", "element-clicks.mjs"} {
+		t.Run(file, func(t *testing.T) {
+			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
+		})
+	}
+}
+
+// TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for
+// server, network, token and limit errors. It also saves screenshots.
+//
+//test:tier check
+//test:browser
+func TestPageErrorStates(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/trouble.mjs")
+}

@@ -1,0 +1,108 @@
+//go:build e2e
+
+//test:tier check
+
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestClusterEpochChangesWhenMajorityLosesPower(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	p := newHTTPPublisher(t, c.Nodes[2].statuswire, "c1")
+	for i, step := range []struct {
+		killed, rebooted int
+		lost             bool
+	}{{1, 1, false}, {3, 0, false}, {3, 1, false}, {3, 3, true}, {3, 3, true}, {2, 2, true}, {3, 0, false}} {
+		run := fmt.Sprint("r", i)
+		p.mustRun(t, "PUT", run, `{"timeout":"10m"}`)
+		_, _, before := p.texts(t)
+		for _, n := range c.Nodes[:step.killed] {
+			n.Kill()
+		}
+		for _, n := range c.Nodes[:step.rebooted] {
+			simulateReboot(t, n.DataDir)
+		}
+		for _, n := range c.Nodes[:step.killed] {
+			n.start(t)
+		}
+		c.awaitReady(t)
+		for _, n := range c.Nodes {
+			p.s = n.statuswire
+			if got := p.mustRun(t, "GET", run, "").State; (got == status.RunFailed) != step.lost {
+				t.Errorf("%+v: the run is %s on %s", step, got, n.Name)
+			}
+			if _, _, after := p.texts(t); (after != before) != step.lost {
+				t.Fatalf("%+v: the epoch went from %s to %s on %s", step, before, after, n.Name)
+			}
+		}
+	}
+}
+
+func TestClusterSyncsAccessRemovalOnMajority(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	var traces []blockTrace
+	for _, n := range c.Nodes {
+		trace := newBlockTrace(t)
+		traces, n.wrapper = append(traces, trace), trace.launcher()
+		testkit.Must(t, n.Stop())
+		n.postponeSyncs(t)
+		n.restart(t)
+	}
+	c.joinEdge(t, "edge")
+	c.awaitReady(t)
+	block := func(through *clusterNode, user string) {
+		through.run(t, "user", "block", user)
+		synced := 0
+		for _, trace := range traces {
+			if trace.synced(t, "_js_", "revocations.block."+status.UserID(user).Token()) {
+				synced++
+			}
+		}
+		if synced < 2 {
+			t.Errorf("a block through %s is in %d synced Raft logs", through.Name, synced)
+		}
+	}
+	for _, n := range c.Nodes {
+		block(n, "first-"+n.Name)
+	}
+	testkit.Must(t, c.Nodes[0].Stop())
+	for _, n := range c.Nodes[1:] {
+		block(n, "second-"+n.Name)
+	}
+}
+
+func TestRemovedStatusesDoNotChangeEpoch(t *testing.T) {
+	t.Parallel()
+	config := settingsFile(t, "retention { max_age: \"1m\" }\n")
+	p := newHTTPPublisher(t, startStatuswire(t, "--config", config), "c1")
+	backup := filepath.Join(t.TempDir(), "backup")
+	p.s.run(t, "backup", backup)
+	for name, remove := range map[string]func(){
+		"restore": func() { p.s.run(t, "restore", "--replace", backup) },
+		"deletion": func() {
+			p.s.run(t, "conversation", "delete", "c1")
+			p.s.run(t, "conversation", "create", "c1", "--owner", "alice")
+		},
+		"expiry": func() {
+			testkit.Eventually(t, "the statuses to expire", func() bool { left, _, _ := p.texts(t); return len(left) == 0 })
+		},
+	} {
+		publishTexts(t, p.s, "status.c1.engine", "one", "two")
+		_, _, before := p.texts(t)
+		remove()
+		p.s.Kill()
+		p.s = startStatuswireIn(t, p.s.DataDir, "--config", config)
+		if _, _, after := p.texts(t); after != before {
+			t.Errorf("a kill after %s changed the epoch", name)
+		}
+	}
+}
