@@ -12,7 +12,7 @@ updates:
         patterns: ["*"]
         exclude-patterns: ["github.com/nats-io/*"]
 
-  # test/peers, test/node and test/page are left out: they pin old clients on purpose.
+  # test/peers, test/node, test/page and test/readme are left out: they pin old clients on purpose.
   # An update of web or console also needs `make page`.
   - package-ecosystem: npm
     directories: [/client, /console, /web, /examples/*, /test/assistant-ui, /test/copilotkit, /test/lint, /test/queue]

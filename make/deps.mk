@@ -40,7 +40,7 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 main-node-deps: client/dist/mod.js $(STAMP)/test-node $(STAMP)/test-page
 
 .PHONY: node-deps
-node-deps: main-node-deps $(STAMP)/web $(STAMP)/console $(STAMP)/test-peers $(STAMP)/test-queue $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
+node-deps: main-node-deps $(STAMP)/web $(STAMP)/console $(STAMP)/test-readme $(STAMP)/test-peers $(STAMP)/test-queue $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build

@@ -7,15 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-var codeBlock = regexp.MustCompile("(?ms)^```([a-z]*)\n(.*?)^```$")
 
 // files returns the relative paths of the release's source tree.
 func (r *release) files(t *testing.T) (names []string) {
@@ -32,9 +30,9 @@ func (r *release) documentedCode(t *testing.T, extensions ...string) map[string]
 	code := map[string]string{}
 	for _, name := range r.files(t) {
 		if page, ok := strings.CutSuffix(name, ".md"); ok {
-			for i, block := range codeBlock.FindAllStringSubmatch(r.file(t, name), -1) {
-				if slices.Contains(extensions, "."+block[1]) {
-					code[fmt.Sprintf("%s/%d/block.%s", page, i+1, block[1])] = block[2]
+			for i, block := range docstest.Blocks(r.file(t, name)) {
+				if slices.Contains(extensions, "."+block.Language) {
+					code[fmt.Sprintf("%s/%d/block.%s", page, i+1, block.Language)] = block.Text
 				}
 			}
 		}

@@ -41,31 +41,6 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 	}
 }
 
-// TestQuickStartProducesDocumentedOutput does the same for the README, without the nats CLI.
-//
-//test:tier test
-func TestQuickStartProducesDocumentedOutput(t *testing.T) {
-	t.Parallel()
-	const page = "../../README.md"
-	snippets := slices.DeleteFunc(docstest.ReadSnippets(t, page), func(s docstest.Snippet) bool { return strings.Contains(s.Directive, "needs the nats CLI") })
-	if len(snippets) == 0 {
-		t.Fatal("found no snippets: have they lost their directives?")
-	}
-	s := startStatuswire(t, "--demo")
-	run := newPageRunWithCLI(t, s, os.DevNull)
-	for _, snippet := range snippets {
-		snippet.Text = strings.Replace(snippet.Text, "ALICE_TOKEN", s.run(t, "token", "--user", "alice"), 1)
-		if !run.Execute(t, page, snippet) {
-			return // later snippets depend on it
-		}
-	}
-	testkit.Must(t, run.Start(t, docstest.Snippet{Text: `
-		node --input-type=module -e 'globalThis.WebSocket = (await import("ws")).default; await import("./subscribe.mjs")' &
-		while sleep 0.2; do statuswire publish demo info Hello; done`,
-		Want: []string{"status.demo.info Hello"},
-	}))
-}
-
 // runPages runs the snippets that choose returns for each page, and returns their number.
 func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) int {
 	var pages []string
@@ -167,16 +142,11 @@ func TestConnectGuideRefreshesToken(t *testing.T) {
 
 func newPageRun(t *testing.T, s *statuswire) *docstest.PageRun {
 	t.Helper()
-	return newPageRunWithCLI(t, s, newNATSCLI(t, s).bin)
-}
-
-func newPageRunWithCLI(t *testing.T, s *statuswire, cli string) *docstest.PageRun {
-	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	nats, err := filepath.Abs(cli)
+	nats, err := filepath.Abs(newNATSCLI(t, s).bin)
 	if err != nil {
 		t.Fatal(err)
 	}

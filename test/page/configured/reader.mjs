@@ -37,6 +37,10 @@ const steps = {
     await page.goto(url);
     await shows(link(page), /^Live$/);
   },
+  async seeExport(url) {
+    await page.goto(url);
+    await shows(page.locator("article").filter({ hasText: "export-7" }), /Completed/);
+  },
   seeInDemo: (text) => entries(page).filter({ hasText: text }).waitFor(),
   seeStatus: () => allShow("#status", /^It works$/),
   approve: () => decide("yes", /^Deploy(: c|C)ompleted/, /^Checks passed\.\nDeployed\.\n$/),
