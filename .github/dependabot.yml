@@ -5,7 +5,7 @@ updates:
     schedule:
       interval: weekly
     groups:
-      # Separate, because it needs the review in "Upgrade NATS" of CONTRIBUTING.md.
+      # Separate, because it needs the review in docs/contributing/upgrade-nats.md.
       nats:
         patterns: ["github.com/nats-io/*"]
       go:

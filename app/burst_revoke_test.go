@@ -1,3 +1,5 @@
+//go:build integration
+
 package app_test
 
 import (
@@ -16,7 +18,6 @@ import (
 
 const senderUnknown = "a key was revoked"
 
-//test:tier check
 func TestRevocationKeepsWhatKeyCannotHaveSent(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
@@ -61,7 +62,6 @@ func TestRevocationKeepsWhatKeyCannotHaveSent(t *testing.T) {
 	}
 }
 
-//test:tier check
 func TestRevocationCountsDiscardedStatusesAndFailsTheirRun(t *testing.T) {
 	t.Parallel()
 	var jam congestion
@@ -83,7 +83,6 @@ func TestRevocationCountsDiscardedStatusesAndFailsTheirRun(t *testing.T) {
 	testkit.Eventually(t, "the summary counts them", func() bool { return log.Count("rejected=1 dropped=7") > 0 })
 }
 
-//test:tier check
 func TestRevokingIdleKeyRejectsNoRunRequest(t *testing.T) {
 	t.Parallel()
 	onBothKindsOfNode(t, func(t *testing.T, start func(*testing.T, app.Options) runsServer) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package app_test
 
 import (
@@ -134,7 +136,6 @@ func onBothKindsOfNode(t *testing.T, test func(*testing.T, func(*testing.T, app.
 	}
 }
 
-//test:tier check
 func TestBurstTimesOutOnlySilentWorkers(t *testing.T) {
 	t.Parallel()
 	onBothKindsOfNode(t, func(t *testing.T, start func(*testing.T, app.Options) runsServer) {
@@ -173,7 +174,6 @@ func TestBurstTimesOutOnlySilentWorkers(t *testing.T) {
 	})
 }
 
-//test:tier check
 func TestWorkerRejectedForOverloadIsNotSilent(t *testing.T) {
 	t.Parallel()
 	var jam congestion
@@ -206,7 +206,6 @@ func TestWorkerRejectedForOverloadIsNotSilent(t *testing.T) {
 	}
 }
 
-//test:tier check
 func TestEndDoesNotOvertakeQueuedDeltas(t *testing.T) {
 	t.Parallel()
 	onBothKindsOfNode(t, func(t *testing.T, start func(*testing.T, app.Options) runsServer) {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package app_test
 
 import (
@@ -62,26 +64,6 @@ func metric(t *testing.T, a *app.App, name string) float64 {
 	}
 	t.Fatalf("no %s in the metrics", name)
 	return 0
-}
-
-func connectAs(t *testing.T, url string, login nats.Option, opts ...nats.Option) *nats.Conn {
-	t.Helper()
-	nc, err := nats.Connect(url, append(opts, login, nats.NoReconnect(), nats.Timeout(time.Minute))...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nc.Close)
-	return nc
-}
-
-// connectOperator connects with the operator's key, as the CLI's context does.
-func connectOperator(t *testing.T, a *app.App, dir string) *nats.Conn {
-	t.Helper()
-	key, err := nats.NkeyOptionFromSeed(keys.OperatorFile(dir))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return connectAs(t, a.Endpoints().NATS, key, nats.CustomInboxPrefix(status.InboxOperator))
 }
 
 // A client stops reading in the middle of 8 MiB of history. The server must not buffer the

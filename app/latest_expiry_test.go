@@ -1,3 +1,5 @@
+//go:build integration
+
 package app_test
 
 import (
@@ -7,7 +9,6 @@ import (
 	"github.com/statuswire/statuswire/app"
 )
 
-//test:tier check
 func TestOpenInboxDropsTextOfExpiredRun(t *testing.T) {
 	t.Parallel()
 	onBothKindsOfNode(t, func(t *testing.T, start func(*testing.T, app.Options) runsServer) {

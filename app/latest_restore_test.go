@@ -1,3 +1,5 @@
+//go:build integration
+
 package app_test
 
 import (
@@ -6,7 +8,6 @@ import (
 	"github.com/statuswire/statuswire/app"
 )
 
-//test:tier check
 func TestOpenInboxFollowsRestore(t *testing.T) {
 	t.Parallel()
 	onBothKindsOfNode(t, func(t *testing.T, start func(*testing.T, app.Options) runsServer) {
@@ -31,7 +32,6 @@ func TestOpenInboxFollowsRestore(t *testing.T) {
 	})
 }
 
-//test:tier check
 func TestFullInboxIsRankedAgainAfterRestore(t *testing.T) {
 	t.Parallel()
 	var opts app.Options

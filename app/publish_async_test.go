@@ -1,3 +1,5 @@
+//go:build integration
+
 package app_test
 
 import (
@@ -37,7 +39,6 @@ func publishDeltas(t *testing.T, s runsServer, c string, n int) (rejected int) {
 	return rejected
 }
 
-//test:tier check
 func TestAsynchronousPublishersAreSlowedDown(t *testing.T) { // not parallel: it saturates the machine
 	s := startRunsServer(t, app.Options{})
 	const deltas = 30_000

@@ -1,9 +1,7 @@
+//go:build integration && !race
+
 // This test sends 250,000 messages, too many for the race detector. `make check` runs this
 // package without it.
-
-//go:build !race
-
-//test:tier check
 
 package app_test
 

@@ -1,5 +1,3 @@
-//test:race
-
 package authcallout_test
 
 import (

@@ -1,5 +1,4 @@
-//test:tier release
-//test:group bench
+//go:build bench
 
 package bench_test
 

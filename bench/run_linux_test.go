@@ -1,5 +1,4 @@
-//test:tier release
-//test:group bench
+//go:build bench
 
 package bench_test
 
@@ -15,20 +14,6 @@ import (
 
 	"github.com/statuswire/statuswire/bench"
 )
-
-// TestMain lets the test binary act as the helper processes, as the bench command does.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "serve" {
-		if err := bench.Serve(os.Args[2:]); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		os.Exit(0)
-	}
-	code := m.Run()
-	_ = os.RemoveAll(buildDir)
-	os.Exit(code)
-}
 
 func TestRunMeasuresDefaultServersWithoutLoss(t *testing.T) {
 	if testing.Short() {
@@ -125,9 +110,6 @@ func TestRunIdleMeasuresSocketMemory(t *testing.T) {
 		t.Errorf("%v: %s", err, text.String())
 	}
 }
-
-// buildDir holds the Statuswire binary that all tests share. TestMain removes it.
-var buildDir string
 
 var buildOnce = sync.OnceValues(func() (binary string, err error) {
 	if buildDir, err = os.MkdirTemp("", "statuswire-bench-"); err != nil {

@@ -1,6 +1,3 @@
-//test:tier release
-//test:group bench
-
 package bench
 
 import (

@@ -1,3 +1,5 @@
+//go:build bulk
+
 package broadcaster_test
 
 import (
@@ -14,8 +16,6 @@ import (
 
 // On a busy machine, the race detector makes megabytes of text outlast the default timeouts.
 // TestLogAtTheServersLimit cuts a shorter log.
-//
-//test:norace
 func TestLongTexts(t *testing.T) {
 	inEachForm(t, app.Options{}, map[string]func(scenario){
 		"text of several pages": func(s scenario) {

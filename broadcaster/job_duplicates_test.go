@@ -1,5 +1,3 @@
-//test:tier check
-
 package broadcaster_test
 
 import (

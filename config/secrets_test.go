@@ -1,16 +1,13 @@
 package config_test
 
 import (
-	"bytes"
 	"encoding/binary"
-	"log/slog"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf16"
 
-	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/jwk"
@@ -56,24 +53,6 @@ func TestErrorsOmitSecrets(t *testing.T) {
 	for _, text := range []string{"token { secret_file: hunter }", "directory { url_file: hunter }", "token { secret: $hunter2Qm9vdHN0cmFwc2VjcmV0dmFsdWU9PQ }"} {
 		if _, err := config.Parse("a.conf", []byte(text)); err == nil || strings.Contains(err.Error(), "hunter") {
 			t.Errorf("%s: %v", text, err)
-		}
-	}
-}
-
-func TestNATSConfErrorsOmitSecrets(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "nats.conf")
-	for _, secret := range misplacedSecrets {
-		for _, setting := range []string{
-			"tls { cert_file: @, key_file: @ }", "tls { ca_file: @ }", "cluster { routes: [@] }", "cluster { listen: @ }",
-			"leafnodes { remotes: [{ url: @ }] }", "lame_duck_duration: @", "@: 1",
-		} {
-			text := strings.ReplaceAll(setting, "@", "'"+secret+"'")
-			write(t, file, string(statuswire.DefaultNATSConfig())+"\n"+text+"\n")
-			var log bytes.Buffer
-			_, err := config.Load(config.Files{NATS: file}, slog.New(slog.NewTextHandler(&log, nil)))
-			if err != nil && strings.Contains(err.Error(), "hunter") || strings.Contains(log.String(), "hunter") {
-				t.Errorf("%s:\n%v\n%s", text, err, &log)
-			}
 		}
 	}
 }

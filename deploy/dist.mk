@@ -29,15 +29,16 @@ DEPLOY_ENV := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PATH="$(DEPLOY_TOOLS)/bin:$$PATH:/
 
 .PHONY: test-monitoring
 test-monitoring: build prometheus ## check the alerts and the dashboard with Prometheus
-	$(DEPLOY_ENV) $(SELECT) $(GO_TEST)
+	$(DEPLOY_ENV) $(GO_TEST) -tags monitoring ./test/dist
 
 .PHONY: test-deploy
 test-deploy: test-monitoring build curl systemd prometheus $(DEPLOY_TOOLS)/bin/helm ## check the Helm chart, the Compose file, the systemd unit, the alerts and the dashboard
-	$(DEPLOY_ENV) $(SELECT) $(GO_TEST)
+	$(DEPLOY_ENV) $(GO_TEST) -tags deploy ./test/dist
+	$(DEPLOY_ENV) $(GO_TEST) -tags compat,deploy -run '^TestHelm' ./test/compat
 
 # The tests change root and user, so they run as root of a user namespace unless they are root already.
 .PHONY: test-dist
 test-dist: dist build curl systemd prometheus chromium $(STAMP)/test-page $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, follow the tutorials with them, and apply the chart to a kube-apiserver
-	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(SELECT) -except test/e2e $(GO_TEST) -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare')
-	NATS_CLI=$(TOOLS)/nats $(SELECT) -except test/dist $(GO_TEST) -v -timeout 20m
+	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(GO_TEST) -tags dist ./test/dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare')
+	NATS_CLI=$(TOOLS)/nats $(GO_TEST) -tags dist ./test/e2e -v -timeout 20m
 	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist

@@ -1,3 +1,5 @@
+//go:build integration
+
 package docs_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-//test:tier check
 func TestInstallCommandWorksInClone(t *testing.T) {
 	t.Parallel()
 	command := regexp.MustCompile(`(?m)^go install .*$`).FindString(manual(t)["docs/how-to/install.md"])

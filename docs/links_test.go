@@ -1,3 +1,5 @@
+//go:build integration
+
 package docs_test
 
 import (
@@ -45,25 +47,6 @@ func pages(t *testing.T) (paths []string) {
 		paths = append(paths, filepath.Join("..", name))
 	}
 	return paths
-}
-
-// proseLines returns a page's lines, with those in fenced code blocks blanked.
-func proseLines(t *testing.T, page string) []string {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	lines := strings.Split(string(text), "\n")
-	fenced := false
-	for i, line := range lines {
-		fence := strings.HasPrefix(strings.TrimSpace(line), "```")
-		if fence || fenced {
-			lines[i] = ""
-		}
-		fenced = fenced != fence
-	}
-	return lines
 }
 
 // checkLink describes the problem with a link, or returns "" if the link is valid.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package docs_test
 
 import (
@@ -15,7 +17,9 @@ func manual(t *testing.T) map[string]string {
 	texts := map[string]string{}
 	for _, page := range pages(t) {
 		name := strings.TrimPrefix(filepath.ToSlash(page), "../")
-		if slices.Contains(readmes, name) || strings.HasPrefix(name, "docs/") && !strings.HasPrefix(name, "docs/adr/") {
+		isForContributors := strings.HasPrefix(name, "docs/adr/") || strings.HasPrefix(name, "docs/contributing/")
+		isGuide := strings.HasPrefix(name, "docs/") && !isForContributors
+		if isGuide || slices.Contains(readmes, name) {
 			text, err := os.ReadFile(page)
 			if err != nil {
 				t.Fatal(err)

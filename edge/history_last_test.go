@@ -1,3 +1,5 @@
+//go:build integration
+
 package edge_test
 
 import (

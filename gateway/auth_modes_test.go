@@ -1,3 +1,5 @@
+//go:build integration
+
 package gateway_test
 
 import (
@@ -420,7 +422,6 @@ func TestAuthModesApplyAccessLossWhileDirectoryIsDown(t *testing.T) {
 	})
 }
 
-//test:tier check
 func TestAuthModesRenewGrantWhileTokenIsValid(t *testing.T) {
 	t.Parallel()
 	forEachAuthMode(t, gateway.Options{}, authcallout.Options{GrantLifetime: 20 * time.Second}, func(t *testing.T, c *calloutFixture) {

@@ -1,8 +1,6 @@
 package gateway_test
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -360,27 +358,6 @@ func TestResumeWhileOldSocketIsStillOpen(t *testing.T) {
 	old.expectTexts("1", "2", "3")
 }
 
-// An -ERR would end the subscription permanently, so the client must be closed instead.
-func TestFailedReplayClosesClientWithoutLoss(t *testing.T) {
-	t.Parallel()
-	r := newResumeFixture(t)
-	b := r.loginNamed("alice", tabName)
-	b.sub("status.c1.engine", "1")
-	r.resetConn(b)
-	r.storeAll("engine", "1")
-	r.reads.failReplays(errors.New("the stream is away"))
-	b = r.loginNamed("alice", tabName)
-	b.send("SUB status.c1.engine 1")
-	if errs := b.expectClosed(1013); len(errs) > 0 {
-		t.Errorf("got errors %q, want none", errs)
-	}
-	testkit.Eventually(t, "the subscription is removed", func() bool { return r.fanout.Stats().Topics == 0 })
-	r.reads.failReplays(nil)
-	b = r.loginNamed("alice", tabName)
-	b.send("SUB status.c1.engine 1")
-	b.expectTexts("1", "1")
-}
-
 func TestFirstStatusAfterGapHasTruncatedHeader(t *testing.T) {
 	t.Parallel()
 	r := newResumeFixture(t)
@@ -422,19 +399,6 @@ func TestResumedSubscriptionsAreNotCountedAsChanges(t *testing.T) {
 	b.sub("status.c2.engine", "2")
 	b.send("SUB status.c2.tool 3")
 	b.expect(`-ERR 'Permissions Violation for Subscription to "status.c2.tool": more than 2 subscription changes`)
-}
-
-func TestStopMarksCheckpointsDisconnected(t *testing.T) {
-	t.Parallel()
-	r := newResumeFixture(t)
-	b := r.loginNamed("alice", tabName)
-	b.sub("status.c1.engine", "1")
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
-	defer cancel()
-	testkit.Must(t, r.gateway.Stop(ctx))
-	if st := r.checkpoints.Stats(); st.Keys != 1 || st.Away != 1 {
-		t.Fatalf("%+v", st)
-	}
 }
 
 func TestRepeatedReconnectsPreserveStatusesAndOrder(t *testing.T) {

@@ -530,14 +530,6 @@ func TestSSEAccessLossSendsErrorEvent(t *testing.T) {
 	r.mustRefuseHTTP("c1/events", 404, 20102, "not found or not yours", bearer("alice"))
 }
 
-func TestSSEEndsWhenGrantExpires(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, gateway.Options{})
-	r.members.set("c1", "alice", true)
-	r.callout.set(func(c *fakeCallout) { c.lifetime = shortLifetime })
-	r.openSSE("c1/events", bearer("alice")).expectEnd(401, 20202, "grant expired: reconnect with a fresh token")
-}
-
 func TestKickEndsSSEStreams(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, gateway.Options{})

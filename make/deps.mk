@@ -17,15 +17,9 @@ REQUIRE       := test/prerequisites.sh
 PYTHON_NEEDS  := python3 python3-httpx python3-jwt python3-pydantic python3-pytest openssl
 BROWSER_NEEDS := node chromium
 E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests curl less redis-server ruby strace
-TEST_NEEDS    := go postgresql pgbouncer $(BROWSER_NEEDS) $(PYTHON_NEEDS) curl
-CHANGED_NEEDS := $(sort $(TEST_NEEDS) $(E2E_NEEDS) gcc libc6-dev history conda)
-CHECK_NEEDS   := $(CHANGED_NEEDS) prometheus
+CHECK_NEEDS   := go $(E2E_NEEDS) postgresql pgbouncer gcc libc6-dev history conda prometheus
 ENGINE_NEEDS  := firefox-esr webkit2gtk-driver xvfb
 RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd uidmap $(ENGINE_NEEDS)
-
-.PHONY: system-deps
-system-deps:
-	@$(REQUIRE) $(CHANGED_NEEDS)
 
 .PHONY: setup-go
 setup-go: build $(TOOLS)/nats
@@ -35,12 +29,8 @@ client: $(STAMP)/client ## pack the npm client as bin/statuswire-client-VERSION.
 	@mkdir -p $(dir $(BIN))
 	@cd client && npm pack --silent --pack-destination $(CURDIR)/$(dir $(BIN))
 
-# What the end-to-end tests of the tier test may use.
-.PHONY: main-node-deps
-main-node-deps: client/dist/mod.js $(STAMP)/test-node $(STAMP)/test-page
-
 .PHONY: node-deps
-node-deps: main-node-deps $(STAMP)/web $(STAMP)/console $(STAMP)/test-readme $(STAMP)/test-peers $(STAMP)/test-queue $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
+node-deps: client/dist/mod.js $(STAMP)/test-node $(STAMP)/test-page $(STAMP)/web $(STAMP)/console $(STAMP)/test-readme $(STAMP)/test-peers $(STAMP)/test-queue $(BACK_ENDS:%=$(STAMP)/example-%) $(STAMP)/assistant-client ## install the npm dependencies of the page, console, tests and example back ends, and build the client
 
 client/dist/mod.js: $(CLIENT_FILES) $(STAMP)/client
 	cd client && npm run --silent build
@@ -65,6 +55,7 @@ $(STAMP)/console: console/package-lock.json
 	@mkdir -p $(STAMP) && touch $@
 
 $(STAMP)/test-%: test/%/package-lock.json
+	@$(REQUIRE) node
 	cd test/$* && $(NPM_CI)
 	@mkdir -p $(STAMP) && touch $@
 

@@ -10,32 +10,32 @@ test-load: build node-deps chromium postgresql ## repeat make test and make chec
 
 # The skipped test pauses its own process for seconds; stall.sh would resume it too early.
 .PHONY: test-stalls
-test-stalls: postgresql shells ## run the unit tests while pausing their processes repeatedly (about 8 minutes)
-	go test -count=1 -p 8 -timeout 20m -exec $(CURDIR)/test/stall.sh -skip '^TestCategoriesDoesNotBlockAfterStall$$' ./...
+test-stalls: postgresql ## run the unit tests while pausing their processes repeatedly (about 8 minutes)
+	go test -tags integration,bulk -count=1 -p 8 -timeout 20m -exec $(CURDIR)/test/stall.sh -skip '^TestCategoriesDoesNotBlockAfterStall$$' ./...
 
 .PHONY: test-chaos
 test-chaos: build node-deps ## cut connections, kill servers and retry publishes for 5 minutes
-	$(E2E_ENV) go test -tags e2e -count=1 -v -timeout 15m -run "^TestChaos|^TestRoamingClientsLoseNothing" ./test/e2e -chaos.full
+	$(E2E_ENV) go test -tags e2e,stress,load -count=1 -v -timeout 15m -run "^TestChaos|^TestRoamingClientsLoseNothing" ./test/e2e -chaos.full
 
 .PHONY: test-chaos-cluster
 test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
-	$(E2E_ENV) go test -tags e2e -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test/e2e -chaos.full -chaos.time $(CHAOS_TIME)
+	$(E2E_ENV) go test -tags e2e,stress,load -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test/e2e -chaos.full -chaos.time $(CHAOS_TIME)
 
 .PHONY: pictures
 pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, and of the example application to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags e2e -count=1 -run '^Test(Page|AssistantInChromium)' ./test/e2e
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags browser -count=1 -run '^Test(Page|AssistantInChromium)' ./test/e2e
 
 .PHONY: test-console
 test-console: build node-deps chromium ## check every view of the console in light, dark and phone size; saves screenshots to bin/pictures
-	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags e2e -count=1 -run '^TestConsoleInChromium' ./test/e2e
+	STATUSWIRE_SHOTS=$(CURDIR)/bin/pictures $(E2E_ENV) go test -tags browser -count=1 -run '^TestConsoleInChromium' ./test/e2e
 
 # By default Go spends up to a minute minimizing each new input, which would leave a slow
 # target no time for fuzzing.
 .PHONY: fuzz
 fuzz: ## fuzz every parser of untrusted input, for FUZZTIME=30s each
 	@set -e; all=$$(go list ./...); for pkg in $$all; do \
-		listed=$$(go test -list '^Fuzz' $$pkg); \
+		listed=$$(go test -tags integration,e2e -list '^Fuzz' $$pkg); \
 		for f in $$(grep '^Fuzz' <<<"$$listed"); do \
-			echo "$$pkg $$f"; go test -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$pkg; \
+			echo "$$pkg $$f"; go test -tags integration,e2e -run '^$$' -fuzz "^$$f$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1s $$pkg; \
 		done; \
 	done

@@ -1,6 +1,8 @@
 # Linters and type checkers. Included by the Makefile.
 
-ALL_TAGS  := e2e,compat,dist
+# The build tags of the tests. Those with compat or dist need not compile on other platforms.
+PORTABLE_TAGS := readme,integration,bulk,e2e,browser,stress,monitoring,release,load,frameworks,bench,deploy
+ALL_TAGS  := $(PORTABLE_TAGS),compat,dist
 # Platforms that lint-systems checks in addition to this one; see docs/reference/platforms.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 
@@ -23,7 +25,7 @@ lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck
 
 .PHONY: lint-systems
 lint-systems: ## run go vet for the other platforms
-	$(LESS_GC) go run ./test/systems $(SYSTEMS)
+	$(LESS_GC) GOFLAGS='$(GOFLAGS) -tags=$(PORTABLE_TAGS)' go run ./test/systems $(SYSTEMS)
 
 WORKFLOW_TOOLS := $(CURDIR)/.tools/workflows
 

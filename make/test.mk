@@ -1,44 +1,59 @@
-# The stages that run tests. Included by the Makefile.
+# The stages that run tests. Included by the Makefile. docs/contributing/tests.md describes the build tags.
+
+# $(call files-with,TAG) and $(call packages-with,TAG) find the tests that have a build tag.
+files-with    = $(shell git grep --untracked -lwE '^//go:build (.* )?$(1)' -- '*_test.go' ':!test/compat')
+packages-with = $(sort $(patsubst %/,./%,$(dir $(call files-with,$(1)))))
+
+# The packages with the most concurrency. make check runs them with the race detector.
+RACE_PACKAGES := ./gateway ./authcallout ./broadcaster ./edge $(addprefix ./internal/, \
+	runs intake auth/access auth/nativeconn platform/textbuffer protocol/inproc store/kvcache \
+	$(addprefix cluster/,fence leader lease limitsync peers quorum routeprobe) \
+	$(addprefix delivery/,checkpoint fanout fanout/topic flow latest presence webhooks) \
+	$(addprefix ops/,follow linepub runexec) \
+	$(addprefix transport/,clientconn cursor httpconn natsws phoenix publishapi readbuf relay sendqueue sse tlsconn userapi websocket))
 
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party
 # code without shared state, and instrumenting them slows every test that starts a server.
 RACE      := -race $(patsubst %,-gcflags=%=-race=false,crypto/internal/fips140/edwards25519/... github.com/nats-io/nats-server/v2/conf)
 
 UNIT_TEST = $(GO_TEST) -ldflags='-s -w' -p $(UNIT_PACKAGES) -parallel $(UNIT_PARALLEL) -timeout 20m
-E2E_TEST  = $(E2E_ENV) STATUSWIRE_SHORT=1 $(OFFLINE) $(SELECT) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL)
-# Go's build cache has no test binaries, but one that is kept is linked again only when it changes.
-KEEP_UNIT := -keep bin/test-unit
+E2E_TEST  = $(E2E_ENV) STATUSWIRE_SHORT=1 $(OFFLINE) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL)
 # Most tests start a server. That takes less CPU with their files in memory, if there is room,
 # and with fewer collections. test-compat and test-release use the disk and the default GOGC.
 MEMORY_DIR = $(shell findmnt -bno AVAIL,OPTIONS /dev/shm 2>/dev/null | awk 'END { if ($$1 > 8e9 && $$2 !~ /noexec/) print "/dev/shm" }')
-test-quick test-unit check-unit test-unit-race test-e2e check-e2e check-browser: export TMPDIR ?= $(or $(MEMORY_DIR),/tmp)
-test-quick test-unit check-unit test-unit-race test-e2e check-e2e check-browser: export GOGC ?= 400
+test check-unit check-bulk test-unit-race check-e2e check-browser: export TMPDIR ?= $(or $(MEMORY_DIR),/tmp)
+test check-unit check-bulk test-unit-race check-e2e check-browser: export GOGC ?= 400
 # With the race detector, tests compute more than they wait.
 test-unit-race test-race: UNIT_PARALLEL = 2
 
-.PHONY: test-go
-test-go: test-unit check-unit test-unit-race ## run the unit tests, some with the race detector; needs Go, PostgreSQL and PgBouncer
+.PHONY: check-unit
+check-unit: postgresql ## run the tests with the tag integration, except in the packages of test-unit-race
+	$(UNIT_TEST) -tags integration $(filter-out $(RACE_PACKAGES),$(call packages-with,integration))
 
-.PHONY: test-unit check-unit
-test-unit check-unit: postgresql
-	$(SELECT) $(KEEP_UNIT) $(UNIT_TEST)
+# They are named, because test-unit-race runs the other tests of their packages.
+BULK_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]]*\).*/\1/p' $(call files-with,bulk) </dev/null | paste -sd '|' -)
 
-# With -short, property tests try a quarter of their seeds. test-race tries all.
+.PHONY: check-bulk
+check-bulk: ## run the tests that have too much data for the race detector
+	$(UNIT_TEST) -tags bulk -run '^($(BULK_TESTS))$$' $(call packages-with,bulk)
+
 .PHONY: test-unit-race
-test-unit-race: gcc libc6-dev
-	$(SELECT) -keep bin/$@ $(UNIT_TEST) $(RACE) -short
+test-unit-race: gcc libc6-dev ## run the packages with the most concurrency with the race detector
+	$(UNIT_TEST) $(RACE) -tags integration $(RACE_PACKAGES)
 
 .PHONY: test-race
-test-race: gcc libc6-dev postgresql shells ## run all unit tests with the race detector (about 15 minutes)
-	$(UNIT_TEST) $(RACE) ./...
+test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
+	$(UNIT_TEST) $(RACE) -tags integration,bulk,bench ./...
+	$(UNIT_TEST) $(RACE) -tags e2e -run '^FuzzLifecycle' ./test/e2e
 
 .PHONY: test-bench
 test-bench: postgresql ## test the benchmark programs
-	$(SELECT) $(GO_TEST)
+	$(GO_TEST) -tags bench $(call packages-with,bench)
 
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the release tests without a group: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
-	$(E2E_ENV) $(SELECT) $(GO_TEST) -v -timeout 25m -parallel 3
+test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the tests with the tag release: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
+	$(E2E_ENV) $(GO_TEST) -v -timeout 25m -parallel 3 -tags release $(call packages-with,release)
+	$(E2E_ENV) $(GO_TEST) -v -timeout 25m -parallel 3 -tags compat,release -run '^TestReleasedBackEndTests' ./test/compat
 
 .PHONY: test-web
 test-web: $(STAMP)/web ## run the page's unit tests
@@ -52,35 +67,32 @@ test-client: $(STAMP)/client ## run the npm client's unit tests and check its si
 e2e-deps: setup-go node-deps python-tools postgresql strace
 	@$(REQUIRE) $(E2E_NEEDS)
 
-.PHONY: test-e2e
-test-e2e: build main-node-deps ## run the main end-to-end tests: the built binary with real clients and Chromium
-	@$(REQUIRE) $(TEST_NEEDS)
-	$(E2E_TEST)
-
 # A page must draw text as fast as it arrives. With too little CPU time it falls minutes behind,
 # and handles no click until it has caught up.
 check-browser: E2E_PARALLEL = 2
 
 .PHONY: check-e2e check-browser
-check-browser: ## run the other browser tests: the console, the run element, chats, the examples
-check-e2e: ## run the other end-to-end tests: clusters, faults, the manual, older libraries
-check-e2e check-browser: e2e-deps
-	$(E2E_TEST)
+check-browser: ## run the browser tests: the page, the console, the run element, chats, the examples
+check-e2e: ## run the end-to-end tests: real clients, clusters, faults, the manual, older libraries
+check-e2e check-browser: check-%: e2e-deps
+	$(E2E_TEST) -tags $* ./test/e2e
 
 # The variants are part of these stages.
 .PHONY: test-variants
 test-variants: check-e2e check-browser
 
-.PHONY: check-stress test-stress
-check-stress: ## run the cluster tests that need the machine to themselves
-test-stress: ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
-check-stress test-stress: build node-deps postgresql curl
-	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 15m -p 1
+.PHONY: check-stress
+check-stress: build node-deps postgresql curl ## run the cluster tests that need the machine to themselves
+	$(E2E_ENV) $(GO_TEST) -timeout 15m -tags stress ./test/e2e
+
+.PHONY: test-stress
+test-stress: build node-deps postgresql curl ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
+	$(E2E_ENV) $(GO_TEST) -timeout 15m -p 1 -tags load $(call packages-with,load)
 
 .PHONY: test-compat
 test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, worker tests, library APIs; needs the git history
 	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl
-	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL)
+	$(E2E_ENV) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL) -tags compat ./test/compat
 
 # The other stages use Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)
@@ -88,9 +100,9 @@ test-browser test-frameworks: export MOTION ?= no-preference
 
 .PHONY: test-browser
 test-browser: e2e-deps ## run all browser tests in the full Chromium, with animations
-	$(E2E_ENV) $(OFFLINE) $(SELECT) $(GO_TEST) -timeout 15m -parallel 3
+	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -timeout 15m -parallel 3 -tags browser ./test/e2e
 
 .PHONY: test-frameworks
 test-frameworks: build node-deps $(FRAMEWORKS:%=$(STAMP)/example-%) client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)
-	$(E2E_ENV) $(SELECT) $(GO_TEST) -timeout 15m
+	$(E2E_ENV) $(GO_TEST) -timeout 15m -tags frameworks ./test/e2e
 	cd test/page && STATUSWIRE_BIN=$(CURDIR)/$(BIN) node --test --test-force-exit --test-reporter=spec packed.mjs

@@ -1,4 +1,4 @@
-//test:tier release
+//go:build release
 
 package main
 

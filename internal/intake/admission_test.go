@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/intake"
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -103,17 +102,6 @@ func TestStopStoresAndAcknowledgesBacklog(t *testing.T) {
 	}
 }
 
-func TestFullBacklogRejectsPublishersThatCanRetry(t *testing.T) {
-	t.Parallel()
-	c := newCongestion(t, intake.Options{MaxPendingBytes: 128 << 10})
-	replies := c.inbox(t)
-	c.publish(t, 1000, replies.Subject)
-	wantRefusal(t, replies, status.ErrOverloaded)
-	if s := c.broadcaster.Stats(); s.Dropped > 0 || s.Overloaded == 0 || !strings.Contains(c.log.String(), "busiest_conversation=c1") {
-		t.Errorf("%+v, log:\n%s", s, c.log)
-	}
-}
-
 func TestSlowDeliveryDoesNotCostStatusesWithoutReplySubject(t *testing.T) {
 	t.Parallel()
 	c := newCongestion(t, intake.Options{MaxPendingBytes: 128 << 10}) // for about 640 statuses
@@ -134,29 +122,6 @@ func TestKeyRevokedDuringBacklogCannotWrite(t *testing.T) {
 	revoked.Store(status.ErrUnavailable)
 	c.undelivered.Store(0)
 	wantRefusal(t, replies, status.ErrUnavailable)
-}
-
-func TestLargeLocalBurstWaitsForDelivery(t *testing.T) {
-	t.Parallel()
-	c := newCongestion(t, intake.Options{})
-	store := func(n int) (int, *status.Error) {
-		msgs := make([]*nats.Msg, n)
-		for i := range msgs {
-			msgs[i], _ = c.broadcaster.Local().Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
-		}
-		acks, refusal := c.broadcaster.Local().Store(msgs)
-		return len(acks), refusal
-	}
-	if n, refusal := store(1); n != 1 {
-		t.Errorf("a single status: %v", refusal)
-	}
-	if n, refusal := store(500); n != 0 || refusal == nil || !refusal.Is(status.ErrOverloaded) {
-		t.Errorf("while delivery is behind: stored %d, %v", n, refusal)
-	}
-	c.undelivered.Store(0)
-	if n, refusal := store(500); n != 500 {
-		t.Errorf("afterwards: stored %d, %v", n, refusal)
-	}
 }
 
 // Such a status cannot carry a marker, so the stream is probed instead.

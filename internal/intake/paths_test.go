@@ -1,3 +1,5 @@
+//go:build integration
+
 package intake_test
 
 import (

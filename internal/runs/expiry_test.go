@@ -18,21 +18,6 @@ func (s *server) awaitExpiry(run string) {
 	})
 }
 
-func TestTurnOutlastsItsApproval(t *testing.T) {
-	s := newServer(t, streams.Retention{}, runs.Options{})
-	s.do("", nil, `{"op":"start","run":"approval","exclusive":"chat-approval","metadata":{"turn":"turn"}}`)
-	s.do("", nil, `{"op":"ask","run":"approval","question":"q","text":"Pay?","timeout":"30d"}`)
-	s.complete("turn", "I will pay.")
-	s.complete("job", "unrelated")
-	s.restart()
-	s.awaitExpiry("job")
-	if got := s.get("turn").Parts["a"]; got != "I will pay." {
-		t.Errorf("the turn has %q", got)
-	}
-	s.do("", nil, `{"op":"end","run":"approval","state":"completed"}`)
-	s.awaitExpiry("turn")
-}
-
 func TestLoweringMaxAgeKeepsEndedRuns(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	for i, maxAge := range []time.Duration{0, time.Hour, time.Millisecond} {

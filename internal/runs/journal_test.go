@@ -1,43 +1,18 @@
+//go:build integration
+
 package runs_test
 
 import (
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/runs"
-	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// dropHistory empties STATUS, as retention.max_age does.
-func (s *server) dropHistory() {
-	nc := s.connect(natsconf.ComponentAdmin)
-	defer nc.Close()
-	m, err := nc.Request("$JS.API.STREAM.PURGE.STATUS", nil, testkit.WaitLimit)
-	testkit.Must(s.t, err)
-	if !strings.Contains(string(m.Data), `"success":true`) {
-		s.t.Fatalf("purge: %s", m.Data)
-	}
-}
-
-// storeDirectly stores a status without going through the run service, as another node would.
-func (s *server) storeDirectly(payload string, header nats.Header) {
-	_, err := s.client.RequestMsg(&nats.Msg{Subject: status.IngestSubject(s.c, "engine"), Data: []byte(payload), Header: header}, testkit.WaitLimit)
-	testkit.Must(s.t, err)
-}
-
-func (s *server) wantFailed(id, text, reason string) {
-	s.t.Helper()
-	s.do("", status.ErrRunEnded, `{"op":"end","run":%q,"state":"completed"}`, id)
-	if got := s.get(id); got.State != status.RunFailed || got.Parts["a"] != text || !strings.Contains(string(got.Error), reason) {
-		s.t.Errorf("the run is %s with the text %q and the error %s", got.State, got.Parts["a"], got.Error)
-	}
-}
 
 func TestAcknowledgedDeltaSurvivesRetentionDuringOutage(t *testing.T) {
 	for name, displace := range map[string]func(*server){
@@ -78,40 +53,6 @@ func TestCheckpointEmptiesJournal(t *testing.T) {
 		testkit.Eventually(t, "the journal is empty", func() bool { return s.count("run.*.*.journal") == 0 })
 		if n := s.count("run.c.r.text"); n != chunks+1 {
 			t.Errorf("%d chunks after %d checkpoints", n, chunks+1)
-		}
-	}
-}
-
-//test:norace
-func TestDeltasOfManyRunsAreJournaledInBoundedMessages(t *testing.T) {
-	s := newServer(t, streams.Retention{}, runs.Options{})
-	const n = 40
-	text, acks := strings.Repeat("\x01", 10_000), s.inbox() // 60 kB as JSON
-	for i := range n {
-		s.do("", nil, `{"op":"start","run":"r%d"}`, i)
-	}
-	s.PostponeCheckpoints()
-	resume := s.HoldJournal()
-	for i := range n {
-		s.check("a delta", s.submit("engine", delta("r"+strconv.Itoa(i), "a", "1", text), acks.Subject), nil)
-	}
-	s.check("a plain status", s.publish("engine", `{"text":"plain"}`), nil)
-	early, _, _ := acks.Pending()
-	resume()
-	if early > 0 {
-		t.Fatalf("%d deltas were acknowledged before the journal had them", early)
-	}
-	for range n {
-		m, err := acks.NextMsg(testkit.WaitLimit)
-		testkit.Must(t, err)
-		s.check("an acknowledgement", status.ErrorOf(m.Data), nil)
-	}
-	s.Crash()
-	s.dropHistory()
-	s.restart()
-	for i := range n {
-		if got := s.get("r" + strconv.Itoa(i)).Parts["a"]; got != text {
-			t.Errorf("run %d has %d bytes", i, len(got))
 		}
 	}
 }

@@ -1,14 +1,14 @@
+//go:build integration
+
 package runs_test
 
 import (
 	"encoding/json"
 	"testing"
-	"time"
 
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/runstest"
-	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,15 +31,6 @@ func (s tableServer) Events(run string) (kinds []string) {
 		kinds = append(kinds, m.Metadata.Event)
 	}
 	return kinds
-}
-
-func (s *server) timeOut(run string) status.Run {
-	testkit.Eventually(s.t, run+" times out", func() bool {
-		s.ShortenQueueTimeout(s.c, run)
-		s.Elapse(time.Hour)
-		return s.get(run).State.Ended()
-	})
-	return s.get(run)
 }
 
 func TestTransitions(t *testing.T) {

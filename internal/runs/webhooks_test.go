@@ -1,10 +1,10 @@
+//go:build integration
+
 package runs_test
 
 import (
 	"context"
 	"errors"
-	"sync"
-	"sync/atomic"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/runs"
@@ -12,12 +12,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// webhooks stands for the backlog that Deps.OnEvent fills.
-type webhooks struct {
-	failing atomic.Bool
-	byRun   sync.Map // the last runs.Event
-}
 
 func (s *server) recordWebhooks() *webhooks {
 	w := &webhooks{}
@@ -30,11 +24,6 @@ func (s *server) recordWebhooks() *webhooks {
 	}
 	s.restart()
 	return w
-}
-
-func (w *webhooks) last(run string) runs.Event {
-	e, _ := w.byRun.LoadOrStore(run, runs.Event{})
-	return e.(runs.Event)
 }
 
 func TestReplyIsCurrentIfWebhookCannotBeStored(t *testing.T) {

@@ -1,7 +1,5 @@
 //go:build compat
 
-//test:tier check
-
 package compat
 
 import (

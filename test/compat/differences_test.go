@@ -1,7 +1,5 @@
 //go:build compat && linux
 
-//test:tier check
-
 package compat
 
 import (

@@ -1,7 +1,4 @@
-//go:build compat
-
-//test:tier release
-//test:group deploy
+//go:build compat && deploy
 
 package compat
 

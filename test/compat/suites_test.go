@@ -1,7 +1,5 @@
 //go:build compat && linux
 
-//test:tier check
-
 package compat
 
 import (
@@ -76,12 +74,6 @@ type result struct {
 func TestReleasedWorkerTests(t *testing.T) {
 	t.Parallel()
 	runSuites(t, workerSuites)
-}
-
-//test:tier release
-func TestReleasedBackEndTests(t *testing.T) {
-	t.Parallel()
-	runSuites(t, backEndSuites)
 }
 
 // runSuites runs the releases' own tests with the current libraries and binary. Each must pass,

@@ -1,7 +1,5 @@
 //go:build compat && unix
 
-//test:tier check
-
 package compat
 
 import (

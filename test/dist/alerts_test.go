@@ -1,7 +1,4 @@
-//go:build e2e && linux
-
-//test:tier release
-//test:group deploy
+//go:build deploy && linux
 
 package dist
 

@@ -1,7 +1,4 @@
-//go:build e2e
-
-//test:tier release
-//test:group deploy
+//go:build deploy
 
 package dist
 

@@ -1,3 +1,3 @@
-// Package dist tests the files in deploy/ (tag e2e, make test-deploy) and the release
-// files in dist/ (tags e2e and dist, make test-dist).
+// Package dist tests the alerts and the dashboard (tag monitoring), the other files in deploy/ (tag
+// deploy) and the release files in dist/ (tag dist). `make test-TAG` runs each group.
 package dist

@@ -1,7 +1,4 @@
-//go:build e2e && dist && linux
-
-//test:tier release
-//test:group dist
+//go:build dist && linux
 
 package dist
 

@@ -3,10 +3,6 @@
 package e2e
 
 import (
-	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"os"
 	"strings"
 	"testing"
 )
@@ -19,8 +15,6 @@ func TestClient(t *testing.T) {
 }
 
 // TestClientDetails is TestClient for the package's other features.
-//
-//test:tier check
 func TestClientDetails(t *testing.T) {
 	t.Parallel() // mostly idle
 	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
@@ -35,50 +29,5 @@ func runClientTests(t *testing.T, files ...string) {
 			t.Parallel()
 			runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/"+file)
 		})
-	}
-}
-
-// TestClientPackage runs node/client/package.mjs, which installs the packed npm package into an
-// empty project, type-checks and bundles it, and runs it in Chromium.
-//
-//test:tier release
-//test:group frameworks
-func TestClientPackage(t *testing.T) {
-	t.Parallel() // mostly idle
-	needClient(t)
-	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/package.mjs")
-}
-
-// TestTabsShareConnection runs page/configured/shared.mjs, in which several Chromium tabs share
-// one connection.
-//
-//test:tier check
-//test:browser
-func TestTabsShareConnection(t *testing.T) {
-	t.Parallel() // mostly idle
-	needClient(t)
-	modules := httptest.NewServer(http.FileServer(http.Dir("../../client/dist")))
-	defer modules.Close()
-	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("allowed_origins: [%q]\nlimits { categories: 10 }\n", modules.URL)))
-	runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+modules.URL), "configured/shared.mjs")
-}
-
-// TestHooks runs page/configured/hooks.mjs: React, Vue and Svelte in Chromium, with the
-// client's in-memory server.
-//
-//test:tier check
-//test:browser
-func TestHooks(t *testing.T) {
-	t.Parallel() // mostly idle
-	needClient(t)
-	runNodeTests(t, "page", nil, "configured/hooks.mjs")
-}
-
-func needClient(t *testing.T) {
-	t.Helper()
-	for _, needed := range []string{"../../client/node_modules", "../../client/dist/mod.js"} {
-		if _, err := os.Stat(needed); err != nil {
-			t.Fatalf("the client is not built: run `make node-deps` (%v)", err)
-		}
 	}
 }

@@ -30,7 +30,6 @@ func (c *cluster) joinEmbedded(t *testing.T, name, listen, natsConf string) *app
 	return node
 }
 
-//test:tier check
 func TestEmbeddedPublisherWorksInACluster(t *testing.T) {
 	t.Parallel()
 	c := &cluster{keysDir: t.TempDir(), routes: []string{freeAddress(t), freeAddress(t), freeAddress(t)}}

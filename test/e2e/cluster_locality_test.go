@@ -1,14 +1,10 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -33,30 +29,6 @@ func TestNodesHandleTheirOwnPublishesAndRequests(t *testing.T) {
 	t.Run("statuses stay in order", func(t *testing.T) { testPublishOrder(t, c) })
 	t.Run("requests are handled locally", func(t *testing.T) { testRequestsStayLocal(t, c) })
 	t.Run("frozen node does not delay other nodes", func(t *testing.T) { publishWithFrozenNode(t, c) })
-}
-
-// awaitConversation waits until services can publish to c through the node.
-func (n *clusterNode) awaitConversation(t *testing.T, c string) {
-	t.Helper()
-	js := n.service(t)
-	for deadline := time.Now().Add(testkit.WaitLimit); ; time.Sleep(50 * time.Millisecond) {
-		_, err := js.Publish(t.Context(), "status."+c+".info", []byte(`{"text":"ready?"}`))
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s does not know %s: %v", n.Name, c, err)
-		}
-	}
-}
-
-func (n *clusterNode) service(t *testing.T) jetstream.JetStream {
-	t.Helper()
-	js, err := jetstream.New(connectAs(t, n.statuswire, "service"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return js
 }
 
 // testPublishOrder publishes 2,000 statuses per second through a node that does not lead the
@@ -180,49 +152,4 @@ func joinCounts(t *testing.T, c *cluster) map[string]int {
 		t.Fatalf("only these nodes replied: %v", all)
 	}
 	return all
-}
-
-// publishWithFrozenNode returns the median publish latency while another node is frozen. With a
-// queue group across all nodes, one publish in three would wait for the frozen node.
-func publishWithFrozenNode(t *testing.T, c *cluster) time.Duration {
-	leader := c.leader(t, "STATUS")
-	frozen := c.others(leader)[0]
-	activeNode := slices.DeleteFunc(c.others(leader), func(n *clusterNode) bool { return n == frozen })[0]
-	js := activeNode.service(t)
-	submissions := func() float64 {
-		return parseMetrics(t, metricsText(t, activeNode.statuswire))["statuswire_submissions_total"]
-	}
-	want := submissions()
-	frozen.freeze(t)
-	var took []time.Duration
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for end := time.Now().Add(6 * time.Second); time.Now().Before(end) || len(took) < 100; <-tick.C {
-		start := time.Now()
-		testkit.Eventually(t, "a status is stored", func() bool { // a busy machine may cause an election
-			_, err := js.Publish(t.Context(), "status.c1.engine", []byte(`{"text":"hi"}`), jetstream.WithRetryAttempts(0))
-			if !errors.Is(err, jetstream.ErrNoStreamResponse) {
-				want++
-			}
-			return err == nil
-		})
-		took = append(took, time.Since(start))
-	}
-	testkit.Eventually(t, activeNode.Name+" has taken every attempt itself", func() bool { return submissions() >= want })
-	slices.Sort(took)
-	median := took[len(took)/2]
-	t.Logf("%d publishes: p50 %v, p99 %v, longest %v", len(took), median, took[len(took)*99/100], took[len(took)-1])
-	return median
-}
-
-//test:group stress
-func TestStressFrozenNodeDoesNotSlowPublishing(t *testing.T) {
-	c := startCluster(t, 3)
-	c.Nodes[0].run(t, "conversation", "create", "c1", "--owner", "alice")
-	for _, n := range c.Nodes {
-		n.awaitConversation(t, "c1")
-	}
-	if median := publishWithFrozenNode(t, c); median > time.Second {
-		t.Errorf("half of the publishes took %v or more", median)
-	}
 }

@@ -1,7 +1,5 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (

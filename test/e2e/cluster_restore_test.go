@@ -90,8 +90,6 @@ func (b *copyBlocker) startCluster(t *testing.T, keysDir string) *cluster {
 }
 
 // Unlike TestRestoredDataSurvivesLossOfLeader, this test does not depend on how long a copy takes.
-//
-//test:tier check
 func TestRestoreWaitsForCopiesOnMajority(t *testing.T) {
 	t.Parallel()
 	source := startStatuswire(t)

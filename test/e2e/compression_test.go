@@ -1,6 +1,4 @@
-//go:build e2e
-
-//test:tier check
+//go:build browser
 
 package e2e
 
@@ -12,8 +10,6 @@ import (
 
 // TestCompression runs page/configured/compression.mjs, which counts the bytes that
 // Chromium and ws receive.
-//
-//test:browser
 func TestCompression(t *testing.T) {
 	t.Parallel()
 	config := filepath.Join(t.TempDir(), "statuswire.conf")

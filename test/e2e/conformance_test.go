@@ -253,7 +253,6 @@ func TestTransportConformance(t *testing.T) {
 	testConformance(t, "member")
 }
 
-//test:tier check
 func TestTransportConformanceWithLink(t *testing.T) {
 	t.Parallel()
 	testConformance(t, "link")

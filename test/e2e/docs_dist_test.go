@@ -1,7 +1,4 @@
-//go:build e2e && dist
-
-//test:tier release
-//test:group dist
+//go:build dist
 
 package e2e
 

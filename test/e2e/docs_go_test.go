@@ -1,7 +1,5 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
@@ -14,16 +12,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// offlineGo returns the variables with which the go command takes modules from the proxy, if any,
-// and from this machine's module cache. The checksums of those were verified for this module.
-func offlineGo(t *testing.T, proxy ...string) []string {
-	t.Helper()
-	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
-	testkit.Must(t, err)
-	proxies := "file://" + strings.Join(append(proxy, filepath.Join(strings.TrimSpace(string(cache)), "cache", "download")), ",file://")
-	return []string{"GOPROXY=" + proxies, "GONOSUMDB=*", "GOWORK=off"}
-}
 
 // The guide's first command gets the last commit from a proxy, into a module of its own.
 func TestGoGuideWorksInAnotherModule(t *testing.T) {

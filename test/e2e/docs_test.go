@@ -1,18 +1,14 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
 	"fmt"
 	"io"
-	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,12 +17,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
-	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// tutorialDir has the pages that start their own server and install packages. They run in
-// `make test-dist`.
-const tutorialDir = "../../docs/tutorial/"
 
 // TestPageSnippetsProduceDocumentedOutput runs the snippets of each manual page against its own
 // server. The working directory resembles the repository root after `make run`, with
@@ -39,39 +30,6 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 	if found < 80 {
 		t.Errorf("found only %d snippets: have pages moved or lost their directives?", found)
 	}
-}
-
-// runPages runs the snippets that choose returns for each page, and returns their number.
-func runPages(t *testing.T, choose func([]docstest.Snippet) []docstest.Snippet) int {
-	var pages []string
-	err := filepath.WalkDir("../../docs", func(path string, _ fs.DirEntry, err error) error {
-		if filepath.Ext(path) == ".md" && !strings.HasPrefix(path, tutorialDir) && path != ownNATSGuide {
-			pages = append(pages, path)
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := 0
-	for _, page := range append([]string{"../../README.md", "../../client/README.md"}, pages...) {
-		snippets := choose(docstest.ReadSnippets(t, page))
-		found += len(snippets)
-		if len(snippets) == 0 {
-			continue
-		}
-		t.Run(strings.TrimPrefix(page, "../../"), func(t *testing.T) {
-			t.Parallel()
-			run, application := newPageRun(t, startStatuswire(t, "--demo")), freeAddress(t)
-			for _, s := range snippets {
-				s.Text = strings.ReplaceAll(s.Text, "127.0.0.1:3000", application)
-				if !run.Execute(t, page, s) {
-					break // later snippets depend on it
-				}
-			}
-		})
-	}
-	return found
 }
 
 // The guide's nats-core example keeps receiving statuses after the server's data is reset.
@@ -138,19 +96,6 @@ func TestConnectGuideRefreshesToken(t *testing.T) {
 	if err := run.WaitForBackgroundOutput([]string{"engine meanwhile"}); err != nil {
 		t.Fatal(err)
 	}
-}
-
-func newPageRun(t *testing.T, s *statuswire) *docstest.PageRun {
-	t.Helper()
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nats, err := filepath.Abs(newNATSCLI(t, s).bin)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return docstest.NewPageRun(t, root, nats, docstest.Server{Bin: s.Bin, DataDir: s.DataDir, HTTP: s.HTTP, Admin: s.Admin, NATS: s.NATS, Metrics: s.Metrics})
 }
 
 var (

@@ -1,6 +1,4 @@
-//go:build e2e
-
-//test:tier release
+//go:build release
 
 package e2e
 

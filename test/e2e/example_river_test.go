@@ -1,16 +1,12 @@
-//go:build e2e
-
-//test:tier check
+//go:build browser
 
 package e2e
 
 import (
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
@@ -18,26 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-const riverExample = "../../examples/river"
-
-// riverBuilds lets one build run at a time, so that the others find River in the build cache.
-var riverBuilds sync.Mutex
-
-// buildWithRiver builds a program in the example's module, because the main one does not have River.
-func buildWithRiver(t *testing.T, source string) string {
-	t.Helper()
-	riverBuilds.Lock()
-	defer riverBuilds.Unlock()
-	program := filepath.Join(t.TempDir(), "program")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-C", riverExample, "-ldflags=-w", "-o", program, source).CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	return program
-}
-
 // TestRiverExample follows the example's README, and changes only the addresses.
-//
-//test:browser
 func TestRiverExample(t *testing.T) {
 	t.Parallel()
 	pg, dir, address, serverAddress := pgtest.Start(t), t.TempDir(), freeAddress(t), freeAddress(t)

@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build browser
 
 package e2e
 
@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -19,9 +18,6 @@ import (
 
 // TestBackendExamples sets up each backend in examples/ with the commands from its README, and
 // drives its page in Chromium.
-//
-//test:tier check
-//test:browser
 func TestBackendExamples(t *testing.T) {
 	t.Parallel() // mostly idle
 	pg := pgtest.Start(t)
@@ -31,18 +27,6 @@ func TestBackendExamples(t *testing.T) {
 	} {
 		t.Run(e.name, func(t *testing.T) { e.run(t, pg) })
 	}
-}
-
-// TestFrameworkExamples drives the timeline pages in examples/ in Chromium, through their
-// development servers.
-//
-//test:tier release
-//test:group frameworks
-func TestFrameworkExamples(t *testing.T) {
-	t.Parallel() // mostly idle
-	needClient(t)
-	s := startStatuswire(t, "--demo")
-	runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_METRICS="+s.Metrics), "configured/frameworks.mjs")
 }
 
 // example is a directory in examples/.
@@ -153,11 +137,4 @@ func (e example) start(t *testing.T, dir string, env []string) {
 			t.Logf("backend output:\n%s", output)
 		}
 	})
-}
-
-// freeAddress reserves an address in advance. The server must know a page's origin before the
-// page exists, and a cluster node must restart on the same address.
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	return addresstest.Free(t)
 }

@@ -1,7 +1,5 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
@@ -360,9 +358,6 @@ func TestExternalNATSDoesNotLoop(t *testing.T) {
 	s.awaitLog(t, "Statuswire has stored this status already")
 	wantMetrics(t, parseMetrics(t, metricsText(t, s)), map[string]float64{"statuswire_external_nats_received_total": 1})
 }
-
-// ownNATSGuide starts its own servers, unlike the other pages.
-const ownNATSGuide = "../../docs/how-to/connect-your-nats.md"
 
 func TestOwnNATSGuideEndsInBrowser(t *testing.T) {
 	t.Parallel()

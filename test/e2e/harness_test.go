@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -21,6 +19,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
@@ -54,7 +55,7 @@ func buildOnce(name, pkg string) func() (string, error) {
 		}
 		buildDirs.Store(dir, nil)
 		bin := filepath.Join(dir, name)
-		if out, err := exec.Command("go", "build", "-o", bin, pkg).CombinedOutput(); err != nil {
+		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, pkg).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("go build: %w\n%s", err, out)
 		}
 		return bin, nil
@@ -255,4 +256,42 @@ func (s *statuswire) run(t testing.TB, args ...string) string {
 		t.Fatalf("statuswire %s: %v\n%s%s", strings.Join(args, " "), err, &stdout, &stderr)
 	}
 	return strings.TrimSpace(stdout.String())
+}
+
+// launchWithFileLimit launches a server that may open n files.
+func launchWithFileLimit(t *testing.T, n int, flags ...string) *statuswire {
+	t.Helper()
+	return launchWrapped(t, []string{"sh", "-c", fmt.Sprintf(`ulimit -n %d && exec "$@"`, n), "sh"}, t.TempDir(), flags...)
+}
+
+// freeAddress reserves an address in advance. The server must know a page's origin before the
+// page exists, and a cluster node must restart on the same address.
+func freeAddress(t testing.TB) string {
+	t.Helper()
+	return addresstest.Free(t)
+}
+
+// writeConfig writes a configuration file and returns its name.
+func writeConfig(t testing.TB, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "test.conf")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+// signedToken signs the claims with the server's token secret, adding an expiry in one hour.
+func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
+	t.Helper()
+	secret, err := os.ReadFile(filepath.Join(s.DataDir, "keys", "token.secret"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	claims["exp"] = time.Now().Add(time.Hour).Unix()
+	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(strings.TrimSpace(string(secret))))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return token
 }

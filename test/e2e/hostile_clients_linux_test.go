@@ -13,8 +13,6 @@ import (
 
 // TestClientsAreServedBesideHostileOnes has every kind of hostile client, at rates that a busy
 // machine can serve.
-//
-//test:tier check
 func TestClientsAreServedBesideHostileOnes(t *testing.T) { // not parallel: the load lasts a fixed time
 	opts := bench.DefaultSiege()
 	opts.Browsers, opts.Rate, opts.Changes = 5, 10, 2

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
-	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -29,20 +28,4 @@ func TestInitPrintsCommandsThatWorkAsPasted(t *testing.T) {
 	if info.Mode().Perm() != 0o600 {
 		t.Errorf(".env has the mode %v", info.Mode())
 	}
-}
-
-// printedCommands runs a script and returns the indented lines of its output.
-func printedCommands(t *testing.T, run *docstest.PageRun, script string) (commands []string) {
-	t.Helper()
-	out := &logtest.Log{}
-	err := run.Command(docstest.Snippet{Text: script}, out).Run()
-	for line := range strings.SplitSeq(out.String(), "\n") {
-		if command, ok := strings.CutPrefix(line, "  "); ok {
-			commands = append(commands, command)
-		}
-	}
-	if err != nil || len(commands) < 2 {
-		t.Fatalf("%s: %v\n%s", script, err, out)
-	}
-	return commands
 }

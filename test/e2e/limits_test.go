@@ -1,27 +1,13 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	statuswireroot "github.com/statuswire/statuswire"
 )
-
-// writeConfig writes a configuration file and returns its name.
-func writeConfig(t testing.TB, text string) string {
-	t.Helper()
-	name := filepath.Join(t.TempDir(), "test.conf")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return name
-}
 
 // wantMetrics compares metric samples. A missing sample counts as 0.
 func wantMetrics(t *testing.T, got, want map[string]float64) {

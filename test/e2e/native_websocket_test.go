@@ -72,7 +72,6 @@ func TestNativeWebSocketClientsLoseAccess(t *testing.T) {
 	testNativeClientsLoseAccess(t, s, address)
 }
 
-//test:tier check
 func TestNativeWebSocketClientsLoseAccessOnEveryNode(t *testing.T) {
 	t.Parallel()
 	c := &cluster{keysDir: t.TempDir(), flags: []string{"--config", writeConfig(t, "native_websocket: true\n")}}

@@ -1,7 +1,5 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
@@ -17,12 +15,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// killOnTestExit makes the kernel kill the process when the thread that started it exits, at
-// the latest with the test binary. A test that times out runs no cleanup.
-func killOnTestExit(cmd *exec.Cmd) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-}
 
 const orphanParent = "STATUSWIRE_TEST_ORPHAN"
 

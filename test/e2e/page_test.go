@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build browser
 
 package e2e
 
@@ -10,22 +10,17 @@ import (
 	"testing"
 )
 
-// mainPageTests are the files of page/ that `make test` runs.
+// mainPageTests are the files of page/ that cover its main uses.
 var mainPageTests = []string{"demo.test.mjs", "runs.test.mjs"}
 
 // TestPageInChromium tests the embedded page in a real browser: the demo, and runs with
 // approval and cancellation.
-//
-//test:browser
 func TestPageInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	runPageTests(t, mainPageTests)
 }
 
 // TestPageDetailsInChromium runs the other files of page/.
-//
-//test:tier check
-//test:browser
 func TestPageDetailsInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	runPageTests(t, slices.DeleteFunc(fileNames(t, "../page/*.test.mjs"), func(file string) bool { return slices.Contains(mainPageTests, file) }))
@@ -47,9 +42,6 @@ func runPageTests(t *testing.T, files []string) {
 
 // TestElementInChromium runs page/configured/element.mjs: <statuswire-run> in a page of another
 // origin. It also saves screenshots.
-//
-//test:tier check
-//test:browser
 func TestElementInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -58,9 +50,6 @@ func TestElementInChromium(t *testing.T) {
 
 // TestElementShowsTheWholeRun runs page/configured/element-run.mjs: statuses, details, times,
 // results and Markdown, and pages that move the element or have shortcuts.
-//
-//test:tier check
-//test:browser
 func TestElementShowsTheWholeRun(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -69,9 +58,6 @@ func TestElementShowsTheWholeRun(t *testing.T) {
 
 // TestLogsAndLinksInChromium runs the tests of long logs, of the manual's script tag during an
 // outage, and of a read-only link's page. It also saves screenshots.
-//
-//test:tier check
-//test:browser
 func TestLogsAndLinksInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -84,9 +70,6 @@ func TestLogsAndLinksInChromium(t *testing.T) {
 
 // TestElementActsForThePersonAtTheScreen runs page/configured/element-user.mjs, in which the page's
 // user changes, and element-clicks.mjs, in which buttons appear and move under the pointer.
-//
-//test:tier check
-//test:browser
 func TestElementActsForThePersonAtTheScreen(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
@@ -99,9 +82,6 @@ func TestElementActsForThePersonAtTheScreen(t *testing.T) {
 
 // TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for
 // server, network, token and limit errors. It also saves screenshots.
-//
-//test:tier check
-//test:browser
 func TestPageErrorStates(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)

@@ -1,6 +1,4 @@
-//go:build e2e
-
-//test:tier check
+//go:build browser
 
 package e2e
 
@@ -8,8 +6,6 @@ import "testing"
 
 // TestPhoenixClients runs page/configured/phoenix.mjs: the code of the migration guide with
 // the npm phoenix client, 1.7 and 1.8, in Node and Chromium.
-//
-//test:browser
 func TestPhoenixClients(t *testing.T) {
 	t.Parallel()
 	needClient(t)

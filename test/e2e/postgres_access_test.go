@@ -1,7 +1,5 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
@@ -15,11 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-func (v *userClient) mustSubscribe(subject string) {
-	v.t.Helper()
-	testkit.Eventually(v.t, "SUB "+subject+" succeeds", func() bool { return v.subscribe(subject) == "" })
-}
 
 func TestRemovalAppliesToEquivalentIDForms(t *testing.T) {
 	t.Parallel()

@@ -1,7 +1,4 @@
-//go:build e2e
-
-//test:tier release
-//test:group stress
+//go:build load
 
 package e2e
 

@@ -1,4 +1,4 @@
-//go:build e2e
+//go:build release
 
 package e2e
 

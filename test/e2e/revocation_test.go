@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,21 +17,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// signedToken signs the claims with the server's token secret, adding an expiry in one hour.
-func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
-	t.Helper()
-	secret, err := os.ReadFile(filepath.Join(s.DataDir, "keys", "token.secret"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	claims["exp"] = time.Now().Add(time.Hour).Unix()
-	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(strings.TrimSpace(string(secret))))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return token
-}
 
 // subscribedClient is a raw client with assertions for revocation tests.
 type subscribedClient struct{ *rawClient }

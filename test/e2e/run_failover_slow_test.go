@@ -1,7 +1,4 @@
-//go:build e2e
-
-//test:tier check
-//test:group stress
+//go:build stress
 
 package e2e
 

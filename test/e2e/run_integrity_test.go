@@ -30,13 +30,6 @@ func (p httpPublisher) wantRunCode(t *testing.T, want int, method, path, body st
 	}
 }
 
-func (p httpPublisher) wantPostCode(t *testing.T, want int, body string, headers ...string) {
-	t.Helper()
-	if r := p.post(t, body, headers...); r.Code != want {
-		t.Errorf("%.200s: got %s, want %d", body, r, want)
-	}
-}
-
 func startWithSettings(t *testing.T, settings string) *statuswire {
 	file := filepath.Join(t.TempDir(), "statuswire.conf")
 	testkit.Must(t, os.WriteFile(file, []byte(settings), 0o600))

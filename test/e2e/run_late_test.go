@@ -6,8 +6,6 @@ import "testing"
 
 // TestLateWorkersAndAnswers runs node/client/late.mjs, which tests jobs, answers and webhooks that
 // come after a run's timeout, its age limit or its deletion.
-//
-//test:tier check
 func TestLateWorkersAndAnswers(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)

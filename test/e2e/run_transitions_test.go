@@ -18,7 +18,6 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-//test:tier check
 func TestRunTransitionsOverHTTP(t *testing.T) {
 	t.Parallel() // mostly idle
 	s := startStatuswire(t)

@@ -3,115 +3,20 @@
 package e2e
 
 import (
-	"bufio"
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// curl is a curl process that reads an SSE stream.
-type curl struct {
-	t      *testing.T
-	cmd    *exec.Cmd
-	events chan curlEvent // closed at the end of the output
-	stderr bytes.Buffer
-}
-
-// curlEvent holds the fields of one SSE event.
-type curlEvent map[string]string
-
-func (e curlEvent) text() string {
-	var m struct{ Text string }
-	_ = json.Unmarshal([]byte(e["data"]), &m) // invalid JSON yields ""
-	return m.Text
-}
-
-// startCurl opens an SSE stream and checks its opening event.
-func startCurl(t *testing.T, s *statuswire, path, token string, args ...string) *curl {
-	t.Helper()
-	args = append(args, "-sSN", "-H", "Authorization: Bearer "+token, s.HTTP+"/v1/conversations/"+path)
-	c := &curl{t: t, cmd: exec.Command("curl", args...), events: make(chan curlEvent, 10_000)}
-	c.cmd.Stderr = &c.stderr
-	out, err := c.cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.cmd.Process.Kill() })
-	go func() { // exits at the end of the output
-		defer close(c.events)
-		e := curlEvent{}
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			name, value, _ := strings.Cut(lines.Text(), ": ")
-			if name != "" {
-				e[name] = value
-				continue
-			}
-			c.events <- e
-			e = curlEvent{}
-		}
-	}()
-	if e := c.next(); e["retry"] == "" || e["id"] == "" || len(e) != 2 {
-		t.Fatalf("%s begins with %v", path, e)
-	}
-	return c
-}
-
-// next returns the next event, or nil at the end of the stream.
-func (c *curl) next() curlEvent {
-	c.t.Helper()
-	select {
-	case e := <-c.events:
-		return e
-	case <-time.After(testkit.WaitLimit):
-		c.t.Fatalf("nothing arrived: %s", &c.stderr)
-		return nil
-	}
-}
-
-// expect reads statuses with the texts and returns the id of the last.
-func (c *curl) expect(texts ...string) (id string) {
-	c.t.Helper()
-	for _, text := range texts {
-		e := c.next()
-		if e["event"] != "status" || e.text() != text || e["id"] == "" {
-			c.t.Fatalf("got %v, want the status %q", e, text)
-		}
-		id = e["id"]
-	}
-	return id
-}
-
-// expectEnd reads the final error event and waits for curl to exit.
-func (c *curl) expectEnd(errCode int, text string) {
-	c.t.Helper()
-	e := c.next()
-	if e["event"] != "error" || !strings.Contains(e["data"], fmt.Sprintf(`"err_code":%d,`, errCode)) || !strings.Contains(e["data"], text) {
-		c.t.Fatalf("the last event is %v, want %d %q", e, errCode, text)
-	}
-	if more := c.next(); more != nil {
-		c.t.Fatalf("got %v after the final event", more)
-	}
-	if err := c.cmd.Wait(); err != nil {
-		c.t.Fatalf("curl: %v %s", err, &c.stderr)
-	}
-}
 
 // wantHTTPError sends a GET request that must fail with the given codes, and returns the
 // response.
@@ -143,18 +48,6 @@ func wantHTTPError(t *testing.T, s *statuswire, path, token string, code, errCod
 		t.Fatalf("%s: %s %+v %v, want %d and %d", path, res.Status, body, err, code, errCode)
 	}
 	return res
-}
-
-func publishTexts(t *testing.T, s *statuswire, subject string, texts ...string) {
-	t.Helper()
-	js := serviceJetStream(t, s)
-	// A stream has no responder while it elects a leader, as after a restore. Nothing is
-	// stored then, so retrying until the timeout makes no duplicate.
-	for _, text := range texts {
-		if _, err := js.Publish(subject, fmt.Appendf(nil, `{"text":%q}`, text), nats.RetryAttempts(-1)); err != nil {
-			t.Fatal(err)
-		}
-	}
 }
 
 func TestSSEResumesAcrossRestarts(t *testing.T) {
@@ -378,26 +271,4 @@ func TestSSEStreamsCountTowardPresence(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantPresence(t, "one stream", map[string]int{"alice": 1, "bob": 1}, bob)
-}
-
-// TestEventSourceInChromium runs page/sse, which tests the native EventSource with a cookie,
-// from the server's origin, an allowed origin and a foreign origin.
-//
-//test:tier check
-//test:browser
-func TestEventSourceInChromium(t *testing.T) {
-	t.Parallel() // mostly idle
-	page := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/html")
-		_, _ = io.WriteString(w, "<!doctype html><title>an application</title>")
-	})
-	allowed, foreign := httptest.NewServer(page), httptest.NewServer(page)
-	defer allowed.Close()
-	defer foreign.Close()
-	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf(`
-cookie: "app"
-allowed_origins: [%q]
-limits { subscription_changes: 10000, connections_per_user: 100 }`, allowed.URL)))
-	env := append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+allowed.URL, "STATUSWIRE_FOREIGN="+foreign.URL)
-	runNodeTests(t, "page", env, "configured/sse.mjs")
 }

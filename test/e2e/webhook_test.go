@@ -1,7 +1,5 @@
 //go:build e2e
 
-//test:tier check
-
 package e2e
 
 import (
@@ -31,12 +29,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-const webhookSecret = "whsec_c3RhdHVzd2lyZSB0ZXN0IHNlY3JldCAxMjM0NTY3OA=="
-
-func webhookConfig(t *testing.T, url string) string {
-	return writeConfig(t, fmt.Sprintf(`webhooks: [{ name: "app", url: %q, secret: %q }]`, url, webhookSecret))
-}
 
 func awaitBacklog(t *testing.T, s *statuswire, want float64) {
 	t.Helper()

@@ -12,7 +12,7 @@ import { RETRY_LOGIN, until } from "./until.mjs";
 
 function required(name) {
   const value = process.env[name];
-  if (!value) throw new Error(`${name} is not set: run these tests by \`make test-e2e\`, which starts a server`);
+  if (!value) throw new Error(`${name} is not set: run these tests by \`make check-e2e\`, which starts a server`);
   return value;
 }
 

@@ -21,7 +21,7 @@ const quiet = [
 /** The server that all tests of a file share; those with servers of their own have none. */
 export const http = process.env.STATUSWIRE_HTTP;
 
-/** Set by `make test` and `make check`, which leave the costliest checks to `make test-browser`. */
+/** Set by `make check`, which leaves the costliest checks to `make test-browser`. */
 export const isShort = Boolean(process.env.STATUSWIRE_SHORT);
 
 export const launch = () => chromium.launch({ executablePath: findHeadlessChromium(), headless: true, args: quiet });
@@ -65,7 +65,7 @@ function healthOf(page) {
  * or a breach of the Content-Security-Policy fails the test.
  */
 export async function openPage(t, browser, { before, url = http, ...options } = {}) {
-  if (!url) throw new Error("STATUSWIRE_HTTP is not set: run these tests by `make test-e2e`, which starts a server");
+  if (!url) throw new Error("STATUSWIRE_HTTP is not set: run these tests by `make check-e2e`, which starts a server");
   const context = await newContext(browser, { viewport: { width: 1280, height: 900 }, ...options });
   const page = await context.newPage();
   const complaints = [];

@@ -1,8 +1,10 @@
+//go:build release
+
 // Command systems type-checks and vets the module, tests included, for other platforms.
 //
-//	go run ./test/systems darwin-arm64 windows-amd64
+//	GOFLAGS=-tags=release go run ./test/systems darwin-arm64 windows-amd64
 //
-// It is much faster than `go vet` for each platform, which compiles every dependency.
+// Build tags come from GOFLAGS. It is much faster than `go vet` for each platform, which compiles every dependency.
 package main
 
 import (
@@ -35,10 +37,9 @@ func check(system string) (found int, err error) {
 		return 0, fmt.Errorf("invalid platform: use GOOS-GOARCH, such as linux-arm64")
 	}
 	all, err := packages.Load(&packages.Config{
-		Mode:       packages.LoadAllSyntax | packages.NeedModule,
-		Tests:      true,
-		BuildFlags: []string{"-tags=e2e"},
-		Env:        append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
+		Mode:  packages.LoadAllSyntax | packages.NeedModule,
+		Tests: true,
+		Env:   append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0"),
 	}, "./...")
 	if err != nil {
 		return 0, err

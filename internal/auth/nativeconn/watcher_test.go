@@ -1,5 +1,3 @@
-//test:race
-
 package nativeconn_test
 
 import (

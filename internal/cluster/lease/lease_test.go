@@ -1,5 +1,3 @@
-//test:race
-
 package lease_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package limitsync_test
 
 import (

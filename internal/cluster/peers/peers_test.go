@@ -1,5 +1,3 @@
-//test:race
-
 package peers_test
 
 import (

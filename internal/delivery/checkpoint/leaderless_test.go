@@ -1,3 +1,5 @@
+//go:build integration
+
 package checkpoint_test
 
 import (

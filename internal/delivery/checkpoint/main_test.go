@@ -1,5 +1,3 @@
-//test:race
-
 package checkpoint_test
 
 import (

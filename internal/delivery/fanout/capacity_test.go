@@ -1,3 +1,5 @@
+//go:build integration
+
 package fanout_test
 
 import (
@@ -17,26 +19,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-const (
-	shippedLimit = "max_subscriptions: 250000"
-	lowLimit     = "max_subscriptions: 64" // the lowest allowed value
-)
-
-// subscribeUntilRejected subscribes to distinct categories of c1 until the fan-out returns an
-// error or limit is reached.
-func (r *fixture) subscribeUntilRejected(limit int) (all []*collector, subs []*fanout.Subscription, rejection error) {
-	r.t.Helper()
-	for i := range limit {
-		c := newCollector()
-		s, err := r.fanout.Subscribe(r.t.Context(), fmt.Sprintf("status.c1.cat%d", i), "", "1", c)
-		if err != nil {
-			return all, subs, err
-		}
-		all, subs = append(all, c), append(subs, s)
-	}
-	return all, subs, nil
-}
 
 // A subscription above the server's limit must fail. Otherwise it would only get its statuses
 // from periodic checks, up to 30 s late.

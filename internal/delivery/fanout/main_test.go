@@ -1,5 +1,3 @@
-//test:race
-
 package fanout_test
 
 import (

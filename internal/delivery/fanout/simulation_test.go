@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"sync"
@@ -596,19 +595,6 @@ func (l *simulation) finish() {
 			}
 			at[r.subject] = r.seq
 		}
-	}
-}
-
-func TestSimulationDeliversExactlyOnceInOrder(t *testing.T) {
-	t.Parallel()
-	r := newFixture(t, fanout.Options{})
-	for seed := range testkit.Seeds(400) {
-		random := rand.New(rand.NewPCG(seed, 1))
-		program := make([]byte, 2*(20+random.IntN(200)))
-		for i := range program {
-			program[i] = byte(random.Uint32())
-		}
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runSimulation(t, r.live, program) })
 	}
 }
 

@@ -1,5 +1,3 @@
-//test:race
-
 package flow_test
 
 import (

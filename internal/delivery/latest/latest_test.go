@@ -1,5 +1,3 @@
-//test:race
-
 package latest_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package presence_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package webhooks_test
 
 import (

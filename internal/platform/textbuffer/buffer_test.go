@@ -1,5 +1,3 @@
-//test:race
-
 package textbuffer_test
 
 import (

@@ -3,8 +3,6 @@ package webhook_test
 import (
 	"encoding/base64"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,33 +11,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
-
-func TestRecommendedSecretWorksInStandardWebhooksLibrary(t *testing.T) {
-	_, empty := webhook.ParseSecrets(nil)
-	_, short := webhook.ParseSecrets([]byte("short"))
-	_, missing := webhook.ReadSecrets(filepath.Join(t.TempDir(), "missing"))
-	for _, advice := range []error{empty, short, missing} {
-		_, command, _ := strings.Cut(advice.Error(), "`")
-		command, _, _ = strings.Cut(command, "`")
-		secret, err := exec.CommandContext(t.Context(), "sh", "-c", command).Output()
-		if err != nil {
-			t.Fatalf("%v: %v", advice, err)
-		}
-		secrets, err := webhook.ParseSecrets(secret)
-		if err != nil {
-			t.Fatalf("%v: %v", advice, err)
-		}
-		library, err := standardwebhooks.NewWebhook(strings.TrimSpace(string(secret)))
-		if err != nil {
-			t.Fatalf("%v: %v", advice, err)
-		}
-		header, body := http.Header{}, []byte(`{}`)
-		secrets.Sign(header, "msg_1", time.Now(), body)
-		if err := library.Verify(body, header); err != nil {
-			t.Errorf("%v: %v", advice, err)
-		}
-	}
-}
 
 func TestSignaturesMatchStandardWebhooksLibrary(t *testing.T) {
 	const hex = "8d1f0c6a4be2937d5a60c1e8f3b7294d8d1f0c6a4be2937d5a60c1e8f3b7294d" // valid base64 too, but used as written

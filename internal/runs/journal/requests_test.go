@@ -17,12 +17,6 @@ func TestRepeatedWriteRecognizesOnlyItself(t *testing.T) {
 	checkRepeatedWrite(t, enginetest.StartAll(t, []engine.Options{enginetest.Options(t)})[0])
 }
 
-//test:tier check
-func TestRepeatedWriteRecognizesOnlyItselfInCluster(t *testing.T) {
-	t.Parallel()
-	checkRepeatedWrite(t, enginetest.StartAll(t, enginetest.Cluster(t, 0))[0])
-}
-
 func checkRepeatedWrite(t *testing.T, e *engine.Engine) {
 	for _, writer := range []string{"first", "deposed"} {
 		late := enginetest.NewLateReplies("run.")

@@ -1,3 +1,5 @@
+//go:build integration
+
 package engine_test
 
 import (
@@ -54,7 +56,6 @@ func TestStatusesAreStoredInSmallBlocks(t *testing.T) {
 	}
 }
 
-//test:tier check
 func TestEveryReplicaHasSmallBlocks(t *testing.T) {
 	t.Parallel()
 	nodes := enginetest.StartAll(t, enginetest.Cluster(t, 0))

@@ -1,3 +1,5 @@
+//go:build integration
+
 package engine_test
 
 import (
@@ -165,7 +167,6 @@ func TestSubjectLimitAppliesAfterReplayedDeletions(t *testing.T) {
 	wantLimitApplied(t, e, newDeletedTail(t, e).passLimit())
 }
 
-//test:tier check
 func TestSubjectLimitAppliesAfterDeletionsOnEveryReplica(t *testing.T) {
 	t.Parallel()
 	options := enginetest.Cluster(t, 0)

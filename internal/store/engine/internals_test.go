@@ -1,3 +1,5 @@
+//go:build integration
+
 package engine_test
 
 import (
@@ -32,7 +34,6 @@ func TestNATSReportsWriteErrorInLogAndHealth(t *testing.T) {
 	})
 }
 
-//test:tier check
 func TestNATSLogsFailedRaftWrite(t *testing.T) {
 	t.Parallel()
 	var log logtest.Log

@@ -1,4 +1,4 @@
-//test:tier check
+//go:build integration
 
 package engine_test
 
@@ -20,38 +20,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
-
-// startAsync starts a server in the background. The channel receives the result of Start.
-func startAsync(t *testing.T, opts engine.Options) (*engine.Engine, <-chan error) {
-	t.Helper()
-	e, err := engine.New(opts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { enginetest.Stop(t, e) })
-	started := make(chan error, 1)
-	go func() { started <- e.Start(t.Context()) }()
-	return e, started
-}
-
-// wantWaitingFor waits until Waits contains all substrings.
-func wantWaitingFor(t *testing.T, e *engine.Engine, substrings ...string) {
-	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		waitingFor, missing := e.Waits(), ""
-		for _, w := range substrings {
-			if !strings.Contains(waitingFor, w) {
-				missing = w
-			}
-		}
-		if missing == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("waiting for %q, want it to contain %q", waitingFor, missing)
-		}
-	}
-}
 
 // replicaCount returns the configured replicas of STATUS, as seen by e.
 func replicaCount(t *testing.T, e *engine.Engine) int {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package engine_test
 
 import (
@@ -154,8 +156,6 @@ func TestRestartFailsUntilReadErrorClears(t *testing.T) {
 
 // When a start fails while nats-server 2.15.3 is opening its Raft logs, it may leave file stores
 // open. The program exits after a failed start, so the test gets a process of its own too.
-//
-//test:tier check
 func TestClusterNodeWithReadErrorDoesNotJoin(t *testing.T) {
 	t.Parallel()
 	runInOwnProcess(t, testClusterNodeWithReadError)
@@ -250,7 +250,6 @@ func TestInterruptedKeyRotationNeedsBothKeys(t *testing.T) {
 	}
 }
 
-//test:tier check
 func TestClusterNodeRotatesItsEncryptionKey(t *testing.T) {
 	t.Parallel()
 	const setting = "sync_interval: 1s"

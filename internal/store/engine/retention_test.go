@@ -1,3 +1,5 @@
+//go:build integration
+
 package engine_test
 
 import (
@@ -9,7 +11,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server/ats"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -27,15 +28,6 @@ func fill(t *testing.T, e *engine.Engine, count int, subjects ...string) {
 			publish(t, nc, "ingest."+subject, fmt.Sprintf("%03d", i))
 		}
 	}
-}
-
-func statusState(t *testing.T, e *engine.Engine) jetstream.StreamState {
-	t.Helper()
-	info, err := statusStream(t, e).Info(t.Context(), jetstream.WithSubjectFilter(">"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return info.State
 }
 
 // wantShrinkError starts an engine that must fail with a ShrinkError, and returns the error.

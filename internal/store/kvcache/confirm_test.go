@@ -1,5 +1,3 @@
-//test:race
-
 package kvcache_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package clientconn_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package cursor_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package httpconn_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package natsws_test
 
 import (

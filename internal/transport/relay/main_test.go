@@ -1,5 +1,3 @@
-//test:race
-
 package relay_test
 
 import (

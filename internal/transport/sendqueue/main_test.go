@@ -1,5 +1,3 @@
-//test:race
-
 package sendqueue_test
 
 import (

@@ -1,5 +1,3 @@
-//test:race
-
 package websocket_test
 
 import (

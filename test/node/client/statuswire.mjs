@@ -15,7 +15,7 @@ import { RETRY_LOGIN, until } from "../until.mjs";
 import { freePort } from "./port.mjs";
 
 const bin = process.env.STATUSWIRE_BIN;
-if (!bin) throw new Error("STATUSWIRE_BIN is not set: run these tests by `make test-e2e`");
+if (!bin) throw new Error("STATUSWIRE_BIN is not set: run these tests by `make check-e2e`");
 
 // With a fixed HTTP port, the server would bind the default ports. A later setting replaces these.
 // The compatibility tests pass those that their release knows.

@@ -1,4 +1,4 @@
-//test:tier check
+//go:build integration
 
 package kv_test
 

@@ -1,5 +1,3 @@
-//test:race
-
 package topic_test
 
 import (

@@ -1,0 +1,253 @@
+package broadcaster_test
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/runstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+var (
+	errBoom      = errors.New("boom")
+	errSnoozed   = errors.New("snoozed by the work")
+	errPostponed = errors.New("postponed by the call")
+)
+
+// network is a worker's way to the server, which a test can cut.
+type network struct {
+	mu     sync.Mutex
+	isDown bool
+	conns  []net.Conn
+}
+
+func (n *network) Dial(kind, address string) (net.Conn, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.isDown {
+		return nil, errors.New("the network is down")
+	}
+	conn, err := net.Dial(kind, address)
+	if err == nil {
+		n.conns = append(n.conns, conn)
+	}
+	return conn, err
+}
+
+func (n *network) setDown(isDown bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.isDown = isDown
+	for _, conn := range n.conns {
+		if isDown {
+			_ = conn.Close()
+		}
+	}
+}
+
+// delivery runs one row of the table.
+type delivery struct {
+	scenario
+	row      runstest.Delivery
+	network  network
+	sent     *sentRequests
+	shutDown context.CancelFunc
+	commits  int
+}
+
+func (d *delivery) connect(token string) *broadcaster.Publisher {
+	opts := broadcaster.PublisherOptions{Timeout: 90 * time.Second}
+	if d.row.Impatient {
+		opts.Timeout = 500 * time.Millisecond
+	} else if d.form == "NATS" && len(d.row.Before) > 0 && d.row.Before[0] == "disconnect" {
+		opts.Timeout = 9 * time.Second // nats.go buffers the start, so only the lack of a reply shows the outage
+	}
+	if d.form == "NATS" {
+		nc := d.server.dial(d.server.builtInKey("service"), nats.SetCustomDialer(&d.network), nats.MaxReconnects(-1), nats.ReconnectWait(20*time.Millisecond))
+		return get(broadcaster.NewPublisher(nc, opts))
+	}
+	dial := func(_ context.Context, kind, address string) (net.Conn, error) { return d.network.Dial(kind, address) }
+	opts.HTTPClient = &http.Client{Transport: recordingTransport{&http.Transport{DialContext: dial}, d.sent}}
+	return get(broadcaster.ConnectWith(d.server.app.Endpoints().HTTP, token, opts))
+}
+
+func (d *delivery) options() (o broadcaster.JobOptions) {
+	o.Timeout = get(time.ParseDuration(cmp.Or(d.row.Timeout, "0s")))
+	if d.row.Exclusive {
+		o.Exclusive = d.id(d.form)
+	}
+	if d.row.Queue == "" {
+		return o
+	}
+	o.Queue.Retry = func(err error) broadcaster.Retry {
+		return broadcaster.Retry{Follows: d.row.Queue == "retries", Postponed: errors.Is(err, errSnoozed), After: time.Minute}
+	}
+	o.Queue.Postpone = func(wait time.Duration) error {
+		if wait < 2*time.Second || wait > 10*time.Second {
+			d.Errorf("postponed by %v", wait)
+		}
+		return errPostponed
+	}
+	return o
+}
+
+func (d *delivery) run(token string) {
+	publisher, opts, result := d.connect(token), d.options(), ""
+	opts.Result = &result
+	ctx, cancel := context.WithCancel(d.ctx)
+	defer cancel()
+	d.shutDown = cancel
+	testkit.Must(d, errorOnly(d.work(d.row.Before)(ctx, nil)))
+	var raised, got any = "boom", nil
+	func() {
+		defer func() { got = cmp.Or(recover(), got) }()
+		got = publisher.Job(ctx, "c1", d.id(d.form), func(ctx context.Context, job *broadcaster.Job) (any, error) {
+			result, err := d.work(d.row.Work)(ctx, job)
+			raised = cmp.Or(err, errors.New("an error of the work"))
+			return result, err
+		}, opts)
+	}()
+	d.network.setDown(false)
+	if err, _ := got.(error); errors.Is(err, status.ErrRunExclusive) {
+		got = status.ErrRunExclusive
+	}
+	if want := map[string]any{"raises": raised, "postponed": errPostponed, "excluded": status.ErrRunExclusive}[d.row.Call]; got != want {
+		d.Fatalf("the call gave %v, want %v", got, want)
+	}
+	if d.commits != d.row.Commits || d.row.Result != "" && result != d.row.Result {
+		d.Errorf("%d commits and the result %q", d.commits, result)
+	}
+	d.await(d.form, d.row.Run)
+	d.await(d.form+".s", d.row.Step)
+}
+
+// await waits until a run has the fields.
+func (d *delivery) await(name string, want map[string]any) {
+	var run status.Run
+	var err error
+	defer func() {
+		if d.Failed() {
+			d.Logf("%s is %s, with the error %v", name, get(json.Marshal(run)), err)
+		}
+	}()
+	for field, value := range want {
+		testkit.Eventually(d, fmt.Sprintf("%s of %s is %v", field, name, value), func() bool {
+			run, err = d.GetRun(d.Context(), "c1", d.id(name))
+			text := fmt.Sprint(value)
+			switch field {
+			case "error":
+				return strings.Contains(string(run.Error), text) && (run.Error == nil) == (text == "") && run.Rev > 0
+			case "notice":
+				return strings.Contains(run.Parts[text], "[…")
+			}
+			return text == fmt.Sprint(map[string]any{
+				"state": run.State, "queued": run.Queued, "attempt": run.Attempt, "retries": run.Retries, "title": run.Title, "cancelable": run.Cancelable,
+				"text": run.Parts["answer"], "retry_at": !run.RetryAt.IsZero(), "result": strings.Trim(string(run.Result), `"`),
+			}[field])
+		})
+	}
+}
+
+func (d *delivery) work(actions []string) broadcaster.Work {
+	return func(ctx context.Context, job *broadcaster.Job) (any, error) {
+		for _, action := range actions {
+			if err := d.act(ctx, job, action); err != nil {
+				return nil, err
+			}
+		}
+		return "ok", nil
+	}
+}
+
+func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string) error {
+	switch verb, argument, _ := strings.Cut(action, " "); verb {
+	case "write":
+		return errorOnly(fmt.Fprint(job.Part("answer"), argument))
+	case "flood":
+		for range 5000 {
+			get(fmt.Fprintln(job.Part(argument), strings.Repeat("x", 999)))
+		}
+	case "ask":
+		answer, err := job.AskAndRelease(ctx, broadcaster.Question{Text: "Go?"})
+		if err == nil && answer.Text() != "yes" {
+			d.Errorf("the answer is %s", answer.Value)
+		}
+		return err
+	case "commit":
+		return job.Commit(ctx, func(context.Context) error { d.commits++; return nil })
+	case "step":
+		var result string
+		err := job.Step(ctx, "s", d.work(strings.Split(argument, ",")), broadcaster.JobOptions{Result: &result})
+		if err == nil && result != "ok" {
+			d.Errorf("the step returned %q", result)
+		}
+		return err
+	case "ignore":
+		_ = d.act(ctx, job, argument)
+	case "shut_down":
+		d.shutDown()
+		return ctx.Err()
+	case "stop":
+		<-ctx.Done()
+		return ctx.Err()
+	case "fail":
+		return errBoom
+	case "postpone":
+		return errSnoozed
+	case "panic":
+		panic("boom")
+	default:
+		d.interfere(verb)
+	}
+	return nil
+}
+
+// interfere does what others than the work do.
+func (d *delivery) interfere(action string) {
+	switch id := d.id(d.form); action {
+	case "queue":
+		get(d.QueueRun(d.ctx, "c1", id, broadcaster.RunOptions{Title: "Queued"}))
+	case "cancel":
+		d.cancel(d.form)
+	case "cancel_refused":
+		d.wantError(errorOnly(d.CancelRun(d.ctx, "c1", id, "ann")), status.ErrRunNotCancelable)
+	case "answer":
+		d.answerOpenQuestion(d.form)
+	case "take":
+		d.start(d.form, broadcaster.RunOptions{Attempt: status.NextAttempt})
+	case "take_label":
+		d.start(d.form+".other", broadcaster.RunOptions{Exclusive: id})
+	case "disconnect", "reconnect":
+		d.network.setDown(action == "disconnect")
+	case "time_out":
+		d.network.setDown(true)
+		d.await(d.form, map[string]any{"state": "timed_out"})
+	default:
+		d.Errorf("the work has reached the action %q", action)
+	}
+}
+
+func (s scenario) answerOpenQuestion(name string) {
+	testkit.Eventually(s, "a question is open", func() bool {
+		run, _ := s.GetRun(s.ctx, "c1", s.id(name))
+		for id, q := range run.Questions {
+			if q.State == status.QuestionOpen {
+				get(s.AnswerRun(s.ctx, "c1", run.ID, broadcaster.UserAnswer{User: "ann", Question: id, Value: "yes", AskedAt: q.AskedAt}))
+				return true
+			}
+		}
+		return false
+	})
+}

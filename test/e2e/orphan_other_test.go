@@ -1,8 +1,0 @@
-//go:build e2e && !linux
-
-package e2e
-
-import "os/exec"
-
-// killOnTestExit is a no-op on platforms without a parent-death signal.
-func killOnTestExit(*exec.Cmd) {}

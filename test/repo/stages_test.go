@@ -1,0 +1,157 @@
+//go:build integration
+
+package repo_test
+
+import (
+	"go/build"
+	"os"
+	"os/exec"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// A test with a misspelt build tag would never run.
+func TestEveryTestIsRunBySomeStage(t *testing.T) {
+	t.Parallel()
+	commands := goTestCommands(t, "test", "check", "test-release")
+	for _, test := range allTests(t) {
+		if !slices.ContainsFunc(commands, test.isRunBy) {
+			t.Errorf("no make target runs %s in %s: use a build tag of docs/contributing/tests.md", test.name, test.file)
+		}
+	}
+}
+
+// docs/promises_test.go checks that the file covers the manual.
+func TestPromisesAreTestedInCI(t *testing.T) {
+	t.Parallel()
+	const promises = "docs/testdata/promises.txt"
+	commands := goTestCommands(t, "test", "check")
+	isInCI := map[string]bool{}
+	for _, file := range listFiles(t, ":(glob)client/test/*.test.ts") { // test-client runs them all
+		isInCI[file] = true
+	}
+	for _, test := range allTests(t) {
+		namesakesRun, hasNamesake := isInCI[test.name]
+		if namesakesRun || !hasNamesake {
+			isInCI[test.name] = slices.ContainsFunc(commands, test.isRunBy)
+		}
+	}
+	text, err := os.ReadFile(promises)
+	testkit.Must(t, err)
+	for i, line := range strings.Split(string(text), "\n") {
+		_, names, _ := strings.Cut(line, " => ")
+		if strings.HasPrefix(line, "#") || strings.HasPrefix(names, "none: ") {
+			continue
+		}
+		for name := range strings.FieldsSeq(names) {
+			if !isInCI[name] {
+				t.Errorf("%s:%d: %s does not exist, or CI does not run it", promises, i+1, name)
+			}
+		}
+	}
+}
+
+func TestCheckDoesNotRepeatRaceTestsWithoutDetector(t *testing.T) {
+	t.Parallel()
+	byRace := map[bool][]goTestCommand{}
+	for _, c := range goTestCommands(t, "check") {
+		isRace := slices.Contains(c.tags, "race")
+		byRace[isRace] = append(byRace[isRace], c)
+	}
+	if len(byRace[true]) == 0 {
+		t.Fatal("make check does not use the race detector")
+	}
+	for _, test := range allTests(t) {
+		if slices.ContainsFunc(byRace[true], test.isRunBy) && slices.ContainsFunc(byRace[false], test.isRunBy) {
+			t.Errorf("make check runs %s in %s with and without the race detector", test.name, test.file)
+		}
+	}
+}
+
+type goTest struct{ file, name string }
+
+var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
+
+func allTests(t *testing.T) (all []goTest) {
+	for _, file := range listFiles(t, "*_test.go", ":!*/testdata/*") {
+		source, err := os.ReadFile(file)
+		if os.IsNotExist(err) { // deleted, but not committed yet
+			continue
+		}
+		testkit.Must(t, err)
+		for _, m := range testFunction.FindAllSubmatch(source, -1) {
+			all = append(all, goTest{file, string(m[1])})
+		}
+	}
+	if len(all) == 0 {
+		t.Fatal("no test was found")
+	}
+	return all
+}
+
+func listFiles(t *testing.T, pathspecs ...string) []string {
+	out, err := exec.Command("git", append([]string{"ls-files", "--cached", "--others", "--exclude-standard"}, pathspecs...)...).Output()
+	testkit.Must(t, err)
+	return strings.Fields(string(out))
+}
+
+func (test goTest) isRunBy(c goTestCommand) bool {
+	dir := path.Dir(test.file)
+	hasPackage := slices.Contains(c.words, "./...") || slices.Contains(c.words, "./"+dir)
+	if !hasPackage || !c.run.MatchString(test.name) {
+		return false
+	}
+	linux := build.Default
+	linux.GOOS = "linux"
+	linux.BuildTags = c.tags
+	isBuilt, err := linux.MatchFile(dir, path.Base(test.file))
+	return isBuilt && err == nil
+}
+
+// goTestCommand is a `go test` line of the Makefile.
+type goTestCommand struct {
+	words []string
+	tags  []string
+	run   *regexp.Regexp
+}
+
+var stagesLine = regexp.MustCompile(`^go run \S+/stages(?: -jobs \d+)? (.*)`)
+
+// goTestCommands returns the commands of the targets and of their stages.
+func goTestCommands(t *testing.T, targets ...string) (commands []goTestCommand) {
+	dryRun := exec.Command("make", append([]string{"--dry-run"}, targets...)...)
+	dryRun.Env = append(dryRun.Environ(), "MAKEFLAGS=")
+	out, err := dryRun.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", dryRun, err, out)
+	}
+	for line := range strings.Lines(strings.ReplaceAll(string(out), "\\\n", " ")) {
+		if m := stagesLine.FindStringSubmatch(line); m != nil {
+			stages := slices.DeleteFunc(strings.Fields(m[1]), func(word string) bool { return word == "then" })
+			commands = append(commands, goTestCommands(t, stages...)...)
+		} else if _, arguments, ok := strings.Cut(line, "go test -"); ok {
+			commands = append(commands, parseGoTest(strings.Fields("-"+arguments)))
+		}
+	}
+	return commands
+}
+
+func parseGoTest(words []string) goTestCommand {
+	c := goTestCommand{words: words, run: regexp.MustCompile("")}
+	for i, word := range words {
+		switch word {
+		case "-race":
+			c.tags = append(c.tags, "race")
+		case "-tags":
+			c.tags = append(c.tags, strings.Split(words[i+1], ",")...)
+		case "-run":
+			c.run = regexp.MustCompile(strings.Trim(words[i+1], "'"))
+		}
+	}
+	return c
+}
