@@ -40,6 +40,8 @@ func publicPackages(t *testing.T, dir string) []*types.Package {
 
 // loadTypes loads packages of the module in dir. Unexported types need packages.NeedSyntax.
 func loadTypes(dir string, mode packages.LoadMode, paths []string) ([]*types.Package, error) {
+	compiling.Lock()
+	defer compiling.Unlock()
 	all, err := packages.Load(&packages.Config{Dir: dir, Mode: mode | packages.NeedName | packages.NeedTypes}, paths...)
 	if err != nil {
 		return nil, err

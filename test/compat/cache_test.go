@@ -30,6 +30,10 @@ func cacheRoot(t testing.TB) string {
 // cacheLocks has a *sync.Mutex for each path in the cache, held while it is built.
 var cacheLocks sync.Map
 
+// compiling is held while the go command compiles a release. Releases share most dependencies, and
+// commands that run at once would each compile them.
+var compiling sync.Mutex
+
 // cached returns the path of a file or directory in the release's cache. If it is missing,
 // build creates it at a temporary path, so an interrupted run leaves nothing half built.
 func (r *release) cached(t testing.TB, name string, build func(path string) error) string {

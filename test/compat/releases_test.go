@@ -81,6 +81,8 @@ func (r *release) Binary(t testing.TB) string {
 	src := r.Source(t)
 	name := strings.Join([]string{"statuswire", runtime.Version(), runtime.GOOS, runtime.GOARCH}, "-")
 	return r.cached(t, name, func(path string) error {
+		compiling.Lock()
+		defer compiling.Unlock()
 		// No flag that affects compilation, so the dependencies come from the build cache.
 		// The version control stamp would describe an enclosing clone.
 		_, err := output(src, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/statuswire")
