@@ -1,11 +1,11 @@
 // This program was written against 118e086e. It uses what that release added, both on the values that
 // the library returns and through the names of their types.
 import assert from "node:assert/strict";
-import { type BullJob, bullmq } from "@statuswire/client/bullmq";
+import { bullmq } from "@statuswire/client/bullmq";
 import { createPublisher, type Job, type JobOptions, type JobQueue } from "@statuswire/client/server";
 
 const service = createPublisher({ url: process.env.STATUSWIRE_URL!, token: process.env.STATUSWIRE_TOKEN! });
-const delivery: BullJob = { attemptsMade: 0, opts: { attempts: 3 }, moveToDelayed: () => Promise.resolve() };
+const delivery = { attemptsMade: 0, opts: { attempts: 3 }, moveToDelayed: () => Promise.resolve() };
 const ownQueue: JobQueue = { retry: () => ({ afterMillis: 60_000 }), postpone: () => new Error("later") };
 const options: JobOptions = { title: "Import", queue: ownQueue };
 const calls: string[] = [];
