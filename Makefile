@@ -72,8 +72,8 @@ page: $(STAMP)/client $(STAMP)/web $(STAMP)/console ## rebuild web/dist and cons
 	cd console && NODE_ENV=production npm run --silent build
 
 # Most of its time goes to compiling this module's packages, which is faster without inlining and
-# debug information. The dependencies come from the same cache as for make build.
-test: export GOFLAGS += '-gcflags=$(MODULE)/...=-l -dwarf=false'
+# debug information. lint-go reuses the result. The dependencies are the same as for make build.
+test lint-go: export GOFLAGS += '-gcflags=$(MODULE)/...=-l -dwarf=false'
 # The packages keep every core busy, and a linker with one thread uses less CPU time.
 test: LESS_GC += GOMAXPROCS=1
 
