@@ -5,6 +5,7 @@ package compat
 import (
 	"flag"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -83,10 +84,13 @@ func TestReleasedGoExamplesStillCompile(t *testing.T) {
 		found := 0
 		for name, text := range r.documentedCode(t, ".go") {
 			isWhole := strings.Contains(text, "package main\n") || strings.HasSuffix(name, "_test.go")
-			if isWhole && !strings.Contains(text, modulePath+"/internal/") {
+			if isWhole && !strings.Contains(text, modulePath+"/internal/") && !strings.HasPrefix(name, riverExample) {
 				writeFile(t, filepath.Join(dir, r.Name, strings.Replace(name, "_test.go", ".go", 1)), asPackage.Replace(withoutEmbeds.Replace(text)))
 				found++
 			}
+		}
+		if r.atLeast("118e086e") {
+			writeFile(t, filepath.Join(dir, r.Name, "broadcaster", "helpers.go"), exampleHelpers)
 		}
 		if found < 3 {
 			t.Errorf("found only %d programs of %s", found, r.Name)
@@ -97,3 +101,33 @@ func TestReleasedGoExamplesStillCompile(t *testing.T) {
 }
 
 var withoutEmbeds = strings.NewReplacer("//go:embed", "//")
+
+// exampleHelpers declares what the library's examples take from another test file.
+const exampleHelpers = `package broadcaster_test
+
+import (
+	"github.com/nats-io/nats.go"
+	"github.com/statuswire/statuswire/broadcaster"
+)
+
+var serve func() (*nats.Conn, func())
+var connect func() (*broadcaster.Publisher, func())
+`
+
+// riverExample is a module of its own.
+const riverExample = "examples/river/"
+
+func TestReleasedRiverExampleStillCompiles(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "118e086e", func(t *testing.T, r *release) {
+		dir := t.TempDir()
+		testkit.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join(r.Source(t), riverExample))))
+		for _, name := range []string{"go.mod", "go.sum"} { // they have the current library's requirements
+			writeFile(t, filepath.Join(dir, name), readFile(t, repoRoot(t), riverExample, name))
+		}
+		_, err := output(dir, "go", "mod", "edit", "-replace="+modulePath+"="+repoRoot(t))
+		testkit.Must(t, err)
+		_, err = output(dir, "go", "build", "-buildvcs=false", "./...")
+		testkit.Must(t, err)
+	})
+}
