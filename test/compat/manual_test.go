@@ -70,8 +70,10 @@ func runsProgram(snippets []docstest.Snippet) bool {
 // These programs wait for a user, whom the test plays.
 func TestReleasedManualWorkersStillRun(t *testing.T) {
 	t.Parallel()
-	const refund = `echo 'export const payOnce = () => {}' > payments.mjs
-		job() { node -e 'import("./refund.mjs").then((m) => m.refund({ conversation: "agent", run: "r" }))'; }
+	// Since 0.6, refund takes a BullMQ job instead of its data. The argument serves as both.
+	const refund = `echo 'export const payOnce = () => {}, amountOf = () => 40' > payments.mjs
+		job() { node -e 'const data = { conversation: "agent", run: "r" };
+			import("./refund.mjs").then((m) => m.refund({ ...data, data, attemptsMade: 0, opts: {}, moveToDelayed() {} }))'; }
 		job; until test -e answered; do sleep 0.05; done; job`
 	for _, c := range []struct{ since, page, file, conversation, script, want string }{
 		{"db59649", "how-to/run-an-agent.md", "agent.mjs", "agent", "node agent.mjs", "Deployed for alice."},
