@@ -160,6 +160,8 @@ type RunRequest struct {
 	RetryIn    string `json:"retry_in,omitempty"`    // after a release, when the next worker is expected
 	WithParent bool   `json:"with_parent,omitempty"` // only its parent's worker continues the released step
 	Tail       bool   `json:"tail,omitempty"`        // a get returns only the end of a long text
+
+	TypedResult json.RawMessage `json:"typed_result,omitempty"` // see Run.TypedResult
 }
 
 // Run is the reply to a RunRequest.
@@ -204,6 +206,9 @@ type Run struct {
 	RetryAt time.Time `json:"retry_at,omitzero"`
 	// TakenAt is when the first worker took a run that was created as queued.
 	TakenAt time.Time `json:"taken_at,omitzero"`
+	// TypedResult is the result in a form that keeps the types of the worker's language. The server
+	// does not interpret it, and sends it only to services.
+	TypedResult json.RawMessage `json:"typed_result,omitempty"`
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.

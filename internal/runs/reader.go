@@ -29,6 +29,7 @@ type reader struct {
 func (rd *reader) summary(r *run, c call) status.Run {
 	v := rd.table.view(r, c)
 	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
+	v.TypedResult = nil
 	return v
 }
 

@@ -67,3 +67,21 @@ func TestRestoreReusesNothingOfLostAttempt(t *testing.T) {
 	s.do("alice", status.ErrQuestionClosed, `{"op":"answer","run":"r","question":"q","value":"yes"}`)
 	s.do("alice", nil, `{"op":"answer","run":"r","question":"q","value":"no","attempt":%d}`, next.Attempt)
 }
+
+func TestTypedResultIsKeptAndSentOnlyToServices(t *testing.T) {
+	const typed = `{"python":["Decimal","40"]}`
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	b := s.startBackups()
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	s.do("", status.ErrBadRequest, `{"op":"end","run":"r","state":"failed","typed_result":%s}`, typed)
+	s.do("", status.ErrBadRequest, `{"op":"end","run":"r","state":"completed","typed_result":"%0140000d"}`, 0)
+	s.do("", nil, `{"op":"end","run":"r","state":"completed","result":"40","typed_result":%s}`, typed)
+	b.restore(b.take(), false)
+	s.restart()
+	if run := s.do("", nil, `{"op":"start","run":"r","job":true,"attempt":"next","worker":"w"}`); string(run.TypedResult) != typed {
+		t.Errorf("a later delivery gets %s", run.TypedResult)
+	}
+	if run := s.do("alice", nil, `{"op":"get","run":"r"}`); run.TypedResult != nil || string(run.Result) != `"40"` {
+		t.Errorf("a user gets %s and %s", run.Result, run.TypedResult)
+	}
+}

@@ -1583,6 +1583,7 @@ components:
         error: {<<: *anyValue, description: Cut to 4 KiB.}
         attempt: *attempt
         result: {<<: *anyValue, description: At most 32 KiB.}
+        typed_result: {<<: *anyValue, description: "The result of a completed run, in a form that keeps its types. At most 128 KiB."}
     NewQuestion:
       type: object
       required: [text]
@@ -1662,6 +1663,7 @@ components:
         ended_at: *time
         error: *anyValue
         result: *anyValue
+        typed_result: {<<: *anyValue, description: Sent only to services.}
         questions: {type: object, additionalProperties: {$ref: "#/components/schemas/RunQuestion"}, description: "Lists omit them, but operators get the oldest open one, shortened."}
         parts: {type: object, additionalProperties: *string, description: "Only from getRun: the text of each part."}
         progress: {$ref: "#/components/schemas/Status"}

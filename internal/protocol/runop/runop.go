@@ -33,6 +33,9 @@ const MaxStartMetadataBytes = 1 << 10
 // MaxResultBytes limits the result of an end, as compact JSON.
 const MaxResultBytes = 32 << 10
 
+// MaxTypedResultBytes leaves room for a type beside each value of the largest result.
+const MaxTypedResultBytes = 4 * MaxResultBytes
+
 // Operation describes one kind of request.
 type Operation struct {
 	Name string
@@ -71,7 +74,7 @@ var All = []Operation{
 	{Heartbeat, "service", KeepsAlive, http.MethodPost, runPath + "/heartbeat", []string{"run", "attempt"}},
 	{Update, "service", Writes, http.MethodPatch, runPath, []string{"run", "cancelable", "attempt"}},
 	{Release, "service", Writes, http.MethodPost, runPath + "/release", []string{"run", "attempt", "worker", "keep_timeout", "error", "retry_in", "resume", "with_parent"}},
-	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt"}},
+	{End, "service", Writes, http.MethodPost, runPath + "/end", []string{"run", "state", "error", "result", "attempt", "typed_result"}},
 	{Ask, "service", Writes, http.MethodPut, questionPath, []string{"run", "question", "text", "options", "timeout", "metadata", "attempt", "approvers", "needs_worker"}},
 	{Withdraw, "service", Writes, http.MethodDelete, questionPath, []string{"run", "question", "attempt"}},
 	{Cancel, "user", Writes, http.MethodPost, runPath + "/cancel", []string{"run", "user"}},

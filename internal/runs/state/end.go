@@ -14,13 +14,20 @@ func (r Record) end(req Request, facts Facts) (Record, error) {
 		return r.withLateReport(req.RunRequest, facts), nil
 	case r.acceptsLateReport(facts) && req.Role == RoleService:
 		r.EndedAt = facts.Now.UTC()
-		return r.After(Event{Kind: EventEnded, Rev: r.Rev + reloadRevGap, State: req.State, Error: req.Error, Result: req.Result}, facts.Now), nil
+		return r.endedBy(req.RunRequest, reloadRevGap, facts), nil
 	case r.State.Ended():
 		return r, EndedError(r.ID)
 	case req.State == status.RunCancelled && req.Role == RoleOperator && r.NoReturnAttempt != 0: // only a worker knows
 		return r, status.ErrRunNotCancelable.Withf("run %q has passed its point of no return, and its work may be committed: end it as failed", r.ID)
 	}
-	return r.After(Event{Kind: EventEnded, State: req.State, Error: req.Error, Result: req.Result}, facts.Now), nil
+	return r.endedBy(req.RunRequest, 1, facts), nil
+}
+
+func (r Record) endedBy(req status.RunRequest, revGap uint64, facts Facts) Record {
+	r.TypedResult = req.TypedResult
+	e := Event{Kind: EventEnded, Rev: r.Rev + revGap, State: req.State, Error: req.Error, Result: req.Result}
+	e.HasTypedResult = req.TypedResult != nil
+	return r.After(e, facts.Now)
 }
 
 // hasEndedWith reports whether the request repeats the attempt's end. A cancel may have turned a

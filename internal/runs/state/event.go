@@ -54,6 +54,8 @@ type Event struct {
 	Job         bool            `json:"job,omitempty"`
 	Retries     int             `json:"retries,omitempty"`
 
+	HasTypedResult bool `json:"has_typed_result,omitempty"` // only the record has the value
+
 	// These affect only the record, which is stored before the event is published.
 	setsQueued    bool // it moves the run into or out of the queue, as Queued says
 	withoutWorker bool // see Record.EndedWithoutWorker
@@ -65,7 +67,11 @@ func (e Event) BeginsAttempt() bool { return e.Kind == EventStarted || e.Kind ==
 // Replayable reports whether recovery can reproduce the event's change. The status of a restart or
 // an update lacks some of the settings, and other events that skip a rev could hide a missing one.
 func (e Event) Replayable() bool {
-	return e.Kind != EventRestarted && e.Kind != EventUpdated && e.Kind != EventWithdrawn && e.Kind != EventDeleted && e.Approvers == nil
+	switch e.Kind {
+	case EventRestarted, EventUpdated, EventWithdrawn, EventDeleted:
+		return false
+	}
+	return e.Approvers == nil && !e.HasTypedResult
 }
 
 // IsCancel reports whether the event accepts a cancel. Between two attempts, it is also the end.

@@ -117,6 +117,9 @@ func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	if f.Steps != (status.StepCounts{}) {
 		v.Children = new(f.Steps)
 	}
+	if role != RoleService {
+		v.TypedResult = nil
+	}
 	if role == RoleUser {
 		v.Controllers, v.CanControl, v.Questions = nil, new(Controls(v.Controllers, user)), r.questionsFor(user)
 	}

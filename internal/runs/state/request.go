@@ -40,7 +40,7 @@ var fieldTypes = map[string]string{
 var idFields = []string{"run", "question", "user", "controllers", "worker", "exclusive", "if_newest", "parent", "approvers"}
 
 // rawFields take any JSON value, and are not decoded.
-var rawFields = []string{"metadata", "error", "result", "value"}
+var rawFields = []string{"metadata", "error", "result", "typed_result", "value"}
 
 // ParseRequest decodes and validates a request. actsForUsers allows a service to cancel and answer.
 func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunRequest, statusErr *status.Error) {
@@ -73,7 +73,7 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 			return r, status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters", name, status.Quote(id))
 		}
 	}
-	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.Value} {
+	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.TypedResult, &r.Value} {
 		var compact bytes.Buffer
 		if json.Compact(&compact, *raw) != nil || bytes.Equal(compact.Bytes(), []byte("null")) {
 			*raw = nil
@@ -157,6 +157,7 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		{"controllers", len(r.Controllers), 100}, {"approvers", len(r.Approvers), 100},
 		{"bytes of metadata and options", len(r.Metadata) + optionBytes, metadataBytes},
 		{"bytes of result", len(r.Result), runop.MaxResultBytes},
+		{"bytes of typed_result", len(r.TypedResult), runop.MaxTypedResultBytes},
 		{"options", len(r.Options), 32},
 		{"bytes of value", len(r.Value), maxAnswerBytes}, {"as its limit", r.Limit, 100},
 	} {
@@ -190,6 +191,8 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		return status.ErrBadMetadata.Withf("metadata is not an object: make it one or leave it out")
 	case r.Op == runop.End && (!r.State.Ended() || r.State == status.RunTimedOut):
 		return status.ErrBadRequest.Withf("state is %s: use completed, failed or cancelled", status.Quote(string(r.State)))
+	case r.TypedResult != nil && r.State != status.RunCompleted:
+		return status.ErrBadRequest.Withf("only a completed run has a typed_result: leave it out")
 	case r.Attempt == status.NextAttempt && r.Op != runop.Start:
 		return status.ErrBadRequest.Withf(`attempt is "next": use the number that the start returned`)
 	case r.Queued && (r.Attempt != 0 || r.Resume || r.Worker != ""):
