@@ -21,7 +21,8 @@ import (
 const (
 	// logHeadBytes leaves most of the server's default limit, 4 MB, to the run's other parts.
 	logHeadBytes = 1 << 20
-	tailBytes    = maxDeltaBytes
+	// jobTailBytes fits into one status unless it needs many escapes.
+	jobTailBytes = 56 << 10
 	// maxUnsentBytes is how much waits for the server, of one part or of a job's statuses.
 	maxUnsentBytes = 16 << 20
 )
@@ -35,6 +36,7 @@ type backgroundPart struct {
 	noun      string // for notices
 	category  status.Category
 	headBytes int
+	tailBytes int
 
 	// Only the sender uses these.
 	unmeasured bool   // earlier workers may have written to the part
@@ -55,7 +57,7 @@ type backgroundPart struct {
 }
 
 func newBackgroundPart(ctx context.Context, target reportTarget, name string, category status.Category, interval time.Duration) *backgroundPart {
-	p := &backgroundPart{target: target, name: name, noun: "text", category: category, headBytes: math.MaxInt}
+	p := &backgroundPart{target: target, name: name, noun: "text", category: category, headBytes: math.MaxInt, tailBytes: maxDeltaBytes}
 	if name == jobclaim.LogPart {
 		p.noun, p.headBytes, p.unmeasured = "log", logHeadBytes, true
 	}
@@ -85,9 +87,9 @@ func (p *backgroundPart) add(record []byte) {
 	p.isCut = p.isCut || len(p.pending)+len(record) > min(p.room, maxUnsentBytes)
 	if p.isCut {
 		p.cutBytes += len(record)
-		p.tail = append(p.tail, record[max(len(record)-tailBytes, 0):]...)
-		if len(p.tail) > 2*tailBytes {
-			p.tail = slices.Clone(p.tail[len(p.tail)-tailBytes:])
+		p.tail = append(p.tail, record[max(len(record)-p.tailBytes, 0):]...)
+		if len(p.tail) > 2*p.tailBytes {
+			p.tail = slices.Clone(p.tail[len(p.tail)-p.tailBytes:])
 		}
 	} else {
 		p.pending = append(p.pending, record...)
@@ -131,7 +133,7 @@ func deltaLength(text []byte) int {
 // cutPending moves the cut to before the pending text. p.mu must be held.
 func (p *backgroundPart) cutPending() {
 	if len(p.tail) == p.cutBytes {
-		p.tail = slices.Concat(p.pending[max(len(p.pending)-tailBytes, 0):], p.tail)
+		p.tail = slices.Concat(p.pending[max(len(p.pending)-p.tailBytes, 0):], p.tail)
 	}
 	p.isCut, p.cutBytes, p.pending = true, p.cutBytes+len(p.pending), nil
 }
@@ -222,14 +224,15 @@ func (p *backgroundPart) finish(ctx context.Context) {
 		return
 	}
 	var err error
-	for size := tailBytes - 2*len(jobclaim.GapNotice); ; size = len(tail) / 2 {
+	for size := p.tailBytes - 2*len(jobclaim.GapNotice); ; size = len(tail) / 2 {
 		tail = lastLines(tail, size, len(tail) == cutBytes)
 		notice := p.notice
 		if omitted := cutBytes - len(tail); omitted > 0 {
 			notice += fmt.Sprintf("[… %d bytes of output omitted]\n", omitted)
 		}
 		err = p.append(ctx, notice, tail)
-		if !errors.Is(err, status.ErrRunLimit) || len(tail) == 0 {
+		isTooLong := errors.Is(err, status.ErrRunLimit) || errors.Is(err, status.ErrTooLarge)
+		if !isTooLong || len(tail) == 0 {
 			break
 		}
 	}

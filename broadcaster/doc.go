@@ -22,20 +22,21 @@
 // [Publisher.PublishBatch].
 //
 // A run is a piece of work with a state. [Publisher.Job] reports a function as one, and gives it
-//   - text: [Job.Part];
+//   - text: [Job.Part] and [Job.Stream];
 //   - progress and a log: [Job.Progress] and [Job.LogHandler];
 //   - questions: [Job.Ask], and [Job.AskAndRelease] if the answer can take days;
 //   - steps, which a retry skips once they are completed: [Job.Step];
 //   - a point after which users cannot cancel it: [Job.Commit].
 //
 // For a job in a queue, call [Publisher.QueueRun] when you enqueue it, and pass a [Queue] in its
-// worker. [Publisher.StartRun] is for work that is not one function, or must fail if text is lost.
+// worker. [Publisher.ConsumeJobs] is the whole worker for JetStream.
+// [Publisher.StartRun] is for work that is not one function, or must fail if text is lost.
 //
 // # In a web application
 //
-// [Publisher.PutConversation] creates a conversation and decides who sees it. [SignToken] lets a
-// user's browser log in. [VerifyWebhook] reads the server's events, such as an answer to a run
-// that has no worker.
+// [Publisher.PutConversation] creates a conversation and decides who sees it. [TokenHandler] lets a
+// user's browser log in, and [AnswerHandler] continues a job that has waited for an answer. They are
+// built on [SignToken] and [VerifyWebhook].
 //
 // # Errors
 //

@@ -32,9 +32,7 @@ func (j *Job) passNoReturn(ctx context.Context) error {
 	if err == nil {
 		_, err = j.request(ctx, status.RunRequest{Op: runop.Update, Cancelable: new(false)})
 	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.commitErr = err
+	j.setUnfinished(err)
 	return err
 }
 

@@ -1,143 +1,99 @@
 package broadcaster
 
 import (
-	"bytes"
-	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"slices"
 
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
+// This file decides what the server and the caller are told about a job. It does no I/O.
+
 // errWaiting unwinds work that waits for an answer without a worker.
 var errWaiting = errors.New("the job waits for an answer: return this error from the work")
 
-// omittedResult is stored for a result that the server would reject.
-var omittedResult = []byte(`{"result_omitted":true}`)
-
-// note passes on an error for the work. It remembers those after which the work has not finished,
-// whatever it returns.
-func (j *Job) note(err error) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if err == ErrRunCancelled || err == errWaiting && j.halted == nil {
-		j.halted = err
-	}
-	return err
+// workEnd is what is known when the work has ended.
+type workEnd struct {
+	err             error // nil if the work has finished
+	halted          error // see Job.halted
+	cancelRequested bool
+	isShutdown      bool
+	isStep          bool
+	hasQueue        bool
+	retry           Retry // what the queue does after a failure
 }
 
-// checkGoesOn returns an error if the work should have stopped.
-func (j *Job) checkGoesOn() error {
-	j.mu.Lock()
-	halted := j.halted
-	j.mu.Unlock()
-	return j.note(cmp.Or(halted, context.Cause(j.ctx)))
-}
-
-// finish reports what the work has returned. Its error is exactly errWaiting or ErrRunCancelled if the
-// queue must not retry. ctx is the caller's.
-func (j *Job) finish(ctx context.Context, result any, err error) error {
-	j.mu.Lock()
-	halted := j.halted
-	err = cmp.Or(err, halted, j.commitErr)
-	j.mu.Unlock()
-	isCancelled := halted == ErrRunCancelled || j.claim.Cancelled() || context.Cause(j.ctx) == ErrRunCancelled || errors.Is(err, ErrRunCancelled)
-	var request status.RunRequest
+// decide returns the attempt's last request, without a result, and the call's error.
+func (e workEnd) decide() (status.RunRequest, error) {
 	switch {
-	case err == nil:
-		return j.complete(result)
-	case isCancelled:
-		request = status.RunRequest{Op: runop.End, State: status.RunCancelled}
-		if !onlyCancellation(err) && !errors.Is(err, errWaiting) {
-			request.Error = j.failure(err, false).Error
-		}
-		err = ErrRunCancelled
-	case halted == errWaiting:
-		request, err = j.release(), errWaiting
-	default:
-		request = j.failure(err, ctx.Err() == context.Canceled)
+	case e.err == nil:
+		return status.RunRequest{Op: runop.End, State: status.RunCompleted}, nil
+	case e.isCancelled():
+		return e.cancellation(), ErrRunCancelled
+	case e.halted == errWaiting:
+		return e.release(), errWaiting
 	}
-	run := j.leave(request)
-	if decision := j.claim.Decision(); decision != nil {
-		return j.obey(decision)
-	}
-	if run.CancelRequested {
-		return ErrRunCancelled
-	}
-	return err
+	return e.failure(), e.err
 }
 
-func (j *Job) release() status.RunRequest {
-	return status.RunRequest{Op: runop.Release, WithParent: j.parent != nil}
+func (e workEnd) isCancelled() bool {
+	return e.cancelRequested || e.halted == ErrRunCancelled || errors.Is(e.err, ErrRunCancelled)
 }
 
-// failure returns the request for work that has ended with an error.
-func (j *Job) failure(err error, isShutdown bool) status.RunRequest {
-	var retry Retry
-	hasQueue := j.opts.Queue.Retry != nil
-	if hasQueue {
-		retry = j.opts.Queue.Retry(err)
+// hasOwnError reports whether the work's error says more than that it was cancelled or waits.
+func (e workEnd) hasOwnError() bool {
+	if e.err == nil || errors.Is(e.err, errWaiting) {
+		return false
 	}
-	request := j.release()
-	request.RetryIn = durationOrNone(max(retry.After, 0))
-	switch {
-	case retry.Postponed, isShutdown && (retry.Follows || !hasQueue || j.parent != nil):
-		request.KeepTimeout = !hasQueue // nothing says that a worker will come
-		return request
-	case !retry.Follows:
-		request = status.RunRequest{Op: runop.End, State: status.RunFailed}
+	return !e.isCancelled() || !onlyCancellation(e.err)
+}
+
+func (e workEnd) release() status.RunRequest {
+	return status.RunRequest{Op: runop.Release, WithParent: e.isStep}
+}
+
+func (e workEnd) cancellation() status.RunRequest {
+	request := status.RunRequest{Op: runop.End, State: status.RunCancelled}
+	if e.hasOwnError() && !e.retry.Postponed {
+		request.Error = e.errorText()
 	}
-	request.Error, _ = strictjson.Encode(err.Error()) // a string always encodes
 	return request
 }
 
-func (j *Job) complete(result any) error {
-	data, err := strictjson.Encode(result)
-	if err != nil {
-		data = omittedResult
+func (e workEnd) failure() status.RunRequest {
+	mayContinue := e.retry.Follows || !e.hasQueue || e.isStep
+	request := e.release()
+	request.RetryIn = durationOrNone(max(e.retry.After, 0))
+	switch {
+	case e.retry.Postponed, e.isShutdown && mayContinue:
+		request.KeepTimeout = !e.hasQueue // nothing says that a worker will come
+		return request
+	case !e.retry.Follows:
+		request = status.RunRequest{Op: runop.End, State: status.RunFailed}
 	}
-	request := status.RunRequest{Op: runop.End, State: status.RunCompleted, Result: data}
-	if err != nil || len(data) > runop.MaxResultBytes || !status.WellFormed(slices.Concat([]byte(`{"a":[`), data, []byte(`]}`))) {
-		j.logger().Warn("the result of a job is left out", "error", cmp.Or(err, errors.New("it is too large, or nests too deep")))
-		request.Result = omittedResult
-	}
-	j.leave(request)
-	if decision := j.claim.Decision(); decision != nil {
-		return j.obey(decision)
-	}
-	return j.decodeResult(data)
+	request.Error = e.errorText()
+	return request
 }
 
-// leave sends the last request. The run is zero if that has failed.
-func (j *Job) leave(request status.RunRequest) status.Run {
-	run, err := j.claim.Leave(j.reports.finish, request)
-	if err != nil && (j.parent == nil || !apiclient.Temporary(err)) { // a job waits for its steps' reports
-		j.logger().Warn("the server has not stored the outcome of a job", "error", err)
-	}
-	return run
+func (e workEnd) errorText() json.RawMessage {
+	text, _ := strictjson.Encode(e.err.Error()) // a string always encodes
+	return text
 }
 
-// obey returns the call's error for a jobclaim.Claim.Decision.
-func (j *Job) obey(decision error) error {
-	if decision == jobclaim.ErrCompleted {
-		return j.decodeResult(j.claim.Run().Result)
+// outcomeOf takes an attempt's error and its jobclaim.Claim.Decision.
+func outcomeOf(err, decision error) Outcome {
+	switch {
+	case err == errWaiting:
+		return JobWaiting
+	case err == ErrRunCancelled:
+		return JobCancelled
+	case err != nil:
+		return ""
+	case decision == jobclaim.ErrCompleted:
+		return JobSkipped
 	}
-	return decision
-}
-
-func (j *Job) decodeResult(data []byte) error {
-	if j.opts.Result == nil || data == nil {
-		return nil
-	}
-	if bytes.Equal(data, omittedResult) {
-		return fmt.Errorf("run %q is completed, but its result was not stored: return at most %d bytes of JSON", j.id, runop.MaxResultBytes)
-	}
-	return runError(j.id, "result", json.Unmarshal(data, j.opts.Result))
+	return JobCompleted
 }

@@ -6,15 +6,19 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/runstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -65,6 +69,70 @@ type delivery struct {
 	sent     *sentRequests
 	shutDown context.CancelFunc
 	commits  int
+
+	deadline  *deadlineContext
+	proxyCode atomic.Int32 // 0 while requests reach the server
+	other     *broadcaster.Run
+	flooded   int
+	logStart  int
+}
+
+// deadlineContext turns its cancellation into a deadline that has passed.
+type deadlineContext struct {
+	context.Context
+	hasPassed atomic.Bool
+}
+
+func (c *deadlineContext) Value(any) any { return nil }
+
+func (c *deadlineContext) Err() error {
+	if c.Context.Err() != nil && c.hasPassed.Load() {
+		return context.DeadlineExceeded
+	}
+	return c.Context.Err()
+}
+
+// proxyTransport replies with a page of its own while it has a status code.
+type proxyTransport struct {
+	http.RoundTripper
+	code *atomic.Int32
+}
+
+func (t proxyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if code := t.code.Load(); code != 0 {
+		return &http.Response{StatusCode: int(code), Body: http.NoBody}, nil
+	}
+	return t.RoundTripper.RoundTrip(r)
+}
+
+func (d *delivery) setProxy(code int32) {
+	d.proxyCode.Store(code)
+	if d.form == "NATS" {
+		d.network.setDown(code != 0)
+	}
+}
+
+// libraryLog has what the default logger has got since the first call.
+var libraryLog = sync.OnceValue(func() *logtest.Log {
+	output := new(logtest.Log)
+	log.SetOutput(io.MultiWriter(output, log.Writer()))
+	return output
+})
+
+func (d *delivery) hasLogged(text string) bool {
+	for line := range strings.Lines(libraryLog().String()[d.logStart:]) {
+		if strings.Contains(line, text) && strings.Contains(line, d.id(d.form)) {
+			return true
+		}
+	}
+	return false
+}
+
+func floodLines(first, last int) (lines []string) {
+	for number := first; number <= last; number++ {
+		lines = append(lines, fmt.Sprintf("%0999d\n", number))
+	}
+	return lines
 }
 
 func (d *delivery) connect(token string) *broadcaster.Publisher {
@@ -79,7 +147,7 @@ func (d *delivery) connect(token string) *broadcaster.Publisher {
 		return get(broadcaster.NewPublisher(nc, opts))
 	}
 	dial := func(_ context.Context, kind, address string) (net.Conn, error) { return d.network.Dial(kind, address) }
-	opts.HTTPClient = &http.Client{Transport: recordingTransport{&http.Transport{DialContext: dial}, d.sent}}
+	opts.HTTPClient = &http.Client{Transport: proxyTransport{recordingTransport{&http.Transport{DialContext: dial}, d.sent}, &d.proxyCode}}
 	return get(broadcaster.ConnectWith(d.server.app.Endpoints().HTTP, token, opts))
 }
 
@@ -109,11 +177,21 @@ func (d *delivery) run(token string) {
 	ctx, cancel := context.WithCancel(d.ctx)
 	defer cancel()
 	d.shutDown = cancel
+	d.deadline = &deadlineContext{Context: ctx}
+	d.logStart = len(libraryLog().String())
+	opts.Outcome = new(broadcaster.Outcome)
 	testkit.Must(d, errorOnly(d.work(d.row.Before)(ctx, nil)))
+	var meanwhile sync.WaitGroup
+	defer meanwhile.Wait()
+	meanwhile.Go(func() {
+		if d.row.Meanwhile != nil && testkit.Poll(func() bool { return d.hasLogged("waiting for the other worker") }) {
+			get(d.work(d.row.Meanwhile)(ctx, nil))
+		}
+	})
 	var raised, got any = "boom", nil
 	func() {
 		defer func() { got = cmp.Or(recover(), got) }()
-		got = publisher.Job(ctx, "c1", d.id(d.form), func(ctx context.Context, job *broadcaster.Job) (any, error) {
+		got = publisher.Job(d.deadline, "c1", d.id(d.form), func(ctx context.Context, job *broadcaster.Job) (any, error) {
 			result, err := d.work(d.row.Work)(ctx, job)
 			raised = cmp.Or(err, errors.New("an error of the work"))
 			return result, err
@@ -129,7 +207,14 @@ func (d *delivery) run(token string) {
 	if d.commits != d.row.Commits || d.row.Result != "" && result != d.row.Result {
 		d.Errorf("%d commits and the result %q", d.commits, result)
 	}
+	if d.row.Outcome != "" && string(*opts.Outcome) != d.row.Outcome {
+		d.Errorf("the outcome is %q", *opts.Outcome)
+	}
+	if d.row.Logs != "" && !d.hasLogged(d.row.Logs) {
+		d.Errorf("the log lacks %q", d.row.Logs)
+	}
 	d.await(d.form, d.row.Run)
+	d.await(d.form+".s.s", d.row.Inner)
 	d.await(d.form+".s", d.row.Step)
 }
 
@@ -149,12 +234,15 @@ func (d *delivery) await(name string, want map[string]any) {
 			switch field {
 			case "error":
 				return strings.Contains(string(run.Error), text) && (run.Error == nil) == (text == "") && run.Rev > 0
+			case "keeps":
+				return strings.HasPrefix(run.Parts[text], strings.Join(floodLines(1, 100), "")) &&
+					strings.HasSuffix(run.Parts[text], strings.Join(floodLines(d.flooded-49, d.flooded), ""))
 			case "notice":
 				return strings.Contains(run.Parts[text], "[…")
 			}
 			return text == fmt.Sprint(map[string]any{
 				"state": run.State, "queued": run.Queued, "attempt": run.Attempt, "retries": run.Retries, "title": run.Title, "cancelable": run.Cancelable,
-				"text": run.Parts["answer"], "retry_at": !run.RetryAt.IsZero(), "result": strings.Trim(string(run.Result), `"`),
+				"questions": len(run.Questions), "text": run.Parts["answer"], "retry_at": !run.RetryAt.IsZero(), "result": strings.Trim(string(run.Result), `"`),
 			}[field])
 		})
 	}
@@ -176,11 +264,34 @@ func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string)
 	case "write":
 		return errorOnly(fmt.Fprint(job.Part("answer"), argument))
 	case "flood":
-		for range 5000 {
-			get(fmt.Fprintln(job.Part(argument), strings.Repeat("x", 999)))
+		var part string
+		get(fmt.Sscan(argument, &part, &d.flooded))
+		for _, line := range floodLines(1, d.flooded) {
+			get(fmt.Fprint(job.Part(part), line))
 		}
-	case "ask":
-		answer, err := job.AskAndRelease(ctx, broadcaster.Question{Text: "Go?"})
+	case "stream":
+		return errorOnly(job.Stream("answer", func(yield func(string, error) bool) {
+			yield("a", nil)
+			get(d.work(actionsIn(argument))(ctx, job))
+		}))
+	case "proxy":
+		var code, seconds int32
+		get(fmt.Sscan(argument, &code, &seconds))
+		d.setProxy(code)
+		time.AfterFunc(time.Duration(seconds)*time.Second, func() { d.setProxy(0) })
+	case "notice_stop":
+		<-ctx.Done()
+	case "deadline":
+		d.deadline.hasPassed.Store(true)
+		return d.act(ctx, job, "shut_down")
+	case "dotted_step":
+		return job.Step(ctx, "s.s", d.work([]string{"forbidden"}))
+	case "ask", "ask_of":
+		question := broadcaster.Question{Text: "Go?"}
+		for user := range strings.FieldsSeq(strings.ReplaceAll(argument, "owner", "ann")) {
+			question.Approvers = append(question.Approvers, status.UserID(user))
+		}
+		answer, err := job.AskAndRelease(ctx, question)
 		if err == nil && answer.Text() != "yes" {
 			d.Errorf("the answer is %s", answer.Value)
 		}
@@ -189,7 +300,7 @@ func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string)
 		return job.Commit(ctx, func(context.Context) error { d.commits++; return nil })
 	case "step":
 		var result string
-		err := job.Step(ctx, "s", d.work(strings.Split(argument, ",")), broadcaster.JobOptions{Result: &result})
+		err := job.Step(ctx, "s", d.work(actionsIn(argument)), broadcaster.JobOptions{Result: &result})
 		if err == nil && result != "ok" {
 			d.Errorf("the step returned %q", result)
 		}
@@ -198,7 +309,7 @@ func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string)
 		_ = d.act(ctx, job, argument)
 	case "shut_down":
 		d.shutDown()
-		return ctx.Err()
+		fallthrough
 	case "stop":
 		<-ctx.Done()
 		return ctx.Err()
@@ -214,6 +325,13 @@ func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string)
 	return nil
 }
 
+func actionsIn(list string) (actions []string) {
+	for action := range strings.SplitSeq(list, ",") {
+		actions = append(actions, strings.ReplaceAll(action, "+", ","))
+	}
+	return actions
+}
+
 // interfere does what others than the work do.
 func (d *delivery) interfere(action string) {
 	switch id := d.id(d.form); action {
@@ -226,7 +344,11 @@ func (d *delivery) interfere(action string) {
 	case "answer":
 		d.answerOpenQuestion(d.form)
 	case "take":
-		d.start(d.form, broadcaster.RunOptions{Attempt: status.NextAttempt})
+		d.other = d.start(d.form, broadcaster.RunOptions{Attempt: status.NextAttempt})
+	case "finish":
+		exitOn(d.other.End(d.ctx, "ok", nil))
+	case "cancel_step":
+		d.cancel(d.form + ".s")
 	case "take_label":
 		d.start(d.form+".other", broadcaster.RunOptions{Exclusive: id})
 	case "disconnect", "reconnect":

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
 	"slices"
 	"strings"
@@ -21,6 +22,27 @@ const statusOverheadBytes = 256
 // Part returns the writer for the named part of the job's output. Write neither waits nor fails, and
 // small writes are merged. If text is left out, because there is too much, the part says where.
 func (j *Job) Part(name string) io.Writer { return j.reports.part(name) }
+
+// Stream writes a whole stream, such as a model's answer, to a part, and returns its text. It returns
+// an error if the job was told to stop meanwhile, even if the stream has simply ended. Open the stream
+// with the work's context, so that it does end.
+func (j *Job) Stream(part string, pieces iter.Seq2[string, error]) (string, error) {
+	var whole strings.Builder
+	var streamErr error
+	for piece, err := range pieces {
+		streamErr = err
+		if err != nil || j.ctx.Err() != nil {
+			break
+		}
+		fmt.Fprint(j.Part(part), piece)
+		whole.WriteString(piece)
+	}
+	if err := j.checkGoesOn(); err != nil {
+		j.setUnfinished(err)
+		return whole.String(), err
+	}
+	return whole.String(), streamErr
+}
 
 // Replace replaces the text of a part.
 func (j *Job) Replace(name, text string) { j.reports.part(name).replace(text) }
@@ -89,6 +111,7 @@ func (r *jobReports) part(name string) *backgroundPart {
 		return r.parts[i]
 	}
 	p := newBackgroundPart(r.job.claim.Context(), r.job, name, cmp.Or(r.job.opts.Category, defaultCategory), defaultFlushInterval)
+	p.tailBytes = jobTailBytes
 	r.parts = append(r.parts, p)
 	return p
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
@@ -13,13 +14,20 @@ import (
 // parent of steps. It needs no heartbeats, and a cancel ends it at once. StartRun takes it. If the
 // run exists, only opts.Controllers, opts.NotCancelable and opts.QueueTimeout can have an effect.
 // opts.Attempt and opts.Resume must be zero. Servers up to 0.4 reject it.
+//
+// In a web request, give ctx a short deadline, and enqueue the job even after an error. Pass the
+// controllers to its worker too, which then creates the run.
 func (p *Publisher) QueueRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (status.Run, error) {
 	if err := checkConversation(c); err != nil {
 		return status.Run{}, err
 	}
 	request := opts.startRequest()
 	request.Run, request.Queued = id, true
-	return p.runRequest(ctx, c, request)
+	run, err := p.runRequest(ctx, c, request)
+	if run.State == status.RunCompleted || run.State == status.RunCancelled {
+		slog.Warn("a run that has ended was queued again, so its job will be skipped: give each job its own id", "conversation", c, "run", id, "state", run.State)
+	}
+	return run, err
 }
 
 // EndRun ends a run without holding it, such as a queued parent whose steps are done. result and

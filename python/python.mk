@@ -12,7 +12,7 @@ PYTHON_STAGES   := test-python-current test-python test-python-assistant test-py
 WHEEL_DIR       ?= $(CURDIR)/bin/python
 
 PYTHON_PACKAGES := python=3.12 $(PYTHON_TEST) ruff=0.16 mypy=1.20 hatchling python-build pip \
-	'celery>=5.6' redis-py 'langgraph>=1.1' fastapi uvicorn gunicorn gevent anyio django flask rq joblib
+	'celery>=5.6' redis-py 'langgraph>=1.1' fastapi uvicorn gunicorn gevent anyio django flask rq joblib openai
 # Its name changes with the list, so that an existing environment is created again.
 PYTHON_STAMP    := $(PYTHON_TOOLS)/packages-$(firstword $(shell echo $(PYTHON_PACKAGES) | cksum))
 
@@ -49,7 +49,8 @@ lint-python: python-tools ## run ruff on all Python, and mypy on the package and
 .PHONY: test-python-current
 test-python-current: build python-tools redis $(STAMP)/test-page chromium
 	cd python && $(PYTHON_ENV) $(PYTHON_TOOLS)/bin/pytest -q tests/test_*.py tests/check_celery.py tests/check_gunicorn.py \
-		tests/check_frameworks.py tests/check_job_queues.py
+		tests/check_frameworks.py tests/check_job_queues.py tests/check_openai.py \
+		tests/check_jobs_guide.py::test_the_application_works_while_statuswire_is_stopped
 
 .PHONY: test-python-install
 test-python-install: build wheel

@@ -1,7 +1,10 @@
 // The job call's adapter for BullMQ. It imports nothing from BullMQ, which recognizes its errors by name.
 
 import { bad } from "./checks.ts";
-import type { JobQueue, Retry } from "./server/job/types.ts";
+import { hasCode } from "./runs/codes.ts";
+import type { JobQueue, Retry, Successors } from "./server/job/types.ts";
+import { awaitsAnswer } from "./server/job/waiting.ts";
+import type { Publisher } from "./server/publisher.ts";
 import { fieldsOf } from "./status.ts";
 
 /** What the adapter uses of BullMQ's `Job`. The job of a sandboxed processor lacks the optional methods. */
@@ -26,6 +29,7 @@ interface WorkerSettings {
 export function bullmq(job: BullJob, token: string | undefined = job?.token): JobQueue {
   if (typeof job?.moveToDelayed !== "function") bad("bullmq needs the job that BullMQ passed to the processor");
   return {
+    successors: successorsOf(job),
     async retry(error) {
       const { name, message } = fieldsOf(error);
       if (name === "DelayedError") return { postponed: true, afterMillis: job.delay };
@@ -39,6 +43,17 @@ export function bullmq(job: BullJob, token: string | undefined = job?.token): Jo
     },
   };
 }
+
+/** In a flow, the parent starts when its children have completed. */
+function successorsOf(job: BullJob): Successors | undefined {
+  if (!hasParent(job)) return undefined;
+  return {
+    wasPostponed: (job.attemptsStarted ?? Infinity) > job.attemptsMade + 1,
+    drop: () => Object.assign(new Error("the job was cancelled"), { name: "UnrecoverableError" }),
+  };
+}
+
+const hasParent = (job: unknown): boolean => Boolean(fieldsOf(job).parentKey);
 
 /** In a processor, the job's protected field `queue` is its worker. */
 const workerOf = (job: BullJob): WorkerSettings => fieldsOf(fieldsOf(fieldsOf(job).queue).opts);
@@ -61,4 +76,33 @@ async function isRedelivered(job: BullJob, token: string | undefined): Promise<b
   if (token === undefined || !job.extendLock || !job.getState) return false;
   if (await job.extendLock(token, workerOf(job).lockDuration ?? 30_000)) return false;
   return !["completed", "failed", "unknown"].includes(await job.getState());
+}
+
+interface RunAddress {
+  readonly conversation: string | number;
+  readonly id: string | number;
+}
+
+/**
+ * Returns a listener for a worker's event `failed`. It fails the queued run of a job that BullMQ has given up outside
+ * the job call, as for `failParentOnFailure`. `runOf` returns a job's run, or undefined if it has none. It never rejects.
+ */
+export function endDroppedRuns<J>(publisher: Publisher, runOf: (job: J) => RunAddress | undefined): (job: J | undefined) => Promise<void> {
+  if (typeof runOf !== "function") bad("endDroppedRuns needs a function that returns a job's conversation and id");
+  return async (job) => {
+    if (!job || !fieldsOf(job).finishedOn) return; // a retry follows
+    try {
+      const address = runOf(job);
+      if (address) await endDroppedRun(publisher, address, job);
+    } catch (error) {
+      if (!hasCode(error, "run_not_found")) console.warn("statuswire: cannot end the run of a job that BullMQ has dropped:", error);
+    }
+  };
+}
+
+async function endDroppedRun(publisher: Publisher, { conversation, id }: RunAddress, job: unknown): Promise<void> {
+  const run = await publisher.getRun(conversation, id, { parts: false });
+  const awaitsWebhook = awaitsAnswer(run) && !hasParent(job);
+  if (!run.queued || awaitsWebhook) return;
+  await publisher.endRun(conversation, id, { error: "The queue has dropped the job, because it or a job before it did not finish.", attempt: run.attempt });
 }

@@ -9,7 +9,7 @@ export type { Question, RunState, StepCounts } from "./runs/run.ts";
 export type { Acknowledgement, OutgoingStatus, PublisherOptions } from "./server/api.ts";
 export { type ChatChunks, type ChatRun, streamChat, type StreamChatOptions } from "./server/chat.ts";
 export type { ConversationSettings, StoredConversation } from "./server/conversations.ts";
-export type { Job, JobOptions, JobQueue, Retry, StepOptions } from "./server/job/types.ts";
+export type { Job, JobOptions, JobOutcome, JobQueue, ResultCodec, Retry, StepOptions, StreamOptions, Successors } from "./server/job/types.ts";
 export type { PartWriter } from "./server/outbox.ts";
 export { createPublisher, type Publisher } from "./server/publisher.ts";
 export type { Answer, AskOptions, EndState, Outcome, QueueOptions, RunOptions, WorkerRun } from "./server/run.ts";

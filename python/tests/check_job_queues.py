@@ -1,5 +1,6 @@
 """The job call with real Celery and RQ workers on Redis. Run by `make check-python`."""
 
+import gc
 import os
 import signal
 import sys
@@ -7,7 +8,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 import rq
-from celery import Celery, chord
+from celery import Celery, chord, group
 from redis import Redis
 from server import ROOT, Server, running, until
 
@@ -64,6 +65,7 @@ def site(tmp_path_factory):
         site = Site(tmp_path_factory.mktemp("site"), stack)
         stack.enter_context(site.worker())
         yield site
+        gc.collect()  # the finalizer of a task's result needs Redis
 
 
 @pytest.mark.parametrize(
@@ -181,6 +183,69 @@ def test_a_postponed_duplicate_uses_no_retry_and_keeps_its_place(site, shape):
     assert site.count(f"{shape}.retried") == 0
 
 
+def send_with_successor(site, shape, id, action, **options):
+    """Queues the runs `id` and `after <id>`, and sends their tasks."""
+    for one in (id, f"after {id}"):
+        site.sw.queue_run("c", id=one)
+    first = site.app.signature("plain", [id, action], **options)
+    second = site.app.signature("collect", [f"after {id}"])
+    match shape:
+        case "chain":
+            return (first | second).delay()
+        case "group":
+            return (first | group(second, site.app.signature("collect", [f"beside {id}"]), app=site.app)).delay()
+        case "link":
+            return first.apply_async(link=second)
+    return chord([first, site.app.signature("plain", [f"beside {id}"])], second, app=site.app).delay()
+
+
+def ended(site, id):
+    return until(lambda: (run := site.run(id)).ended and run)
+
+
+def test_successors_wait_for_the_answer_and_never_follow_a_cancel(site):
+    shapes = ["chain", "link", "chord"]
+    results = {
+        f"{shape} {how}": send_with_successor(site, shape, f"{shape} {how}", action)
+        for shape in shapes
+        for how, action in [("approved", "ask in a step"), ("cancelled", "ask")]
+    }
+    for id in results:
+        assert (site.after(id, 2).attempt, site.run(f"after {id}").queued) == (1, True)
+    site.server.kill()
+    for id, deliveries in [(id, site.count(f"{id}.left")) for id in results]:
+        until(lambda id=id, deliveries=deliveries: site.count(f"{id}.left") > deliveries)
+    site.server.start()
+
+    for shape in shapes:
+        site.sw.answer_run("c", f"{shape} approved.s", question="q", value="yes", user="alice")
+        site.sw.cancel_run("c", f"{shape} cancelled", user="alice")
+    for shape in shapes:
+        assert f"{shape} approved" in ended(site, f"after {shape} approved").result
+        assert (site.run(f"{shape} approved").attempt, site.count(f"{shape} approved.retried")) == (2, 0)
+        assert ended(site, f"after {shape} cancelled").state == "cancelled"
+        until(results[f"{shape} cancelled"].ready)
+        assert not results[f"{shape} cancelled"].successful()
+
+
+@pytest.mark.parametrize("shape", ["chain", "group", "link", "chord"])
+def test_the_successor_of_a_failed_job_does_not_stay_queued(site, shape):
+    send_with_successor(site, shape, id := f"failed {shape}", "fail")
+    assert "a job before it" in ended(site, f"after {id}").error
+    assert site.run(id).error == "ValueError: boom"
+
+
+@pytest.mark.parametrize("how", ["expired", "revoked", "terminated"])
+def test_a_dropped_job_does_not_stay_queued(site, how):
+    options = {"expires": 1, "countdown": 2} if how == "expired" else {}
+    result = send_with_successor(site, "link", how, "ask" if how == "revoked" else "hold", **options)
+    if how != "expired":
+        site.after(how) if how == "revoked" else site.holds(how)
+        result.revoke(terminate=how == "terminated")
+    assert how.replace("terminated", "revoked") in ended(site, how).error
+    assert ended(site, f"after {how}").state == "failed"
+
+
 def test_jobs_finish_after_a_restore(site):
     site.sw.queue_run("c", id="untaken")
     site.send("once", "asked", "ask")
@@ -197,7 +262,7 @@ def test_jobs_finish_after_a_restore(site):
 def test_a_long_log_does_not_fail_the_job(site):
     site.send("once", "flood", "flood")
     run = site.after("flood")
-    assert (run.state, run.parts["log"][:2]) == ("completed", "[…")
+    assert (run.state, run.parts["log"][:2], "[…" in run.parts["log"]) == ("completed", "xx", True)
 
 
 def test_an_outage_does_not_fail_the_job(site):

@@ -8,7 +8,7 @@ from rq import get_current_job
 from server import until
 
 from statuswire import Client
-from statuswire.celery import CeleryQueue
+from statuswire.celery import CeleryQueue, end_dropped_runs
 
 app = Celery("queue_tasks")
 app.conf.update(task_acks_late=True, worker_cancel_long_running_tasks_on_connection_loss=False)
@@ -32,6 +32,8 @@ def act(task, job, action):
                 job.write("x" * 999 + "\n", part="log")
         case "ask":
             job.ask_and_release("Go?", id="q")
+        case "ask in a step":
+            job.step("s", lambda step: step.ask_and_release("Go?", id="q"))
         case "fail":
             raise ValueError("boom")
         case "fail for good":
@@ -76,6 +78,10 @@ for name, options in {
 @app.task(name="collect")
 def collect(results, id):
     return sw.job("c", id, lambda job: results, queue=CeleryQueue())
+
+
+end_dropped_runs(sw, "plain", lambda id, action=None: ("c", id))
+end_dropped_runs(sw, collect, lambda results, id: ("c", id))
 
 
 def with_rq():

@@ -241,3 +241,17 @@ def test_parallel_steps_stop_and_finish_their_clean_up(server, sw, c, by):
     want = ("running", True, None) if by == "shutdown" else ("cancelled", False, None)
     assert [((run := sw.get_run(c, id)).state, run.queued, run.error) for id in ("j", "j.a", "j.b")] == [want] * 3
     assert sorted(cleaned) == ["j.a", "j.b"]
+
+
+def test_a_long_log_keeps_the_beginning_of_an_earlier_attempt(sw, c):
+    def work(job):
+        job.write(f"attempt {job.attempt}\n", part="log")
+        job.ask_and_release("Go?", id="q")
+        for n in range(2_000):
+            job.write(f"{n:0999d}\n", part="log")
+
+    sw.job(c, "j", work)
+    sw.answer_run(c, "j", question="q", value="yes", user="alice")
+    sw.job(c, "j", work)
+    beginning, end = sw.get_run(c, "j").parts["log"].split("[… earlier output omitted]\n")
+    assert beginning.startswith("attempt 1\nattempt 2\n000") and end.endswith("1999\n") and len(end) == 1 << 20

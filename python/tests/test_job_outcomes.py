@@ -3,6 +3,8 @@
 import asyncio
 import inspect
 import json
+import logging
+import threading
 from contextlib import suppress
 
 import pytest
@@ -43,8 +45,18 @@ def without_loop(coroutine):
     return stop.value.value
 
 
+def flood_lines(first, last):
+    return [f"{number:0999d}\n" for number in range(first, last + 1)]
+
+
+def actions_in(text):
+    return [action.replace("+", ",") for action in text.split(",")]
+
+
 class Script:
-    def __init__(self, server, proxy, sw, c, is_async):
+    def __init__(self, server, proxy, sw, c, is_async, caplog):
+        self.caplog = caplog
+        self.outcomes = []
         self.server, self.proxy, self.sw, self.c, self.is_async = server, proxy, sw, c, is_async
         self.commits, self.raised, self.mistakes = [], None, []
 
@@ -82,7 +94,15 @@ class Script:
                 (id,) = [one.id for one in self.stored().questions.values() if one.state == "open"]
                 self.sw.answer_run(self.c, "j", question=id, value="yes", user="alice")
             case "take":
-                self.sw.run(self.c, id="j", attempt="next")
+                self.other = self.sw.run(self.c, id="j", attempt="next")
+            case "finish":
+                self.other.end(result="ok")
+            case "cancel_step":
+                self.sw.cancel_run(self.c, "j.s", user="alice")
+            case _ if action.startswith("proxy "):
+                code, seconds = map(int, action.split()[1:])
+                self.proxy.intercept = lambda request: (code, b"")
+                threading.Timer(seconds, self.proxy.reconnect).start()
             case "take_label":
                 self.sw.run(self.c, id="other", exclusive="label")
             case "disconnect":
@@ -95,19 +115,47 @@ class Script:
             case _:
                 self.mistakes.append(action)
 
+    def meanwhile(self, actions):
+        for action in actions:
+            until(lambda: "another worker holds" in self.caplog.text)
+            self.act(action)
+
+    def stream(self, job, actions):
+        def pieces():
+            yield "a"
+            self.work(actions)(job)
+
+        async def async_pieces():
+            yield "a"
+            await self.work(actions)(job)
+
+        return job.stream(async_pieces() if self.is_async else pieces())
+
     async def do(self, job, action):
         errors = {
             "fail": ValueError("boom"),
             "panic": AssertionError("boom"),
             "postpone": Later(),
+            "deadline": TimeoutError("deadline"),
             "shut_down": asyncio.CancelledError() if self.is_async else SystemExit(0),
         }
         match action.split(" ", 1):
             case ["write", text]:
                 await settled(job.write(text))
-            case ["flood", part]:
-                for _ in range(5_000):
-                    job.write("x" * 999 + "\n", part=part)
+            case ["flood", arguments]:
+                part, count = arguments.split()
+                self.flooded = int(count)
+                for line in flood_lines(1, self.flooded):
+                    job.write(line, part=part)
+            case ["stream", actions]:
+                await settled(self.stream(job, actions_in(actions)))
+            case ["notice_stop"]:
+                until(lambda: job._core.reason)  # every public way to look would stop the work
+            case ["dotted_step"]:
+                await settled(job.step("s.s", self.work(["forbidden"])))
+            case ["ask_of", users]:
+                approvers = users.replace("owner", "alice").split()
+                self.expect(await settled(job.ask_and_release("Go?", approvers=approvers)), "yes")
             case ["ask"]:
                 self.expect(await settled(job.ask_and_release("Go?")), "yes")
             case ["commit"]:
@@ -115,7 +163,7 @@ class Script:
             case ["stop"]:
                 await settled(asyncio.sleep(MAY_HANG) if self.is_async else until(job.check))
             case ["step", actions]:
-                self.expect(await settled(job.step("s", self.work(actions.split(",")))), "ok")
+                self.expect(await settled(job.step("s", self.work(actions_in(actions)))), "ok")
             case ["ignore", inner]:
                 with suppress(BaseException):
                     await self.do(job, inner)
@@ -127,6 +175,7 @@ class Script:
     async def call(self, client, delivery):
         options = {"queue": delivery.get("queue") and Queue(delivery["queue"]), "timeout": delivery.get("timeout")}
         options["exclusive"] = delivery.get("exclusive") and "label"
+        options["on_outcome"] = self.outcomes.append
         try:
             return "returns", await settled(client.job(self.c, "j", self.work(delivery["work"]), **options))
         except Postponed:
@@ -145,33 +194,46 @@ class Script:
             "text": run.parts.get("answer", ""),
             "retry_at": bool(run.retry_at),
             "error": run.error or "",
+            "questions": len(run.questions),
         }
+        if part := want.get("keeps"):
+            assert run.parts[part].startswith("".join(flood_lines(1, 100)))
+            assert run.parts[part].endswith("".join(flood_lines(self.flooded - 49, self.flooded)))
+            got["keeps"] = part
         if want.get("error") and want["error"] in got["error"]:
             got["error"] = want["error"]
         got["notice"] = next((part for part, text in run.parts.items() if "[…" in text), None)
         return {name: got[name] for name in want if got[name] != want[name]}
 
     async def deliver(self, delivery):
+        self.caplog.clear()
         for action in delivery.get("before", []):
             self.act(action)
+        threading.Thread(target=self.meanwhile, args=[delivery.get("meanwhile", [])]).start()
         kind, is_impatient = AsyncClient if self.is_async else Client, delivery.get("impatient")
         client = kind(self.proxy.url, self.server.token, retry_for=0.1 if is_impatient else 60)
         try:
             call, result = await self.call(client, delivery)
             assert (call, len(self.commits), self.mistakes) == (delivery["call"], delivery.get("commits", 0), [])
             assert result == delivery.get("result", "ok" if delivery["run"]["state"] == "completed" else None)
+            assert len(self.outcomes) == (call == "returns")
+            assert delivery.get("outcome") in (None, *self.outcomes)
+            assert delivery.get("logs", "") in self.caplog.text
             if is_impatient:
                 self.proxy.reconnect()
                 until(lambda: (run := self.stored()) and run.ended)
             assert self.differences("j", delivery["run"]) == {}
             if "step" in delivery:
                 until(lambda: not self.differences("j.s", delivery["step"]))
+            if "inner" in delivery:
+                until(lambda: not self.differences("j.s.s", delivery["inner"]))
         finally:
             await settled(client.aclose() if self.is_async else client.close())
 
 
 @pytest.mark.parametrize("is_async", [False, True], ids=["sync", "async"])
 @pytest.mark.parametrize("name", CASES)
-def test_outcome(server, proxy, sw, c, name, is_async):
+def test_outcome(server, proxy, sw, c, name, is_async, caplog):
+    caplog.set_level(logging.INFO, "statuswire")
     for delivery in CASES[name]:
-        (asyncio.run if is_async else without_loop)(Script(server, proxy, sw, c, is_async).deliver(delivery))
+        (asyncio.run if is_async else without_loop)(Script(server, proxy, sw, c, is_async, caplog).deliver(delivery))

@@ -23,7 +23,8 @@ import (
 //	step              inside the step
 //	commit            inside the function of commit
 //	committed         before the work returns
-//	returned, raised  after the job call
+//	returned, raised  after the job call; ending a chain for a cancel counts as returned
+//	successor         in the next task of a chain or flow; wrong-successor if the job is not completed
 //
 // Inside the work, the reply is empty or an action: ask (and release), crash, postpone, or stop
 // (wait for the signal to stop, and raise it). The director parks a worker by delaying the reply.

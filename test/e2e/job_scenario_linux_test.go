@@ -70,7 +70,7 @@ type jobScenario struct {
 // once after it. The seed chooses the order, the exact points, and when each job goes on.
 func TestJobScenario(t *testing.T) {
 	t.Parallel() // mostly idle
-	for name, startQueue := range map[string]func(*testing.T, *statuswire) jobQueue{"celery": startCelery, "bullmq": startBullMQ, "river": startRiver} {
+	for name, startQueue := range scenarioQueues {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := &jobScenario{t: t, director: startJobDirector(t), random: rand.New(rand.NewPCG(*jobSeed, 0))}
@@ -85,6 +85,7 @@ func TestJobScenario(t *testing.T) {
 			for _, j := range all {
 				s.checkOutcome(j)
 				s.checkCommits(j)
+				s.checkSuccessors(j)
 			}
 			s.server.wantRunReply(t, "", "GET runs?state=running,waiting", "", `"runs":[]`)
 		})
@@ -144,12 +145,18 @@ func (s *jobScenario) enqueue(jobs []*scenarioJob) {
 func (s *jobScenario) approve(jobs []*scenarioJob) {
 	s.await(jobs, "waits without a worker", func(j *scenarioJob) bool {
 		run := s.run(j.id)
-		return run.Queued && run.State == status.RunWaiting && j.count(s.number, "returned") == 1
+		hasLeft := j.count(s.number, "returned") == 1
+		if s.queue.hasSuccessors {
+			hasLeft = j.count(s.number, "raised") > 1 // the second delivery must not make an attempt
+		}
+		return run.Queued && run.State == status.RunWaiting && hasLeft
 	})
 	for _, j := range jobs {
 		s.server.wantRunReply(s.t, s.server.alice, "POST runs/"+j.id+"/questions/go/answer", `{"value":"yes"}`, `"answered"`)
 	}
-	s.enqueue(jobs)
+	if !s.queue.hasSuccessors {
+		s.enqueue(jobs)
+	}
 }
 
 func (s *jobScenario) deliverTwice(jobs []*scenarioJob) {
@@ -310,6 +317,14 @@ func (s *jobScenario) checkCommits(j *scenarioJob) {
 	}
 	if len(commits) != want || want > 0 && commits[want-1].attempt != s.run(j.id).Attempt {
 		s.t.Errorf("want %d commits, the last by the last attempt: %s", want, s.describe(j))
+	}
+}
+
+func (s *jobScenario) checkSuccessors(j *scenarioJob) {
+	hasFollowed := j.count(anyWorker, "successor") > 0
+	mustFollow := s.queue.hasSuccessors && !j.cancelled
+	if hasFollowed != mustFollow || j.count(anyWorker, "wrong-successor") > 0 {
+		s.t.Errorf("a successor must run if and only if its job is completed: %s", s.describe(j))
 	}
 }
 

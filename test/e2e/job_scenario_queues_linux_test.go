@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -15,10 +16,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/pgtest"
+	"github.com/statuswire/statuswire/internal/testutil/queuetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -30,6 +33,29 @@ type jobQueue struct {
 	// expireLeases stands in for the hour after which the queue takes a worker's jobs back. The
 	// queue's own recovery then delivers them to the next worker that starts.
 	expireLeases func()
+	// hasSuccessors means that another task follows each job.
+	hasSuccessors bool
+}
+
+var scenarioQueues = map[string]func(*testing.T, *statuswire) jobQueue{
+	"celery":       startCelery,
+	"celery-chain": withSuccessors(startCelery),
+	"bullmq":       startBullMQ,
+	"bullmq-flow":  withSuccessors(startBullMQ),
+	"river":        startRiver,
+	"jetstream": func(t *testing.T, s *statuswire) jobQueue {
+		// The first delivery, one after a lost worker, and one after a crash.
+		return jetStreamQueue(t, s, queuetest.Start(t, jetstream.ConsumerConfig{AckWait: time.Hour, MaxDeliver: 3}))
+	},
+}
+
+func withSuccessors(start func(*testing.T, *statuswire) jobQueue) func(*testing.T, *statuswire) jobQueue {
+	return func(t *testing.T, s *statuswire) jobQueue {
+		q := start(t, s)
+		q.env = append(q.env, "SUCCESSORS=1")
+		q.hasSuccessors = true
+		return q
+	}
 }
 
 // libraryEnv configures the three libraries for a server.
@@ -60,8 +86,34 @@ func startBullMQ(t *testing.T, s *statuswire) jobQueue {
 	url, eval := startRedis(t)
 	return jobQueue{
 		program: []string{"node", "../queue/scenario.mjs"}, env: append(libraryEnv(t, s), "QUEUE_URL="+url),
-		unfinished:   func() int { return eval(`return call("get", "bull:jobs:id") - call("zcard", "bull:jobs:completed")`) },
+		unfinished: func() int {
+			// A cancelled job of a flow has failed, and its parent waits for ever.
+			return eval(`return call("get", "bull:jobs:id") - call("zcard", "bull:jobs:completed")
+				- 2 * math.min(call("zcard", "bull:jobs:failed"), call("zcard", "bull:jobs:waiting-children"))`)
+		},
 		expireLeases: func() { eval(`return call("del", unpack(call("keys", "bull:jobs:*:lock")))`) },
+	}
+}
+
+func buildGoWorker(t *testing.T) string {
+	source, err := filepath.Abs("../queue/scenario.go")
+	testkit.Must(t, err)
+	return buildWithRiver(t, source)
+}
+
+func jetStreamQueue(t *testing.T, s *statuswire, q queuetest.Queue) jobQueue {
+	nc := q.JetStream.Conn()
+	return jobQueue{
+		program: []string{buildGoWorker(t)}, env: append(libraryEnv(t, s), "QUEUE_URL="+nc.ConnectedUrl()),
+		unfinished: q.Unfinished,
+		expireLeases: func() {
+			testkit.Eventually(t, "the lost worker's fetch has expired", func() bool { return q.Consumer().CachedInfo().NumWaiting == 0 })
+			delivered := q.Consumer().CachedInfo().Delivered
+			for sequence := range delivered.Stream { // JetStream ignores those that are acknowledged
+				_, err := nc.Request(fmt.Sprintf("$JS.ACK.jobs.jobs.1.%d.%d.0.0", sequence+1, delivered.Consumer), []byte("-NAK"), testkit.WaitLimit)
+				testkit.Must(t, err)
+			}
+		},
 	}
 }
 
@@ -71,12 +123,10 @@ func startRiver(t *testing.T, s *statuswire) jobQueue {
 }
 
 func startRiverWithDatabase(t *testing.T, s *statuswire) (jobQueue, *pgx.Conn) {
-	source, err := filepath.Abs("../queue/scenario.go")
-	testkit.Must(t, err)
 	pg := pgtest.Start(t)
 	url, db := pg.Database(t, "river"), pg.Connect(t, "river")
 	q := jobQueue{
-		program: []string{buildWithRiver(t, source)}, env: append(libraryEnv(t, s), "QUEUE_URL="+url),
+		program: []string{buildGoWorker(t)}, env: append(libraryEnv(t, s), "QUEUE_URL="+url),
 		unfinished: func() (n int) {
 			testkit.Must(t, db.QueryRow(t.Context(), "select count(*) from river_job where state <> 'completed'").Scan(&n))
 			return n

@@ -3,9 +3,9 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { after, before, test } from "node:test";
-import { DelayedError, Queue, RateLimitError, UnrecoverableError, WaitingChildrenError, WaitingError, Worker } from "bullmq";
+import { DelayedError, FlowProducer, Queue, RateLimitError, UnrecoverableError, WaitingChildrenError, WaitingError, Worker } from "bullmq";
 import Redis from "ioredis";
-import { bullmq } from "../../client/dist/bullmq.js";
+import { bullmq, endDroppedRuns } from "../../client/dist/bullmq.js";
 import { deferred } from "../../client/dist/deferred.js";
 import { jobsOn, untilStopped } from "../node/client/job-fixture.mjs";
 import { Server } from "../node/client/statuswire.mjs";
@@ -165,6 +165,56 @@ for (const [name, finish, wanted] of [["returns", () => "first", { state: "compl
     assert.equal((await queue.getJob(task.id)).returnvalue, name === "returns" ? "first" : "third");
   });
 }
+
+/** Queues the job `j` and its parent `next`, and starts their worker. Returns what that has seen. */
+async function startFlow(t, { app, c, worker: publisher }, work, opts) {
+  const { connection } = redis;
+  const seen = { deliveries: 0, calls: [] };
+  const worker = new Worker(c, (task, token) => {
+    seen.deliveries++;
+    return publisher.job(c, task.name, (job) => seen.calls.push(job.id) && job.id === "j" && work(job), { queue: bullmq(task, token) });
+  }, { connection });
+  worker.on("failed", endDroppedRuns(publisher, ({ name }) => ({ conversation: c, id: name })));
+  const flows = new FlowProducer({ connection });
+  t.after(() => Promise.all([worker.close(true), flows.close()]));
+  for (const id of ["j", "next"]) await app.queueRun(c, { id });
+  await flows.add({ name: "next", queueName: c, children: [{ name: "j", queueName: c, opts: { failParentOnFailure: true, ...opts } }] });
+  return seen;
+}
+
+queueTest("a flow waits for a step's answer, also in an outage, without repeating the work", async (world, t) => {
+  const seen = await startFlow(t, world, ({ step }) => step("s", ({ askAndRelease }) => askAndRelease("Deploy?")));
+  await until(() => seen.deliveries >= 2, "a second look");
+  world.disconnect();
+  await until(() => seen.deliveries >= 4, "a look during the outage");
+  world.reconnect();
+  assert.deepEqual(seen.calls, ["j"]);
+  await world.answer("j.s");
+  await world.reaches(({ state }) => state === "completed", "next");
+  assert.deepEqual(seen.calls, ["j", "j", "next"]);
+});
+
+queueTest("the parent of a cancelled job neither runs nor stays queued", async (world, t) => {
+  const seen = await startFlow(t, world, ({ askAndRelease }) => askAndRelease("Deploy?"), { attempts: 5, backoff: hour });
+  await world.reaches(({ state, queued }) => state === "waiting" && queued);
+  await world.cancel();
+  assert.match((await world.reaches(({ state }) => state === "failed", "next")).error, /dropped/);
+  assert.deepEqual(seen.calls, ["j"]);
+});
+
+queueTest("the failure hook ends the parent's run, and leaves the child's own error", async (world, t) => {
+  await startFlow(t, world, boom, { attempts: 2 });
+  await world.reaches(({ state }) => state === "failed", "next");
+  await world.has({ state: "failed", error: "boom", retries: 1 });
+});
+
+queueTest("the caller's deadline uses up the attempts", async ({ c, job, add, has }, t) => {
+  const processor = (task, token) => job(untilStopped, { signal: AbortSignal.timeout(100), queue: bullmq(task, token) });
+  const worker = new Worker(c, processor, { connection: redis.connection });
+  t.after(() => worker.close(true));
+  await becomes(await add({ attempts: 2 }), "failed");
+  await has({ state: "failed", retries: 1 });
+});
 
 queueTest("a log of 5 MB keeps its beginning and its end", async ({ add, serve, has }) => {
   serve((job) => {

@@ -1,6 +1,6 @@
 //go:build ignore
 
-// The River worker of the job scenario, which is built in the module of examples/river.
+// The River and JetStream worker of the job scenario, which is built in the module of examples/river.
 // ../e2e/job_scenario_director_linux_test.go describes it.
 package main
 
@@ -14,10 +14,13 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
@@ -36,7 +39,10 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-type args struct{ ID string }
+type args struct {
+	ID       string
+	postpone func(time.Duration) error
+}
 
 func (args) Kind() string { return "job" }
 
@@ -58,7 +64,7 @@ func (a args) reach(ctx context.Context, point string, job *broadcaster.Job) err
 	case "give up":
 		return river.JobCancel(errors.New("boom"))
 	case "postpone":
-		return river.JobSnooze(time.Second)
+		return a.postpone(time.Second)
 	case "stop":
 		<-ctx.Done()
 		return ctx.Err()
@@ -84,24 +90,60 @@ func (a args) work(ctx context.Context, job *broadcaster.Job) (any, error) {
 	return "ok", a.reach(ctx, "committed", job)
 }
 
-func deliver(ctx context.Context, task *river.Job[args]) error {
-	options := broadcaster.JobOptions{Timeout: must(time.ParseDuration(task.Args.report("delivered", 0))), Queue: adapter.River(ctx, task.JobRow)}
+// deliver reports the points around a job call.
+func (a args) deliver(call func(timeout time.Duration) error) error {
+	timeout := must(time.ParseDuration(a.report("delivered", 0)))
 	outcome := "raised"
-	defer func() { task.Args.report(outcome, 0) }()
-	if err := publisher.Job(ctx, "c1", task.Args.ID, task.Args.work, options); err != nil {
-		log.Println(task.Args.ID, err)
+	defer func() { a.report(outcome, 0) }()
+	if err := call(timeout); err != nil {
+		log.Println(a.ID, err)
 		return err
 	}
 	outcome = "returned"
 	return nil
 }
 
+func deliverFromRiver(ctx context.Context, task *river.Job[args]) error {
+	a := args{task.Args.ID, river.JobSnooze}
+	return a.deliver(func(timeout time.Duration) error {
+		return publisher.Job(ctx, "c1", a.ID, a.work, broadcaster.JobOptions{Timeout: timeout, Queue: adapter.River(ctx, task.JobRow)})
+	})
+}
+
+func deliverFromJetStream(ctx context.Context, d *broadcaster.Delivery) error {
+	a := args{string(d.Data), d.Postpone}
+	return a.deliver(func(timeout time.Duration) error {
+		return d.Job(ctx, "c1", a.ID, a.work, broadcaster.JobOptions{Timeout: timeout})
+	})
+}
+
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
+	if strings.HasPrefix(os.Getenv("QUEUE_URL"), "nats:") {
+		useJetStream(ctx)
+	} else {
+		useRiver(ctx)
+	}
+}
+
+func useJetStream(ctx context.Context) {
+	nc := must(nats.Connect(os.Getenv("QUEUE_URL"), nats.Timeout(time.Minute)))
+	js := must(jetstream.New(nc, jetstream.WithDefaultTimeout(time.Minute)))
+	if os.Args[1] == "enqueue" {
+		for _, id := range os.Args[2:] {
+			must(js.Publish(ctx, "jobs", []byte(id)))
+		}
+		return
+	}
+	consumer := must(js.Consumer(ctx, "jobs", "jobs"))
+	must(0, publisher.ConsumeJobs(ctx, consumer, deliverFromJetStream, broadcaster.ConsumeOptions{Concurrency: 16}))
+}
+
+func useRiver(ctx context.Context) {
 	driver := riverpgxv5.New(must(pgxpool.New(ctx, os.Getenv("QUEUE_URL"))))
 	workers := river.NewWorkers()
-	river.AddWorker(workers, river.WorkFunc(deliver))
+	river.AddWorker(workers, river.WorkFunc(deliverFromRiver))
 	client := must(river.NewClient(driver, &river.Config{
 		Queues:  map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: 16}},
 		Workers: workers, JobTimeout: 30 * time.Minute, SoftStopTimeout: time.Millisecond,
@@ -111,7 +153,7 @@ func main() {
 		must(must(rivermigrate.New(driver, nil)).Migrate(ctx, rivermigrate.DirectionUp, nil))
 	case "enqueue":
 		for _, id := range os.Args[2:] {
-			must(client.Insert(ctx, args{id}, nil))
+			must(client.Insert(ctx, args{ID: id}, nil))
 		}
 	case "cancel":
 		must(client.JobCancel(ctx, must(strconv.ParseInt(os.Args[2], 10, 64))))

@@ -1,10 +1,10 @@
 // The BullMQ worker of the job scenario. ../e2e/job_scenario_director_linux_test.go describes it.
 import { once } from "node:events";
-import { DelayedError, Queue, Worker } from "bullmq";
+import { DelayedError, FlowProducer, Queue, Worker } from "bullmq";
 import { bullmq } from "../../client/dist/bullmq.js";
 import { createPublisher } from "../../client/dist/server.js";
 
-const { DIRECTOR, QUEUE_URL, STATUSWIRE_URL, STATUSWIRE_TOKEN } = process.env;
+const { DIRECTOR, QUEUE_URL, STATUSWIRE_URL, STATUSWIRE_TOKEN, SUCCESSORS } = process.env;
 const connection = { url: QUEUE_URL };
 const publisher = createPublisher({ url: STATUSWIRE_URL, token: STATUSWIRE_TOKEN });
 
@@ -35,12 +35,18 @@ async function deliver(task, token) {
     return "ok";
   }
 
+  if (task.data.isSuccessor) {
+    const { state } = await publisher.getRun("c1", task.name);
+    await reach(state === "completed" ? "successor" : "wrong-successor");
+    return;
+  }
+  let outcome;
   const timeout = await reach("delivered");
   try {
-    await publisher.job("c1", task.name, work, { timeout, queue: bullmq(task, token) });
+    await publisher.job("c1", task.name, work, { timeout, queue: bullmq(task, token), onOutcome: (given) => (outcome = given) });
   } catch (error) {
     console.error(task.name, String(error));
-    await reach("raised");
+    await reach(outcome === "cancelled" ? "returned" : "raised");
     throw error;
   }
   await reach("returned");
@@ -48,8 +54,10 @@ async function deliver(task, token) {
 
 const [command, ...ids] = process.argv.slice(2);
 if (command === "enqueue") {
-  const queue = new Queue("jobs", { connection });
-  await queue.addBulk(ids.map((name) => ({ name, data: {}, opts: { attempts: 25, backoff: 1000 } })));
+  const jobs = ids.map((name) => ({ name, queueName: "jobs", data: {}, opts: { attempts: 25, backoff: 1000 } }));
+  const flows = jobs.map((job) => ({ ...job, data: { isSuccessor: true }, children: [job] }));
+  const queue = SUCCESSORS ? new FlowProducer({ connection }) : new Queue("jobs", { connection });
+  await queue.addBulk(SUCCESSORS ? flows : jobs);
   await queue.close();
 } else {
   const worker = new Worker("jobs", deliver, { connection, concurrency: 16, lockDuration: 3_600_000, stalledInterval: 500 });

@@ -42,16 +42,24 @@ def deliver(self, id):
         return "ok"
 
     timeout = reach("delivered")
+    outcomes = []
     try:
-        sw.job("c1", id, work, timeout=timeout, queue=CeleryQueue(self))
+        result = sw.job("c1", id, work, timeout=timeout, queue=CeleryQueue(self), on_outcome=outcomes.append)
     except Exception:
-        reach("raised")
+        reach("returned" if outcomes == ["cancelled"] else "raised")
         raise
     reach("returned")
+    return result
+
+
+@app.task(name="successor", acks_late=True)
+def successor(result, id):
+    point = "successor" if (result, sw.get_run("c1", id).state) == ("ok", "completed") else "wrong-successor"
+    director.open(f"{os.environ['DIRECTOR']}/{id}/{point}/0").close()
 
 
 if sys.argv[1] == "enqueue":
     for id in sys.argv[2:]:
-        deliver.delay(id)
+        (deliver.s(id) | successor.s(id) if "SUCCESSORS" in os.environ else deliver.s(id)).delay()
 else:
     app.worker_main(["--quiet", "worker", "--concurrency=16", "--without-mingle", "--without-gossip"])

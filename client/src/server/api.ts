@@ -58,6 +58,8 @@ interface Call {
 
 export type Reply = Record<string, unknown>;
 
+const batchPath = "/v1/statuses";
+
 export const attemptMillis = 30_000;
 export const defaultRetryMillis = 60_000;
 
@@ -73,8 +75,12 @@ export class Api {
   readonly #retryMillis: number;
   readonly #fetch: NonNullable<PublisherOptions["fetch"]>;
   readonly #batcher = new Batcher((json) => this.#attemptBatch(json), attemptMillis);
+  readonly #retriesProxyPages: boolean;
+  #hasReached = false;
 
-  constructor({ url, token, retryMillis = defaultRetryMillis, fetch: custom }: PublisherOptions) {
+  /** `retriesProxyPages` is for the 404 or the maintenance page that some proxies send while the server restarts. */
+  constructor({ url, token, retryMillis = defaultRetryMillis, fetch: custom }: PublisherOptions, { retriesProxyPages = false } = {}) {
+    this.#retriesProxyPages = retriesProxyPages;
     this.#url = baseOf(url);
     this.#token = typeof token === "string" ? token.trim() : "";
     // Checked here because fetch quotes an invalid header in its error.
@@ -120,7 +126,7 @@ export class Api {
   }
 
   async #attemptBatch(json: string): Promise<Result[] | StatuswireError> {
-    const reply = await this.#attempt("POST", "/v1/statuses", json, attemptMillis, undefined);
+    const reply = await this.#attempt("POST", batchPath, json, attemptMillis, undefined);
     if (reply instanceof StatuswireError) return reply;
     const results = Array.isArray(reply.results) ? reply.results.map(fieldsOf) : [];
     return results.map((result) => (result.error === undefined && "seq" in result ? result : this.#errorOf(Number(fieldsOf(result.error).code), result)));
@@ -136,8 +142,12 @@ export class Api {
       const response = await this.#fetch(this.#url + path, { method, headers, body, redirect: "manual", signal: request.signal });
       const text = await response.text();
       const reply = parseJson(response.ok ? text : this.#redact(text));
-      if (response.ok && isObject(reply)) return reply;
-      const error = this.#errorOf(response.status, reply);
+      if (response.ok && isObject(reply)) {
+        this.#hasReached = true;
+        return reply;
+      }
+      // A batch falls back on single requests, because a proxy may not know its route.
+      const error = this.#errorOf(response.status, reply, this.#retriesProxyPages && path !== batchPath);
       return Object.assign(error, { retryAfterMillis: error.retryAfterMillis ?? retryAfterOf(response) });
     } catch (error) {
       if (request.signal.aborted) return new UnavailableError("timeout", `no reply from ${this.#url} within ${timeoutMillis} ms`);
@@ -149,11 +159,14 @@ export class Api {
     }
   }
 
-  #errorOf(status: number, reply: unknown): StatuswireError {
+  #errorOf(status: number, reply: unknown, retriesProxyPages = false): StatuswireError {
     const error = answerError(reply);
+    this.#hasReached ||= error?.errCode !== undefined;
+    const isProxyPage = this.#hasReached && error?.errCode === undefined && (status === 200 || status === 404);
+    const mayPass = status === 408 || status === 429 || !(status < 500) || (retriesProxyPages && isProxyPage);
     const code = runCodeOf(error?.errCode);
     if (error && code) return new RequestError("refused", error.message, { code, errCode: error.errCode, retryAfterMillis: error.retryAfterMillis });
-    if (status !== 408 && status !== 429 && status < 500) {
+    if (!mayPass) {
       return error ?? new RequestError("not_served", `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`);
     }
     if (error?.retryable === true) return error;

@@ -8,8 +8,11 @@ import { type QueueOptions, queueRun, type RunOptions, startRun, type WorkerRun 
 import { type RunCalls, runCalls, type StoredRun } from "./stored.ts";
 
 interface QueueCalls {
-  /** Creates a run that waits for a worker, which takes it with `job` or `startRun`. A run that exists is not queued again. */
-  queueRun(conversation: string | number, options?: QueueOptions): Promise<StoredRun>;
+  /**
+   * Creates a run that waits for a worker, which takes it with `job` or `startRun`. A run that exists is not queued again.
+   * In a web request, pass `AbortSignal.timeout` as `signal`, and enqueue the job even after an error.
+   */
+  queueRun(conversation: string | number, options?: QueueOptions, request?: { readonly signal?: AbortSignal }): Promise<StoredRun>;
   /**
    * Does `work` as the run `id`, and reports how it ended: docs/reference/job-call.md. Resolves with the work's result,
    * with the stored result if the run was completed before, and with undefined if the run is cancelled or waits for
@@ -36,7 +39,7 @@ export function createPublisher(options: PublisherOptions): Publisher<string | n
   return {
     publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
     startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
-    queueRun: (conversation, queueOptions = {}) => queueRun(api, conversation, queueOptions),
+    queueRun: (conversation, queueOptions = {}, { signal } = {}) => queueRun(api, conversation, queueOptions, signal),
     job: (conversation, id, work, jobOptions = {}) => runJob(link, conversation, id, work, jobOptions),
     ...runCalls(api),
     ...conversationCalls(api),

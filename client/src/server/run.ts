@@ -14,6 +14,7 @@ import type { EndState, Outcome } from "./outcome.ts";
 import type { Answer, AskOptions } from "./questions.ts";
 import { readStoredRun, type StoredRun } from "./stored.ts";
 import { maxTextBytes, shortened } from "./text.ts";
+import { warn } from "./warn.ts";
 import { Worker, type WorkerOptions } from "./worker.ts";
 
 export type { Answer, AskOptions, EndState, Outcome };
@@ -131,8 +132,14 @@ export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras
 
 const idOf = ({ id = randomId() }: QueueOptions): string => checkId("run", id);
 
-export const queueRun = async (api: Api, conversation: string | number, options: QueueOptions): Promise<StoredRun> =>
-  readStoredRun(await api.call("PUT", runPath(conversation, idOf(options)), { body: { ...startRequestOf(options), queued: true } }));
+export async function queueRun(api: Api, conversation: string | number, options: QueueOptions, signal?: AbortSignal): Promise<StoredRun> {
+  const body = { ...startRequestOf(options), queued: true };
+  const run = readStoredRun(await api.call("PUT", runPath(conversation, idOf(options)), { body, signal }));
+  if (run.state === "completed" || run.state === "cancelled") {
+    warn({ conversation, id: run.id }, `it is queued again although it is ${run.state}, so its job will be skipped: give each job its own id`);
+  }
+  return run;
+}
 
 export async function startRun(api: Api, conversation: string, options: RunOptions<string | number>): Promise<StartedRun & RunExtras> {
   const id = idOf(options);

@@ -64,6 +64,14 @@ func (c *Claim) AwaitStart(ctx context.Context) {
 	}
 }
 
+// AwaitReply is AwaitStart for work that must not begin without the server. If ctx ends first, the
+// claim is over.
+func (c *Claim) AwaitReply(ctx context.Context) {
+	if c.awaitHeld(ctx) != nil {
+		c.close(context.Cause(ctx))
+	}
+}
+
 // Leave calls flush, and then sends request, an end or a release. If the server takes too long, the
 // error is apiclient.ErrNoReply, and that goes on in the background.
 func (c *Claim) Leave(flush func(context.Context), request status.RunRequest) (status.Run, error) {

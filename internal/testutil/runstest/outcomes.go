@@ -13,11 +13,12 @@ var jobOutcomes []byte
 
 // Delivery is one job call and its outcome. The legend of job_outcomes.json describes the fields.
 type Delivery struct {
-	Before, Work                 []string
-	Queue, Timeout, Call, Result string
-	Impatient, Exclusive         bool
-	Commits                      int
-	Run, Step                    map[string]any
+	Before, Meanwhile, Work     []string
+	Queue, Timeout              string
+	Call, Result, Outcome, Logs string
+	Impatient, Exclusive        bool
+	Commits                     int
+	Run, Step, Inner            map[string]any
 }
 
 // JobOutcomes returns the cases that every library's job call must pass, by name.

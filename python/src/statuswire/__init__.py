@@ -25,6 +25,7 @@ from ._errors import (
 from ._follow import Status
 from ._job.async_job import AsyncJob
 from ._job.job import Job
+from ._job.outcome import JobOutcome
 from ._job.queue import JobQueue, Retry
 from ._logs import LogHandler
 from ._models import Acknowledgement, Conversation, Question, RunPage, RunState, StepCounts, StoredRun
@@ -50,6 +51,7 @@ __all__ = [
     "ConflictError",
     "Conversation",
     "Job",
+    "JobOutcome",
     "JobQueue",
     "LogHandler",
     "NotFoundError",

@@ -1,5 +1,6 @@
 """Checks ids and durations, and builds the paths and statuses that contain them."""
 
+import inspect
 import math
 import re
 import secrets
@@ -90,3 +91,8 @@ def status_of(
         id=random_id() if id is None else id_of("status id", id),
         timestamp=plain(timestamp.astimezone(timezone.utc) if isinstance(timestamp, datetime) else timestamp),
     )
+
+
+def check_callback(name: str, value: object) -> None:
+    if value is not None and (not callable(value) or inspect.iscoroutinefunction(value)):
+        raise BadRequestError(f"{name} takes a function that is not asynchronous")

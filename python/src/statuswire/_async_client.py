@@ -14,6 +14,7 @@ from ._chat.turn import AsyncTurn
 from ._follow import follow
 from ._job.async_job import AsyncJob, perform
 from ._job.delivery import Pauses, delivery_of
+from ._job.outcome import JobOutcome
 from ._job.queue import JobQueue
 from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
 from ._opening import Opening, opening
@@ -67,10 +68,12 @@ class AsyncClient(BaseClient):
         queue: JobQueue | None = None,
         will_retry: bool | None = None,
         pause_on: Pauses = (),
+        on_outcome: Callable[[JobOutcome], object] | None = None,
         **options: "Unpack[JobOptions]",
     ) -> T | None:
         """See Client.job."""
-        return await perform(delivery_of(self._core, conversation, id, queue, will_retry, pause_on, options), work)
+        delivery = delivery_of(self._core, conversation, id, queue, will_retry, pause_on, on_outcome, options)
+        return await perform(delivery, work)
 
     @takes(RunOptions)
     def run(self, conversation: Id, **options: "Unpack[RunOptions]") -> Opening[AsyncRun]:

@@ -14,6 +14,7 @@ from ._chat.turn import Turn
 from ._follow import follow
 from ._job.delivery import Pauses, delivery_of
 from ._job.job import Job, perform
+from ._job.outcome import JobOutcome
 from ._job.queue import JobQueue
 from ._models import Acknowledgement, Conversation, RunPage, RunState, StoredRun
 from ._opening import opened
@@ -67,6 +68,7 @@ class Client(BaseClient):
         queue: JobQueue | None = None,
         will_retry: bool | None = None,
         pause_on: Pauses = (),
+        on_outcome: Callable[[JobOutcome], object] | None = None,
         **options: "Unpack[JobOptions]",
     ) -> T | None:
         """Takes the queued run or creates one, calls `work(job)`, and reports how that ended.
@@ -80,11 +82,13 @@ class Client(BaseClient):
             will_retry: For a queue without an adapter: whether it retries this delivery after an exception.
             pause_on: Exceptions with which a framework pauses the work, in addition to LangGraph's. They queue
                 the run with its text, and their message is sent nowhere.
+            on_outcome: Gets "completed", "skipped", "cancelled" or "waiting", unless the work has raised.
             keep_text: Appends to the earlier attempt's text, for work that continues from its own checkpoint.
 
         The other options are those of `run`. Settings that are left out stay as `queue_run` has set them.
         """
-        return perform(delivery_of(self._core, conversation, id, queue, will_retry, pause_on, options), work)
+        delivery = delivery_of(self._core, conversation, id, queue, will_retry, pause_on, on_outcome, options)
+        return perform(delivery, work)
 
     @takes(RunOptions)
     def run(self, conversation: Id, **options: "Unpack[RunOptions]") -> Run:
@@ -119,7 +123,8 @@ class Client(BaseClient):
         """Shows a job as queued until a worker takes it with `run`. An existing run is returned unchanged.
 
         A cancel ends it at once. It times out after `queue_timeout`, by default a day. The other options are
-        those of `run`.
+        those of `run`. In a web request, use a client with a short `timeout` and `retry_for`, and enqueue the job
+        even after an UnavailableError.
         """
         return wait(_starts.queue(self._core, conversation, settings_of(QueueOptions, options)))
 

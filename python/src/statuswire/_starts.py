@@ -6,7 +6,7 @@ from functools import partial
 from ._arguments import Id, id_of, random_id, run_path
 from ._background import Call
 from ._best_effort import BestEffortWorker
-from ._errors import BadRequestError, RunCancelledError, RunDoneError, RunEndedError, RunReplacedError
+from ._errors import BadRequestError, RunCancelledError, RunDoneError, RunEndedError, RunReplacedError, log
 from ._json import Object, encode
 from ._models import StoredRun, read_run
 from ._options import DEFAULT_CATEGORY
@@ -17,7 +17,17 @@ from ._worker import Worker, current_worker
 def queue(session: Session, conversation: Id, settings: Object) -> Call[StoredRun]:
     body = settings | {"queued": True}
     path = run_path(conversation, body.pop("id", random_id()))
-    return session.api.call(read_run, "PUT", path, body)
+    return session.api.call(_read_queued, "PUT", path, body)
+
+
+def _read_queued(reply: Object) -> StoredRun:
+    run = read_run(reply)
+    if run.state in ("completed", "cancelled"):
+        advice = "so its job will be skipped: give each job its own id"
+        log.warning(
+            "the run %r in %s is queued again although it is %s, %s", run.id, run.conversation, run.state, advice
+        )
+    return run
 
 
 def start(session: Session, conversation: Id, settings: Object, parent: Worker | None = None) -> Call[Worker]:

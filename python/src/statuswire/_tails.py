@@ -3,6 +3,7 @@
 import asyncio
 import threading
 from collections import deque
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -13,6 +14,7 @@ from ._outbox import Outbox
 
 _LIVE_BYTES = 16 << 10
 _FINAL_BYTES = 1 << 20
+_HEAD_BYTES = _FINAL_BYTES // 4
 _MIN_BYTES = 64
 _MAX_UNSENT = 16 << 20
 _MAX_INTERVAL_SECONDS = 60
@@ -33,14 +35,24 @@ class _Tail:
     has_gap: bool = False
     """An unknown amount of the text before the cut was not stored."""
     error: StatuswireError | None = None
+    head: bytearray = field(default_factory=bytearray)
+    stored_head: bytes = b""
+    """The beginning on the server, which may be from an earlier attempt."""
+    was_replaced: bool = False
 
     def add(self, text: str) -> None:
         data = text.encode(errors="surrogatepass")
         self.total += len(data)
+        self.head += data[: _HEAD_BYTES - len(self.head)]
         self.pieces.append(data := data[-_FINAL_BYTES:])
         self.kept += len(data)
         while self.kept - len(self.pieces[0]) >= _FINAL_BYTES:
             self.kept -= len(self.pieces.popleft())
+
+    def beginning(self, size: int) -> str:
+        """Returns the first whole lines, or else characters."""
+        head = (self.stored_head or self.head)[:size]
+        return (head[: head.rfind(b"\n") + 1] or head).decode(errors="ignore")
 
     def end(self, size: int) -> bytes:
         """Returns the last whole characters."""
@@ -60,6 +72,7 @@ class Tails:
         self._is_shared = False
         self._refresher: asyncio.Task[None] | None = None
         self._finishing = False
+        self._read_stored: Callable[[str], Awaitable[str]] | None = None
         self._lock = threading.RLock()  # guards _tails and their fields
         self._tails: dict[str, _Tail] = {}
 
@@ -70,6 +83,10 @@ class Tails:
         """A shared run may have text from other workers or attempts, so the size of a cut is unknown."""
         self._replaces, self._is_shared = can_replace, is_shared
 
+    def keep_beginnings(self, read_stored: Callable[[str], Awaitable[str]]) -> None:
+        """Makes a cut part keep its beginning too. `read_stored` returns a part's text from the server."""
+        self._read_stored = read_stored
+
     def write(self, part: str, category: str, text: str, replace: bool = False, limit: int | None = None) -> None:
         """Never waits, and ignores text for a run that has ended or was given up."""
         with self._lock, suppress(StatuswireError):
@@ -78,6 +95,9 @@ class Tails:
             tail = self._tails.get(part) or self._tails.setdefault(part, _Tail(category))
             if replace:
                 tail.pieces, tail.kept, tail.total = deque(), 0, 0
+                tail.head.clear()
+                tail.stored_head = b""
+                tail.was_replaced = True
             if self._outbox.size > _MAX_UNSENT and tail.cut_at is None:
                 self._drop_queued(part)
             elif limit is not None and tail.total >= limit:
@@ -103,6 +123,7 @@ class Tails:
         for part, tail in sorted(self._tails.items(), key=lambda item: item[1].total):  # short texts stay whole
             tail.is_stale = tail.cut_at is not None
             while tail.is_stale:
+                await self._read_beginning(part, tail)
                 self._send(part, tail, tail.room if self._replaces else min(tail.room, _LIVE_BYTES))
                 await self._outbox.flush()
                 if tail.error and (tail.error.code != "run_limit" or tail.room < _MIN_BYTES):
@@ -137,17 +158,37 @@ class Tails:
             self._tails[part].room = size // 2
         self._lose(part, error)
 
+    async def _read_beginning(self, part: str, tail: _Tail) -> None:
+        """Reads what earlier attempts wrote, before the part is replaced."""
+        if not self._read_stored or not self._is_shared or tail.was_replaced:
+            return
+        stored = (await self._read_stored(part)).encode()
+        if not tail.was_replaced:
+            tail.stored_head = stored[:_HEAD_BYTES]
+
+    def _beginning(self, tail: _Tail, size: int, before_end: int) -> str:
+        """Returns what a replacement keeps before its notice. `before_end` counts this attempt's bytes."""
+        if not self._read_stored or not self._replaces:
+            return ""
+        is_own = tail.head.startswith(tail.stored_head)
+        return tail.beginning(min(size, before_end) if is_own else size)
+
     def _send(self, part: str, tail: _Tail, size: int) -> None:
-        """Replaces the part with its end. If the run does not allow that, the end is appended."""
+        """Replaces the part with its beginning and its end. If the run does not allow that, the end is appended."""
         with self._lock:
             available = tail.total if self._replaces else max(tail.total - (tail.cut_at or 0), 0)
             end = tail.end(min(size, available))
             omitted = available - len(end)
+            beginning = self._beginning(tail, size // 4, omitted)
+            omitted -= len(beginning.encode())
             if self._is_shared if self._replaces else tail.has_gap:
                 notice = "[… earlier output omitted]\n"
             else:
                 notice = f"[… {omitted} bytes of earlier output omitted]\n" if omitted else ""
-            text = (notice if self._replaces or not notice else "\n" + notice) + end.decode(errors="surrogatepass")
+            is_at_line_start = self._replaces and beginning[-1:] in ("", "\n")
+            separator = "\n" if notice and not is_at_line_start else ""
+            text = beginning + separator + notice + end.decode(errors="surrogatepass")
+            tail.was_replaced = True
             tail.is_stale = False
             tail.error = None
             self._outbox.enqueue(part, tail.category, text, self._replaces, partial(self._lose_end, part, len(end)))
@@ -164,6 +205,7 @@ class Tails:
                 await self._outbox.flush()
                 for part, tail in list(self._tails.items()):
                     if tail.is_stale and self._replaces:
+                        await self._read_beginning(part, tail)
                         self._send(part, tail, min(tail.room, _LIVE_BYTES))
                 await asyncio.sleep(interval)
                 interval = min(interval * 1.5, _MAX_INTERVAL_SECONDS)

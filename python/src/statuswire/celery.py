@@ -4,13 +4,15 @@ import time
 from datetime import datetime
 from typing import Any
 
-from celery import current_task, exceptions, signals  # type: ignore[import-untyped]
+from celery import current_task, exceptions, signals, states  # type: ignore[import-untyped]
 
 from ._errors import BadRequestError, log
-from ._job.queue import Retry
+from ._job.celery_drops import cancel_successors, end_dropped_runs, successors_of
+from ._job.queue import ChainingQueue, Retry
 
-__all__ = ["CeleryQueue"]
+__all__ = ["CeleryQueue", "end_dropped_runs"]
 
+_POSTPONED_HEADER = "statuswire_postponed"  # its value is the count of retries, because a retry copies the headers
 _CLOCK_SLACK_SECONDS = 0.5  # the pool starts its timer shortly before the task starts
 
 
@@ -21,7 +23,7 @@ def _record_start(task: Any, **_: object) -> None:
 signals.task_prerun.connect(_record_start)
 
 
-class CeleryQueue:
+class CeleryQueue(ChainingQueue):
     """The adapter for one delivery. Create it inside the task."""
 
     def __init__(self, task: Any = None) -> None:
@@ -52,12 +54,38 @@ class CeleryQueue:
         if self._request.called_directly or self._request.is_eager:
             return None
         signature = self._task.signature_from_request(self._request, countdown=seconds)
+        signature.set(headers={**(signature.options.get("headers") or {}), _POSTPONED_HEADER: self._request.retries})
+        if self.has_successors:
+            signature.set(expires=None)  # the task has begun in time, and an answer can take days
         try:
             signature.apply_async()
         except exceptions.OperationalError as error:
             log.warning("could not postpone the task %s: %s", self._request.id, error)
             return None
-        signal: BaseException = exceptions.Retry("another worker holds the job", when=seconds, sig=signature)
+        signal: BaseException = exceptions.Retry("the job has to wait", when=seconds, sig=signature)
+        return signal
+
+    @property
+    def was_postponed(self) -> bool:
+        """Whether `postpone` has sent this delivery."""
+        return bool((self._request.headers or {}).get(_POSTPONED_HEADER) == self._request.retries)
+
+    @property
+    def has_successors(self) -> bool:
+        """Whether a chain, a link or a chord goes on when the task returns."""
+        return not self._request.is_eager and bool(successors_of(self._request))
+
+    def drop_successors(self) -> BaseException:
+        """Marks the task and its chain as revoked, so that nobody waits for their results."""
+        cancel_successors(self._request)
+        self._task.backend.mark_as_failure(
+            self._request.id,
+            exceptions.TaskRevokedError("the job was cancelled"),
+            request=self._request,
+            call_errbacks=False,
+            state=states.REVOKED,
+        )
+        signal: BaseException = exceptions.Ignore("the job was cancelled")
         return signal
 
     @property

@@ -55,3 +55,8 @@
   tests:
     - test: 5a9b1c9 test/node/client/ag-ui.mjs turns > screenshots reach an agent whose state holds its messages, in every later turn
       with: timed out after 120000ms
+
+- reason: A skipped step returns the bigint that it returned the first time. Release 0.6 raised an error instead.
+  tests:
+    - test: 118e086e test/node/client/job-call.mjs the job call > a result that cannot be stored is omitted, and a skipped step says so
+      with: Missing expected rejection

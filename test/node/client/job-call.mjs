@@ -1,6 +1,6 @@
 // The job call beyond its table of outcomes, against the real server.
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { after, before, describe, mock, test } from "node:test";
 import { promisify } from "node:util";
@@ -58,7 +58,7 @@ describe("the job call", { concurrency: 3 }, () => {
       assert.equal(await worker.job(c, id, () => result), result);
       assert.deepEqual((await get(id)).result, { result_omitted: true });
     }
-    await assert.rejects(job(({ step }) => step("s", () => 1n).then(boom)), /boom/);
+    await assert.rejects(job(({ step }) => step("s", () => "x".repeat(40_000)).then(boom)), /boom/);
     await assert.rejects(job(({ step }) => step("s", boom)), /its result was not stored/);
   });
 
@@ -86,6 +86,39 @@ describe("the job call", { concurrency: 3 }, () => {
     const first = createPublisher({ ...service, fetch: loseFirstReply });
     await assert.rejects(first.job(c, "j", (running) => (working.resolve(), untilStopped(running)), { timeout: "2s" }), { name: "AbortError", code: "stale_attempt" });
     assert.equal(await first.job(c, "j", boom), "second");
+  });
+
+  jobTest("flushed progress shows during blocking work, and a flush outlasts an outage", async ({ c, service, job, disconnect, reconnect }) => {
+    const read = `fetch("${server.http}/v1/conversations/${c}/runs/j", { headers: { Authorization: "Bearer ${service.token}" } }).then((r) => r.text()).then(console.log)`;
+    await job(async ({ progress, flush }) => {
+      progress("Loading");
+      progress("Compressing");
+      await flush();
+      assert.equal(JSON.parse(execFileSync(process.execPath, ["-e", read], MAY_HANG)).progress.text, "Compressing");
+      disconnect();
+      progress("Done");
+      await flush();
+      reconnect();
+    });
+  });
+
+  jobTest("a question keeps the id that release 0.6 gave it", async ({ job, get }) => {
+    for (const approvers of [["bob", "alice"], ["alice", "bob"]]) await job(({ askAndRelease }) => askAndRelease("Go?", { approvers }));
+    assert.deepEqual(Object.keys((await get()).questions), ["63d4954eec61bbacd34ceb1856d8fec2-1"]);
+  });
+
+  jobTest("a deadline that has passed before the call is not postponed", async ({ job }) => {
+    const signal = AbortSignal.abort(new DOMException("late", "TimeoutError"));
+    await assert.rejects(job(boom, { signal, queue: { retry: false, postpone: assert.fail } }), { name: "TimeoutError" });
+  });
+
+  jobTest("stream joins split characters, and refuses items whose text it does not know", async ({ job, get }) => {
+    await job(async ({ stream }) => {
+      await stream([...Buffer.from("é😀")].map((byte) => Uint8Array.of(byte)));
+      await stream([{ word: "a" }, {}], { part: "words", text: ({ word }) => word });
+      await assert.rejects(stream([{ word: "a" }]), /pass the option text/);
+    });
+    assert.deepEqual((await get()).parts, { answer: "é😀", words: "a" });
   });
 
   jobTest("keepText appends to the text of a failed attempt", async ({ job, get }) => {

@@ -1,14 +1,19 @@
 // Runs the job call's table of outcomes, which the Go and Python libraries share, against the real server.
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { after, before, describe, test } from "node:test";
+import { after, before, describe, mock, test } from "node:test";
 import { createPublisher } from "../../../client/dist/server.js";
-import { MAY_HANG } from "../until.mjs";
+import { MAY_HANG, until } from "../until.mjs";
 import { jobsOn, untilStopped } from "./job-fixture.mjs";
 import { Server } from "./statuswire.mjs";
 
 const { cases } = JSON.parse(await readFile(new URL("../../../internal/testutil/runstest/job_outcomes.json", import.meta.url), "utf8"));
 const [later, postponed] = [new Error("the work postpones the job"), new Error("the call postpones the job")];
+
+const warn = mock.method(console, "warn", () => {});
+const logOf = (c) => warn.mock.calls.map((call) => call.arguments[0]).filter((text) => text.includes(` in ${c}:`));
+const floodLines = (first, count) => Array.from({ length: count }, (_, i) => `${`${first + i}`.padStart(999, "0")}\n`);
+const actionsIn = (list) => list.split(",").map((action) => action.replaceAll("+", ","));
 
 const queueOf = (kind) =>
   kind && {
@@ -20,11 +25,13 @@ const matchers = {
   text: (run, text) => run.parts.answer === text,
   error: (run, error) => (error === "" ? run.error === undefined : run.error?.includes(error)),
   notice: (run, part) => run.parts[part]?.includes("[…"),
+  keeps: (run, part, { flooded }) => run.parts[part].startsWith(floodLines(1, 100).join("")) && run.parts[part].endsWith(floodLines(flooded - 49, 50).join("")),
+  questions: (run, count) => Object.keys(run.questions).length === count,
   queued: (run, queued) => Boolean(run.queued) === queued,
   retries: (run, retries) => (run.retries ?? 0) === retries,
   retry_at: (run, isSet) => run.retryAt instanceof Date === isSet,
 };
-const matching = (wanted) => (run) => Object.entries(wanted).every(([field, value]) => (matchers[field] ? matchers[field](run, value) : run[field] === value));
+const matching = (wanted, seen) => (run) => Object.entries(wanted).every(([field, value]) => (matchers[field] ? matchers[field](run, value, seen) : run[field] === value));
 
 /** Returns a function that does a list of actions. `seen` records what the call could hide from the test. */
 function performerOf(t, world, seen, shutdown) {
@@ -37,8 +44,15 @@ function performerOf(t, world, seen, shutdown) {
     answer: () => world.answer(),
     async take(job) {
       await job?.get();
-      const run = await app.startRun(c, { id: "j", attempt: "next" });
-      t.after(() => run.end());
+      seen.other = await app.startRun(c, { id: "j", attempt: "next" });
+      t.after(() => seen.other.end());
+    },
+    finish: () => seen.other.end({ result: "ok" }),
+    cancel_step: () => world.cancel("j.s"),
+    proxy(_job, words) {
+      const [code, seconds] = words.split(" ").map(Number);
+      seen.proxyCode = code;
+      setTimeout(() => (seen.proxyCode = undefined), 1_000 * seconds);
     },
     async take_label() {
       const run = await app.startRun(c, { id: "other", exclusive: "label" });
@@ -52,9 +66,25 @@ function performerOf(t, world, seen, shutdown) {
       await world.reaches(({ state }) => state === "timed_out");
     },
     write: (job, text) => job.part("answer").write(text),
-    flood(job, part) {
-      for (let i = 0; i < 5_000; i++) job.part(part).write(`${"x".repeat(999)}\n`);
+    flood(job, words) {
+      const [part, count] = words.split(" ");
+      seen.flooded = Number(count);
+      for (const line of floodLines(1, seen.flooded)) job.part(part).write(line);
     },
+    stream(job, list) {
+      async function* pieces() {
+        yield "a";
+        await perform(actionsIn(list), job);
+      }
+      return job.stream(pieces());
+    },
+    notice_stop: (job) => until(() => job.signal.aborted, "the job's signal"),
+    deadline(job) {
+      shutdown.abort(new DOMException("deadline", "TimeoutError"));
+      return untilStopped(job);
+    },
+    dotted_step: (job) => job.step("s.s", (step) => perform(["forbidden"], step)),
+    ask_of: (job, users) => job.askAndRelease("Go?", { approvers: users.replace("owner", "alice").split(" ") }),
     ask: async (job) => assert.equal((await job.askAndRelease("Go?")).value, "yes"),
     commit: (job) => job.commit(() => seen.commits++),
     stop: untilStopped,
@@ -62,7 +92,7 @@ function performerOf(t, world, seen, shutdown) {
     panic: () => Promise.reject("boom"),
     postpone: () => Promise.reject(later),
     shut_down: (job) => (shutdown.abort(), untilStopped(job)),
-    step: async (job, list) => assert.equal(await job.step("s", (step) => perform(list.split(","), step)), "ok"),
+    step: async (job, list) => assert.equal(await job.step("s", (step) => perform(actionsIn(list), step)), "ok"),
     ignore: (job, action) => perform([action], job).catch(() => {}),
     forbidden: () => assert.fail("the work went too far"),
   };
@@ -81,17 +111,26 @@ function performerOf(t, world, seen, shutdown) {
 async function deliver(t, world, delivery) {
   const [seen, shutdown] = [{ commits: 0 }, new AbortController()];
   const perform = performerOf(t, world, seen, shutdown);
-  const worker = delivery.impatient ? createPublisher({ ...world.service, retryMillis: 200 }) : world.worker;
+  const throughProxy = async (url, init) => (seen.proxyCode ? new Response("", { status: seen.proxyCode }) : fetch(url, init));
+  const worker = createPublisher({ ...world.service, fetch: throughProxy, retryMillis: delivery.impatient && 200 });
+  const earlierLines = logOf(world.c).length;
+  const hasLogged = (text) => logOf(world.c).slice(earlierLines).join("\n").includes(text);
   await perform(delivery.before ?? []);
   const options = { queue: queueOf(delivery.queue), timeout: delivery.timeout, exclusive: delivery.exclusive && "label", signal: shutdown.signal };
+  options.onOutcome = (outcome) => (seen.outcome = outcome);
+  const meanwhile = delivery.meanwhile && until(() => hasLogged("another worker holds"), "the wait").then(() => perform(delivery.meanwhile));
   const [{ status, value, reason }] = await Promise.allSettled([worker.job(world.c, "j", (job) => perform(delivery.work, job), options)]);
   world.reconnect();
+  await meanwhile;
   assert.ifError(seen.mistake);
   const calls = { returns: status === "fulfilled", postponed: reason === postponed, excluded: reason?.code === "run_exclusive", raises: reason === seen.thrown };
   assert.equal(Object.keys(calls).find((name) => calls[name]) ?? reason, delivery.call);
   if ("result" in delivery) assert.equal(value, delivery.result);
+  if ("outcome" in delivery) assert.equal(seen.outcome, delivery.outcome);
+  assert.ok(hasLogged(delivery.logs ?? ""), `the log is ${logOf(world.c)}`);
+  if (delivery.inner) await world.reaches(matching(delivery.inner), "j.s.s");
   assert.equal(seen.commits, delivery.commits ?? 0);
-  await world.reaches(matching(delivery.run));
+  await world.reaches(matching(delivery.run, seen));
   if (delivery.step) await world.reaches(matching(delivery.step), "j.s");
 }
 

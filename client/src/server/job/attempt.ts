@@ -1,7 +1,7 @@
 // A job's hold on its run. Unlike a Worker, it can start late, and it rejoins a run that has timed out.
 
 import { deferred, pause, throwIfAborted } from "../../deferred.ts";
-import { messageOf, type StatuswireError } from "../../errors.ts";
+import type { StatuswireError } from "../../errors.ts";
 import { randomId } from "../../id.ts";
 import { hasCode } from "../../runs/codes.ts";
 import { attemptOf } from "../../runs/run.ts";
@@ -9,6 +9,7 @@ import { type Api, isTemporary, type Reply, runPath } from "../api.ts";
 import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "../liveness.ts";
 import { isFinal } from "../outcome.ts";
 import { attemptEnded, startRequestOf } from "../run.ts";
+import { warn } from "../warn.ts";
 import { idle } from "./link.ts";
 import type { Requests } from "./requests.ts";
 import type { JobOptions } from "./types.ts";
@@ -29,7 +30,7 @@ interface WriteOptions {
 /** A job that ends sooner needs no long poll, whose abort would cost it the connection. */
 const watchDelayMillis = 50;
 
-export const heldMillisOf = (error: unknown): number => (error as StatuswireError).retryAfterMillis ?? 1_000;
+export const heldMillisOf = (error: unknown): number => (error as StatuswireError | null)?.retryAfterMillis ?? 1_000;
 
 const needsRejoin = (error: unknown): boolean => hasCode(error, "run_ended") || hasCode(error, "stale_attempt");
 
@@ -127,7 +128,7 @@ export class Attempt {
   }
 
   warn(message: string, error?: unknown): void {
-    console.warn(`statuswire: run ${JSON.stringify(this.id)} in ${this.conversation}: ${message}${error === undefined ? "" : `: ${messageOf(error)}`}`);
+    warn(this, message, error);
   }
 
   #persist<T>(request: (api: Api) => Promise<T>, signal?: AbortSignal): Promise<T> {

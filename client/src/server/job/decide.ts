@@ -2,9 +2,10 @@
 
 import { shown } from "../../checks.ts";
 import { fieldsOf } from "../../status.ts";
+import type { Reply } from "../api.ts";
 import { describe, isAbort } from "../outcome.ts";
 import type { Loss } from "./attempt.ts";
-import type { Retry } from "./types.ts";
+import type { JobOutcome, Retry } from "./types.ts";
 
 export type Exit = { readonly kind: "returned"; readonly result: unknown } | { readonly kind: "threw"; readonly error: unknown };
 
@@ -18,7 +19,7 @@ export interface Unwinding {
 export type Verdict =
   | Exit
   | Unwinding
-  | { readonly kind: "stored"; readonly result: unknown }
+  | { readonly kind: "stored"; readonly run: Reply }
   | { readonly kind: "held" | "replaced" | "interrupted"; readonly error: unknown };
 
 export interface Facts {
@@ -62,16 +63,26 @@ export function decide(facts: Facts): Decision {
 /** The verdict after the report, which may have shown a cancel or another worker. */
 export function revise({ verdict, isBinding }: Decision, { loss, cancel, run }: { loss: Loss | undefined; cancel: Error | undefined; run: Record<string, unknown> }): Verdict {
   if (isBinding || (verdict.kind === "returned" && loss?.kind === "completed")) return verdict;
-  if (loss && loss.kind !== "unreported") return verdictOf(loss, run.result);
+  if (loss && loss.kind !== "unreported") return verdictOf(loss, run);
   if (cancel && verdict.kind !== "returned") return { kind: "cancelled", error: cancel };
   // A step was cancelled after the job's point of no return.
   return verdict.kind === "cancelled" && run.state === "failed" ? { kind: "threw", error: verdict.error } : verdict;
 }
 
-export function verdictOf({ kind, error }: Loss, result: unknown): Verdict {
-  if (kind === "completed") return { kind: "stored", result };
+export function verdictOf({ kind, error }: Loss, run: Reply): Verdict {
+  if (kind === "completed") return { kind: "stored", run };
   return { kind: kind === "failed" || kind === "unreported" ? "threw" : kind, error };
 }
+
+/** Undefined after a failure or a postponement. */
+export function outcomeOf(verdict: Verdict): JobOutcome | undefined {
+  if (verdict.kind === "returned") return isPause(verdict) ? "waiting" : "completed";
+  if (verdict.kind === "stored") return "skipped";
+  return verdict.kind === "cancelled" || verdict.kind === "waiting" ? verdict.kind : undefined;
+}
+
+/** Whether the caller's signal has aborted for a shutdown. Its deadline would pass again in every delivery. */
+export const isShutdown = (signal: AbortSignal | undefined): boolean => signal?.aborted === true && fieldsOf(signal.reason).name !== "TimeoutError";
 
 function cancelled(exit: Exit, cancel: Error): Decision {
   const hasError = exit.kind === "threw" && !isAbort(exit.error, cancel) && fieldsOf(exit.error).cause !== cancel;

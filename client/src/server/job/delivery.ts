@@ -2,12 +2,14 @@
 
 import { reasonOf, throwIfAborted, unlessAborted } from "../../deferred.ts";
 import { ClosedError } from "../../errors.ts";
+import { warn } from "../warn.ts";
 import { Attempt } from "./attempt.ts";
-import { decide, type Decision, type Exit, revise, type Unwinding, type Verdict, verdictOf } from "./decide.ts";
+import { decide, type Decision, type Exit, isShutdown, revise, type Unwinding, type Verdict, verdictOf } from "./decide.ts";
 import { Output } from "./output.ts";
 import { report } from "./report.ts";
 import { graceMillis, type Requests } from "./requests.ts";
-import type { JobOptions, Retry } from "./types.ts";
+import { type ResultOwner, storedFormOf } from "./result.ts";
+import type { JobOptions, ResultCodec, Retry } from "./types.ts";
 
 /** A run to work on. */
 export interface Target {
@@ -16,7 +18,16 @@ export interface Target {
   readonly id: string;
   readonly options: JobOptions;
   readonly parent?: Delivery;
+  readonly decode?: ResultCodec<unknown>["decode"];
+  /** The run was held or waiting. Only the server can say that this is over. */
+  readonly hasWaited?: boolean | undefined;
 }
+
+export const resultOwnerOf = (target: Target): ResultOwner => ({
+  isStep: target.parent !== undefined,
+  decode: target.decode,
+  warn: (message, error) => warn(target, message, error),
+});
 
 export class Delivery {
   readonly target: Target;
@@ -24,8 +35,10 @@ export class Delivery {
   readonly output: Output;
   /** The steps that this attempt is doing, or has done. Another one with such an id would be skipped. */
   readonly stepIds = new Set<string>();
+  /** By a step's id, the id of the job or step that does it. The step `a.b` has the id of `b` inside `a`. */
+  readonly stepOwners: Map<string, string>;
   unwinding: Unwinding | undefined;
-  /** Set while the last commit was refused. It takes the place of a return. */
+  /** Set while the last commit was refused, and once a stream was stopped. It takes the place of a return. */
   refusal: Exit | undefined;
   /** The calls of steps and commits that are in progress. */
   readonly #calls = new Set<Promise<unknown>>();
@@ -41,6 +54,7 @@ export class Delivery {
   constructor(target: Target) {
     const { requests, conversation, id, options, parent } = target;
     this.target = target;
+    this.stepOwners = parent?.stepOwners ?? new Map();
     this.attempt = new Attempt(requests, conversation, id, options, parent?.attempt, (reason) => this.#onStop(reason));
     this.output = new Output(this.attempt, Math.max(requests.link.retryMillis, graceMillis), options);
   }
@@ -50,20 +64,21 @@ export class Delivery {
   }
 
   async run(work: () => unknown): Promise<Verdict> {
-    const { requests, options, parent } = this.target;
+    const { options, parent } = this.target;
     const { signal } = options;
     const shutDown = (): void => this.#aborted.abort(signal && reasonOf(signal));
     const siblings = parent && parent.#steps;
     siblings?.add(this);
     signal?.addEventListener("abort", shutDown);
     try {
-      await requests.unlessDown(this.attempt.started, graceMillis).catch(() => {});
+      if (!(await this.#awaitStart())) return { kind: "held", error: reasonOf(this.signal) };
       const { loss, run } = this.attempt;
       // The step of a job that is no longer reported goes on, as its job does.
-      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported")) return verdictOf(loss, run.result);
+      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported")) return this.#logged(verdictOf(loss, run));
       const decision = await this.#decide(await this.#work(work));
       await this.#report(decision);
-      return revise(decision, this.attempt);
+      const verdict = revise(decision, this.attempt);
+      return this.attempt.number === 0 ? this.#logged(verdict) : verdict;
     } finally {
       signal?.removeEventListener("abort", shutDown);
       void this.#reported.then(() => siblings?.delete(this));
@@ -78,6 +93,16 @@ export class Delivery {
     if (cancel) this.unwinding ??= { kind: "cancelled", error: cancel };
     if (this.unwinding) throw this.unwinding.error;
     throwIfAborted(this.signal);
+  }
+
+  /** Like `check`, for work that the stop may have cut short. It has not finished, even if it catches the error. */
+  checkFinished(): void {
+    try {
+      this.check();
+    } catch (error) {
+      this.refusal = { kind: "threw", error };
+      throw error;
+    }
   }
 
   /** Makes the report wait for a call, even if the work does not. */
@@ -95,6 +120,24 @@ export class Delivery {
     } finally {
       abandoned.abort();
     }
+  }
+
+  /** Returns false if a delivery that has waited is stopped before the server's reply. */
+  async #awaitStart(): Promise<boolean> {
+    const { requests, hasWaited } = this.target;
+    const { started } = this.attempt;
+    if (!hasWaited) return requests.unlessDown(started, graceMillis).then(() => true, () => true);
+    await requests.unlessDown(unlessAborted(started, this.signal), Infinity).catch(() => {});
+    if (this.attempt.number !== 0 || this.attempt.loss) return true;
+    this.#drop();
+    return false;
+  }
+
+  /** Logs a skip. */
+  #logged(verdict: Verdict): Verdict {
+    if (verdict.kind === "stored") this.attempt.warn("it is skipped, because it is already completed");
+    if (verdict.kind === "cancelled") this.attempt.warn("it is skipped, because it was cancelled");
+    return verdict;
   }
 
   async #work(work: () => unknown): Promise<Exit> {
@@ -122,7 +165,7 @@ export class Delivery {
       unwinding: this.unwinding,
       cancel: this.attempt.cancel,
       canPostpone: options.queue?.postpone !== undefined,
-      isShutdown: options.signal?.aborted === true,
+      isShutdown: isShutdown(options.signal),
       isOrphan: parent?.attempt.loss !== undefined,
     });
   }
@@ -140,7 +183,11 @@ export class Delivery {
   async #report({ route, body }: Decision): Promise<void> {
     const { requests, parent } = this.target;
     const flush = async (): Promise<void> => void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
-    this.#reported = report(this.attempt, route, { ...body, ...(parent && route === "release" && { with_parent: true }) }, flush).then(flush);
+    if (body.state === "completed" && this.signal.aborted && !this.attempt.loss) {
+      this.attempt.warn("the work returned after its signal had aborted, so it counts as completed: if it was cut short, throw or use job.stream");
+    }
+    const fields = { ...body, ...storedFormOf(body.result, resultOwnerOf(this.target)), ...(parent && route === "release" && { with_parent: true }) };
+    this.#reported = report(this.attempt, route, fields, flush).then(flush);
     try {
       // A step leaves the longer wait to its job, so that an outage does not hold up the work.
       await requests.unlessDown(this.#reported, parent ? Math.min(graceMillis, requests.link.retryMillis) : requests.link.retryMillis);
@@ -174,7 +221,15 @@ export class Delivery {
       this.#isQuiet = true;
     } else if (this.#phase !== "reporting") {
       this.#aborted.abort(reason);
-      if (loss) this.#stopSteps(reason); // the server decides which steps a cancel stops
+      if (loss) this.#stopSteps(reason);
+      else this.#cancelInnerSteps();
+    }
+  }
+
+  /** The server passes a job's cancel on. It does not know that a step is inside another. */
+  #cancelInnerSteps(): void {
+    for (const { attempt, target } of this.#steps) {
+      if (target.options.parent !== this.target.id && target.options.cancelable !== false) attempt.noteCancel();
     }
   }
 
@@ -183,6 +238,7 @@ export class Delivery {
       if (step.#phase === "reporting") continue;
       step.#parentExit = exit;
       step.#aborted.abort(reason);
+      step.#stopSteps(reason, exit);
     }
   }
 }

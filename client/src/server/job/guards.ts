@@ -45,14 +45,11 @@ export class Guards {
 
   async commit<T>(action: () => T | Promise<T>): Promise<T> {
     const delivery = this.#delivery;
-    const { parent } = delivery.target;
     try {
       if (typeof action !== "function") bad("commit takes a function, which it calls after the point of no return");
       this.#check();
-      if (parent) await new Guards(parent).#passNoReturn(); // or a cancelled job could have committed
       await this.#passNoReturn();
     } catch (error) {
-      delivery.unwinding ??= parent?.unwinding;
       delivery.refusal = { kind: "threw", error };
       throw error;
     }
@@ -61,6 +58,13 @@ export class Guards {
   }
 
   async #passNoReturn(): Promise<void> {
+    const { parent } = this.#delivery.target;
+    try {
+      if (parent) await new Guards(parent).#passNoReturn(); // or a cancelled job could have committed
+    } catch (error) {
+      this.#delivery.unwinding ??= parent?.unwinding;
+      throw error;
+    }
     await this.#change("PATCH", "", { cancelable: false });
     this.#check();
     if (this.#delivery.attempt.run.no_return_attempt === undefined) throw new RequestError("not_served", "the server did not confirm the point of no return");
@@ -84,10 +88,31 @@ export class Guards {
     if (loss) throw loss.error;
   }
 
+  /** The id depends on the order of the approvers, so a stored question with another order keeps its own. */
   async #idOf(text: string, { options, metadata, approvers }: QuestionOptions): Promise<string> {
-    const digest = (await digestOf({ text, options, metadata, approvers: textOfIds(approvers) })).slice(0, 32);
-    const count = (this.#asked.get(digest) ?? 0) + 1;
-    this.#asked.set(digest, count);
-    return `${digest}-${count}`;
+    const digestWith = async (order: unknown): Promise<string> => (await digestOf({ text, options, metadata, approvers: order })).slice(0, 32);
+    const given = textOfIds(approvers);
+    const content = await digestWith(sorted(given));
+    const count = (this.#asked.get(content) ?? 0) + 1;
+    this.#asked.set(content, count);
+    const idWith = async (order: unknown): Promise<string> => `${await digestWith(order)}-${count}`;
+    const own = await idWith(given);
+    if (given === undefined) return own;
+
+    const stored = await this.#storedQuestions();
+    if (own in stored) return own;
+    const orders = Object.values(stored).map((question) => fieldsOf(question).approvers);
+    const ids = await Promise.all(orders.filter((order) => hasSameUsers(order, given)).map(idWith));
+    return ids.find((id) => id in stored) ?? own;
+  }
+
+  async #storedQuestions(): Promise<Record<string, unknown>> {
+    const delivery = this.#delivery;
+    await delivery.need(() => delivery.attempt.started, delivery.signal).finally(() => this.#check());
+    return fieldsOf(delivery.attempt.run.questions);
   }
 }
+
+const sorted = (users: unknown): unknown => (Array.isArray(users) ? users.toSorted() : users);
+
+const hasSameUsers = (a: unknown, b: unknown): boolean => JSON.stringify(sorted(a)) === JSON.stringify(sorted(b));

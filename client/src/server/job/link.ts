@@ -29,7 +29,7 @@ export class Link {
   #reportsLength = 0;
 
   constructor(options: PublisherOptions) {
-    this.api = new Api({ ...options, retryMillis: 0 });
+    this.api = new Api({ ...options, retryMillis: 0 }, { retriesProxyPages: true });
     this.retryMillis = options.retryMillis ?? defaultRetryMillis;
   }
 

@@ -1,5 +1,6 @@
 // The public types of the job call.
 
+import type { Added, Widened } from "../../compatible.ts";
 import type { OutgoingStatus } from "../api.ts";
 import type { Answer, AskOptions } from "../questions.ts";
 import type { RunOptions } from "../run.ts";
@@ -22,14 +23,54 @@ export interface JobQueue {
   readonly retry: Retry | ((error: unknown) => Retry | Promise<Retry>);
   /** Puts this delivery off without using up a retry, and returns the error that the call then throws. Without it, a second delivery waits in place. */
   readonly postpone?: ((millis: number) => Error | Promise<Error>) | undefined;
+  /** Set if the queue starts other jobs when this one returns. It needs `postpone`. */
+  readonly successors?: Successors | undefined;
+}
+
+/** With these, the call postpones a job that waits for an answer, and rejects after a cancel. */
+export interface Successors {
+  /** Whether `postpone` may have caused this delivery. Its work then never begins without the server. */
+  readonly wasPostponed: boolean;
+  /** Returns the error with which the queue gives the job up, without a retry and without its successors. */
+  drop(): Error | Promise<Error>;
+}
+
+/** `skipped` means that another call has completed the job. */
+export type JobOutcome = "completed" | "skipped" | "cancelled" | "waiting";
+
+/** For a step whose result the call cannot restore by itself, such as an instance of a class or a large value. */
+export interface ResultCodec<T> {
+  /** Returns the JSON value to store in place of the result. It needs `decode`. */
+  readonly encode?: ((result: T) => unknown) | undefined;
+  /** Gets the stored JSON value when the step is skipped, and returns the result. */
+  readonly decode?: ((stored: Widened) => T | Promise<T>) | undefined;
+}
+
+/** A stream, or the result of the AI SDK's `streamText`. */
+export type TextSource<T> = AsyncIterable<T> | Iterable<T> | ReadableStream<T> | { readonly fullStream: AsyncIterable<T> };
+
+export interface StreamOptions<T> {
+  /** Default `answer`. */
+  readonly part?: string | number | undefined;
+  /** Returns an item's text. Strings, UTF-8 bytes, OpenAI's completion chunks and the AI SDK's result need none. */
+  readonly text?: ((item: T) => string | null | undefined) | undefined;
+}
+
+interface OutputCalls {
+  /** Writes a whole stream to a part, and resolves with its text. Rejects if the job was told to stop, even if the stream has simply ended. */
+  stream<T>(source: TextSource<T> | PromiseLike<TextSource<T>>, options?: StreamOptions<T>): Promise<string>;
+  /** Resolves when the text and progress so far are stored, or the server is down. Await it before work that blocks the event loop. */
+  flush(): Promise<void>;
 }
 
 /** Settings that you omit stay as the run was queued. */
 export interface JobOptions extends Omit<RunOptions<string | number>, "id" | "attempt" | "resume" | "replace" | "ifNewest" | "stopsByThrowing" | "bufferLength"> {
   /** Without it, an error fails the run. */
   readonly queue?: JobQueue | undefined;
-  /** Abort it when the worker shuts down. That aborts `job.signal`, and if the work then throws, the run is queued again without an error. */
+  /** Abort it when the worker shuts down. That aborts `job.signal`, and if the work then throws, the run is queued again without an error. A `TimeoutError` as its reason is a failure instead. */
   readonly signal?: AbortSignal | undefined;
+  /** Called before the call settles, unless the work has failed or was postponed. */
+  readonly onOutcome?: ((outcome: JobOutcome) => void) | undefined;
   /** Keeps the text of earlier attempts and appends to it, for work that continues from its own checkpoint. */
   readonly keepText?: boolean | undefined;
   /** The category of the text and the log. Default `engine`. */
@@ -39,7 +80,7 @@ export interface JobOptions extends Omit<RunOptions<string | number>, "id" | "at
 }
 
 /** The default `title` is the step's name. The default `timeout` and `category` are the job's. */
-export type StepOptions = Omit<JobOptions, "parent" | "queue" | "signal">;
+export type StepOptions = Omit<JobOptions, "parent" | "queue" | "signal" | "onOutcome">;
 
 export interface QuestionOptions extends Omit<AskOptions, "id" | "approvers" | "signal"> {
   /** Default: derived from the content, so that a later attempt finds the answer. */
@@ -49,7 +90,7 @@ export interface QuestionOptions extends Omit<AskOptions, "id" | "approvers" | "
 }
 
 /** What the work gets. Its text, log, progress and statuses neither wait for the server nor throw. */
-export interface Job {
+export interface Job extends Added<OutputCalls> {
   readonly id: string;
   readonly conversation: string;
   /** Also grows after a postponement or a wait. It is 1 while the server has not been reached. */
@@ -74,6 +115,6 @@ export interface Job {
   askAndRelease(text: string, options?: Omit<QuestionOptions, "needsWorker">): Promise<Answer>;
   /** Passes the point of no return and calls `action`, unless a cancel came first. A retry calls `action` again, so make it idempotent. */
   commit<T>(action: () => T | Promise<T>): Promise<T>;
-  /** Does `work` as the step `<id>.<name>`. A completed step is skipped, and gives its result as stored in JSON. Rejects if the step is cancelled or waits. */
-  step<T>(name: string | number, work: Work<T>, options?: StepOptions): Promise<T>;
+  /** Does `work` as the step `<id>.<name>`. A completed step is skipped, and gives the result that it had. Rejects if the step is cancelled or waits. */
+  step<T>(name: string | number, work: Work<T>, options?: StepOptions & ResultCodec<T>): Promise<T>;
 }

@@ -3,7 +3,7 @@
 import asyncio
 import copy
 import inspect
-from collections.abc import Awaitable, Callable, Generator, Iterable
+from collections.abc import AsyncIterable, Awaitable, Callable, Generator, Iterable
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
@@ -43,6 +43,18 @@ class AsyncJob(BaseJob[Awaitable[None]]):
         self._task: asyncio.Task[Any] | None = None  # while it works and has not been told to stop
         self._interrupted = False
         self._commits = 0
+
+    async def stream(
+        self, items: AsyncIterable[T], *, part: Id = "answer", text: Callable[[T], str | None] | None = None
+    ) -> str:
+        """See Job.stream."""
+        try:
+            whole = "".join([self._write_item(item, part, text) async for item in items])
+        finally:
+            if close := getattr(items, "aclose", None) or getattr(items, "close", None):
+                await _awaited(close())
+        self._check("stream")
+        return whole
 
     async def ask(
         self,
@@ -96,11 +108,17 @@ class AsyncJob(BaseJob[Awaitable[None]]):
 
     @takes(JobStepOptions)
     async def step(
-        self, name: Id, work: Callable[["AsyncJob"], Awaitable[T]], **options: "Unpack[JobStepOptions]"
+        self,
+        name: Id,
+        work: Callable[["AsyncJob"], Awaitable[T]],
+        *,
+        encode: Callable[[T], object] | None = None,
+        decode: Callable[[Any], T] | None = None,
+        **options: "Unpack[JobStepOptions]",
     ) -> T:
         """See Job.step."""
         with self._doing_step(name):
-            return cast(T, await perform(self._attempt.step(name, options), work))
+            return cast(T, await perform(self._attempt.step(name, options, encode, decode), work))
 
     async def get(self, *, parts: bool = True) -> StoredRun:
         """See Job.get."""
@@ -161,6 +179,9 @@ async def _awaited(result: object) -> object:
 async def perform(delivery: Delivery, work: Callable[[AsyncJob], Awaitable[T]]) -> T | None:
     check_function("a job", work)
     while True:
+        if delivery.has_waited and (look := await wait_async(delivery.look())):
+            await asyncio.sleep(delivery.after_look(look))
+            continue
         job = await wait_async(handled(delivery.attempt(), AsyncJob))
         attempt = job._attempt
         cancellation = await job._supervise(work)

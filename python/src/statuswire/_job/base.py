@@ -4,7 +4,7 @@ import hashlib
 import json
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
@@ -12,7 +12,7 @@ from typing import Any, Generic, TypeVar
 
 from .._arguments import Id, Priority, id_of, status_of
 from .._errors import BadRequestError, StatuswireError
-from .._json import Object, given, text_of
+from .._json import Object, given, is_text, text_of
 from .._models import Question
 from .._run import TrackingScope
 from .._worker import current_worker
@@ -79,6 +79,13 @@ class BaseJob(TrackingScope, Generic[Q]):
         self._core.publish_later(partial(status_of, category, text, metadata, priority, id, timestamp))
         return self._queued
 
+    def _write_item(self, item: Any, part: Id, text: Callable[[Any], str | None] | None) -> str:
+        """Writes one item of a stream, and returns its text."""
+        self._check("stream")
+        piece = text_of((text or _text_of_chunk)(item))
+        self._core.write(piece, part)
+        return piece
+
     @contextmanager
     def _working(self) -> Iterator[None]:
         """Makes this the current run, and records the exception of the work instead of raising it."""
@@ -108,7 +115,8 @@ class BaseJob(TrackingScope, Generic[Q]):
     def _doing_step(self, name: Id) -> Iterator[None]:
         """Refuses a name that this attempt has used, because the step would be skipped as completed."""
         name, claim = id_of("step name", name), object()
-        if self._steps.setdefault(name, claim) is not claim:
+        owner = self._attempt.step_owners.setdefault(f"{self.id}.{name}", self.id)
+        if owner != self.id or self._steps.setdefault(name, claim) is not claim:
             raise BadRequestError(f"the job already has a step {name!r}: give each step its own name")
         try:
             with self._deciding("step"):
@@ -144,6 +152,15 @@ class BaseJob(TrackingScope, Generic[Q]):
             self._attempt.is_waiting = True
             raise Waiting
         return self._core.questions.answer_of(question)
+
+
+def _text_of_chunk(item: Any) -> object:
+    """Reads text, or a chunk of OpenAI's chat completions."""
+    if hasattr(item, "choices"):
+        return next((choice.delta.content for choice in item.choices or () if not choice.index and choice.delta), None)
+    if item is not None and not is_text(item):
+        raise TypeError(f"the stream has a {type(item).__name__}: pass `text`, a function that returns an item's text")
+    return item
 
 
 def check_function(method: str, value: object) -> None:

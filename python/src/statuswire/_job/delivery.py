@@ -2,11 +2,12 @@
 
 import asyncio
 import copy
-from collections.abc import Mapping
+import logging
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from .._arguments import Id, id_of
+from .._arguments import Id, check_callback, id_of, run_path
 from .._background import Call
 from .._errors import (
     BadRequestError,
@@ -21,8 +22,8 @@ from .._models import RunState
 from .._options import JobOptions, JobStepOptions, settings_of
 from .._session import Session
 from .outcome import (
-    OMITTED,
     Facts,
+    JobOutcome,
     Report,
     Waiting,
     after_error,
@@ -31,10 +32,16 @@ from .outcome import (
     is_queues_own,
     retry_for,
 )
-from .queue import JobQueue, PlainQueue
+from .queue import ChainingQueue, JobQueue, PlainQueue
+from .result import ResultCodec
+from .waiting import MIN_LOOK_SECONDS, Look, look_at
 from .worker import JobWorker
 
 _REPLACED_SECONDS = 5
+_RETURNED_AFTER_STOP = (
+    "the work of the run %r returned after it should have stopped, so it counts as completed: "
+    "if it was cut short, call job.check() or use job.stream"
+)
 Pauses = type[BaseException] | tuple[type[BaseException], ...]
 
 
@@ -48,8 +55,39 @@ class Delivery:
     settings: Object
     queue: JobQueue | None
     pauses: tuple[type[BaseException], ...]
+    codec: ResultCodec
     parent: "Attempt | None" = None
-    was_held: bool = False
+    on_outcome: Callable[[JobOutcome], object] | None = None
+    has_waited: bool = False
+    """The run was held or waiting. Only the server can say that this is over."""
+
+    @property
+    def chain(self) -> ChainingQueue | None:
+        """The queue, if it starts other tasks when this call returns."""
+        if not self.parent and isinstance(self.queue, ChainingQueue) and self.queue.has_successors:
+            return self.queue
+        return None
+
+    def look(self) -> Call[Look | None]:
+        return look_at(self.session.api, run_path(self.conversation, self.id), self.chain is not None)
+
+    def after_look(self, look: Look) -> float:
+        if look.is_waiting:
+            self.announce("waiting")
+        return self.postpone(look.again_in)
+
+    def postpone(self, seconds: float) -> float:
+        """Raises the queue's exception, or else returns how long to wait in place."""
+        if self.parent:
+            self.parent.worker.check()
+        elif self.queue and (signal := self.queue.postpone(seconds)):
+            raise signal
+        self.has_waited = True
+        return seconds
+
+    def announce(self, outcome: JobOutcome) -> None:
+        if self.on_outcome:
+            self.on_outcome(outcome)
 
     async def attempt(self) -> "Attempt":
         parent = self.parent.worker if self.parent else None
@@ -63,6 +101,7 @@ def delivery_of(
     queue: JobQueue | None,
     will_retry: bool | None,
     pause_on: Pauses,
+    on_outcome: Callable[[JobOutcome], object] | None,
     options: Mapping[str, object],
 ) -> Delivery:
     if queue is not None and not (hasattr(queue, "retry_for") and hasattr(queue, "postpone")):
@@ -74,8 +113,13 @@ def delivery_of(
     pauses = pause_on if isinstance(pause_on, tuple) else (pause_on,)
     if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in pauses):
         raise BadRequestError("pause_on takes an exception class, or a tuple of them")
+    check_callback("on_outcome", on_outcome)
     settings = _start_of(JobOptions, options)
-    return Delivery(session, id_of("conversation", conversation), id_of("run id", id), settings, queue, pauses)
+    id = id_of("run id", id)
+    delivery = Delivery(session, id_of("conversation", conversation), id, settings, queue, pauses, ResultCodec(id))
+    delivery.on_outcome = on_outcome
+    delivery.has_waited = isinstance(queue, ChainingQueue) and queue.was_postponed
+    return delivery
 
 
 def _start_of(kind: type, options: Mapping[str, object]) -> Object:
@@ -95,16 +139,28 @@ class Attempt:
         self.refused_commit: Exception | None = None
         self._delivery = delivery
         self._parent = delivery.parent
+        self._encoded: object = None
+        self.step_owners: dict[str, str] = self._parent.step_owners if self._parent else {}
+        """By a step's id, the id of the job or step that does it. The step `a.b` has the id of `b` inside `a`."""
 
     def start(self) -> Call[None]:
-        return self.worker.start(self._delivery.was_held)
+        return self.worker.start(self._delivery.has_waited)
 
-    def step(self, name: Id, options: Mapping[str, object]) -> Delivery:
+    def step(
+        self,
+        name: Id,
+        options: Mapping[str, object],
+        encode: Callable[[Any], object] | None,
+        decode: Callable[[Any], Any] | None,
+    ) -> Delivery:
         job, name = self._delivery, id_of("step name", name)
         settings = _start_of(JobStepOptions, {"title": name, "category": job.settings["category"], **options})
         settings["parent"] = self.worker.run.parent or job.id  # steps have one level
+        if self.worker.run.parent and job.settings.get("cancelable") is False:
+            settings.setdefault("cancelable", False)
         id = id_of("run id", f"{job.id}.{name}")
-        return Delivery(job.session, job.conversation, id, settings, job.queue, job.pauses, self)
+        codec = ResultCodec(id, is_step=True, encode=encode, decode=decode)
+        return Delivery(job.session, job.conversation, id, settings, job.queue, job.pauses, codec, self)
 
     def check_unwound(self) -> None:
         """Raises again what the work has caught and ignored."""
@@ -126,6 +182,8 @@ class Attempt:
             raise self.refused_commit
         if isinstance(result, Exception) and is_queues_own(retry_for(result, self._delivery.queue)):
             raise result  # as from Celery's retry(throw=False)
+        encode = self._delivery.codec.encode
+        self._encoded = encode(result) if encode else result
         self.result = result
 
     def report(self) -> Call[RunState]:
@@ -134,7 +192,6 @@ class Attempt:
         # A task group cancels the other steps when one of them waits.
         follows_wait = self._parent and self._parent.is_waiting and isinstance(self.error, asyncio.CancelledError)
         facts = Facts(
-            run=worker.run.id,
             queue=self._delivery.queue,
             pauses=self._delivery.pauses,
             cancel_requested=is_cancelled or bool(job and job.stopped_by_cancel),
@@ -142,6 +199,10 @@ class Attempt:
             is_set_aside=self.is_waiting or bool(follows_wait or (job and job.dismissal)),
         )
         self._report = after_return(self.result, facts) if self.error is None else after_error(self.error, facts)
+        if self._report.fields.get("state") == "completed" and not worker.dismissal:
+            self._report.fields.update(self._delivery.codec.stored_form(self._encoded))
+            if worker.reason:
+                log.warning(_RETURNED_AFTER_STOP, worker.run.id)
         return worker.report(self._report)
 
     def conclude(self) -> float | None:
@@ -158,51 +219,60 @@ class Attempt:
         elif dismissal or self._is_cancelled():
             self._stop_for_cancel()
         elif self.is_waiting:
-            self._stop_for_answer()
+            return self._stop_for_answer()
         elif self.error is not None:
             raise self.error
+        else:
+            self._delivery.announce("completed" if self._report.operation == "end" else "waiting")
         return None
 
     def _is_cancelled(self) -> bool:
         run, reported = self.worker.run, self._report.fields.get("state")
         return "cancelled" in (reported, run.state) or (run.cancel_requested and reported != "completed")
 
+    def _log_skip(self, reason: str) -> None:
+        """Warns of a job, because two jobs may share an id. Steps are skipped in every retry."""
+        level = logging.INFO if self._parent else logging.WARNING
+        log.log(
+            level, "the run %r in %s is skipped, because %s", self._delivery.id, self._delivery.conversation, reason
+        )
+
     def _use_stored_result(self) -> None:
-        self.result = self.worker.run.result
-        if self._parent and self.result == OMITTED:
-            raise StatuswireError(
-                f"the step {self._delivery.id!r} is completed, but its result was too large or not JSON: "
-                "return a reference to the data instead",
-                code="result_omitted",
-            )
+        self._log_skip("it is already completed")
+        self.result = self._delivery.codec.restore(self.worker.run.result, self.worker.typed_result)
+        self._delivery.announce("skipped")
 
     def _give_way(self, dismissal: StatuswireError) -> float:
         delivery = self._delivery
-        is_held = dismissal.code == "run_held" and not self.worker.run.rev
-        if not is_held and dismissal.code not in ("run_held", "stale_attempt"):
+        if dismissal.code == "run_held" and not self.worker.run.rev:
+            is_first = not delivery.has_waited
+            seconds = delivery.postpone(dismissal.retry_after or 1)
+            if is_first:
+                log.warning("another worker holds the run %r: waiting until it has finished", delivery.id)
+            return seconds
+        if dismissal.code not in ("run_held", "stale_attempt"):
             raise copy.copy(dismissal)
-        seconds = (dismissal.retry_after or 1) if is_held else _REPLACED_SECONDS
-        if delivery.queue and not (is_held and self._parent) and (signal := delivery.queue.postpone(seconds)):
+        if delivery.queue and (signal := delivery.queue.postpone(_REPLACED_SECONDS)):
             raise signal
-        if not is_held:
-            raise RunReplacedError(f"another worker has taken over the run {delivery.id!r}")
-        if self._parent:
-            self._parent.worker.check()
-        if not delivery.was_held:
-            log.warning("another worker holds the run %r: waiting until it has finished", delivery.id)
-        delivery.was_held = True
-        return seconds
+        raise RunReplacedError(f"another worker has taken over the run {delivery.id!r}")
 
     def _stop_for_cancel(self) -> None:
         self.result = None
+        if self.worker.dismissal:
+            self._log_skip("it was cancelled")
         if self._parent:
             self._parent.worker.stopped_by_cancel = True
             raise RunCancelledError(f"the step {self._delivery.id!r} was cancelled")
+        self._delivery.announce("cancelled")
+        if chain := self._delivery.chain:
+            raise chain.drop_successors()
 
-    def _stop_for_answer(self) -> None:
+    def _stop_for_answer(self) -> float | None:
         self.result = None
         if isinstance(self.error, Exception):
             log.warning("the work of the run %r failed after its question", self._delivery.id, exc_info=self.error)
         if self._parent:
             self._parent.is_waiting = True
             raise Waiting
+        self._delivery.announce("waiting")
+        return self._delivery.postpone(MIN_LOOK_SECONDS) if self._delivery.chain else None

@@ -25,6 +25,20 @@ class Job(BaseJob[None]):
 
     _queued = None
 
+    def stream(self, items: Iterable[T], *, part: Id = "answer", text: Callable[[T], str | None] | None = None) -> str:
+        """Writes a whole stream to a part, closes it, and returns its text.
+
+        It raises if the work was told to stop, even if the stream has simply ended. `text` returns an item's
+        text. Strings and the chunks of OpenAI's chat completions need none.
+        """
+        try:
+            whole = "".join([self._write_item(item, part, text) for item in items])
+        finally:
+            if hasattr(items, "close"):
+                items.close()
+        self._check("stream")
+        return whole
+
     def ask(
         self,
         text: str,
@@ -74,14 +88,26 @@ class Job(BaseJob[None]):
         return result
 
     @takes(JobStepOptions)
-    def step(self, name: Id, work: Callable[["Job"], T], **options: "Unpack[JobStepOptions]") -> T:
+    def step(
+        self,
+        name: Id,
+        work: Callable[["Job"], T],
+        *,
+        encode: Callable[[T], object] | None = None,
+        decode: Callable[[Any], T] | None = None,
+        **options: "Unpack[JobStepOptions]",
+    ) -> T:
         """Calls `work` as the step `<job id>.<name>`, and returns its result.
 
-        A completed step is skipped, and returns its stored result, which has only JSON's types.
-        If the step is cancelled or waits for an answer, the job stops too.
+        A completed step is skipped, and returns the result that it had. If that could not be restored, the first
+        attempt logs a warning. If the step is cancelled or waits for an answer, the job stops too.
+
+        Args:
+            encode: Returns the JSON value to store in place of the result. It needs `decode`.
+            decode: Gets the stored JSON value when the step is skipped, and returns the result.
         """
         with self._doing_step(name):
-            return cast(T, perform(self._attempt.step(name, options), work))
+            return cast(T, perform(self._attempt.step(name, options, encode, decode), work))
 
     def get(self, *, parts: bool = True) -> StoredRun:
         """Returns the stored run, with the text written so far."""
@@ -91,6 +117,9 @@ class Job(BaseJob[None]):
 def perform(delivery: Delivery, work: Callable[[Job], T]) -> T | None:
     check_function("a job", work)
     while True:
+        if delivery.has_waited and (look := wait(delivery.look())):
+            sleep(delivery.after_look(look))
+            continue
         job = opened(delivery.attempt(), Job)
         attempt = job._attempt
         with job._working():

@@ -10,10 +10,12 @@ from typing import Literal
 from .._arguments import timeout_of
 from .._errors import log
 from .._exits import describe, is_cancel, leaves_of
-from .._json import MAX_RESULT_BYTES, Object, encode, given, plain
+from .._json import Object, given
 from .queue import JobQueue, Retry
 
-OMITTED = {"result_omitted": True}
+JobOutcome = Literal["completed", "skipped", "cancelled", "waiting"]
+"""`skipped` means that another call has completed the job."""
+
 _MAX_RETRY_SECONDS = 30 * 86_400  # no run stays queued for longer
 
 
@@ -35,7 +37,6 @@ class Report:
 class Facts:
     """What is known when the work ends, apart from its result or exception."""
 
-    run: str
     queue: JobQueue | None
     pauses: tuple[type[BaseException], ...]
     cancel_requested: bool
@@ -51,7 +52,7 @@ def after_return(result: object, facts: Facts) -> Report:
         return Report("release", {})
     if _is_paused_graph(result):
         return Report("release", {"resume": True})
-    return Report("end", given(state="completed", result=_storable(result, facts.run)))
+    return Report("end", {"state": "completed"})
 
 
 def after_error(error: BaseException, facts: Facts) -> Report:
@@ -104,19 +105,6 @@ def check_finished(result: object) -> None:
         raise TypeError("the function returned an awaitable that nothing awaits: use AsyncClient, and await it")
     if inspect.isgenerator(result) or inspect.isasyncgen(result):
         raise TypeError("the function returned a generator, so its work was not done: iterate inside the function")
-
-
-def omit_result(run: str, why: object) -> Object:
-    log.warning("the result of the run %r is not stored: %s", run, why)
-    return OMITTED
-
-
-def _storable(result: object, run: str) -> object:
-    try:
-        value = plain(result)
-        return value if len(encode(value)) <= MAX_RESULT_BYTES else omit_result(run, "it is too large")
-    except Exception as error:  # converting a value runs the application's code
-        return omit_result(run, error)
 
 
 def _is_shutdown(error: BaseException) -> bool:

@@ -1,5 +1,6 @@
 """What the job call needs to know about a task queue."""
 
+from abc import ABC, abstractmethod
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -29,6 +30,24 @@ class JobQueue(Protocol):
 
         Returns the exception that the task must raise, or None if the queue cannot postpone.
         """
+
+
+class ChainingQueue(JobQueue, ABC):
+    """The adapter of a queue that starts other tasks when this one returns."""
+
+    @property
+    @abstractmethod
+    def has_successors(self) -> bool:
+        """If so, the call postpones a job that waits for an answer, and raises after a cancel."""
+
+    @property
+    @abstractmethod
+    def was_postponed(self) -> bool:
+        """Whether `postpone` has caused this delivery. Its work then never begins without the server."""
+
+    @abstractmethod
+    def drop_successors(self) -> BaseException:
+        """Returns the exception that ends the task without a retry and without its successors."""
 
 
 @dataclass(frozen=True)

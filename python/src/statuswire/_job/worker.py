@@ -32,7 +32,8 @@ from .._starts import read_reply, unstarted_run
 from .._worker import Worker
 from .outage import Outage, continue_late
 from .outbox import LOG_PART, JobOutbox
-from .outcome import OMITTED, Report, omit_result
+from .outcome import Report
+from .result import after_rejection, check_types_stored
 
 T = TypeVar("T")
 
@@ -54,12 +55,14 @@ class JobWorker(Worker):
         self.questions = Questions(self)
         self.dismissal: StatuswireError | None = None
         """Why the run is not this worker's. It decides the call's outcome, however the work ends."""
+        self.typed_result: object = None
         self._lost: StatuswireError | None = None  # why nothing is sent any more
         self._outage: Outage = parent._outage if parent else Outage(session.api)
         self._steps: set[JobWorker] = set()
         self._timeout: str | None = None
         self._taking: asyncio.Task[None] | None = None  # the start, or the last rejoin
         self._is_working = False
+        self.tails.keep_beginnings(self._stored_text)
         if parent:
             parent._steps.add(self)
             if settings.get("cancelable") is False:
@@ -68,10 +71,10 @@ class JobWorker(Worker):
     def _open_outbox(self) -> JobOutbox:
         return JobOutbox(self)
 
-    async def start(self, was_held: bool) -> None:
-        """Returns when the work may begin. A run that another worker has held needs the server's reply for that."""
+    async def start(self, has_waited: bool) -> None:
+        """Returns when the work may begin. A delivery that has waited needs the server's reply for that."""
         self._taking = self.background.spawn(self._take(self._join))
-        if was_held:
+        if has_waited:
             await self._in_time(self._await_run())
         else:
             with suppress(asyncio.TimeoutError):
@@ -123,6 +126,7 @@ class JobWorker(Worker):
     async def _put(self, start: Object) -> Object:
         reply = await self._outage.outlast(partial(self._api.queue, read_reply, "PUT", self._path, encode(start)))
         self.run = read_run(reply)
+        self.typed_result = reply.get("typed_result")
         if self.run.state == "completed":
             raise RunDoneError(f"the run {self.run.id!r} is already completed")
         if self.run.state == "cancelled" or (self.run.cancel_requested and (self.run.ended or self.run.queued)):
@@ -170,7 +174,11 @@ class JobWorker(Worker):
     async def _send(self, method: str, subpath: str, body: Object | None) -> StoredRun:
         def send() -> Call[StoredRun]:
             data = None if body is None else encode(body | self.fence)
-            return self._api.queue(read_run, method, self._path + subpath, data)
+            return self._api.queue(read, method, self._path + subpath, data)
+
+        def read(reply: Object) -> StoredRun:
+            check_types_stored(self.run.id, body or {}, reply)
+            return read_run(reply)
 
         return await self.deliver(send)
 
@@ -187,6 +195,9 @@ class JobWorker(Worker):
 
     async def _get(self, parts: bool) -> StoredRun:
         return await self._in_time(super()._get(parts))
+
+    async def _stored_text(self, part: str) -> str:
+        return (await self._send("GET", "", None)).parts.get(part, "")
 
     def check_open(self) -> None:
         super().check_open()
@@ -224,8 +235,10 @@ class JobWorker(Worker):
 
     def _interrupt(self, reason: StatuswireError) -> None:
         super()._interrupt(reason)
-        if self.dismissal:  # the server passes an ordinary cancel on by itself
-            for step in self._steps:
+        for step in self._steps:
+            # The server passes a job's cancel on. It does not know that a step is inside another.
+            is_inner = self.run.parent is not None and step not in self.committing
+            if self.dismissal or is_inner:
                 step._interrupt(reason)
 
     def _dismiss(self, reason: StatuswireError) -> None:
@@ -296,12 +309,15 @@ class JobWorker(Worker):
             with suppress(StatuswireError):
                 await self.questions.restore()
         self._stopped = True
+        await self._send_report(report.operation, fields)
+
+    async def _send_report(self, operation: str, fields: Object) -> None:
         try:
-            self.run = await self._send("POST", f"/{report.operation}", fields)
+            self.run = await self._send("POST", f"/{operation}", fields)
         except BadRequestError as error:
-            if self._lost or fields.get("result", OMITTED) == OMITTED:
+            if self._lost:
                 raise
-            self.run = await self._send("POST", "/end", fields | {"result": omit_result(self.run.id, error)})
+            await self._send_report(operation, after_rejection(self.run.id, fields, error))
 
     async def shut_down(self) -> RunState:
         closed = ClosedError("the job's client was closed")

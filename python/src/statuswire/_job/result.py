@@ -1,0 +1,93 @@
+"""What is stored of the work's result, and what a later attempt gets for it. It sends nothing."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from .._arguments import check_callback
+from .._errors import BadRequestError, StatuswireError, log
+from .._json import MAX_RESULT_BYTES, Object, encode, fields_of, given, plain
+from .typed import from_typed, is_plain, to_typed
+
+_OMITTED = {"result_omitted": True}
+_MAX_TYPED_BYTES = 4 * MAX_RESULT_BYTES
+_NOT_STORED = "the result of the run %r is not stored: %s. A step's options encode and decode can store a reference"
+_NOT_RESTORED = "a later attempt gets the result of the run %r as JSON: %s. A step's option decode can convert that"
+
+
+@dataclass(frozen=True)
+class ResultCodec:
+    run: str
+    is_step: bool = False
+    """Its job goes on computing with the result."""
+    encode: Callable[[Any], object] | None = None
+    decode: Callable[[Any], Any] | None = None
+
+    def __post_init__(self) -> None:
+        check_callback("encode", self.encode)
+        check_callback("decode", self.decode)
+        if self.encode and not self.decode:
+            raise BadRequestError("encode needs decode, or a later attempt would get another value")
+
+    def stored_form(self, value: object) -> Object:
+        """Returns the fields of the end, for a value that `encode` has been applied to."""
+        result, error = _tried(lambda: _limited(plain(value), MAX_RESULT_BYTES))
+        typed, typed_error = _tried(lambda: None if self.decode else _typed_form(value))
+        if error and not typed:
+            log.warning(_NOT_STORED, self.run, error)
+        elif error and not self.is_step:
+            log.warning("pages do not get the result of the run %r: %s", self.run, error)
+        elif typed_error and self.is_step:
+            log.warning(_NOT_RESTORED, self.run, typed_error)
+        return given(result=_OMITTED if error else result, typed_result=typed)
+
+    def restore(self, result: object, typed: object) -> Any:
+        """Returns the result of a completed run. Raises if a step's was not stored."""
+        if not self.decode and "python" in fields_of(typed):
+            value, error = _tried(lambda: from_typed(fields_of(typed)["python"]))
+            if not error:
+                return value
+            log.warning("the run %r returns its result as JSON: %s. Import the class before the call", self.run, error)
+        if self.is_step and result == _OMITTED:
+            raise StatuswireError(
+                f"the step {self.run!r} is completed, but its result was too large or not JSON: "
+                "return a reference to the data instead",
+                code="result_omitted",
+            )
+        return self.decode(result) if self.decode else result
+
+
+def after_rejection(run: str, fields: Object, error: BadRequestError) -> Object:
+    """Returns an end with less of the result. Raises the error if there is nothing to leave out."""
+    if "typed_result" in fields:  # a server of release 0.6 lacks the field
+        log.warning(_NOT_STORED if fields.get("result") == _OMITTED else _NOT_RESTORED, run, error)
+        return {name: value for name, value in fields.items() if name != "typed_result"}
+    if fields.get("result", _OMITTED) == _OMITTED:
+        raise error
+    log.warning(_NOT_STORED, run, error)
+    return fields | {"result": _OMITTED}
+
+
+def check_types_stored(run: str, request: Object, reply: Object) -> None:
+    """In a cluster, a node of release 0.6 drops the field."""
+    if "typed_result" in request and "typed_result" not in reply:
+        log.warning(_NOT_RESTORED, run, "the server has not stored its types")
+
+
+def _typed_form(value: object) -> object:
+    if is_plain(value) and value != _OMITTED:
+        return None
+    return _limited({"python": to_typed(value, _MAX_TYPED_BYTES)}, _MAX_TYPED_BYTES)
+
+
+def _limited(value: object, max_bytes: int) -> object:
+    if len(encode(value)) > max_bytes:
+        raise ValueError("it is too large")
+    return value
+
+
+def _tried(compute: Callable[[], object]) -> tuple[object, Exception | None]:
+    try:
+        return compute(), None
+    except Exception as error:  # converting a value runs the application's code
+        return None, error

@@ -1,0 +1,83 @@
+// A skipped step returns what it returned the first time.
+import assert from "node:assert/strict";
+import { createRequire } from "node:module";
+import { after, before, beforeEach, mock, test } from "node:test";
+import { MAY_HANG } from "../until.mjs";
+import { jobsOn } from "./job-fixture.mjs";
+import { Server } from "./statuswire.mjs";
+
+const fc = createRequire(new URL("../../../client/", import.meta.url))("fast-check");
+const warn = mock.method(console, "warn", () => {});
+const warnings = () => warn.mock.calls.map((call) => call.arguments[0]).filter((text) => !text.includes("is skipped"));
+
+class Money {
+  constructor(cents) {
+    this.cents = cents;
+  }
+
+  valueOf() {
+    return this.cents;
+  }
+}
+
+let server;
+let begin;
+before(async () => (begin = await jobsOn((server = await Server.start()))));
+after(() => server.close());
+beforeEach(() => warn.mock.resetCalls());
+
+/** Returns what the step returns in the second attempt. */
+async function retried({ worker, c }, id, result, options) {
+  const first = worker.job(c, id, async ({ step }) => {
+    assert.equal(await step("Price", () => result, options), result);
+    throw new Error("boom");
+  });
+  await assert.rejects(first, /boom/);
+  let seen;
+  await worker.job(c, id, async ({ step }) => void (seen = await step("Price", assert.fail, options)));
+  return seen;
+}
+
+test("a value keeps its type after a retry", MAY_HANG, async (t) => {
+  const world = await begin(t);
+  const awkward = [null, undefined, -0, NaN, "\ud800", ["Date", 1], { result_omitted: true }, JSON.parse('{"__proto__":[1]}'), /a+/giu, new URL("https://example.com/a")];
+  const bytes = fc.uint8Array().chain((array) => fc.constantFrom(Buffer.from(array), array.buffer));
+  const values = [fc.boolean(), fc.double(), fc.string({ unit: "binary" }), fc.date({ noInvalidDate: true }), bytes, fc.constantFrom(...awkward)];
+  const anything = fc.anything({ values, maxDepth: 3, maxKeys: 4, withBigInt: true, withMap: true, withSet: true, withTypedArray: true, withNullPrototype: true });
+  const samples = fc.sample(fc.oneof(anything, fc.array(anything)), { seed: 1, numRuns: 80 });
+  for (const [id, value] of [...awkward, ...samples].entries()) assert.deepEqual(await retried(world, id, value), value);
+  assert.deepEqual(warnings(), []);
+});
+
+test("the JSON of a result has no types, and a skipped job restores them", MAY_HANG, async (t) => {
+  const { job, get } = await begin(t);
+  const result = { due: new Date(0), note: undefined };
+  await job(() => result);
+  assert.deepEqual((await get()).result, { due: "1970-01-01T00:00:00.000Z" });
+  assert.deepEqual(await job(assert.fail), result);
+});
+
+test("the first attempt warns of what cannot be restored", MAY_HANG, async (t) => {
+  const { worker, c } = await begin(t);
+  const cycle = [];
+  cycle.push(cycle);
+  for (const [id, result] of [new Money(1), { run() {} }, "x".repeat(40_000), new Uint8Array(200_000), cycle].entries()) {
+    await worker.job(c, id, async ({ step }) => void (await step("Price", () => result)));
+    assert.match(warnings()[id], new RegExp(`"${id}.Price".*decode`));
+  }
+});
+
+test("encode and decode restore any value", MAY_HANG, async (t) => {
+  const world = await begin(t);
+  const long = "x".repeat(40_000);
+  assert.deepEqual(await retried(world, "a", new Money(5), { decode: ({ cents }) => new Money(cents) }), new Money(5));
+  assert.equal(await retried(world, "b", long, { encode: async ({ length }) => length, decode: async (length) => "x".repeat(length) }), long);
+  assert.deepEqual(warnings(), []);
+  await assert.rejects(world.job(({ step }) => step("s", assert.fail, { encode: String })), /together with decode/);
+});
+
+test("a server without the field stores the JSON", MAY_HANG, async (t) => {
+  const world = await begin(t, { fetch: (url, init) => fetch(url, { ...init, body: init.body?.replace("typed_result", "unknown") }) });
+  assert.equal(await retried(world, "j", new Date(0)), "1970-01-01T00:00:00.000Z");
+  assert.match(warnings()[0], /"j.Price".*as JSON/);
+});
