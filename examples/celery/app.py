@@ -7,7 +7,7 @@ import database
 from contacts import read_contacts
 from flask import Flask, abort, redirect, render_template, request, url_for
 from flask.typing import ResponseReturnValue
-from tasks import CONVERSATION, USERS, enqueue, finish, sw
+from tasks import CONVERSATION, USERS, enqueue, finish
 
 from statuswire import StatuswireError, sign_token, verify_webhook
 
@@ -15,7 +15,6 @@ app = Flask(__name__)
 app.config["MAX_CONTENT_LENGTH"] = 1 << 20
 app.jinja_env.globals.update(server=os.environ["STATUSWIRE_URL"], conversation=CONVERSATION, users=USERS)
 TOKEN_SECRET = Path(os.environ["TOKEN_SECRET_FILE"]).read_bytes()
-sw.put_conversation(CONVERSATION, owner=USERS[0], members=USERS[1:])
 
 
 @app.before_request

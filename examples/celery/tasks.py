@@ -1,12 +1,13 @@
 """An import: three parallel steps prepare the rows, a second user approves, and one task commits."""
 
+import os
 import time
 import uuid
 
 import database
 from celery import Celery, chord  # type: ignore[import-untyped]
 
-from statuswire import Client, Job, QuestionExpiredError
+from statuswire import Client, Job, QuestionExpiredError, UnavailableError
 from statuswire.celery import CeleryQueue
 
 CONVERSATION = "imports"
@@ -15,6 +16,7 @@ PARTS = 3
 
 app = Celery("tasks")  # reads CELERY_BROKER_URL and CELERY_RESULT_BACKEND
 sw = Client()  # reads STATUSWIRE_URL and STATUSWIRE_TOKEN; the worker's forked processes can use it
+brief = Client(timeout=float(os.environ.get("WEB_TIMEOUT", "1")), retry_for=0)  # for web requests
 
 
 class NotImported(Exception):
@@ -32,15 +34,28 @@ task = app.task(
 
 
 def enqueue(user: str, title: str, rows: list[tuple[str, str]]) -> str:
-    """Returns the id of the job, which its user can cancel from now on."""
+    """Returns the id of the job. If Statuswire is down, a task creates its runs later."""
     job = uuid.uuid4().hex
     database.stage(job, rows)
-    details = {"user": user, "rows": len(rows)}
-    sw.queue_run(CONVERSATION, id=job, title=title, controllers=[user], metadata=details, timeout="15s")
-    for part in range(PARTS):
-        sw.queue_run(CONVERSATION, id=f"{job}.{part}", parent=job, title=f"Part {part + 1}", timeout="15s")
-    chord(prepare.si(job, part) for part in range(PARTS))(finish.si(job).on_error(give_up.si(job)))
+    tasks = chord([prepare.si(job, part) for part in range(PARTS)], finish.si(job).on_error(give_up.si(job)))
+    try:
+        queue_runs(brief, job, user, title, len(rows))
+    except UnavailableError:
+        tasks = queue_runs_later.si(job, user, title, len(rows)) | tasks
+    tasks.delay()
     return job
+
+
+def queue_runs(client: Client, job: str, user: str, title: str, rows: int) -> None:
+    details = {"user": user, "rows": rows}
+    client.queue_run(CONVERSATION, id=job, title=title, controllers=[user], metadata=details, timeout="15s")
+    for part in range(PARTS):
+        client.queue_run(CONVERSATION, id=f"{job}.{part}", parent=job, title=f"Part {part + 1}", timeout="15s")
+
+
+@task  # type: ignore[untyped-decorator]
+def queue_runs_later(job: str, user: str, title: str, rows: int) -> None:
+    queue_runs(sw, job, user, title, rows)
 
 
 def find_region(email: str, is_flaky: bool) -> str:
@@ -71,7 +86,7 @@ def finish(job_id: str) -> None:
 
 @task  # type: ignore[untyped-decorator]
 def give_up(job_id: str) -> None:
-    """Runs when a task has failed. If that was a step, `finish` has yet to report the missing rows."""
+    """Runs when a task has failed or was cancelled. If that was a step, `finish` has yet to report the missing rows."""
     if not sw.get_run(CONVERSATION, job_id, parts=False).ended:
         finish.delay(job_id)
 

@@ -26,7 +26,8 @@ class Importer:
         port = str(free_ports(1)[0])
         config = (EXAMPLE / "statuswire.conf").read_text().replace("5000", port)
         self.server = stack.enter_context(Server(directory, config.replace("$WEBHOOK_SECRET", f'"{SECRET}"')))
-        token = self.server.key("importer", "--conversation=imports", "--manage-conversations")
+        token = self.server.key("importer", "--conversation=imports")
+        self.server.cli("conversation", "create", C, "--owner=alice", "--member=bob")
         self.sw = stack.enter_context(Client(self.server.url, token))
         redis = directory / "redis"
         stack.enter_context(running("redis-server", "--port", "0", "--unixsocket", redis, "--save", "", cwd=directory))
@@ -36,6 +37,7 @@ class Importer:
             CELERY_BROKER_URL=f"redis+socket://{redis}",
             CELERY_RESULT_BACKEND=f"redis+socket://{redis}",
             WEBHOOK_SECRET=SECRET,
+            WEB_TIMEOUT=str(MAY_HANG),  # a busy machine is no outage
             TOKEN_SECRET_FILE=str(self.server.data / "keys" / "token.secret"),
             DATABASE=str(directory / "contacts.db"),
         )
@@ -105,7 +107,15 @@ def test_jobs_are_queued_retried_approved_and_cancelled(importer):
     assert importer.act("alice", in_queue, "cancel") == 200
     assert importer.wait(in_queue, lambda run: run.ended).children.cancelled == 3
 
+    importer.server.kill()
+    in_outage = importer.upload("a.csv")
+    for path in ("/", "/as/alice/token", f"/as/alice/jobs/{in_outage}"):
+        assert importer.http.get(path).is_success
+    importer.server.start()
+
     importer.start_worker()
+    until(lambda: in_outage in [run.id for run in importer.sw.list_runs(C, states=["waiting"]).runs])
+    assert [importer.act(user, in_outage, "cancel") for user in ("bob", "alice")] == [404, 200]
     for job in (approved, in_approval, declined):
         importer.wait(job, lambda run: run.state == "waiting" and run.queued)
     assert [importer.sw.get_run(C, f"{approved}.{part}").retries for part in range(3)] == [0, 1, 0]

@@ -10,6 +10,7 @@ from collections import defaultdict
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
+import httpx
 from server import BINARY, MAY_HANG, ROOT, free_ports, run_browser, running, until
 
 PAGE = ROOT / "docs" / "how-to" / "background-jobs.md"
@@ -105,3 +106,24 @@ def test_the_guide_leads_to_what_it_promises(tmp_path):
         code = run_browser("jobs-guide.mjs", url, do=lambda step: getattr(reader, step)())
         assert (code, reader.blocks) == (0, [])
     assert not re.search("attempt|resume|if_exists|suppress", (tmp_path / "tasks.py").read_text())
+
+
+def test_the_application_works_while_statuswire_is_stopped(tmp_path):
+    with ExitStack() as stack:
+        reader = Reader(tmp_path, stack)
+        reader.set_up()
+        reader.terminals["server"].close()
+        until(lambda: not listens(reader.ports["8080"]))
+        # The library's default would wait for a minute.
+        options = {"timeout": 45, "follow_redirects": True, "trust_env": False}
+        browser = stack.enter_context(httpx.Client(base_url=f"http://127.0.0.1:{reader.ports['8000']}", **options))
+        replies = [browser.get("/login/alice"), browser.get("/statuswire-token"), browser.post("/jobs")]
+        assert [reply.status_code for reply in replies] == [200] * 3
+
+        reader.start("server")
+        reader.start("worker", next(block for block in reader.blocks if "celery -A" in block))
+        until(lambda: listens(reader.ports["8080"]))
+        url = f"http://127.0.0.1:{reader.ports['8080']}/v1/conversations/c1/runs/{Path(replies[2].url.path).name}"
+        headers = {"Authorization": "Bearer " + (tmp_path / "data" / "keys" / "service.token").read_text().strip()}
+        run = until(lambda: (reply := browser.get(url, headers=headers)).is_success and reply.json())
+        assert (run["title"], run["controllers"]) == ("Import", ["alice"])

@@ -30,14 +30,11 @@ func TestRiverExample(t *testing.T) {
 
 	commands := example{name: "river"}.commands(t)
 	testkit.Must(t, shell.Run(t, docstest.Snippet{Text: commands[0]}))
-	launch(t, filepath.Join(dir, "data"), "--config", config, "--http", serverAddress).mustBeReady(t)
+	server := launch(t, filepath.Join(dir, "data"), "--config", config, "--http", serverAddress).mustBeReady(t)
 	testkit.Must(t, shell.Run(t, docstest.Snippet{Text: commands[2]}))
 	testkit.Must(t, shell.Start(t, docstest.Snippet{Text: commands[3]}))
 	defer func() { t.Logf("output of the application:\n%s", shell.Background) }()
-	testkit.Eventually(t, "the application serves its page", func() bool {
-		res, err := http.Get("http://" + address)
-		return err == nil && res.Body.Close() == nil
-	})
+	awaitApplication(t, "http://"+address)
 
 	runNodeTests(t, "page", []string{"STATUSWIRE_HTTP=http://" + address}, "configured/river.mjs")
 
@@ -48,4 +45,13 @@ func TestRiverExample(t *testing.T) {
 			and count(*) filter (where errors[1]->>'error' = 'simulated crash' and errors[1]->>'trace' like '%export.go%') = 1 from river_job`).Scan(&ok))
 		return ok
 	})
+
+	server.Kill()
+	wantPromptReply(t, http.MethodGet, "http://"+address+"/as/bob/token")
+	wantPromptReply(t, http.MethodPost, "http://"+address+"/as/bob/exports")
+	var controllers string
+	testkit.Must(t, db.QueryRow(t.Context(), "select args->>'controllers' from river_job order by id desc limit 1").Scan(&controllers))
+	if controllers != `["bob"]` {
+		t.Errorf("without Statuswire, the job has the controllers %s", controllers)
+	}
 }

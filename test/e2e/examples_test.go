@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
@@ -22,8 +24,8 @@ func TestBackendExamples(t *testing.T) {
 	t.Parallel() // mostly idle
 	pg := pgtest.Start(t)
 	for _, e := range []example{
-		{name: "go", done: "The report is ready"},
-		{name: "node", done: "It has 5 letters"},
+		{name: "go", done: "The report is ready", startPath: "/conversations/%s/report"},
+		{name: "node", done: "It has 5 letters", startPath: "/ask?conversation=%s"},
 	} {
 		t.Run(e.name, func(t *testing.T) { e.run(t, pg) })
 	}
@@ -31,8 +33,9 @@ func TestBackendExamples(t *testing.T) {
 
 // example is a directory in examples/.
 type example struct {
-	name string
-	done string // text that the page shows when the job has finished
+	name      string
+	done      string // text that the page shows when the job has finished
+	startPath string // starts a job in a conversation
 }
 
 func (e example) run(t *testing.T, pg *pgtest.Server) {
@@ -62,6 +65,13 @@ func (e example) run(t *testing.T, pg *pgtest.Server) {
 		return res.StatusCode == http.StatusUnauthorized
 	})
 	runNodeTests(t, "page", append(env, "STATUSWIRE_HTTP="+url, "EXAMPLE_DONE="+e.done, "EXAMPLE_TAKE="+commands[3]), "configured/example.mjs")
+
+	s.Kill()
+	asBob := "http://bob:builder@" + address
+	wantPromptReply(t, http.MethodGet, asBob+"/statuswire")
+	var conversations []struct{ ID string }
+	testkit.Must(t, json.Unmarshal([]byte(wantPromptReply(t, http.MethodGet, asBob+"/conversations")), &conversations))
+	wantPromptReply(t, http.MethodPost, asBob+fmt.Sprintf(e.startPath, conversations[0].ID))
 }
 
 // copyTo copies the example's files to dir, replacing the page's address.

@@ -30,6 +30,7 @@ const application = {
   "queue.mjs": `
     import { Queue } from "bullmq";
     export const queueOptions = { connection: ${JSON.stringify(connection)}, lockDuration: 5000, stalledInterval: 1000 };
+    export const answers = new Queue("answers", queueOptions);
     export const refunds = new Queue("refunds", queueOptions);`,
   "model.mjs": `
     export async function* generate() {
@@ -140,4 +141,21 @@ test("a worker asks and exits, and the webhook of the answer resumes the run", s
   assert.deepEqual([retries, result], [undefined, "Approved by alice."]);
   await until(() => resuming.output !== "", "the payment");
   assert.equal(asking.output + resuming.output, "checked\npaid refund-1017 40\n");
+});
+
+test("a job is enqueued with its controllers while Statuswire is stopped", slow, async (t) => {
+  const { enqueue } = await import(pathToFileURL(join(folder, "enqueue.mjs")));
+  const { answers } = await import(pathToFileURL(join(folder, "queue.mjs")));
+  t.after(() => answers.close());
+  const warn = t.mock.method(console, "warn", () => {});
+  await server.kill();
+  const id = await enqueue("agent", "alice", "Hello?");
+  assert.equal(warn.mock.calls[0].arguments[0].name, "TimeoutError");
+  const [task] = await answers.getWaiting();
+  await server.launch();
+  startNode(t, "worker.mjs", { SAYS: "Hello." });
+  await until(() => task.isCompleted(), "the job to complete");
+  const reply = await fetch(`${server.http}/v1/conversations/agent/runs/${id}`, { headers: { Authorization: `Bearer ${process.env.TOKEN}` } });
+  const { controllers, parts } = await reply.json();
+  assert.deepEqual([controllers, parts], [["alice"], { answer: "Hello." }]);
 });

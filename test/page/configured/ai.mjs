@@ -299,7 +299,7 @@ test("the React how-to shows statuses and a run, and answers its question", slow
   const { folder, url } = await project(t, {
     ...siteFiles(await freePort()),
     "App.jsx": app,
-    "agent.mjs": agent.replace('startRun("agent"', 'startRun("demo"'),
+    "agent.mjs": agent.replace('job("agent"', 'job("demo"'),
     "token.js": "export const getToken = () => import.meta.env.VITE_TOKEN;",
     "page.js": `
       import { createElement } from "react";

@@ -70,5 +70,5 @@ test("a cancelled report is not published", async (t) => {
 
 test("an unsigned webhook and an unknown user are rejected", async () => {
   assert.equal((await fetch(`${http}/webhook`, { method: "POST", body: "{}" })).status, 401);
-  assert.equal((await fetch(`${http}/as/carol/token`)).status, 404);
+  assert.equal((await fetch(`${http}/as/carol/token`)).status, 401);
 });
