@@ -50,5 +50,12 @@ func (s *swap) closeStream(ctx context.Context) error {
 	}
 	// Earlier messages may still be queued. Once this one is acknowledged, they have all been
 	// stored.
-	return retryDuringElection(ctx, func(ctx context.Context) (*jetstream.PubAck, error) { return s.js.Publish(ctx, subject, nil) })
+	err := retryDuringElection(ctx, func(ctx context.Context) (*jetstream.PubAck, error) { return s.js.Publish(ctx, subject, nil) })
+	if err != nil {
+		return err
+	}
+	// nats-server may have matched a message to the old subjects, and not have queued it yet. The stream
+	// must reject it, or it would be acknowledged and be missing from the copy.
+	closed.MaxMsgSize = 1
+	return s.updateStream(ctx, closed)
 }
