@@ -24,6 +24,6 @@ test("an export is approved and downloaded", { timeout: 3 * MAY_HANG.timeout }, 
 
   await page.goto(process.env.STATUSWIRE_HTTP);
   await approveAndDownload(1);
-  await button("Export").click();
+  await page.locator("form").getByRole("button").click();
   await approveAndDownload(2);
 });
