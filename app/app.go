@@ -59,6 +59,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 	"github.com/statuswire/statuswire/internal/transport/externalnats"
+	"github.com/statuswire/statuswire/internal/transport/publishapi"
 )
 
 // Defaults of Options.
@@ -124,6 +125,7 @@ type App struct {
 	callout           *authcallout.Service                  // nil with Options.ExternalCallout
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
 	broadcaster       *intake.Broadcaster
+	publishAPI        *publishapi.API
 	runs              *runs.Service
 	runAccess         *authorize.Checker
 	webhooks          *webhooks.Service  // nil without receivers
@@ -265,6 +267,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"presence", a.startPresence},
 		{"broadcaster", a.startBroadcaster},
 		{"recovery of runs after lost writes", a.reloadRunsAfterPowerLoss},
+		{"publish API", a.startPublishAPI},
 		{"service for keys that act for users", a.startActing},
 		{"edge", a.startEdge},
 		{"checkpoint store", a.startCheckpoints},
@@ -415,6 +418,7 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	}
 	deps := intake.Deps{Directory: a.directory, Runs: a.runs, Senders: a.keyGuard, Delays: nodes.delays, SubjectsShowAccount: a.subjectsShowAccount()}
 	opts.OnRejected = a.recordRejection
+	opts.BatchSubject = a.batchSubject
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
 	if a.broadcaster, err = intake.New(nc, a.engine.Node(), deps, opts); err != nil {

@@ -41,10 +41,7 @@ func (a *App) headerTimeout() time.Duration {
 // startHTTP serves all routes on the listener that startStartupServer opened, and to the embedding
 // program. The gateway handles upgrades at / and /ws, and the paths below /v1/.
 func (a *App) startHTTP(ctx context.Context) error {
-	publish, err := a.newPublishAPI()
-	if err != nil {
-		return err
-	}
+	publish := a.publishAPI
 	conversations, err := a.newConversationsAPI()
 	if err != nil {
 		return err

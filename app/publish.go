@@ -16,15 +16,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// newPublishAPI returns the handler for publishing over HTTP.
-func (a *App) newPublishAPI() (*publishapi.API, error) {
+// startPublishAPI creates the handler for publishing over HTTP, and for batches.
+func (a *App) startPublishAPI(context.Context) error {
 	reads, err := a.connect(natsconf.ComponentEdge)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	reader := a.newHistoryReader(reads)
 	reader.UseSeenSequence(a.fanout.Newest)
-	return publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
+	a.publishAPI = publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
 		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),
 		CheckRun:       a.runs.Check,
@@ -33,7 +33,8 @@ func (a *App) newPublishAPI() (*publishapi.API, error) {
 		Rejections:     &a.rejections,
 		AwaitKeys:      a.awaitKeys,
 		KeptPerSubject: a.engine.Retention().MaxPerSubject,
-	}), nil
+	})
+	return nil
 }
 
 // publishPermissions returns a check for the publish permissions that nats.conf gives service

@@ -13,17 +13,23 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// startActing serves the cancels and answers that this node's NATS clients send for users.
+// startActing serves the NATS requests whose subject names their key: batches, and cancels and answers
+// for users.
 func (a *App) startActing(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentBroadcaster)
 	if err != nil {
 		return err
 	}
+	batches := a.newNATSBatches(nc)
 	_, err = nc.Subscribe(runop.MappedActSubject(a.engine.Node(), "*", "*"), func(m *nats.Msg) {
+		id, name := runop.ParseMappedActSubject(m.Subject)
+		if id == runop.BatchToken {
+			batches.serve(name, m)
+			return
+		}
 		if !status.CanReply(m.Reply, status.ReplyKey, status.ReplyImport) { // this connection may also write to the stream
 			return
 		}
-		id, name := runop.ParseMappedActSubject(m.Subject)
 		c, err := status.ParseConversationID(id)
 		reply := func(data []byte) {
 			if refusal := status.ErrorOf(data); refusal != nil {

@@ -25,6 +25,7 @@ type CapacityOptions struct {
 	Centrifugo, Redis string        // paths of the binaries; "" omits their rows
 	Full              int           // conversations that are filled to retention.max_per_subject first
 	Confirm           time.Duration // measurement time of the trial that confirms a search; 0 omits it
+	Only              string        // if set, only the rows whose "<server> <worker>" contains it
 }
 
 // Validate reports the first option that is missing or out of range.
@@ -69,6 +70,7 @@ type capacityTrial struct {
 	answers    int
 	p50, p99   time.Duration
 	perMessage float64 // tokens per delivered message
+	memory     int     // see largestMemory; at the end of the trial
 	// Average cores used by all servers, by this process, and by the npm worker.
 	servers, own, npm float64
 	others            float64 // share of the machine that other processes and the hypervisor took
@@ -135,12 +137,12 @@ func (r CapacityReport) Print(w io.Writer) error {
 	}
 	o := r.opts
 	fmt.Fprintf(w, "answers of %d tokens/s with one viewer each, at a p99 of %v (%d full conversations, trials of %v, confirmed for %v, %d cores); all text arrived once and in order\n\n", o.Rate, o.P99, o.Full, o.Duration, o.Confirm, runtime.NumCPU())
-	t := newTable(w, "server | nodes | worker | result | answers | p50 ms | p99 ms | tokens per message | server cores | generator cores | of which npm | others | saturated")
+	t := newTable(w, "server | nodes | worker | result | answers | p50 ms | p99 ms | tokens per message | MiB | server cores | generator cores | of which npm | others | saturated")
 	for _, row := range r.rows {
 		for i, trial := range []capacityTrial{row.confirmed, row.carried, row.missed} {
 			if trial.answers > 0 {
-				t.row("%s | %d | %s | %s | %d | %.0f | %.0f | %.1f | %.2f | %.2f | %.2f | %.0f %% | %s", row.server, row.nodes, row.via, []string{"confirmed", "carried", "too slow"}[i], trial.answers,
-					millis(trial.p50), millis(trial.p99), trial.perMessage, trial.servers, trial.own+trial.npm, trial.npm, 100*trial.others, trial.saturated(runtime.NumCPU()))
+				t.row("%s | %d | %s | %s | %d | %.0f | %.0f | %.1f | %d | %.2f | %.2f | %.2f | %.0f %% | %s", row.server, row.nodes, row.via, []string{"confirmed", "carried", "too slow"}[i], trial.answers,
+					millis(trial.p50), millis(trial.p99), trial.perMessage, trial.memory>>20, trial.servers, trial.own+trial.npm, trial.npm, 100*trial.others, trial.saturated(runtime.NumCPU()))
 			}
 		}
 	}

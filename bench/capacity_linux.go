@@ -5,13 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 )
+
+// mergeIntervals has Centrifugo's workers, which get the libraries' shortest and longest interval.
+var mergeIntervals = map[string]time.Duration{
+	fmt.Sprint(viaMergedBatches, ", ", textbuffer.QuietInterval): textbuffer.QuietInterval,
+	fmt.Sprint(viaMergedBatches, ", ", textbuffer.BusyInterval):  textbuffer.BusyInterval,
+}
 
 // RunCapacity searches for the number of concurrent answers that a server or a cluster delivers
 // within a latency limit. The answers are written through the worker libraries, with their defaults.
@@ -35,7 +44,7 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 		return report, nil
 	}
 	for _, name := range withRedis([]string{Centrifugo}, opts.Redis) {
-		if err := report.measure(ctx, name, 1, viaMergedBatches); err != nil {
+		if err := report.measure(ctx, name, 1, slices.Sorted(maps.Keys(mergeIntervals))...); err != nil {
 			return report, fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -45,6 +54,9 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 // measure adds a row for each worker. Every row has new servers, whose store it fills first.
 func (r *CapacityReport) measure(ctx context.Context, name string, nodes int, workers ...string) error {
 	for _, via := range workers {
+		if !strings.Contains(name+" "+via, r.opts.Only) {
+			continue
+		}
 		t := &capacityTarget{capacityRow: capacityRow{server: name, nodes: nodes, via: via}, opts: r.opts}
 		// More nodes on the same cores carry less, so their search begins lower.
 		if i := slices.IndexFunc(r.rows, func(row capacityRow) bool { return row.via == via && row.nodes < nodes }); i >= 0 {
@@ -127,7 +139,7 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 	case viaBufferedPart:
 		target.write, err = e.startGoWorker(ctx, c.statuswire, run, load)
 	default:
-		target.write, err = e.startMergingWorker(ctx, c.servers[0].(*batchPublisher), load)
+		target.write, err = e.startMergingWorker(ctx, c.servers[0].(*batchPublisher), load, mergeIntervals[c.via])
 	}
 	if err = cmp.Or(err, sleep(ctx, propagationDelay)); err != nil {
 		return t, err
@@ -153,10 +165,29 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 	if err != nil {
 		return t, err
 	}
+	if t.memory, err = largestMemory(c.servers); err != nil {
+		return t, err
+	}
 	t.answers, t.p50, t.p99 = answers, latency.percentile(50), latency.percentile(99)
 	e.logf("%s, %d nodes, %s, %v: %+v", c.server, c.nodes, c.via, time.Since(*latency.start.Load()).Round(time.Second), t)
 	e.stop()
 	return t, c.endRuns(ctx, run, answers)
+}
+
+// largestMemory returns the resident bytes of the largest node, with those of its Redis.
+func largestMemory(nodes []server) (largest int, err error) {
+	for _, node := range nodes {
+		sum := 0
+		for p := node.process(); p != nil; p = p.backend {
+			bytes, err := p.rss()
+			if err != nil {
+				return 0, err
+			}
+			sum += bytes
+		}
+		largest = max(largest, sum)
+	}
+	return largest, nil
 }
 
 // endRuns keeps a trial's late text and timeouts out of the next trial.

@@ -28,6 +28,9 @@ const (
 // externalNATS names a Statuswire that is published to through another NATS server.
 const externalNATS = "external-nats"
 
+// httpBatches names a Statuswire that is published to with POST /v1/statuses.
+const httpBatches = "batches"
+
 // Row is a workload.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
@@ -141,7 +144,7 @@ func (o Options) binary(server string) string {
 
 // Validate reports the first option that is missing or out of range.
 func (o Options) Validate() error {
-	return o.validate(Floor, RawNATS, JetStream, Statuswire, Before, Centrifugo, CentrifugoRedis, Compressed, Phoenix)
+	return o.validate(Floor, RawNATS, JetStream, Statuswire, Before, Centrifugo, CentrifugoRedis, Compressed, Phoenix, httpBatches)
 }
 
 // validate is Validate for a benchmark that supports only the given servers.

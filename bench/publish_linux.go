@@ -43,7 +43,7 @@ type httpTarget struct {
 	address, credentials string
 }
 
-// startHTTPPublisher starts the named server with a publisher for via, which is HTTP or NDJSON.
+// startHTTPPublisher starts the named server with a publisher for via, which is HTTP, NDJSON or httpBatches.
 func (e *env) startHTTPPublisher(ctx context.Context, name, via string, opts Options) (server, error) {
 	pool := e.newRequestPool()
 	s, err := e.startStatuswire(ctx, name, opts)
@@ -57,6 +57,9 @@ func (e *env) startHTTPPublisher(ctx context.Context, name, via string, opts Opt
 	api := httpTarget{s, strings.TrimPrefix(s.endpoints.HTTP, "http://"), bearer(token)}
 	if via == HTTP {
 		return &httpPublisher{api, pool}, pool.dial(api.address)
+	}
+	if via == httpBatches {
+		return &httpBatchPublisher{httpPublisher: &httpPublisher{api, pool}}, pool.dial(api.address)
 	}
 	streams := map[int]*ndjsonStream{}
 	e.onStop(func() {

@@ -33,12 +33,12 @@ func (e *env) startServer(ctx context.Context, name string, opts Options) (serve
 		return e.startJetStream(ctx, opts)
 	case Centrifugo, CentrifugoRedis:
 		return e.startCentrifugo(name, opts)
-	case HTTP, NDJSON:
+	case HTTP, NDJSON, httpBatches:
 		return e.startHTTPPublisher(ctx, name, name, opts)
 	case externalNATS:
 		return e.startBehindExternalNATS(ctx, opts)
 	case Before: // it gets the same requests as the server that it is compared with
-		if i := slices.IndexFunc(opts.Servers, func(s string) bool { return s == HTTP || s == NDJSON }); i >= 0 {
+		if i := slices.IndexFunc(opts.Servers, func(s string) bool { return s == HTTP || s == NDJSON || s == httpBatches }); i >= 0 {
 			return e.startHTTPPublisher(ctx, name, opts.Servers[i], opts)
 		}
 	}

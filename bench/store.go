@@ -23,6 +23,8 @@ type StoreOptions struct {
 	Reads int
 	// Rounds is the number of rounds. Each begins with a restart.
 	Rounds int
+	// Kill ends the server with SIGKILL before each restart.
+	Kill bool
 	// Keep is a directory in which the stores are kept for the next run; "" for none.
 	Keep string
 	// Log receives progress and the server's log. Nil discards it.

@@ -59,7 +59,7 @@ func (e *env) readStoreRounds(ctx context.Context, dir string, n int, opts Store
 		if name == Before {
 			s.dir += "-" + name
 		}
-		if err := s.fillStore(ctx); err != nil {
+		if err := s.fillStore(ctx, opts.Kill); err != nil {
 			return nil, fmt.Errorf("%s: fill the store: %w", name, err)
 		}
 		size, err := dirSize(s.dir)
@@ -71,7 +71,7 @@ func (e *env) readStoreRounds(ctx context.Context, dir string, n int, opts Store
 	for round := range opts.Rounds {
 		for i, row := range rows {
 			s := servers[i]
-			m, err := s.readStore(ctx, round, opts.Reads)
+			m, err := s.readStore(ctx, round, opts.Reads, opts.Kill)
 			if err != nil {
 				return nil, fmt.Errorf("%s, round %d: %w", row.Server, round+1, err)
 			}
@@ -84,7 +84,7 @@ func (e *env) readStoreRounds(ctx context.Context, dir string, n int, opts Store
 
 // fillStore fills the data directory, unless an earlier run has done so. It leaves the server
 // stopped.
-func (s *statuswireServer) fillStore(ctx context.Context) error {
+func (s *statuswireServer) fillStore(ctx context.Context, kill bool) error {
 	marker := filepath.Join(s.dir, "complete")
 	if _, err := os.Stat(marker); err == nil {
 		return nil
@@ -95,7 +95,7 @@ func (s *statuswireServer) fillStore(ctx context.Context) error {
 	if err := s.startForLoad(ctx, ""); err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.closeOrKill(kill)
 	all := privateConversations(s.subjects, s.subjects)
 	if err := s.importConversations(ctx, all); err != nil {
 		return err
@@ -116,12 +116,19 @@ func (s *statuswireServer) fillStore(ctx context.Context) error {
 	return os.WriteFile(marker, nil, 0o600)
 }
 
+func (s *statuswireServer) closeOrKill(kill bool) {
+	if kill {
+		s.kill()
+	}
+	s.close()
+}
+
 // readStore starts the server and reads random conversations, each as its owner.
-func (s *statuswireServer) readStore(ctx context.Context, round, reads int) (m StoreRound, err error) {
+func (s *statuswireServer) readStore(ctx context.Context, round, reads int, kill bool) (m StoreRound, err error) {
 	if err := s.launch(); err != nil {
 		return m, err
 	}
-	defer s.close()
+	defer s.closeOrKill(kill)
 	if m.Started, err = s.child.rss(); err != nil {
 		return m, err
 	}

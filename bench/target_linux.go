@@ -47,7 +47,8 @@ func (e *env) startTargets(ctx context.Context, opts Options) (targets []*target
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		if stream, ok := s.(streamServer); ok && opts.Publishers > 1 {
+		_, sendsBatches := s.(batcher)
+		if stream, ok := s.(streamServer); ok && !sendsBatches && opts.Publishers > 1 {
 			group, err := e.newPublisherGroup(stream, opts.Publishers, opts.Row.Subjects)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)

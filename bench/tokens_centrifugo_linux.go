@@ -10,11 +10,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 )
 
-// The defaults of the Go library's BufferedPart.
-const (
-	mergeInterval = 40 * time.Millisecond
-	mergeBytes    = 1 << 20
-)
+// mergeBytes is the default of the Go library's BufferedPart.
+const mergeBytes = 1 << 20
 
 // mergedText is a message that waits for the next batch.
 type mergedText struct {
@@ -25,12 +22,14 @@ type mergedText struct {
 
 // startMergingWorker merges tokens for Centrifugo with the buffer of the Go library. As there, each
 // answer has one message in flight.
-func (e *env) startMergingWorker(ctx context.Context, s *batchPublisher, opts TokensOptions) (tokenWorker, error) {
+func (e *env) startMergingWorker(ctx context.Context, s *batchPublisher, opts TokensOptions, interval time.Duration) (tokenWorker, error) {
 	if err := s.redial(); err != nil {
 		return nil, err
 	}
 	workerCtx, stop := context.WithCancel(ctx)
 	waiting := make(chan mergedText, opts.Runs)
+	var pace textbuffer.Pace
+	pace.Set(interval)
 	var sender sync.WaitGroup
 	sender.Go(func() { s.sendMerged(ctx, waiting, workerCtx.Done()) })
 	e.onStop(func() { stop(); sender.Wait() })
@@ -44,7 +43,7 @@ func (e *env) startMergingWorker(ctx context.Context, s *batchPublisher, opts To
 			case <-workerCtx.Done():
 				return workerCtx.Err()
 			}
-		}, mergeInterval, mergeBytes)
+		}, pace.NewSchedule(), mergeBytes)
 		return func(token []byte) (int, error) { return buffer.Write(workerCtx, "answer", token) }, buffer.Flush
 	}), nil
 }

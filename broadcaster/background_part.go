@@ -8,12 +8,11 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"time"
 	"unicode/utf8"
 
-	"github.com/nats-io/nuid"
-
+	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/deltaid"
 	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
@@ -43,6 +42,7 @@ type backgroundPart struct {
 	inLine     bool   // the part does not end with a line feed
 	notice     string // to be sent before more text
 	showsCut   bool
+	ids        deltaid.Writer
 	replaces   bool              // the next delta replaces the part
 	unsettled  *apiclient.Status // the last delta, if it has had only temporary errors
 
@@ -56,12 +56,12 @@ type backgroundPart struct {
 	isReplaced bool // pending is a replacement that the sender has not seen yet
 }
 
-func newBackgroundPart(ctx context.Context, target reportTarget, name string, category status.Category, interval time.Duration) *backgroundPart {
+func newBackgroundPart(ctx context.Context, target reportTarget, name string, category status.Category, schedule textbuffer.Schedule) *backgroundPart {
 	p := &backgroundPart{target: target, name: name, noun: "text", category: category, headBytes: math.MaxInt, tailBytes: maxDeltaBytes}
 	if name == jobclaim.LogPart {
 		p.noun, p.headBytes, p.unmeasured = "log", logHeadBytes, true
 	}
-	p.room, p.reporter = p.headBytes, newReporter(ctx, interval, p.sendPending)
+	p.room, p.reporter = p.headBytes, newReporter(ctx, schedule, p.sendPending)
 	return p
 }
 
@@ -195,8 +195,8 @@ func (p *backgroundPart) append(ctx context.Context, notice string, text []byte)
 	if notice != "" && p.inLine {
 		notice = "\n" + notice
 	}
-	m := status.Message{ID: nuid.Next(), Category: p.category, Text: notice + string(bytes.ToValidUTF8(text, []byte("?")))}
-	return p.store(ctx, apiclient.Status{Message: m, Append: p.name, Replace: p.replaces})
+	m := status.Message{ID: p.ids.Next(), Category: p.category, Text: notice + string(bytes.ToValidUTF8(text, []byte("?")))}
+	return p.store(ctx, apiclient.Status{Message: m, Append: p.name, Replace: p.replaces, MergedID: m.ID})
 }
 
 func (p *backgroundPart) store(ctx context.Context, m apiclient.Status) error {

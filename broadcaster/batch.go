@@ -60,7 +60,7 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 		return nil, fmt.Errorf("publish a batch: %w", err)
 	}
 	for i, o := range outcomes {
-		*slots[i] = Result{Ack(o.Ack), publishError(ctx, valid[i], o.Err)}
+		*slots[i] = Result{ackOf(o.Ack), publishError(ctx, valid[i], o.Err)}
 	}
 	return results, batchError(results)
 }

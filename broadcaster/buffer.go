@@ -12,10 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	defaultFlushInterval = 40 * time.Millisecond
-	defaultBufferBytes   = 1 << 20
-)
+const defaultBufferBytes = 1 << 20
 
 // BufferedPart is like Part, but Write does not wait until the text is stored, which suits a
 // model's tokens. The first text is sent at once, and later text is merged for
@@ -43,13 +40,21 @@ func (r *Run) newBuffer(ctx context.Context, opts RunOptions) *textbuffer.Buffer
 		w := r.part(name)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		_, err := w.write(ctx, text)
+		_, err := w.write(ctx, text, merged)
 		if err != nil {
 			r.cancel(err)
 		}
 		return err
 	}
-	return textbuffer.New(send, cmp.Or(opts.FlushInterval, defaultFlushInterval), cmp.Or(opts.BufferBytes, defaultBufferBytes))
+	return textbuffer.New(send, r.schedule, cmp.Or(opts.BufferBytes, defaultBufferBytes))
+}
+
+// newSchedule returns when a run sends its merged text. Without an interval, the server sets the pace.
+func (p *Publisher) newSchedule(interval time.Duration) textbuffer.Schedule {
+	if interval != 0 {
+		return textbuffer.Every(interval)
+	}
+	return p.sender.Pace.NewSchedule()
 }
 
 type bufferedWriter struct {

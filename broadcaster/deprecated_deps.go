@@ -53,6 +53,8 @@ func (a directoryAdapter) FindCategory(ctx context.Context, id status.Conversati
 
 type runsAdapter struct{ Runs }
 
+func (a runsAdapter) NewBatch() ingest.RunBatch { return intake.Unbatched{Submitter: a} }
+
 func (a runsAdapter) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
 	r, ok := a.Runs.(interface {
 		RequestMsg(status.ConversationID, *nats.Msg, func([]byte))

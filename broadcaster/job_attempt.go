@@ -84,7 +84,7 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 	var stop context.CancelCauseFunc
 	j.ctx, stop = context.WithCancelCause(ctx)
 	defer stop(nil)
-	deps := jobclaim.Deps{Client: j.p.client(j.c), Patience: j.p.opts.Timeout, Outage: j.p.outage, StopWork: stop}
+	deps := jobclaim.Deps{Client: j.p.client(j.c), Sender: j.p.sender, Patience: j.p.opts.Timeout, Outage: j.p.outage, StopWork: stop}
 	if j.parent != nil {
 		deps.Parent = j.parent.claim
 	}

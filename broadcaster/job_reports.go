@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/status"
@@ -90,6 +91,7 @@ type jobReports struct {
 	job      *Job
 	progress *progress
 	statuses *reporter
+	schedule textbuffer.Schedule // of its parts
 	rejected sync.Once
 
 	mu          sync.Mutex // guards the fields below
@@ -101,7 +103,8 @@ type jobReports struct {
 
 func (r *jobReports) init(j *Job) {
 	ctx := j.claim.Context()
-	r.job, r.progress, r.statuses = j, newProgress(ctx, j), newReporter(ctx, 0, r.sendStatuses)
+	r.schedule = j.p.sender.Pace.NewSchedule()
+	r.job, r.progress, r.statuses = j, newProgress(ctx, j), newReporter(ctx, spacedBy(0), r.sendStatuses)
 }
 
 func (r *jobReports) part(name string) *backgroundPart {
@@ -110,7 +113,7 @@ func (r *jobReports) part(name string) *backgroundPart {
 	if i := slices.IndexFunc(r.parts, func(p *backgroundPart) bool { return p.name == name }); i >= 0 {
 		return r.parts[i]
 	}
-	p := newBackgroundPart(r.job.claim.Context(), r.job, name, cmp.Or(r.job.opts.Category, defaultCategory), defaultFlushInterval)
+	p := newBackgroundPart(r.job.claim.Context(), r.job, name, cmp.Or(r.job.opts.Category, defaultCategory), r.schedule)
 	p.tailBytes = jobTailBytes
 	r.parts = append(r.parts, p)
 	return p

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/deltaid"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -38,9 +39,9 @@ func (r *Run) Replace(name, text string) error {
 	first := firstStatusOf(text)
 	w.partialRune = nil
 	if w.err == nil {
-		w.err = w.send(r.lifetimeCtx, []byte(first), true)
+		w.err = w.send(r.lifetimeCtx, []byte(first), replacing)
 	}
-	_, err := w.write(r.lifetimeCtx, []byte(text[len(first):]))
+	_, err := w.write(r.lifetimeCtx, []byte(text[len(first):]), appending)
 	return err
 }
 
@@ -74,7 +75,7 @@ func (r *Run) finishParts(ctx context.Context) (err error) {
 	for _, w := range writers {
 		w.mu.Lock()
 		if w.err == nil && len(w.partialRune) > 0 {
-			w.err, w.partialRune = w.send(ctx, w.partialRune, false), nil
+			w.err, w.partialRune = w.send(ctx, w.partialRune, appending), nil
 		}
 		if w.err != nil {
 			err = w.err
@@ -84,6 +85,14 @@ func (r *Run) finishParts(ctx context.Context) (err error) {
 	return err
 }
 
+type deltaKind int
+
+const (
+	appending deltaKind = iota
+	replacing
+	merged // appending, from the buffer; nobody waits for it, so it may wait for a batch
+)
+
 type partWriter struct {
 	run  *Run
 	name string
@@ -91,12 +100,13 @@ type partWriter struct {
 	mu          sync.Mutex // guards the fields below and orders writes
 	partialRune []byte     // leading bytes of an incomplete rune
 	err         error
+	ids         deltaid.Writer
 }
 
 func (w *partWriter) Write(p []byte) (int, error) {
 	w.lockAfterFlush()
 	defer w.mu.Unlock()
-	return w.write(w.run.lifetimeCtx, p)
+	return w.write(w.run.lifetimeCtx, p, appending)
 }
 
 // lockAfterFlush locks w once the run's buffered text is stored, so that nothing overtakes it.
@@ -107,7 +117,7 @@ func (w *partWriter) lockAfterFlush() {
 	w.err = cmp.Or(w.err, err)
 }
 
-func (w *partWriter) write(ctx context.Context, p []byte) (int, error) {
+func (w *partWriter) write(ctx context.Context, p []byte, kind deltaKind) (int, error) {
 	data := p
 	if len(w.partialRune) > 0 {
 		data = slices.Concat(w.partialRune, p)
@@ -122,7 +132,7 @@ func (w *partWriter) write(ctx context.Context, p []byte) (int, error) {
 			w.partialRune = slices.Clone(data)
 			return len(p), nil
 		}
-		w.err = w.send(ctx, data[:n], false)
+		w.err = w.send(ctx, data[:n], kind)
 		if w.err == nil {
 			data = data[n:]
 		} else if cause := context.Cause(ctx); cause != nil {
@@ -132,14 +142,18 @@ func (w *partWriter) write(ctx context.Context, p []byte) (int, error) {
 	return max(0, len(p)-len(data)), w.err
 }
 
-func (w *partWriter) send(ctx context.Context, text []byte, replace bool) error {
+func (w *partWriter) send(ctx context.Context, text []byte, kind deltaKind) error {
 	if !status.ValidRunID(w.name) {
 		return status.ErrBadRequest.Withf("part %s: use 1 to 256 bytes of text without control characters", status.Quote(w.name))
 	}
-	if replace && !w.run.canReplace { // the server would append the text
+	if kind == replacing && !w.run.canReplace { // the server would append the text
 		return status.ErrBadRequest.Withf("run %q does not accept replacements: start it with RunOptions.Replace", w.run.id)
 	}
 	m := status.Message{Category: w.run.category, Text: strings.ToValidUTF8(string(text), string(utf8.RuneError))}
-	_, err := w.run.publish(ctx, apiclient.Status{Message: m, Append: w.name, Replace: replace})
+	delta := apiclient.Status{Message: m, Append: w.name, Replace: kind == replacing}
+	if kind == merged {
+		delta.MergedID = w.ids.Next()
+	}
+	_, err := w.run.publish(ctx, delta)
 	return err
 }

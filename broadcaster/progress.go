@@ -44,7 +44,7 @@ type progress struct {
 
 func newProgress(ctx context.Context, target reportTarget) *progress {
 	p := &progress{target: target}
-	p.reporter = newReporter(ctx, progressInterval, p.sendLatest)
+	p.reporter = newReporter(ctx, spacedBy(progressInterval), p.sendLatest)
 	return p
 }
 

@@ -1,6 +1,7 @@
 package broadcaster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,10 +86,13 @@ type Publisher struct {
 	transport apiclient.Transport
 	opts      PublisherOptions
 	outage    *jobclaim.Outage
+	sender    *apiclient.Sender
 }
 
-func newPublisher(transport apiclient.Transport, opts PublisherOptions) *Publisher {
-	return &Publisher{transport, options.Fill(opts, DefaultPublisherOptions()), new(jobclaim.Outage)}
+func newPublisher(transport apiclient.BatchTransport, opts PublisherOptions) *Publisher {
+	opts = options.Fill(opts, DefaultPublisherOptions())
+	sender := apiclient.NewSender(transport, min(opts.AttemptTimeout, opts.Timeout))
+	return &Publisher{transport: transport, opts: opts, outage: new(jobclaim.Outage), sender: sender}
 }
 
 // NewPublisher returns a Publisher that uses NATS. nc needs permission to publish statuses, and the
@@ -123,10 +127,20 @@ func (p *Publisher) Publish(ctx context.Context, c status.ConversationID, m stat
 }
 
 func (p *Publisher) send(ctx context.Context, out *apiclient.Prepared) (Ack, error) {
-	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
-	defer cancel()
-	ack, err := p.client(out.Conversation).Publish(ctx, out)
-	return Ack(ack), publishError(ctx, out, err)
+	deadline := time.Now().Add(p.opts.Timeout)
+	var aloneErr error // described while its context still says why it has ended
+	ack, err := p.sender.Publish(ctx, out, func() (apiclient.Ack, error) {
+		ctx, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		ack, err := p.client(out.Conversation).Publish(ctx, out)
+		aloneErr = publishError(ctx, out, err)
+		return ack, err
+	})
+	return ackOf(ack), cmp.Or(aloneErr, publishError(ctx, out, err))
+}
+
+func ackOf(ack apiclient.Ack) Ack {
+	return Ack{Stream: ack.Stream, Sequence: ack.Sequence, ID: ack.ID, Duplicate: ack.Duplicate}
 }
 
 // publishError describes the outcome of the last attempt, which is temporary only if ctx has ended.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/textbuffer"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,17 +38,22 @@ type reporter struct {
 	ctx      context.Context // of send
 	abort    context.CancelFunc
 	send     func(context.Context) // sends all that is pending; calls do not overlap
-	interval time.Duration         // between calls, except for a flush
+	schedule textbuffer.Schedule   // of the calls, except for a flush
 
 	turn      chan struct{} // held during send
 	scheduled atomic.Bool
 	lastSent  atomic.Pointer[time.Time]
 }
 
-func newReporter(ctx context.Context, interval time.Duration, send func(context.Context)) *reporter {
-	r := &reporter{send: send, interval: interval, turn: make(chan struct{}, 1)}
+func newReporter(ctx context.Context, schedule textbuffer.Schedule, send func(context.Context)) *reporter {
+	r := &reporter{send: send, schedule: schedule, turn: make(chan struct{}, 1)}
 	r.ctx, r.abort = context.WithCancel(ctx)
 	return r
+}
+
+// spacedBy returns the schedule with a pause after each call.
+func spacedBy(pause time.Duration) textbuffer.Schedule {
+	return func(last time.Time) time.Time { return last.Add(pause) }
 }
 
 // changed schedules a call of send.
@@ -57,7 +63,7 @@ func (r *reporter) changed() {
 	}
 	var delay time.Duration
 	if last := r.lastSent.Load(); last != nil {
-		delay = r.interval - time.Since(*last)
+		delay = time.Until(r.schedule(*last))
 	}
 	time.AfterFunc(delay, r.sendNow)
 }

@@ -70,7 +70,8 @@ type RunOptions struct {
 	// The default is 24 hours for a run from QueueRun, and otherwise Timeout.
 	QueueTimeout time.Duration
 
-	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms.
+	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms, and up to about 120 ms while
+	// the server is busy.
 	FlushInterval time.Duration
 	// BufferBytes is how much text Run.BufferedPart holds, over all parts, before Write blocks.
 	// Default 1 MiB.
@@ -95,6 +96,7 @@ type Run struct {
 	stop        context.CancelCauseFunc // also gives up the text that is not stored
 	ctx         context.Context
 	cancel      context.CancelCauseFunc
+	schedule    textbuffer.Schedule
 	buffer      *textbuffer.Buffer
 	progress    *progress
 	log         *backgroundPart
@@ -197,8 +199,9 @@ func (r *Run) createContexts(opts RunOptions) {
 		stopSending(cause)
 	}
 	r.ctx, r.cancel = context.WithCancelCause(context.WithValue(r.lifetimeCtx, runKey{}, r))
+	r.schedule = r.p.newSchedule(opts.FlushInterval)
 	r.buffer, r.progress = r.newBuffer(sendCtx, opts), newProgress(sendCtx, r)
-	r.log = newBackgroundPart(sendCtx, r, jobclaim.LogPart, r.category, cmp.Or(opts.FlushInterval, defaultFlushInterval))
+	r.log = newBackgroundPart(sendCtx, r, jobclaim.LogPart, r.category, r.schedule)
 }
 
 func (o RunOptions) startRequest() status.RunRequest {

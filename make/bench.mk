@@ -4,7 +4,7 @@
 bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
-BENCH_RELEASE = $(TOOLS)/statuswire-5a9b1c9
+BENCH_RELEASE = $(TOOLS)/statuswire-118e086e
 WITH_REDIS = -centrifugo $(TOOLS)/centrifugo -redis redis-server
 OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
@@ -31,7 +31,7 @@ bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover wi
 	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
 .PHONY: bench-costs
-bench-costs: build $(BENCH_RELEASE) ## compare with release 0.5: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
+bench-costs: build $(BENCH_RELEASE) ## compare with release 0.6: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
 	go run ./bench/cmd costs -statuswire $(BIN) -before $(BENCH_RELEASE) $(if $(ROW),-row $(ROW))
 
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
@@ -39,7 +39,7 @@ PRIVATE = $(COMPARE) -publishers 4 -servers jetstream,centrifugo,statuswire
 
 .PHONY: bench-private
 bench-private: build $(TOOLS)/centrifugo redis ## compare one subject per socket with bare JetStream and Centrifugo, at three rates (about 4 minutes)
-	$(PRIVATE) -rate 20000 -redis redis-server
+	$(PRIVATE),batches -rate 20000 -redis redis-server
 	$(PRIVATE) -rate 8000
 	$(PRIVATE) -rate 1000 -redis redis-server
 
@@ -50,7 +50,7 @@ bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subje
 
 .PHONY: bench-store
 bench-store: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure joins, history and memory with 10,000 and 100,000 conversations (about 4 minutes)
-	go run ./bench/cmd store -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
+	go run ./bench/cmd store -kill -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
 .PHONY: bench-deliver
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)

@@ -88,6 +88,26 @@ for (const flushMillis of [undefined, 500]) {
   });
 }
 
+for (const [flushMillis, deltas] of [[undefined, 10], [40, 30]] as const) {
+  test(`at a busy server's pace, flushMillis ${flushMillis} gives ${deltas} deltas in 1.2 s`, mayHang, async (t) => {
+    t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
+    const { publisher, sent } = scripted(() => Response.json({ seq: 1, flush_ms: 120 }));
+    const run = await publisher.startRun("c1", { flushMillis });
+    const writeFor = async (millis: number): Promise<number> => {
+      for (let passed = 0; passed < millis; passed += 10) {
+        run.part("a").write("x");
+        t.mock.timers.tick(10);
+        await settle();
+      }
+      return sent.length;
+    };
+    const atFirst = await writeFor(300);
+    assert.equal((await writeFor(1_200)) - atFirst, deltas);
+    assert.match(sent.at(-1)?.id ?? "", new RegExp(`^~sw~\\w{12}~${sent.length}$`));
+    await run.end();
+  });
+}
+
 test("a burst from a stream is one delta, so its first token does not wait for a window", mayHang, async () => {
   const { publisher, sent } = scripted();
   const run = await publisher.startRun("c1");

@@ -79,6 +79,7 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	case err != nil:
 		return withStartHint(err)
 	}
+	memory.ReleaseAfterStart()
 	if err := c.announce(std.out, a.Endpoints()); err != nil {
 		opts.Logger.Warn("stdout is closed", "error", err)
 	}

@@ -26,7 +26,7 @@ const (
 var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
 
 // ackRouter passes JetStream's replies to publishers in this process. The reply to status i of
-// waiter n arrives on <prefix><n>.<i>. It is safe for concurrent use.
+// waiter n arrives on <prefix><n>.<i>, and for a batch as ingest.ItemReply describes. It is safe for concurrent use.
 type ackRouter struct {
 	prefix string
 	subs   []*nats.Subscription
@@ -46,15 +46,10 @@ type ackRouter struct {
 
 type waiter struct {
 	id        uint64
-	outcomes  []outcome
+	outcomes  []ingest.Outcome
 	remaining int
+	hasSlot   bool          // in ackRouter.bursts
 	done      chan struct{} // closed when remaining is 0
-}
-
-// outcome is the reply for one status; the zero value means none yet.
-type outcome struct {
-	ack ingest.Ack
-	err *status.Error
 }
 
 func newAckRouter(nc *nats.Conn) *ackRouter {
@@ -93,7 +88,14 @@ func (a *ackRouter) register(n int, timeout <-chan time.Time) *waiter {
 			return nil
 		}
 	}
-	w := &waiter{outcomes: make([]outcome, n), remaining: n, done: make(chan struct{})}
+	w := a.registerBatch(n)
+	w.hasSlot = n > smallBurst
+	return w
+}
+
+// registerBatch needs no slot, because a lost status leaves no gap in a batch.
+func (a *ackRouter) registerBatch(n int) *waiter {
+	w := &waiter{outcomes: make([]ingest.Outcome, n), remaining: n, done: make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.lastID++
@@ -102,9 +104,7 @@ func (a *ackRouter) register(n int, timeout <-chan time.Time) *waiter {
 	return w
 }
 
-func (a *ackRouter) subject(w *waiter, i int) string {
-	return a.prefix + strconv.FormatUint(w.id, 10) + "." + strconv.Itoa(i)
-}
+func (a *ackRouter) inbox(w *waiter) string { return a.prefix + strconv.FormatUint(w.id, 10) }
 
 // deliver records a reply. It reports whether the subject has one of this router's prefixes, and
 // retains neither argument.
@@ -122,14 +122,25 @@ func (a *ackRouter) deliver(subject string, reply []byte) bool {
 	}
 	first, second, _ := strings.Cut(rest, ".")
 	id, _ := strconv.ParseUint(first, 10, 64)
-	i, err := strconv.Atoi(second)
+	index, _, _ := strings.Cut(second, ".")
+	if index != ingest.RepliesToken {
+		a.record(id, index, reply)
+		return true
+	}
+	for index, reply := range ingest.Replies(reply) {
+		a.record(id, unsafeString(index), reply)
+	}
+	return true
+}
+
+func (a *ackRouter) record(id uint64, index string, reply []byte) {
+	i, err := strconv.Atoi(index)
 	o := parseOutcome(reply)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if w := a.waiters[id]; w != nil && err == nil && i >= 0 && i < len(w.outcomes) {
 		w.setOutcome(i, o)
 	}
-	return true
 }
 
 // relay passes a redirected reply to its publisher, however late it is, and then to handle. suffix
@@ -152,30 +163,36 @@ func (a *ackRouter) relay(suffix string, reply []byte, handle func(uint64, []byt
 	}
 }
 
+func (a *ackRouter) fail(w *waiter, i int, err *status.Error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	w.setOutcome(i, ingest.Outcome{Err: err})
+}
+
 // failFrom fails the statuses from index i onward that have no outcome yet.
 func (a *ackRouter) failFrom(w *waiter, i int, err *status.Error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for ; i < len(w.outcomes); i++ {
-		w.setOutcome(i, outcome{err: err})
+		w.setOutcome(i, ingest.Outcome{Err: err})
 	}
 }
 
 // finish unregisters the waiter and returns its outcomes.
-func (a *ackRouter) finish(w *waiter) []outcome {
+func (a *ackRouter) finish(w *waiter) []ingest.Outcome {
 	a.failFrom(w, 0, errUnacknowledged)
 	a.mu.Lock()
 	delete(a.waiters, w.id)
 	a.mu.Unlock()
-	if len(w.outcomes) > smallBurst {
+	if w.hasSlot {
 		<-a.bursts
 	}
 	return w.outcomes
 }
 
 // setOutcome records the outcome of status i, unless it already has one.
-func (w *waiter) setOutcome(i int, o outcome) {
-	if w.outcomes[i] != (outcome{}) {
+func (w *waiter) setOutcome(i int, o ingest.Outcome) {
+	if w.outcomes[i] != (ingest.Outcome{}) {
 		return
 	}
 	w.outcomes[i] = o
@@ -187,19 +204,31 @@ func (w *waiter) setOutcome(i int, o outcome) {
 
 // parseOutcome parses JetStream's reply. An empty reply means that the stream has no
 // responders.
-func parseOutcome(reply []byte) outcome {
-	// Parse the common reply without the cost of a JSON decoder.
-	if rest, ok := bytes.CutPrefix(reply, []byte(`{"stream":"STATUS","seq":`)); ok {
-		if seq, err := strconv.ParseUint(string(bytes.TrimSuffix(rest, []byte("}"))), 10, 64); err == nil && seq > 0 {
-			return outcome{ack: ingest.Ack{Sequence: seq}}
-		}
+func parseOutcome(reply []byte) ingest.Outcome {
+	if ack, ok := parseUsualAck(reply); ok {
+		return ingest.Outcome{Ack: ack}
 	}
 	var r ingest.Reply
 	switch err := json.Unmarshal(reply, &r); {
 	case err == nil && r.Error != nil:
-		return outcome{err: r.Error}
+		return ingest.Outcome{Err: r.Error}
 	case err != nil || r.Sequence == 0:
-		return outcome{err: errUnacknowledged}
+		return ingest.Outcome{Err: errUnacknowledged}
 	}
-	return outcome{ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.Unjoined(), CancelRequested: r.CancelRequested}}
+	return ingest.Outcome{Ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.Unjoined(), CancelRequested: r.CancelRequested, FlushMillis: r.FlushMillis}}
+}
+
+// parseUsualAck saves the cost of a JSON decoder.
+func parseUsualAck(reply []byte) (ack ingest.Ack, ok bool) {
+	rest, ok := bytes.CutPrefix(reply, []byte(`{"stream":"STATUS","seq":`))
+	if !ok {
+		return ack, false
+	}
+	sequence, millis, isPaced := bytes.Cut(bytes.TrimSuffix(rest, []byte("}")), []byte(`,"flush_ms":`))
+	var err error
+	ack.Sequence, err = strconv.ParseUint(string(sequence), 10, 64)
+	if err == nil && isPaced {
+		ack.FlushMillis, err = strconv.Atoi(string(millis))
+	}
+	return ack, err == nil && ack.Sequence > 0
 }

@@ -57,6 +57,8 @@ type Runs interface {
 	// Submit is called for every valid status. If it neither takes nor rejects the status, the
 	// status is stored as usual.
 	Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (taken bool, refusal *status.Error)
+	// NewBatch returns the same as Submit, for statuses that can be sent on together.
+	NewBatch() ingest.RunBatch
 	// RequestMsg executes a service's status.RunRequest in the background.
 	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
 	// Lost takes a valid NATS status that may be a delta, as Submit would have got it, and the
@@ -64,11 +66,12 @@ type Runs interface {
 	Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error)
 }
 
-// NoRuns disables runs: run requests and empty deltas are rejected, and none of its methods is
-// called.
+// NoRuns disables runs: run requests and empty deltas are rejected, and no status is submitted.
 var NoRuns Runs = noRuns{}
 
 type noRuns struct{ Runs }
+
+func (n noRuns) NewBatch() ingest.RunBatch { return Unbatched{n} }
 
 // Senders keeps a key from writing through messages that were still waiting when it was revoked.
 type Senders interface {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -22,7 +23,7 @@ const inProcessWait = 20 * time.Millisecond
 
 // Local returns the entry point for Statuswire's own transports, such as the HTTP API. It
 // works between Start and Stop.
-func (b *Broadcaster) Local() ingest.Sink { return localSink{b} }
+func (b *Broadcaster) Local() ingest.BatchSink { return localSink{b} }
 
 type localSink struct{ b *Broadcaster }
 
@@ -69,47 +70,53 @@ func (l localSink) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
 }
 
 func (l localSink) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
-	deadline := time.Now().Add(ackTimeout)
-	outcomes := l.send(msgs, deadline, authorize)
-	for {
-		// If a retry overlaps the original request, wait until the original's statuses are
-		// stored.
-		var retries []*nats.Msg
-		for i, o := range outcomes {
-			if o.inProcess() {
-				retries = append(retries, msgs[i])
-			}
-		}
-		if len(retries) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
-			break
-		}
-		retryOutcomes := l.send(retries, deadline, authorize)
-		for i, o := range outcomes {
-			if o.inProcess() {
-				outcomes[i], retryOutcomes = retryOutcomes[0], retryOutcomes[1:]
-			}
-		}
-	}
+	outcomes := l.sendUntilDecided(msgs, func(msgs []*nats.Msg, _ []int, deadline time.Time) []ingest.Outcome {
+		return l.send(msgs, deadline, authorize)
+	})
 	acks := make([]ingest.Ack, 0, len(outcomes))
 	for _, o := range outcomes {
-		if o.err != nil {
-			return acks, o.err
+		if o.Err != nil {
+			return acks, o.Err
 		}
-		acks = append(acks, o.ack)
+		acks = append(acks, o.Ack)
 	}
 	return acks, nil
 }
 
-func (o outcome) inProcess() bool { return o.err != nil && errors.Is(o.err, errInProcess) }
+// sendUntilDecided calls send with the messages and their indexes. If a retry overlaps the original
+// request, it repeats that for the statuses which the original is still storing.
+func (l localSink) sendUntilDecided(msgs []*nats.Msg, send func([]*nats.Msg, []int, time.Time) []ingest.Outcome) []ingest.Outcome {
+	deadline := time.Now().Add(ackTimeout)
+	outcomes := make([]ingest.Outcome, len(msgs))
+	indexes := make([]int, len(msgs))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	for undecided := msgs; ; {
+		for i, o := range send(undecided, indexes, deadline) {
+			outcomes[indexes[i]] = o
+		}
+		indexes = slices.DeleteFunc(indexes, func(i int) bool { return !isInProcess(outcomes[i]) })
+		if len(indexes) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
+			return outcomes
+		}
+		undecided = nil
+		for _, i := range indexes {
+			undecided = append(undecided, msgs[i])
+		}
+	}
+}
+
+func isInProcess(o ingest.Outcome) bool { return o.Err != nil && errors.Is(o.Err, errInProcess) }
 
 // send forwards messages until one fails, and returns an outcome for every message.
-func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []outcome {
+func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []ingest.Outcome {
 	timeout := time.NewTimer(time.Until(deadline))
 	defer timeout.Stop()
 	w := l.b.acks.register(len(msgs), timeout.C)
 	if w == nil {
 		l.Rejected(errOverloaded)
-		return slices.Repeat([]outcome{{err: errOverloaded}}, len(msgs))
+		return slices.Repeat([]ingest.Outcome{{Err: errOverloaded}}, len(msgs))
 	}
 	for next := 0; next < len(msgs); {
 		var refusal *status.Error
@@ -118,9 +125,13 @@ func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *
 			break
 		}
 	}
+	return l.awaitOutcomes(w, timeout.C)
+}
+
+func (l localSink) awaitOutcomes(w *waiter, timeout <-chan time.Time) []ingest.Outcome {
 	select {
 	case <-w.done:
-	case <-timeout.C:
+	case <-timeout:
 	case <-l.b.tasks.Done():
 	}
 	return l.b.acks.finish(w)
@@ -129,12 +140,9 @@ func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *
 // sendTurn forwards a flow.Turn of messages from index first. It returns the index of the first
 // that it has not forwarded.
 func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline time.Time, authorize func() *status.Error) (int, *status.Error) {
-	end, cost := first, 0
-	for ; end < len(msgs) && cost < flow.Turn; end++ {
-		cost += flow.Cost(len(msgs[end].Data))
-	}
+	end, cost := nextTurn(msgs, first, flow.Turn)
 	refusal := errOverloaded
-	if l.reserve(msgs, msgs[first:end], cost, deadline) {
+	if l.reserve(msgs[first:end], cost, len(msgs) <= smallBurst, deadline) {
 		defer l.b.window.Queued(-cost)
 		refusal = authorize()
 	}
@@ -143,27 +151,42 @@ func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline tim
 		return first, refusal
 	}
 	for i := first; i < end; i++ {
-		l.b.counts.received.Add(1)
-		msgs[i].Reply = l.b.acks.subject(w, i)
-		c, cat := splitIngestSubject(msgs[i].Subject)
-		if refusal := l.b.store(c, cat, msgs[i]); refusal != nil {
-			l.b.counts.countRejection(refusal)
+		msgs[i].Reply = l.b.acks.inbox(w) + "." + strconv.Itoa(i)
+		if refusal := l.storeCounted(l.b.deps.Runs, msgs[i]); refusal != nil {
 			return i, refusal
 		}
 	}
 	return end, nil
 }
 
+// nextTurn returns the end and the cost of the turn that begins at index first.
+func nextTurn(msgs []*nats.Msg, first, maxCost int) (end, cost int) {
+	for end = first; end < len(msgs) && cost < maxCost; end++ {
+		cost += flow.Cost(len(msgs[end].Data))
+	}
+	return end, cost
+}
+
+func (l localSink) storeCounted(runs ingest.Submitter, m *nats.Msg) *status.Error {
+	l.b.counts.received.Add(1)
+	c, cat := splitIngestSubject(m.Subject)
+	refusal := l.b.store(runs, c, cat, m)
+	if refusal != nil {
+		l.b.counts.countRejection(refusal)
+	}
+	return refusal
+}
+
 // reserve waits for space in the window, unless that leaves no time for the acknowledgements. A
 // small request counts as light, because its sender waits for the reply.
-func (l localSink) reserve(msgs, turn []*nats.Msg, cost int, deadline time.Time) bool {
+func (l localSink) reserve(turn []*nats.Msg, cost int, isLight bool, deadline time.Time) bool {
 	window := l.b.window
-	if window.Open() || len(msgs) <= smallBurst && window.OpenForLight() {
+	if window.Open() || (isLight && window.OpenForLight()) {
 		window.Queued(cost)
 		return true
 	}
 	conversation := func() string {
-		c, _ := splitIngestSubject(msgs[0].Subject)
+		c, _ := splitIngestSubject(turn[0].Subject)
 		return string(c)
 	}
 	for _, m := range turn {

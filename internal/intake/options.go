@@ -45,6 +45,9 @@ type Options struct {
 	// HoldPerWait calls Senders.HoldFrom for each wait and at no other time, and its result once, as
 	// the deprecated broadcaster.Options.Hold promises. That rejects more after a revocation.
 	HoldPerWait bool
+	// BatchSubject returns the subject on which the client with a public nkey may send batches, or "".
+	// It must not block. Default: always "".
+	BatchSubject func(nkey string) string
 	// Tracer records the validation and storage of sampled statuses. Default: no tracing.
 	Tracer span.Tracer
 	// Logger receives failures, and rejections that could not be sent to the publisher. Payloads
@@ -63,6 +66,7 @@ func DefaultOptions() Options {
 		OnBacklog:       func() {},
 		OnRejected:      func(ingest.Rejection) {},
 		Storable:        func() error { return nil },
+		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),
 	}
 }

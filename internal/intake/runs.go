@@ -7,6 +7,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -51,31 +53,40 @@ func (b *Broadcaster) requestRun(c status.ConversationID, m *nats.Msg, check sen
 			}
 		}
 		if m.Reply != "" {
-			_ = b.nc.Publish(m.Reply, reply) // if this fails, the service retries
+			_ = b.nc.PublishMsg(&nats.Msg{Subject: m.Reply, Header: b.batchOffer(m), Data: reply}) // if this fails, the service retries
 		}
 	}
 	b.deps.Runs.RequestMsg(c, m, respond)
 }
 
+// batchOffer returns the header for a run request that has asked for a batch subject, if it has one.
+func (b *Broadcaster) batchOffer(request *nats.Msg) nats.Header {
+	nkey, serverID, hasAsked := strings.Cut(request.Header.Get(runop.HeaderBatchQuery), " ")
+	if !hasAsked || serverID != b.nc.ConnectedServerId() { // another NATS system has passed it on
+		return nil
+	}
+	return nats.Header{runop.HeaderBatchSubject: {b.opts.BatchSubject(nkey)}}
+}
+
 // store forwards a valid status, through its run if it has one.
-func (b *Broadcaster) store(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+func (b *Broadcaster) store(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
 	return b.markers.send(m.Subject, m.Reply, len(m.Data), m.Reply == "", func(reply string) *status.Error {
 		m.Reply = reply
 		if b.opts.Tracer != nil && m.Header[span.Header] != nil {
-			return b.storeTraced(c, cat, m)
+			return b.storeTraced(runs, c, cat, m)
 		}
-		return b.route(c, cat, m)
+		return b.route(runs, c, cat, m)
 	})
 }
 
 // route is like store, without tracing.
-func (b *Broadcaster) route(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+func (b *Broadcaster) route(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	if !b.hasRuns {
 		return b.forward(m)
 	}
 	reply := m.Reply
-	taken, refusal := b.deps.Runs.Submit(c, cat, m)
+	taken, refusal := runs.Submit(c, cat, m)
 	switch {
 	case refusal != nil:
 		return refusal

@@ -48,7 +48,7 @@ func (b *Broadcaster) submit(m submission, lookup lookupFunc) *status.Error {
 		return refusal
 	}
 	checked.Reply = m.Reply
-	return b.store(c, cat, checked)
+	return b.store(b.deps.Runs, c, cat, checked)
 }
 
 // check validates a status from any transport and returns the message for the stream.

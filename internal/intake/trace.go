@@ -60,23 +60,23 @@ func (b *Broadcaster) validateInSpan(sp span.Span, s ingest.Submission, lookup l
 
 // storeTraced is like route, for a sampled status. JetStream replies to the broadcaster instead
 // of the publisher, so that the span can record the duration and the result of the write.
-func (b *Broadcaster) storeTraced(c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+func (b *Broadcaster) storeTraced(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	parent := span.ParentOf(m.Header)
 	parent.Traceparent = m.Header.Get(span.Header)
 	sp := b.opts.Tracer.Store(parent)
 	if sp == nil {
-		return b.route(c, cat, m)
+		return b.route(runs, c, cat, m)
 	}
 	m.Header[span.Header] = []string{sp.Traceparent()}
 	s := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
 	number, registered := b.awaitAck(s, m)
-	refusal := b.route(c, cat, m)
+	refusal := b.route(runs, c, cat, m)
 	switch {
 	case !registered:
 		s.outcome.Err = refusal
 		sp.End(s.outcome)
 	case refusal != nil:
-		b.endStoreSpan(number, outcome{err: refusal})
+		b.endStoreSpan(number, ingest.Outcome{Err: refusal})
 	}
 	return refusal
 }
@@ -97,13 +97,13 @@ func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, regist
 	number = spans.lastID
 	spans.open[number] = s
 	b.relay.expect("") // makes Stop wait until the reply is relayed
-	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, outcome{err: errUnacknowledged}) })
+	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, ingest.Outcome{Err: errUnacknowledged}) })
 	m.Reply = strings.TrimSuffix(b.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true
 }
 
 // endStoreSpan ends a span with the given outcome, unless it has already ended.
-func (b *Broadcaster) endStoreSpan(number uint64, o outcome) {
+func (b *Broadcaster) endStoreSpan(number uint64, o ingest.Outcome) {
 	spans := &b.storeSpans
 	spans.mu.Lock()
 	s := spans.open[number]
@@ -113,7 +113,7 @@ func (b *Broadcaster) endStoreSpan(number uint64, o outcome) {
 		return
 	}
 	s.timeout.Stop()
-	s.outcome.Sequence, s.outcome.Duplicate, s.outcome.Err = o.ack.Sequence, o.ack.Duplicate, o.err
+	s.outcome.Sequence, s.outcome.Duplicate, s.outcome.Err = o.Ack.Sequence, o.Ack.Duplicate, o.Err
 	s.span.End(s.outcome)
 	b.relay.release()
 }

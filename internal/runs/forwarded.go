@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -33,7 +34,7 @@ type forwarded struct {
 	*owner
 	service *Service
 
-	// Only handleStatus uses these.
+	mu               sync.Mutex // guards the fields below; held while a status is submitted
 	bursts           failedBursts
 	overloadLoggedAt time.Time
 }
@@ -45,7 +46,8 @@ func (f *forwarded) announce() error {
 		_ = m.Respond(nil)
 	}
 	err := errors.Join(f.deps.State.Publish(electedSubject, nil), f.subscribe(f.deps.State, lostSubject, f.handleLost),
-		f.subscribe(f.deps.State, resetSubject, reset), f.subscribe(f.deps.Ingest, StatusSubject, f.handleStatus))
+		f.subscribe(f.deps.State, resetSubject, reset), f.subscribe(f.deps.Ingest, StatusSubject, f.handleStatus),
+		f.subscribe(f.deps.Ingest, BatchSubject, f.handleBatch))
 	if err == nil {
 		pause.For(f.ctx.Done(), settleTime)
 	}
@@ -74,6 +76,20 @@ func (f *forwarded) handleLost(m *nats.Msg) {
 
 // handleStatus handles a status forwarded by another node.
 func (f *forwarded) handleStatus(m *nats.Msg) {
+	defer f.pipeline.flush()
+	f.submit(m)
+}
+
+func (f *forwarded) handleBatch(m *nats.Msg) {
+	defer f.pipeline.flush()
+	for header, data := range unpack(m.Data) {
+		f.submit(&nats.Msg{Sub: m.Sub, Header: header, Data: data})
+	}
+}
+
+func (f *forwarded) submit(m *nats.Msg) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	c, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
 	if err != nil || !f.isLeader() { // the new owner receives it too
 		return
@@ -98,7 +114,6 @@ func (f *forwarded) handleStatus(m *nats.Msg) {
 		f.bursts.fail(reply, statusErr)
 		f.service.Lost(c, cat, out, statusErr)
 		f.pipeline.reject(c, &pendingStatus{Delta: text.Delta{Category: cat}, reply: reply}, statusErr)
-		f.pipeline.flush()
 	case !taken:
 		f.service.relay.storeAndRelay(out, relayToken)
 	}
@@ -126,7 +141,7 @@ type failedBursts struct {
 }
 
 // burstOf returns what the reply subjects of one burst share, and "" for other subjects. They end
-// with _INBOX_broadcaster.<connection>.<burst>.<index>.
+// with _INBOX_broadcaster.<connection>.<burst>.<index>. Each status of a batch is a burst of its own.
 func burstOf(reply string) string {
 	i := strings.LastIndex(reply, "_INBOX_broadcaster.")
 	if i < 0 {

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/deltaid"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -25,7 +26,11 @@ var (
 // value is text.Delta.Half, in hexadecimal.
 const headerHalf = "Status-Run-Half"
 
+// headerOwnID has the message id of a delta whose duplicates only the owner recognizes. Recovery needs it.
+const headerOwnID = "Status-Run-Id"
+
 var (
+	errInFlight = status.ErrUnavailable.Withf("an earlier try of this delta is still being stored: publish again with the same id")
 	errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
 	errNoRun    = status.ErrRunNotFound.Withf("the status names no run")
 )
@@ -39,13 +44,12 @@ type intake struct {
 	relay    *relay
 }
 
-// submit is Service.Submit on the owner.
+// submit is Service.Submit on the owner. The caller must flush the pipeline.
 func (in *intake) submit(s *submission) (bool, *status.Error) {
 	taken, statusErr := in.take(s)
 	if statusErr == errNoRun {
 		return in.relay.storeWithoutRun(s)
 	}
-	in.pipeline.flush()
 	return taken, statusErr
 }
 
@@ -82,6 +86,7 @@ func (in *intake) take(s *submission) (bool, *status.Error) {
 	d, statusErr := text.Parse(s.cat, s.fields, id, m.Data, r.rec.Replace)
 	f := &pendingStatus{Delta: d, attempt: r.rec.LaterAttempt(), reply: m.Reply, sent: time.Now()}
 	in.table.recordHeartbeat(r, f.sent)
+	in.noteWriter(r, f, id)
 	switch seq, reused := r.text.RetryOf(&f.Delta); {
 	case seq != 0:
 		in.pipeline.replyAfterJournal(r, f, journal.DuplicateAck(seq))
@@ -96,6 +101,8 @@ func (in *intake) take(s *submission) (bool, *status.Error) {
 		in.pipeline.track(f)
 		r.deferred = append(r.deferred, f)
 		return true, nil
+	case f.Writer != 0 && r.text.IsReserved(f.ID):
+		return false, errInFlight
 	case f.Part != "" && !f.ChangesText():
 		in.pipeline.replyAfterJournal(r, f, journal.StoredAck(max(r.seq, 1)))
 		return true, nil
@@ -111,16 +118,7 @@ func (in *intake) take(s *submission) (bool, *status.Error) {
 		}
 		return false, statusErr
 	}
-	if m.Header == nil {
-		m.Header = nats.Header{}
-	}
-	m.Header[status.HeaderRun] = kindStatus
-	if f.Part != "" {
-		m.Header[status.HeaderRun] = kindDelta
-	}
-	if id != "" {
-		m.Header[status.HeaderMsgID] = []string{id}
-	}
+	f.setHeaders(m, id)
 	in.table.reserve(r, &f.Delta)
 	in.pipeline.send(r, f, m)
 	if r.rec.Queued && r.rec.IsTakenByStatus(f.Part != "", r.Family()) {
@@ -128,6 +126,37 @@ func (in *intake) take(s *submission) (bool, *status.Error) {
 		in.writer.checkRun(e)
 	}
 	return true, nil
+}
+
+// noteWriter recognizes a library's delta. A standalone owner knows all that STATUS has stored, so it
+// recognizes the duplicates by itself. In a cluster, a deposed owner's write can arrive after the
+// next one's recovery, and only JetStream sees both. The caller must hold table.mu.
+func (in *intake) noteWriter(r *run, f *pendingStatus, id string) {
+	writer, number := deltaid.Parse(id)
+	f.followsPace = number != 0 && f.Part != ""
+	if f.followsPace && !in.deps.Clustered {
+		r.missing = r.stillMissing() // while the text still knows the writer's last id
+		f.Writer = text.HashID(writer)
+		f.Number = number
+	}
+}
+
+// setHeaders marks the message as one of a run. id is its scoped message id, if it has one.
+func (f *pendingStatus) setHeaders(m *nats.Msg, id string) {
+	if m.Header == nil {
+		m.Header = nats.Header{}
+	}
+	m.Header[status.HeaderRun] = kindStatus
+	if f.Part != "" {
+		m.Header[status.HeaderRun] = kindDelta
+	}
+	switch {
+	case f.Writer != 0:
+		delete(m.Header, status.HeaderMsgID)
+		m.Header[headerOwnID] = []string{id}
+	case id != "":
+		m.Header[status.HeaderMsgID] = []string{id}
+	}
 }
 
 // awaitRun returns the entry and the run, if any, once its text is loaded and it may send another
@@ -141,6 +170,7 @@ func (in *intake) awaitRun(c status.ConversationID, id string) (*catalog.Entry, 
 		}
 		unloaded := r.unloaded
 		in.table.mu.Unlock()
+		in.pipeline.flush() // the earlier statuses of a batch must not wait
 		if unloaded {
 			_ = in.writer.useText(r) // a failure has ended the term
 		} else {

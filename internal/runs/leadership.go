@@ -13,6 +13,7 @@ import (
 // Subjects between nodes.
 const (
 	StatusSubject      = "runs.status"      // account STATUS: statuses for the owner
+	BatchSubject       = "runs.batch"       // account STATUS: several of those in one message, which release 0.6 does not take
 	requestSubject     = "runs.request"     // account STATE
 	extendedSubject    = "runs.extended"    // account STATE: requests that release 0.3 cannot execute
 	conditionalSubject = "runs.conditional" // account STATE: requests that release 0.4 would refuse, or execute without their conditions

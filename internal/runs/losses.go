@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/deltaid"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -52,6 +53,9 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 	l := loss{Category: cat, ID: m.Header.Get(status.HeaderMsgID), Unanswered: m.Reply == ""}
 	part, text, _ := fields.Delta()
 	if fields.Run == "" || part == "" || text == "" && string(fields.Raw("replace")) != "true" || !countsAsLoss(m.Reply, l.ID != "", reason) {
+		return
+	}
+	if _, number := deltaid.Parse(l.ID); number != 0 && !l.Unanswered { // its writer waits for the error
 		return
 	}
 	if raw := fields.Raw("attempt"); raw != nil && l.Attempt.UnmarshalJSON(raw) != nil {

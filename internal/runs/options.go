@@ -43,6 +43,8 @@ type Deps struct {
 	// IsLeader reports whether this node leads STATUS, and HasOwner whether any node subscribes
 	// to StatusSubject.
 	IsLeader, HasOwner func() bool
+	// OwnerTakesBatches reports whether any node subscribes to BatchSubject.
+	OwnerTakesBatches func() bool
 	// OnSequence, if set, is called with the sequence of a status before it is acknowledged.
 	OnSequence func(uint64)
 	// CheckWritable returns an error if STATUS cannot accept writes. It must not block.

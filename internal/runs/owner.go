@@ -125,6 +125,7 @@ func (o *owner) tick() {
 			delete(o.table.busy, r)
 		}
 	}
+	o.pipeline.pace.update(now, o.pipeline.token)
 	o.batcher.startCheckpoint(now)
 	o.marker.startMove(now)
 	o.writer.checkTimeouts()

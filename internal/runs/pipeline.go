@@ -2,6 +2,7 @@ package runs
 
 import (
 	"bytes"
+	"runtime"
 	"strconv"
 	"time"
 
@@ -36,33 +37,46 @@ type pipeline struct {
 	outbox      outbox
 
 	// Guarded by table.mu.
-	pending       map[uint64]*pendingStatus // by token, until STATUS replies
-	token         uint64                    // of the last status sent
-	waiting       []*pendingStatus          // deltas for the journal, and the replies that must not overtake them
-	inFlightBytes int                       // see maxInFlightBytes
+	pending       map[string]*pendingStatus // by ackSubject, until STATUS replies
+	freeSubjects  []string                  // see reuseAckSubject
+	pace          pace
+	token         uint64           // of the last status sent
+	waiting       []*pendingStatus // deltas for the journal, and the replies that must not overtake them
+	inFlightBytes int              // see maxInFlightBytes
 	backlog
 }
 
 // pendingStatus is a run's status that awaits its acknowledgement.
 type pendingStatus struct {
 	text.Delta
-	run      *run
-	token    uint64
-	attempt  status.Attempt // 0 for the first
-	begins   bool           // it reports the start of an attempt
-	tracked  int            // its share of pipeline.inFlightBytes
-	sent     time.Time
-	reply    string        // the publisher's reply subject
-	response []byte        // nil until known
-	settled  chan struct{} // closed when it leaves the queue; nil if nobody waits
+	run         *run
+	token       uint64
+	ackSubject  string         // on which STATUS replies
+	followsPace bool           // a library has merged its text
+	attempt     status.Attempt // 0 for the first
+	begins      bool           // it reports the start of an attempt
+	tracked     int            // its share of pipeline.inFlightBytes
+	sent        time.Time
+	reply       string        // the publisher's reply subject
+	response    []byte        // nil until known
+	settled     chan struct{} // closed when it leaves the queue; nil if nobody waits
 }
 
 func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
-	return &pipeline{term: t.term, table: t, inbox: t.deps.Ingest.NewInbox() + ".", onFullChunk: onFullChunk, wake: make(chan struct{}, 1), pending: map[uint64]*pendingStatus{}}
+	return &pipeline{
+		term:        t.term,
+		table:       t,
+		inbox:       t.deps.Ingest.NewInbox() + ".",
+		onFullChunk: onFullChunk,
+		wake:        make(chan struct{}, 1),
+		outbox:      outbox{writer: inproc.NewWriter(t.deps.Ingest)},
+		pending:     map[string]*pendingStatus{},
+		pace:        newPace(runtime.GOMAXPROCS(0)),
+	}
 }
 
 func (p *pipeline) start() error {
-	acks, err := inproc.Subscribe(p.deps.Ingest, p.inbox+"*", "", inproc.Handler{Message: p.handleAck})
+	acks, err := inproc.Subscribe(p.deps.Ingest, p.inbox+"*", "", inproc.Handler{Message: p.handleAck, Idle: p.flush})
 	if err == nil {
 		p.subs = append(p.subs, acks)
 	}
@@ -91,10 +105,29 @@ func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
 	if len(r.queue) == 0 && !r.Deleted {
 		p.table.busy[r] = struct{}{}
 	}
-	p.pending[f.token], r.queue = f, append(r.queue, f)
-	var digits [20]byte
-	m.Reply = p.inbox + string(strconv.AppendUint(digits[:0], f.token, 10))
+	f.ackSubject = p.nextAckSubject()
+	p.pending[f.ackSubject] = f
+	r.queue = append(r.queue, f)
+	m.Reply = f.ackSubject
 	p.outbox.add(*m)
+}
+
+func (p *pipeline) nextAckSubject() string {
+	last := len(p.freeSubjects) - 1
+	if last < 0 {
+		return p.inbox + strconv.FormatUint(p.token, 10)
+	}
+	subject := p.freeSubjects[last]
+	p.freeSubjects = p.freeSubjects[:last]
+	return subject
+}
+
+// reuseAckSubject lets nats-server find a later status's subject in its caches. In a cluster, two
+// leaders may reply to one status, and the second reply would be taken for that of the later one.
+func (p *pipeline) reuseAckSubject(subject string) {
+	if !p.deps.Clustered {
+		p.freeSubjects = append(p.freeSubjects, subject)
+	}
 }
 
 // handleAck applies the statuses at the head of a run's queue, and replies to their publishers.
@@ -105,16 +138,15 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
-	token, _ := strconv.ParseUint(string(m.Subject[len(p.inbox):]), 10, 64)
 	active := p.active()
-	defer p.flush()
 	p.table.mu.Lock()
 	defer p.table.mu.Unlock()
-	f := p.pending[token]
+	f := p.pending[string(m.Subject)]
 	if f == nil || !active || p.ctx.Err() != nil { // a deposed owner must not acknowledge
 		return
 	}
-	delete(p.pending, token)
+	delete(p.pending, f.ackSubject)
+	p.reuseAckSubject(f.ackSubject)
 	f.response = response
 	for r := f.run; len(r.queue) > 0 && r.queue[0].response != nil; {
 		f, a := r.queue[0], journal.ParseAck(r.queue[0].response)

@@ -18,6 +18,9 @@ func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) 
 	if r.rec.CancelRequested && status.ErrorOf(response) == nil {
 		response = journal.WithField(response, `"cancel_requested":true`)
 	}
+	if f.followsPace && f.Seq != 0 && p.pace.field != "" {
+		response = journal.WithField(response, p.pace.field)
+	}
 	if f.Seq == 0 && r.awaitingJournal == 0 {
 		p.finish(f, response)
 		return
@@ -69,7 +72,7 @@ func (p *pipeline) replyToDeferred(r *run) {
 // abandon rejects the run's statuses that have no reply yet. The caller must hold table.mu.
 func (p *pipeline) abandon(r *run, reason *status.Error) {
 	for _, f := range slices.Concat(r.queue, r.deferred) {
-		delete(p.pending, f.token)
+		delete(p.pending, f.ackSubject)
 		p.reportUnstored(r, f, reason)
 		p.finish(f, reason.Response())
 	}
@@ -78,7 +81,8 @@ func (p *pipeline) abandon(r *run, reason *status.Error) {
 
 // reportUnstored is Lost for a status that the owner has taken. The caller must hold table.mu.
 func (p *pipeline) reportUnstored(r *run, f *pendingStatus, reason *status.Error) {
-	if f.ChangesText() && countsAsLoss(f.reply, f.ID != 0, reason) {
+	isAwaited := f.followsPace && f.reply != ""
+	if f.ChangesText() && !isAwaited && countsAsLoss(f.reply, f.ID != 0, reason) {
 		p.losses.add(r.key(), loss{Attempt: f.attempt, Hash: f.ID, Unanswered: f.reply == ""})
 	}
 }

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -130,7 +131,7 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 		return // a deposed owner stored it late
 	}
 	cat, _ := status.CategoryOf(data)
-	f, _ := text.Parse(cat, fields, h.Get(status.HeaderMsgID), data, p.rec.Replace)
+	f, _ := text.Parse(cat, fields, cmp.Or(h.Get(status.HeaderMsgID), h.Get(headerOwnID)), data, p.rec.Replace)
 	if f.Part != "" && seq <= p.seq { // it was in the journal
 		return
 	}

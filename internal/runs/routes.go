@@ -138,32 +138,24 @@ func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []
 // change m's reply subject and headers, but keeps no reference to m, which may be submitted again.
 // It waits while storage is far behind the run.
 func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (bool, *status.Error) {
-	sub := newSubmission(c, cat, m)
-	if !sub.namesRun() && !s.routes.forwardsToOwner(c, false) {
-		return false, nil
+	b := batch{service: s}
+	defer b.Flush()
+	return b.Submit(c, cat, m)
+}
+
+// forOwner returns the message in which a status goes to another node's owner.
+func (s *Service) forOwner(sub *submission) *nats.Msg {
+	m := sub.m
+	s.routes.forwardsToOwner(sub.c, sub.namesRun())
+	if sub.fields.Run != "" && burstOf(m.Reply) == "" { // an HTTP request or a batch waits for its statuses
+		s.routes.noteSent(journal.Key{Conversation: sub.c, Run: strings.Clone(sub.fields.Run)})
 	}
-	if err := s.deps.CheckWritable(); err != nil {
-		return false, status.ErrUnavailable.Withf("%v: publish again with the same id", err)
-	}
-	if o := s.owner.Load(); o != nil && o.active() {
-		return o.intake.submit(&sub)
-	}
-	if !s.deps.Clustered || !s.deps.HasOwner() {
-		return s.submitWithoutOwner(&sub)
-	}
-	s.routes.forwardsToOwner(c, sub.namesRun())
-	if sub.fields.Run != "" && burstOf(m.Reply) == "" { // an HTTP request waits for its statuses
-		s.routes.noteSent(journal.Key{Conversation: c, Run: strings.Clone(sub.fields.Run)})
-	}
-	header := nats.Header{headerSubject: {status.Subject(c, cat)}, headerReply: {m.Reply}}
+	header := nats.Header{headerSubject: {status.Subject(sub.c, sub.cat)}, headerReply: {m.Reply}}
 	if sub.key != "" { // not a separate header, which an owner of release 0.3 would store
 		header.Add(headerSubject, sub.key)
 	}
 	maps.Copy(header, m.Header)
-	if s.deps.Ingest.PublishMsg(&nats.Msg{Subject: StatusSubject, Header: header, Data: m.Data}) != nil {
-		return false, errUnavailable
-	}
-	return true, nil
+	return &nats.Msg{Subject: StatusSubject, Header: header, Data: m.Data}
 }
 
 // submitWithoutOwner accepts a status unless it may belong to a started run. The lookup delays

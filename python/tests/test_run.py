@@ -213,11 +213,14 @@ def test_rejected_progress_does_not_harm_the_run(server, c, caplog):
     assert caplog.text.count("could not publish progress") == 1
 
 
-@pytest.mark.parametrize("fault", [None, "unknown route", "lost reply"])
+@pytest.mark.parametrize("fault", [None, "unknown route", "lost reply", "lookups"])
 def test_runs_share_requests(server, proxy, c, fault):
     def intercept(request):
         if request.path == "/v1/statuses" and fault == "unknown route":
             return 404, b"not found"
+        if request.path == "/v1/statuses" and fault == "lookups":
+            alone = {"error": {"code": 503, "err_code": 20030}, "alone": True}
+            return 200, json.dumps({"results": [alone] * len(json.loads(request.body))}).encode()
         if fault == "lost reply" and proxy.seen("/v1/statuses")[:1] == [request]:
             return request.forward() and (502, b"")
         return None

@@ -226,6 +226,8 @@ func (w *lateWrites) bearerKey(name, role string) (token string) {
 	return token
 }
 
+func batchOf(text string) string { return `[{"conversation":"c1","status":` + toolStatus(text) + "}]" }
+
 func (w *lateWrites) addHTTPServices() {
 	const revoke = "POST /keys/web/rotate"
 	token, base := w.bearerKey("web", "service"), w.isolated.HTTP+"/v1/conversations/c1"
@@ -241,6 +243,7 @@ func (w *lateWrites) addHTTPServices() {
 	w.writes = append(w.writes,
 		lateWrite{"HTTP status", revoke, w.overHTTP(base, token, "POST /statuses "+toolStatus("late-single")), w.stored("late-single")},
 		lateWrite{"HTTP array", revoke, w.overHTTP(base, token, "POST /statuses ["+toolStatus("late-array")+"]"), w.stored("late-array")},
+		lateWrite{"HTTP batch", revoke, w.overHTTP(w.isolated.HTTP+"/v1", token, "POST /statuses "+batchOf("late-batch")), w.stored("late-batch")},
 		lateWrite{"NDJSON line", revoke, nextLine, w.stored("late-line")},
 		lateWrite{"HTTP end of a run", revoke, w.overHTTP(base, token, `POST /runs/http-end/end {"state":"completed"}`), w.openRun("http-end")})
 }
@@ -256,6 +259,9 @@ func (w *lateWrites) addNATSServices() {
 	w.writes = append(w.writes,
 		lateWrite{"NATS status", revoke, publish(toolStatus("late-nats")), w.stored("late-nats")},
 		lateWrite{"NATS delta", revoke, publish(deltaOf("text", "late-delta")), w.stored("late-delta")},
+		lateWrite{"NATS batch", revoke, func() bool {
+			return nc.PublishRequest("act.~batch.agent", nc.NewInbox(), []byte(batchOf("late-item"))) != nil
+		}, w.stored("late-item")},
 		lateWrite{"NATS end of a run", revoke, w.overNATS(nc, "status.c1._run", `{"op":"end","run":"nats-end","state":"completed"}`), w.openRun("nats-end")})
 }
 

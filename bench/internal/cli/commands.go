@@ -264,6 +264,7 @@ func runStore(ctx context.Context, f *flags) error {
 	f.int(&opts.Reads, "reads", "conversations to read in each round")
 	f.rounds(&opts.Rounds)
 	f.StringVar(&opts.Keep, "keep", "", "directory in which to keep the stores for the next run")
+	f.BoolVar(&opts.Kill, "kill", false, "kill the server before each restart, instead of stopping it")
 	conversations := f.Int("conversations", 0, "measure only a store of this size")
 	if err := f.parse(); err != nil {
 		return err

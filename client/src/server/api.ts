@@ -9,7 +9,7 @@ import { answerError } from "../refusal.ts";
 import { runCodeOf } from "../runs/codes.ts";
 import { checkId, textOfId } from "../runs/ids.ts";
 import { fieldsOf, isConversationId, isObject, type Metadata, parseJson, type Priority } from "../status.ts";
-import { Batcher, type Result } from "./batch.ts";
+import { Batcher, type Result, type Results } from "./batch.ts";
 
 export interface PublisherOptions {
   /** The server's HTTP address, such as `https://status.example.com`. */
@@ -58,7 +58,13 @@ interface Call {
 
 export type Reply = Record<string, unknown>;
 
+export function acknowledgementOf({ seq, duplicate, joined }: Reply): Acknowledgement {
+  return { sequence: Number(seq), duplicate: duplicate === true, ...(joined === false && { joined }) };
+}
+
 const batchPath = "/v1/statuses";
+/** The server then hands back a status whose conversation it would have to look up, so that the others do not wait. */
+const batchHeaders = { Prefer: "wait=0" };
 
 export const attemptMillis = 30_000;
 export const defaultRetryMillis = 60_000;
@@ -90,13 +96,11 @@ export class Api {
     this.#fetch = (address, init) => (custom ?? fetch)(address, init); // edge runtimes reject a fetch that has a `this`
   }
 
-  /** With `batchMillis`, the status may wait so long to share a request with others. */
-  async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal, batchMillis?: number): Promise<Acknowledgement> {
-    const { seq, duplicate, joined } = await this.store(conversation, status, signal, batchMillis);
-    return { sequence: Number(seq), duplicate: duplicate === true, ...(joined === false && { joined }) };
+  async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal): Promise<Acknowledgement> {
+    return acknowledgementOf(await this.store(conversation, status, signal));
   }
 
-  /** Like `publish`, but returns the server's whole acknowledgement. */
+  /** Returns the server's whole acknowledgement. With `batchMillis`, the status may wait so long to share a request. */
   async store(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal, batchMillis?: number): Promise<Reply> {
     if (!isObject(status as unknown)) bad("a status must be an object with category and text");
     const path = `${conversationPath(conversation)}/statuses`;
@@ -125,11 +129,14 @@ export class Api {
     }
   }
 
-  async #attemptBatch(json: string): Promise<Result[] | StatuswireError> {
+  async #attemptBatch(json: string): Promise<Results | StatuswireError> {
     const reply = await this.#attempt("POST", batchPath, json, attemptMillis, undefined);
     if (reply instanceof StatuswireError) return reply;
     const results = Array.isArray(reply.results) ? reply.results.map(fieldsOf) : [];
-    return results.map((result) => (result.error === undefined && "seq" in result ? result : this.#errorOf(Number(fieldsOf(result.error).code), result)));
+    return results.map((result) => {
+      if (result.alone === true) return undefined;
+      return result.error === undefined && "seq" in result ? result : this.#errorOf(Number(fieldsOf(result.error).code), result);
+    });
   }
 
   async #attempt(method: string, path: string, body: string | null, timeoutMillis: number, signal: AbortSignal | undefined): Promise<Result> {
@@ -138,7 +145,7 @@ export class Api {
     const timer = setTimeout(abort, timeoutMillis);
     signal?.addEventListener("abort", abort);
     try {
-      const headers = { Authorization: `Bearer ${this.#token}`, "Content-Type": "application/json" };
+      const headers = { Authorization: `Bearer ${this.#token}`, "Content-Type": "application/json", ...(path === batchPath && batchHeaders) };
       const response = await this.#fetch(this.#url + path, { method, headers, body, redirect: "manual", signal: request.signal });
       const text = await response.text();
       const reply = parseJson(response.ok ? text : this.#redact(text));

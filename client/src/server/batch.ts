@@ -6,6 +6,9 @@ import { StatuswireError, UnavailableError } from "../errors.ts";
 
 export type Result = Record<string, unknown> | StatuswireError;
 
+/** For each status of a batch; undefined if it needs a request of its own. */
+export type Results = readonly (Result | undefined)[];
+
 export interface Delta {
   readonly conversation: string;
   readonly json: string;
@@ -18,7 +21,7 @@ interface Waiting extends Delta {
 }
 
 /** Tries once to store a batch. Returns a result for each status, or the error of the request. */
-type SendBatch = (json: string) => Promise<readonly Result[] | StatuswireError>;
+type SendBatch = (json: string) => Promise<Results | StatuswireError>;
 
 const maxStatuses = 256;
 /** Of the statuses' JSON: at most 512 KiB in UTF-8. Proxies commonly accept a megabyte. */
@@ -72,7 +75,7 @@ export class Batcher {
   }
 
   /** Returns undefined if the route is rejected, as by an older server or a proxy that does not know it. */
-  async #sendTogether(batch: readonly Delta[]): Promise<readonly Result[] | undefined> {
+  async #sendTogether(batch: readonly Delta[]): Promise<Results | undefined> {
     const items = batch.map(({ conversation, json }) => `{"conversation":${JSON.stringify(conversation)},"status":${json}}`);
     const reply = await this.#sendBatch(`[${items.join(",")}]`);
     if (!(reply instanceof StatuswireError) && reply.length === batch.length) return reply;

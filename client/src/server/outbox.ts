@@ -5,12 +5,16 @@ import { bad, check, shown } from "../checks.ts";
 import type { Widened } from "../compatible.ts";
 import { type Deferred, deferred } from "../deferred.ts";
 import { RequestError } from "../errors.ts";
-import type { Acknowledgement, OutgoingStatus, RunFields } from "./api.ts";
+import { randomId } from "../id.ts";
+import { type Acknowledgement, acknowledgementOf, type OutgoingStatus, type Reply, type RunFields } from "./api.ts";
 import { prefixWithin, wellFormed } from "./text.ts";
 import { MergeWindow } from "./window.ts";
 
 export interface BufferOptions {
-  /** The first text is sent at once, and later text is merged for so long. Default 40; at most a minute. With 0, text waits only for the request in flight. */
+  /**
+   * The first text is sent at once, and later text is merged for so long: at most a minute. With 0, text waits only for
+   * the request in flight. Default 40, and up to about 120 while the server is busy.
+   */
   readonly flushMillis?: number | undefined;
   /**
    * The most text, as string length over all parts, that may wait to be stored. A write beyond it throws with
@@ -31,7 +35,7 @@ export interface PartWriter<Text = Widened> {
   flush(): Promise<void>;
 }
 
-type Send = (status: OutgoingStatus & RunFields, batchMillis?: number) => Promise<Acknowledgement>;
+type Send = (status: OutgoingStatus & RunFields, batchMillis?: number) => Promise<Reply>;
 
 interface Part {
   readonly writer: PartWriter<string | null | undefined>;
@@ -50,8 +54,6 @@ const maxDeltaBytes = 60_000;
 /** The upper limit of the setting `runs.text`. A string's length never exceeds its bytes in UTF-8. */
 const defaultBufferLength = 64 * 2 ** 20;
 const maxHighWaterMark = 2 ** 20;
-/** How long a delta may wait for those of other runs. */
-const maxBatchMillis = 10;
 
 const endsInHalfAPair = (text: string): boolean => /[\ud800-\udbff]/.test(text.slice(-1));
 
@@ -64,12 +66,13 @@ export class Outbox {
   /** The deltas that are not completely stored, oldest first. */
   readonly #buffered = new Set<Delta>();
   readonly #window: MergeWindow;
-  readonly #batchMillis: number;
+  /** With ids of this form, which are used in order, the server has to remember only the last one. */
+  readonly #idPrefix = `~sw~${randomId().slice(0, 12)}~`;
   readonly #maxLength: number;
   readonly #highWaterMark: number;
   /** Of all text in `#buffered`. */
   #length = 0;
-  #hasSentText = false;
+  #deltasSent = 0;
   #waitingForSpace: Deferred<void> | undefined;
   /** Unlike a failure, it lets the text that was accepted before be sent. */
   #overflow: Error | undefined;
@@ -78,11 +81,10 @@ export class Outbox {
   #closed: Error | undefined;
 
   /** `onFailure` reports a lost delta. Nothing is sent after it, so a part never has a gap. */
-  constructor(send: Send, onFailure: (error: unknown) => void, { flushMillis = 40, bufferLength = defaultBufferLength }: BufferOptions) {
+  constructor(send: Send, onFailure: (error: unknown) => void, { flushMillis, bufferLength = defaultBufferLength }: BufferOptions) {
     this.#send = send;
     this.#onFailure = onFailure;
     this.#window = new MergeWindow(flushMillis);
-    this.#batchMillis = Math.min(flushMillis, maxBatchMillis);
     this.#maxLength = bufferLength;
     this.#highWaterMark = Math.min(bufferLength / 2, maxHighWaterMark);
   }
@@ -115,7 +117,7 @@ export class Outbox {
     this.#unsent.clear();
     this.#window.end();
     const { promise, resolve, reject } = deferred<Acknowledgement>();
-    this.#last = this.#last.then(() => (this.#failure ? reject(this.#failure.error) : this.#send(status).then(resolve, reject)));
+    this.#last = this.#last.then(() => (this.#failure ? reject(this.#failure.error) : this.#send(status).then(acknowledgementOf).then(resolve, reject)));
     return promise;
   }
 
@@ -224,9 +226,12 @@ export class Outbox {
     try {
       for (let { replace } = delta; (delta.text !== "" || replace) && !this.#failure; replace = false) {
         const piece = prefixWithin(delta.text, maxDeltaBytes);
-        const { joined } = await this.#send({ category, append: delta.part, text: piece, ...(replace && { replace }) }, this.#hasSentText ? this.#batchMillis : 0);
-        this.#hasSentText = true;
-        if (joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
+        const batchMillis = this.#deltasSent === 0 ? 0 : this.#window.batchMillis;
+        this.#deltasSent++;
+        const id = `${this.#idPrefix}${this.#deltasSent}`;
+        const reply = await this.#send({ category, append: delta.part, text: piece, ...(replace && { replace }), id }, batchMillis);
+        this.#window.follow(reply.flush_ms);
+        if (reply.joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
         this.#setText(delta, delta.text.slice(piece.length));
       }
       this.#buffered.delete(delta);

@@ -2,13 +2,38 @@
 
 import { type Deferred, deferred } from "../deferred.ts";
 
+const quietMillis = 40;
+/** The most that any server can ask for. */
+const maxPacedMillis = 1_000;
+const maxBatchMillis = 10;
+/** At a busy server's pace, the runs take the slots of an interval in turn. The deltas of one slot form a batch. */
+const slotMillis = 20;
+
+let windows = 0;
+
 export class MergeWindow {
   readonly #millis: number;
+  readonly #isFixed: boolean;
+  readonly #offset = windows++ * slotMillis;
+  #pacedMillis: number | undefined;
   #current: Deferred<void> | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(millis: number) {
-    this.#millis = millis;
+  /** Without `millis`, the server sets the pace. */
+  constructor(millis: number | undefined) {
+    this.#millis = millis ?? quietMillis;
+    this.#isFixed = millis !== undefined;
+  }
+
+  /** Takes the field `flush_ms` of an acknowledgement. */
+  follow(wanted: unknown): void {
+    const applies = !this.#isFixed && typeof wanted === "number" && wanted > quietMillis;
+    this.#pacedMillis = applies ? Math.min(wanted, maxPacedMillis) : undefined;
+  }
+
+  /** How long a delta may wait for those of other runs. */
+  get batchMillis(): number {
+    return this.#pacedMillis === undefined ? Math.min(this.#millis, maxBatchMillis) : slotMillis / 10;
   }
 
   /**
@@ -21,15 +46,22 @@ export class MergeWindow {
   }
 
   /** Does nothing during a window. */
-  begin(millis = this.#millis): void {
+  begin(millis?: number): void {
     if (this.#current || this.#millis === 0) return;
     this.#current = deferred();
-    this.#timer = setTimeout(() => this.end(), millis);
+    this.#timer = setTimeout(() => this.end(), millis ?? this.#length());
   }
 
   end(): void {
     clearTimeout(this.#timer);
     this.#current?.resolve();
     this.#current = undefined;
+  }
+
+  #length(): number {
+    const interval = this.#pacedMillis;
+    if (interval === undefined) return this.#millis;
+    const untilSlot = interval - ((Date.now() + this.#offset) % interval);
+    return untilSlot < slotMillis / 4 ? untilSlot + interval : untilSlot; // a timer can fire a little early
   }
 }

@@ -56,7 +56,7 @@ export class Worker {
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
-      (status, batchMillis) => this.#write(() => api.publish(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis)),
+      (status, batchMillis) => this.#write(() => api.store(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis)),
       (error) => void this.#lose(error),
       options,
     );

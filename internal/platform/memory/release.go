@@ -48,6 +48,15 @@ func ReleaseWhenIdle(ctx context.Context) {
 	}
 }
 
+// ReleaseAfterStart returns the garbage of a large start. After a crash, nats-server has read every block of
+// the store, and the clients that come back leave no idle moment.
+func ReleaseAfterStart() {
+	const largeHeap = 256 << 20
+	if readHeap().resident >= largeHeap {
+		debug.FreeOSMemory()
+	}
+}
+
 // releasePolicy decides when to release memory.
 type releasePolicy struct {
 	last        heapStats

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
 // ErrClosed is the error of a Write after Close.
@@ -19,8 +21,9 @@ var ErrClosed = errors.New("the buffer is closed")
 // goroutine while it is idle.
 type Buffer struct {
 	send     func(part string, text []byte) error
-	interval time.Duration
+	schedule Schedule
 	maxBytes int64
+	hurried  chan struct{} // see pause.Wake
 
 	mu      sync.Mutex    // guards the fields below
 	changed chan struct{} // closed by notify; nil if nobody waits
@@ -39,10 +42,10 @@ type chunk struct {
 }
 
 // New returns a Buffer that holds at most maxBytes, including the text that is being sent. It
-// sends the first text at once, and then a batch per interval. Calls of send do not overlap, and
+// sends the first text at once, and then a batch per window. Calls of send do not overlap, and
 // their text may end inside a character.
-func New(send func(part string, text []byte) error, interval time.Duration, maxBytes int) *Buffer {
-	return &Buffer{send: send, interval: interval, maxBytes: int64(maxBytes)}
+func New(send func(part string, text []byte) error, schedule Schedule, maxBytes int) *Buffer {
+	return &Buffer{send: send, schedule: schedule, maxBytes: int64(maxBytes), hurried: make(chan struct{}, 1)}
 }
 
 // Write copies text of any length into the buffer, and blocks while that is full. If ctx ends,
@@ -126,22 +129,34 @@ func (b *Buffer) accept(part string, text []byte) int {
 func (b *Buffer) hurry() {
 	b.urgent = b.accepted
 	b.notify()
+	pause.Wake(b.hurried)
 }
 
 // sendBatches runs until a window passes without new text, or sending fails.
 func (b *Buffer) sendBatches() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	timer := time.NewTimer(0)
+	defer timer.Stop()
 	for len(b.pending) > 0 {
-		// Windows end at multiples of the interval. The deltas of a process's runs then travel
-		// together, and the server wakes up once for all of them.
-		now := time.Now()
-		window, cancel := context.WithTimeout(context.Background(), b.interval-now.Sub(now.Truncate(b.interval)))
+		timer.Reset(time.Until(b.schedule(time.Now())))
 		b.sendPending()
-		_ = b.wait(window, func() bool { return b.urgent > b.sent || b.closed || b.sendErr != nil })
-		cancel()
+		b.awaitWindow(timer.C)
 	}
 	b.sending = false
+}
+
+// awaitWindow releases the lock until the window ends, or there is no reason to wait for that.
+func (b *Buffer) awaitWindow(end <-chan time.Time) {
+	for hasEnded := false; !hasEnded && b.urgent <= b.sent && !b.closed && b.sendErr == nil; {
+		b.mu.Unlock()
+		select {
+		case <-end:
+			hasEnded = true
+		case <-b.hurried:
+		}
+		b.mu.Lock()
+	}
 }
 
 // sendPending releases the lock during each call of send.

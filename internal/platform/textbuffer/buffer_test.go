@@ -31,7 +31,7 @@ func withRecorder(t *testing.T, test func(*testing.T, *recorder)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{t: t, began: time.Now()}
-		r.Buffer = textbuffer.New(r.send, 40*time.Millisecond, 8)
+		r.Buffer = textbuffer.New(r.send, textbuffer.Every(40*time.Millisecond), 8)
 		test(t, r)
 	})
 }

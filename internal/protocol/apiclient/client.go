@@ -3,6 +3,7 @@
 // adminrpc is its counterpart for the admin API.
 //
 //	Worker ─▶ Client ─▶ Retry ─▶ Transport: NATS or HTTP
+//	merged deltas ─▶ Sender ─▶ Transport, in batches
 package apiclient
 
 import (

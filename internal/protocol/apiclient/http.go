@@ -58,11 +58,20 @@ func (h *HTTP) current() (Server, *http.Client, error) {
 
 // Open sends a request to a path below the conversation. The caller closes the reply's body.
 func (h *HTTP) Open(ctx context.Context, method string, c status.ConversationID, path string, header http.Header, body []byte) (io.ReadCloser, error) {
+	return h.open(ctx, method, conversationPath(c)+path, header, body)
+}
+
+func conversationPath(c status.ConversationID) string { return "/v1/conversations/" + string(c) }
+
+func (h *HTTP) open(ctx context.Context, method, path string, header http.Header, body []byte) (io.ReadCloser, error) {
 	server, client, err := h.current()
 	if err != nil {
 		return nil, err
 	}
-	request, err := http.NewRequestWithContext(ctx, method, server.URL+"/v1/conversations/"+string(c)+path, bytes.NewReader(body))
+	if path == batchPath { // a proxy may not know this route, and single requests still work
+		server.RetryProxyPages = false
+	}
+	request, err := http.NewRequestWithContext(ctx, method, server.URL+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, Permanent(httpclient.Cause(err))
 	}
@@ -127,9 +136,13 @@ const minSecretBytes = 12
 
 // Call is like Open, but returns the reply's body.
 func (h *HTTP) Call(ctx context.Context, method string, c status.ConversationID, path string, header http.Header, body []byte) ([]byte, error) {
+	return h.call(ctx, method, conversationPath(c)+path, header, body)
+}
+
+func (h *HTTP) call(ctx context.Context, method, path string, header http.Header, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	response, err := h.Open(ctx, method, c, path, header, body)
+	response, err := h.open(ctx, method, path, header, body)
 	if err != nil {
 		return nil, err
 	}

@@ -21,12 +21,14 @@ import (
 // streamName is the stream of statuses, which only a NATS acknowledgement names.
 const streamName = "STATUS"
 
+const batchPath = "/v1/statuses"
+
+var errNoAck = errors.New("reply is not an acknowledgement: check the URL and any proxy")
+
 // Publish implements Transport.
 func (h *HTTP) Publish(ctx context.Context, s *Prepared) (Ack, error) {
-	body, header := s.Data, http.Header{}
-	if s.generatedID { // in the status, it also matches a later one whose publisher has set that id
-		body = fmt.Appendf(nil, `%s,"id":%q}`, s.Data[:len(s.Data)-1], s.ID)
-	}
+	body := s.appendWithID(nil)
+	header := http.Header{}
 	if len(body) > status.MaxMessageBytes {
 		body = s.Data
 		header.Set("Idempotency-Key", s.ID)
@@ -35,7 +37,26 @@ func (h *HTTP) Publish(ctx context.Context, s *Prepared) (Ack, error) {
 	if err != nil {
 		return Ack{}, err
 	}
-	return Ack{Stream: streamName, Sequence: reply.Sequence, ID: s.ID, Duplicate: reply.Duplicate}, nil
+	return s.ackOf(reply)
+}
+
+// appendWithID puts a generated id into the status, where it also matches a later one whose publisher
+// has set that id.
+func (s *Prepared) appendWithID(body []byte) []byte {
+	if !s.generatedID {
+		return append(body, s.Data...)
+	}
+	return fmt.Appendf(body, `%s,"id":%q}`, s.Data[:len(s.Data)-1], s.ID)
+}
+
+func (h *HTTP) takesBatches(*Prepared) bool { return true }
+
+func (h *HTTP) appendStatus(body []byte, s *Prepared) []byte {
+	return s.appendWithID(append(body, `"status":`...))
+}
+
+func (h *HTTP) sendBatch(ctx context.Context, body []byte) ([]byte, error) {
+	return h.call(ctx, http.MethodPost, batchPath, http.Header{"Prefer": {"wait=0"}}, body)
 }
 
 // PublishArray stores up to 1,000 statuses in order, or none if one is invalid. A retry with the
@@ -59,7 +80,7 @@ func (h *HTTP) store(ctx context.Context, c status.ConversationID, header http.H
 	case reply.Unjoined():
 		return reply, status.ErrRunNotFound
 	case reply.Sequence == 0:
-		return reply, errors.New("reply is not an acknowledgement: check the URL and any proxy")
+		return reply, errNoAck
 	}
 	return reply, nil
 }

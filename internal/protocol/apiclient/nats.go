@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 
@@ -21,6 +22,7 @@ import (
 type NATS struct {
 	nc    *nats.Conn
 	inbox *natsconn.Inbox
+	offer atomic.Pointer[batchOffer]
 }
 
 // NewNATS returns a transport that leaves closing nc to the caller.
@@ -134,12 +136,8 @@ func (s *Prepared) parseAck(reply []byte) (Ack, error) {
 	switch err := json.Unmarshal(reply, &a); {
 	case err != nil:
 		return Ack{}, fmt.Errorf("reply is not an acknowledgement: %w", err)
-	case a.Error != nil:
-		return Ack{}, a.Error
-	case a.Unjoined():
-		return Ack{}, status.ErrRunNotFound
-	case a.Stream == "":
+	case a.Error == nil && a.Stream == "":
 		return Ack{}, errors.New("reply is not an acknowledgement: it names no stream")
 	}
-	return Ack{Stream: a.Stream, Sequence: a.Sequence, ID: s.ID, Duplicate: a.Duplicate}, nil
+	return s.ackOf(a)
 }

@@ -1,12 +1,14 @@
 package apiclient
 
 import (
+	"cmp"
 	"encoding/json"
 	"time"
 	"unicode/utf8"
 
 	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -18,6 +20,9 @@ type Status struct {
 	Append  string         `json:"append,omitempty"`
 	Replace bool           `json:"replace,omitempty"`
 	status.Message
+	// MergedID is set for merged text, which may travel in a batch. It is from a deltaid.Writer, and
+	// applies unless Message.ID is set.
+	MergedID string `json:"-"`
 }
 
 // Ack confirms that a status was stored. See broadcaster.Ack.
@@ -26,6 +31,8 @@ type Ack struct {
 	Sequence  uint64
 	ID        string
 	Duplicate bool
+	// FlushInterval, unless 0, is for how long the server asks to merge text.
+	FlushInterval time.Duration
 }
 
 // Prepared is a validated, encoded status that can be sent repeatedly.
@@ -36,6 +43,7 @@ type Prepared struct {
 	Data         []byte
 
 	generatedID bool // Data lacks it
+	isMerged    bool
 }
 
 // Prepare validates a status with the server's rules, and generates an id if it has none.
@@ -53,11 +61,27 @@ func Prepare(c status.ConversationID, s Status) (*Prepared, error) {
 	if _, err := status.Normalize(data, s.Category, time.Time{}); err != nil {
 		return nil, err
 	}
-	out := &Prepared{Conversation: c, Subject: status.Subject(c, s.Category), ID: s.ID, Data: data}
+	out := &Prepared{Conversation: c, Subject: status.Subject(c, s.Category), ID: cmp.Or(s.ID, s.MergedID), Data: data}
+	out.generatedID = s.ID == ""
+	out.isMerged = s.MergedID != ""
 	if out.ID == "" {
-		out.ID, out.generatedID = nuid.Next(), true
+		out.ID = nuid.Next()
 	}
 	return out, nil
+}
+
+// ackOf returns the outcome that a reply reports.
+func (s *Prepared) ackOf(r ingest.Reply) (Ack, error) {
+	switch {
+	case r.Error != nil:
+		return Ack{}, r.Error
+	case r.Unjoined():
+		return Ack{}, status.ErrRunNotFound
+	case r.Stream == "" && r.Sequence == 0:
+		return Ack{}, errNoAck
+	}
+	interval := time.Duration(r.FlushMillis) * time.Millisecond
+	return Ack{Stream: cmp.Or(r.Stream, streamName), Sequence: r.Sequence, ID: s.ID, Duplicate: r.Duplicate, FlushInterval: interval}, nil
 }
 
 func encode(s Status) ([]byte, error) {

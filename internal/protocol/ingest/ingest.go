@@ -40,6 +40,8 @@ type Ack struct {
 	Unjoined bool
 	// CancelRequested means that a user has cancelled the run of the status.
 	CancelRequested bool
+	// FlushMillis, unless 0, is for how long a busy owner asks the library to merge text.
+	FlushMillis int
 }
 
 // Reply is JetStream's reply to a publish, or a rejection by the broadcaster.
@@ -51,6 +53,7 @@ type Reply struct {
 	Joined    *bool         `json:"joined"`
 
 	CancelRequested bool `json:"cancel_requested"`
+	FlushMillis     int  `json:"flush_ms"`
 }
 
 // Unjoined reports whether the status is a delta whose run does not exist.

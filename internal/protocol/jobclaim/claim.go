@@ -28,6 +28,7 @@ var errClosed = errors.New("the job call has returned")
 // Deps is what a Claim needs. Only Parent may be nil.
 type Deps struct {
 	Client apiclient.Client
+	Sender *apiclient.Sender
 	// Patience is how long the work waits for the server.
 	Patience time.Duration
 	Outage   *Outage

@@ -41,28 +41,34 @@ func (c *Claim) Publish(ctx context.Context, s apiclient.Status) error {
 	return err
 }
 
-// store retries a status. Once the work is over, it gives up if the server replies to other requests:
-// full storage refuses text, and only the end of runs frees it.
 func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.Attempt) error {
-	s.Run, s.Attempt = c.start.Run, attempt
+	s.Run = c.start.Run
+	s.Attempt = attempt
 	prepared, err := apiclient.Prepare(c.deps.Client.Conversation, s)
 	if err != nil {
 		return err
 	}
+	_, err = c.deps.Sender.Publish(ctx, prepared, func() (apiclient.Ack, error) { return c.storeAlone(ctx, prepared, s.Append != "") })
+	if err == nil {
+		c.storedAt.Store(time.Now().UnixNano())
+	}
+	return err
+}
+
+// storeAlone retries a status. Once the work is over, it gives up if the server replies to other
+// requests: full storage refuses text, and only the end of runs frees it.
+func (c *Claim) storeAlone(ctx context.Context, prepared *apiclient.Prepared, isDelta bool) (apiclient.Ack, error) {
 	var refusals atomic.Int32
-	return c.deps.Client.Retries.Do(ctx, func(ctx context.Context) error {
-		if s.Append != "" && c.refusesText.Load() {
-			return errTextRefused
+	return apiclient.Retry(ctx, c.deps.Client.Retries, func(ctx context.Context) (apiclient.Ack, error) {
+		if isDelta && c.refusesText.Load() {
+			return apiclient.Ack{}, errTextRefused
 		}
-		_, err := c.deps.Client.Transport.Publish(ctx, prepared)
-		switch {
-		case err == nil:
-			c.storedAt.Store(time.Now().UnixNano())
-		case errors.Is(err, status.ErrUnavailable) && c.leaving.Load() && c.serverReplies(ctx) && refusals.Add(1) >= maxRefusals:
+		ack, err := c.deps.Client.Transport.Publish(ctx, prepared)
+		if errors.Is(err, status.ErrUnavailable) && c.leaving.Load() && c.serverReplies(ctx) && refusals.Add(1) >= maxRefusals {
 			c.refusesText.Store(true)
-			return errTextRefused
+			return ack, errTextRefused
 		}
-		return err
+		return ack, err
 	})
 }
 

@@ -148,6 +148,8 @@ paths:
       tags: [publish]
       security: [{keyToken: []}]
       x-roles: [service]
+      parameters:
+        - {name: Prefer, in: header, description: "With `wait=0`, a status that needs a lookup is not stored, and its result has `alone`.", schema: {type: string}}
       requestBody:
         required: true
         content:
@@ -162,6 +164,7 @@ paths:
                 properties:
                   conversation: *conversationID
                   status: {$ref: "#/components/schemas/NewStatus"}
+                  id: {type: string, description: "Deduplicates a status that has no `id`, without becoming one of its fields."}
       responses:
         <<: *errors
         "200": {description: The result of each status., content: {application/json: {schema: {$ref: "#/components/schemas/BatchResults"}}}}
@@ -1404,6 +1407,7 @@ components:
       required: [error]
       properties:
         error: {$ref: "#/components/schemas/Error"}
+        alone: {type: boolean, description: "In a batch with `Prefer: wait=0`: publish this status in a request of its own."}
 
     NewStatus:
       type: object
@@ -1439,6 +1443,7 @@ components:
         duplicates: {<<: *count, description: "For an array or NDJSON: how many an earlier request had stored."}
         joined: {type: boolean, description: "Present, as false, if a delta names a run that does not exist. It is stored as an ordinary status."}
         cancel_requested: {type: boolean, description: "Present, as true, if a status belongs to a run that a user has cancelled."}
+        flush_ms: {<<: *count, description: "For a library's delta, while the server is busy: for how long to merge text."}
     BatchResults:
       type: object
       required: [results]

@@ -29,3 +29,13 @@ func ParseMappedActSubject(subject string) (conversation, key string) {
 	}
 	return "", ""
 }
+
+// A batch names no conversation in its subject, so the server has to know its key. It uses the same
+// subjects, with BatchToken as the conversation. A client must not try a subject that it may be denied.
+// It sends HeaderBatchQuery with a run request, and gets HeaderBatchSubject if it can send batches.
+const (
+	BatchToken = "~batch"
+	// HeaderBatchQuery is "<the client's public nkey> <the id of the server that it is connected to>".
+	HeaderBatchQuery   = "Statuswire-Batch-Query"
+	HeaderBatchSubject = "Statuswire-Batch-Subject"
+)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/statuswire/statuswire/status"
@@ -42,5 +43,5 @@ func StoredAck(seq uint64) []byte {
 
 // WithField returns a copy of a reply with another member, given as JSON.
 func WithField(ack []byte, member string) []byte {
-	return fmt.Appendf(nil, "%s,%s}", bytes.TrimSuffix(ack, []byte("}")), member)
+	return slices.Concat(bytes.TrimSuffix(ack, []byte("}")), []byte(","), []byte(member), []byte("}"))
 }

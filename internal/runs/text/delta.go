@@ -27,6 +27,10 @@ type Delta struct {
 	Sum        uint32 // hash of the content, if it has an id
 	Size       int    // of its payload
 
+	// Writer, unless 0, is the hash of a deltaid.Writer, and Number is the delta's number there. The text
+	// then remembers only that writer's last id.
+	Writer, Number uint64
+
 	// Text.Append sets these if there is a Part.
 	Seq    uint64 // in STATUS
 	Offset int    // Text.Length before it

@@ -14,6 +14,8 @@ const minRecentIDs = 1 << 16
 
 var errIDReused = status.ErrRunIDReused.Withf("the run has another status with this id: use a new id for new content")
 
+var errOvertaken = status.ErrRunIDReused.Withf("the run has a later delta of this writer: ids that begin with ~sw~ must be used in order")
+
 // usedID identifies the status that used a message ID.
 type usedID struct {
 	seq uint64 // 0 until it is stored
@@ -23,7 +25,28 @@ type usedID struct {
 // recentIDs maps the hashes of message ids to their statuses, in two generations.
 type recentIDs struct {
 	current, previous map[uint64]usedID
-	forgotten         uint64 // highest sequence whose id is no longer known
+	forgotten         uint64                  // highest sequence whose id is no longer known
+	writers           map[uint64]lastOfWriter // by Delta.Writer
+}
+
+// maxWriters bounds recentIDs.writers. The ids of further ones are remembered as any others are.
+const maxWriters = 1 << 10
+
+// lastOfWriter is the newest stored delta of a writer, which stands for all of its earlier ones.
+type lastOfWriter struct{ number, id uint64 }
+
+// advance forgets the id before that of a stored delta.
+func (r *recentIDs) advance(d *Delta) {
+	last, known := r.writers[d.Writer]
+	hasRoom := known || len(r.writers) < maxWriters
+	if !hasRoom || d.Number <= last.number {
+		return
+	}
+	if r.writers == nil {
+		r.writers = map[uint64]lastOfWriter{}
+	}
+	delete(r.current, last.id)
+	r.writers[d.Writer] = lastOfWriter{d.Number, d.ID}
 }
 
 func (r *recentIDs) add(id uint64, used usedID) {
@@ -72,7 +95,16 @@ func (t *Text) RetryOf(d *Delta) (uint64, *status.Error) {
 	if used.sum != 0 && used.sum != d.Sum {
 		return 0, errIDReused
 	}
+	if used.seq == 0 && d.Writer != 0 && d.Number <= t.ids.writers[d.Writer].number {
+		return 0, errOvertaken
+	}
 	return used.seq, nil
+}
+
+// IsReserved reports whether a status with the id is on its way to STATUS.
+func (t *Text) IsReserved(id uint64) bool {
+	used := t.ids.get(id)
+	return used.sum != 0 && used.seq == 0
 }
 
 // Has reports whether a status with the id is known to be stored.

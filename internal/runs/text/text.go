@@ -89,6 +89,9 @@ func (t *Text) Append(d *Delta, seq, upTo uint64) {
 		t.Progress, t.newProgress = d.Progress, true
 	}
 	t.ids.add(d.ID, usedID{seq, d.Sum})
+	if d.Writer != 0 {
+		t.ids.advance(d)
+	}
 	if d.Part == "" {
 		return
 	}

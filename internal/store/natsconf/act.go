@@ -22,10 +22,23 @@ func reserveActSubjects(o *server.Options, vars map[string]string, log *slog.Log
 	for _, u := range o.Nkeys {
 		var denied bool
 		u.Permissions, denied = withoutActSubjects(u.Account, u.Permissions)
+		if !denied && u.Nkey == vars["SERVICE_KEY"] {
+			u.Permissions = withBatchSubject(u.Permissions)
+		}
 		if denied && (u.Nkey == vars["SERVICE_KEY"] || u.Nkey == vars[limitedVariable]) {
 			log.Warn("nats.conf lets service keys publish to act.>, where they could pose as each other; no such key can act for users over NATS until you remove that permission")
 		}
 	}
+}
+
+// serviceBatchSubject is where the built-in key sends batches. Named keys do not inherit it.
+var serviceBatchSubject = runop.MappedActSubject("*", runop.BatchToken, "service")
+
+// withBatchSubject does not modify p, which has an allow list.
+func withBatchSubject(p *server.Permissions) *server.Permissions {
+	all := *p
+	all.Publish = &server.SubjectPermission{Allow: append(slices.Clip(p.Publish.Allow), serviceBatchSubject), Deny: p.Publish.Deny}
+	return &all
 }
 
 // withoutActSubjects does not modify p, which the users of an account may share.

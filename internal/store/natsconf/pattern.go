@@ -2,6 +2,7 @@ package natsconf
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -38,8 +39,9 @@ func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err er
 }
 
 func permissionsOf(p *server.Permissions) jwt.Permissions {
+	inherited := slices.DeleteFunc(slices.Clone(p.Publish.Allow), func(subject string) bool { return subject == serviceBatchSubject })
 	out := jwt.Permissions{
-		Pub: jwt.Permission{Allow: p.Publish.Allow, Deny: p.Publish.Deny},
+		Pub: jwt.Permission{Allow: inherited, Deny: p.Publish.Deny},
 		Sub: jwt.Permission{Allow: p.Subscribe.Allow, Deny: p.Subscribe.Deny},
 	}
 	if r := p.Response; r != nil {

@@ -1,6 +1,7 @@
 // Package publishapi serves POST /v1/conversations/{conversation}/statuses, where services
 // publish one status, an array or an NDJSON stream with the bearer token of a key, and
-// POST /v1/statuses, which takes independent statuses of any conversations.
+// POST /v1/statuses, which takes independent statuses of any conversations. It also serves the NATS
+// form of that batch.
 //
 //	body ─▶ split ─▶ key's rights ─▶ Sink.Check ─▶ burst ─▶ Sink.Store ─▶ reply
 //
@@ -74,7 +75,7 @@ type Options struct {
 // API is the routes' handler. It is safe for concurrent use.
 type API struct {
 	auth    *bearer.Authenticator
-	sink    ingest.Sink
+	sink    ingest.BatchSink
 	history History
 	opts    Options
 	burst   int // maximum statuses per burst
@@ -85,7 +86,7 @@ type API struct {
 }
 
 // New returns an API that is ready to serve.
-func New(auth *bearer.Authenticator, sink ingest.Sink, history History, opts Options) *API {
+func New(auth *bearer.Authenticator, sink ingest.BatchSink, history History, opts Options) *API {
 	opts.BodyTimeout = cmp.Or(opts.BodyTimeout, 20*time.Second)
 	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 60*time.Second)
 	if opts.Permits == nil {
@@ -129,7 +130,7 @@ func (a *API) serve(r *httpapi.Request, handle func(context.Context, *httpapi.Re
 		denied = a.auth.Forbid(r.Request, id, "a key with the role "+string(id.Key.Role)+" may not publish: use a key with the role service")
 	}
 	if denied != nil {
-		a.record(id, r.PathValue("conversation"), denied)
+		a.record(id.Key.Name, failures.HTTP, r.PathValue("conversation"), denied)
 		return denied
 	}
 	r.Authenticated = true
@@ -139,16 +140,16 @@ func (a *API) serve(r *httpapi.Request, handle func(context.Context, *httpapi.Re
 	defer cancel()
 	r.CancelReadsWith(ctx)
 	if err := handle(ctx, r, id); err != nil {
-		a.record(id, r.PathValue("conversation"), err)
+		a.record(id.Key.Name, failures.HTTP, r.PathValue("conversation"), err)
 		r.Fail(err) // before cancel, which would cut short the reading of the remaining body
 	}
 	return nil
 }
 
 func (a *API) publish(ctx context.Context, r *httpapi.Request, id bearer.Identity) error {
-	p := &publication{api: a, ctx: ctx, request: r, identity: id}
+	p := &publication{sender: a.httpSender(ctx, r, id), request: r}
 	if f := p.run(); f != nil {
 		return p.httpError(f)
 	}
-	return r.ReplyRaw(http.StatusOK, p.result())
+	return r.ReplyRaw(http.StatusOK, p.appendResult(make([]byte, 0, 112)))
 }

@@ -39,6 +39,8 @@ const line = `{"category":"tool","text":"a"}` + "\n"
 
 // fakeStream is an in-memory stream without deduplication.
 type fakeStream struct {
+	ingest.BatchSink // batches are tested with the real stream
+
 	mu     sync.Mutex
 	stored []Stored
 	failAt int // fail once at this many stored statuses; 0 for never

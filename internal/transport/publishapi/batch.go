@@ -1,41 +1,26 @@
 package publishapi
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"net/http"
-	"slices"
+	"strings"
 	"sync"
-	"unicode/utf8"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
-	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	batchPath      = "/v1/statuses"
-	maxBatchLength = ingest.MaxBurst
-	maxBatchBytes  = 1 << 20
-	// maxBatchDepth is where encoding/json gives up. Before that, only the deep status is rejected.
-	maxBatchDepth = 10_000
-)
+// resultAlone is for a status that would keep its batch's reply waiting. It is no rejection.
+var resultAlone = func() string {
+	reply := status.ErrUnavailable.Withf("the conversation has to be looked up: publish this status alone").Response()
+	return strings.TrimSuffix(string(reply), "}") + `,"alone":true}`
+}()
 
-var (
-	errNotBatch      = status.ErrBadRequest.Withf(`the body must be a JSON array in UTF-8, of objects with only "conversation" and "status"`)
-	errBatchTooLong  = status.ErrTooLarge.Withf("the batch has more than %d statuses: split it", maxBatchLength)
-	errBatchWithAKey = status.ErrBadRequest.Withf("a batch takes no Idempotency-Key: give each status an id")
-)
-
-type batchItem struct {
-	conversation string
-	payload      []byte
-}
-
-// publishBatch handles each item as a request of its own. They run concurrently, so that the batch
-// waits for the stream once.
 func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Identity) error {
 	if r.Header.Get("Idempotency-Key") != "" {
 		return errBatchWithAKey
@@ -46,7 +31,7 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 	var items []batchItem
 	refusal := check.refusal
 	if err == nil {
-		items, refusal = parseBatch(body)
+		items, refusal = check.parse(body)
 	}
 	if refusal != nil {
 		a.sink.Rejected(refusal)
@@ -55,85 +40,126 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 	if err != nil {
 		return err
 	}
-	results := make([][]byte, len(items))
-	var wg sync.WaitGroup
-	for i, item := range items {
-		wg.Go(func() {
-			p := &publication{api: a, ctx: ctx, request: r, identity: id}
-			if f := p.runItem(item); f != nil {
-				err := p.httpError(f)
-				a.record(id, item.conversation, err)
-				results[i] = err.Encode(http.Header{})
-			} else {
-				results[i] = p.result()
-			}
-		})
-	}
-	wg.Wait()
-	return r.ReplyRaw(http.StatusOK, slices.Concat([]byte(`{"results":[`), bytes.Join(results, []byte(",")), []byte("]}")))
+	b := batch{sender: a.httpSender(ctx, r, id), waitsForLookups: r.Header.Get("Prefer") != "wait=0"}
+	return r.ReplyRaw(http.StatusOK, b.publish(items))
 }
 
-// batchCheck refuses a body as soon as the part that has arrived cannot begin a batch.
-type batchCheck struct {
-	shape   strictjson.Shape
-	refusal *status.Error
-}
-
-func (c *batchCheck) Write(piece []byte) (int, error) {
-	switch c.shape.Scan(piece); {
-	case c.shape.Kind == '{', c.shape.Depth > maxBatchDepth:
-		c.refusal = errNotBatch
-	case c.shape.Entries > maxBatchLength:
-		c.refusal = errBatchTooLong
-	default:
-		return len(piece), nil
-	}
-	return 0, c.refusal
-}
-
-// parseBatch splits a body that has passed batchCheck. The items alias it.
-func parseBatch(body []byte) ([]batchItem, *status.Error) {
-	if body = httpapi.TrimJSON(body); !strictjson.IsList(body) {
-		return nil, errNotBatch
-	}
-	items := []batchItem{}
-	for _, element := range strictjson.Entries(body) {
-		item, ok := parseBatchItem(element)
-		if !ok {
-			return nil, errNotBatch.Withf("index %d: %s", len(items), errNotBatch.Description)
-		}
-		items = append(items, item)
-	}
-	return items, nil
-}
-
-func parseBatchItem(element []byte) (item batchItem, ok bool) {
-	if element[0] != '{' || !utf8.Valid(element) {
-		return item, false
-	}
-	hasConversation := false
-	for rawName, value := range strictjson.Entries(element) {
-		switch name, _ := strictjson.Text(rawName); {
-		case name == "status" && item.payload == nil:
-			item.payload = value
-		case name == "conversation" && !hasConversation && value[0] != '[':
-			if item.conversation, hasConversation = strictjson.Text(strictjson.QuoteIntegers(value)); !hasConversation {
-				return item, false
-			}
-		default:
-			return item, false
-		}
-	}
-	return item, hasConversation && item.payload != nil
-}
-
-func (p *publication) runItem(item batchItem) *failure {
-	refusal := p.validateRequest(item.conversation)
-	if refusal == nil {
-		refusal = p.add(item.payload, noPosition)
-	}
+// PublishBatch serves a batch that has arrived over NATS, and returns the reply.
+func (a *API) PublishBatch(from Publisher, body []byte) []byte {
+	items, refusal := parseWholeBatch(body)
 	if refusal != nil {
-		return p.reject(refusal, noPosition)
+		a.sink.Rejected(refusal)
+		a.record(from.Key.Name, failures.NATS, "", refusal)
+		return refusal.Response()
 	}
-	return p.flush()
+	b := batch{sender: &sender{Publisher: from, api: a, ctx: a.running, transport: failures.NATS}}
+	return b.publish(items)
+}
+
+// batch gives each item the checks of a request of its own, and stores them together.
+type batch struct {
+	*sender
+	waitsForLookups bool
+}
+
+// batchEntry is an item on its way.
+type batchEntry struct {
+	publication
+	item     batchItem
+	category status.Category
+	refusal  *status.Error
+	isAlone  bool // see resultAlone
+}
+
+// publish returns the reply.
+func (b *batch) publish(items []batchItem) []byte {
+	entries := make([]batchEntry, len(items))
+	ready := make([]*batchEntry, 0, len(items))
+	ofAll := b.readEpoch()
+	var lookups sync.WaitGroup
+	for i, item := range items {
+		e := &entries[i]
+		e.sender = b.sender
+		e.item = item
+		e.refusal = cmp.Or(e.checkRights(), ofAll)
+		switch {
+		case e.refusal != nil:
+			b.api.sink.Rejected(e.refusal)
+		case b.api.sink.Knows(e.conversation, e.category):
+			ready = append(ready, e)
+		case b.waitsForLookups:
+			lookups.Go(func() { b.store([]*batchEntry{e}) })
+		default:
+			e.isAlone = true
+		}
+	}
+	b.store(ready)
+	lookups.Wait()
+	return b.reply(entries)
+}
+
+func (e *batchEntry) checkRights() (refusal *status.Error) {
+	if refusal = e.setConversation(e.item.conversation); refusal == nil {
+		e.category, refusal = e.permit(e.item.payload)
+	}
+	return refusal
+}
+
+// store validates the entries, and waits until the valid ones have their outcomes.
+func (b *batch) store(entries []*batchEntry) {
+	valid := entries[:0]
+	msgs := make([]*nats.Msg, 0, len(entries))
+	for _, e := range entries {
+		m, refusal := e.check(e.category, e.item.payload, e.item.id)
+		if refusal != nil {
+			e.refusal = refusal
+			b.api.sink.Rejected(e.refusal)
+			continue
+		}
+		valid = append(valid, e)
+		msgs = append(msgs, m)
+	}
+	for i, outcome := range b.api.sink.StoreEach(msgs, batchAuthorizer{b.sender, valid}) {
+		valid[i].refusal = outcome.Err
+		valid[i].count(outcome.Ack)
+	}
+}
+
+type batchAuthorizer struct {
+	*sender
+	entries []*batchEntry
+}
+
+func (a batchAuthorizer) AuthorizeItem(index int) *status.Error {
+	return a.entries[index].checkGeneration()
+}
+
+func (b *batch) reply(entries []batchEntry) []byte {
+	const usualResultBytes = 80
+	out := append(make([]byte, 0, usualResultBytes*(len(entries)+1)), `{"results":[`...)
+	for i := range entries {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		switch e := &entries[i]; {
+		case e.isAlone:
+			out = append(out, resultAlone...)
+		case e.refusal != nil:
+			out = append(out, e.reportRefusal()...)
+		default:
+			out = e.appendResult(out)
+		}
+	}
+	return append(out, "]}"...)
+}
+
+// reportRefusal records the entry's error, and returns it as its transport would for a single status.
+func (e *batchEntry) reportRefusal() []byte {
+	if e.transport == failures.NATS {
+		e.api.record(e.Key.Name, e.transport, e.item.conversation, e.refusal)
+		return e.refusal.Response()
+	}
+	err := e.httpError(&failure{e.refusal, noPosition})
+	e.api.record(e.Key.Name, e.transport, e.item.conversation, err)
+	return err.Encode(http.Header{})
 }

@@ -16,10 +16,7 @@ func FuzzParseBatch(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if _, err := new(batchCheck).Write(body); err != nil {
-			return
-		}
-		items, refusal := parseBatch(body)
+		items, refusal := parseWholeBatch(body)
 		if (items == nil) == (refusal == nil) || len(items) > maxBatchLength {
 			t.Fatalf("%d items, error %v", len(items), refusal)
 		}
@@ -52,7 +49,7 @@ func TestCrowdedBatchItemIsNotDecoded(t *testing.T) {
 	for _, item := range []string{zeros, testkit.JSONFields(maxBatchBytes), `{"status":{},"conversation":` + zeros + `}`} {
 		body := []byte("[" + item + "]")
 		var refusal *status.Error
-		if allocated := testkit.AllocatedBy(func() { _, refusal = parseBatch(body) }); refusal == nil || !refusal.Is(errNotBatch) || allocated > maxBatchBytes/4 {
+		if allocated := testkit.AllocatedBy(func() { _, refusal = new(batchCheck).parse(body) }); refusal == nil || !refusal.Is(errNotBatch) || allocated > maxBatchBytes/4 {
 			t.Errorf("%.40s: %v after allocating %d bytes", body, refusal, allocated)
 		}
 	}

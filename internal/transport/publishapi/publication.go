@@ -1,14 +1,14 @@
 package publishapi
 
 import (
-	"context"
+	"cmp"
 	"mime"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
@@ -28,19 +28,15 @@ const (
 
 // publication is one authenticated request, or one item of a batch.
 type publication struct {
-	api      *API
-	ctx      context.Context // ends on revocation and shutdown
-	request  *httpapi.Request
-	identity bearer.Identity
+	*sender
+	request *httpapi.Request // nil in a batch
 
 	format       bodyFormat
 	conversation status.ConversationID
-	header       nats.Header     // added to every status
 	key          string          // hash of the Idempotency-Key; empty without one
 	keyScoped    bool            // scopeKey has seen the first status
 	permitted    status.Category // the last category that passed the permission check
-	epoch        string
-	generation   string // of the conversation, when the request began
+	generation   string          // of the conversation, when the request began
 
 	ownAttempt map[string]bool // by run: Options.UsesAttempts has returned false
 	lookupErr  *status.Error
@@ -50,11 +46,12 @@ type publication struct {
 	pending      []*nats.Msg // checked, but not sent yet
 	positions    []int       // index or line of each pending status
 
-	stored     int    // number of leading statuses that are stored
-	duplicates int    // how many of those were duplicates
-	sequence   uint64 // sequence of the last stored status
-	unjoined   bool   // one of them is a delta whose run does not exist
-	cancelled  bool   // one of them belongs to a run that a user has cancelled
+	stored      int    // number of leading statuses that are stored
+	duplicates  int    // how many of those were duplicates
+	sequence    uint64 // sequence of the last stored status
+	unjoined    bool   // one of them is a delta whose run does not exist
+	cancelled   bool   // one of them belongs to a run that a user has cancelled
+	flushMillis int    // see ingest.Ack
 }
 
 func (p *publication) run() *failure {
@@ -92,38 +89,29 @@ func isNDJSON(contentType string) bool {
 
 // validateRequest checks everything except the body.
 func (p *publication) validateRequest(conversation string) *status.Error {
-	r := p.request
+	refusal := p.setConversation(conversation)
+	if refusal != nil {
+		return refusal
+	}
+	if err := p.request.CheckEncoding(); err != nil {
+		return asStatusError(err)
+	}
+	if p.key, refusal = idempotencyKey(p.request.Header, p.Key.Name); refusal != nil {
+		return refusal
+	}
+	return p.readEpoch()
+}
+
+func (p *publication) setConversation(conversation string) *status.Error {
 	var err error
 	if p.conversation, err = status.ParseConversationID(conversation); err != nil {
 		return status.ErrBadRequest.Withf("%v", err)
 	}
-	if !p.identity.Key.CoversConversation(p.conversation) {
+	if !p.Key.CoversConversation(p.conversation) {
 		return p.forbid("conversation " + status.Quote(string(p.conversation)))
 	}
 	p.generation = p.api.opts.Generation(p.conversation)
-	if err := r.CheckEncoding(); err != nil {
-		return asStatusError(err)
-	}
-	var refusal *status.Error
-	if p.key, refusal = idempotencyKey(r.Header, p.identity.Key.Name); refusal != nil {
-		return refusal
-	}
-	if parent := r.Header.Get("Traceparent"); parent != "" {
-		p.header = nats.Header{"traceparent": {parent}}
-		if state := r.Header.Values("Tracestate"); len(state) > 0 {
-			p.header["tracestate"] = []string{strings.Join(state, ",")}
-		}
-	}
-	// Read the epoch first. A sequence paired with an outdated epoch is rejected later, which
-	// loses nothing.
-	if p.epoch, err = p.api.history.Epoch(p.ctx); err != nil {
-		return asStatusError(err)
-	}
 	return nil
-}
-
-func (p *publication) forbid(target string) *status.Error {
-	return p.api.auth.Forbid(p.request.Request, p.identity, "the key may not publish to "+target).Err
 }
 
 // reject reports a failure that occurred outside the sink, so that the sink counts it.
@@ -134,57 +122,79 @@ func (p *publication) reject(err *status.Error, position int) *failure {
 
 // add validates the next status and queues it. The payload must not change until flush.
 func (p *publication) add(payload []byte, position int) *status.Error {
-	if len(payload) > status.MaxMessageBytes {
-		return errStatusTooLarge
-	}
-	category, err := status.CategoryOf(payload)
-	if err != nil {
-		return asStatusError(err)
-	}
-	p.scopeKey(payload)
-	if category != p.permitted {
-		key := p.identity.Key
-		if !key.MayPublish(p.conversation, category) || !p.api.opts.Permits(key, p.conversation, category) {
-			return p.forbid("category " + status.Quote(string(category)) + " of conversation " + status.Quote(string(p.conversation)))
-		}
-		p.permitted = category
-	}
-	m, refusal := p.api.sink.Check(p.ctx, ingest.Submission{
-		Conversation: p.conversation, Category: category, Payload: payload, Header: p.header, DefaultID: p.statusID(p.statusesRead),
-	})
+	category, refusal := p.permit(payload)
 	if refusal != nil {
 		return refusal
 	}
-	if check := p.api.opts.CheckRun; check != nil && p.format == formatArray {
-		if refusal := check(p.ctx, p.conversation, category, m.Data); refusal != nil {
-			return refusal
-		}
-	}
-	p.setRunHeaders(m)
-	if p.lookupErr != nil {
-		return p.lookupErr
+	p.scopeKey(payload)
+	m, refusal := p.check(category, payload, p.statusID(p.statusesRead))
+	if refusal != nil {
+		return refusal
 	}
 	p.statusesRead++
-	p.pending, p.positions = append(p.pending, m), append(p.positions, position)
+	p.pending = append(p.pending, m)
+	p.positions = append(p.positions, position)
 	return nil
 }
 
-// authorize checks that the key is still valid, and the conversation still the same.
+// permit returns the category of a status, if the key may publish to it.
+func (p *publication) permit(payload []byte) (status.Category, *status.Error) {
+	if len(payload) > status.MaxMessageBytes {
+		return "", errStatusTooLarge
+	}
+	category, err := status.CategoryOf(payload)
+	if err != nil {
+		return "", asStatusError(err)
+	}
+	if category != p.permitted {
+		if !p.Key.MayPublish(p.conversation, category) || !p.api.opts.Permits(p.Key, p.conversation, category) {
+			return "", p.forbid("category " + status.Quote(string(category)) + " of conversation " + status.Quote(string(p.conversation)))
+		}
+		p.permitted = category
+	}
+	return category, nil
+}
+
+// check validates a permitted status, and returns the message to store.
+func (p *publication) check(category status.Category, payload []byte, defaultID string) (*nats.Msg, *status.Error) {
+	m, refusal := p.api.sink.Check(p.ctx, ingest.Submission{
+		Conversation: p.conversation, Category: category, Payload: payload, Header: p.header, DefaultID: defaultID,
+	})
+	if refusal != nil {
+		return nil, refusal
+	}
+	if check := p.api.opts.CheckRun; check != nil && p.format == formatArray {
+		if refusal := check(p.ctx, p.conversation, category, m.Data); refusal != nil {
+			return nil, refusal
+		}
+	}
+	if p.transport == failures.HTTP { // a single NATS status does not name its key either
+		p.setRunHeaders(m)
+	}
+	return m, p.lookupErr
+}
+
 func (p *publication) authorize() *status.Error {
-	var stale *status.Error
-	if await := p.api.opts.AwaitKeys; await != nil {
-		stale = await(p.ctx)
-	}
-	if stale != nil && p.ctx.Err() == nil { // a known revocation takes precedence
-		return stale
-	}
-	if err := p.api.auth.Check(p.ctx, p.identity); err != nil {
-		return asStatusError(err)
-	}
+	return cmp.Or(p.AuthorizeSender(), p.checkGeneration())
+}
+
+// checkGeneration returns an error if the conversation was deleted since the request began.
+func (p *publication) checkGeneration() *status.Error {
 	if p.api.opts.Generation(p.conversation) != p.generation {
 		return ingest.Deleted(p.conversation)
 	}
-	return stale
+	return nil
+}
+
+func (p *publication) count(ack ingest.Ack) {
+	p.stored++
+	p.sequence = ack.Sequence
+	p.flushMillis = ack.FlushMillis
+	p.unjoined = p.unjoined || ack.Unjoined
+	p.cancelled = p.cancelled || ack.CancelRequested
+	if ack.Duplicate {
+		p.duplicates++
+	}
 }
 
 // flush stores the queued statuses, one burst after the other.
@@ -200,11 +210,7 @@ func (p *publication) flush() *failure {
 		p.setProgressHeaders(pending[:n])
 		acks, err := p.api.sink.StoreIf(pending[:n], p.authorize)
 		for _, ack := range acks {
-			p.stored, p.sequence, p.unjoined = p.stored+1, ack.Sequence, p.unjoined || ack.Unjoined
-			p.cancelled = p.cancelled || ack.CancelRequested
-			if ack.Duplicate {
-				p.duplicates++
-			}
+			p.count(ack)
 		}
 		if err != nil {
 			return &failure{err, positions[len(acks)]}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -27,12 +27,12 @@ func asStatusError(err error) *status.Error {
 	return clienterr.Public(err, "the status stream is not available at the moment: publish again with the same Idempotency-Key")
 }
 
-// result returns the body of a successful response.
-func (p *publication) result() []byte {
+// appendResult adds the body of a successful response.
+func (p *publication) appendResult(out []byte) []byte {
 	if onSequence := p.api.opts.OnSequence; onSequence != nil {
 		onSequence(p.sequence)
 	}
-	out := append(make([]byte, 0, 112), `{"seq":`...)
+	out = append(out, `{"seq":`...)
 	out = strconv.AppendUint(out, p.sequence, 10)
 	out = append(out, `,"epoch":`...)
 	out = strconv.AppendQuote(out, p.epoch)
@@ -46,6 +46,10 @@ func (p *publication) result() []byte {
 	}
 	if p.cancelled {
 		out = append(out, `,"cancel_requested":true`...)
+	}
+	if p.flushMillis != 0 {
+		out = append(out, `,"flush_ms":`...)
+		out = strconv.AppendInt(out, int64(p.flushMillis), 10)
 	}
 	return append(out, '}')
 }
@@ -74,12 +78,12 @@ func (p *publication) httpError(f *failure) *httpapi.Error {
 }
 
 // record adds a failed request or batch item to Options.Rejections.
-func (a *API) record(id bearer.Identity, conversation string, err error) {
+func (a *API) record(key keyring.Name, transport string, conversation string, err error) {
 	refusal, ok := errors.AsType[*status.Error](err)
 	if !ok { // the reply could not be sent
 		return
 	}
 	c, _ := status.ParseConversationID(conversation) // empty if it is invalid
-	kind := failures.Kind{Key: string(id.Key.Name), Transport: failures.HTTP, Operation: failures.Publish, Code: refusal.ErrCode}
+	kind := failures.Kind{Key: string(key), Transport: transport, Operation: failures.Publish, Code: refusal.ErrCode}
 	a.opts.Rejections.Record(kind, c, refusal.Description)
 }

@@ -68,7 +68,7 @@ func (p *publication) setRunHeaders(m *nats.Msg) {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
-	m.Header.Set(ingest.HeaderKey, string(p.identity.Key.Name))
+	m.Header.Set(ingest.HeaderKey, string(p.Key.Name))
 	if p.key != "" && p.format != formatSingle {
 		m.Header.Set(headerRunSum, p.addToRunSum(fields))
 	}

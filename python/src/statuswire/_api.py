@@ -19,6 +19,8 @@ from ._json import Object, decode, encode, plain
 
 T = TypeVar("T")
 
+BATCH_PATH = "/v1/statuses"
+
 _MAX_REQUESTS = 64  # in flight, other than long polls, heartbeats and event streams
 
 
@@ -117,6 +119,8 @@ class Api:
             },
             extensions={"timeout": httpx.Timeout(timeout, connect=min(timeout, self.timeout)).as_dict()},
         )
+        if path == BATCH_PATH:  # the server then hands back a status whose conversation it would have to look up
+            request.headers["Prefer"] = "wait=0"
         try:
             async with self._connections.get().send(request) as response:
                 if response.is_success:

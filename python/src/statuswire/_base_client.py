@@ -8,6 +8,7 @@ from ._api import Api
 from ._arguments import Duration, seconds_of
 from ._connections import Verify
 from ._errors import BadRequestError
+from ._pace import DEFAULT_INTERVAL, Pace
 from ._session import Session
 
 _MAX_RETRY_SECONDS = 90  # the server recognizes a repeated status for two minutes
@@ -21,7 +22,7 @@ class BaseClient:
         *,
         timeout: Duration = 15,
         retry_for: Duration = 60,
-        flush_interval: Duration = 0.04,
+        flush_interval: Duration = DEFAULT_INTERVAL,
         buffer_size: int = 4 << 20,
         verify: Verify = True,
     ) -> None:
@@ -32,7 +33,8 @@ class BaseClient:
             token: A service key's token. Default: STATUSWIRE_TOKEN.
             timeout: How long to wait for a reply before retrying.
             retry_for: How long temporary errors are retried; at most 90 seconds.
-            flush_interval: How long `write` may hold text back to merge it.
+            flush_interval: How long `write` may hold text back to merge it. Unless it is given, a busy server
+                raises it to about 0.12 s.
             buffer_size: The characters of a run that may be unsent before `write` waits.
             verify: For HTTPS, a file of CA certificates or an SSLContext. False accepts any certificate.
         """
@@ -44,7 +46,8 @@ class BaseClient:
         url = os.environ.get("STATUSWIRE_URL") if url is None else url
         token = os.environ.get("STATUSWIRE_TOKEN") if token is None else token
         api = Api(url, token, verify, timeout, retry_for)
-        self._core = Session(api, seconds_of("flush_interval", flush_interval), buffer_size)
+        pace = Pace(seconds_of("flush_interval", flush_interval), is_fixed=flush_interval is not DEFAULT_INTERVAL)
+        self._core = Session(api, pace, buffer_size)
 
     @property
     def url(self) -> str:

@@ -5,12 +5,13 @@ import copy
 import time
 from typing import NamedTuple
 
-from ._api import Api
+from ._api import BATCH_PATH, Api
 from ._arguments import conversation_path
 from ._background import background
 from ._errors import NotFoundError, StatuswireError, class_of, error_in
 from ._json import Object, encode
 from ._models import read_acknowledgement
+from ._pace import Pace
 
 _MAX_STATUSES = 256
 _MAX_BYTES = 512 << 10  # proxies commonly accept a megabyte
@@ -23,20 +24,12 @@ class _Delta(NamedTuple):
     stored: asyncio.Future[StatuswireError | None]
 
 
-def _read_result(reply: Object) -> StatuswireError | None:
-    if error := error_in(reply):
-        return error
-    read_acknowledgement(reply)
-    if reply.get("joined") is False:
-        return NotFoundError("the run no longer exists", code="run_not_found")
-    return None
-
-
 class Batcher:
     """Only for the background thread. A batch has no order, so a run must wait for each of its deltas."""
 
-    def __init__(self, api: Api) -> None:
+    def __init__(self, api: Api, pace: Pace) -> None:
         self._api = api
+        self._pace = pace
         self._batch: list[_Delta] = []
         self._bytes = 0
         self._unsupported_until = 0.0
@@ -55,30 +48,40 @@ class Batcher:
     async def _send_batch(self, batch: list[_Delta]) -> None:
         if batch is self._batch:
             self._batch = []
-        if len(batch) == 1 or time.monotonic() < self._unsupported_until or not await self._send_together(batch):
-            await asyncio.gather(*map(self._send_alone, batch))
+        if len(batch) > 1 and time.monotonic() >= self._unsupported_until:
+            await self._send_together(batch)
+        await asyncio.gather(*(self._send_alone(delta) for delta in batch if not delta.stored.done()))
 
-    async def _send_together(self, batch: list[_Delta]) -> bool:
-        """Returns False if the route is refused, as by an older server or a proxy that does not know it."""
+    async def _send_together(self, batch: list[_Delta]) -> None:
+        """Settles no delta if the route is refused, as by an older server or a proxy that does not know it."""
 
-        def read(reply: Object) -> list[StatuswireError | None]:
-            return [_read_result(reply["results"][index]) for index in range(len(batch))]
+        def read(reply: Object) -> list[tuple[_Delta, StatuswireError | None]]:
+            pairs = zip(batch, reply["results"], strict=True)
+            return [(delta, self._read_result(result)) for delta, result in pairs if not result.get("alone")]
 
         items = (b'{"conversation":%b,"status":%b}' % (encode(delta.conversation), delta.data) for delta in batch)
         try:
-            results = await self._api.queue(read, "POST", "/v1/statuses", b"[%b]" % b",".join(items))
+            settled = await self._api.queue(read, "POST", BATCH_PATH, b"[%b]" % b",".join(items))
         except StatuswireError as error:
             if error.status_code and not class_of(error.status_code).retryable:
                 self._unsupported_until = time.monotonic() + _UNSUPPORTED_SECONDS
-                return False
-            results = [error] * len(batch)
-        for delta, result in zip(batch, results, strict=True):
+                return
+            settled = [(delta, error) for delta in batch]
+        for delta, result in settled:
             delta.stored.set_result(result)
-        return True
 
     async def _send_alone(self, delta: _Delta) -> None:
         path = f"{conversation_path(delta.conversation)}/statuses"
         try:
-            delta.stored.set_result(await self._api.queue(_read_result, "POST", path, delta.data))
+            delta.stored.set_result(await self._api.queue(self._read_result, "POST", path, delta.data))
         except StatuswireError as error:
             delta.stored.set_result(error)
+
+    def _read_result(self, reply: Object) -> StatuswireError | None:
+        if error := error_in(reply):
+            return error
+        read_acknowledgement(reply)
+        self._pace.follow(reply.get("flush_ms"))
+        if reply.get("joined") is False:
+            return NotFoundError("the run no longer exists", code="run_not_found")
+        return None

@@ -1,8 +1,7 @@
 """The ordered queue of a run or a log handler.
 
 One request is in flight at a time, so retries keep the order. The first entry is sent at once.
-After that the sender wakes at multiples of the flush interval, which all outboxes share: their
-deltas then travel together, and `write` need not wake another thread.
+After that the sender wakes at the client's `Pace`, so `write` need not wake another thread.
 """
 
 import asyncio
@@ -84,6 +83,8 @@ class Outbox:
         self._sender: asyncio.Task[None] | None = None
         self._due = asyncio.Event()
         self._ids = map(f"{random_id()[:20]}-{{}}".format, itertools.count())
+        # With ids of this form, which are used in order, the server has to remember only the last one.
+        self._delta_ids = map(f"~sw~{random_id()[:12]}~{{}}".format, itertools.count(1))
         self._warned: str | None = None  # the code of the last warning, until a report succeeds
 
         self._lock = threading.RLock()  # guards the fields below; a signal handler may log while it is held
@@ -224,7 +225,9 @@ class Outbox:
             await self.flush()
 
     async def _send_all(self) -> None:
-        loop, interval = self._background.loop, self._session.flush_interval
+        loop = self._background.loop
+        pace = self._session.pace
+        slot = pace.take_slot()
         idle_at = 0.0
         await self._ready.wait()
         while True:
@@ -232,7 +235,7 @@ class Outbox:
             now = loop.time()
             with self._lock:
                 count = len(self._queue)
-                if count == 0 and (now >= idle_at or self._closed or not interval):
+                if count == 0 and (now >= idle_at or self._closed or not pace.interval):
                     self._awake, self._sender = False, None
                     self._session.unregister(self._flush_quietly)
                     return
@@ -240,7 +243,7 @@ class Outbox:
                 idle_at = now + _LINGER_SECONDS
             while count > 0 and self._queue:
                 count -= await self._send_next()
-            timer = loop.call_at((now // interval + 1) * interval if interval else now, self._due.set)
+            timer = loop.call_at(pace.window_end(now, slot), self._due.set)
             await self._due.wait()
             timer.cancel()
 
@@ -284,7 +287,8 @@ class Outbox:
         try:
             while (sent < len(text) or replace) and not self._failure:
                 piece = fitting(text, sent)
-                delta: Object = {"category": entry.category, "append": entry.part, "text": piece, "id": next(self._ids)}
+                delta: Object = {"category": entry.category, "append": entry.part, "text": piece}
+                delta["id"] = next(self._delta_ids)
                 if self._must_replace(entry.part, entry.category) or replace:
                     delta["replace"] = True
                 await self._deliver(partial(self._send_delta, encode_exactly(delta)))

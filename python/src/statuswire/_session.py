@@ -10,6 +10,7 @@ from ._api import Api
 from ._background import ProcessLocal, is_started, wait
 from ._batch import Batcher
 from ._errors import log
+from ._pace import Pace
 
 Close = Callable[[], Awaitable[object]]
 
@@ -21,11 +22,11 @@ _exiting = False
 
 
 class Session:
-    def __init__(self, api: Api, flush_interval: float, buffer_size: int) -> None:
+    def __init__(self, api: Api, pace: Pace, buffer_size: int) -> None:
         self.api = api
-        self.flush_interval = flush_interval
+        self.pace = pace
         self.buffer_size = buffer_size
-        self.batcher = ProcessLocal(partial(Batcher, api))
+        self.batcher = ProcessLocal(partial(Batcher, api, pace))
 
     def register(self, close: Close) -> None:
         """Has `close` called when the client closes or the process exits. Only for the background thread."""

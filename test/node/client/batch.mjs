@@ -81,6 +81,17 @@ describe("batches of deltas", () => {
     assert.deepEqual(sizes, [1, 3]);
   });
 
+  test("a delta that needs a lookup gets a request of its own", MAY_HANG, async (t) => {
+    const { runs, sizes } = await start(t, 4, async (url, init) => {
+      assert.equal(init.headers.Prefer, "wait=0");
+      const { results } = await (await fetch(url, { ...init, body: JSON.stringify(JSON.parse(init.body).slice(1)) })).json();
+      return Response.json({ results: [{ error: { code: 503, err_code: 20030 }, alone: true }, ...results] });
+    });
+    await Promise.all(writeAll(runs, "a"));
+    assert.deepEqual(sizes, [1, 3, 1]);
+    await assertStored(runs, "a");
+  });
+
   test("without the route, deltas are sent one by one", MAY_HANG, async (t) => {
     const { runs, sizes } = await start(t, 3, async () => new Response("<html>", { status: 404 }));
     for (const text of ["a", "b"]) await Promise.all(writeAll(runs, text));

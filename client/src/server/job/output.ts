@@ -37,7 +37,7 @@ export class Output {
     this.#maxLength = bufferLength;
     // The outbox would give up at an error or an overflow, so it gets to see neither.
     this.#outbox = new Outbox(
-      (status, batchMillis) => this.#sender.send(status, batchMillis).then(() => ({ sequence: 0, duplicate: false })),
+      (status, batchMillis) => this.#sender.send(status, batchMillis).then(() => ({ flush_ms: this.#sender.flushMillis })),
       () => {},
       { flushMillis, bufferLength: Infinity },
     );

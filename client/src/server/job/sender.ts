@@ -12,6 +12,8 @@ const cutNotice = "\n[… the text is cut here]\n";
 type Outgoing = OutgoingStatus & RunFields;
 
 export class Sender {
+  /** The field `flush_ms` of the last acknowledgement. */
+  flushMillis: unknown;
   readonly #attempt: Attempt;
   readonly #retryMillis: number;
   /** The category of each part that this worker has stored text in. */
@@ -68,6 +70,7 @@ export class Sender {
     const fields: Outgoing = { ...status, id, run: attempt.id, ...(overwrites && { replace: true }) };
     try {
       const reply = await attempt.write((api) => this.#try(api, { ...fields, attempt: attempt.number }, batchMillis), { prepare });
+      this.flushMillis = reply.flush_ms;
       if (reply.cancel_requested === true) attempt.noteCancel();
       if (reply.joined === false) attempt.lose("unreported", new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 }));
       if (part !== undefined) this.#written.set(part, status.category);

@@ -1,0 +1,100 @@
+package publishapi
+
+import (
+	"unicode/utf8"
+
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	batchPath      = "/v1/statuses"
+	maxBatchLength = ingest.MaxBurst
+	maxBatchBytes  = ingest.MaxBatchBytes
+	// maxBatchDepth is where encoding/json gives up. Before that, only the deep status is rejected.
+	maxBatchDepth = 10_000
+)
+
+var (
+	errNotBatch      = status.ErrBadRequest.Withf(`the body must be a JSON array in UTF-8, of objects with only "conversation", "status" and optionally "id"`)
+	errBatchTooLong  = status.ErrTooLarge.Withf("the batch has more than %d statuses: split it", maxBatchLength)
+	errBatchWithAKey = status.ErrBadRequest.Withf("a batch takes no Idempotency-Key: give each status an id")
+)
+
+type batchItem struct {
+	conversation string
+	payload      []byte
+	id           string // for a status that has none
+}
+
+// batchCheck refuses a body as soon as the part that has arrived cannot begin a batch.
+type batchCheck struct {
+	shape   strictjson.Shape
+	refusal *status.Error
+}
+
+func (c *batchCheck) Write(piece []byte) (int, error) {
+	switch c.shape.Scan(piece); {
+	case c.shape.Kind == '{', c.shape.Depth > maxBatchDepth:
+		c.refusal = errNotBatch
+	case c.shape.Entries > maxBatchLength:
+		c.refusal = errBatchTooLong
+	default:
+		return len(piece), nil
+	}
+	return 0, c.refusal
+}
+
+func parseWholeBatch(body []byte) ([]batchItem, *status.Error) {
+	if len(body) > maxBatchBytes {
+		return nil, status.ErrTooLarge.Withf("the batch has %d bytes, at most %d are allowed: split it", len(body), maxBatchBytes)
+	}
+	var check batchCheck
+	if _, err := check.Write(body); err != nil {
+		return nil, check.refusal
+	}
+	return check.parse(body)
+}
+
+// parse splits the body that has passed the check. The items alias it.
+func (c *batchCheck) parse(body []byte) ([]batchItem, *status.Error) {
+	if body = httpapi.TrimJSON(body); !strictjson.IsList(body) {
+		return nil, errNotBatch
+	}
+	items := make([]batchItem, 0, c.shape.Entries)
+	for _, element := range strictjson.Entries(body) {
+		item, ok := parseBatchItem(element)
+		if !ok {
+			return nil, errNotBatch.Withf("index %d: %s", len(items), errNotBatch.Description)
+		}
+		items = append(items, item)
+	}
+	return items, nil
+}
+
+func parseBatchItem(element []byte) (item batchItem, ok bool) {
+	if element[0] != '{' || !utf8.Valid(element) {
+		return item, false
+	}
+	hasConversation := false
+	for rawName, value := range strictjson.Entries(element) {
+		switch name, _ := strictjson.Text(rawName); {
+		case name == "status" && item.payload == nil:
+			item.payload = value
+		case name == "conversation" && !hasConversation && value[0] != '[':
+			if item.conversation, hasConversation = strictjson.Text(strictjson.QuoteIntegers(value)); !hasConversation {
+				return item, false
+			}
+		case name == "id" && item.id == "":
+			item.id, _ = strictjson.Text(value)
+			if item.id == "" {
+				return item, false
+			}
+		default:
+			return item, false
+		}
+	}
+	return item, hasConversation && item.payload != nil
+}

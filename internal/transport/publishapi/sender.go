@@ -1,0 +1,79 @@
+package publishapi
+
+import (
+	"context"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/observability/failures"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Publisher is an authenticated key.
+type Publisher struct {
+	Key keyring.Key
+	// Check returns an error unless the key is still valid.
+	Check func(context.Context) error
+	// Forbidden records in the audit log that the key lacks a permission.
+	Forbidden func(reason string)
+}
+
+// sender is what all statuses of a request share.
+type sender struct {
+	Publisher
+	api       *API
+	ctx       context.Context // ends on shutdown, and over HTTP on revocation
+	transport string          // as in failures.Kind
+	header    nats.Header     // added to every status
+	epoch     string
+}
+
+func (a *API) httpSender(ctx context.Context, r *httpapi.Request, id bearer.Identity) *sender {
+	s := &sender{api: a, ctx: ctx, transport: failures.HTTP, Publisher: Publisher{
+		Key:       id.Key,
+		Check:     func(ctx context.Context) error { return a.auth.Check(ctx, id) },
+		Forbidden: func(reason string) { a.auth.Forbid(r.Request, id, reason) },
+	}}
+	if parent := r.Header.Get("Traceparent"); parent != "" {
+		s.header = nats.Header{"traceparent": {parent}}
+		if state := r.Header.Values("Tracestate"); len(state) > 0 {
+			s.header["tracestate"] = []string{strings.Join(state, ",")}
+		}
+	}
+	return s
+}
+
+// readEpoch precedes storing. A sequence paired with an outdated epoch is rejected later, which loses
+// nothing.
+func (s *sender) readEpoch() *status.Error {
+	var err error
+	if s.epoch, err = s.api.history.Epoch(s.ctx); err != nil {
+		return asStatusError(err)
+	}
+	return nil
+}
+
+func (s *sender) forbid(target string) *status.Error {
+	reason := "the key may not publish to " + target
+	s.Forbidden(reason)
+	return status.ErrNotGranted.Withf("%s", reason)
+}
+
+// AuthorizeSender checks that the key is still valid.
+func (s *sender) AuthorizeSender() *status.Error {
+	var stale *status.Error
+	if await := s.api.opts.AwaitKeys; await != nil {
+		stale = await(s.ctx)
+	}
+	if stale != nil && s.ctx.Err() == nil { // a known revocation takes precedence
+		return stale
+	}
+	if err := s.Check(s.ctx); err != nil {
+		return asStatusError(err)
+	}
+	return stale
+}
