@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -154,6 +155,12 @@ func (w *lateWrites) stored(text string) func() bool {
 func (w *lateWrites) overHTTP(base, token, request string) func() bool {
 	return func() bool {
 		code, reply := w.send(base, token, request)
+		var batch struct {
+			Results []struct{ Error *struct{ Code int } }
+		}
+		if json.Unmarshal([]byte(reply), &batch) == nil && len(batch.Results) == 1 && batch.Results[0].Error != nil {
+			code = batch.Results[0].Error.Code
+		}
 		if isFinal(code) && code != http.StatusUnauthorized && code != http.StatusNotFound {
 			w.t.Errorf("%.80q: %d %.200s", request, code, reply)
 		}

@@ -51,6 +51,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		publish: []permissionCase{
 			{"submit.*.*.*", "status.c1.engine"}, // through the subject mapping
 			{"_INBOX.cli.>", "_INBOX.cli.abc.1"},
+			{"act.*.~batch.service", "act.~batch.service"}, // added by Statuswire
 		},
 		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
@@ -172,6 +173,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"_R_.>", "_R_.abc.1"},
 			{"_INBOX_broadcaster.>", "_INBOX_broadcaster.abc.1"},
 			{"runs.status", "runs.status"},
+			{"runs.batch", "runs.batch"},
 			{"$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.INFO.STATUS"},
 			{"$JS.API.STREAM.MSG.GET.STATUS", "$JS.API.STREAM.MSG.GET.STATUS"},
 			{"$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.STATUS"},
@@ -180,6 +182,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"act.*.*.*", "act.n1.c1.key"},
 			{"submit.>", "status.c1.engine"}, // through the subject mapping
 			{"runs.status", "runs.status"},
+			{"runs.batch", "runs.batch"},
 			{"_INBOX_broadcaster.>", "_INBOX_broadcaster.abc.1"},
 		},
 	},

@@ -86,6 +86,9 @@ func mappedSubject(subject string) string {
 	if rest, ok := strings.CutPrefix(subject, "status."); ok {
 		return "submit.statuswire." + rest
 	}
+	if key, ok := strings.CutPrefix(subject, "act.~batch."); ok {
+		return "act.statuswire.~batch." + key
+	}
 	if strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, ".viewer") && !strings.HasSuffix(subject, ".manager") {
 		return subject + ".operator"
 	}
@@ -149,7 +152,7 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 				"ingest.c1.engine", "edge.c1.join", "edge.c1.join.alice.statuswire", "presence.c1", "audit.denied",
 				"admin.conversation.delete", "_INBOX.abc.1", "$KV.directory.c1", "$SRV.PING", "directory.changed", "directory.check", "_INBOX_asker.abc.1",
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.STATUS", "$JS.API.STREAM.CREATE.X",
-				"$JS.API.CONSUMER.CREATE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD", "runs.status", "_INBOX_broadcaster.abc.1",
+				"$JS.API.CONSUMER.CREATE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD", "runs.status", "runs.batch", "act.~batch.other", "_INBOX_broadcaster.abc.1",
 			},
 			subscribe: []string{
 				">", "status.>", "submit.*.*.*", "ingest.*.*", "edge.*.*", "edge.*.*.*.*", "admin.>", "audit.>",
