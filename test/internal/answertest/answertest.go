@@ -66,7 +66,7 @@ func OverNATS(t *testing.T, name string, seed uint64, connect func(...nats.Optio
 // OverHTTP starts a worker with a bearer token.
 func OverHTTP(t *testing.T, name string, seed uint64, url, token string) *Worker {
 	w := &Worker{t: t}
-	client := &http.Client{Transport: &http.Transport{Dial: countingDialer{&w.batches}.Dial, MaxIdleConnsPerHost: 2 * runsPerWorker}}
+	client := &http.Client{Transport: &http.Transport{DialContext: countingDialer{&w.batches}.DialContext, MaxIdleConnsPerHost: 2 * runsPerWorker}}
 	t.Cleanup(client.CloseIdleConnections)
 	publisher, err := broadcaster.ConnectWith(url, token, broadcaster.PublisherOptions{Timeout: patience, HTTPClient: client})
 	testkit.Must(t, err)
@@ -151,7 +151,11 @@ func (w *Worker) Finish() map[string]string {
 type countingDialer struct{ batches *atomic.Int64 }
 
 func (d countingDialer) Dial(network, address string) (net.Conn, error) {
-	conn, err := net.Dial(network, address)
+	return d.DialContext(context.Background(), network, address)
+}
+
+func (d countingDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
