@@ -44,3 +44,5 @@ func (s *httpBatchPublisher) send(ctx context.Context) error {
 func (s *httpBatchPublisher) flush(ctx context.Context) error {
 	return cmp.Or(s.send(ctx), s.pool.flush(ctx))
 }
+
+func (s *httpBatchPublisher) redial() error { return s.pool.redial() }
