@@ -50,7 +50,7 @@ bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subje
 
 .PHONY: bench-store
 bench-store: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure joins, history and memory with 10,000 and 100,000 conversations (about 4 minutes)
-	go run ./bench/cmd store -kill -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
+	go run ./bench/cmd store -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
 .PHONY: bench-deliver
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
