@@ -58,6 +58,10 @@ export class Server {
       this.#endpoints = JSON.parse(await readFile(endpoints, "utf8").catch(() => "null")) ?? this.#endpoints;
       return this.#endpoints !== undefined && (await fetch(`${this.#endpoints.http}/readyz`).then(({ ok }) => ok, () => false));
     }, "the server to be ready", 90_000);
+    // nats.js discards what is published while it is disconnected.
+    for (const nc of this.#services) {
+      await until(() => nc.rtt().then(() => true, () => nc.isClosed()), "a service to reconnect");
+    }
   }
 
   get ws() {
