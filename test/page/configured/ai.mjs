@@ -264,6 +264,38 @@ test("the how-to's shared chat: a second tab sees the turn, is refused, leaves, 
   for (const page of [first, second]) await sees(page, "#messages", /^count\|one two \(ready\)$/);
 });
 
+const question = { id: "m1", role: "user", content: "count", parts: [{ type: "text", text: "count" }] };
+const routeRequests = {
+  "build-a-chat.md": { chatId: "chat", runId: "r1", after: null, messages: [question] },
+  "connect-an-ag-ui-agent.md": { input: { threadId: "chat", runId: "r1", messages: [question] } },
+};
+
+for (const [guide, request] of Object.entries(routeRequests)) {
+  test(`the route of ${guide} replies while Statuswire is stopped, and works when it is back`, slow, async (t) => {
+    const own = await Server.start(t);
+    await own.run("conversation", "create", "chat", "--owner", "alice");
+    const token = await readFile(join(own.data, "keys", "service.token"), "utf8");
+    await own.kill();
+
+    const snippets = await snippetsOf("docs", "how-to", guide);
+    const route = snippets.find((text) => text.includes("function POST"));
+    const port = await freePort();
+    const { folder } = await project(t, { ...siteFiles(port), "page.js": "", "route.js": route });
+    const agentUrl = `data:text/event-stream,${encodeURIComponent('data: {"type":"RUN_FINISHED"}\n\n')}`;
+    const env = { PORT: port, STATUSWIRE_URL: own.http, STATUSWIRE_TOKEN: token, AGENT_URL: agentUrl };
+    await start(t, folder, ["worker.js", "./route.js"], env).prints("listening");
+    const post = async () => {
+      const signal = AbortSignal.timeout(25_000); // less than a publisher retries by default
+      const response = await fetch(`http://127.0.0.1:${port}/`, { method: "POST", body: JSON.stringify(request), signal });
+      return response.status;
+    };
+
+    assert.equal(await post(), 503);
+    await own.launch();
+    assert.equal(await post(), 202);
+  });
+}
+
 test("the how-to has streaming, approval and cancel in at most 40 lines", slow, async (t) => {
   const howTo = await readFile(join(root, "docs", "how-to", "run-an-agent.md"), "utf8");
   const files = Object.fromEntries([...howTo.matchAll(/<!-- file: (\S+) -->\n```\w+\n([^]*?)```/g)].map(([, name, text]) => [name, text]));
