@@ -15,7 +15,7 @@ bench-overload: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure delivered 
 	$(OVERLOAD) -servers statuswire -rates 50000 -no-reply
 
 .PHONY: bench-capacity
-bench-capacity: build client/dist/mod.js $(TOOLS)/centrifugo redis ## find how many answers of 50 tokens a second a full server carries for five minutes, and compare with Centrifugo (about an hour)
+bench-capacity: build client/dist/mod.js $(TOOLS)/centrifugo redis ## find how many answers of 50 tokens a second a full server carries for five minutes, and compare with Centrifugo (about 80 minutes)
 	go run ./bench/cmd capacity -statuswire $(BIN) $(WITH_REDIS) -npm client/dist/server.js
 
 .PHONY: bench-login
