@@ -4,11 +4,13 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -71,6 +73,37 @@ func TestWritesAfterAccessLossFailInAnyPartition(t *testing.T) {
 			w.run(tc.cut(c, isolated))
 		})
 	}
+}
+
+// When the partition ends, the replaced leader briefly replies from its outdated keys.
+func TestWritesAfterAccessLossFailOnReplacedLeaderOfKeys(t *testing.T) {
+	t.Parallel()
+	c := startPartitionableCluster(t, 0)
+	isolated := c.leaderOfKeys(t)
+	w := prepareLateWrites(t, c, isolated)
+	c.isolate(isolated)
+	w.run(func() { c.heal(isolated) })
+}
+
+// leaderOfKeys reads the overview, because operators cannot reach that bucket's JetStream API.
+func (c *partitionableCluster) leaderOfKeys(t *testing.T) int {
+	t.Helper()
+	operator, err := keys.ReadToken(keys.Dir(c.Nodes[0].DataDir), "operator")
+	testkit.Must(t, err)
+	leader := -1
+	testkit.Eventually(t, "the keys have a leader", func() bool {
+		var overview struct {
+			Streams []struct{ Name, Leader string }
+		}
+		testkit.Must(t, json.Unmarshal([]byte(c.Nodes[0].adminRequest(t, operator, "GET /overview", "")), &overview))
+		for _, stream := range overview.Streams {
+			if stream.Name == "KV_keys" {
+				leader = slices.IndexFunc(c.Nodes, func(n *clusterNode) bool { return n.Name == stream.Leader })
+			}
+		}
+		return leader >= 0
+	})
+	return leader
 }
 
 // One of the three data nodes leads the keys bucket, and one serves the edge's watcher on it.

@@ -25,6 +25,7 @@ type Bucket[T any] struct {
 	prefix      string // subject prefix of its keys
 	js          jetstream.JetStream
 	leader      *leaderReader // nil if no other node writes to the bucket
+	fetching    chan struct{} // semaphore of fetchUpTo
 	notifyPeers WriteFunc
 	view        *view[T]
 	notify      *notifier
@@ -54,6 +55,7 @@ func New[T any](nc *nats.Conn, name string, codec Codec[T], newIndex func() Inde
 		stream:      "KV_" + name,
 		prefix:      "$KV." + name + ".",
 		view:        newView(codec, newIndex),
+		fetching:    make(chan struct{}, 1),
 		notify:      newNotifier(),
 		locks:       newStripedLock(),
 		watchErr:    errors.New("not started"),

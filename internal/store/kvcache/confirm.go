@@ -17,6 +17,15 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 	if b.leader == nil {
 		return nil
 	}
+	for {
+		if err := b.confirmOnce(ctx, keys); !errors.Is(err, errOutdatedReply) {
+			return err
+		}
+	}
+}
+
+// confirmOnce waits for the watch before it can fail with errOutdatedReply, so a retry needs no delay.
+func (b *Bucket[T]) confirmOnce(ctx context.Context, keys []string) error {
 	if err := b.Current(ctx); err != nil {
 		return err
 	}
@@ -32,7 +41,10 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 	if len(keys) == 0 {
 		return unavailable(errBehind)
 	}
-	for _, key := range keys { // the watch may be served by a lost node
+	if err := b.fetchUpTo(ctx, revision); err != nil { // the watch may be served by a lost node
+		return unavailable(fmt.Errorf("catch up with the leader of bucket %s: %w", b.name, err))
+	}
+	for _, key := range keys { // a key that was written again meanwhile is now beyond revision
 		if b.codec.ValidateKey(key) != nil {
 			continue
 		}
@@ -71,7 +83,7 @@ func (b *Bucket[T]) committedRevision(ctx context.Context) (uint64, error) {
 			return 0, err
 		}
 		info := stream.CachedInfo()
-		if c := info.Cluster; c != nil && (c.Leader == "" || !hasQuorumContact(c)) {
+		if !hasQuorumContact(info.Cluster) {
 			return 0, errNoQuorumContact
 		}
 		q.sentAt, q.result = sentAt, storedMessage{Sequence: info.State.LastSeq}

@@ -59,6 +59,7 @@ func newLeaderReader(nc *nats.Conn, stream string) *leaderReader {
 
 // storedMessage is a message of the stream. Sequence is 0 if there is none.
 type storedMessage struct {
+	Subject  string `json:"subject"`
 	Sequence uint64 `json:"seq"`
 	Header   []byte `json:"hdrs"`
 	Data     []byte `json:"data"`
@@ -117,10 +118,19 @@ func (l *leaderReader) leaveGroup(subject string, q *lookupGroup) {
 	}
 }
 
-// last returns the last message of the subject, which may have wildcards. It retries until it
-// gets a reply or ctx ends.
+// last returns the last message of the subject, which may have wildcards.
 func (l *leaderReader) last(ctx context.Context, subject string) (storedMessage, error) {
-	request, err := json.Marshal(map[string]string{"last_by_subj": subject})
+	return l.get(ctx, map[string]any{"last_by_subj": subject})
+}
+
+// next returns the subject's first message after a sequence.
+func (l *leaderReader) next(ctx context.Context, subject string, after uint64) (storedMessage, error) {
+	return l.get(ctx, map[string]any{"next_by_subj": subject, "seq": after + 1})
+}
+
+// get retries until it gets a reply or ctx ends.
+func (l *leaderReader) get(ctx context.Context, query map[string]any) (storedMessage, error) {
+	request, err := json.Marshal(query)
 	if err != nil {
 		return storedMessage{}, err
 	}

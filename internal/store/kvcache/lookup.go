@@ -40,20 +40,32 @@ func (b *Bucket[T]) fetchEntry(ctx context.Context, key string, fetch func(ctx c
 	if err != nil {
 		return nil, unavailable(fmt.Errorf("read from the leader of bucket %s: %w", b.name, err))
 	}
-	if m.Sequence > b.Get(key).Revision {
-		var header nats.Header
-		if len(m.Header) > 0 {
-			if header, err = nats.DecodeHeadersMsg(m.Header); err != nil {
-				return nil, unavailable(err)
-			}
-		}
-		e, err := b.codec.decodeEntry(key, header, m.Data, m.Sequence)
-		if err != nil {
-			b.opts.Logger.Error("bucket: cannot decode an entry; treating it as unknown", "bucket", b.name, "revision", m.Sequence, "error", err)
-		}
-		b.view.setAhead(key, e)
+	if err := b.applyFetched(key, m); err != nil {
+		return nil, unavailable(err)
 	}
 	return b.Get(key), nil
+}
+
+// applyFetched updates the view with a message from the leader, unless the view is newer.
+func (b *Bucket[T]) applyFetched(key string, m storedMessage) error {
+	if m.Sequence <= b.Get(key).Revision {
+		return nil
+	}
+	var header nats.Header
+	if len(m.Header) > 0 {
+		var err error
+		if header, err = nats.DecodeHeadersMsg(m.Header); err != nil {
+			return err
+		}
+	}
+	e, err := b.codec.decodeEntry(key, header, m.Data, m.Sequence)
+	if err != nil {
+		b.opts.Logger.Error("bucket: cannot decode an entry; treating it as unknown", "bucket", b.name, "revision", m.Sequence, "error", err)
+	}
+	if e != nil { // nil: the key is invalid
+		b.view.setAhead(key, e)
+	}
+	return nil
 }
 
 // isCurrent reports whether the view shows all earlier writes from all nodes.

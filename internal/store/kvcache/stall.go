@@ -3,6 +3,7 @@ package kvcache
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -110,11 +111,20 @@ func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.Stream
 		return 0, stallCount, errNoQuorumContact
 	}
 	m, err := b.leader.last(ctx, b.prefix+">")
-	return m.Sequence, stallCount, err
+	if err != nil || m.Sequence >= stream.State.LastSeq {
+		return m.Sequence, stallCount, err
+	}
+	revision, err = b.lastStoredRevision(ctx, stream.State.LastSeq) // a replaced leader may have replied
+	return revision, stallCount, err
 }
 
-// hasQuorumContact reports whether the stream's leader has had contact with a quorum since any
-// stall ended.
+// hasQuorumContact reports whether the reply is from the stream's leader, and the leader has had
+// contact with a quorum since any stall ended.
 func hasQuorumContact(c *jetstream.ClusterInfo) bool {
-	return c == nil || quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval // nil: a standalone server
+	if c == nil { // a standalone server
+		return true
+	}
+	// Followers reply too during an election. Replicas lists every server but the sender.
+	fromFollower := c.Leader == "" || slices.ContainsFunc(c.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == c.Leader })
+	return !fromFollower && quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval
 }

@@ -21,6 +21,8 @@ type view[T any] struct {
 	mu      sync.RWMutex // guards everything below
 	table   *table[T]
 	waiters map[*waiter]struct{}
+	// fetchedDuringLoad may be newer than the table that is being loaded. It is nil between loads.
+	fetchedDuringLoad map[string]*Entry[T]
 }
 
 // waiter waits for the view to reach a revision.
@@ -36,6 +38,7 @@ type table[T any] struct {
 	sorted   sortedKeys
 	live     int    // number of live entries
 	revision uint64 // all changes up to this one are applied
+	fetched  uint64 // the same, counting those that were read from the leader
 
 	unannounced map[string]bool // keys that were read from the leader, ahead of the watch
 }
@@ -151,6 +154,33 @@ func (v *view[T]) setAhead(key string, e *Entry[T]) {
 	defer v.mu.Unlock()
 	v.table.put(key, e)
 	v.table.unannounced[key] = true
+	if v.fetchedDuringLoad != nil {
+		v.fetchedDuringLoad[key] = v.table.get(key)
+	}
+}
+
+// completeUpTo returns the revision up to which no change is missing.
+func (v *view[T]) completeUpTo() uint64 {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	return max(v.table.revision, v.table.fetched)
+}
+
+// markFetched records that setAhead has applied all changes between two revisions.
+func (v *view[T]) markFetched(from, to uint64) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if from <= max(v.table.revision, v.table.fetched) { // a reload may have replaced the table
+		v.table.fetched = to
+	}
+}
+
+// beginLoad returns an empty table for replace.
+func (v *view[T]) beginLoad() *table[T] {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.fetchedDuringLoad = map[string]*Entry[T]{}
+	return v.newTable()
 }
 
 // skip advances the revision past a message that is not a valid entry.
@@ -166,6 +196,10 @@ func (v *view[T]) skip(revision uint64) {
 func (v *view[T]) replace(t *table[T]) []string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	for key, e := range v.fetchedDuringLoad {
+		t.put(key, e)
+	}
+	v.fetchedDuringLoad = nil
 	old := v.table
 	v.table = t
 	v.wakeLocked()

@@ -141,6 +141,7 @@ func (w *watch) isComplete(revision uint64) bool {
 
 // load opens a watch and reads the whole bucket into a new table.
 func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
+	t := b.view.beginLoad()
 	w, err := b.openWatch(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -149,7 +150,6 @@ func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
 	defer cancel(nil)
 	idleTimer := time.AfterFunc(loadIdleTimeout, func() { cancel(errLoadTimeout) })
 	defer idleTimer.Stop()
-	t := b.view.newTable()
 	for !w.isComplete(t.revision) {
 		key, e, revision, err := b.next(reading, w)
 		if err != nil {
