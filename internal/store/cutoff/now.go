@@ -11,8 +11,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
+
+const electionRetryDelay = 50 * time.Millisecond
 
 // Conns are connections that may ask for the state of STATUS and of RUNS.
 type Conns struct{ Statuses, Runs *nats.Conn }
@@ -33,11 +36,19 @@ func (c Conns) Now(ctx context.Context) (Cutoff, error) {
 	return Cutoff{statuses.LastSeq, runs.LastSeq, latest}, nil
 }
 
+// leaderState waits for an election, because a follower's state may lack what must be deleted.
 func leaderState(ctx context.Context, nc *nats.Conn, s Stream) (jetstream.StreamState, error) {
-	var info jetstream.StreamInfo
-	reply, err := leader.Request(ctx, nc, "$JS.API.STREAM.INFO."+string(s), nil)
-	if err == nil {
-		err = json.Unmarshal(reply, &info)
+	for {
+		var info jetstream.StreamInfo
+		reply, err := leader.Request(ctx, nc, "$JS.API.STREAM.INFO."+string(s), nil)
+		if err == nil {
+			err = json.Unmarshal(reply, &info)
+		}
+		if err != nil || leader.Replied(info.Cluster) {
+			return info.State, err
+		}
+		if !pause.For(ctx.Done(), electionRetryDelay) {
+			return jetstream.StreamState{}, ctx.Err()
+		}
 	}
-	return info.State, err
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
@@ -81,7 +82,7 @@ func (e *Engine) sampleReplica(ctx context.Context, js jetstream.JetStream, s st
 		return replicaSample{}
 	}
 	info := stream.CachedInfo()
-	if info.Cluster == nil || info.Cluster.Leader == "" { // without a leader a follower may answer
+	if info.Cluster == nil || !leader.Replied(info.Cluster) {
 		return replicaSample{}
 	}
 	sample := replicaSample{LeaderReplied: true, LeaderSeq: info.State.LastSeq}

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
 
 // streamInfoSubject is the STREAM.INFO subject of the STATUS stream.
@@ -38,11 +41,9 @@ type infoReply struct {
 	Error *struct {
 		Description string `json:"description"`
 	} `json:"error"`
-	Created time.Time `json:"created"`
-	Cluster *struct {
-		Leader string `json:"leader"`
-	} `json:"cluster"` // nil on a standalone server
-	Config struct {
+	Created time.Time              `json:"created"`
+	Cluster *jetstream.ClusterInfo `json:"cluster"` // nil on a standalone server
+	Config  struct {
 		MaxPerSubject int64             `json:"max_msgs_per_subject"`
 		Metadata      map[string]string `json:"metadata"`
 	} `json:"config"`
@@ -107,7 +108,7 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 		maxPerSubject: a.Config.MaxPerSubject,
 		counts:        a.State.Subjects,
 		marks:         readTruncationMarks(a.Config.Metadata, a.Created),
-		leaderless:    a.Cluster != nil && a.Cluster.Leader == "",
+		leaderless:    !leader.Replied(a.Cluster),
 	}
 	r.segments.observeState(state)
 	r.onSequence(state.last)

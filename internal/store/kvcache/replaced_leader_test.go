@@ -108,9 +108,19 @@ func TestReloadKeepsDeletionThatWasConfirmedMeanwhile(t *testing.T) {
 func TestOnlyLeaderProvesQuorumContact(t *testing.T) {
 	t.Parallel()
 	seenByN1 := []*jetstream.PeerInfo{{Name: "n2", Current: true, Active: time.Millisecond}, {Name: "n3"}}
-	for leader, want := range map[string]bool{"n1": true, "n2": false, "": false} {
-		if got := kvcache.HasQuorumContact(&jetstream.ClusterInfo{Leader: leader, Replicas: seenByN1}); got != want {
-			t.Errorf("n1 names the leader %q: got %v", leader, got)
+	for _, tc := range []struct {
+		sender string
+		reply  jetstream.ClusterInfo
+		want   bool
+	}{
+		{"the leader", jetstream.ClusterInfo{Leader: "n1", LeaderSince: new(time.Now()), Replicas: seenByN1}, true},
+		{"the only replica", jetstream.ClusterInfo{Leader: "n1"}, true},
+		{"a leader that is catching up", jetstream.ClusterInfo{Leader: "n1", Replicas: seenByN1}, false},
+		{"a follower", jetstream.ClusterInfo{Leader: "n2", Replicas: seenByN1}, false},
+		{"a candidate", jetstream.ClusterInfo{Replicas: seenByN1}, false},
+	} {
+		if got := kvcache.HasQuorumContact(&tc.reply); got != tc.want {
+			t.Errorf("%s: got %v", tc.sender, got)
 		}
 	}
 }

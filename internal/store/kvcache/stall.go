@@ -3,12 +3,12 @@ package kvcache
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/fence"
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -124,7 +124,5 @@ func hasQuorumContact(c *jetstream.ClusterInfo) bool {
 	if c == nil { // a standalone server
 		return true
 	}
-	// Followers reply too during an election. Replicas lists every server but the sender.
-	fromFollower := c.Leader == "" || slices.ContainsFunc(c.Replicas, func(p *jetstream.PeerInfo) bool { return p.Name == c.Leader })
-	return !fromFollower && quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval
+	return leader.Replied(c) && quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval
 }

@@ -5,12 +5,14 @@ import (
 	"maps"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
 
 // Current returns a stream's info once it has a leader.
 func Current(ctx context.Context, js jetstream.JetStream, name string) (info *jetstream.StreamInfo, err error) {
 	err = retry(ctx, func(ctx context.Context) (err error) {
-		if info, err = awaitInfo(ctx, js, name); err == nil && info.Cluster != nil && info.Cluster.Leader == "" {
+		if info, err = awaitInfo(ctx, js, name); err == nil && !leader.Replied(info.Cluster) {
 			return errStreamNotKnownYet
 		}
 		return err
