@@ -2,12 +2,15 @@ package app
 
 import (
 	"context"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/lease"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/externalnats"
+	"github.com/statuswire/statuswire/internal/transport/externalstream"
 )
 
 // ExternalNATS configures the connection to a NATS system whose services publish statuses there.
@@ -34,7 +37,14 @@ func (a *App) openExternalNATS(context.Context) error {
 			return nil
 		},
 		Barrier: func(ctx context.Context) error { return a.broadcaster.Barrier(ctx) },
-		Logger:  a.log,
+		Stream: externalstream.Deps{
+			Sink:       func() ingest.BatchSink { return a.broadcaster.Local() },
+			History:    func() externalstream.History { return a.runs },
+			Clustered:  a.engine.Clustered(),
+			OnRejected: func(r ingest.Rejection) { a.recordRejectionOfKey("service", r) },
+			Logger:     a.log,
+		},
+		Logger: a.log,
 	})
 	a.steps.add("disconnect from the external NATS", a.externalNATS.Close)
 	return nil
@@ -47,6 +57,13 @@ func (a *App) startExternalNATS(ctx context.Context) error {
 	return a.steps.start(ctx, a.externalNATS, "hand over the subscription to the external NATS")
 }
 
+func (a *App) externalStreamLag() time.Duration {
+	if a.externalNATS == nil {
+		return 0
+	}
+	return a.externalNATS.StreamLag()
+}
+
 func (a *App) externalNATSStats() (metrics.ExternalNATSStats, bool) {
 	if a.externalNATS == nil {
 		return metrics.ExternalNATSStats{}, false
@@ -54,7 +71,7 @@ func (a *App) externalNATSStats() (metrics.ExternalNATSStats, bool) {
 	s := a.externalNATS.Stats()
 	return metrics.ExternalNATSStats{
 		Connected: s.State != externalnats.StateDisconnected, Active: s.State == externalnats.StateActive,
-		Received: s.Received, Dropped: s.Dropped,
+		Received: s.Received, Dropped: s.Dropped, StreamLag: a.externalStreamLag(),
 	}, true
 }
 

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
@@ -19,6 +20,8 @@ type runNodes struct {
 	peers  *peers.Peers
 	delays *liveness.Tracker
 	latest *latest.Hub
+
+	streamLag func() time.Duration
 }
 
 // newRunNodes also serves the calls of an owner on another node.
@@ -29,8 +32,9 @@ func (a *App) newRunNodes() runNodes {
 		return nil
 	})
 	n := runNodes{peers: a.peers, latest: a.latest, delays: liveness.NewTracker(func() error { return a.awaitSubmissions(ctx) })}
+	n.streamLag = a.externalStreamLag
 	peers.Handle(a.peers, kindRunDelays, func(ctx context.Context, workers []liveness.Worker) (liveness.Report, error) {
-		return n.delays.Report(ctx, workers), nil
+		return n.localDelays(ctx, workers), nil
 	})
 	peers.Subscribe(a.peers, kindRunsChanged, func(_ string, ids []status.ConversationID) { n.latest.RunsChanged(ids) })
 	a.peers.Met(func(string) { n.latest.RunsChanged(nil) }) // its broadcasts were lost meanwhile
@@ -45,8 +49,16 @@ func (a *App) awaitSubmissions(ctx context.Context) error {
 	return a.broadcaster.Barrier(ctx)
 }
 
-func (n runNodes) Delays(ctx context.Context, workers []liveness.Worker) (liveness.Report, bool) {
+// localDelays includes the backlog of an external stream, in which any worker's messages may wait.
+func (n runNodes) localDelays(ctx context.Context, workers []liveness.Worker) liveness.Report {
+	lag := n.streamLag()
 	report := n.delays.Report(ctx, workers)
+	report.Lag = max(report.Lag, lag)
+	return report
+}
+
+func (n runNodes) Delays(ctx context.Context, workers []liveness.Worker) (liveness.Report, bool) {
+	report := n.localDelays(ctx, workers)
 	replies, complete := peers.RequestAll[liveness.Report](ctx, n.peers, kindRunDelays, workers)
 	for _, reply := range replies {
 		report.Merge(reply.Value)

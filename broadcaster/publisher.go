@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
+	"github.com/statuswire/statuswire/internal/protocol/natslink"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,6 +34,9 @@ type PublisherOptions struct {
 	// HTTPClient sends the requests of ConnectWith, for example to add tracing or a client
 	// certificate. A Timeout that it has must exceed the 20 s of a long poll.
 	HTTPClient *http.Client
+	// SubjectPrefix is the server's external_nats.subject_prefix, for a connection to your own NATS.
+	// Default "status". It has no effect over HTTP.
+	SubjectPrefix string
 }
 
 // maxPublishTimeout leaves the last attempt 30 s to arrive before the stream's deduplication
@@ -66,6 +70,9 @@ func (o PublisherOptions) Validate() error {
 		errs = append(errs, fmt.Errorf("publisher: timeout is %v: it must be at most %v, or a status could be stored twice", o.Timeout, maxPublishTimeout))
 	}
 	errs = append(errs, options.ZeroOrAtLeast("publisher: max in flight", o.MaxInFlight, 1))
+	if err := natslink.PrefixOf(o.SubjectPrefix).Check(); err != nil {
+		errs = append(errs, fmt.Errorf("publisher: subject prefix is %s: %w", status.Quote(o.SubjectPrefix), err))
+	}
 	return errors.Join(errs...)
 }
 
@@ -107,7 +114,7 @@ func NewPublisher(nc *nats.Conn, opts PublisherOptions) (*Publisher, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
-	return newPublisher(apiclient.NewNATS(nc), opts), nil
+	return newPublisher(apiclient.NewNATS(nc, natslink.PrefixOf(opts.SubjectPrefix)), opts), nil
 }
 
 // Publish sends a status to conversation c and returns once it is stored. m needs a Category

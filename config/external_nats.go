@@ -21,7 +21,22 @@ func externalNATSSettings() []setting {
 		{"external_nats.cert_file", path(func(o *o) *string { return &o.ExternalNATS.CertFile })},
 		{"external_nats.key_file", path(func(o *o) *string { return &o.ExternalNATS.KeyFile })},
 		{"external_nats.tls_first", boolean(func(o *o) *bool { return &o.ExternalNATS.TLSFirst })},
+		{"external_nats.subject_prefix", checkedText(externalnats.CheckPrefix, func(o *o) *string { return &o.ExternalNATS.SubjectPrefix })},
+		{"external_nats.stream", checkedText(externalnats.CheckName, func(o *o) *string { return &o.ExternalNATS.Stream })},
+		{"external_nats.stream_prefix", checkedText(externalnats.CheckPrefix, func(o *o) *string { return &o.ExternalNATS.StreamPrefix })},
+		{"external_nats.consumer", checkedText(externalnats.CheckName, func(o *o) *string { return &o.ExternalNATS.Consumer })},
 	}
+}
+
+func checkedText(check func(string) error, to field[string]) kind {
+	return scalar("text", func(v any) (string, error) {
+		s, err := readText(v)
+		if err != nil {
+			return "", err
+		}
+		s = strings.TrimSpace(s)
+		return s, check(s)
+	}, to)
 }
 
 // natsURLs accepts a list of URLs. An entry may hold several with commas between them, as $NATS_URL

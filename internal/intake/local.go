@@ -69,10 +69,14 @@ func (l localSink) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
 	return l.StoreIf(msgs, func() *status.Error { return nil })
 }
 
-func (l localSink) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
-	outcomes := l.sendUntilDecided(msgs, func(msgs []*nats.Msg, _ []int, deadline time.Time) []ingest.Outcome {
+func (l localSink) StoreInOrder(msgs []*nats.Msg, authorize func() *status.Error) []ingest.Outcome {
+	return l.sendUntilDecided(msgs, func(msgs []*nats.Msg, _ []int, deadline time.Time) []ingest.Outcome {
 		return l.send(msgs, deadline, authorize)
 	})
+}
+
+func (l localSink) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
+	outcomes := l.StoreInOrder(msgs, authorize)
 	acks := make([]ingest.Ack, 0, len(outcomes))
 	for _, o := range outcomes {
 		if o.Err != nil {

@@ -105,6 +105,17 @@ func (s *Service) LastSequence(ctx context.Context) (uint64, error) {
 	return s.store.LastSequence(ctx)
 }
 
+// AwaitEarlierWrites returns when STATUS has stored everything that Deps.Ingest has sent.
+func (s *Service) AwaitEarlierWrites(ctx context.Context) error {
+	_, _, err := s.store.AwaitEarlierWrites(ctx)
+	return err
+}
+
+// LastHeader is journal.Store.LastHeader.
+func (s *Service) LastHeader(ctx context.Context, subject, name string, since time.Time) (string, error) {
+	return s.store.LastHeader(ctx, subject, name, since)
+}
+
 // OpenRecords returns the records that a backup must read before its snapshot of RUNS.
 func (s *Service) OpenRecords(ctx context.Context) ([]snapshot.Message, error) {
 	return s.store.OpenRecords(ctx)

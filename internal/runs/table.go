@@ -273,7 +273,7 @@ func (t *table) admit(c status.ConversationID, bytes int) *status.Error {
 		go t.deps.Logger.Warn("run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
 			"conversation", string(c), "conversation_bytes", held, "bytes", t.catalog.Bytes(), "limit", t.catalog.Limit())
 	})
-	return status.ErrUnavailable.Withf("the storage for runs is full (runs.storage), and conversation %q holds %d bytes: end its runs, or retry later with the same id", c, held)
+	return runop.StorageFullError(c, held)
 }
 
 // readRetention reads the state of STATUS, and passes its age limit to the catalog.

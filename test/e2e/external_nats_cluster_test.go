@@ -57,9 +57,9 @@ func activeNode(t *testing.T, nodes []*clusterNode) (active *clusterNode) {
 }
 
 // storedTexts returns the texts of a category of c1, in the order of the stream.
-func (n *clusterNode) storedTexts(t *testing.T, category string) (texts []string) {
+func (s *statuswire) storedTexts(t *testing.T, category string) (texts []string) {
 	t.Helper()
-	for line := range strings.Lines(n.run(t, "tail", "c1", "--last", "10000", "--no-follow", "--json")) {
+	for line := range strings.Lines(s.run(t, "tail", "c1", "--last", "10000", "--no-follow", "--json")) {
 		var stored struct{ Category, Text string }
 		testkit.Must(t, json.Unmarshal([]byte(line), &stored))
 		if stored.Category == category {

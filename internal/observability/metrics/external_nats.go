@@ -1,9 +1,12 @@
 package metrics
 
+import "time"
+
 // ExternalNATSStats describes this node's connection to the external NATS.
 type ExternalNATSStats struct {
 	Connected, Active bool
 	Received, Dropped uint64
+	StreamLag         time.Duration
 }
 
 func (to emitter) externalNATS(s ExternalNATSStats) {
@@ -11,4 +14,5 @@ func (to emitter) externalNATS(s ExternalNATSStats) {
 	to.gauge("statuswire_external_nats_active", "1 while this node receives statuses from the external NATS. The sum over all nodes should be 1.").set(boolToFloat(s.Active))
 	to.counter("statuswire_external_nats_received_total", "Statuses and run requests from the external NATS.").set(float64(s.Received))
 	to.counter("statuswire_external_nats_dropped_total", "Messages from the external NATS that were neither passed on nor answered. The log has the cause.").set(float64(s.Dropped))
+	to.gauge("statuswire_external_nats_stream_lag_seconds", "How long the next message has waited in the stream of the external NATS, on the node that reads it.").set(s.StreamLag.Seconds())
 }

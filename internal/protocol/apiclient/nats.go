@@ -1,6 +1,7 @@
 package apiclient
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natslink"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -23,14 +25,19 @@ type NATS struct {
 	nc    *nats.Conn
 	inbox *natsconn.Inbox
 	offer atomic.Pointer[batchOffer]
+
+	prefix  natslink.Prefix
+	replies *replyFilter
 }
 
 // NewNATS returns a transport that leaves closing nc to the caller.
-func NewNATS(nc *nats.Conn) *NATS { return &NATS{nc: nc, inbox: natsconn.NewInbox(nc)} }
+func NewNATS(nc *nats.Conn, prefix natslink.Prefix) *NATS {
+	return &NATS{nc: nc, inbox: natsconn.NewInbox(nc), prefix: prefix, replies: newReplyFilter(nc, prefix)}
+}
 
 // Publish implements Transport.
 func (n *NATS) Publish(ctx context.Context, s *Prepared) (Ack, error) {
-	reply, err := n.exchange(ctx, s.natsMsg(""))
+	reply, err := n.exchange(ctx, n.statusMsg(s, ""), expectAck)
 	if err != nil {
 		return Ack{}, err
 	}
@@ -39,7 +46,7 @@ func (n *NATS) Publish(ctx context.Context, s *Prepared) (Ack, error) {
 
 // Request implements Transport.
 func (n *NATS) Request(ctx context.Context, c status.ConversationID, r status.RunRequest) ([]byte, error) {
-	subject := status.Subject(c, status.RunRequests)
+	subject := n.prefix.External(status.Subject(c, status.RunRequests))
 	if r.User != "" {
 		key, err := n.ActingKey(r.Op)
 		if err != nil {
@@ -56,7 +63,7 @@ func (n *NATS) Request(ctx context.Context, c status.ConversationID, r status.Ru
 	if r.Wait != "" {
 		exchange = n.exchangeUntilReconnect
 	}
-	reply, err := exchange(ctx, &nats.Msg{Subject: subject, Data: body})
+	reply, err := exchange(ctx, &nats.Msg{Subject: subject, Data: body}, expectRun)
 	if refusal := status.ErrorOf(reply); refusal != nil {
 		return nil, refusal
 	}
@@ -82,19 +89,57 @@ func (n *NATS) checkInbox(ctx context.Context) error {
 	return classifyNATS(err)
 }
 
-func (n *NATS) exchange(ctx context.Context, m *nats.Msg) ([]byte, error) {
+// exchange sends a request, and returns Statuswire's reply.
+func (n *NATS) exchange(ctx context.Context, m *nats.Msg, want expectation) ([]byte, error) {
 	if err := n.checkInbox(ctx); err != nil {
 		return nil, err
 	}
-	reply, err := n.nc.RequestMsgWithContext(ctx, m)
+	if !n.replies.othersReply.Load() {
+		reply, err := n.nc.RequestMsgWithContext(ctx, n.replies.markDirect(m))
+		if err != nil {
+			return nil, classifyNATS(err)
+		}
+		if n.replies.check(reply, want) == nil {
+			return reply.Data, nil
+		}
+	}
+	return n.exchangeAmongOthers(ctx, n.replies.markDirect(m), want)
+}
+
+// exchangeAmongOthers has a subscription of its own, because nats.go keeps only a request's first reply.
+func (n *NATS) exchangeAmongOthers(ctx context.Context, m *nats.Msg, want expectation) ([]byte, error) {
+	m.Reply = n.nc.NewInbox()
+	if !n.nc.Opts.UseOldRequestStyle {
+		m.Reply += ".reply" // as many tokens as checkInbox has tried
+	}
+	replies := make(chan *nats.Msg, maxReplies)
+	sub, err := n.nc.ChanSubscribe(m.Reply, replies)
 	if err != nil {
 		return nil, classifyNATS(err)
 	}
-	return reply.Data, nil
+	defer func() { _ = sub.Unsubscribe() }() // fails only on a closed connection
+	if err := n.nc.PublishMsg(m); err != nil {
+		return nil, classifyNATS(err)
+	}
+	var foreign error
+	for {
+		select {
+		case reply := <-replies:
+			if isNoResponders(reply) {
+				return nil, Transient(nats.ErrNoResponders)
+			}
+			foreign = n.replies.check(reply, want)
+			if foreign == nil {
+				return reply.Data, nil
+			}
+		case <-ctx.Done():
+			return nil, cmp.Or(foreign, ctx.Err())
+		}
+	}
 }
 
 // exchangeUntilReconnect fails at a reconnect, which loses the request.
-func (n *NATS) exchangeUntilReconnect(ctx context.Context, m *nats.Msg) ([]byte, error) {
+func (n *NATS) exchangeUntilReconnect(ctx context.Context, m *nats.Msg, want expectation) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	reconnected := n.nc.StatusChanged(nats.CONNECTED)
@@ -106,7 +151,7 @@ func (n *NATS) exchangeUntilReconnect(ctx context.Context, m *nats.Msg) ([]byte,
 		case <-ctx.Done():
 		}
 	}()
-	reply, err := n.exchange(ctx, m)
+	reply, err := n.exchange(ctx, m, want)
 	if err != nil && errors.Is(context.Cause(ctx), nats.ErrDisconnected) {
 		return nil, Transient(nats.ErrDisconnected)
 	}
@@ -122,8 +167,10 @@ func classifyNATS(err error) error {
 	return err
 }
 
-func (s *Prepared) natsMsg(reply string) *nats.Msg {
-	m := &nats.Msg{Subject: s.Subject, Reply: reply, Data: s.Data}
+func isNoResponders(m *nats.Msg) bool { return len(m.Data) == 0 && m.Header.Get("Status") == "503" }
+
+func (n *NATS) statusMsg(s *Prepared, reply string) *nats.Msg {
+	m := &nats.Msg{Subject: n.prefix.External(s.Subject), Reply: reply, Data: s.Data}
 	if s.generatedID {
 		m.Header = nats.Header{status.HeaderMsgID: {s.ID}}
 	}
@@ -133,11 +180,8 @@ func (s *Prepared) natsMsg(reply string) *nats.Msg {
 // parseAck parses JetStream's reply, or a rejection by the server, which has the same format.
 func (s *Prepared) parseAck(reply []byte) (Ack, error) {
 	var a ingest.Reply
-	switch err := json.Unmarshal(reply, &a); {
-	case err != nil:
+	if err := json.Unmarshal(reply, &a); err != nil {
 		return Ack{}, fmt.Errorf("reply is not an acknowledgement: %w", err)
-	case a.Error == nil && a.Stream == "":
-		return Ack{}, errors.New("reply is not an acknowledgement: it names no stream")
 	}
 	return s.ackOf(a)
 }

@@ -3,6 +3,7 @@ package apiclient
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -22,8 +23,8 @@ type Outcome struct {
 // acknowledgements. r needs a TryTimeout. If there is an error, nothing was sent.
 func (n *NATS) PublishAll(ctx context.Context, r Retries, maxInFlight int, statuses []*Prepared) ([]Outcome, error) {
 	b := &batch{
-		nc: n.nc, tryTimeout: r.TryTimeout, maxInFlight: maxInFlight, statuses: statuses, outcomes: make([]Outcome, len(statuses)),
-		inbox: n.nc.NewInbox(), replies: make(chan *nats.Msg, 2*maxInFlight),
+		transport: n, tryTimeout: r.TryTimeout, maxInFlight: maxInFlight, statuses: statuses, outcomes: make([]Outcome, len(statuses)),
+		inbox: n.nc.NewInbox(), replies: make(chan *nats.Msg, 4*maxInFlight),
 	}
 	inboxErr := r.Do(ctx, n.checkInbox)
 	for i := range statuses {
@@ -48,7 +49,7 @@ func (n *NATS) PublishAll(ctx context.Context, r Retries, maxInFlight int, statu
 
 // batch is the state of one PublishAll call.
 type batch struct {
-	nc          *nats.Conn
+	transport   *NATS
 	tryTimeout  time.Duration
 	maxInFlight int
 	statuses    []*Prepared
@@ -74,7 +75,7 @@ func (b *batch) sendPending(ctx context.Context) {
 			if b.finished(i) {
 				continue
 			}
-			if err := b.nc.PublishMsg(b.statuses[i].natsMsg(b.inbox + "." + strconv.Itoa(i))); err != nil {
+			if err := b.send(i); err != nil {
 				b.outcomes[i].Err = classifyNATS(err)
 				continue
 			}
@@ -90,17 +91,26 @@ func (b *batch) sendPending(ctx context.Context) {
 		select {
 		case m := <-b.replies: // it counts even after its try has timed out
 			if i, ok := b.index(m); ok && !b.finished(i) {
-				delete(inFlight, i)
 				b.outcomes[i].Ack, b.outcomes[i].Err = b.parseReply(i, m)
+				if !errors.Is(b.outcomes[i].Err, errForeignReply) {
+					delete(inFlight, i)
+				}
 			}
 		case <-timer.C:
 			i := b.pending[oldest]
 			delete(inFlight, i)
-			b.outcomes[i].Err = Transient(nats.ErrTimeout)
+			if !errors.Is(b.outcomes[i].Err, errForeignReply) {
+				b.outcomes[i].Err = Transient(nats.ErrTimeout)
+			}
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+func (b *batch) send(i int) error {
+	m := b.transport.statusMsg(b.statuses[i], b.inbox+"."+strconv.Itoa(i))
+	return b.transport.nc.PublishMsg(b.transport.replies.markDirect(m))
 }
 
 func (b *batch) finished(i int) bool { return !Temporary(b.outcomes[i].Err) }
@@ -111,8 +121,11 @@ func (b *batch) index(m *nats.Msg) (int, bool) {
 }
 
 func (b *batch) parseReply(i int, m *nats.Msg) (Ack, error) {
-	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
+	if isNoResponders(m) {
 		return Ack{}, Transient(nats.ErrNoResponders)
+	}
+	if err := b.transport.replies.check(m, expectAck); err != nil {
+		return Ack{}, err
 	}
 	return b.statuses[i].parseAck(m.Data)
 }

@@ -22,6 +22,9 @@ type batchOffer struct {
 }
 
 func (n *NATS) takesBatches(p *Prepared) bool {
+	if n.replies.isExternal() {
+		return false
+	}
 	known := n.offer.Load()
 	serverID := n.nc.ConnectedServerId()
 	if known != nil && known.serverID == serverID {
@@ -47,7 +50,7 @@ func (n *NATS) askForOffer(serverID string, p *Prepared) *batchOffer {
 	return &batchOffer{serverID, reply.Header.Get(runop.HeaderBatchSubject)}
 }
 
-// appendStatus keeps a generated id out of the status, as natsMsg does.
+// appendStatus keeps a generated id out of the status, as statusMsg does.
 func (n *NATS) appendStatus(body []byte, p *Prepared) []byte {
 	body = append(append(body, `"status":`...), p.Data...)
 	if p.generatedID {
@@ -61,7 +64,7 @@ func (n *NATS) sendBatch(ctx context.Context, body []byte) ([]byte, error) {
 	if offer == nil || offer.subject == "" || offer.serverID != n.nc.ConnectedServerId() {
 		return nil, errSendAlone
 	}
-	reply, err := n.exchange(ctx, &nats.Msg{Subject: offer.subject, Data: body})
+	reply, err := n.exchange(ctx, &nats.Msg{Subject: offer.subject, Data: body}, expectBatch)
 	if refusal := status.ErrorOf(reply); refusal != nil {
 		return nil, refusal
 	}

@@ -73,6 +73,9 @@ func Retry[T any](ctx context.Context, r Retries, try func(context.Context) (T, 
 			case o := <-outcomes:
 				underWay--
 				if ctx.Err() != nil && (Temporary(o.err) || errors.Is(o.err, ctx.Err())) {
+					if errors.Is(o.err, errForeignReply) { // ctx has not caused this one
+						lastErr = o.err
+					}
 					continue
 				}
 				if !Temporary(o.err) {

@@ -21,6 +21,9 @@ type BatchSink interface {
 	Knows(status.ConversationID, status.Category) bool
 	// StoreEach sends checked messages to the stream, and waits for the outcome of each.
 	StoreEach([]*nats.Msg, Authorizer) []Outcome
+	// StoreInOrder is StoreIf with an outcome for every message. Those that are not sent because of
+	// an earlier one's error have that error too.
+	StoreInOrder(msgs []*nats.Msg, authorize func() *status.Error) []Outcome
 }
 
 // Authorizer is called after each wait, just before messages of a batch are sent.

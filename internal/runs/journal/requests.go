@@ -62,6 +62,8 @@ type query struct {
 	Seq  uint64 `json:"seq,omitempty"`
 	Next string `json:"next_by_subj,omitempty"`
 	Last string `json:"last_by_subj,omitempty"`
+	// Since replaces Seq.
+	Since time.Time `json:"start_time,omitzero"`
 }
 
 // fetch asks the leader for one message. Its Seq is 0 if there is none.

@@ -1,12 +1,14 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/history"
@@ -39,6 +41,28 @@ func (s *Store) StatusInfo(ctx context.Context) (StatusInfo, error) {
 func (s *Store) LastStatus(ctx context.Context, c status.ConversationID) (uint64, error) {
 	m, err := fetch(ctx, s.reads, streamStatus, query{Last: status.ConversationSubjects(c)})
 	return m.Seq, err
+}
+
+// LastHeader returns a header of the last status on a subject that has it, or "". It need not find
+// one that was stored before since.
+func (s *Store) LastHeader(ctx context.Context, subject, name string, since time.Time) (value string, err error) {
+	last, err := fetch(ctx, s.reads, streamStatus, query{Last: subject})
+	if err != nil || last.Seq == 0 {
+		return "", err
+	}
+	header, _ := natsproto.ParseHeader(last.Header) // the server wrote it
+	if found := header.Value(name); len(found) > 0 {
+		return string(found), nil
+	}
+	first, err := fetch(ctx, s.reads, streamStatus, query{Since: since, Next: subject})
+	if err != nil || first.Seq == 0 {
+		return "", err
+	}
+	err = scan(ctx, s.reads, streamStatus, subject, first.Seq-1, func(seq uint64, h nats.Header, _ []byte) bool {
+		value = cmp.Or(h.Get(name), value)
+		return seq < last.Seq
+	})
+	return value, err
 }
 
 // SelectStatuses returns a selection of the statuses of a conversation's runs, for StatusReader.

@@ -2,7 +2,6 @@ package externalnats
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -15,6 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/natslink"
+	"github.com/statuswire/statuswire/internal/transport/externalstream"
 )
 
 const (
@@ -28,6 +29,9 @@ const (
 	startWait = time.Second
 	// flushTimeout limits a round trip to either server.
 	flushTimeout = 5 * time.Second
+	// inboxPrefix is for JetStream's replies. It lies within the usual permission _INBOX.>, and can be
+	// granted without the inboxes of other services.
+	inboxPrefix = "_INBOX.statuswire"
 )
 
 // Term is a period in which no other node subscribes. *lease.Term implements and describes it.
@@ -47,13 +51,18 @@ type Deps struct {
 	Acquire func(context.Context) Term
 	// Barrier waits until the statuses that this server has routed are on their way to the stream.
 	Barrier func(context.Context) error
-	Logger  *slog.Logger
+	// Stream is used if Options.Stream is set.
+	Stream externalstream.Deps
+	Logger *slog.Logger
 }
 
 // Link is one node's connection to the other system. It is safe for concurrent use.
 type Link struct {
 	opts    Options
 	deps    Deps
+	prefix  natslink.Prefix
+	stream  *externalstream.Reader // nil without Options.Stream
+	denials replyDenials
 	state   *tracker
 	replies *replies
 	tasks   lifecycle.Group
@@ -67,8 +76,18 @@ type Link struct {
 
 // New returns a Link that has not connected yet.
 func New(opts Options, deps Deps) *Link {
-	l := &Link{opts: opts, deps: deps, state: &tracker{log: deps.Logger, outcome: make(chan struct{}, 1)}, changed: make(chan struct{}, 1), refused: make(chan struct{}, 1)}
-	l.replies = newReplies(deps.Local, l.respond)
+	l := &Link{
+		opts:    opts,
+		deps:    deps,
+		prefix:  natslink.PrefixOf(opts.SubjectPrefix),
+		replies: newReplies(deps.Local),
+		changed: make(chan struct{}, 1),
+		refused: make(chan struct{}, 1),
+	}
+	l.state = &tracker{log: deps.Logger, subjects: l.prefix.Subjects(), stream: opts.Stream, outcome: make(chan struct{}, 1)}
+	if opts.Stream != "" {
+		l.stream = externalstream.New(opts.streamOptions(), deps.Stream)
+	}
 	return l
 }
 
@@ -113,58 +132,55 @@ func (l *Link) run(ctx context.Context) {
 			continue
 		}
 		l.remote.Store(nc)
+		l.denials.noteConnection()
 		l.state.connected(nc)
+		l.tasks.Go(func() { l.warnOfOtherStreams(ctx) })
 		for l.await(ctx, func() bool { return nc.IsConnected() || nc.IsClosed() }) && !nc.IsClosed() {
 			l.serveOneTerm(ctx, nc)
 		}
-		if nc.IsClosed() { // nats.go gives up after an error that it does not know
+		if nc.IsClosed() { // nats.go gives up after an error that it does not know, and cannot change its NKey
 			l.state.disconnected(nc.LastError())
 			pause.For(ctx.Done(), retryDelay)
 		}
 	}
 }
 
-func (l *Link) connect() (*nats.Conn, error) {
-	login, err := l.opts.login()
+func (l *Link) dial(options ...nats.Option) (*nats.Conn, error) {
+	login, err := l.opts.login(l.closeRemote)
 	if err != nil {
 		return nil, err
 	}
+	options = append(options, nats.Name("statuswire "+l.deps.Node), nats.CustomInboxPrefix(inboxPrefix))
+	return nats.Connect(strings.Join(l.opts.URLs, ","), append(login, options...)...)
+}
+
+// closeRemote makes run connect again. nats.go may hold the connection's lock meanwhile.
+func (l *Link) closeRemote() {
+	if nc := l.remote.Load(); nc != nil {
+		l.tasks.Go(nc.Close)
+	}
+}
+
+func (l *Link) connect() (*nats.Conn, error) {
 	lost := func(_ *nats.Conn, err error) {
 		if !l.tasks.Closed() {
 			l.state.disconnected(err)
 		}
 		pause.Wake(l.changed)
 	}
-	return nats.Connect(strings.Join(l.opts.URLs, ","), append(login,
-		nats.Name("statuswire "+l.deps.Node),
+	return l.dial(
 		nats.NoEcho(), // a reply to status.*.* is no status
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryDelay),
 		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(2), nats.FlusherTimeout(flushTimeout),
 		nats.DisconnectErrHandler(lost), nats.ReconnectErrHandler(lost),
 		nats.ReconnectHandler(func(nc *nats.Conn) {
+			l.denials.noteConnection()
 			l.state.connected(nc)
 			pause.Wake(l.changed)
 		}),
 		nats.ClosedHandler(func(*nats.Conn) { pause.Wake(l.changed) }),
 		nats.ErrorHandler(l.handleError),
-	)...)
-}
-
-func (l *Link) handleError(_ *nats.Conn, _ *nats.Subscription, err error) {
-	if refusesSubscription(err) {
-		l.state.refused(fmt.Errorf("%w: allow this user to subscribe to %s", err, subjects))
-		pause.Wake(l.refused)
-		return
-	}
-	if errors.Is(err, nats.ErrPermissionViolation) {
-		err = fmt.Errorf("%w: allow this user to reply to the services' inboxes", err)
-	}
-	l.state.failed(err)
-}
-
-func refusesSubscription(err error) bool {
-	return errors.Is(err, nats.ErrMaxSubscriptionsExceeded) ||
-		errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "for Subscription to")
+	)
 }
 
 // await waits until a condition on the remote connection holds. It returns false if ctx ends first.
@@ -216,16 +232,23 @@ func (l *Link) forward(ctx context.Context, nc *nats.Conn, term Term) (refused b
 	default:
 	}
 	earlier := nc.LastError()
-	sub, err := nc.Subscribe(subjects, newForwarder(l, term).handle)
+	sub, err := nc.Subscribe(l.prefix.Subjects(), newForwarder(l, term).handle)
 	if err != nil {
 		l.state.failed(err)
 		return true
 	}
 	defer l.drain(context.WithoutCancel(ctx), nc, sub)
 	_ = natsconn.Flush(ctx, nc, flushTimeout) // nats.go subscribes again when it reconnects
-	if err := nc.LastError(); err == earlier || !refusesSubscription(err) {
+	if err := nc.LastError(); err == earlier || !l.refusesSubscription(err) {
 		l.state.setActive(true)
 		defer l.state.setActive(false)
+	}
+	if l.stream != nil {
+		reading, stop := context.WithCancel(ctx)
+		var reader sync.WaitGroup
+		defer reader.Wait()
+		defer stop()
+		reader.Go(func() { l.readStream(reading, nc, term) })
 	}
 	select {
 	case <-ctx.Done():

@@ -2,22 +2,15 @@ package externalnats
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
-	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nkeys"
-
-	"github.com/statuswire/statuswire/internal/platform/certificate"
-	"github.com/statuswire/statuswire/internal/platform/httpclient"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/natslink"
+	"github.com/statuswire/statuswire/internal/transport/externalstream"
 )
 
 // Options says how to reach the other NATS system. The files are read again for each connection
@@ -37,6 +30,35 @@ type Options struct {
 	CertFile, KeyFile string
 	// TLSFirst begins with the TLS handshake, for a server that has handshake_first.
 	TLSFirst bool
+	// SubjectPrefix replaces the first token of status.<conversation>.<category> in the other system.
+	SubjectPrefix string
+	// Stream, if set, is a stream of the other system to read too.
+	Stream string
+	// StreamPrefix is the prefix of the subjects in Stream. Default: SubjectPrefix.
+	StreamPrefix string
+	// Consumer names the durable consumer of Stream. Default "statuswire".
+	Consumer string
+}
+
+func (o Options) streamOptions() externalstream.Options {
+	return externalstream.Options{
+		Stream:       o.Stream,
+		Consumer:     cmp.Or(o.Consumer, "statuswire"),
+		Prefix:       natslink.PrefixOf(cmp.Or(o.StreamPrefix, o.SubjectPrefix)),
+		DirectPrefix: natslink.PrefixOf(o.SubjectPrefix),
+	}
+}
+
+// CheckPrefix returns an error unless the text is empty, or a prefix of subjects.
+func CheckPrefix(prefix string) error { return natslink.PrefixOf(prefix).Check() }
+
+// CheckName returns an error unless the text is empty, or can name a stream or a consumer.
+func CheckName(name string) error {
+	isForbidden := func(r rune) bool { return strings.ContainsRune(` .*>/\`, r) || !unicode.IsPrint(r) }
+	if len(name) > 255 || strings.ContainsFunc(name, isForbidden) {
+		return errors.New("the name of a stream or a consumer has up to 255 bytes, without spaces, dots, wildcards or slashes")
+	}
+	return nil
 }
 
 // Enabled reports whether there is a system to connect to.
@@ -70,7 +92,7 @@ func parseURL(address string) (*url.URL, error) {
 func (o Options) Validate() error {
 	logins := slices.DeleteFunc([]string{o.CredentialsFile, o.PasswordFile, o.TokenFile}, func(file string) bool { return file == "" })
 	switch {
-	case !o.Enabled() && (len(logins) > 0 || o.User != "" || o.usesTLS()):
+	case !o.Enabled() && (len(logins) > 0 || o.User != "" || o.usesTLS() || o.Stream != ""):
 		return errors.New("urls is empty: list the other system's servers, or remove the block")
 	case len(logins) > 1:
 		return errors.New("use only one of credentials_file, password_file and token_file")
@@ -78,6 +100,11 @@ func (o Options) Validate() error {
 		return errors.New("user and password_file must be set together")
 	case (o.CertFile == "") != (o.KeyFile == ""):
 		return errors.New("cert_file and key_file must be set together")
+	case o.Stream == "" && (o.StreamPrefix != "" || o.Consumer != ""):
+		return errors.New("stream_prefix and consumer need a stream")
+	}
+	if err := cmp.Or(CheckPrefix(o.SubjectPrefix), CheckPrefix(o.StreamPrefix), CheckName(o.Stream), CheckName(o.Consumer)); err != nil {
+		return err
 	}
 	var webSockets int
 	for _, address := range o.URLs {
@@ -92,116 +119,8 @@ func (o Options) Validate() error {
 	if webSockets > 0 && webSockets < len(o.URLs) {
 		return errors.New("urls mixes WebSocket and other URLs: use one kind")
 	}
-	_, err := o.login()
+	_, err := o.login(func() {})
 	return err
 }
 
 func (o Options) usesTLS() bool { return o.CAFile != "" || o.CertFile != "" || o.TLSFirst }
-
-// login returns the options for authentication and TLS, after reading each file once.
-func (o Options) login() ([]nats.Option, error) {
-	var all []nats.Option
-	var err error
-	switch {
-	case o.CredentialsFile != "":
-		var option nats.Option
-		option, err = credentials(o.CredentialsFile)
-		all = append(all, option)
-	case o.PasswordFile != "":
-		var password func() string
-		password, err = secretIn(o.PasswordFile)
-		all = append(all, nats.UserInfoHandler(func() (string, string) { return o.User, password() }))
-	case o.TokenFile != "":
-		var token func() string
-		token, err = secretIn(o.TokenFile)
-		all = append(all, nats.TokenHandler(token))
-	}
-	if err != nil || !o.usesTLS() {
-		return all, err
-	}
-	roots := func() (*x509.CertPool, error) { return httpclient.ReadCA(o.CAFile) }
-	if _, err := roots(); err != nil {
-		return nil, err
-	}
-	var identity nats.TLSCertHandler
-	if o.CertFile != "" {
-		identity = func() (tls.Certificate, error) {
-			pair, err := certificate.Read(certificate.Files{Cert: o.CertFile, Key: o.KeyFile})
-			if err != nil {
-				return tls.Certificate{}, err
-			}
-			return pair.Certificate, nil
-		}
-		if _, err := identity(); err != nil {
-			return nil, err
-		}
-	}
-	if o.TLSFirst {
-		all = append(all, nats.TLSHandshakeFirst())
-	}
-	return append(all, nats.ClientTLSConfig(identity, roots)), nil
-}
-
-func readSecret(path string) ([]byte, error) {
-	content, err := keys.ReadSharedSecret(path, "check its path and its owner")
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
-	}
-	return content, nil
-}
-
-// secretIn returns a function that reads a one-line secret. While the file is unusable, it returns
-// the last good value.
-func secretIn(path string) (func() string, error) {
-	var secret string
-	read := func() error {
-		content, err := readSecret(path)
-		if err != nil {
-			return err
-		}
-		line := strings.TrimSpace(string(content))
-		if line == "" || strings.ContainsAny(line, "\r\n") {
-			return fmt.Errorf("%s must hold the secret on one line", path)
-		}
-		secret = line
-		return nil
-	}
-	return func() string {
-		_ = read()
-		return secret
-	}, read()
-}
-
-// credentials logs in with a user JWT and its seed, or with a seed alone.
-func credentials(path string) (nats.Option, error) {
-	read := func() (token string, pair nkeys.KeyPair, err error) {
-		content, err := readSecret(path)
-		if err != nil {
-			return "", nil, err
-		}
-		pair, err = nkeys.ParseDecoratedUserNKey(content)
-		if err != nil {
-			return "", nil, fmt.Errorf("%s holds no user's NKey seed: use a .creds file, or a file with a seed that begins with SU", path)
-		}
-		token, _ = nkeys.ParseDecoratedJWT(content)
-		if _, err := jwt.DecodeUserClaims(token); err != nil {
-			if strings.Contains(string(content), "JWT--") {
-				return "", nil, fmt.Errorf("%s holds no valid user JWT: export the credentials again", path)
-			}
-			token = ""
-		}
-		return token, pair, nil
-	}
-	token, pair, err := read()
-	if err != nil {
-		return nil, err
-	}
-	if token == "" {
-		public, err := pair.PublicKey()
-		return nats.Nkey(public, pair.Sign), err
-	}
-	return nats.UserJWT(func() (token string, err error) {
-		token, pair, err = read()
-		return token, err
-	}, func(nonce []byte) ([]byte, error) { return pair.Sign(nonce) }), nil
-}

@@ -18,18 +18,20 @@ const replyLifetime = 90 * time.Second
 // replies gives each forwarded request a local reply subject. It keeps a table, because a subject
 // that spelled the remote one would let any local publisher send messages to the other system.
 type replies struct {
-	local   *nats.Conn
-	prefix  string // in the default inbox, so that the requests have the built-in service key's access to runs
-	respond func(subject string, reply []byte)
+	local  *nats.Conn
+	prefix string // in the default inbox, so that the requests have the built-in service key's access to runs
 
 	mu           sync.Mutex // guards the fields below
 	last         uint64
-	newer, older map[uint64]string // remote reply subjects
+	newer, older map[uint64]replyFunc
 	rotated      time.Time
 }
 
-func newReplies(local *nats.Conn, respond func(string, []byte)) *replies {
-	return &replies{local: local, prefix: status.ReplyDefault + "." + nuid.Next() + ".", respond: respond}
+// replyFunc must neither block nor keep the reply.
+type replyFunc func(reply []byte)
+
+func newReplies(local *nats.Conn) *replies {
+	return &replies{local: local, prefix: status.ReplyDefault + "." + nuid.Next() + "."}
 }
 
 func (r *replies) subscribe() error {
@@ -37,37 +39,39 @@ func (r *replies) subscribe() error {
 	return err
 }
 
-// expect returns the local subject whose first message goes to the remote one.
-func (r *replies) expect(remote string) string {
+// expect returns the local subject whose first message goes to handle.
+func (r *replies) expect(handle replyFunc) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if time.Since(r.rotated) > replyLifetime {
-		r.newer, r.older, r.rotated = map[uint64]string{}, r.newer, time.Now()
+		r.older = r.newer
+		r.newer = map[uint64]replyFunc{}
+		r.rotated = time.Now()
 	}
 	r.last++
-	r.newer[r.last] = remote
+	r.newer[r.last] = handle
 	return r.prefix + strconv.FormatUint(r.last, 36)
 }
 
 func (r *replies) deliver(m *inproc.Msg) {
 	number, _ := strconv.ParseUint(string(m.Subject[len(r.prefix):]), 36, 64)
-	remote, reply := r.take(number), m.Data
+	reply := m.Data
 	if len(reply) == 0 { // no responders
 		reply = errNotForwarded.Response()
 	}
-	if remote != "" {
-		r.respond(remote, reply)
+	if handle := r.take(number); handle != nil {
+		handle(reply)
 	}
 }
 
-func (r *replies) take(number uint64) string {
+func (r *replies) take(number uint64) replyFunc {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, table := range [...]map[uint64]string{r.newer, r.older} {
-		if remote, ok := table[number]; ok {
+	for _, table := range [...]map[uint64]replyFunc{r.newer, r.older} {
+		if handle, ok := table[number]; ok {
 			delete(table, number)
-			return remote
+			return handle
 		}
 	}
-	return ""
+	return nil
 }

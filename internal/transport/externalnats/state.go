@@ -17,7 +17,7 @@ import (
 // The states of a node's connection to the other system.
 const (
 	StateDisconnected = "disconnected"
-	StateRefused      = "refused" // connected, but not allowed to subscribe
+	StateRefused      = "refused" // connected, but not allowed to subscribe, or unable to read the stream
 	StateStandby      = "standby" // connected, while it is another node's turn
 	StateActive       = "active"
 )
@@ -42,21 +42,28 @@ type Stats struct {
 // Stats returns the current state, and totals since the start.
 func (l *Link) Stats() Stats {
 	s := l.state.snapshot()
-	s.Received, s.Dropped = l.received.Load(), l.dropped.Load()
+	if l.stream != nil {
+		s.Received, s.Dropped = l.stream.Totals()
+	}
+	s.Received += l.received.Load()
+	s.Dropped += l.dropped.Load()
 	return s
 }
 
 // tracker keeps the state, and logs its changes.
 type tracker struct {
-	log     *slog.Logger
-	outcome chan struct{} // signalled after a subscription or an error
+	log      *slog.Logger
+	subjects string
+	stream   string        // may be empty
+	outcome  chan struct{} // signalled after a subscription or an error
 
-	mu        sync.Mutex // guards the fields below
-	server    string     // empty while disconnected
-	active    bool
-	lastError string
-	failedAt  time.Time
-	refusedAt time.Time
+	mu          sync.Mutex // guards the fields below
+	server      string     // empty while disconnected
+	active      bool
+	streamFails bool
+	lastError   string
+	failedAt    time.Time
+	refusedAt   time.Time
 
 	logged      []string // each server may have its own error
 	loggedSince time.Time
@@ -70,6 +77,8 @@ func (t *tracker) snapshot() Stats {
 	case t.server == "":
 		s.State = StateDisconnected
 	case !t.active && time.Since(t.refusedAt) < 10*retryDelay: // the nodes of a cluster take turns
+		s.State = StateRefused
+	case t.active && t.streamFails:
 		s.State = StateRefused
 	case t.active:
 		s.State = StateActive
@@ -142,8 +151,24 @@ func (t *tracker) setActive(active bool) {
 	if !t.refusedAt.IsZero() {
 		t.refusedAt, t.lastError = time.Time{}, ""
 	}
-	t.log.Info("receiving statuses from the external NATS", "subjects", subjects)
-	pause.Wake(t.outcome)
+	t.log.Info("receiving statuses from the external NATS", "subjects", t.subjects)
+	if t.stream == "" {
+		pause.Wake(t.outcome)
+	}
+}
+
+// setStreamError takes nil when the stream is being read.
+func (t *tracker) setStreamError(err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.streamFails = err != nil
+	if err == nil {
+		t.lastError = ""
+		t.log.Info("reading a stream of the external NATS", "stream", t.stream)
+		pause.Wake(t.outcome)
+	} else if t.record(err.Error()) {
+		t.log.Warn("cannot read the stream of the external NATS; retrying", "error", t.lastError)
+	}
 }
 
 // advise returns the text of a connection error, with a remedy for the usual mistakes.

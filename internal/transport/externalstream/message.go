@@ -1,0 +1,71 @@
+package externalstream
+
+import (
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natslink"
+	"github.com/statuswire/statuswire/status"
+)
+
+// message is one delivery of a message in the other stream.
+type message struct {
+	jetstream.Msg
+	position    position
+	delivery    uint64    // the consumer's sequence
+	publishedAt time.Time // on this node's clock
+	isNewest    bool      // nothing else waited in the stream
+
+	conversation status.ConversationID // neither is validated
+	category     status.Category
+
+	ack      *ingest.Ack   // once this node has stored it
+	rejected *status.Error // permanently
+}
+
+func (m *message) isRequest() bool { return m.category == status.RunRequests }
+
+// isDirect reports whether the subscription has taken the message, or its sender has got an error.
+func (m *message) isDirect() bool { return m.Headers().Get(natslink.HeaderDirect) != "" }
+
+func (m *message) localSubject() string { return status.Subject(m.conversation, m.category) }
+
+// hasOwnSequence reports whether the status was added to STATUS. A duplicate and an empty delta are
+// acknowledged with another status's sequence.
+func (m *message) hasOwnSequence() bool {
+	if m.ack == nil || m.ack.Duplicate {
+		return false
+	}
+	fields := status.RunFieldsOf(m.Data())
+	_, text, _ := fields.Delta()
+	return fields.Raw("append") == nil || text != ""
+}
+
+// checkSubject validates the conversation, and the category of a status.
+func (m *message) checkSubject() *status.Error {
+	_, err := status.ParseConversationID(string(m.conversation))
+	if err == nil && !m.isRequest() {
+		_, err = status.ParseCategory(string(m.category))
+	}
+	if err != nil {
+		return status.ErrBadSubject.Withf("subject %s does not end with <conversation>.<category>: %v", status.Quote(m.Subject()), err)
+	}
+	return nil
+}
+
+// nextRound returns the first messages, up to one that must wait for a run request among them.
+func nextRound(queue []*message) []*message {
+	queue = queue[:min(len(queue), ingest.MaxBurst)]
+	hasRequest := map[status.ConversationID]bool{}
+	for i, m := range queue {
+		if hasRequest[m.conversation] {
+			return queue[:i]
+		}
+		if m.isRequest() && !m.isDirect() {
+			hasRequest[m.conversation] = true
+		}
+	}
+	return queue
+}

@@ -1,0 +1,219 @@
+package externalstream
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+const (
+	// idLifetime is well within the duplicate window of STATUS.
+	idLifetime = time.Minute
+	// quietTime is shorter than an election. After it, one status finds out whether STATUS has a leader.
+	quietTime = 100 * time.Millisecond
+)
+
+var (
+	errTermEnded = status.ErrUnavailable.Withf("another node may be reading the stream")
+	errOvertaken = status.ErrInternal.Withf("it was stored after a later status, because the stream leader changed")
+)
+
+// writer passes rounds to this server. Its methods retry until they succeed or their context ends.
+type writer struct {
+	Deps
+	Link
+	duplicates duplicates
+	burst      int // how many statuses to send at once; a failure resets it
+	storedAt   time.Time
+}
+
+// isTemporary reports whether everything else should wait for a retry. That cannot help a
+// conversation whose storage is full, because the ends of its runs wait too.
+func isTemporary(err *status.Error) bool {
+	return (err.Retryable() || err.Code >= 500) && !runop.IsStorageFull(err)
+}
+
+func (w *writer) retry(ctx context.Context, try func() error) error {
+	backoff := pause.Backoff{First: 20 * time.Millisecond, Max: time.Second}
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if !backoff.Wait(ctx.Done()) {
+			return context.Cause(ctx)
+		}
+		w.OnDelayed(err)
+	}
+}
+
+func (w *writer) checkTerm() *status.Error {
+	if !w.HoldsLease() {
+		return errTermEnded
+	}
+	return nil
+}
+
+// storeAll returns when each status is stored or rejected.
+func (w *writer) storeAll(ctx context.Context, statuses []*message) error {
+	pending := statuses
+	began := time.Now()
+	return w.retry(ctx, func() (err error) {
+		pending, err = w.withoutStored(ctx, pending)
+		for err == nil && len(pending) > 0 {
+			pending, err = w.storeBurst(ctx, pending)
+		}
+		// In a cluster, ids recognize a retry. They also get a status stored that a later one has overtaken.
+		if err != nil && (!w.Clustered || time.Since(began) > idLifetime) {
+			w.duplicates.suspect(uint64(len(pending)))
+		}
+		if err == nil && w.Clustered {
+			return w.reportOvertaken(ctx, statuses)
+		}
+		return err
+	})
+}
+
+func (w *writer) withoutStored(ctx context.Context, statuses []*message) ([]*message, error) {
+	rest := make([]*message, 0, len(statuses))
+	for i, m := range statuses {
+		isStored, err := w.duplicates.isStored(ctx, m)
+		if err != nil {
+			w.duplicates.suspect(w.duplicates.suspects + uint64(i))
+			return statuses, err
+		}
+		if !isStored {
+			rest = append(rest, m)
+		}
+	}
+	return rest, nil
+}
+
+// storeBurst sends the first statuses, up to an invalid one. It returns those that are still pending.
+func (w *writer) storeBurst(ctx context.Context, pending []*message) ([]*message, error) {
+	if w.Clustered && time.Since(w.storedAt) > quietTime {
+		w.burst = 1
+	}
+	checked, refusal := w.checkAll(ctx, pending[:min(len(pending), w.burst)])
+	if len(checked) == 0 {
+		return w.rejectFirst(ctx, pending, refusal)
+	}
+	var failures []*status.Error
+	for i, outcome := range w.Sink().StoreInOrder(checked, w.checkTerm) {
+		if outcome.Err != nil {
+			failures = append(failures, outcome.Err)
+			continue
+		}
+		w.noteStored(pending[i], outcome.Ack)
+	}
+	pending = slices.DeleteFunc(pending, func(m *message) bool { return m.ack != nil })
+	if failures == nil {
+		w.burst = min(4*w.burst, ingest.MaxBurst)
+		w.storedAt = time.Now()
+		return pending, nil
+	}
+	w.burst = 1
+	// Only the first error is certainly about its own status.
+	pending, err := w.rejectFirst(ctx, pending, failures[0])
+	if i := slices.IndexFunc(failures, isTemporary); err == nil && i >= 0 {
+		err = failures[i]
+	}
+	return pending, err
+}
+
+func (w *writer) noteStored(m *message, ack ingest.Ack) {
+	m.ack = &ack
+	if ack.Unjoined {
+		w.report(m, status.ErrRunNotFound.Withf("its run has not started, so it was stored as an ordinary status"))
+	}
+}
+
+// checkAll returns the messages to store, up to the first error.
+func (w *writer) checkAll(ctx context.Context, statuses []*message) ([]*nats.Msg, *status.Error) {
+	all := make([]*nats.Msg, 0, len(statuses))
+	for _, m := range statuses {
+		checked, refusal := w.check(ctx, m)
+		if refusal != nil {
+			if len(all) == 0 { // otherwise it is checked again
+				w.Sink().Rejected(refusal)
+			}
+			return all, refusal
+		}
+		all = append(all, checked)
+	}
+	return all, nil
+}
+
+func (w *writer) check(ctx context.Context, m *message) (*nats.Msg, *status.Error) {
+	if refusal := m.checkSubject(); refusal != nil {
+		return nil, refusal
+	}
+	s := ingest.Submission{Conversation: m.conversation, Category: m.category, Payload: m.Data(), Header: m.Headers()}
+	if len(s.Header) > 0 {
+		s.Header.Set("Nats-Stream-Source", m.position.stream) // so its other Nats-* headers were for that stream
+	}
+	// STATUS keeps each id in memory for two minutes. A cluster needs them against a former reader's late
+	// writes, and a run because its text outlives its statuses.
+	if w.Clustered || status.RunFieldsOf(s.Payload).Run != "" {
+		s.DefaultID = m.position.id()
+	}
+	checked, refusal := w.Sink().Check(ctx, s)
+	if refusal != nil {
+		return nil, refusal
+	}
+	if checked.Header == nil {
+		checked.Header = nats.Header{}
+	}
+	checked.Header.Set(headerSource, m.position.String())
+	return checked, nil
+}
+
+// rejectFirst gives up the first status, unless the error is temporary.
+func (w *writer) rejectFirst(ctx context.Context, pending []*message, reason *status.Error) ([]*message, error) {
+	if isTemporary(reason) {
+		return pending, reason
+	}
+	m := pending[0]
+	if err := w.failRunOf(ctx, m, reason); err != nil {
+		return pending, err
+	}
+	m.rejected = reason
+	w.report(m, reason)
+	return pending[1:], nil
+}
+
+// reportOvertaken covers a leader that was elected in the middle of a burst, and got only its end.
+func (w *writer) reportOvertaken(ctx context.Context, statuses []*message) error {
+	next := map[string]uint64{} // by subject, the lowest sequence of the later statuses
+	for _, m := range slices.Backward(statuses) {
+		if !m.hasOwnSequence() {
+			continue
+		}
+		if later, ok := next[m.Subject()]; !ok || m.ack.Sequence < later {
+			next[m.Subject()] = m.ack.Sequence
+			continue
+		}
+		if err := w.failRunOf(ctx, m, errOvertaken); err != nil {
+			return err
+		}
+		w.report(m, errOvertaken)
+	}
+	return nil
+}
+
+// report tells operators what the publisher cannot be told.
+func (w *writer) report(m *message, reason *status.Error) {
+	w.Logger.Warn("cannot apply a message from the external stream", "stream", m.position.stream, "sequence", m.position.seq,
+		"subject", m.Subject(), "reason", reason.Description, "err_code", reason.ErrCode)
+	if !m.isRequest() { // the intake reports those
+		c, _ := status.ParseConversationID(string(m.conversation))
+		w.OnRejected(ingest.Rejection{Conversation: c, Category: m.category, Err: reason})
+	}
+}
