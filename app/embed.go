@@ -103,12 +103,8 @@ func (a *App) initEmbedded() (err error) {
 	return err
 }
 
-// lockDataDir keeps a second copy of the program from damaging the store. With ports, that copy
-// fails because they are in use, and the program may hold the lock itself, as `statuswire serve` does.
+// lockDataDir keeps a second copy of the program from damaging the store.
 func (a *App) lockDataDir(context.Context) error {
-	if !a.opts.NoPorts {
-		return nil
-	}
 	unlock, err := datalock.Lock(a.opts.DataDir)
 	if err != nil {
 		return err

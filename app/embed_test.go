@@ -223,7 +223,14 @@ func TestNoPortsRejectsOptionsThatNeedOne(t *testing.T) {
 
 func TestSecondEmbeddedServerCannotUseTheDataDirectory(t *testing.T) {
 	t.Parallel()
-	opts := app.Options{DataDir: t.TempDir(), NoPorts: true}
+	withPorts := app.Options{HTTP: "127.0.0.1:0", Metrics: app.MetricsNone, AdminHTTP: app.AdminNone}
+	withPorts.Engine.Listen = "127.0.0.1:0"
+	t.Run("with ports", func(t *testing.T) { wantOneServerAtATime(t, withPorts) })
+	t.Run("without", func(t *testing.T) { wantOneServerAtATime(t, app.Options{NoPorts: true}) })
+}
+
+func wantOneServerAtATime(t *testing.T, opts app.Options) {
+	opts.DataDir = t.TempDir()
 	newServer := func() *app.App {
 		server, err := app.New(opts)
 		testkit.Must(t, err)

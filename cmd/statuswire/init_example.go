@@ -16,7 +16,6 @@ import (
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/ops/scaffold"
-	"github.com/statuswire/statuswire/internal/platform/datalock"
 )
 
 const envFile = ".env"
@@ -81,11 +80,6 @@ func createExampleKey(ctx context.Context, configFile, dataDir string) (token st
 	opts.DataDir, opts.Logger = dataDir, slog.New(slog.DiscardHandler)
 	opts.HTTP, opts.Engine.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	opts.AdminHTTP, opts.Metrics = app.AdminNone, app.MetricsNone
-	unlock, err := datalock.Lock(dataDir)
-	if err != nil {
-		return "", err
-	}
-	defer unlock()
 	server, err := app.New(opts)
 	if err != nil {
 		return "", err

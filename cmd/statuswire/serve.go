@@ -49,21 +49,8 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	if err := datadir.Check(opts.DataDir); err != nil { // before the lock file is created
-		return err
-	}
-	unlock, err := datalock.Lock(opts.DataDir)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	powercut.RemoveEndpoints(filepath.Join(opts.DataDir, app.EndpointsFile))
-	if err := keys.SetLocation(opts.DataDir, c.Keys); err != nil {
-		return err
-	}
 	opts.Logger = c.logger(std.err)
-	memory.SetLimit(opts.Logger)
-	a, err := app.New(opts)
+	a, err := c.newApp(opts)
 	if err != nil {
 		return err
 	}
@@ -99,6 +86,24 @@ func (c *serveCommand) Run(ctx context.Context, std streams) error {
 	stopWaiting()
 	notify(opts.Logger, daemon.SdNotifyStopping)
 	return errors.Join(fatalErr, stop(a, opts, std))
+}
+
+// newApp holds the lock while it changes the data directory. App.Start takes it again.
+func (c *serveCommand) newApp(opts app.Options) (*app.App, error) {
+	if err := datadir.Check(opts.DataDir); err != nil { // before the lock file is created
+		return nil, err
+	}
+	unlock, err := datalock.Lock(opts.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	defer unlock()
+	powercut.RemoveEndpoints(filepath.Join(opts.DataDir, app.EndpointsFile))
+	if err := keys.SetLocation(opts.DataDir, c.Keys); err != nil {
+		return nil, err
+	}
+	memory.SetLimit(opts.Logger)
+	return app.New(opts)
 }
 
 // withStartHint adds advice to the most common startup errors. nats-server reports an address

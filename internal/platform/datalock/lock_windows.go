@@ -16,3 +16,5 @@ func lockFile(file *os.File) error {
 	}
 	return err
 }
+
+func isLockedByThisProcess(os.FileInfo) bool { return false }
