@@ -3,6 +3,7 @@
 package app_test
 
 import (
+	"compress/gzip"
 	"context"
 	"errors"
 	"io"
@@ -20,16 +21,43 @@ type unwrappingWriter struct{ http.ResponseWriter }
 
 func (w unwrappingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
+// gzipWriter compresses whatever it gets, as the middleware of Echo, Gin and gorilla does.
+type gzipWriter struct{ unwrappingWriter }
+
+// compressAfter sets one header in advance: Echo sets only Vary.
+func compressAfter(name, value string) func(http.ResponseWriter) http.ResponseWriter {
+	return func(w http.ResponseWriter) http.ResponseWriter {
+		w.Header().Set(name, value)
+		return gzipWriter{unwrappingWriter{w}}
+	}
+}
+
+func (w gzipWriter) WriteHeader(code int) {
+	w.Header().Set("Content-Encoding", "gzip")
+	w.ResponseWriter.WriteHeader(code)
+}
+
+// Write sends a whole gzip member, so that nothing is left to close.
+func (w gzipWriter) Write(p []byte) (int, error) {
+	w.Header().Set("Content-Encoding", "gzip")
+	member := gzip.NewWriter(w.ResponseWriter)
+	n, err := member.Write(p)
+	return n, errors.Join(err, member.Flush(), member.Close())
+}
+
 func TestHandlerServesEverythingUnderPath(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		protocol string
 		wrap     func(http.ResponseWriter) http.ResponseWriter
 	}{
-		"HTTP":       {"http", nil},
-		"HTTPS":      {"https", nil},
-		"HTTP2":      {"h2", nil},
-		"middleware": {"http", func(w http.ResponseWriter) http.ResponseWriter { return unwrappingWriter{w} }},
+		"HTTP":          {"http", nil},
+		"HTTPS":         {"https", nil},
+		"HTTP2":         {"h2", nil},
+		"middleware":    {"http", func(w http.ResponseWriter) http.ResponseWriter { return unwrappingWriter{w} }},
+		"gzip":          {"http", compressAfter("Content-Encoding", "gzip")},
+		"late gzip":     {"http", compressAfter("Vary", "Accept-Encoding")},
+		"gzip in HTTP2": {"h2", compressAfter("Content-Encoding", "gzip")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

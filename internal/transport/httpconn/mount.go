@@ -50,11 +50,22 @@ func (m *Mount) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	host := m.hostOf(r)
 	r = withPort(r)
 	writer := newMountedWriter(w, r, m.log)
+	if writer.isCompressed {
+		r = r.Clone(r.Context())
+		r.Header.Del("Accept-Encoding")
+	}
 	defer writer.finish()
 	m.serve(writer, r, host)
 	if writer.stream != nil {
 		writer.relay(host)
 	}
+}
+
+// middlewareCompresses recognizes compression by the headers that it has set in advance. Some middleware
+// would compress a compressed response again.
+func middlewareCompresses(response http.Header) bool {
+	vary := strings.ToLower(strings.Join(response.Values("Vary"), ","))
+	return response.Get("Content-Encoding") != "" || strings.Contains(vary, "accept-encoding")
 }
 
 // withPort completes a RemoteAddr that middleware has replaced with the address from a proxy's

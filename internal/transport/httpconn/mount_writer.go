@@ -31,6 +31,9 @@ type mountedWriter struct {
 	conn   *Conn    // set once the request is admitted
 	stream net.Conn // if Hijack has returned a pipe, its other end
 
+	isCompressed bool // by middleware
+	isError      bool
+
 	hasDeadline atomic.Bool
 	// mu guards finished, and is held while a deadline is set. In HTTP/2, that panics once the
 	// handler has returned.
@@ -40,6 +43,7 @@ type mountedWriter struct {
 
 func newMountedWriter(w http.ResponseWriter, r *http.Request, log *slog.Logger) *mountedWriter {
 	m := &mountedWriter{ResponseWriter: w, control: http.NewResponseController(w), request: r, log: log}
+	m.isCompressed = middlewareCompresses(w.Header())
 	_ = m.control.SetWriteDeadline(time.Time{}) // in HTTP/2, the program's timeout would abort a long poll
 	return m
 }
@@ -57,6 +61,10 @@ func (w *mountedWriter) WriteHeader(code int) {
 	if w.request.ProtoMajor > 1 {
 		w.Header().Del("Connection") // the connection also carries the program's own requests
 	}
+	if w.isCompressed {
+		w.Header().Del("Content-Length")
+	}
+	w.isError = code >= http.StatusBadRequest
 	w.ResponseWriter.WriteHeader(code)
 }
 
@@ -68,7 +76,12 @@ func (w *mountedWriter) Write(p []byte) (int, error) {
 }
 
 // FlushError is for http.ResponseController. A finite response is complete without a flush.
-func (w *mountedWriter) FlushError() error { return unlessUnsupported(w.control.Flush()) }
+func (w *mountedWriter) FlushError() error {
+	if w.isCompressed && w.isError { // Gin sends errors uncompressed, but its flush appends gzip's header
+		return nil
+	}
+	return unlessUnsupported(w.control.Flush())
+}
 
 // SetWriteDeadline is for http.ResponseController.
 func (w *mountedWriter) SetWriteDeadline(t time.Time) error {
@@ -98,6 +111,7 @@ func (w *mountedWriter) Hijack() (conn net.Conn, rw *bufio.ReadWriter, err error
 	switch {
 	case err == nil:
 		conn = adopt(conn)
+		w.Header().Del("Content-Encoding") // the response bypasses the middleware that has set it
 	case errors.Is(err, http.ErrNotSupported) && w.request.Header.Get("Upgrade") == "" && canFlush(w.ResponseWriter):
 		conn, w.stream = net.Pipe()
 		rw = bufio.NewReadWriter(bufio.NewReader(conn), bufio.NewWriter(conn))
