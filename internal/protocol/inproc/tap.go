@@ -40,7 +40,16 @@ func (t *Tap) InProcessConn() (net.Conn, error) {
 	return c, nil
 }
 
+// sidField is invalid unless a subscription has this private field. nats.go does not export the sid.
+var sidField, _ = reflect.TypeFor[nats.Subscription]().FieldByName("sid")
+
+// Supported reports whether a Tap works with this version of nats.go. Otherwise it passes everything on.
+func Supported() bool { return sidField.Type == reflect.TypeFor[int64]() }
+
 func tapOf(nc *nats.Conn) *Tap {
+	if !Supported() {
+		return nil
+	}
 	t, _ := nc.Opts.InProcessServer.(*Tap)
 	return t
 }
@@ -89,8 +98,7 @@ func Subscribe(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscript
 	if err != nil {
 		return nil, err
 	}
-	// nats.go does not export the sid. Every test of this package fails if the field changes.
-	sid := strconv.FormatInt(reflect.ValueOf(sub).Elem().FieldByName("sid").Int(), 10)
+	sid := strconv.FormatInt(reflect.ValueOf(sub).Elem().FieldByIndex(sidField.Index).Int(), 10)
 	t.mu.Lock()
 	t.subs[sid] = &subscription{h, nc}
 	t.mu.Unlock()

@@ -16,6 +16,10 @@ type ClientActivity struct {
 	published *int64
 }
 
+var publishedField, _ = reflect.TypeOf((*server.Server).GetClient).Out(0).Elem().FieldByName("inMsgs")
+
+func canObserveClients() bool { return publishedField.Type == reflect.TypeFor[int64]() }
+
 // ActivityOf returns nil if the client is gone, or cannot be observed. It uses a private counter,
 // because Connz copies the list of all clients, and forgets closed ones (nats-server 2.15.3).
 func ActivityOf(e *Engine, serverID string, clientID uint64) *ClientActivity {
@@ -24,13 +28,10 @@ func ActivityOf(e *Engine, serverID string, clientID uint64) *ClientActivity {
 		return nil
 	}
 	client := srv.GetClient(clientID)
-	if client == nil {
+	if client == nil || !canObserveClients() {
 		return nil
 	}
-	counter := reflect.ValueOf(client).Elem().FieldByName("inMsgs")
-	if counter.Kind() != reflect.Int64 {
-		return nil
-	}
+	counter := reflect.ValueOf(client).Elem().FieldByIndex(publishedField.Index)
 	return &ClientActivity{srv, clientID, client, (*int64)(counter.Addr().UnsafePointer())}
 }
 

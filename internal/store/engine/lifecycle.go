@@ -47,6 +47,7 @@ func (e *Engine) Start(ctx context.Context) error {
 		return errors.Join(err, stopErr)
 	}
 	e.warnIfListenerExposed()
+	e.warnOfUntestedVersions()
 	return nil
 }
 

@@ -277,3 +277,15 @@ func statusStream(t *testing.T, e *engine.Engine) jetstream.Stream {
 	}
 	return stream
 }
+
+// After an update of go.mod, follow docs/contributing/upgrade-nats.md.
+func TestNothingIsSwitchedOffWithTheVersionsOfGoMod(t *testing.T) {
+	t.Parallel()
+	var out logtest.Log
+	opts := enginetest.Options(t)
+	opts.Logger = slog.New(slog.NewTextHandler(&out, nil))
+	enginetest.Stop(t, enginetest.Start(t, opts))
+	if strings.Contains(out.String(), "untested versions") {
+		t.Error(out.String())
+	}
+}

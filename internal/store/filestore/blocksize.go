@@ -22,13 +22,12 @@ func nextBlockSize(blocks int) uint64 {
 	return blockSizes[min(blocks/blocksPerSize, len(blockSizes)-1)]
 }
 
-// setBlockSize does nothing if a program has chosen a nats-server with other private fields.
+// setBlockSize needs canSetBlockSize.
 func setBlockSize(store server.StreamStore) {
 	fs := reflect.ValueOf(store)
-	mu, config, blocks := fieldAs[sync.RWMutex](fs, "mu"), fieldAs[server.FileStoreConfig](fs, "fcfg"), field(fs, "blks")
-	if mu == nil || config == nil || blocks.Kind() != reflect.Slice {
-		return
-	}
+	mu := fieldAs[sync.RWMutex](fs, "mu")
+	config := fieldAs[server.FileStoreConfig](fs, "fcfg")
+	blocks := field(fs, "blks")
 	mu.RLock()
 	current, wanted := config.BlockSize, nextBlockSize(blocks.Len())
 	mu.RUnlock()

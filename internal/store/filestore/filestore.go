@@ -65,8 +65,8 @@ func field(owner reflect.Value, name string) reflect.Value {
 		return reflect.Value{}
 	}
 	f := owner.FieldByName(name)
-	if !f.IsValid() {
-		return f
+	if !f.CanAddr() {
+		return reflect.Value{}
 	}
 	return reflect.NewAt(f.Type(), f.Addr().UnsafePointer()).Elem()
 }

@@ -1,6 +1,7 @@
 package filestore
 
 import (
+	"reflect"
 	"sync"
 	"time"
 
@@ -53,10 +54,10 @@ func (m *Maintainer) Maintain() {
 			m.accounts[account] = watch(stores, known)
 		}
 		for name, w := range m.accounts[account] {
-			if server.VERSION == faultyVersion {
+			if w.needsRepair {
 				w.repair()
 			}
-			if name == m.smallBlocks {
+			if name == m.smallBlocks && w.hasBlockSize {
 				setBlockSize(w.store)
 			}
 		}
@@ -65,9 +66,10 @@ func (m *Maintainer) Maintain() {
 
 // watched is a store, as the previous pass saw it.
 type watched struct {
-	store             server.StreamStore
-	messages, lastSeq uint64
-	blocks            []*block // in the server's order
+	store                     server.StreamStore
+	needsRepair, hasBlockSize bool // see Unsupported
+	messages, lastSeq         uint64
+	blocks                    []*block // in the server's order
 }
 
 func watch(stores map[string]server.StreamStore, known map[string]*watched) map[string]*watched {
@@ -76,7 +78,8 @@ func watch(stores map[string]server.StreamStore, known map[string]*watched) map[
 		if w := known[name]; w != nil && w.store == store {
 			all[name] = w
 		} else if store.Type() == server.FileStorage {
-			all[name] = &watched{store: store}
+			fields := reflect.TypeOf(store)
+			all[name] = &watched{store: store, needsRepair: server.VERSION == faultyVersion && canRepair(fields), hasBlockSize: canSetBlockSize(fields)}
 		}
 	}
 	return all

@@ -23,7 +23,7 @@ import (
 // write releases the locks of the store on every try, so a correction also ends one that has begun.
 
 // faultyVersion is the only supported nats-server with the fault. The private fields that this
-// file uses are those of that version.
+// file uses are those of that version; canRepair checks them.
 const faultyVersion = "2.15.3"
 
 func (w *watched) repair() {
