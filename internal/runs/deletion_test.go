@@ -85,3 +85,31 @@ func TestDeletedStepStillCounts(t *testing.T) {
 	}
 	s.append(status.ErrRunEnded, "b", "log", "1", "late")
 }
+
+func TestStatusThatOutlivedItsDeletionIsDeletedAtStart(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	for _, id := range []string{"deleted", "reused"} {
+		s.do("", nil, `{"op":"start","run":%q}`, id)
+		s.do("", nil, `{"op":"end","run":%q,"state":"completed"}`, id)
+		_, refusal := s.DeleteRun(t.Context(), s.c, id)
+		s.check("delete", refusal, nil)
+	}
+	s.do("", nil, `{"op":"start","run":"reused"}`)
+	s.append(nil, "reused", "a", "1", "new text")
+	leftover := s.message("engine", `{"run":"deleted","append":"a","id":"1","text":"secret","metadata":{"run_event":"deleted"}}`, "")
+	leftover.Header.Set(status.HeaderRun, status.RunHeaderDelta)
+	_, err := s.client.RequestMsg(leftover, testkit.WaitLimit)
+	testkit.Must(t, err)
+	if got := s.stored("deleted"); len(got) != 2 {
+		t.Fatalf("before the restart: %+v", got)
+	}
+
+	s.restart()
+	testkit.Eventually(t, "only the event remains", func() bool {
+		got := s.stored("deleted")
+		return len(got) == 1 && got[0].Append == ""
+	})
+	if got := s.stored("reused"); len(got) != 3 {
+		t.Errorf("the run with a reused id has %+v", got)
+	}
+}

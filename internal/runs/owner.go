@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
@@ -14,15 +15,16 @@ import (
 // owner serves the runs for one term. Each of its parts uses only the ones above it.
 type owner struct {
 	*term
-	table    *table
-	storage  *storage
-	pipeline *pipeline
-	batcher  *batcher
-	writer   *writer
-	intake   *intake
-	reader   *reader
-	sweeper  *sweeper
-	marker   *watermarker
+	table     *table
+	storage   *storage
+	pipeline  *pipeline
+	batcher   *batcher
+	writer    *writer
+	intake    *intake
+	reader    *reader
+	sweeper   *sweeper
+	marker    *watermarker
+	leftovers *leftovers
 }
 
 func newOwner(s *Service) *owner {
@@ -36,6 +38,7 @@ func newOwner(s *Service) *owner {
 	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{term: tm, table: t, storage: o.storage}}
 	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
 	o.marker = &watermarker{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
+	o.leftovers = &leftovers{term: tm}
 	return o
 }
 
@@ -44,11 +47,16 @@ func (o *owner) recover(first bool) error {
 	if err := o.pipeline.start(); err != nil {
 		return err
 	}
-	journalSeq, err := (&recovery{o.term, o.table, o.storage, o.writer}).recover(first)
+	rc := &recovery{term: o.term, table: o.table, storage: o.storage, writer: o.writer}
+	journalSeq, err := rc.recover(first)
 	if err != nil {
 		return err
 	}
 	o.batcher.start(journalSeq)
+	deleted := o.leftovers.start(rc.tombstones, o.stream.LastSeq)
+	if first && !o.deps.Clustered { // no client reads yet, and no worker waits
+		pause.For(deleted, leftoversWait)
+	}
 	return o.ctx.Err()
 }
 
@@ -59,6 +67,7 @@ func (o *owner) close() {
 	}
 	o.batcher.running.Wait()
 	o.marker.running.Wait()
+	o.leftovers.running.Wait()
 	o.pipeline.close()
 }
 

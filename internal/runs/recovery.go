@@ -17,6 +17,8 @@ type recovery struct {
 	table   *table
 	storage *storage
 	writer  *writer
+
+	tombstones []journal.Key // oldest first
 }
 
 // recover loads the records, and completes the open runs from STATUS. It returns the last sequence
@@ -84,6 +86,9 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	for _, e := range sorted {
 		rc.table.yield()
 		rc.table.catalog.Add(e)
+		if e.Tombstone {
+			rc.tombstones = append(rc.tombstones, journal.Key{Conversation: e.Conversation, Run: e.ID})
+		}
 		r := recent[e]
 		if r == nil {
 			continue

@@ -2,12 +2,14 @@ package journal
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/streams"
@@ -42,6 +44,23 @@ func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs 
 		return true
 	})
 	return found, full, err
+}
+
+// FindLeftovers returns the sequences, up to last, of a conversation's statuses that name one of the
+// deleted runs. The events that report the deletions are not among them.
+func (s *Store) FindLeftovers(ctx context.Context, c status.ConversationID, runs map[string]bool, last uint64) (found []uint64, err error) {
+	err = scan(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(seq uint64, h nats.Header, data []byte) bool {
+		if seq <= last && runs[status.RunFieldsOf(data).Run] && !reportsDeletion(h, data) {
+			found = append(found, seq)
+		}
+		return seq < last
+	})
+	return found, err
+}
+
+func reportsDeletion(h nats.Header, data []byte) bool {
+	var event struct{ Metadata state.Event }
+	return h.Get(status.HeaderRun) == status.RunHeaderEvent && json.Unmarshal(data, &event) == nil && event.Metadata.Kind == state.EventDeleted
 }
 
 // MarkTruncated stores marks, by subject, in the metadata of STATUS. Calls must not overlap.
