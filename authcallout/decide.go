@@ -62,9 +62,10 @@ func (s *Service) identify(ctx context.Context, token string) (identity.Identity
 	if token == "" {
 		return identity.Identity{}, identity.ErrEmpty
 	}
-	id, err := s.deps.Verifier.Verify(ctx, token)
+	var rejected status.UserID
+	id, err := s.deps.Verifier.Verify(identity.WithRejectedUser(ctx, &rejected), token)
 	if err != nil {
-		return identity.Identity{}, fmt.Errorf("%w: %w", errVerifier, err)
+		return identity.Identity{}, rejectedTokenError{fmt.Errorf("%w: %w", errVerifier, err), rejected}
 	}
 	return id, s.checkRevocation(ctx, id)
 }

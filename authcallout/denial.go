@@ -41,7 +41,8 @@ func denialOf(err error) (session.Denial, Cause) {
 	case errors.As(err, &token):
 		// The reason is safe to reveal: it is a fixed text about a token that the client can
 		// read anyway. Permanent, because the same token will fail again.
-		return session.Denial{Reason: token.Reason, Final: true, BadToken: !token.Signed}, CauseToken
+		rejected, _ := errors.AsType[rejectedTokenError](err)
+		return session.Denial{Reason: token.Reason, Final: true, BadToken: !token.Signed, User: rejected.user}, CauseToken
 
 	case errors.As(err, &blocked):
 		// The operator wrote the reason for the user, so it is safe to reveal.
@@ -110,3 +111,11 @@ func (e *blockedError) Error() string { return "the user is blocked" }
 type revokedError struct{ user status.UserID }
 
 func (e *revokedError) Error() string { return "the token is revoked" }
+
+// rejectedTokenError has a user only if the token's signature is valid.
+type rejectedTokenError struct {
+	error
+	user status.UserID
+}
+
+func (e rejectedTokenError) Unwrap() error { return e.error }

@@ -1,6 +1,7 @@
 package authcallout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -190,7 +191,7 @@ func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.Authoriz
 // deny sets the denial in v from err and stores it for the gateway.
 func (s *Service) deny(v *Verdict, err error) {
 	d, cause := denialOf(err)
-	d.User = v.User
+	d.User = cmp.Or(v.User, d.User)
 	v.Denial, v.Cause = &d, cause
 	s.deps.Sessions.Deny(v.Key, v.Denial)
 	s.opts.Logger.Debug("authorization denied", "client", v.Key.ClientID, "address", v.Address,

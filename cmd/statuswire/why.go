@@ -15,13 +15,14 @@ import (
 
 type whyCommand struct {
 	serverFlags
-	KeyTokenFile string `env:"STATUSWIRE_TOKEN_FILE" placeholder:"FILE" help:"File with the bearer token of a key, for --server."`
-	User         userID `placeholder:"ID" help:"User id. Required without a token."`
-	Subject      string `placeholder:"SUBJECT" help:"Subject to check, such as status.c1.engine. Required without a token."`
-	Token        string `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, also check that subject for the token's user."`
-	TokenFile    string `placeholder:"FILE" help:"Like --token, read from a file. With --server and --user or --token, it stands for --key-token-file."`
-	Queue        string `placeholder:"NAME" help:"Queue group of the subscription."`
-	Action       string `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"Operation to check. Default: publish for the request subjects edge.… and gateway.…, otherwise subscribe."`
+	KeyTokenFile string         `env:"STATUSWIRE_TOKEN_FILE" placeholder:"FILE" help:"File with the bearer token of a key, for --server."`
+	User         userID         `placeholder:"ID" help:"User id. Required without a token."`
+	Conversation conversationID `placeholder:"ID" help:"Conversation that the user should see. Without a token, this or --subject is required."`
+	Subject      string         `placeholder:"SUBJECT" help:"Subject to check instead, such as status.c1.engine."`
+	Token        string         `placeholder:"TOKEN" help:"Explain why this token is accepted or refused; - reads it from standard input. With --subject, also check that subject for the token's user."`
+	TokenFile    string         `placeholder:"FILE" help:"Like --token, read from a file. With --server and --user or --token, it stands for --key-token-file."`
+	Queue        string         `placeholder:"NAME" help:"Queue group of the subscription."`
+	Action       string         `placeholder:"subscribe|publish" enum:",subscribe,publish" default:"" help:"Operation to check. Default: publish for the request subjects edge.… and gateway.…, otherwise subscribe."`
 }
 
 func (c *whyCommand) checkFlags() error {
@@ -55,13 +56,19 @@ func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, to
 	return x, err
 }
 
-// Run explains the server's current access decision.
+// Run explains the server's current access decision, and why the user is not subscribed.
 func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 	if c.Server != "" && c.TokenFile != "" && (c.User != "" || c.Token != "") {
 		c.KeyTokenFile, c.TokenFile = c.TokenFile, ""
 	}
 	if c.Server != "" && c.TokenFile != "" && c.KeyTokenFile == "" {
 		return &usageError{"--token-file is the user's token here: name the key's token with --key-token-file, or add --user"}
+	}
+	if c.Conversation != "" {
+		if c.Subject != "" {
+			return &usageError{"use only one of --conversation and --subject"}
+		}
+		c.Subject = status.ConversationSubjects(status.ConversationID(c.Conversation))
 	}
 	if err := c.checkFlags(); err != nil {
 		return &usageError{err.Error() + " (`statuswire --help` shows the commands)"}
@@ -72,16 +79,22 @@ func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 			return err
 		}
 	}
-	return adminFlags{c.serverFlags, c.KeyTokenFile}.withClient(func(client *adminclient.Client) error {
-		x, err := c.explain(ctx, client, token)
+	return adminFlags{c.serverFlags, c.KeyTokenFile}.withCaller(func(server *caller) error {
+		x, err := c.explain(ctx, server.client, token)
 		if err != nil {
 			return err
 		}
 		warnMissingNodes(std.err, x.Silent)
-		if c.JSON {
-			return printJSON(std.out, x)
+		report := whyReport{Explanation: x}
+		if q, ok := diagnosisQuestion(x.Question); ok {
+			if report.Diagnosis, err = server.diagnose(ctx, q); err != nil {
+				std.warn(fmt.Errorf("no diagnosis: %w", server.explainError(err)))
+			}
 		}
-		return printExplanation(std.out, x)
+		if c.JSON {
+			return printJSON(std.out, report)
+		}
+		return errors.Join(printExplanation(std.out, x), printDiagnosis(std.out, report.Diagnosis))
 	})
 }
 

@@ -25,3 +25,9 @@ func TestConsoleInChromium(t *testing.T) {
 	}
 	wantNoConsole(t, first.statuswire)
 }
+
+func TestWhyNamesOrdinaryCausesInChromium(t *testing.T) {
+	t.Parallel()
+	needClient(t)
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/why.mjs")
+}

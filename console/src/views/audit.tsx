@@ -54,10 +54,10 @@ function Records({ stream, kinds, query }: { stream: Stream; kinds: readonly str
   );
 }
 
-export function AuditTable({ records }: { records: readonly AuditRecord[] }): VNode {
+export function AuditTable({ records, label }: { records: readonly AuditRecord[]; label?: string }): VNode {
   return (
     <Table
-      label="Audit records"
+      label={label ?? "Audit records"}
       rows={records}
       rowKey={({ kind, seq }) => `${kind} ${seq}`}
       columns={[

@@ -10,7 +10,7 @@ import { sentence } from "../ui/format.ts";
 import { Filters } from "../ui/forms.tsx";
 import { Card, Page } from "../ui/layout.tsx";
 import { Empty, Loaded, Silent } from "../ui/states.tsx";
-import { Tag, type Tone } from "../ui/values.tsx";
+import { Tag, Time, type Tone } from "../ui/values.tsx";
 import { AuditTable } from "./audit.tsx";
 import { SessionTable } from "./sessions.tsx";
 import { Restrictions } from "./user.tsx";
@@ -48,6 +48,7 @@ function Answer({ url }: { url: string }): VNode {
     <Loaded from={useResource<Diagnosis>(url)}>
       {(diagnosis) => {
         const { user, conversation, finding, access, sessions, limits, refusals } = diagnosis;
+        const { causes = [], unattributed_refusals: unattributed = [] } = diagnosis;
         const [headline, tone] = findings[finding] ?? [finding, "wait"];
         return (
           <>
@@ -57,6 +58,7 @@ function Answer({ url }: { url: string }): VNode {
               <p><a href={userHref(user)}>Open the user</a> · <a href={conversationHref(conversation, "members")}>Open the conversation</a></p>
             </div>
             <Silent nodes={diagnosis.silent} />
+            {causes.length > 0 && <Causes causes={causes} />}
             <Restrictions access={diagnosis} />
             <Card title="Access decision" lead={<>For a subscription to <code>{access.subject}</code></>} actions={<Tag tone={access.allowed ? "good" : "bad"}>{access.allowed ? "allowed" : "denied"}</Tag>}>
               <Steps steps={access.steps.filter(({ step }) => step !== "limits")} />
@@ -66,8 +68,13 @@ function Answer({ url }: { url: string }): VNode {
               {sessions.length > 0 ? <SessionTable sessions={sessions} /> : <Empty title="Not connected">The user has no session on any node that answered.</Empty>}
             </Card>
             <Card title="Recent refusals" lead={diagnosis.refusals_partial ? "Only the newest audit records were searched; the audit log may have more." : "The last 24 hours."} actions={<a class="button small" href={href("audit/security", { user })}>Open in the audit log</a>}>
-              {refusals.length > 0 ? <AuditTable records={refusals} /> : <Empty title="No refusals">A login with an invalid token is recorded without a user; look for its address in the audit log.</Empty>}
+              {refusals.length > 0 ? <AuditTable records={refusals} /> : <Empty title="No refusals">A login counts as this user’s only if its token has a valid signature.</Empty>}
             </Card>
+            {unattributed.length > 0 && (
+              <Card title="Unattributed logins" lead="The newest refusal of each kind. These may be anybody’s.">
+                <AuditTable records={unattributed} label="Unattributed audit records" />
+              </Card>
+            )}
             <Card title="Limits">
               {limits.length > 0 ? <Steps steps={limits} /> : <Empty title="No limit was checked">Limits apply to the sessions of a user who has access.</Empty>}
             </Card>
@@ -75,6 +82,25 @@ function Answer({ url }: { url: string }): VNode {
         );
       }}
     </Loaded>
+  );
+}
+
+function Causes({ causes }: { causes: NonNullable<Diagnosis["causes"]> }): VNode {
+  return (
+    <Card title="Possible causes">
+      <ol class="steps">
+        {causes.map(({ problem, fix, unattributed, last_seen }) => (
+          <li key={problem}>
+            <strong>{unattributed ? "unattributed" : "cause"}</strong>
+            <div>
+              <bdi>{problem}</bdi>
+              <p><b>Fix:</b> <bdi>{fix}</bdi></p>
+              {last_seen && <p class="hint">Last seen <Time at={last_seen} /></p>}
+            </div>
+          </li>
+        ))}
+      </ol>
+    </Card>
   );
 }
 

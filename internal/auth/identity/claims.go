@@ -39,25 +39,32 @@ func (r claimRules) names() []string {
 
 // identify validates the claims of a token with a valid signature and returns its identity. The
 // exp and user claims are required. Other registered claims are enforced if present and must
-// have the right type. All remaining claims are ignored.
+// have the right type. All remaining claims are ignored. With an error, only the user is set.
 func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (Identity, *TokenError) {
 	c, err := r.readClaims(fields)
-	if err != nil {
-		return Identity{}, err
+	if err == nil {
+		err = r.check(c, now)
 	}
-	switch {
-	case c.expires.IsZero():
-		return Identity{}, ErrMissingExpiry
-	case !now.Before(c.expires.Add(r.leeway)):
-		return Identity{}, ErrExpired
-	case now.Before(c.notBefore.Add(-r.maxClockAhead)), now.Before(c.issued.Add(-r.maxClockAhead)):
-		return Identity{}, ErrNotYetValid
-	case len(r.audiences) > 0 && !slices.ContainsFunc(c.audience, func(a string) bool { return slices.Contains(r.audiences, a) }):
-		return Identity{}, ErrWrongAudience
-	case c.user == "":
-		return Identity{}, ErrMissingUser
+	if err != nil {
+		return Identity{User: c.user}, err
 	}
 	return Identity{User: c.user, Expires: c.expires.Add(r.leeway), TokenID: c.id, Issued: c.issued}, nil
+}
+
+func (r claimRules) check(c claims, now time.Time) *TokenError {
+	switch {
+	case c.expires.IsZero():
+		return ErrMissingExpiry
+	case !now.Before(c.expires.Add(r.leeway)):
+		return ErrExpired
+	case now.Before(c.notBefore.Add(-r.maxClockAhead)), now.Before(c.issued.Add(-r.maxClockAhead)):
+		return ErrNotYetValid
+	case len(r.audiences) > 0 && !slices.ContainsFunc(c.audience, func(a string) bool { return slices.Contains(r.audiences, a) }):
+		return ErrWrongAudience
+	case c.user == "":
+		return ErrMissingUser
+	}
+	return nil
 }
 
 // readObject reads the named claims of a payload in base64url. A claim that is null is

@@ -112,6 +112,7 @@ func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
 	}
 	ident, tokenErr := is.identify(t, claims, time.Now())
 	if tokenErr != nil {
+		noteRejectedUser(ctx, ident.User)
 		return Identity{}, tokenErr
 	}
 	v.cache.put(hash, cacheEntry{ident, key})

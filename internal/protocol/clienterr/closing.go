@@ -131,6 +131,9 @@ func CloseDenied(reason string) CloseReason {
 		ErrorCode: cmp.Or(CodeOf(reason), codeUnauthorized), Metric: metrics.RefusalToken, Kind: audit.KindDenied, HTTPError: status.ErrUnauthorized.Withf("%s", reason)}
 }
 
+// DeniedReason returns the reason of CloseDenied from its audit record, whose text depends on the transport.
+func DeniedReason(recorded string) string { return strings.TrimPrefix(recorded, deniedPrefix) }
+
 // CloseConnectTooLong denies a login whose CONNECT is too long. During a login, clients fail
 // immediately only on an authorization error; after any other error they wait 20 s for a PONG.
 func CloseConnectTooLong(limit int) CloseReason {

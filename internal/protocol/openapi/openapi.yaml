@@ -2099,12 +2099,25 @@ components:
         conversation: *conversationID
         finding: {type: string, enum: [blocked, refused, not_connected, not_subscribed, backlog, subscribed]}
         summary: {type: string, description: For people. The wording may change.}
+        causes:
+          type: array
+          description: Why the user may not be subscribed, most certain first.
+          items:
+            type: object
+            required: [code, problem, fix]
+            properties:
+              code: *string
+              problem: *string
+              fix: *string
+              unattributed: {type: boolean, description: The refused client may have been anybody's.}
+              last_seen: *time
         access: {$ref: "#/components/schemas/Explanation"}
         block: {$ref: "#/components/schemas/Revocation"}
         tokens_revoked_before: *time
         sessions: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Session"}}
         limits: *steps
         refusals: {type: array, maxItems: 20, description: "Of the last 24 hours, newest first.", items: {$ref: "#/components/schemas/AuditRecord"}}
+        unattributed_refusals: {type: array, maxItems: 20, description: "Refused logins whose user is unknown: the newest of each kind.", items: {$ref: "#/components/schemas/AuditRecord"}}
         refusals_partial: {type: boolean, description: The audit log could not be searched completely.}
         silent: *silent
     AuditKinds:

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"text/tabwriter"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/ops/adminhttp"
+	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/internal/ops/diagnosis"
+	"github.com/statuswire/statuswire/status"
+)
+
+// whyReport is the output of `why --json`.
+type whyReport struct {
+	session.Explanation
+	Diagnosis *diagnosis.Diagnosis `json:"diagnosis,omitempty"`
+}
+
+// diagnosisQuestion reports false unless the question is about receiving one conversation's statuses.
+func diagnosisQuestion(asked session.Question) (diagnosis.Question, bool) {
+	q := diagnosis.Question{User: asked.User}
+	q.Conversation, _ = status.ConversationOf(asked.Subject)
+	_, q.Category, _ = status.ParseSubject(asked.Subject) // empty for a wildcard
+	return q, asked.Action != "publish" && asked.Queue == "" && q.Conversation != "" && q.Subject() == asked.Subject
+}
+
+// diagnose returns what the console shows. A local server need not have an admin listener.
+func (c *caller) diagnose(ctx context.Context, q diagnosis.Question) (d *diagnosis.Diagnosis, err error) {
+	if c.remote == nil {
+		request := func(operation string, request map[string]any, reply any) error {
+			return adminrpc.Caller{Conn: c.nc, Name: c.key}.Call(ctx, operation, request, reply)
+		}
+		return diagnosis.Run(ctx, diagnosis.Sources{Request: request, Audit: adminhttp.SearchAudit(c.nc)}, q)
+	}
+	query := url.Values{"user": {string(q.User)}, "conversation": {string(q.Conversation)}, "category": {string(q.Category)}}
+	body, err := c.remote.Do(ctx, http.MethodGet, "/diagnosis?"+query.Encode(), "", nil, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer body.Close()
+	err = json.NewDecoder(body).Decode(&d)
+	return d, err
+}
+
+func printDiagnosis(w io.Writer, d *diagnosis.Diagnosis) error {
+	if d == nil {
+		return nil
+	}
+	table := tabwriter.NewWriter(w, len("membership  "), 0, 2, ' ', 0)
+	fmt.Fprintf(table, "\ndiagnosis\t%s\n", printable(d.Summary))
+	for _, cause := range d.Causes {
+		label := "cause"
+		if cause.Unattributed {
+			label = "unattributed"
+		}
+		fmt.Fprintf(table, "%s\t%s\n", label, printable(cause.Problem))
+		if !cause.LastSeen.IsZero() {
+			fmt.Fprintf(table, "\t  last seen: %s\n", cause.LastSeen.Format(time.RFC3339))
+		}
+		fmt.Fprintf(table, "\t  fix: %s\n", printable(cause.Fix))
+	}
+	if d.Partial {
+		fmt.Fprintln(table, "note\tOnly the newest audit records were searched.")
+	}
+	return table.Flush()
+}
