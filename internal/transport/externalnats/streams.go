@@ -68,8 +68,8 @@ func (l *Link) warnOfOtherStreams(ctx context.Context) {
 		if name == l.opts.Stream && l.opts.streamOptions().Prefix == l.prefix {
 			continue
 		}
-		l.deps.Logger.Warn("a stream of the external NATS also receives Statuswire's subjects, and may acknowledge what Statuswire rejects or misses: "+
-			"set external_nats.subject_prefix to other subjects, or read the stream with external_nats.stream",
-			"stream", name, "subjects", l.prefix.Subjects())
+		l.deps.Logger.Warn("a stream of the external NATS also receives Statuswire's subjects, and may acknowledge what Statuswire rejects or misses",
+			"stream", name, "subjects", l.prefix.Subjects(),
+			"hint", "set external_nats.subject_prefix to other subjects, or read the stream with external_nats.stream")
 	}
 }

@@ -21,8 +21,10 @@ type message struct {
 	conversation status.ConversationID // neither is validated
 	category     status.Category
 
-	ack      *ingest.Ack   // once this node has stored it
-	rejected *status.Error // permanently
+	ack             *ingest.Ack // once this node has stored it
+	hasPublishersID bool
+	isPassed        bool          // see markPassed
+	rejected        *status.Error // permanently
 }
 
 func (m *message) isRequest() bool { return m.category == status.RunRequests }
@@ -32,10 +34,10 @@ func (m *message) isDirect() bool { return m.Headers().Get(natslink.HeaderDirect
 
 func (m *message) localSubject() string { return status.Subject(m.conversation, m.category) }
 
-// hasOwnSequence reports whether the status was added to STATUS. A duplicate and an empty delta are
-// acknowledged with another status's sequence.
+// hasOwnSequence reports whether the status was added to STATUS. A publisher's duplicate and an empty delta
+// are acknowledged with another status's sequence.
 func (m *message) hasOwnSequence() bool {
-	if m.ack == nil || m.ack.Duplicate {
+	if m.ack == nil || (m.ack.Duplicate && m.hasPublishersID) {
 		return false
 	}
 	fields := status.RunFieldsOf(m.Data())

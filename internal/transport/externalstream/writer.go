@@ -3,6 +3,7 @@ package externalstream
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,7 +23,7 @@ const (
 
 var (
 	errTermEnded = status.ErrUnavailable.Withf("another node may be reading the stream")
-	errOvertaken = status.ErrInternal.Withf("it was stored after a later status, because the stream leader changed")
+	errOvertaken = status.ErrInternal.Withf("it was stored after a later status, because its first try failed")
 )
 
 // writer passes rounds to this server. Its methods retry until they succeed or their context ends.
@@ -65,20 +66,37 @@ func (w *writer) checkTerm() *status.Error {
 func (w *writer) storeAll(ctx context.Context, statuses []*message) error {
 	pending := statuses
 	began := time.Now()
+	var hasFailed bool
 	return w.retry(ctx, func() (err error) {
 		pending, err = w.withoutStored(ctx, pending)
 		for err == nil && len(pending) > 0 {
 			pending, err = w.storeBurst(ctx, pending)
 		}
-		// In a cluster, ids recognize a retry. They also get a status stored that a later one has overtaken.
-		if err != nil && (!w.Clustered || time.Since(began) > idLifetime) {
-			w.duplicates.suspect(uint64(len(pending)))
+		if err != nil {
+			hasFailed = true
+			markPassed(statuses)
+			if !w.Clustered || time.Since(began) > idLifetime { // otherwise ids recognize the retries
+				w.duplicates.suspect(uint64(len(pending)))
+			}
+			return err
 		}
-		if err == nil && w.Clustered {
+		if hasFailed {
 			return w.reportOvertaken(ctx, statuses)
 		}
-		return err
+		return nil
 	})
+}
+
+// markPassed finds the statuses that lack an acknowledgement although a later one on their subject has
+// one. That later status is no proof that they are stored.
+func markPassed(statuses []*message) {
+	hasLater := map[string]bool{}
+	for _, m := range slices.Backward(statuses) {
+		m.isPassed = m.ack == nil && hasLater[m.Subject()]
+		if m.ack != nil {
+			hasLater[m.Subject()] = true
+		}
+	}
 }
 
 func (w *writer) withoutStored(ctx context.Context, statuses []*message) ([]*message, error) {
@@ -89,7 +107,7 @@ func (w *writer) withoutStored(ctx context.Context, statuses []*message) ([]*mes
 			w.duplicates.suspect(w.duplicates.suspects + uint64(i))
 			return statuses, err
 		}
-		if !isStored {
+		if !isStored || m.isPassed {
 			rest = append(rest, m)
 		}
 	}
@@ -171,6 +189,7 @@ func (w *writer) check(ctx context.Context, m *message) (*nats.Msg, *status.Erro
 	if checked.Header == nil {
 		checked.Header = nats.Header{}
 	}
+	m.hasPublishersID = !strings.HasSuffix(checked.Header.Get(status.HeaderMsgID), s.DefaultID)
 	checked.Header.Set(headerSource, m.position.String())
 	return checked, nil
 }
@@ -189,7 +208,7 @@ func (w *writer) rejectFirst(ctx context.Context, pending []*message, reason *st
 	return pending[1:], nil
 }
 
-// reportOvertaken covers a leader that was elected in the middle of a burst, and got only its end.
+// reportOvertaken covers a burst of which only the end was stored, for example by a new leader.
 func (w *writer) reportOvertaken(ctx context.Context, statuses []*message) error {
 	next := map[string]uint64{} // by subject, the lowest sequence of the later statuses
 	for _, m := range slices.Backward(statuses) {

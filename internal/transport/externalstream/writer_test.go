@@ -1,0 +1,105 @@
+package externalstream
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+type delivered struct {
+	jetstream.Msg
+	data string
+}
+
+func (d delivered) Data() []byte       { return []byte(d.data) }
+func (delivered) Headers() nats.Header { return nil }
+func (delivered) Subject() string      { return "queue.c.engine" }
+
+// fault hits the first try of a status.
+type fault struct {
+	err      *status.Error
+	isStored bool
+}
+
+// faultyStore has the failures that no test can time in a real server. It knows no ids.
+type faultyStore struct {
+	ingest.BatchSink
+	faults map[uint64]fault
+	stored []uint64
+	newest string
+}
+
+func (*faultyStore) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
+	return &nats.Msg{Data: s.Payload}, nil
+}
+
+func (s *faultyStore) StoreInOrder(msgs []*nats.Msg, _ func() *status.Error) (outcomes []ingest.Outcome) {
+	for _, m := range msgs {
+		source := m.Header.Get(headerSource)
+		seq := parsePosition(source).seq
+		f := s.faults[seq]
+		delete(s.faults, seq)
+		if f.err == nil || f.isStored {
+			s.stored = append(s.stored, seq)
+			s.newest = source
+		}
+		outcomes = append(outcomes, ingest.Outcome{Ack: ingest.Ack{Sequence: uint64(len(s.stored))}, Err: f.err})
+	}
+	return outcomes
+}
+
+func (*faultyStore) AwaitEarlierWrites(context.Context) error { return nil }
+
+func (s *faultyStore) LastHeader(context.Context, string, string, time.Time) (string, error) {
+	return s.newest, nil
+}
+
+func TestFailuresWithinBurst(t *testing.T) {
+	lost := fault{err: status.ErrUnavailable}
+	unacknowledged := fault{err: status.ErrUnavailable, isStored: true}
+	full := fault{err: runop.StorageFullError("c", 1)}
+	for name, tt := range map[string]struct {
+		clustered bool
+		faults    map[uint64]fault
+		want      []uint64
+		failsRun  bool
+	}{
+		"lost acknowledgement":     {false, map[uint64]fault{2: unacknowledged, 3: lost}, []uint64{1, 2, 3}, false},
+		"lost beginning":           {false, map[uint64]fault{1: lost}, []uint64{2, 3, 1}, true},
+		"new leader gets the end":  {true, map[uint64]fault{1: lost}, []uint64{2, 3, 1}, true},
+		"old leader drops the end": {true, map[uint64]fault{2: lost, 3: lost}, []uint64{1, 2, 3}, false},
+		"full storage":             {false, map[uint64]fault{2: full, 3: full}, []uint64{1, 3}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := &faultyStore{faults: tt.faults}
+			var hasFailed bool
+			w := &writer{duplicates: duplicates{history: store}, burst: ingest.MaxBurst, storedAt: time.Now()}
+			w.Deps = Deps{Sink: func() ingest.BatchSink { return store }, Clustered: tt.clustered, OnRejected: func(ingest.Rejection) {}, Logger: slog.New(slog.DiscardHandler)}
+			w.Link = Link{HoldsLease: func() bool { return true }, OnDelayed: func(error) {}}
+			w.Request = func(_ context.Context, _ status.ConversationID, body []byte) []byte {
+				hasFailed = hasFailed || strings.Contains(string(body), `"failed"`)
+				return []byte(`{"id":"r","state":"running"}`)
+			}
+			var round []*message
+			for seq := range uint64(3) {
+				delta := delivered{data: fmt.Sprintf(`{"run":"r","append":"a","text":"%d"}`, seq)}
+				round = append(round, &message{Msg: delta, position: position{"QUEUE", seq + 1, 1}, conversation: "c", category: "engine"})
+			}
+			if err := w.storeAll(t.Context(), round); err != nil || !slices.Equal(store.stored, tt.want) || hasFailed != tt.failsRun {
+				t.Errorf("%s: stored %v, failed the run: %t, %v", name, store.stored, hasFailed, err)
+			}
+		})
+	}
+}
