@@ -39,12 +39,16 @@ type conn struct {
 // Read calls the handlers of tapped subscriptions until there is data for nats.go.
 func (c *conn) Read(p []byte) (n int, err error) {
 	defer c.idle()
+	c.handleParsed()
 	for n < len(p) {
 		rest := c.buf[c.start:]
 		if c.passthrough > 0 && len(rest) > 0 {
 			copied := copy(p[n:], rest[:min(c.passthrough, len(rest))])
 			n, c.start, c.passthrough = n+copied, c.start+copied, c.passthrough-copied
 			continue
+		}
+		if n > 0 && !c.tap.isFast {
+			break
 		}
 		if op, ok := natsproto.ParseServerOp(rest); ok {
 			var sub *subscription

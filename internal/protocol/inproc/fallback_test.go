@@ -1,7 +1,8 @@
 package inproc
 
 import (
-	"reflect"
+	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -10,24 +11,28 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// It changes a package variable, so it is not parallel.
-func TestTapPassesEverythingOnWithoutThePrivateField(t *testing.T) {
-	defer func(found reflect.StructField) { sidField = found }(sidField)
-	sidField = reflect.StructField{}
+func TestTapKeepsItsOrderWithoutThePrivateField(t *testing.T) {
+	t.Parallel()
 	srv, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
 	testkit.Must(t, err)
 	srv.Start()
 	defer srv.Shutdown()
-	nc, err := nats.Connect("", nats.InProcessServer(NewTap(srv)), nats.Timeout(testkit.WaitLimit))
+	tap := NewTap(srv)
+	tap.isFast = false
+	nc, err := nats.Connect("", nats.InProcessServer(tap), nats.Timeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	defer nc.Close()
-	out := NewWriter(nc)
-	_, err = Subscribe(nc, "echo", "", Handler{
-		Message: func(m *Msg) { _ = out.Publish(string(m.Reply), "", nil, m.Data) },
-		Idle:    func() { _ = out.Flush() },
-	})
-	testkit.Must(t, err)
-	if reply, err := nc.Request("echo", []byte("hello"), testkit.WaitLimit); err != nil || string(reply.Data) != "hello" {
-		t.Errorf("got %v, %v", reply, err)
+	var got, want []string
+	for _, subject := range []string{"0", "1", "2"} {
+		_, err := Subscribe(nc, subject, "", Handler{Message: func(m *Msg) { got = append(got, string(m.Data)) }})
+		testkit.Must(t, err)
+	}
+	for i := range 1000 {
+		want = append(want, strconv.Itoa(i))
+		testkit.Must(t, nc.Publish(strconv.Itoa(i%3), []byte(want[i])))
+	}
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
+	if !slices.Equal(got, want) {
+		t.Errorf("before the flush ended, the handlers got %v", got)
 	}
 }

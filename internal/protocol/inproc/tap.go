@@ -2,8 +2,6 @@ package inproc
 
 import (
 	"net"
-	"reflect"
-	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -16,17 +14,21 @@ import (
 type Tap struct {
 	server  nats.InProcessConnProvider
 	current atomic.Pointer[conn]
+	// parsed is the channel of all tapped subscriptions, so nats.go starts no goroutine for them. It
+	// gets messages only if the Tap is not Fast.
+	parsed chan *nats.Msg
+	isFast bool
 
 	// subscribing is read-locked from before a SUB can reach the server until its entry is in subs.
 	subscribing sync.RWMutex
 
 	mu   sync.RWMutex             // guards subs; never held during a call to nats.go or a Handler
-	subs map[string]*subscription // by sid
+	subs map[string]*subscription // by keyOf
 }
 
 // NewTap returns a Tap that connects to the server.
 func NewTap(server nats.InProcessConnProvider) *Tap {
-	return &Tap{server: server, subs: map[string]*subscription{}}
+	return &Tap{server: server, isFast: Fast(), parsed: make(chan *nats.Msg, 1), subs: map[string]*subscription{}}
 }
 
 // InProcessConn implements nats.InProcessConnProvider.
@@ -40,16 +42,7 @@ func (t *Tap) InProcessConn() (net.Conn, error) {
 	return c, nil
 }
 
-// sidField is invalid unless a subscription has this private field. nats.go does not export the sid.
-var sidField, _ = reflect.TypeFor[nats.Subscription]().FieldByName("sid")
-
-// Supported reports whether a Tap works with this version of nats.go. Otherwise it passes everything on.
-func Supported() bool { return sidField.Type == reflect.TypeFor[int64]() }
-
 func tapOf(nc *nats.Conn) *Tap {
-	if !Supported() {
-		return nil
-	}
 	t, _ := nc.Opts.InProcessServer.(*Tap)
 	return t
 }
@@ -94,11 +87,11 @@ func Subscribe(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscript
 	}
 	t.subscribing.RLock()
 	defer t.subscribing.RUnlock()
-	sub, err := nc.ChanQueueSubscribe(subject, queue, placeholderChan)
+	sub, err := nc.ChanQueueSubscribe(subject, queue, t.parsed)
 	if err != nil {
 		return nil, err
 	}
-	sid := strconv.FormatInt(reflect.ValueOf(sub).Elem().FieldByIndex(sidField.Index).Int(), 10)
+	sid := t.keyOf(sub)
 	t.mu.Lock()
 	t.subs[sid] = &subscription{h, nc}
 	t.mu.Unlock()
@@ -112,10 +105,6 @@ func Subscribe(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscript
 	})
 	return sub, nil
 }
-
-// placeholderChan is passed to nats.go for tapped subscriptions, so that it starts no goroutine
-// for them.
-var placeholderChan = make(chan *nats.Msg)
 
 // onClosed calls closed once, even if the connection was closed just after sub was made.
 func onClosed(sub *nats.Subscription, closed func()) {
@@ -148,13 +137,17 @@ func HasMalformedHeader(m *nats.Msg) bool {
 	return m.Header == nil && m.Size() > len(m.Subject)+len(m.Reply)+len(m.Data)
 }
 
+func msgOf(m *nats.Msg) *Msg {
+	header := natsproto.AppendFields(nil, m.Header).AppendBlock(nil)
+	if HasMalformedHeader(m) {
+		header = []byte("malformed")
+	}
+	return &Msg{Subject: []byte(m.Subject), Reply: []byte(m.Reply), Header: header, Data: m.Data}
+}
+
 func subscribeUntapped(nc *nats.Conn, subject, queue string, h Handler) (*nats.Subscription, error) {
 	sub, err := nc.QueueSubscribe(subject, queue, func(m *nats.Msg) {
-		header := natsproto.AppendFields(nil, m.Header).AppendBlock(nil)
-		if HasMalformedHeader(m) {
-			header = []byte("malformed")
-		}
-		h.Message(&Msg{Subject: []byte(m.Subject), Reply: []byte(m.Reply), Header: header, Data: m.Data})
+		h.Message(msgOf(m))
 		if h.Idle != nil {
 			h.Idle()
 		}

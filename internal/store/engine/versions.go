@@ -28,7 +28,7 @@ func (e *Engine) warnOfUntestedVersions() {
 	if !canObserveClients() {
 		off = append(off, "telling a revoked key's waiting statuses from those of other keys")
 	}
-	if !inproc.Supported() {
+	if !inproc.Fast() {
 		off = append(off, "the fast path for statuses")
 	}
 	if builtVersions == testedVersions && off == nil {
