@@ -2,6 +2,7 @@ package redact
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/platform/termtext"
 )
@@ -17,6 +18,9 @@ const (
 	tokenPrefix                  = "swk_"
 	minTokenBytes, maxTokenBytes = len(tokenPrefix) + 24, 256
 )
+
+// linkPrefix is the header of a read-only link's JWT. See package sharelink.
+const linkPrefix = "eyJhbGciOiJIUzI1NiIsInR5cCI6Imxpbmsrand0In0."
 
 // secret is one text to hide.
 type secret struct {
@@ -91,19 +95,20 @@ func skipCodes(text []byte, at int) int {
 	return at
 }
 
-func matchToken(text []byte) (m match) {
-	end, found := skipSpelling(text, 0, tokenPrefix, false)
+// matchToken matches a prefix, and the letters, digits and given punctuation after it.
+func matchToken(text []byte, prefix, punctuation string) (m match) {
+	end, found := skipSpelling(text, 0, prefix, false)
 	if !found {
 		return match{incomplete: end == len(text)}
 	}
-	n := len(tokenPrefix)
+	n := len(prefix)
 	for ; n < maxTokenBytes; n++ {
 		at := skipCodes(text, end)
 		if at == len(text) {
 			m.incomplete, m.begun = true, n
 			break
 		}
-		if c := text[at]; !isAlphanumeric(c) && c != '_' && c != '-' {
+		if c := text[at]; !isAlphanumeric(c) && strings.IndexByte(punctuation, c) < 0 {
 			break
 		}
 		end = at + 1

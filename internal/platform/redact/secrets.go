@@ -27,10 +27,13 @@ type Secrets struct {
 	named       sync.Map // the variables that OnHidden has got
 }
 
-// NewSecrets returns a set that hides only keys' tokens.
+// NewSecrets returns a set that hides only keys' tokens, and in a Stream those of read-only links.
 func NewSecrets() *Secrets {
 	s := &Secrets{byText: map[string]*secret{}, characters: map[string]*character{}, shortest: minTokenBytes}
-	s.beginnings[tokenPrefix[0]][tokenPrefix[1]], s.beginnings[tokenPrefix[0]][escape] = true, true
+	for _, prefix := range []string{tokenPrefix, linkPrefix} {
+		s.beginnings[prefix[0]][prefix[1]] = true
+		s.beginnings[prefix[0]][escape] = true
+	}
 	return s
 }
 
@@ -111,7 +114,7 @@ func isTrivial(value string) bool {
 
 // find returns the longest match at the beginning of a text, and names the variables that it
 // hides. If the text is final, a long beginning of a secret counts.
-func (s *Secrets) find(text []byte, final bool) (longest match) {
+func (s *Secrets) find(text []byte, final, links bool) (longest match) {
 	consider := func(m match, variables []string) {
 		if final && m.begun >= minCutCharacters {
 			m.length = len(text)
@@ -125,7 +128,10 @@ func (s *Secrets) find(text []byte, final bool) (longest match) {
 		consider(candidate.match(text), candidate.variables)
 	}
 	if text[0] == tokenPrefix[0] && longest.length < minTokenBytes {
-		consider(matchToken(text), nil)
+		consider(matchToken(text, tokenPrefix, "_-"), nil)
+	}
+	if links && text[0] == linkPrefix[0] {
+		consider(matchToken(text, linkPrefix, "_-."), nil)
 	}
 	return longest
 }

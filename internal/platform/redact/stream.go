@@ -19,14 +19,16 @@ var styleCode = regexp.MustCompile(`\x1b(\[[0-9;:]*[mK]|\(B)`)
 // the beginning of a secret. A result is valid until the next call.
 type Stream struct {
 	secrets  *Secrets
+	links    bool
 	pending  []byte
 	hidden   int // bytes of pending that the last Hidden stands for
 	released int // bytes of pending that Release has returned
 	out      []byte
 }
 
-// NewStream returns a stream, which is not safe for concurrent use.
-func (s *Secrets) NewStream() *Stream { return &Stream{secrets: s} }
+// NewStream returns a stream, which is not safe for concurrent use. Unlike Text, it also hides the
+// tokens of read-only links: a program's output has them by accident, and an argument on purpose.
+func (s *Secrets) NewStream() *Stream { return &Stream{secrets: s, links: true} }
 
 // Next returns what can be published once the piece has arrived.
 func (s *Stream) Next(piece []byte) []byte {
@@ -55,7 +57,7 @@ func (s *Stream) scan(final bool) []byte {
 		if i+1 < len(text) && !s.secrets.beginnings[text[i]][text[i+1]] {
 			continue
 		}
-		found := s.secrets.find(text[i:], final)
+		found := s.secrets.find(text[i:], final, s.links)
 		if found.incomplete && !final {
 			break
 		}
