@@ -52,6 +52,7 @@ func toReplyError(err error) (replyErr *status.Error, hidden bool) {
 		{keyring.ErrInvalid, ErrKeyInvalid},
 		{keyring.ErrTooMany, ErrTooManyKeys},
 		{revocation.ErrInvalid, ErrBadRequest},
+		{revocation.ErrNoRoomForLink, ErrBadRequest},
 		{revocation.ErrTooMany, ErrBadRequest},
 	} {
 		if errors.Is(err, row.from) {

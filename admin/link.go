@@ -3,10 +3,10 @@ package admin
 import (
 	"cmp"
 	"context"
-	"strings"
+	"errors"
+	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/duration"
@@ -20,10 +20,19 @@ type shareRequest struct {
 	ExpiresIn string                `json:"expires_in"`
 }
 
-// unshareRequest is also its reply.
+// unshareRequest is also its reply, which has only the link's id.
 type unshareRequest struct {
 	ID   status.ConversationID `json:"id"`
-	Link string                `json:"link"`
+	Link string                `json:"link"` // its id, URL or token
+}
+
+type unshareAllRequest struct {
+	ID status.ConversationID `json:"id"`
+}
+
+type unshareAllResponse struct {
+	ID      status.ConversationID `json:"id"`
+	Revoked int                   `json:"revoked"`
 }
 
 func (s *Service) share(ctx context.Context, r shareRequest) (any, error) {
@@ -39,7 +48,7 @@ func (s *Service) share(ctx context.Context, r shareRequest) (any, error) {
 	if err := s.checkExists(ctx, r.ID); err != nil {
 		return nil, err
 	}
-	link, err := s.opts.Links.Create(ctx, r.ID, r.Run, time.Now().Add(lifetime))
+	link, err := s.opts.Links.Share(ctx, sharelink.Request{Conversation: r.ID, Run: r.Run, Expires: time.Now().Add(lifetime), By: actorOf(ctx)})
 	if err != nil {
 		return nil, err
 	}
@@ -48,23 +57,32 @@ func (s *Service) share(ctx context.Context, r shareRequest) (any, error) {
 }
 
 func (s *Service) unshare(ctx context.Context, r unshareRequest) (any, error) {
-	if id, ok := credential.LinkOf(status.UserID(r.Link)); ok { // as the audit log names it
-		r.Link = id
+	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
+		return nil, ErrInvalid.Withf("%s", err)
 	}
-	r.Link = strings.ToUpper(r.Link)
-	if err := s.checkExists(ctx, r.ID); err != nil {
+	err := sharelink.ErrNoSuchLink
+	id, _, ok := sharelink.ParseReference(r.Link)
+	if ok {
+		err = s.opts.Links.Revoke(ctx, r.ID, id, actorOf(ctx))
+	}
+	if errors.Is(err, sharelink.ErrNoSuchLink) { // it is not quoted, because it may be the secret
+		return nil, ErrNotFound.Withf("conversation %q has no link with this id: use the link's URL, or the id of %d characters that came with it", r.ID, credential.LinkIDLength)
+	}
+	if err != nil {
 		return nil, err
 	}
-	switch isLink, err := s.opts.Links.IsFor(ctx, r.ID, r.Link); {
-	case err != nil:
-		return nil, err
-	case !isLink: // it is not quoted, because it may be the secret
-		return nil, ErrNotFound.Withf("conversation %q has no link with this id: use the id of %d characters that came with the link", r.ID, credential.LinkIDLength)
+	s.recordChange(ctx, audit.KindLinkRevoked, r.ID, credential.LinkUser(id), "")
+	return unshareRequest{ID: r.ID, Link: id}, nil
+}
+
+func (s *Service) unshareAll(ctx context.Context, r unshareAllRequest) (any, error) {
+	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
+		return nil, ErrInvalid.Withf("%s", err)
 	}
-	user, now := credential.LinkUser(r.Link), time.Now()
-	if _, err := s.opts.Revocations.Take(ctx, revocation.Entry{User: user, Before: now, Until: now.Add(sharelink.MaxLifetime), By: actorOf(ctx)}); err != nil {
+	n, err := s.opts.Links.RevokeAll(ctx, r.ID, actorOf(ctx))
+	if err != nil {
 		return nil, err
 	}
-	s.recordChange(ctx, audit.KindLinkRevoked, r.ID, user, "")
-	return r, nil
+	s.recordChange(ctx, audit.KindLinkRevoked, r.ID, "", fmt.Sprintf("all links (%d)", n))
+	return unshareAllResponse{ID: r.ID, Revoked: n}, nil
 }

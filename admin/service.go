@@ -154,8 +154,9 @@ func (s *Service) endpoints() []endpoint {
 	}
 	if s.opts.Links != nil && s.opts.Revocations != nil {
 		list = append(list,
-			endpoint{"conversation", "share", withRequest(s.share), `{"id","run","expires_in"}`, `{"link","conversation","expires_at","token","path"}`},
-			endpoint{"conversation", "unshare", withRequest(s.unshare), `{"id","link"}`, `{"id","link"}`})
+			endpoint{"conversation", "share", withRequest(s.share), `{"id","run","expires_in"}`, `{"link","conversation","expires_at","token","path","categories","kept_until","warnings"}`},
+			endpoint{"conversation", "unshare", withRequest(s.unshare), `{"id","link"}`, `{"id","link"}`},
+			endpoint{"conversation", "unshare-all", withRequest(s.unshareAll), `{"id"}`, `{"id","revoked"}`})
 	}
 	if users, ok := s.opts.Revocations.(userLookup); ok {
 		list = append(list, endpoint{"user", "show", showUser(users), `{"user"}`, `{"user","block","tokens_revoked_before"}`})

@@ -115,6 +115,7 @@ type App struct {
 	keyGuard          *keyguard.Guard
 	bearer            *bearer.Authenticator
 	revocations       *revocation.List
+	linkWatcher       atomic.Pointer[sharelink.Watcher]
 	sessions          *session.Registry
 	calloutConns      *calloutconn.Dialer
 	fanout            *fanout.Fanout
@@ -261,6 +262,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
 		{"audit", a.startAudit},
+		{"read-only links", a.startLinks},
 		{"watcher of native WebSocket clients", a.startNativeWatcher},
 		{"callout", a.startCallout},
 		{"fan-out", a.startFanout},

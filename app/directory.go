@@ -13,7 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
-	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -60,11 +59,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 }
 
 func (a *App) useDirectory(ctx context.Context, d directoryBackend) error {
-	seed, err := a.keys.Issuer.Seed()
-	if err != nil {
-		return err
-	}
-	a.directory, a.links = d, sharelink.New(d, seed)
+	a.directory = d
 	d.OnChange(a.accessChanged)
 	a.steps.add("stop the directory", d.Stop)
 	return d.Start(ctx)
@@ -105,6 +100,9 @@ func (a *App) explainEvidence() gateway.Evidence {
 func (a *App) accessChanged(c directory.Change) {
 	if a.gatewayUp.Load() {
 		a.gateway.DirectoryChanged(c)
+	}
+	if w := a.linkWatcher.Load(); w != nil {
+		w.DirectoryChanged(c)
 	}
 	if w := a.native.Load(); w != nil {
 		w.DirectoryChanged(c)

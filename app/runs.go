@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/ops/readiness"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -36,6 +37,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		HasOwner:          func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		OwnerTakesBatches: func() bool { return a.engine.HasSubscriber(runs.BatchSubject) },
 		Cutoffs:           a.directoryBucket.Cutoff,
+		LinkedUntil:       a.links.KeepsUntil,
 		Exists:            a.directory.Exists,
 		ConnectManager:    func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams, shortQueue) },
 		OnRejected:        a.recordRejection,
@@ -95,7 +97,11 @@ func (a *App) doRunRequest(ctx context.Context, c status.ConversationID, user st
 	if user == "" {
 		role = runs.RoleOperator
 	}
-	reply, refusal := a.runs.Do(ctx, c, runs.Sender{Role: role, User: user, Token: credential.From[credential.Token](ctx)}, body)
+	sender := runs.Sender{Role: role, User: user, Token: credential.From[credential.Token](ctx), Categories: a.links.CategoriesOf(user)}
+	if !sharelink.ShowsRuns(sender.Categories) {
+		return nil, status.ErrNotGranted.Withf("this link shows no runs, because the key that made it lacks the category workflow")
+	}
+	reply, refusal := a.runs.Do(ctx, c, sender, body)
 	if refusal != nil {
 		return nil, refusal
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
@@ -34,6 +35,7 @@ type grant struct {
 	user          status.UserID
 	expires       time.Time
 	conversations []status.ConversationID
+	categories    []status.Category // of a read-only link; empty means all
 	// connectionType is the only connection type for which the grant is valid.
 	connectionType string
 }
@@ -71,6 +73,9 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
 	if credential.IsLink(g.user) {
 		g.allowWatching(&c.Permissions)
+		for _, category := range g.categories {
+			c.Tags.Add(session.LinkCategoryTag + string(category))
+		}
 		return c
 	}
 	if g.connectionType != jwt.ConnectionTypeWebsocket { // only the gateway serves the latest feed
@@ -93,9 +98,16 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 // subject, so the run service tells them apart, by the grant's user.
 func (g grant) allowWatching(p *jwt.Permissions) {
 	for _, id := range g.conversations {
-		p.Sub.Allow.Add(status.ConversationSubjects(id))
 		p.Sub.Deny.Add(status.ConversationSubjects(id) + " >") // in a queue group, it would take statuses from the members
-		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeHistory), status.EdgeSubject(id, status.EdgeRun))
+		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeRun))
+		if g.connectionType == jwt.ConnectionTypeWebsocket && len(g.categories) > 0 { // only the gateway filters wildcards and history
+			for _, category := range g.categories {
+				p.Sub.Allow.Add(status.Subject(id, category))
+			}
+			continue
+		}
+		p.Sub.Allow.Add(status.ConversationSubjects(id))
+		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeHistory))
 		if g.connectionType != jwt.ConnectionTypeWebsocket { // without the gateway, a join names no user, and its reply has presence
 			p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeJoin))
 		}

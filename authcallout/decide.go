@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/status"
@@ -53,6 +54,9 @@ func (s *Service) completeGrant(ctx context.Context, g grant, tokenExpiry time.T
 		return g, err
 	}
 	g.conversations, err = s.allowedConversations(ctx, g.user, request)
+	if limiter, ok := s.deps.Directory.(directory.CategoryLimiter); ok {
+		g.categories = limiter.CategoriesOf(g.user)
+	}
 	return g, err
 }
 

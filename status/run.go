@@ -187,6 +187,8 @@ type Run struct {
 	Exclusive       string              `json:"exclusive,omitempty"`
 	Replace         bool                `json:"replace,omitempty"`
 	LastHeartbeat   time.Time           `json:"last_heartbeat,omitzero"` // sent only to operators
+	// KeptUntil is a time before which the run does not expire. It is sent only to a read-only link.
+	KeptUntil time.Time `json:"kept_until,omitzero"`
 	// Resumed is set if the attempt was started with resume. False means that the run did not exist.
 	Resumed *bool `json:"resumed,omitempty"`
 	// Queued means that the run is open and no worker holds it. QueueTimeout limits that time. If it

@@ -40,14 +40,16 @@ func (c *execCommand) linkPrinter(ctx context.Context, std streams) func(run str
 	if !c.Share {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, shareTimeout)
-	defer cancel()
-	link, base, err := c.create(ctx, std, c.target(), c.Conversation)
-	if err != nil {
-		std.warn(fmt.Errorf("cannot make a link: %w", err))
-		return nil
+	return func(run string) {
+		ctx, cancel := context.WithTimeout(ctx, shareTimeout)
+		defer cancel()
+		link, err := c.create(ctx, std, c.target(), c.Conversation, run)
+		if err != nil {
+			std.warn(fmt.Errorf("cannot make a link: %w", err))
+			return
+		}
+		fmt.Fprintf(std.err, "statuswire: %s\n", link)
 	}
-	return func(run string) { fmt.Fprintf(std.err, "statuswire: %s%s\n", base, link.PathTo(run)) }
 }
 
 // wrappedCommand is what follows the -- of exec. It bypasses the parser, and need not be UTF-8.

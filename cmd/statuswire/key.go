@@ -31,11 +31,11 @@ type keyCommand struct {
 type keyCreateCommand struct {
 	adminFlags
 	Name                keyName    `arg:"" help:"Key name, also used in the audit log: 1 to 32 characters from a-z 0-9 _ -, starting with a letter."`
-	Role                string     `required:"" enum:"operator,viewer,manager,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), manager (manages conversations and their members), service (publishes statuses) or responder (serves an external directory)."`
+	Role                string     `required:"" enum:"operator,viewer,manager,service,responder" placeholder:"ROLE" help:"One of operator (administers), viewer (read-only), manager (manages conversations and their members, and can read them through links), service (publishes statuses) or responder (serves an external directory)."`
 	Category            []category `sep:"none" placeholder:"NAME" help:"Restrict a service key to publishing in this category. May be repeated."`
 	Conversation        []idPrefix `sep:"none" placeholder:"PREFIX" help:"Restrict a service key to publishing to conversation ids with this prefix. Such a key cannot subscribe. May be repeated."`
 	ActForUsers         bool       `help:"Let a service key cancel runs and answer questions in the name of any user who has access."`
-	ManageConversations bool       `help:"Let a service key create, change and delete its conversations on the public HTTP port. Needs --bearer."`
+	ManageConversations bool       `help:"Let a service key create, change and delete its conversations on the public HTTP port, and read them through links. Needs --bearer."`
 	Bearer              bool       `help:"Print a bearer token for the HTTP API, once, instead of writing an nkey for NATS."`
 	PrintSeed           bool       `help:"Print the nkey seed, once, instead of writing it to the data directory. Use this in a container."`
 }
@@ -49,7 +49,6 @@ func (c *keyCreateCommand) request(public string) admin.CreateKeyRequest {
 
 // Run generates and saves a seed, and registers the public key with the server.
 func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
-	name := keyring.Name(c.Name)
 	if len(c.Category)+len(c.Conversation) > 0 && c.Role != string(keyring.RoleService) {
 		return &usageError{"--category and --conversation require --role service: other roles do not publish statuses"}
 	}
@@ -62,6 +61,18 @@ func (c *keyCreateCommand) Run(ctx context.Context, std streams) error {
 	if c.Bearer && c.PrintSeed {
 		return &usageError{"--print-seed does not apply to --bearer, which prints a token"}
 	}
+	if err := c.create(ctx, std); err != nil {
+		return err
+	}
+	manages := c.ManageConversations || c.Role == string(keyring.RoleManager)
+	if manages && !c.JSON {
+		fmt.Fprintln(std.err, "statuswire: this key can make read-only links, and so read the conversations that it manages")
+	}
+	return nil
+}
+
+func (c *keyCreateCommand) create(ctx context.Context, std streams) error {
+	name := keyring.Name(c.Name)
 	if c.PrintSeed {
 		return c.createAndPrintSeed(ctx, std)
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -31,47 +32,91 @@ func (f linkFlags) check() error {
 	return checkDuration("--expires-in", f.ExpiresIn, time.Second, 90)
 }
 
-// create returns a link, and the address that precedes its path. It tells the user what the link shows.
-func (f linkFlags) create(ctx context.Context, std streams, target shellTarget, c conversationID) (link sharelink.Link, base string, err error) {
-	base, err = target.manage(ctx, c, linkRequest{"conversation.share", http.MethodPost, "/links", map[string]any{"expires_in": f.ExpiresIn.String()}}, &link)
+// create returns the URL of a new link. It tells the user what the link shows, and for how long.
+func (f linkFlags) create(ctx context.Context, std streams, target shellTarget, c conversationID, run string) (string, error) {
+	var link sharelink.Shared
+	fields := map[string]any{"run": run, "expires_in": f.ExpiresIn.String()}
+	base, err := target.manage(ctx, c, linkRequest{"conversation.share", http.MethodPost, "/links", fields}, &link)
 	if err != nil {
-		return link, "", err
+		return "", err
 	}
-	fmt.Fprintf(std.err, "statuswire: anyone with the link can read the whole conversation %s, with all its runs, until %s\n", c, link.ExpiresAt.Format(time.RFC3339))
+	scope := "with all its runs"
+	if len(link.Categories) > 0 {
+		scope = fmt.Sprintf("but only in the key's categories %v", link.Categories)
+	}
+	fmt.Fprintf(std.err, "statuswire: anyone with the link can read the whole conversation %s, %s, until %s\n", c, scope, link.ExpiresAt.Format(time.RFC3339))
+	for _, warning := range link.Warnings {
+		std.warn(errors.New(warning))
+	}
 	fmt.Fprintf(std.err, "statuswire: to revoke it: statuswire share %s --revoke %s\n", c, link.ID)
-	return link, strings.TrimSuffix(cmp.Or(f.PublicURL, base), "/"), nil
+	return strings.TrimSuffix(cmp.Or(f.PublicURL, base), "/") + link.PathTo(run), nil
 }
 
 type shareCommand struct {
 	retryFlags
 	linkFlags
-	Conversation conversationID `arg:"" help:"Conversation id."`
-	RunID        string         `arg:"" optional:"" name:"run" help:"The run that the link opens. Default: the list of runs."`
-	Revoke       *string        `placeholder:"ID" help:"Revoke the link with this id instead."`
+	Conversation conversationID `arg:"" optional:"" help:"Conversation id. Only --revoke with a URL needs none."`
+	RunID        string         `arg:"" optional:"" name:"run" help:"The run that the link opens and keeps. Default: the list of runs."`
+	Revoke       *string        `xor:"revoke" placeholder:"ID|URL" help:"Revoke the link with this id or URL instead."`
+	RevokeAll    bool           `xor:"revoke" help:"Revoke all links of the conversation instead."`
 }
 
-// Run prints a new link, or revokes one.
+// Run prints a new link, or revokes links.
 func (c *shareCommand) Run(ctx context.Context, std streams) error {
-	switch err := c.check(); {
+	switch err := cmp.Or(c.check(), c.resolveLink()); {
 	case err != nil:
 		return err
+	case c.Conversation == "":
+		return &usageError{`expected "<conversation>"`}
 	case c.RunID != "" && !status.ValidRunID(c.RunID):
 		return &usageError{"<run>: use 1 to 256 bytes of text without control characters"}
-	case c.Revoke != nil && (*c.Revoke == "" || strings.ContainsAny(*c.Revoke, "./")):
-		return &usageError{"--revoke needs the link's id, not its URL: share has printed the id, and the audit log has it"}
+	case c.RunID != "" && c.RevokeAll:
+		return &usageError{"--revoke-all takes no run, because every link shows the whole conversation"}
 	}
 	return c.withClient(ctx, c.Conversation, func(ctx context.Context, _ apiclient.Client) error {
-		if c.Revoke != nil {
+		switch {
+		case c.Revoke != nil:
 			request := linkRequest{"conversation.unshare", http.MethodDelete, "/links/" + url.PathEscape(*c.Revoke), map[string]any{"link": *c.Revoke}}
 			_, err := c.target().manage(ctx, c.Conversation, request, &struct{}{})
 			return err
+		case c.RevokeAll:
+			return c.revokeAll(ctx, std)
 		}
-		link, base, err := c.create(ctx, std, c.target(), c.Conversation)
+		link, err := c.create(ctx, std, c.target(), c.Conversation, c.RunID)
 		if err == nil {
-			_, err = fmt.Fprintln(std.out, base+link.PathTo(c.RunID))
+			_, err = fmt.Fprintln(std.out, link)
 		}
 		return err
 	})
+}
+
+// resolveLink replaces the value of --revoke with the link's id, so that no secret is sent.
+func (c *shareCommand) resolveLink() error {
+	if c.Revoke == nil {
+		return nil
+	}
+	id, conversation, ok := sharelink.ParseReference(*c.Revoke)
+	switch {
+	case ok:
+		c.Revoke = &id
+		c.Conversation = cmp.Or(c.Conversation, conversationID(conversation))
+	case *c.Revoke == "" || strings.ContainsAny(*c.Revoke, "./"):
+		return &usageError{"--revoke needs the link's id, or its whole URL in quotes: if you have neither, use --revoke-all"}
+	}
+	return nil
+}
+
+func (c *shareCommand) revokeAll(ctx context.Context, std streams) error {
+	var reply struct{ Revoked int }
+	request := linkRequest{"conversation.unshare-all", http.MethodDelete, "/links", map[string]any{}}
+	if _, err := c.target().manage(ctx, c.Conversation, request, &reply); err != nil {
+		return err
+	}
+	if reply.Revoked == 0 {
+		std.warn(fmt.Errorf("the server knows of no active link to %s: check the id, unless its links are from release 0.6", c.Conversation))
+	}
+	_, err := fmt.Fprintf(std.out, "revoked all links of %s (%d)\n", c.Conversation, reply.Revoked)
+	return err
 }
 
 // linkRequest is an operation of the admin service, and its route below a conversation.

@@ -58,7 +58,8 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 	s.client, s.state = s.connect(natsconf.ComponentBroadcaster), s.connect(natsconf.ComponentRuns)
 	var log logtest.Log
 	s.deps = runs.Deps{
-		Ingest: s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
+		LinkedUntil: func(status.ConversationID, string) time.Time { return time.Time{} },
+		Ingest:      s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
 		ConnectManager: func() (*nats.Conn, error) { return s.engine.Connect(natsconf.ComponentStreams, nats.SyncQueueLen(128)) },
 		IsLeader:       func() bool { return true }, CheckWritable: func() error { return nil },
 		Disruption: func() (bool, time.Time) {

@@ -76,6 +76,8 @@ type Deps struct {
 	// DeliveredUpTo, if set, returns a time before which OnEvent got no answer or expiry of a question
 	// that still awaits its delivery. Such runs do not expire before that time has passed their end.
 	DeliveredUpTo func(context.Context) (time.Time, error)
+	// LinkedUntil returns how long read-only links keep a run, or the zero time. It must not block.
+	LinkedUntil func(c status.ConversationID, run string) time.Time
 	// ConnectManager opens a connection that may update STATUS and delete its messages. Ingest must
 	// not have that permission, because it publishes to reply subjects that services choose.
 	ConnectManager func() (*nats.Conn, error)

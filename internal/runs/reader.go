@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
@@ -30,7 +31,18 @@ func (rd *reader) summary(r *run, c call) status.Run {
 	v := rd.table.view(r, c)
 	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
 	v.TypedResult = nil
+	v.KeptUntil = rd.keptUntil(r, c)
 	return v
+}
+
+// keptUntil returns status.Run.KeptUntil.
+func (rd *reader) keptUntil(r *run, c call) time.Time {
+	if !credential.IsLink(c.User) {
+		return time.Time{}
+	}
+	rd.table.mu.Lock()
+	defer rd.table.mu.Unlock()
+	return rd.table.catalog.KeptUntil(r.Entry, time.Now()).UTC().Truncate(time.Second)
 }
 
 // await implements the long poll of a get request.
@@ -68,6 +80,7 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 	rd.await(ctx, r, c.Request)
 	withText := c.Request.Parts == nil || *c.Request.Parts
 	v, view, err := rd.snapshot(ctx, r, c, withText)
+	v.KeptUntil = rd.keptUntil(r, c)
 	if err != nil || !withText {
 		return v, err
 	}

@@ -12,17 +12,22 @@ import (
 )
 
 // A key may read and extend a text part only if it may publish to every category of the part's
-// deltas. Otherwise runs would bypass the key's category limits.
+// deltas. Otherwise runs would bypass the key's category limits. The same applies to the key's links.
 
 // cachedParts is how many ended runs keep their parts in memory, for the next page of their text.
 const cachedParts = 64
 
-// redact removes the data that the requesting service may not read from a reply.
+// redact removes the data that the requesting service or link may not read from a reply.
 func (rd *reader) redact(ctx context.Context, r *run, c call, v *status.Run) error {
-	if c.Role != RoleService {
+	if c.Role != RoleService && len(c.Categories) == 0 {
 		return nil
 	}
-	denied := func(cat status.Category) bool { return !rd.deps.MayPublish(c.Reader, r.Conversation, "workflow", cat) }
+	denied := func(cat status.Category) bool {
+		if c.Role != RoleService {
+			return !slices.Contains(c.Categories, cat)
+		}
+		return !rd.deps.MayPublish(c.Reader, r.Conversation, "workflow", cat)
+	}
 	if v.Progress != nil && denied("progress") {
 		v.Progress = nil
 	}

@@ -32,6 +32,8 @@ type Sender struct {
 	PossibleKeys []credential.Key  `json:"possible_keys,omitempty"`
 	// Reader is the name of the key that gets a service's reply. It is empty if that is not known.
 	Reader string `json:"reader,omitempty"`
+	// Categories limits what the user of a read-only link may read. Empty means all.
+	Categories []status.Category `json:"categories,omitempty"`
 	// ActsForUsers allows a service with a Key to cancel and answer for a user. Such a request
 	// continues with RoleUser, and keeps its Key.
 	ActsForUsers bool `json:"-"`

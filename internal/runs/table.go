@@ -50,7 +50,7 @@ func newTable(tm *term) *table {
 	}
 	t.catalog = catalog.New(catalog.Options{
 		Open: tm.opts.Open, Queued: tm.opts.Queued, StorageBytes: tm.opts.StorageBytes, MaxAge: tm.opts.MaxAge,
-		Webhooks: tm.deps.DeliveredUpTo != nil, Yield: t.yield,
+		Webhooks: tm.deps.DeliveredUpTo != nil, LinkedUntil: tm.deps.LinkedUntil, Yield: t.yield,
 	})
 	return t
 }

@@ -27,3 +27,9 @@ type ReuseGuard interface {
 type Searcher interface {
 	Search(ctx context.Context, s Search, after status.ConversationID, limit int) ([]Conversation, error)
 }
+
+// CategoryLimiter admits some users to only some categories.
+type CategoryLimiter interface {
+	// CategoriesOf returns nil for a user who may see all categories. Call it after Admits.
+	CategoriesOf(status.UserID) []status.Category
+}

@@ -32,38 +32,29 @@ type Options = kvcache.Options
 
 // List stores blocked users and revoked tokens. It is safe for concurrent use.
 type List struct {
-	bucket *kvcache.Bucket[Entry]
+	bucket *kvcache.Bucket[stored]
 	tasks  lifecycle.Group
 }
 
 type (
-	entry    = kvcache.Entry[Entry]
-	decision = kvcache.Decision[Entry]
+	entry    = kvcache.Entry[stored]
+	decision = kvcache.Decision[stored]
 )
-
-// entryCounter is an index that counts the entries.
-type entryCounter struct{ n int }
-
-// Put implements kvcache.Index.
-func (c *entryCounter) Put(string, Entry) { c.n++ }
-
-// Drop implements kvcache.Index.
-func (c *entryCounter) Drop(string, Entry) { c.n-- }
 
 // New returns a List that is not yet started. nc must be allowed to read and write the bucket
 // "revocations"; the caller keeps ownership of it.
 func New(nc *nats.Conn, opts Options) *List {
-	values := kvcache.Codec[Entry]{ValidateKey: checkKey, Decode: decode, Encode: encode, Equal: Entry.equal}
-	return &List{bucket: kvcache.New(nc, bucketName, values, func() kvcache.Index[Entry] { return &entryCounter{} }, opts)}
+	values := kvcache.Codec[stored]{ValidateKey: checkKey, Decode: decodeStored, Encode: stored.encode, Equal: stored.equal}
+	return &List{bucket: kvcache.New(nc, bucketName, values, newIndex, opts)}
 }
 
 func checkKey(key string) error {
-	for _, kind := range []string{blockKeyPrefix, userTokensKeyPrefix, tokenKeyPrefix} {
+	for _, kind := range []string{blockKeyPrefix, userTokensKeyPrefix, tokenKeyPrefix, linkKeyPrefix} {
 		if rest, ok := strings.CutPrefix(key, kind); ok && rest != "" && !strings.Contains(rest, ".") {
 			return nil
 		}
 	}
-	return errors.New("the kind must be block, tokens or token")
+	return errors.New("the kind must be block, tokens, token or link")
 }
 
 // Start loads the bucket and returns when the cache is complete. It may be called only once.
@@ -124,6 +115,9 @@ func (l *List) Confirm(ctx context.Context, user status.UserID, tokenID string) 
 // the cache is updated. Call it before Start.
 func (l *List) OnChange(f func(user status.UserID)) {
 	l.bucket.OnChange(func(key string) {
+		if strings.HasPrefix(key, linkKeyPrefix) {
+			return
+		}
 		var user status.UserID
 		for _, kind := range []string{blockKeyPrefix, userTokensKeyPrefix} {
 			if token, ok := strings.CutPrefix(key, kind); ok {
@@ -144,6 +138,9 @@ func (l *List) Revoked(user status.UserID, id string, issued time.Time) bool {
 		if _, ok := l.lookup(Entry{TokenID: id}); ok {
 			return true
 		}
+	}
+	if l.isRevokedLink(user) {
+		return true
 	}
 	e, ok := l.lookup(userTokensEntry(user))
 	// A token without iat counts as issued before the cutoff.
@@ -167,7 +164,7 @@ func (l *List) lookup(target Entry) (Entry, bool) {
 	case e.State == kvcache.Absent, e.State == kvcache.Live && e.Value.expired(time.Now()):
 		return Entry{}, false
 	default:
-		return e.Value, true
+		return e.Value.Entry, true
 	}
 }
 
@@ -183,7 +180,7 @@ func (l *List) Revocations(after Entry, limit int) []Entry {
 }
 
 // page collects entries until the page is full or another kind begins. Keys sort in the order
-// block, token, tokens.
+// block, link, token, tokens.
 func (l *List) page(after Entry, kind string, limit int, matches func(Entry) bool) (page []Entry) {
 	from := kind
 	if after != (Entry{}) {
@@ -193,11 +190,11 @@ func (l *List) page(after Entry, kind string, limit int, matches func(Entry) boo
 		all := l.bucket.Page(from, limit)
 		for _, e := range all {
 			from = e.key()
-			if !matches(e) {
+			if e.Link != nil || !matches(e.Entry) {
 				return page
 			}
 			if !e.expired(time.Now()) && len(page) < limit {
-				page = append(page, e)
+				page = append(page, e.Entry)
 			}
 		}
 		if len(all) < limit {
@@ -217,11 +214,13 @@ func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 		return Entry{}, err
 	}
 	limit := MaxEntries
-	if credential.IsLink(e.User) && !e.Blocks() { // services revoke links, and must leave room for operators
+	_, forAllLinks := credential.UnrecordedLinksOf(e.User)
+	forLinks := forAllLinks || credential.IsLink(e.User)
+	if forLinks && !e.Blocks() { // services revoke links, and must leave room for operators
 		limit /= 2
 	}
 	return l.edit(ctx, e.key(), func(current *entry) (decision, error) {
-		next := e
+		next := stored{Entry: e}
 		if current.State == kvcache.Live && !e.Blocks() {
 			next.Before = maxTime(e.Before, current.Value.Before)
 			next.Until = maxTime(e.Until, current.Value.Until)
@@ -244,7 +243,7 @@ func maxTime(a, b time.Time) time.Time {
 }
 
 func (l *List) count() (n int) {
-	l.bucket.Read(func(_ func(string) *entry, index kvcache.Index[Entry]) { n = index.(*entryCounter).n })
+	l.readIndex(func(x *index) { n = x.revocations })
 	return n
 }
 
@@ -264,10 +263,17 @@ func (l *List) GiveBack(ctx context.Context, target Entry) (bool, error) {
 
 func (l *List) edit(ctx context.Context, key string, decide func(*entry) (decision, error)) (Entry, error) {
 	e, err := l.bucket.Edit(ctx, key, decide)
-	if errors.Is(err, kvcache.ErrConflict) || errors.Is(err, kvcache.ErrUnavailable) {
-		return Entry{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	if err != nil {
+		return Entry{}, translate(err)
 	}
-	return e, err
+	return e.Entry, nil
+}
+
+func translate(err error) error {
+	if errors.Is(err, kvcache.ErrConflict) || errors.Is(err, kvcache.ErrUnavailable) {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	return err
 }
 
 // sweepLoop deletes expired entries periodically until ctx is done. It runs on every node, and

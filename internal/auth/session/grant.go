@@ -40,6 +40,9 @@ type Grant struct {
 	// denied holds the last token of each subject in the subscribe deny list.
 	denied []string
 
+	// linkCategories comes from LinkCategoryTag.
+	linkCategories []string
+
 	removed []status.ConversationID // removed by Without, although sub and pub still allow them
 }
 
@@ -96,6 +99,7 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 		subject, _, _ := strings.Cut(entry, " ")
 		g.denied = append(g.denied, strings.Clone(subject[strings.LastIndexByte(subject, '.')+1:]))
 	}
+	g.linkCategories = linkCategoriesOf(claims.Tags)
 	g.MaxCategories = tagNumber(claims.Tags, "categories")
 	g.MaxCategoriesPerConversation = tagNumber(claims.Tags, "categories_per_conversation")
 	g.MaxChanges = tagNumber(claims.Tags, "changes")
@@ -117,19 +121,21 @@ func tagNumber(tags jwt.TagList, name string) int {
 }
 
 // CanSubscribe reports whether a SUB to subject is allowed, in the given queue group unless
-// that is "". It matches nats-server's decision for the same JWT, except for latest feeds.
+// that is "". It matches nats-server's decision for the same JWT, except for latest feeds and
+// LinkCategoryTag.
 func (g *Grant) CanSubscribe(subject, queue string) bool {
 	if IsLatest(subject) {
 		return g.canSubscribeLatest(subject, queue)
 	}
-	return !g.isRemoved(subject, subscriptionConversation) && g.sub.subscribe(subject, queue)
+	return !g.isRemoved(subject, subscriptionConversation) && !g.linkHides(subject) && g.sub.subscribe(subject, queue)
 }
 
 // Filters reports whether an allowed subscription may match denied subjects, in which case each
 // message must be checked with CanReceive.
-func (g *Grant) Filters() bool { return g.sub.deny != nil }
+func (g *Grant) Filters() bool { return g.sub.deny != nil || g.linkCategories != nil }
 
-// ReceivesAll reports whether the grant covers every category of the conversation.
+// ReceivesAll reports whether the grant covers every category of the conversation. It ignores
+// LinkCategoryTag, because the run service limits a link by itself.
 func (g *Grant) ReceivesAll(c status.ConversationID) bool {
 	return g.CanSubscribe(status.ConversationSubjects(c), "") && !g.deniesCategory(c)
 }
@@ -150,8 +156,11 @@ func (g *Grant) HidesRuns(c status.ConversationID) bool {
 func (g *Grant) HasDenyRules() bool { return g.sub.deny != nil || g.pub.deny != nil }
 
 // CanReceive reports whether a message on subject may be delivered to a subscription, in the
-// given queue group unless that is "". It matches nats-server's decision for the same JWT.
-func (g *Grant) CanReceive(subject, queue string) bool { return g.sub.receive(subject, queue) }
+// given queue group unless that is "". It matches nats-server's decision for the same JWT, except for
+// LinkCategoryTag.
+func (g *Grant) CanReceive(subject, queue string) bool {
+	return !g.linkHides(subject) && g.sub.receive(subject, queue)
+}
 
 // CanPublish reports whether a PUB to subject is allowed. It matches nats-server's decision for
 // the same JWT.

@@ -1,6 +1,7 @@
 // Package sharelink makes and checks read-only links to one conversation. A link is a token for a user
-// of its own, so logins, limits and revocation treat it as any other. Nothing is stored: the link's id
-// proves which conversation it is for. Package authcallout gives that user a narrower grant. See ADR 0046.
+// of its own, so logins, limits and revocation treat it as any other. The link's id proves which
+// conversation it is for, and package authcallout gives its user a narrower grant. A record in package
+// revocation has its run, its categories and its end. Links of release 0.6 have none. See ADR 0046 and 0051.
 package sharelink
 
 import (
@@ -11,10 +12,14 @@ import (
 	"encoding/base32"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/url"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
+	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,15 +42,43 @@ type Directory interface {
 	Generation(status.ConversationID) string
 }
 
+// Deps holds the dependencies of Links. They are required unless noted otherwise.
+type Deps struct {
+	// Secret must be the same on all nodes, and known only to them.
+	Secret  []byte
+	Records *revocation.List
+	Keys    interface {
+		Get(keyring.Name) (keyring.Key, bool)
+	}
+	// External is the same directory, or nil if that is the built-in one. It needs a Watcher.
+	External External
+	// KeepsRuns is false if the operator has limited the age of runs.
+	KeepsRuns bool
+	// RunsKeptUntil returns the time from which a run may be deleted, or any listed run if run is empty.
+	RunsKeptUntil func(ctx context.Context, c status.ConversationID, run string, holder status.UserID) (time.Time, error)
+	Audit         func(audit.Event)
+	Logger        *slog.Logger
+}
+
 // Links is a Directory that also admits the user of a link. It is safe for concurrent use.
 type Links struct {
 	Directory
+	deps            Deps
 	idKey, tokenKey []byte
+	urgent          chan status.ConversationID // for the Watcher
 }
 
-// New returns the links of a server. secret must be the same on all nodes, and known only to them.
-func New(d Directory, secret []byte) *Links {
-	return &Links{d, sign(secret, "statuswire link id"), sign(secret, "statuswire link token")}
+var _ directory.CategoryLimiter = (*Links)(nil)
+
+// New returns the links of a server.
+func New(d Directory, deps Deps) *Links {
+	return &Links{
+		Directory: d,
+		deps:      deps,
+		idKey:     sign(deps.Secret, "statuswire link id"),
+		tokenKey:  sign(deps.Secret, "statuswire link token"),
+		urgent:    make(chan status.ConversationID, maxUrgentReviews),
+	}
 }
 
 func sign(key []byte, text string) []byte {
@@ -73,42 +106,110 @@ func (l Link) PathTo(run string) string {
 	return "/share#" + fragment.Encode()
 }
 
-// Create returns a link. Its errors are the directory's.
-func (l *Links) Create(ctx context.Context, c status.ConversationID, run string, expires time.Time) (link Link, err error) {
-	link = Link{Conversation: c, ExpiresAt: expires.UTC().Truncate(time.Second)}
-	if link.ID, err = l.idFor(ctx, c, rand.Text()[:nonceLength]); err != nil {
+// Create returns a link without a record. Its errors are the directory's.
+func (l *Links) Create(ctx context.Context, c status.ConversationID, run string, expires time.Time) (Link, error) {
+	return l.issue(ctx, revocation.Link{Conversation: c, Run: run, Expires: expires.UTC().Truncate(time.Second)})
+}
+
+// issue returns a link with a new id.
+func (l *Links) issue(ctx context.Context, record revocation.Link) (link Link, err error) {
+	link = Link{Conversation: record.Conversation, ExpiresAt: record.Expires}
+	if link.ID, err = l.idFor(ctx, record.Conversation, rand.Text()[:nonceLength], record.Categories); err != nil {
 		return Link{}, err
 	}
 	link.Token, err = l.signToken(link)
-	link.Path = link.PathTo(run)
+	link.Path = link.PathTo(record.Run)
 	return link, err
 }
 
-// idFor binds an id to the conversation that exists now, and to no later one with the same id.
-func (l *Links) idFor(ctx context.Context, c status.ConversationID, nonce string) (string, error) {
-	conversation, err := l.Conversation(ctx, c)
+// idFor binds an id to the conversation that exists now, and to no later one with the same id. It also
+// signs the categories, so that a limited link shows nothing where its record is unknown.
+func (l *Links) idFor(ctx context.Context, c status.ConversationID, nonce string, categories []status.Category) (string, error) {
+	created, err := l.creationOf(ctx, c)
 	if err != nil {
 		return "", err
 	}
-	signature := sign(l.idKey, fmt.Sprintf("%q %q %q %d", nonce, c, l.Generation(c), conversation.Created.UnixMilli()))
-	return (nonce + base32.StdEncoding.EncodeToString(signature))[:credential.LinkIDLength], nil
+	signed := fmt.Sprintf("%q %q %q %d", nonce, c, l.Generation(c), created.UnixMilli())
+	for _, category := range categories {
+		signed += " " + string(category)
+	}
+	return (nonce + base32.StdEncoding.EncodeToString(sign(l.idKey, signed)))[:credential.LinkIDLength], nil
 }
 
-// IsFor reports whether the id is that of a link to the conversation, even an expired or revoked one.
+// creationOf does not ask an external directory, which has no such times.
+func (l *Links) creationOf(ctx context.Context, c status.ConversationID) (time.Time, error) {
+	if l.deps.External != nil {
+		return time.Time{}, nil
+	}
+	conversation, err := l.Conversation(ctx, c)
+	return conversation.Created, err
+}
+
+// IsFor reports whether the id is that of a link to the whole conversation, even one that has ended.
 func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string) (bool, error) {
-	want, err := l.idFor(ctx, c, id[:min(len(id), nonceLength)])
+	return l.isSigned(ctx, c, id, nil)
+}
+
+func (l *Links) isSigned(ctx context.Context, c status.ConversationID, id string, categories []status.Category) (bool, error) {
+	want, err := l.idFor(ctx, c, id[:min(len(id), nonceLength)], categories)
 	if errors.Is(err, directory.ErrNotFound) {
 		return false, nil
 	}
 	return err == nil && hmac.Equal([]byte(id), []byte(want)), err
 }
 
-// Admits implements Directory.
+// Admits implements Directory. A revoked link is refused by its token instead.
 func (l *Links) Admits(ctx context.Context, c status.ConversationID, u status.UserID) (bool, error) {
 	if id, ok := credential.LinkOf(u); ok {
-		return l.IsFor(ctx, c, id)
+		return l.admitsLink(ctx, c, id)
 	}
-	return l.Directory.Admits(ctx, c, u)
+	admitted, err := l.Directory.Admits(ctx, c, u)
+	if admitted {
+		l.noteMember(c)
+	}
+	return admitted, err
+}
+
+func (l *Links) admitsLink(ctx context.Context, c status.ConversationID, id string) (bool, error) {
+	record, isRecorded := l.deps.Records.Link(id)
+	if !isRecorded {
+		if admitted, err := l.admitsUnrecorded(ctx, c, id); admitted || err != nil {
+			return admitted, err
+		}
+		if err := l.deps.Records.ConfirmLinks(ctx); err != nil { // another node may just have made it
+			return false, err
+		}
+		record, isRecorded = l.deps.Records.Link(id)
+	}
+	if !isRecorded || record.End == revocation.LinkOrphaned {
+		return false, nil
+	}
+	isFor, err := l.isSigned(ctx, c, id, record.Categories)
+	if !isFor || l.deps.External == nil {
+		return isFor, err
+	}
+	return l.keepOrEnd(ctx, record)
+}
+
+func (l *Links) admitsUnrecorded(ctx context.Context, c status.ConversationID, id string) (bool, error) {
+	if l.unrecordedHaveEnded(c) {
+		return false, nil
+	}
+	isFor, err := l.IsFor(ctx, c, id)
+	if !isFor || l.deps.External == nil {
+		return isFor, err
+	}
+	return l.keepOrEndUnrecorded(ctx, c)
+}
+
+// CategoriesOf implements directory.CategoryLimiter.
+func (l *Links) CategoriesOf(u status.UserID) []status.Category {
+	id, isLink := credential.LinkOf(u)
+	if !isLink {
+		return nil
+	}
+	record, _ := l.deps.Records.Link(id)
+	return record.Categories
 }
 
 // OfUser implements Directory. The holder of a link must name its conversation.

@@ -25,7 +25,7 @@ func (everyConversation) Conversation(_ context.Context, id status.ConversationI
 
 // The fuzzer changes a valid link, which differs in each process.
 func FuzzChangedLinkIsRefused(f *testing.F) {
-	links := sharelink.New(everyConversation{}, []byte("this server"))
+	links := sharelink.New(everyConversation{}, sharelink.Deps{Secret: []byte("this server")})
 	link, err := links.Create(f.Context(), "c1", "", time.Now().Add(time.Hour))
 	testkit.Must(f, err)
 	users, err := identity.New(identity.Options{}.OrSharedSecret([]byte(strings.Repeat("s", 32))))

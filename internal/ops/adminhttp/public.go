@@ -28,6 +28,8 @@ func publicRoutes() []route {
 		on(http.MethodDelete, "/members/{user}", "conversation.remove", changeMember),
 		on(http.MethodPost, "/links", "conversation.share", withBody(http.StatusCreated)),
 		on(http.MethodDelete, "/links/{link}", "conversation.unshare", forward),
+		on(http.MethodPost, "/links/revoke", "conversation.unshare", withBody(http.StatusOK)),
+		on(http.MethodDelete, "/links", "conversation.unshare-all", forward),
 		on(http.MethodDelete, "/runs/{run}", "run.delete", forward),
 	}
 }

@@ -25,3 +25,17 @@ func IsLink(u status.UserID) bool {
 	_, ok := LinkOf(u)
 	return ok
 }
+
+const unrecordedLinksPrefix = "statuswire-links:"
+
+// UnrecordedLinksUser returns the user whose revocation ends those links of a conversation that have no
+// record, such as the links of release 0.6.
+func UnrecordedLinksUser(c status.ConversationID) status.UserID {
+	return status.UserID(unrecordedLinksPrefix + c)
+}
+
+// UnrecordedLinksOf reverses UnrecordedLinksUser.
+func UnrecordedLinksOf(u status.UserID) (status.ConversationID, bool) {
+	c, ok := strings.CutPrefix(string(u), unrecordedLinksPrefix)
+	return status.ConversationID(c), ok
+}

@@ -241,6 +241,26 @@ paths:
         <<: *errors
         "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
         "404": *notFound
+    delete:
+      <<: *asBackEnd
+      operationId: revokeAllOwnLinks
+      summary: Revoke all read-only links of a conversation, which need not exist
+      parameters: [*inConversation]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLinks"}}}}
+
+  /v1/conversations/{conversation}/links/revoke:
+    post:
+      <<: *asBackEnd
+      operationId: revokeOwnLinkByURL
+      summary: Revoke a read-only link by its URL
+      parameters: [*inConversation]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/LinkReference"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLink"}}}}
+        "404": *notFound
 
   /v1/conversations/{conversation}/links/{link}:
     delete:
@@ -982,6 +1002,28 @@ paths:
         <<: *errors
         "201": {description: Created., content: {application/json: {schema: {$ref: "#/components/schemas/Link"}}}}
         "404": *notFound
+    delete:
+      <<: *asAdmin
+      operationId: revokeAllLinks
+      summary: Revoke all read-only links of a conversation, which need not exist
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLinks"}}}}
+
+  /v1/admin/conversations/{id}/links/revoke:
+    post:
+      <<: *asAdmin
+      operationId: revokeLinkByURL
+      summary: Revoke a read-only link by its URL
+      x-roles: [operator, manager]
+      parameters: [*inID]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/LinkReference"}}}}
+      responses:
+        <<: *errors
+        "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLink"}}}}
+        "404": *notFound
 
   /v1/admin/conversations/{id}/links/{link}:
     delete:
@@ -1647,6 +1689,7 @@ components:
         exclusive: *runID
         replace: *boolean
         resumed: {type: boolean, description: "Present if the attempt was started with `resume`. False if there was no run to resume."}
+        kept_until: {<<: *time, description: "Shown to a read-only link: the run does not expire before this time."}
         last_heartbeat: {<<: *time, description: "Shown to operators: the worker's last write or heartbeat since the last restart or election."}
         timeout: *duration
         queued: {type: boolean, description: The run is open and no worker holds it.}
@@ -1794,7 +1837,7 @@ components:
     NewLink:
       type: object
       properties:
-        run: {<<: *optionalRunID, description: The run that the page opens. It does not limit what the link can read.}
+        run: {<<: *optionalRunID, description: The run that the page opens and that the link keeps. It does not limit what the link can read.}
         expires_in: {<<: *duration, description: "At most `90d`. Default: `7d`."}
     Link:
       type: object
@@ -1805,6 +1848,20 @@ components:
         expires_at: *time
         token: {type: string, description: The secret. It works wherever a user's token does.}
         path: {type: string, description: "The page, with the secret in the fragment. Put the server's public address before it."}
+        categories: {type: array, items: *string, description: Set if the link shows only these categories because its key has no others.}
+        kept_until: {<<: *time, description: Set if a run that the link opens or lists may be deleted before the link expires.}
+        warnings: {type: array, items: *string, description: What the person who shares the link should know.}
+    LinkReference:
+      type: object
+      required: [link]
+      properties:
+        link: {type: string, description: "The link's URL, token or id."}
+    RevokedLinks:
+      type: object
+      required: [id, revoked]
+      properties:
+        id: *string
+        revoked: {<<: *count, description: Links from release 0.6 are revoked but not counted.}
     RevokedLink:
       type: object
       required: [id, link]

@@ -19,6 +19,8 @@ type Options struct {
 	StorageBytes int64
 	MaxAge       time.Duration
 	Webhooks     bool // answers are reported by webhooks
+	// LinkedUntil returns how long read-only links keep a run, or the zero time.
+	LinkedUntil func(c status.ConversationID, run string) time.Time
 	// Yield is called for each step of a long search. It may let others change the catalog, and reports
 	// whether it did.
 	Yield func() bool

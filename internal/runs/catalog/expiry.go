@@ -22,9 +22,10 @@ func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 }
 
 // StillDue returns false for a result of TakeDue that was deleted or restarted since. A run
-// that has got a new step or a cancel since goes back on the list for expiry.
+// that has got a new step, a cancel or a link since goes back on the list for expiry.
 func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
-	if !evicting && e.State.Ended() && x.isNeededByJob(e, now) {
+	isNeeded := x.isNeededByJob(e, now) || now.Before(x.linkedUntil(e))
+	if !evicting && e.State.Ended() && isNeeded {
 		if !slices.Contains(x.ended, e) {
 			x.ended = append(x.ended, e)
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A run does not expire before what refers to it: the run with a chat turn's approvals, or a
-// webhook that asks the application to act on an answer.
+// A run does not expire before what refers to it: the run with a chat turn's approvals, a
+// webhook that asks the application to act on an answer, or a read-only link.
 
 const (
 	// approvalLabel marks a run whose metadata names a turn. See docs/reference/chat-approvals.md.
@@ -92,5 +92,35 @@ func (x *Catalog) RecordDeliveries(upTo, now time.Time) {
 // isReferenced reports whether an ended run must be kept, whatever its age.
 func (x *Catalog) isReferenced(e *Entry, now time.Time) bool {
 	awaitsWebhook := x.opts.Webhooks && e.hasDecision && e.age(x.deliveries.settled) <= 0 && e.age(now) < maxWebhookAge
-	return awaitsWebhook || x.awaitsApproval(e) || slices.ContainsFunc(e.Steps(), func(step *Entry) bool { return x.isReferenced(step, now) })
+	if awaitsWebhook || x.awaitsApproval(e) || now.Before(x.linkedUntil(e)) {
+		return true
+	}
+	return slices.ContainsFunc(e.Steps(), func(step *Entry) bool { return x.isReferenced(step, now) })
 }
+
+// linkedUntil returns how long links keep a run, or the job of which it is a step.
+func (x *Catalog) linkedUntil(e *Entry) time.Time {
+	if e.Tombstone || e.Deleted {
+		return time.Time{}
+	}
+	until := x.opts.LinkedUntil(e.Conversation, e.ID)
+	if e.parent != nil {
+		return latest(until, x.linkedUntil(e.parent))
+	}
+	return until
+}
+
+// KeptUntil returns a time before which the run does not expire. An open job is taken to end now.
+func (x *Catalog) KeptUntil(e *Entry, now time.Time) time.Time {
+	job := cmp.Or(e.parent, e)
+	end := now
+	if job.State.Ended() && !job.HasOpenSteps() {
+		end = time.Unix(0, max(job.ended, job.expected))
+	}
+	if job.steps != nil {
+		end = latest(end, time.Unix(0, job.steps.lastEnd))
+	}
+	return latest(end.Add(x.keep(job)), x.linkedUntil(e))
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -19,12 +19,18 @@ type calendar struct {
 	*catalog.Catalog
 	t           *testing.T
 	now         time.Time
-	undelivered time.Time // of the oldest webhook, if any
+	links       map[string]time.Time // by run
+	undelivered time.Time            // of the oldest webhook, if any
 }
 
 func newCalendar(t *testing.T, webhooks bool) *calendar {
 	t.Parallel()
-	return &calendar{Catalog: catalog.New(catalog.Options{StorageBytes: 1 << 20, MaxAge: day, Webhooks: webhooks, Yield: func() bool { return false }}), t: t, now: time.Unix(1e9, 0)}
+	c := &calendar{t: t, now: time.Unix(1e9, 0), links: map[string]time.Time{}}
+	c.Catalog = catalog.New(catalog.Options{
+		StorageBytes: 1 << 20, MaxAge: day, Webhooks: webhooks, Yield: func() bool { return false },
+		LinkedUntil: func(_ status.ConversationID, run string) time.Time { return c.links[run] },
+	})
+	return c
 }
 
 func (c *calendar) start(run status.Run) *state.Record {
@@ -124,4 +130,24 @@ func TestCancelIsKeptUntilItsWorkerCannotCome(t *testing.T) {
 	c.ResizeRecord(c.Lookup("c", "job"), 1<<20) // the storage is full
 	c.after(8*day-time.Hour, "job")
 	c.after(2 * time.Hour)
+}
+
+func TestLinkKeepsWholeJobUntilItEnds(t *testing.T) {
+	c := newCalendar(t, false)
+	for _, id := range []string{"a", "b", "unshared"} {
+		job := c.start(status.Run{ID: id})
+		c.end(c.start(status.Run{ID: id + ".step", Parent: id}))
+		c.end(job)
+	}
+	c.links["a"] = c.now.Add(7 * day)
+	c.links["b.step"] = c.now.Add(7 * day)
+	for id, want := range map[string]time.Duration{"a": 7 * day, "a.step": 7 * day, "unshared.step": day} {
+		if got := c.KeptUntil(c.Lookup("c", id), c.now).Sub(c.now); got != want {
+			t.Errorf("%s is kept for %v, want %v", id, got, want)
+		}
+	}
+	c.after(3*day, "a", "a.step", "b", "b.step")
+	delete(c.links, "b.step")
+	c.after(3*day, "a", "a.step")
+	c.after(day + time.Hour)
 }

@@ -180,6 +180,10 @@ func (d *Directory) OfUser(ctx context.Context, user status.UserID, limit int) (
 }
 
 func (d *Directory) lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	return d.lookupWith(ctx, q, true)
+}
+
+func (d *Directory) lookupWith(ctx context.Context, q directory.Query, acceptStale bool) (directory.Reply, error) {
 	d.mu.Lock()
 	m, known := d.replies.get(q)
 	if known && d.isFresh(m) {
@@ -187,7 +191,7 @@ func (d *Directory) lookup(ctx context.Context, q directory.Query) (directory.Re
 		return m.reply, nil
 	}
 	f := d.joinFlight(q)
-	serveStale := known && d.canServeStale(q, m)
+	serveStale := acceptStale && known && d.canServeStale(q, m)
 	d.mu.Unlock()
 	if f == nil {
 		return directory.Reply{}, unavailable(errors.New("it is not running"))

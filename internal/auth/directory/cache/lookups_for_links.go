@@ -1,0 +1,39 @@
+package cache
+
+import (
+	"context"
+	"slices"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/status"
+)
+
+// Affirms answers a query on which a permanent decision depends. A yes may be cached, but not beyond its
+// time. A no always comes from the source, and Options.AcceptUnknown does not change it.
+func (d *Directory) Affirms(ctx context.Context, q directory.Query) (bool, error) {
+	reply, err := d.lookupWith(ctx, q, false)
+	if err != nil || reply.OK {
+		return reply.OK, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.opts.Timeout)
+	defer cancel()
+	if reply, err = d.source.Lookup(ctx, q); err != nil {
+		return false, unavailable(err)
+	}
+	return reply.OK, nil
+}
+
+// KnownMembers returns the users whom the source has admitted to a conversation, as far as the cache
+// remembers. They may have lost access since.
+func (d *Directory) KnownMembers(id status.ConversationID) (users []status.UserID) {
+	key := directory.SpellingKey(string(id))
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for q := range d.replies.positive.byConversation[key] {
+		if q.Conversation == id && q.User != "" {
+			users = append(users, q.User)
+		}
+	}
+	slices.Sort(users)
+	return users
+}
