@@ -142,6 +142,7 @@ func (o *owner) tick() {
 	o.table.archive(now)
 	economize(len(o.table.open))
 	o.reader.expirePages(now)
+	o.reader.expireTails(now)
 	o.sweeper.startSweep(now)
 	if o.deps.Clustered && now.Sub(o.table.retentionReadAt) > time.Minute { // another node may change it
 		o.table.retentionReadAt = now

@@ -22,8 +22,9 @@ type reader struct {
 	previews *previewLoader
 
 	// Guarded by table.mu.
-	endedParts map[textKey]text.Parts // cached by partsOf
-	pages      map[pageKey]textPage
+	endedParts  map[textKey]text.Parts // cached by partsOf
+	pages       map[pageKey]textPage
+	sharedTails map[tailKey]*sharedTails
 }
 
 // summary is like view, but omits the fields that can be large.
@@ -79,7 +80,13 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 	}
 	rd.await(ctx, r, c.Request)
 	withText := c.Request.Parts == nil || *c.Request.Parts
+	r.writeMu.Lock()
 	v, view, err := rd.snapshot(ctx, r, c, withText)
+	var ends *text.Ends
+	if c.Request.Tail {
+		ends = r.ends()
+	}
+	r.writeMu.Unlock()
 	v.KeptUntil = rd.keptUntil(r, c)
 	if err != nil || !withText {
 		return v, err
@@ -88,17 +95,16 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 	switch {
 	case err != nil:
 	case c.Request.Tail:
-		v.Parts, v.Omitted, err = rd.tails(ctx, r, view, pageBytes-len(rest))
+		v.Parts, v.Omitted, err = rd.tails(ctx, r, view, ends, pageBytes-len(rest))
 	default:
 		v.Parts, v.More, err = rd.page(ctx, r, view, 0, pageBytes-len(rest))
 	}
 	return v, err
 }
 
-// snapshot returns the run and its text, as of the same sequence of STATUS.
+// snapshot returns the run and its text, as of the same sequence of STATUS. The caller must hold
+// r.writeMu.
 func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (v status.Run, view textView, err error) {
-	r.writeMu.Lock()
-	defer r.writeMu.Unlock()
 	if withText && r.rec.Evicted {
 		return v, view, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", r.ID)
 	}

@@ -20,7 +20,7 @@ const (
 	maxForwardedReads = 8
 
 	// pageBytes is the size at which a page of a reply is full.
-	pageBytes = 2 * text.ChunkBytes
+	pageBytes = text.TailBytes
 	// Readers of a long text share up to cachedPages pages, each for pageCacheTime.
 	cachedPages   = 96
 	pageCacheTime = 5 * time.Second
@@ -65,27 +65,6 @@ func (rd *reader) page(ctx context.Context, r *run, view textView, after uint64,
 		cursor = strconv.FormatUint(p.last, 10) + "-" + strconv.FormatUint(view.upTo, 10)
 	}
 	return maps.Clone(p.parts), cursor, nil
-}
-
-// tails returns the end of each part. It reads every chunk, because a short part can be in any of them.
-func (rd *reader) tails(ctx context.Context, r *run, view textView, maxBytes int) (parts map[string]string, omitted map[string]int, err error) {
-	if err := rd.storage.textReads.Acquire(ctx, 1); err != nil {
-		return nil, nil, err
-	}
-	defer rd.storage.textReads.Release(1)
-	tails, last := text.NewTails(maxBytes), uint64(0)
-	if view.upTo > 0 {
-		err = rd.store.Chunks(ctx, r.key(), view.generation, 0, func(c journal.StoredChunk) bool {
-			tails.Add(c.Chunk)
-			last = c.Seq
-			return last < view.upTo
-		})
-	}
-	if err == nil && last != view.upTo {
-		err = rd.whyMissing(r)
-	}
-	parts, omitted = tails.Parts()
-	return parts, omitted, err
 }
 
 // sharedPage is readPage with a cache of full pages.

@@ -47,7 +47,8 @@ type run struct {
 // content is a run's text, and where it is stored.
 type content struct {
 	text    text.Text
-	textSeq uint64 // sequence of the last chunk; guarded by writeMu
+	textSeq uint64     // sequence of the last chunk; guarded by writeMu
+	index   text.Index // guarded by writeMu
 
 	// These are changed under writeMu and table.mu.
 	unloaded   bool   // text has only the progress: see storage.ensureText
@@ -127,6 +128,14 @@ func (r *run) preview() (p text.Preview, known bool) {
 		return *r.Preview, true
 	}
 	return r.text.Preview(r.rec.Title), !r.unloaded
+}
+
+// ends returns where the ends of a long text are stored, or nil. The caller must hold writeMu.
+func (r *run) ends() *text.Ends {
+	if r.chunkBytes <= text.TailBytes {
+		return nil
+	}
+	return cmp.Or(r.index.Ends(r.textSeq), r.rec.Ends)
 }
 
 // stillMissing returns the deltas that the run lacks. The caller must hold table.mu.

@@ -27,10 +27,13 @@ func (s *storage) save(r *run) (seq uint64, err error) {
 	size, reserved := 0, 0
 	for _, d := range drafts {
 		var n int
-		r.textSeq, n, err = s.store.WriteChunk(s.ctx, r.key(), r.generation, r.textSeq, r.text.Seal(d))
+		chunk := r.text.Seal(d)
+		previous := r.textSeq
+		r.textSeq, n, err = s.store.WriteChunk(s.ctx, r.key(), r.generation, previous, chunk)
 		if err != nil {
 			return 0, s.failOn(err)
 		}
+		r.index.Add(chunk, previous, r.textSeq)
 		size, reserved = size+n, reserved+d.Reserved
 	}
 	s.table.mu.Lock()
@@ -58,6 +61,7 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 	default:
 		rec.Preview = new(r.text.Preview(rec.Title))
 	}
+	rec.Ends = r.ends()
 	rec.Missing = nil
 	if rec.CurrentAttempt() == r.rec.CurrentAttempt() {
 		rec.Missing = maps.Clone(r.stillMissing())

@@ -54,17 +54,21 @@ func (s *storage) compact(r *run) (err error) {
 	}
 	old, generation := r.generation, nuid.Next()
 	var seq uint64
+	var index text.Index
 	size := 0
 	for _, c := range chunks {
 		var n int
+		previous := seq
 		if seq, n, err = s.store.WriteChunk(s.ctx, r.key(), generation, seq, c); err != nil {
 			return err
 		}
+		index.Add(c, previous, seq)
 		size += n
 	}
 	s.table.mu.Lock()
 	s.table.catalog.ResizeText(r.Entry, size-r.chunkBytes)
 	r.generation, r.textSeq, r.chunkBytes = generation, seq, size
+	r.index = index
 	r.text.Compacted(textBytes)
 	rec := r.rec
 	s.table.mu.Unlock()

@@ -78,6 +78,8 @@ func (r *run) loadChunk(c journal.StoredChunk) {
 	r.text.Load(c.Chunk)
 	if c.Damaged {
 		r.interruption = state.ReasonDamaged
+	} else {
+		r.index.Add(c.Chunk, r.textSeq, c.Seq)
 	}
 	r.textSeq, r.chunkBytes = c.Seq, r.chunkBytes+c.Storage()
 	if c.Seq > r.stateSeq {

@@ -22,6 +22,8 @@ type Record struct {
 	ChunkBytes int `json:"chunk_bytes"`
 	// Preview is that of the earlier chunks, if there are any. Releases 0.3 and 0.4 stored none.
 	Preview *text.Preview `json:"preview,omitempty"`
+	// Ends is set for a long text. It is outdated unless its UpTo is the last chunk.
+	Ends *text.Ends `json:"ends,omitempty"`
 	// Restored means that the record is from a backup, and the run may have gone on after that.
 	Restored bool `json:"restored,omitempty"`
 	// KeptAt is when it was last known to be complete: at a restart, or a restore that kept runs

@@ -15,7 +15,7 @@ type Tails struct {
 	sizes    map[string]int // of the whole parts
 }
 
-// NewTails returns a collector whose parts take at most maxBytes together, as JSON.
+// NewTails returns a collector that keeps maxBytes of each part.
 func NewTails(maxBytes int) *Tails {
 	return &Tails{max(maxBytes, 0), map[string][]byte{}, map[string]int{}}
 }
@@ -34,11 +34,11 @@ func (t *Tails) Add(c Chunk) {
 }
 
 // Parts returns the ends, and how many bytes precede those that are cut. Short parts stay whole, and
-// the long ones share the rest equally.
-func (t *Tails) Parts() (parts map[string]string, omitted map[string]int) {
+// the long ones share the rest equally. Together they take at most maxBytes as JSON.
+func (t *Tails) Parts(maxBytes int) (parts map[string]string, omitted map[string]int) {
 	parts, omitted = map[string]string{}, map[string]int{}
 	bySize := func(a, b string) int { return cmp.Or(t.sizes[a]-t.sizes[b], cmp.Compare(a, b)) }
-	left := t.maxBytes
+	left := max(min(maxBytes, t.maxBytes), 0)
 	for i, name := range slices.SortedFunc(maps.Keys(t.ends), bySize) {
 		end, used := endWithin(string(t.ends[name]), left/(len(t.ends)-i))
 		if len(end) < t.sizes[name] {

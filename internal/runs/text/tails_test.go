@@ -26,7 +26,7 @@ func TestTailsAreEndsThatFit(t *testing.T) {
 			tails.Add(chunk)
 			whole[name] += added
 		}
-		parts, omitted := tails.Parts()
+		parts, omitted := tails.Parts(limit)
 		for name, all := range whole {
 			if end := parts[name]; all[omitted[name]:] != end || !utf8.ValidString(end) || end == "" && all != "" {
 				t.Fatalf("seed %d: %s is %q after %d bytes of %q", seed, name, end, omitted[name], all)
