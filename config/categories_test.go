@@ -25,3 +25,18 @@ func TestPerConversationLimitInheritsCategoriesLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitOfLinksFollowsChangedLimitOfUsers(t *testing.T) {
+	for text, want := range map[string]limit.Rule{
+		``:                                  {Value: 1000},
+		`connections_per_user: 50`:          {Value: 1000},
+		`connections_per_user: 5`:           {Value: 5},
+		`dry_run: ["connections_per_user"]`: {Value: 1000, DryRun: true},
+		`connections_per_user: 5, connections_per_link: 70`: {Value: 70},
+	} {
+		o, err := config.Parse("statuswire.conf", []byte("limits { "+text+" }"))
+		if got := o.Gateway.Limits.WithDefaults().ConnectionsPerLink; err != nil || got != want {
+			t.Errorf("%q: got %+v and the error %v, want %+v", text, got, err, want)
+		}
+	}
+}

@@ -104,7 +104,7 @@ func (s *Service) serveQueued(j job) {
 // the cost of passing the bytes to the gateway and the client, which is much higher than
 // producing them and is not metered there.
 func (s *Service) cooldownAfter(u status.UserID, elapsed time.Duration, bytes int) time.Duration {
-	return max(min(elapsed, maxCooldown), s.byteAllowance.Spend(time.Now(), u, bytes))
+	return max(min(elapsed, maxCooldown), s.byteAllowance.Spend(time.Now(), u, chargedBytes(u, bytes)))
 }
 
 // buildReply runs the handler and returns the reply message. A panic in the handler fails only
@@ -116,7 +116,7 @@ func (s *Service) buildReply(j job) (m *nats.Msg) {
 			m = errorReply(j, toStatusError(errors.New("panic")))
 		}
 	}()
-	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.receivedAt.Add(s.opts.Timeout))
+	ctx, cancel := context.WithDeadline(s.tasks.Context(), j.receivedAt.Add(s.opts.timeoutFor(j.request.user)))
 	defer cancel()
 	data, err := runHandler(ctx, j)
 	if err != nil {

@@ -164,6 +164,9 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 		defer closeFlow()
 		r.flow = fl
 	}
+	if len(req.categories) == 0 {
+		req.categories = r.service.categoriesOfLink(r.request.user)
+	}
 	r.remaining = req.limit
 	replay := r.service.deps.History.Replay(req.query(r.request.conversation))
 	if req.last > 0 {

@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,7 +31,7 @@ type replayScheduler struct {
 func newReplayScheduler(o HistoryOptions, bytes *limit.Allowance[status.UserID]) *replayScheduler {
 	return &replayScheduler{
 		waitTimeout:   o.WaitTimeout,
-		readSlots:     fairqueue.New[status.UserID](fairqueue.Limits{Slots: o.AtOnce, SlotsPerUser: o.AtOnce, Requests: o.AtOnce + o.Waiting, RequestsPerUser: o.PerUser}),
+		readSlots:     fairqueue.NewWithCrowds(fairqueue.Limits{Slots: o.AtOnce, SlotsPerUser: o.AtOnce, Requests: o.AtOnce + o.Waiting, RequestsPerUser: o.PerUser}, credential.IsLink),
 		batchSlots:    fairqueue.New[status.UserID](fairqueue.Limits{Slots: maxConcurrentBatches, SlotsPerUser: maxConcurrentBatches, Requests: math.MaxInt, RequestsPerUser: math.MaxInt}),
 		byteAllowance: bytes,
 	}
@@ -92,6 +93,6 @@ func (r *replayScheduler) runBatch(ctx context.Context, u status.UserID, batch f
 	if err == nil && more {
 		pause.For(ctx.Done(), min(elapsed, maxCooldown))
 	}
-	cooldown = r.byteAllowance.Spend(time.Now(), u, bytes)
+	cooldown = r.byteAllowance.Spend(time.Now(), u, chargedBytes(u, bytes))
 	return err
 }

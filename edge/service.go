@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -83,10 +84,10 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	s := &Service{
 		nc: nc, node: node, deps: deps, opts: opts,
 		stats: map[string]*endpointStats{},
-		queue: fairqueue.New[status.UserID](fairqueue.Limits{
+		queue: fairqueue.NewWithCrowds(fairqueue.Limits{
 			Slots: opts.AtOnce, SlotsPerUser: opts.UserAtOnce,
 			Requests: opts.AtOnce + opts.Waiting, RequestsPerUser: opts.UserAtOnce + opts.UserWaiting,
-		}),
+		}, credential.IsLink),
 		byteAllowance: limit.NewAllowance[status.UserID](opts.byteRate(opts.UserSteadyBytesPerSecond)),
 		replays:       newReplayScheduler(opts.History, limit.NewAllowance[status.UserID](opts.byteRate(opts.History.UserSteadyBytesPerSecond))),
 		flows:         newFlowRegistry(node),

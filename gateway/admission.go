@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,6 +30,7 @@ type admission struct {
 	handshakes         *limit.Counters[struct{}]
 	upgrades           *limit.Rate
 	users              *limit.Counters[status.UserID]
+	perLink            limit.Rule // for the users that are read-only links
 
 	limitSync *limitsync.Syncer // shares failure and user counts with other nodes
 
@@ -46,6 +48,7 @@ func newAdmission(rules limit.Options) *admission {
 		handshakes:         limit.NewCounters[struct{}](limit.Handshakes, rules.Handshakes),
 		upgrades:           limit.NewRate(limit.Upgrades, rules.Upgrades),
 		users:              limit.NewCounters[status.UserID](limit.ConnectionsPerUser, rules.ConnectionsPerUser),
+		perLink:            rules.ConnectionsPerLink,
 		onHit:              func(limit.Result, *slot, status.UserID) {},
 	}
 }
@@ -86,6 +89,13 @@ func (a *admission) admit(now time.Time, from netip.AddrPort, conn *httpconn.Con
 	}
 	s.Release()
 	return nil, v
+}
+
+func (a *admission) countLogin(u status.UserID) limit.Result {
+	if credential.IsLink(u) {
+		return a.users.TakeWithin(u, limit.ConnectionsPerLink, a.perLink)
+	}
+	return a.users.Take(u)
 }
 
 // recordLimitHit records an exceeded admission limit in the metrics and the audit log.
@@ -150,7 +160,7 @@ func (s *slot) LoggedIn(u status.UserID) limit.Result {
 		return limit.Result{}
 	}
 	s.endHandshake()
-	v := s.admission.users.Take(u)
+	v := s.admission.countLogin(u)
 	if v.Hit() {
 		s.admission.onHit(v, s, u)
 	}

@@ -129,6 +129,23 @@ var conformanceCases = []struct {
 		c.publish(o.conversation, "engine", "", "1")
 		c.expect(other, "1")
 	}},
+	{name: "a link has only the categories of its key", only: "link", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		name := "key-" + strings.ToLower(c.link.id[:12])
+		c.link = httpPublisher{c.server, "", o.conversation}.withKey(c.t, name, "--manage-conversations", "--category", "engine").newLink(c.t)
+		c.publish(o.conversation, "tool", "", "earlier")
+		tab := c.subscribed(o)
+		c.publish(o.conversation, "tool", "", "live")
+		c.publish(o.conversation, "engine", "", "1")
+		c.expect(tab, "1")
+		tab.disconnect()
+		c.publish(o.conversation, "tool", "", "missed")
+		c.publish(o.conversation, "engine", "", "2")
+		c.subscribe(tab, o, "")
+		c.expectResumed(tab, []string{"1"}, "2")
+		o.categories = []string{"tool"}
+		c.subscribe(c.tab(), o, "not_granted")
+	}},
 	{name: "a link ends with its conversation", only: "link", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		tab := c.subscribed(o)

@@ -61,7 +61,7 @@ func TestElementShowsTheWholeRun(t *testing.T) {
 func TestLogsAndLinksInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
-	for _, file := range []string{"element-log.mjs", "element-loading.mjs", "share.mjs"} {
+	for _, file := range []string{"element-log.mjs", "element-loading.mjs", "share.mjs", "share-terms.mjs"} {
 		t.Run(file, func(t *testing.T) {
 			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
 		})

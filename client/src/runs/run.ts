@@ -48,6 +48,8 @@ export interface RunSummary {
   readonly metadata: Metadata;
   readonly startedAt: Date;
   readonly endedAt: Date | undefined;
+  /** With a read-only link: the run does not expire before this time. Events do not update it. */
+  readonly keptUntil?: Date;
   /** True while the run is open and no worker holds it. Its `state` is then `running` or `waiting`. */
   readonly queued?: boolean;
   /** The id of the run that this is a step of. */
@@ -139,6 +141,7 @@ export function readSummary(reply: unknown): RunSummary {
     metadata: fieldsOf(run.metadata),
     startedAt: dateOf(run.started_at),
     endedAt: run.ended_at === undefined ? undefined : dateOf(run.ended_at),
+    ...(typeof run.kept_until === "string" && { keptUntil: dateOf(run.kept_until) }),
     ...(run.queued === true && { queued: true }),
     ...(typeof run.parent === "string" && { parent: run.parent }),
     ...(isObject(run.children) && { children: readCounts(run.children) }),

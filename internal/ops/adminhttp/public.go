@@ -28,7 +28,7 @@ func publicRoutes() []route {
 		on(http.MethodDelete, "/members/{user}", "conversation.remove", changeMember),
 		on(http.MethodPost, "/links", "conversation.share", withBody(http.StatusCreated)),
 		on(http.MethodDelete, "/links/{link}", "conversation.unshare", forward),
-		on(http.MethodPost, "/links/revoke", "conversation.unshare", withBody(http.StatusOK)),
+		on(http.MethodPost, "/revoke-link", "conversation.unshare", withBody(http.StatusOK)),
 		on(http.MethodDelete, "/links", "conversation.unshare-all", forward),
 		on(http.MethodDelete, "/runs/{run}", "run.delete", forward),
 	}
@@ -61,7 +61,9 @@ func (p *Public) Mount(router *httpapi.Router, users http.Handler) {
 // manages conversations. It has no side effects and does not block.
 func (p *Public) Authenticated(r *http.Request) bool {
 	rest, ok := strings.CutPrefix(r.URL.Path, publicPrefix)
-	if _, rest, _ = strings.Cut(rest, "/"); !ok || rest != "" && !strings.HasPrefix(rest, "members/") && !strings.HasPrefix(rest, "links") {
+	_, rest, _ = strings.Cut(rest, "/")
+	isRoute := rest == "" || rest == "revoke-link" || strings.HasPrefix(rest, "members/") || strings.HasPrefix(rest, "links")
+	if !ok || !isRoute {
 		return false
 	}
 	key, ok := p.api.deps.Auth.Peek(r)

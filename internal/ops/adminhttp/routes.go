@@ -65,7 +65,7 @@ func routes() []route {
 		on(del, "/conversations/{id}/members/{user}", "conversation.remove", changeMember),
 		on(post, "/conversations/{id}/links", "conversation.share", withBody(http.StatusCreated)),
 		on(del, "/conversations/{id}/links/{link}", "conversation.unshare", forward),
-		on(post, "/conversations/{id}/links/revoke", "conversation.unshare", withBody(http.StatusOK)),
+		on(post, "/conversations/{id}/revoke-link", "conversation.unshare", withBody(http.StatusOK)),
 		on(del, "/conversations/{id}/links", "conversation.unshare-all", forward),
 		on(get, "/conversations/{id}/categories", "conversation.show", listCategories),
 		on(post, "/conversations/{id}/categories", "category.add", withBody(http.StatusOK)),

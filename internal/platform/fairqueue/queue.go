@@ -18,7 +18,8 @@ import (
 
 // Queue is a pool of slots and the requests waiting for them. It is safe for concurrent use.
 type Queue[K comparable] struct {
-	limits Limits
+	limits  Limits
+	isCrowd func(K) bool
 
 	mu      sync.Mutex // guards the fields below
 	users   map[K]*userQueue[K]
@@ -50,8 +51,12 @@ type waiter[K comparable] struct {
 }
 
 // New returns an empty Queue.
-func New[K comparable](b Limits) *Queue[K] {
-	return &Queue[K]{limits: b, users: map[K]*userQueue[K]{}, ready: list.New()}
+func New[K comparable](b Limits) *Queue[K] { return NewWithCrowds(b, func(K) bool { return false }) }
+
+// NewWithCrowds is like New, where some users stand for many people. Such a user gets no more turns, but
+// may exceed Limits.RequestsPerUser while the queue is less than half full.
+func NewWithCrowds[K comparable](b Limits, isCrowd func(K) bool) *Queue[K] {
+	return &Queue[K]{limits: b, isCrowd: isCrowd, users: map[K]*userQueue[K]{}, ready: list.New()}
 }
 
 // Limits returns the limits passed to New.
@@ -72,8 +77,9 @@ func (t *Queue[K]) Enter(u K) Admission {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := t.users[u]
+	isExempt := t.isCrowd(u) && t.entered < t.limits.Requests/2
 	switch {
-	case l != nil && l.entered >= t.limits.RequestsPerUser:
+	case l != nil && l.entered >= t.limits.RequestsPerUser && !isExempt:
 		return UserLimitReached
 	case t.entered >= t.limits.Requests:
 		return TotalLimitReached

@@ -151,3 +151,17 @@ func TestQueueKeepsLimitsUnderRandomLoad(t *testing.T) {
 		})
 	}
 }
+
+func TestCrowdLeavesHalfOfQueueToOthers(t *testing.T) {
+	limits := fairqueue.Limits{Slots: 1, SlotsPerUser: 1, Requests: 100, RequestsPerUser: 2}
+	q := fairqueue.NewWithCrowds(limits, func(u string) bool { return u != "alice" })
+	enter := func(u string) (n int) {
+		for q.Enter(u) == fairqueue.Admitted {
+			n++
+		}
+		return n
+	}
+	if got := [3]int{enter("crowd"), enter("another crowd"), enter("alice")}; got != [3]int{50, 2, 2} {
+		t.Errorf("admitted %v", got)
+	}
+}

@@ -24,11 +24,14 @@ func NewCounters[K comparable](name Name, rule Rule) *Counters[K] {
 
 // Take increments the key's count unless the Result is Refused. Each successful Take needs one
 // Release.
-func (c *Counters[K]) Take(key K) Result {
+func (c *Counters[K]) Take(key K) Result { return c.TakeWithin(key, c.name, c.rule) }
+
+// TakeWithin is Take for a key that has another limit.
+func (c *Counters[K]) TakeWithin(key K, name Name, rule Rule) Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := c.counts[key]
-	v := c.rule.check(c.name, n+c.remote[key], 1)
+	v := rule.check(name, n+c.remote[key], 1)
 	if !v.Refused() {
 		c.counts[key] = n + 1
 	}

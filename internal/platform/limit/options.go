@@ -83,6 +83,12 @@ func DefaultOptions() Options { return Options{}.WithDefaults() }
 
 // WithDefaults returns the options with every Value of 0 set to its default.
 func (o Options) WithDefaults() Options {
+	if link := &o.ConnectionsPerLink; link.Value == 0 { // in release 0.6, the limit of users applied to links
+		link.DryRun = link.DryRun || o.ConnectionsPerUser.DryRun
+		if o.ConnectionsPerUser.Value != Lookup(ConnectionsPerUser).Default {
+			link.Value = o.ConnectionsPerUser.Value
+		}
+	}
 	for _, s := range table {
 		s.rule(&o).Value = cmp.Or(s.rule(&o).Value, s.Default)
 	}

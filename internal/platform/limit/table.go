@@ -16,6 +16,7 @@ const (
 	SubscriptionChanges       Name = "subscription_changes"
 	GrantChanges              Name = "grant_changes"
 	ConnectionsPerUser        Name = "connections_per_user"
+	ConnectionsPerLink        Name = "connections_per_link"
 	ConnectionsPerAddress     Name = "connections_per_address"
 	FailedLogins              Name = "failed_logins"
 	UpgradesPerAddress        Name = "upgrades_per_address"
@@ -50,6 +51,9 @@ type Options struct {
 	// are grouped by /64.
 	ConnectionsPerUser    Rule
 	ConnectionsPerAddress Rule
+	// ConnectionsPerLink replaces ConnectionsPerUser for the holders of one read-only link. If its Value
+	// is 0, it follows a ConnectionsPerUser that differs from its default.
+	ConnectionsPerLink Rule
 	// FailedLogins is per address in any 60 s.
 	FailedLogins Rule
 	// UpgradesPerAddress is per second, with an equal burst.
@@ -85,6 +89,8 @@ var table = []Setting{
 		Kind: PerMinute, Code: "too_many_grant_changes", Message: "more than $limit grant changes within a minute: try again in $wait s"},
 	{Name: ConnectionsPerUser, Default: 50, Min: 1, Max: 100_000, rule: func(o *Options) *Rule { return &o.ConnectionsPerUser },
 		Kind: Concurrent, AtLogin: true, Code: "too_many_connections_per_user", Message: "this user has $limit connections, which is the limit: close one first"},
+	{Name: ConnectionsPerLink, Default: 1_000, Min: 1, Max: 100_000, rule: func(o *Options) *Rule { return &o.ConnectionsPerLink },
+		Kind: Concurrent, AtLogin: true, Code: "too_many_connections_per_user", Message: "this user has $limit connections, which is the limit: close one first (limit per link)"},
 	{Name: ConnectionsPerAddress, Default: 200, Min: 1, Max: 1_000_000, rule: func(o *Options) *Rule { return &o.ConnectionsPerAddress },
 		Kind: Concurrent, Code: "too_many_connections_per_address", Message: "this address has $limit connections, which is its limit: close one first"},
 	{Name: FailedLogins, Default: 20, Min: 1, Max: 1_000, rule: func(o *Options) *Rule { return &o.FailedLogins },

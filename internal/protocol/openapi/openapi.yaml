@@ -250,7 +250,7 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLinks"}}}}
 
-  /v1/conversations/{conversation}/links/revoke:
+  /v1/conversations/{conversation}/revoke-link:
     post:
       <<: *asBackEnd
       operationId: revokeOwnLinkByURL
@@ -1012,7 +1012,7 @@ paths:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevokedLinks"}}}}
 
-  /v1/admin/conversations/{id}/links/revoke:
+  /v1/admin/conversations/{id}/revoke-link:
     post:
       <<: *asAdmin
       operationId: revokeLinkByURL

@@ -5,23 +5,34 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
 // RecordRefusal records a refusal in the metrics and the audit log.
 func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
-	s.hub.deps.Metrics.Refused(r.Metric, false)
 	e := s.auditEvent(audit.KindRefused)
+	if isLinkProbingFeed(e.User, subject) {
+		return
+	}
+	s.hub.deps.Metrics.Refused(r.Metric, false)
 	if r.Limit != "" {
 		e.Kind, e.Limit = audit.KindLimited, string(r.Limit)
 	}
 	e.Subject, e.Reason = subject, r.Reason
 	e.Conversation, _ = status.ConversationOf(subject)
 	s.hub.deps.Audit.Record(e)
+}
+
+// isLinkProbingFeed reports whether a read-only link asks for its own latest feed, which it does not have.
+// @statuswire/client tries that for every ended run, and polls instead.
+func isLinkProbingFeed(user status.UserID, subject string) bool {
+	return credential.IsLink(user) && strings.HasPrefix(subject, session.OwnLatest)
 }
 
 // RecordDryRunHit implements access.Client.

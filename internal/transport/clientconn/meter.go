@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,7 +30,11 @@ func (s *Session) startMeters() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	meter, changes := s.hub.limitRules(s.grant)
-	s.changes = s.hub.changes.Open(time.Now(), string(s.grant.User), changes)
+	counts := s.hub.changes
+	if credential.IsLink(s.grant.User) { // each connection is another viewer
+		counts = limit.NewChanges()
+	}
+	s.changes = counts.Open(time.Now(), string(s.grant.User), changes)
 	s.changes.ExemptFirstChanges()
 	s.meter = s.changes.NewMeter(meter)
 }
@@ -120,7 +125,7 @@ func (s *Session) recordChange(now time.Time) {
 	s.mu.Lock() // a transport may run several requests at once
 	s.connMetrics.Changed(now)
 	s.mu.Unlock()
-	if s.hub.deps.Changed != nil && now.Sub(s.openedAt) > sharedChangesAfter {
+	if s.hub.deps.Changed != nil && now.Sub(s.openedAt) > sharedChangesAfter && !credential.IsLink(s.Grant().User) {
 		s.hub.deps.Changed(s.Grant().User)
 	}
 }

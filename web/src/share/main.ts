@@ -11,6 +11,7 @@ import { expiryOf } from "../../../client/src/token.ts";
 import { webSocketUrl } from "../address.ts";
 import { fitText } from "./fit.ts";
 import { incomplete, type Problem, problemOf } from "./problems.ts";
+import { showTerms } from "./terms.ts";
 
 const terms = document.getElementById("terms") as HTMLElement;
 const problemBox = document.getElementById("problem") as HTMLElement;
@@ -21,7 +22,7 @@ function showProblem([title, advice]: Problem): void {
   problemBox.replaceChildren(make("h2", "", title), make("p", "", advice));
 }
 
-function showLink(conversation: string, run: string | undefined, token: string): void {
+function showLink(conversation: string, run: string | undefined, token: string, expiry: number): void {
   const client = createClient({ servers: webSocketUrl(location.href), token, name: "statuswire-share" });
   const element = Object.assign(new RunElement(), { client, conversation, run, tail: true });
   const check = (error: Partial<StatuswireError> | undefined): void => {
@@ -33,6 +34,8 @@ function showLink(conversation: string, run: string | undefined, token: string):
   };
   client.on(() => check(client.reason));
   element.addEventListener("statuswire-error", ({ detail }) => check(detail.error));
+  const updateTerms = showTerms(terms, client, expiry, run === undefined);
+  element.addEventListener("statuswire-change", ({ detail }) => updateTerms(detail.runs));
   problemBox.after(element);
   if (run === undefined) {
     element.runUrl = `#${new URLSearchParams({ conversation })}&run={run}&${new URLSearchParams({ token })}`;
@@ -50,8 +53,7 @@ function start(): void {
   const { conversation = "", run, token = "" } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
   const expiry = expiryOf(token);
   if (!isConversationId(conversation) || expiry === undefined) return showProblem(incomplete);
-  terms.textContent = `Read-only link, valid until ${new Date(expiry).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" })}`;
-  showLink(conversation, run || undefined, token);
+  showLink(conversation, run || undefined, token, expiry);
 }
 
 addEventListener("hashchange", () => location.reload());
