@@ -52,7 +52,7 @@
 //	                           Closes the user's connections. The user can log in again.
 //	admin.session.presence     {"id","after","limit"} → {"members":[{"user","connections",
 //	                           "since"}],"total","more"}; "after" is the last user.
-//	admin.run.list             {"id","state","parent","steps","nested","q","silent","ended_within","limit","cursor"} → {"runs":[…],"next"}
+//	admin.run.list             {"id","state","parent","steps","nested","oldest_first","q","silent","ended_within","limit","cursor"} → {"runs":[…],"next"}
 //	                           {"counts":true} → {"open","queued","waiting","silent","failed"}
 //	admin.run.show             {"id","run","parts","cursor"} → a status.Run
 //	                           Both are audited as reads of the conversation.

@@ -166,7 +166,7 @@ func (s *Service) endpoints() []endpoint {
 	}
 	if s.opts.ReadRuns != nil {
 		list = append(list,
-			endpoint{"run", "list", withRequest(s.listRuns), `{"id","state","parent","steps","nested","q","silent","ended_within","limit","cursor"} or {"counts":true}`, `{"runs":[],"next"} or {"open","queued","waiting","silent","failed"}`},
+			endpoint{"run", "list", withRequest(s.listRuns), `{"id","state","parent","steps","nested","oldest_first","q","silent","ended_within","limit","cursor"} or {"counts":true}`, `{"runs":[],"next"} or {"open","queued","waiting","silent","failed"}`},
 			endpoint{"run", "show", withRequest(s.showRun), `{"id","run","parts","cursor"}`, `{"id","state","title","questions","parts","more",…}`})
 	}
 	if s.opts.EndRun != nil {

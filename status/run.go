@@ -204,6 +204,8 @@ type Run struct {
 	// failure, and not those after a postponement or an approval.
 	Job     bool `json:"job,omitempty"`
 	Retries int  `json:"retries,omitempty"`
+	// FailedAttempts has the last five failures that a retry has followed, the oldest first. Lists omit it.
+	FailedAttempts []FailedAttempt `json:"failed_attempts,omitempty"`
 	// RetryAt is when a queued run expects its next worker, if the last one has said so.
 	RetryAt time.Time `json:"retry_at,omitzero"`
 	// TakenAt is when the first worker took a run that was created as queued.
@@ -221,6 +223,15 @@ type Run struct {
 	More     string            `json:"more,omitempty"`
 	// Omitted has, for each part that RunRequest.Tail has cut, the number of bytes before it.
 	Omitted map[string]int `json:"omitted,omitempty"`
+}
+
+// FailedAttempt says why a run was retried.
+type FailedAttempt struct {
+	// Number is the attempt as users see it: for a job, Run.Retries plus one, and otherwise Run.Attempt.
+	Number int             `json:"number"`
+	State  RunState        `json:"state"` // RunFailed or RunTimedOut
+	Error  json.RawMessage `json:"error,omitempty"`
+	At     time.Time       `json:"at"`
 }
 
 // StepCounts counts the steps of a run by state. Running does not include Queued.

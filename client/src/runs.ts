@@ -15,7 +15,7 @@ import type { Tracker } from "./runs/tracker.ts";
 import type { Standing } from "./stores/following.ts";
 
 export type { RunErrorCode } from "./runs/codes.ts";
-export { type Answer, hasEnded, isDeletion, type Question, type Run, type RunState, type RunSummary, type StepCounts } from "./runs/run.ts";
+export { type Answer, type FailedAttempt, hasEnded, isDeletion, type Question, type Run, type RunState, type RunSummary, type StepCounts } from "./runs/run.ts";
 export type { ListOptions, RunCallbacks, RunPage, RunsOptions, RunsView, RunView };
 
 export interface LiveOptions<View> {

@@ -5,7 +5,7 @@ export { AccessError, AuthenticationError, ConnectionError, RequestError, Status
 export type { ChatChanges } from "./turns/changes.ts";
 export type { RunErrorCode } from "./runs/codes.ts";
 export type { ListOptions } from "./runs/requests.ts";
-export type { Question, RunState, StepCounts } from "./runs/run.ts";
+export type { FailedAttempt, Question, RunState, StepCounts } from "./runs/run.ts";
 export type { Acknowledgement, OutgoingStatus, PublisherOptions } from "./server/api.ts";
 export { type ChatChunks, type ChatRun, streamChat, type StreamChatOptions } from "./server/chat.ts";
 export type { ConversationSettings, StoredConversation } from "./server/conversations.ts";

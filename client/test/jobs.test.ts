@@ -55,6 +55,15 @@ test("a follower and a list see a run enter and leave the queue", mayHang, async
   await until(() => idsOf(queue.current) === "");
 });
 
+test("a retry keeps its cause, and a wait is no failure", mayHang, async (t) => {
+  const { server, runs } = begin(t);
+  server.startRun("c", "r", { job: true }).release();
+  server.startRun("c", "r", { job: true }).end("failed", { error: "busy" });
+  server.startRun("c", "r", { job: true }).end("completed");
+  const { failedAttempts = [] } = await runs.get("r");
+  assert.deepEqual(failedAttempts.map(({ number, error, at }) => [number, error, +at > 0]), [[1, "busy", true]]);
+});
+
 test("only a delta takes a released run that the application queued", mayHang, async (t) => {
   const { server, runs } = begin(t);
   server.queueRun("c", "r");

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -53,7 +54,7 @@ func (c *runListCommand) Run(ctx context.Context, std streams) error {
 		}
 		now := time.Now()
 		return printRows(std.out, list, "no runs", "CONVERSATION\tRUN\tSTATE\tATTEMPT\tAGE\tLAST HEARTBEAT\tTITLE", func(r status.Run) string {
-			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s\t%s", r.Conversation, quoteIfNeeded(r.ID), shownState(r), max(r.Attempt, 1),
+			return fmt.Sprintf("%s\t%s\t%s\t%d\t%s\t%s\t%s", r.Conversation, quoteIfNeeded(r.ID), shownState(r), runop.ShownAttempt(r),
 				age(now, r.StartedAt), age(now, r.LastHeartbeat), printable(r.Title))
 		})
 	})
@@ -116,8 +117,19 @@ func printRun(w io.Writer, r status.Run) error {
 		field("steps", fmt.Sprintf("%d queued, %d running, %d waiting, %d completed, %d failed, %d cancelled, %d timed out",
 			c.Queued, c.Running, c.Waiting, c.Completed, c.Failed, c.Cancelled, c.TimedOut))
 	}
-	field("attempt", fmt.Sprint(max(r.Attempt, 1)))
-	if r.NoReturnAttempt != 0 {
+	field("attempt", fmt.Sprint(runop.ShownAttempt(r)))
+	for _, f := range r.FailedAttempts {
+		line := fmt.Sprintf("attempt %d %s at %s", f.Number, f.State, f.At.Format(time.RFC3339))
+		if f.Error != nil {
+			line += ": " + string(f.Error)
+		}
+		field("earlier", line)
+	}
+	switch {
+	case r.NoReturnAttempt == 0:
+	case r.Job: // the number also counts waits
+		field("no return", "passed")
+	default:
 		field("no return", fmt.Sprint("passed in attempt ", r.NoReturnAttempt))
 	}
 	field("exclusive", r.Exclusive)

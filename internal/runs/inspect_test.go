@@ -90,6 +90,31 @@ func TestCountsAreTheLengthsOfTheirLists(t *testing.T) {
 	s.wantListed(`"ended_within":"1ns"`, "")
 }
 
+func TestStepsAreListedOldestFirstOverPages(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"job","queued":true}`)
+	for _, id := range strings.Fields("e a d b c") {
+		s.do("", nil, `{"op":"start","run":%q,"parent":"job","queued":true}`, id)
+	}
+	var page struct {
+		Runs []status.Run
+		Next string
+	}
+	for _, want := range []string{"ea", "db", "c"} {
+		request := fmt.Appendf(nil, `{"op":"list","parent":"job","oldest_first":true,"limit":2,"cursor":%q}`, page.Next)
+		data, refusal := s.Inspect(t.Context(), s.c, request)
+		s.check("list", refusal, nil)
+		testkit.Must(t, json.Unmarshal(data, &page))
+		got := ""
+		for _, run := range page.Runs {
+			got += run.ID
+		}
+		if got != want {
+			t.Errorf("a page has the steps %q, want %q", got, want)
+		}
+	}
+}
+
 func TestSearchFindsRunsByIDTitleAndConversation(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.c = "Billing"

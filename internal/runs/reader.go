@@ -33,6 +33,7 @@ func (rd *reader) summary(r *run, c call) status.Run {
 	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
 	v.TypedResult = nil
 	v.KeptUntil = rd.keptUntil(r, c)
+	v.FailedAttempts = nil
 	return v
 }
 

@@ -33,6 +33,11 @@ def test_the_block_decides_the_end(sw, c):
         sw.run(c, id=run.id, attempt=2)
     page = sw.list_runs(c, states=["failed"], limit=2)
     assert (len(page.runs), len(sw.list_runs(c, states=["failed"], cursor=page.next).runs)) == (2, 1)
+    failed = sw.get_run(c, page.runs[0].id)
+    with sw.run(c, id=failed.id, attempt=2) as run:
+        assert run.get().failed_attempts == (
+            statuswire.FailedAttempt(number=1, state="failed", error=failed.error, at=failed.ended_at),
+        )
 
 
 @pytest.mark.parametrize("result", [object(), "x" * 200_000], ids=["not JSON", "too large"])

@@ -14,6 +14,13 @@ export const hasEnded = (state: RunState): boolean => state !== "running" && sta
 /** Whether this ended run can change: a later attempt restarts it, or the worker of a job reports after its timeout. */
 export const canRestart = ({ state, cancelRequested, job }: RunSummary): boolean => (state === "timed_out" && job === true) || ((state === "failed" || state === "timed_out") && !cancelRequested);
 
+/** The attempt as users see it. A job's `attempt` also grows after a wait, so only its retries count. */
+export function shownAttempt(
+  run: { job?: boolean | undefined; retries?: number | undefined; attempt?: number },
+): number {
+  return run.job ? (run.retries ?? 0) + 1 : (run.attempt ?? 1);
+}
+
 /** How many steps are in each state. `running` does not include the queued ones. */
 export interface StepCounts {
   readonly queued: number;
@@ -79,6 +86,16 @@ export interface Run extends RunSummary {
   /** As the worker gave them at the end: any JSON value. A run that is queued for a retry has its last error. */
   readonly error: unknown;
   readonly result: unknown;
+  /** The last five failures that a retry has followed, the oldest first. Absent if there is none. */
+  readonly failedAttempts?: readonly FailedAttempt[];
+}
+
+export interface FailedAttempt {
+  /** The attempt as users see it: for a job `retries` plus one, and otherwise `attempt`. */
+  readonly number: number;
+  readonly state: "failed" | "timed_out";
+  readonly error?: unknown;
+  readonly at: Date;
 }
 
 export interface Question {
@@ -163,6 +180,7 @@ export const readParts = (reply: unknown): Run["parts"] => mapValues(fieldsOf(fi
 export function readRun(reply: unknown): Run {
   const summary = readSummary(reply);
   const { omitted, questions, progress, error, result, up_to_seq: upTo, can_control: canControl } = fieldsOf(reply);
+  const failed = fieldsOf(reply).failed_attempts;
   return {
     ...summary,
     parts: readParts(reply),
@@ -172,8 +190,12 @@ export function readRun(reply: unknown): Run {
     progress: isObject(progress) ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true }) : undefined,
     error,
     result,
+    ...(Array.isArray(failed) && { failedAttempts: failed.map(readFailedAttempt) }),
   };
 }
+
+const readFailedAttempt = (failure: Metadata): FailedAttempt =>
+  ({ ...failure, at: dateOf(failure.at) }) as FailedAttempt;
 
 /** `canControl` is the run's, if a user got it. */
 export function readQuestion(question: unknown, id: string, canControl?: unknown): Question {

@@ -1,8 +1,9 @@
 // One run in the server in memory: its record and text, and how a user sees them.
 
-import { hasEnded, type RunState, runStates } from "../runs/run.ts";
+import { type FailedAttempt, hasEnded, type RunState, runStates } from "../runs/run.ts";
 import { millisOf } from "../server/durations.ts";
 import type { PublishOptions } from "./options.ts";
+import { failuresAfter } from "./failures.ts";
 import { type Decision, isCancelableIn, isControlledBy, laterAttemptOf, type RunRecord } from "./record.ts";
 import type { Stream } from "./stream.ts";
 import { isReadable, type Outline } from "./summary.ts";
@@ -25,6 +26,7 @@ export class MemoryRun {
   readonly #publisher: Publisher;
   readonly #parts = new Map<string, string>();
   #progress: unknown;
+  #failures: readonly FailedAttempt[] | undefined;
   #written: { readonly part: string; readonly sequence: number } | undefined; // the last readable part
   record: RunRecord;
 
@@ -49,6 +51,7 @@ export class MemoryRun {
   }
 
   commit({ record, event }: Decision): void {
+    this.#failures = failuresAfter(this.#failures, this.record, record);
     this.record = record;
     if (!event) return;
     const { text, metadata } = event;
@@ -110,7 +113,8 @@ export class MemoryRun {
     const { last, epoch } = this.#publisher.stream;
     const parts = withParts ? Object.fromEntries(this.#parts) : undefined;
     const questions = Object.fromEntries([...this.record.questions].map(([id, question]) => [id, { ...question, can_answer: question.approvers?.includes(user) }]));
-    return { ...this.summary(user), error: this.record.release?.error, ...this.record.outcome, questions, parts, progress: this.#progress, up_to_seq: last, epoch };
+    const outcome = { failed_attempts: this.#failures, error: this.record.release?.error, ...this.record.outcome };
+    return { ...this.summary(user), ...outcome, questions, parts, progress: this.#progress, up_to_seq: last, epoch };
   }
 }
 

@@ -21,7 +21,7 @@ func listRuns(c *call) (err error) {
 	if request["limit"], err = c.query.Count("limit", defaultRuns, maxRuns); err != nil {
 		return err
 	}
-	for name, fallback := range map[string]bool{"steps": true, "nested": false, "silent": false} {
+	for name, fallback := range map[string]bool{"steps": true, "nested": false, "silent": false, "oldest_first": false} {
 		if _, given := request[name]; given {
 			if request[name], err = c.query.LenientBool(name, fallback); err != nil {
 				return err

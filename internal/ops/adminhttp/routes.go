@@ -55,7 +55,7 @@ func routes() []route {
 		on(get, "/conversations/{id}/history?categories min_priority run q since until last order after epoch limit cursor", directGet+"STATUS", readHistory),
 		on(post, "/conversations/{id}/statuses", "status.publish", publishStatus),
 		on(get, "/conversations/{id}/presence?limit cursor", "session.presence", paged("members", afterField("user"))),
-		on(get, "/conversations/{id}/runs?state parent steps nested q silent ended_within limit cursor", "run.list", listRuns),
+		on(get, "/conversations/{id}/runs?state parent steps nested oldest_first q silent ended_within limit cursor", "run.list", listRuns),
 		on(get, "/conversations/{id}/runs/{run}?parts", "run.show", showRun),
 		on(del, "/conversations/{id}/runs/{run}", "run.delete", forward),
 		on(post, "/conversations/{id}/runs/{run}/end", "run.end", withBody(http.StatusOK)),

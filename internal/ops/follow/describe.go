@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/termtext"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/status"
 )
 
 // fields is a JSON object from a publisher, whose values can have any type.
@@ -54,6 +56,13 @@ func (m message) mayReplace() bool {
 	return m.text("append") != "" && string(m.fields["replace"]) == "true"
 }
 
+// shownAttempt returns the attempt that a start or a restart begins.
+func (m message) shownAttempt() int {
+	var run status.Run
+	_ = json.Unmarshal(m.fields["metadata"], &run) // the event has the run's names for these fields
+	return runop.ShownAttempt(run)
+}
+
 func (m message) describe() string {
 	text := m.text("text")
 	add := func(format, name string) {
@@ -70,7 +79,9 @@ func (m message) describe() string {
 		options, _ := strictjson.Texts(m.metadata["options"])
 		text = describeQuestion(m.metadata.text("question"), text, options)
 	case "started", "restarted":
-		add(" as attempt %s", "attempt")
+		if attempt := m.shownAttempt(); attempt > 1 {
+			text += fmt.Sprintf(" as attempt %d", attempt)
+		}
 		add(" (step of %s)", "parent")
 		add(": %s", "title")
 	case "updated":

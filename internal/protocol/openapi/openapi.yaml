@@ -856,6 +856,7 @@ paths:
         - *ofParent
         - *withSteps
         - &nestedSteps {name: nested, in: query, description: "`true` omits a step if the request also selects its parent.", schema: *boolean}
+        - {name: oldest_first, in: query, description: "With `parent`, `true` lists the steps in the order of their creation.", schema: *boolean}
         - &runSearch {name: q, in: query, description: "Part of the run's id, title or conversation, in any letter case.", schema: *search}
         - &silentRuns {name: silent, in: query, description: "`true` selects runs whose worker has sent nothing for over half of their timeout.", schema: *boolean}
         - &endedWithin {name: ended_within, in: query, description: Only runs that ended at most this long ago., schema: *duration}
@@ -1698,6 +1699,17 @@ components:
         children: {$ref: "#/components/schemas/StepCounts"}
         job: {type: boolean, description: "The attempt was started with `job`."}
         retries: {<<: *count, description: "For a job: how many attempts followed a failure. Absent for none."}
+        failed_attempts:
+          type: array
+          description: The last five failures that a retry has followed, the oldest first. Lists omit it.
+          items:
+            type: object
+            required: [number, state, at]
+            properties:
+              number: {<<: *count, description: "The attempt as users see it: for a job `retries` plus one, and otherwise `attempt`."}
+              state: {type: string, enum: [failed, timed_out]}
+              error: *anyValue
+              at: *time
         taken_at: {<<: *time, description: When the first worker took a run that was created as queued.}
         retry_at: {<<: *time, description: When the queued run expects its next worker.}
         no_return_attempt: {<<: *attempt, description: The last attempt that passed the point of no return.}

@@ -11,6 +11,8 @@ type Inspection struct {
 	EndedWithin string `json:"ended_within,omitempty"`
 	// Nested omits a step if the request also selects its parent.
 	Nested bool `json:"nested,omitempty"`
+	// OldestFirst lists a parent's steps in the order of their creation.
+	OldestFirst bool `json:"oldest_first,omitempty"`
 	// Counts replaces the list with the numbers of runs in all conversations.
 	Counts bool `json:"counts,omitempty"`
 }

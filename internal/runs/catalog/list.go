@@ -31,13 +31,15 @@ type Query struct {
 	parent    string
 	omitSteps bool
 	before    int64
+	after     int64 // the cursor, for oldestFirst
 	limit     int
 
 	// Set by Inspect.
-	search     string // see foldCase
-	endedSince int64  // Unix nanoseconds, or 0
-	isSilent   func(*Entry) bool
-	nested     bool
+	search      string // see foldCase
+	endedSince  int64  // Unix nanoseconds, or 0
+	isSilent    func(*Entry) bool
+	nested      bool
+	oldestFirst bool
 }
 
 // ParseQuery reads a list request.
@@ -58,6 +60,7 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 		if q.before, err = strconv.ParseInt(req.Cursor, 10, 64); err != nil {
 			return q, status.ErrBadRequest.Withf("cursor %s is not the next of a reply", status.Quote(req.Cursor))
 		}
+		q.after = q.before
 	}
 	return q, nil
 }
@@ -68,6 +71,7 @@ func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry
 	if q.nested && q.parent != "" {
 		return status.ErrBadRequest.Withf("parent selects steps, and nested omits them: use only one")
 	}
+	q.oldestFirst = in.OldestFirst && q.parent != ""
 	if in.Silent {
 		q.isSilent = isSilent
 	}
@@ -91,14 +95,16 @@ func (q *Query) Wants(s status.RunState, queued bool) bool {
 	return s != "" && (q.states == nil || slices.Contains(q.states, s) || queued && s == status.RunRunning && slices.Contains(q.states, stateQueued))
 }
 
-// List returns a page of the runs of c, or of all conversations, newest first, and the cursor of
-// the next page.
+// List returns a page of the runs of c, or of all conversations, by default newest first, and the
+// cursor of the next page.
 func (x *Catalog) List(c status.ConversationID, all bool, q Query) (found []*Entry, next string) {
 	if all {
 		for id, in := range x.conversations {
 			found = x.merge(found, q, id, in)
 		}
-	} else if in := x.conversations[c]; in != nil {
+	} else if in := x.conversations[c]; in != nil && q.oldestFirst {
+		found = q.laterSteps(in)
+	} else if in != nil {
 		found = x.merge(nil, q, c, in)
 	}
 	if len(found) > q.limit {
@@ -126,6 +132,16 @@ func (x *Catalog) merge(found []*Entry, q Query, c status.ConversationID, in *co
 		if q.selects(e) && (e.parent == nil || !q.omitSteps && !(q.nested && q.selects(e.parent))) {
 			i, _ := slices.BinarySearchFunc(found, e, newestFirst)
 			found = slices.Insert(found, i, e)[:min(len(found)+1, n)]
+		}
+	}
+	return found
+}
+
+// laterSteps returns the matching steps that started after the query's cursor, oldest first.
+func (q *Query) laterSteps(in *conversation) (found []*Entry) {
+	for _, e := range in.runs[q.parent].Steps() {
+		if e.Started > q.after && q.selects(e) {
+			found = append(found, e)
 		}
 	}
 	return found

@@ -83,7 +83,8 @@ func nextRecord(rec Record, req Request, facts Facts) (Record, error) {
 	case req.Op == runop.Start && rec.Rev == 0:
 		return start(req, facts)
 	case req.Op == runop.Start:
-		return rec.startAgain(req.RunRequest, facts)
+		next, err := rec.startAgain(req.RunRequest, facts)
+		return next.keepingFailureOf(rec, facts.Now), err
 	case rec.Rev == 0:
 		return rec, NotFoundError(req.Run)
 	}

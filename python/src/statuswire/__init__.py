@@ -28,7 +28,7 @@ from ._job.job import Job
 from ._job.outcome import JobOutcome
 from ._job.queue import JobQueue, Retry
 from ._logs import LogHandler
-from ._models import Acknowledgement, Conversation, Question, RunPage, RunState, StepCounts, StoredRun
+from ._models import Acknowledgement, Conversation, FailedAttempt, Question, RunPage, RunState, StepCounts, StoredRun
 from ._run import AsyncRun, Run
 from ._subscription import AsyncSubscription, Subscription
 from ._tokens import sign_token
@@ -50,6 +50,7 @@ __all__ = [
     "ClosedError",
     "ConflictError",
     "Conversation",
+    "FailedAttempt",
     "Job",
     "JobOutcome",
     "JobQueue",

@@ -103,6 +103,22 @@ def _read_step_counts(stored: Object) -> StepCounts:
 
 
 @dataclass(frozen=True, kw_only=True)
+class FailedAttempt:
+    """Why a run was retried."""
+
+    number: int
+    """The attempt as users see it. A job's waits do not count."""
+    state: RunState
+    error: Any
+    at: datetime
+
+
+def _read_failed_attempt(stored: Object) -> FailedAttempt:
+    at = time_of(stored["at"])
+    return FailedAttempt(number=stored["number"], state=stored["state"], error=stored.get("error"), at=at)
+
+
+@dataclass(frozen=True, kw_only=True)
 class StoredRun:
     """A run on the server. In a list, it has no parts, questions, progress, result or error."""
 
@@ -137,6 +153,8 @@ class StoredRun:
     """How many attempts of a job have followed a failure."""
     retry_at: datetime | None = None
     """When the queue is expected to deliver a released job again."""
+    failed_attempts: tuple[FailedAttempt, ...] = ()
+    """The last five failures that a retry has followed, the oldest first. Empty in a list."""
 
     @property
     def ended(self) -> bool:
@@ -168,6 +186,7 @@ def read_run(reply: Object) -> StoredRun:
         parent=reply.get("parent"),
         children=_read_step_counts(reply["children"]) if reply.get("children") else None,
         job=reply.get("job", False),
+        failed_attempts=tuple(map(_read_failed_attempt, reply.get("failed_attempts", ()))),
         retries=reply.get("retries", 0),
         retry_at=time_of(reply["retry_at"]) if reply.get("retry_at") else None,
     )
