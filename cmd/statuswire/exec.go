@@ -20,7 +20,7 @@ type execCommand struct {
 	Conversation conversationID `arg:"" help:"Conversation id."`
 	Command      []string       `arg:"" optional:"" help:"The command and its arguments, after --."`
 	//lint:ignore SA5008 kong reads every set tag
-	startFlags   `set:"id_help=An id that has failed or is still open gets a new attempt. " set:"title_help= Default: the program's name." set:"parent_help= Inside exec, that is the variable STATUSWIRE_RUN. Implies --claim." set:"condition_help= Implies --claim."`
+	startFlags   `set:"id_help=An id that has failed or is still open gets a new attempt. " set:"title_help= Default: the program with its subcommand or script." set:"parent_help= Inside exec, that is the variable STATUSWIRE_RUN. Implies --claim." set:"condition_help= Implies --claim."`
 	Claim        bool          `help:"Start the command only once the server confirms that the run is neither completed nor cancelled."`
 	NoPTY        bool          `name:"no-pty" help:"Give the command a pipe instead of a pseudo-terminal for output that goes to a terminal."`
 	Color        bool          `help:"Keep the colours of output that goes to a terminal, for the run element. --share implies it."`

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/creack/pty"
@@ -110,6 +111,7 @@ func TestShellExecKeepsWhatTheTerminalShows(t *testing.T) {
 	shell := r.startTerminal(t)
 	for id, c := range map[string]struct{ flag, printed, want string }{
 		"redrawn": {"", `'\e[2K\e[1GUploaded %s' 1 2`, "\x1b[2K\x1b[1GUploaded 1\x1b[2K\x1b[1GUploaded 2"},
+		"wrapped": {"", `'%0220d\r\e[K\e[Aok' 0`, strings.Repeat("0", 220) + "\x1b[?200y\r\x1b[K\x1b[Aok"},
 		"saved":   {"", `'\e7a\e8b'`, "\x1b[sa\x1b[ub"},
 		"plain":   {"", `'\e]0;title\a\e[?25l\e[31m\e[Kred\e[m\e[K'`, "red"},
 		"colored": {"--color", `'\e[31mhun\e[0mter\e[1C22 \e[32mok'`, "\x1b[31m[hidden]\x1b[0m \x1b[32mok"},

@@ -106,7 +106,7 @@ func AwaitEnclosingRun(ctx context.Context, c status.ConversationID, parent stri
 	return nil
 }
 
-// title returns the title for the start. The program's name does not replace a title that the run
+// title returns the title for the start. The default does not replace a title that the run
 // was queued with.
 func (r *reporter) title(ctx context.Context) (string, error) {
 	if r.job.Start.Title != "" || r.isNew {

@@ -33,7 +33,7 @@ type Job struct {
 	// Secrets are hidden in the output, the title, the metadata and the error. Exec adds its own.
 	Secrets *redact.Secrets
 	// Start is the request that starts the run. Exec adds the attempt and Timeout. Its Run defaults
-	// to a random id, and its Title to the program's name, because the arguments may contain secrets.
+	// to a random id, and its Title to those words of the command that cannot be secrets.
 	// A parent or a condition implies Claim.
 	Start    status.RunRequest
 	Category status.Category // of the output
@@ -126,11 +126,11 @@ func Exec(ctx context.Context, client apiclient.Client, job Job) subprocess.Exit
 // startCommand also returns a function that moves the output so far to the reporter.
 func (r *reporter) startCommand(parent Parent) (process *subprocess.Process, flush func()) {
 	var streams []*maskedStream
-	newStream := func(isTerminal bool) io.WriteCloser {
+	newStream := func(columns func() int) io.WriteCloser {
 		masked := newMaskedStream(r.job.Secrets, r.output.newStream())
 		streams = append(streams, masked)
-		if isTerminal {
-			return &screenStream{WriteCloser: masked, keepsColors: r.job.Colors}
+		if columns != nil {
+			return &screenStream{WriteCloser: &widthStream{to: masked, measure: columns}, keepsColors: r.job.Colors}
 		}
 		return masked
 	}

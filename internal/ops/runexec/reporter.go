@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -58,7 +57,7 @@ type reporter struct {
 func newReporter(client apiclient.Client, job Job) *reporter {
 	r := &reporter{
 		client: client, job: job, output: newBuffer(bufferBytes), questions: newQuestions(), outages: rate.Sometimes{Interval: 10 * time.Minute},
-		program: filepath.Base(job.Secrets.Text(job.Args[0])), isNew: job.Start.Run == "",
+		program: defaultTitle(job.Args, job.Secrets), isNew: job.Start.Run == "",
 		started: make(chan startReply, 1), startFailed: make(chan error, 1), admitted: make(chan struct{}),
 		cancelled: make(chan struct{}), exited: make(chan struct{}), changed: make(chan struct{}),
 		progressed: make(chan struct{}, 1), sendNow: make(chan struct{}, 1),

@@ -3,6 +3,8 @@ package subprocess
 import (
 	"io"
 	"os"
+
+	"golang.org/x/term"
 )
 
 // output is where an output stream of the command goes.
@@ -14,6 +16,18 @@ type output struct {
 	beforeWrite func()
 	onError     func(error)             // gets the first error
 	handOver    func(from, to *os.File) // keeps a pipe working after this process has exited
+}
+
+// columns returns the argument of Command.Copy.
+func (o output) columns() func() int {
+	if !o.isTerminal {
+		return nil
+	}
+	fd := int(o.file.Fd())
+	return func() int {
+		columns, _, _ := term.GetSize(fd) // fails after a hangup
+		return max(columns, 0)
+	}
 }
 
 // pipe passes one output stream of the command on, and copies it.

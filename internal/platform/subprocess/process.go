@@ -28,7 +28,8 @@ type Command struct {
 	// Env is added to the environment.
 	Env []string
 	// Copy returns the receiver of a copy of one output stream. Its methods must not block.
-	Copy func(isTerminal bool) io.WriteCloser
+	// columns is nil unless the stream goes to a terminal. It returns the current width, or 0.
+	Copy func(columns func() int) io.WriteCloser
 	// NoTerminal gives the command a pipe also for output that goes to a terminal.
 	NoTerminal bool
 	// Grace is the time between SIGTERM and SIGKILL.
@@ -95,7 +96,7 @@ func (p *Process) start(c Command) error {
 			return err
 		}
 		defer w.Close()
-		writers, p.pipes = append(writers, w), append(p.pipes, startPipe(r, to, c.Copy(to.isTerminal)))
+		writers, p.pipes = append(writers, w), append(p.pipes, startPipe(r, to, c.Copy(to.columns())))
 		if to.isTerminal && file == os.Stdout {
 			env = append(env, withoutPagers(env)...)
 		}
