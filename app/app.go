@@ -153,6 +153,8 @@ type App struct {
 	started   bool
 	startedAt time.Time
 	steps     steps
+
+	demoPageOpened chan struct{} // signalled by each request for the demo's page
 }
 
 // New validates the options and loads or generates the keys in DataDir. It starts nothing.
@@ -199,6 +201,7 @@ func New(opts Options) (*App, error) {
 		return nil, err
 	}
 	a := &App{opts: opts, logLimiter: loglimit.New(opts.Logger.Handler(), loglimit.Options{Network: limit.Network}), keys: set, sessions: session.NewRegistry()}
+	a.demoPageOpened = make(chan struct{}, 1)
 	a.log = slog.New(a.logLimiter)
 	requested.Report(a.log)
 	if err := a.initEmbedded(); err != nil {

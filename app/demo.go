@@ -10,28 +10,56 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/demo"
 	"github.com/statuswire/statuswire/internal/ops/demo/agent"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/status"
 )
 
 // startDemo creates the demo conversation, and starts its agent.
 func (a *App) startDemo(ctx context.Context) error {
-	err := a.conversations.Create(ctx, directory.Conversation{ID: demo.Conversation, Owner: demo.Owner})
+	if err := a.createDemoConversation(ctx, demo.Conversation); err != nil {
+		return err
+	}
+	player := agent.New(a.engine.ClientURL(), keys.ServiceFile(a.opts.DataDir), a.prepareDemoJob, a.log)
+	return a.steps.start(ctx, player, "stop the demo")
+}
+
+// prepareDemoJob waits until somebody has opened the page, because scripts expect the demo to have
+// one conversation.
+func (a *App) prepareDemoJob(ctx context.Context) error {
+	select {
+	case <-a.demoPageOpened:
+		return a.createDemoConversation(ctx, demo.JobConversation)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (a *App) createDemoConversation(ctx context.Context, id status.ConversationID) error {
+	err := a.conversations.Create(ctx, directory.Conversation{ID: id, Owner: demo.Owner})
 	if err != nil && !errors.Is(err, directory.ErrExists) {
 		return fmt.Errorf("create the demo conversation: %w", err)
 	}
-	return a.steps.start(ctx, agent.New(a.engine.ClientURL(), keys.ServiceFile(a.opts.DataDir), a.log), "stop the demo")
+	return nil
 }
 
-// withDemoTokens adds the demo users' tokens, which only the server's own loopback listener may serve.
+// withDemoTokens adds the demo users' tokens, which only the server's own loopback listener may serve,
+// and the file of the demo's job.
 func (a *App) withDemoTokens(routes http.Handler) http.Handler {
 	if !a.opts.Demo {
 		return routes
 	}
 	tokens := httpapi.GetOnly(localOnly(demo.Tokens(a.keys.TokenSecret, a.opts.DataDir, a.consoleURL())))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/demo.json" {
+		switch {
+		case r.URL.Path == "/demo.json":
 			tokens.ServeHTTP(w, r)
 			return
+		case r.URL.Path == demo.ExportPath:
+			httpapi.GetOnly(http.HandlerFunc(demo.ServeExport)).ServeHTTP(w, r)
+			return
+		case r.URL.Path == "/" && r.Header.Get("Upgrade") == "": // the WebSocket has this path too
+			pause.Wake(a.demoPageOpened)
 		}
 		routes.ServeHTTP(w, r)
 	})

@@ -30,20 +30,8 @@ const (
 
 var errDemoStopped = errors.New("the demo server stopped")
 
-// playReplies plays one run after another until ctx ends. Each run streams a reply to a
-// customer, reports its progress and asks for approval. A user can cancel it. Errors are passed
-// to onError. In a cluster, each node plays its own orders, so the demo survives the loss of any.
-func playReplies(ctx context.Context, publisher *broadcaster.Publisher, onError func(error)) {
-	for {
-		if err := playReply(ctx, publisher); err != nil && ctx.Err() == nil {
-			onError(err)
-		}
-		if !pause.For(ctx.Done(), runPause) {
-			return
-		}
-	}
-}
-
+// playReply plays a run that streams a reply to a customer, reports its progress and asks for
+// approval. A user can cancel it.
 func playReply(ctx context.Context, publisher *broadcaster.Publisher) error {
 	order := demo.NewOrder()
 	run, err := publisher.StartRun(ctx, demo.Conversation, "reply-"+nuid.Next(), broadcaster.RunOptions{Title: order.Title(), Timeout: time.Minute})
