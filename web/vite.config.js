@@ -1,3 +1,4 @@
+import { minify } from "terser";
 import { defineConfig } from "vite";
 
 /** The element's style sheet is a string, which the minifier leaves alone. */
@@ -6,11 +7,19 @@ const compactStyles = {
   transform: (code, id) => (id.endsWith("/element/styles.ts") ? code.replace(/(?<=const css = `)[^`]+/, (css) => css.replace(/\s*([{};,>])\s*|(:) /g, "$1$2")) : undefined),
 };
 
+/** /statuswire.js has a size limit, and Terser finds more to save after Vite's own minifier. */
+const compactScript = {
+  name: "compact-script",
+  async generateBundle(_, { "statuswire.js": script }) {
+    if (script) script.code = (await minify(script.code, { module: true })).code;
+  },
+};
+
 // The page is embedded into the server (web.go), which serves it under a strict
 // Content-Security-Policy: nothing inline, nothing from elsewhere.
 export default defineConfig({
   base: "./",
-  plugins: [compactStyles],
+  plugins: [compactStyles, compactScript],
   resolve: { tsconfigPaths: true }, // @statuswire/client is the one beside it, from its sources
   build: {
     outDir: "dist", // public/.gitkeep goes with it, so that the folder stays

@@ -27,9 +27,9 @@ const pageDir = "dist"
 // holds no secret, and it must run on a page whose origin is not allowed in order to say so.
 const scriptPath = "/statuswire.js"
 
-// markdownPath is the module that the script loads on demand. Its name has no hash, so a page
-// that was opened before an upgrade still finds it.
-const markdownPath = "/statuswire-markdown-parser.js"
+// onDemandPaths are the modules that the script loads on demand. Their names have no hash, so a page
+// that was opened before an upgrade still finds them.
+var onDemandPaths = []string{"/statuswire-markdown-parser.js", "/statuswire-log-bar.js", "/statuswire-log-tools.js"}
 
 // contentSecurityPolicy allows only the page's own files and a WebSocket to its own host: no
 // inline scripts or styles, frames or form targets. 'self' covers WebSockets only in newer
@@ -94,7 +94,9 @@ func newHandler(page fs.FS) http.Handler {
 		}
 	}
 	site.Publish(scriptPath)
-	site.Publish(markdownPath)
+	for _, module := range onDemandPaths {
+		site.Publish(module)
+	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		site.Serve(w, r, r.URL.Path, contentSecurityPolicy(r.Host), "not found; the page is at /")
 	})

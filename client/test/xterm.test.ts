@@ -9,8 +9,8 @@ import { Terminal } from "../src/element/terminal.ts";
 const e = "\u001b";
 const trimmed = (lines: readonly string[]): string[] => lines.map((line) => line.trimEnd()).join("\n").trimEnd().split("\n");
 
-async function xtermLines(output: string): Promise<string[]> {
-  const terminal = new xterm.Terminal({ cols: 250, rows: 250, scrollback: 1_000, convertEol: true, allowProposedApi: true });
+async function xtermLines(output: string, cols = 250): Promise<string[]> {
+  const terminal = new xterm.Terminal({ cols, rows: 250, scrollback: 1_000, convertEol: true, allowProposedApi: true });
   await new Promise<void>((resolve) => terminal.write(output, resolve));
   const { active } = terminal.buffer;
   const lines = Array.from({ length: active.length }, (_, i) => active.getLine(i)?.translateToString(true) ?? "");
@@ -64,5 +64,29 @@ test("random output, divided anywhere", async () => {
   await fc.assert(fc.asyncProperty(fc.array(atom, { maxLength: 45, size: "max" }), fc.integer({ min: 1, max: 12 }), async (atoms, size) => {
     const output = `${e}7${atoms.join("")}`;
     assert.deepEqual(ownLines(output, size), await xtermLines(output));
+  }), { seed: 1, numRuns: 500 });
+});
+
+test("a spinner that wraps erases only itself, wherever the width arrives", () => {
+  const width = `${e}[?80y`;
+  const frames = ["0".repeat(100), "日".repeat(41), `a${"𠮷".repeat(40)}`, "x".repeat(160), `a\t${"b".repeat(73)}`];
+  for (const frame of frames) {
+    const erase = `${width}${e}[1G${e}[0K${e}[1A${e}[0K`;
+    const warnings = Array.from({ length: 300 }, (_, n) => `warning ${n} ${"w".repeat(n)}.`);
+    const output = warnings.map((warning) => `${warning}\n${frame}${erase}`).join("");
+    assert.deepEqual(ownLines(`${output}done\nnext`, Infinity), [...warnings, "done", "next"]);
+  }
+});
+
+test("random output in a narrow terminal has the same rows", async () => {
+  const codes = ["A", "2A", "B", "G", "4G", "2C", "99C", "D", "F", "K", "2K", "J"].map((code) => `${e}[${code}`);
+  const plain = fc.array(fc.constantFrom("a", "bcd", "efghijklm", "\n"));
+  const mixed = fc.array(fc.constantFrom("n", "opq", "rstuvwxyz", "\n", ...codes), { maxLength: 30, size: "max" });
+  await fc.assert(fc.asyncProperty(plain, mixed, async (before, after) => {
+    const output = `${before.join("")}${e}[?8y${after.join("")}`;
+    const terminal = new Terminal();
+    terminal.write(output);
+    const rows = terminal.screen.rows.map(({ cells }) => cells.map(({ text }) => text).join(""));
+    assert.deepEqual(trimmed(rows), await xtermLines(output, 8));
   }), { seed: 1, numRuns: 500 });
 });

@@ -56,12 +56,15 @@ func TestElementShowsTheWholeRun(t *testing.T) {
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element-run.mjs")
 }
 
-// TestLogsAndLinksInChromium runs the tests of long logs, of the manual's script tag during an
-// outage, and of a read-only link's page. It also saves screenshots.
+// TestLogsAndLinksInChromium runs the tests of logs, retries and Markdown, of the manual's script tag
+// during an outage, and of a read-only link's page. It also saves screenshots.
 func TestLogsAndLinksInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
-	for _, file := range []string{"element-log.mjs", "element-loading.mjs", "share.mjs", "share-terms.mjs"} {
+	for _, file := range []string{
+		"element-log.mjs", "element-search.mjs", "element-retry.mjs", "element-markdown.mjs", "element-loading.mjs",
+		"share.mjs", "share-terms.mjs",
+	} {
 		t.Run(file, func(t *testing.T) {
 			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
 		})

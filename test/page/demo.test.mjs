@@ -52,6 +52,15 @@ test("the demo's Approve and the README's status are on the first screen", async
   assert.ok((await bottomOf(approve)) <= viewport.height);
 });
 
+test("the demo's job has steps, a retry and a download", async (t) => {
+  const page = await openPage(t, browser, { viewport: { width: 1366, height: 1300 } });
+  const job = page.locator("#intro-job .run");
+  await shows(job, /Export the ordersCompletedAttempt 2.*3 Completed.*Attempt 1 failed.*503/);
+  await takeShot(page, "demo-job");
+  const [file] = await Promise.all([page.waitForEvent("download"), job.getByText("Download orders.csv").click()]);
+  assert.match(await readFile(await file.path(), "utf8"), /^order,euros\n(\d+,\d+\n){1200}$/);
+});
+
 test("Watch live stands out only when it would change something", async (t) => {
   const page = await openPage(t, browser);
   const isStrong = () => page.locator("#watch").evaluate((button) => button.matches(".primary"));

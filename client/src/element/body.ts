@@ -1,7 +1,8 @@
 // What a followed run shows below its heading: progress, steps, text, questions, outcome and statuses.
 
-import { entryOf, hasEnded, type Question, type Run } from "../runs/run.ts";
+import { entryOf, hasEnded, type Question, type Run, shownAttempt } from "../runs/run.ts";
 import { arrange, make, setNames, setText } from "./dom.ts";
+import { JobBar } from "./job-bar.ts";
 import { linkOf, setUrl } from "./links.ts";
 import { canShowMarkdown, MarkdownView } from "./markdown.ts";
 import { ProgressView } from "./progress.ts";
@@ -9,7 +10,7 @@ import { QuestionView } from "./question.ts";
 import type { RunRequest, Scene, View } from "./scene.ts";
 import { StatusList } from "./statuses.ts";
 import { PartView } from "./text.ts";
-import { countsOf, errorOf, outcomeOf, shorten } from "./words.ts";
+import { countsOf, errorOf, failuresOf, outcomeOf, shorten } from "./words.ts";
 
 export interface BodyOptions {
   /** False omits the text, the statuses and the list of steps. */
@@ -23,6 +24,8 @@ export interface BodyOptions {
 export interface Steps extends View {
   /** The completed steps, plus the finished fractions of others. The event `advance` bubbles when it changes. */
   done(): number;
+  /** The number of steps if it is known in advance, or 0. It has the same event. */
+  planned(): number;
 }
 
 export interface BodyActions {
@@ -41,6 +44,8 @@ export class RunBody implements View {
   readonly #stepList = make("div", "stack");
   readonly #partList = make("div", "stack");
   readonly #questionList = make("div", "stack");
+  readonly #bar = new JobBar();
+  readonly #failures = make("bdi", "note failed-attempts");
   readonly #error = make("bdi", "error");
   readonly #outcome = make("bdi", "note outcome");
   readonly #link = make("a", "button primary result-link");
@@ -56,9 +61,12 @@ export class RunBody implements View {
     this.#progress = new ProgressView(scene.labels);
     this.#counts = new ProgressView(scene.labels);
     this.#statuses = new StatusList(scene);
-    this.#stepList.addEventListener("advance", () => this.#fillBar());
+    this.#stepList.addEventListener("advance", () => this.#drawCounts());
     // The statuses come last, so that new ones do not move the buttons of a question.
-    this.element = make("div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList, this.#questionList, this.#error, this.#outcome, this.#link, this.#statuses.element);
+    this.element = make(
+      "div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList,
+      this.#questionList, this.#failures, this.#error, this.#outcome, this.#link, this.#statuses.element,
+    );
   }
 
   /** How much of its work the run has reported as done, from 0 to 1. */
@@ -74,7 +82,8 @@ export class RunBody implements View {
     this.#drawSteps(run, isExpanded);
     if (isExpanded) this.#statuses.follow(run);
     else this.#statuses.stop();
-    this.#drawParts(isExpanded ? Object.entries(run.parts) : [], run.omitted);
+    this.#drawParts(isExpanded ? Object.entries(run.parts) : [], run);
+    setText(this.#failures, failuresOf(run, labels));
     setText(this.#error, isStale ? "" : errorOf(run, labels));
     setNames(this.#error, run.queued ? "error note" : "error");
     const link = isStale ? undefined : linkOf(run.result);
@@ -97,26 +106,37 @@ export class RunBody implements View {
   }
 
   #drawSteps({ children }: Run, isExpanded: boolean): void {
-    if (children) this.#counts.draw(`${this.#scene.labels.steps}: ${countsOf(children, this.#scene.labels)}`, children.completed, Object.values(children).reduce((sum: number, count: number) => sum + count));
-    else this.#counts.draw("");
     if (children && isExpanded) this.#steps ??= this.#actions.makeSteps();
     else this.#stopSteps();
     arrange(this.#stepList, this.#steps ? [this.#steps.element] : []);
-    this.#fillBar();
+    this.#drawCounts();
   }
 
-  #fillBar(): void {
-    this.#counts.fillTo(Math.max(this.#run?.children?.completed ?? 0, this.#steps?.done() ?? 0));
+  #drawCounts(): void {
+    const run = this.#run;
+    if (!run?.children) return this.#counts.draw("");
+    const { labels } = this.#scene;
+    const { completed } = run.children;
+    const counted: number = Object.values(run.children).reduce((sum: number, count: number) => sum + count);
+    const planned = this.#steps?.planned() ?? 0;
+    const total = Math.max(counted, planned); // either can be the first to know of a step
+    const done = Math.max(completed, this.#steps?.done() ?? 0);
+    const isKnown = planned > 0 || run.state === "completed";
+    const fraction = isKnown ? this.#bar.advance(shownAttempt(run), done / total) : undefined;
+    const text = `${labels.steps}: ${countsOf(run.children, labels)}`;
+    this.#counts.draw(text, completed, fraction === undefined ? 0 : total);
+    this.#counts.fillTo(fraction || 0);
   }
 
-  #drawParts(parts: readonly (readonly [string, string])[], omitted: Run["omitted"] = {}): void {
+  #drawParts(parts: readonly (readonly [string, string])[], run: Run): void {
+    const { omitted = {} } = run;
     this.#parts = new Map(parts.map(([name, text]) => {
       const Kind = this.#scene.isMarkdown && !entryOf(omitted, name) && canShowMarkdown(name, text) ? MarkdownView : PartView;
       const known = this.#parts.get(name);
       return [name, known instanceof Kind ? known : new Kind(name, this.#scene.labels, this.#actions.loadEarlier)];
     }));
     arrange(this.#partList, Array.from(this.#parts.values(), ({ element }) => element));
-    for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1, entryOf(omitted, name));
+    for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1, run);
   }
 
   #drawQuestions(run: Run, isEnabled: boolean): void {

@@ -20,6 +20,10 @@ export type Detail = "heading" | "brief" | "full";
 /** A run that the element shows alone, a run in a list, or a step. */
 export type Placement = "alone" | "listed" | "step";
 
+/** Whether the page's address names a line of this run, or of one of its steps. See line-link.ts. */
+export const isLinked = (run: string): boolean =>
+  new URLSearchParams(location.hash.slice(1)).getAll("log").includes(run);
+
 const enqueue = makeQueue();
 
 export class RunCard implements View {
@@ -131,6 +135,7 @@ export class RunCard implements View {
 
   readonly #draw = (): void => {
     if (this.#isStopped) return;
+    if (isLinked(this.#id)) this.#isExpanded ??= true;
     keepingFocus(this.element, this.#title, () => {
       const detail = this.detail;
       if (detail === "heading") this.#unfollow();

@@ -41,11 +41,14 @@ export class Content implements View {
     const { labels, run } = settings;
     this.#settings = settings;
     this.#scene = { ...settings, site: share.site, hooks, emit, send };
-    if (settings.isMarkdown) void loadMarkdown().then(() => hooks.redraw());
+    const redraw = (): void => hooks.redraw();
+    addEventListener("hashchange", redraw); // it may name a line
+    this.#stops.push(() => removeEventListener("hashchange", redraw));
     this.#report = makeReporter(emit, run === undefined);
     this.#notice = new NoticeView(labels.retry, () => (this.#connection.state === "refused" ? share.replace() : this.#standing.retry()));
     this.element = make("div", "stack", this.#notice.element);
     this.element.tabIndex = -1;
+    if (settings.isMarkdown) void loadMarkdown(this.element).then(redraw);
     this.#stops.push(drawEach(connectionOf(share.site), (connection) => {
       this.#connection = connection;
       this.#wasConnected ||= connection.state === "connected";

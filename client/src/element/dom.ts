@@ -46,3 +46,14 @@ export function keepingFocus(area: Element, fallback: HTMLElement, change: () =>
   const target = focused.isConnected && !focused.closest("[hidden]") ? focused : fallback;
   if (!target.matches(":focus")) target.focus({ preventScroll: true });
 }
+
+/** To the page, a key's target is the element and not a field, so its shortcuts would take what the user types. */
+function hideTyping(event: KeyboardEvent): void {
+  const isCommand = event.metaKey || (event.ctrlKey && !event.altKey); // Ctrl with Alt is AltGr
+  if (!isCommand && event.key !== "Escape" && event.key !== "Tab") event.stopPropagation();
+}
+
+/** Keeps what is typed in a field from the page's shortcuts. */
+export function keepKeys(input: HTMLInputElement): void {
+  for (const type of ["keydown", "keypress", "keyup"] as const) input.addEventListener(type, hideTyping);
+}

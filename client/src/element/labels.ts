@@ -4,7 +4,7 @@
 const laterLabels = {
   userChanged: "Nothing was sent, because the signed-in user has changed.",
   queuedForRetry: "Queued for a retry",
-  retries: "Retry {retries}",
+  retries: "Attempt {attempt}",
   started: "Started {time}",
   elapsed: "{duration} so far",
   took: "Took {duration}",
@@ -20,6 +20,19 @@ const laterLabels = {
   openResult: "Open the result",
   exitCode: "Exit code {code}.",
   outputIncomplete: "Some output is missing.",
+  failedAttempt: "Attempt {attempt} failed. {error}",
+  search: "Search the log",
+  findErrors: "Find errors",
+  matches: "{match} of {total}",
+  noMatches: "No matches",
+  previousMatch: "Previous match",
+  nextMatch: "Next match",
+  lineNumbers: "Line numbers",
+  line: "Line {line}",
+  lineMissing: "The linked line is no longer in the log.",
+  toEnd: "End",
+  download: "Download",
+  toolsMissing: "Not loaded. Reload the page.",
 };
 
 export const defaultLabels = {

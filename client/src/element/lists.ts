@@ -1,10 +1,11 @@
 // The two lists of cards: a conversation's runs, and a run's steps. Following a run downloads its
 // text, so only a few entries are followed until the user expands others.
 
-import { hasEnded, type RunSummary } from "../runs/run.ts";
+import { hasEnded, type RunSummary, shownAttempt } from "../runs/run.ts";
 import type { Steps } from "./body.ts";
-import { type Detail, type Placement, RunCard } from "./card.ts";
+import { type Detail, isLinked, type Placement, RunCard } from "./card.ts";
 import { arrange, keepingFocus, make, setNames } from "./dom.ts";
+import { arePlanned } from "./job-bar.ts";
 import { drawEach, type Scene, type View } from "./scene.ts";
 import { stepsOf } from "./step-list.ts";
 import { mayAwaitRetry, shownStateOf } from "./words.ts";
@@ -14,6 +15,7 @@ const maxFollowed = 10;
 const fewSteps = 20;
 
 const hasFailed = ({ state }: RunSummary): boolean => state === "failed" || state === "timed_out";
+const wasRetried = (run: RunSummary): boolean => shownAttempt(run) > 1;
 const isWaiting = ({ state, children }: RunSummary): boolean => state === "waiting" || Boolean(children?.waiting);
 
 /** The first runs that pass a test, by the order of the tests. */
@@ -58,7 +60,7 @@ export const makeCard = (scene: Scene, id: string, placement: Placement): RunCar
 
 /** Draws the newest runs, and older ones that are open. Returns how many those are. A run does not collapse when it ends. */
 export function drawRuns(list: CardList, all: readonly RunSummary[], limit: number): number {
-  const runs = all.filter(({ state }, i) => i < limit || !hasEnded(state));
+  const runs = all.filter(({ id, state }, i) => i < limit || !hasEnded(state) || isLinked(id));
   const isCurrent = ({ state }: RunSummary, i: number): boolean => i === 0 || !hasEnded(state);
   const wasExpanded = ({ id }: RunSummary): boolean => list.isExpanded(id);
   const followed = pick(runs, isWaiting, isCurrent, wasExpanded, hasFailed);
@@ -70,16 +72,24 @@ function makeSteps(scene: Scene, parent: string): Steps {
   const list = new CardList(scene, "step", scene.labels.steps);
   /** In a long list, a step moves to the top when it needs attention, and stays there. */
   const raised = new Set<string>();
+  let planned = 0;
   const stop = drawEach(stepsOf(scene.site, scene.conversation, parent), ({ steps: all }) => {
     const isLong = all.length > fewSteps;
     for (const step of all) if (isLong && (isWaiting(step) || hasFailed(step))) raised.add(step.id);
     const steps = [...all.filter(({ id }) => raised.has(id)), ...all.filter(({ id }) => !raised.has(id))];
-    const followed = pick(steps, isWaiting, hasFailed, (step) => !isLong && (shownStateOf(step) === "running" || mayAwaitRetry(step)));
+    const isActive = (step: RunSummary): boolean => shownStateOf(step) === "running" || mayAwaitRetry(step);
+    const followed = pick(steps, isWaiting, hasFailed, ...(isLong ? [] : [isActive, wasRetried]));
     setNames(list.element, isLong ? "steps long" : "steps");
-    list.draw(steps, (step) => (!followed.has(step) ? "heading" : isWaiting(step) ? "full" : "brief"));
+    planned = arePlanned(all) ? all.length : 0;
+    list.draw(steps, (step) => {
+      if (!followed.has(step)) return "heading";
+      return isWaiting(step) || hasFailed(step) ? "full" : "brief";
+    });
+    list.element.dispatchEvent(new Event("advance", { bubbles: true }));
   });
   return {
     element: list.element,
+    planned: () => planned,
     done: () => list.done(),
     stop() {
       stop();

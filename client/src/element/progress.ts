@@ -2,6 +2,7 @@
 
 import { make, setText } from "./dom.ts";
 import { fill, type Labels } from "./labels.ts";
+import { rounded } from "./words.ts";
 
 export class ProgressView {
   readonly #labels: Labels;
@@ -18,7 +19,8 @@ export class ProgressView {
   /** There is a bar only if `step` and `total` are numbers. They come from a worker's metadata. */
   draw(text: string, step?: unknown, total?: unknown): void {
     const hasBar = typeof step === "number" && typeof total === "number" && Number.isFinite(step + total) && total > 0;
-    const count = hasBar ? fill(this.#labels.progress, { step: Math.min(Math.max(step, 0), total), total }) : "";
+    const numbers = hasBar && { step: rounded(Math.min(Math.max(step, 0), total)), total: rounded(total) };
+    const count = numbers ? fill(this.#labels.progress, numbers) : "";
     this.element.hidden = text === "" && !hasBar;
     this.#bar.hidden = !hasBar;
     setText(this.#text, text);
@@ -29,8 +31,8 @@ export class ProgressView {
   }
 
   /** Moves the bar without changing the count. */
-  fillTo(value: number): void {
-    this.#bar.value = value;
+  fillTo(fraction: number): void {
+    this.#bar.value = fraction * this.#bar.max;
   }
 
   /** From 0 to 1. */

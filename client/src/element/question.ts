@@ -1,7 +1,7 @@
 // A run's question: a button for each option, or a text field if it has none.
 
 import type { Question } from "../runs/run.ts";
-import { make, makeButton, setNames, setText } from "./dom.ts";
+import { keepKeys, make, makeButton, setNames, setText } from "./dom.ts";
 import { Guard } from "./guard.ts";
 import { fill, type Labels } from "./labels.ts";
 import type { Scene } from "./scene.ts";
@@ -40,18 +40,12 @@ export class QuestionView {
   }
 }
 
-/** To the page, a key's target is the element and not a field, so its shortcuts would take what the user types. */
-function hideTyping(event: KeyboardEvent): void {
-  const isCommand = event.metaKey || (event.ctrlKey && !event.altKey); // Ctrl with Alt is AltGr
-  if (!isCommand && event.key !== "Escape" && event.key !== "Tab") event.stopPropagation();
-}
-
 function makeField(labels: Labels, answer: (value: string) => void): HTMLElement {
   const input = make("input", "input");
   input.required = true;
   input.autocomplete = "off";
   input.setAttribute("aria-label", labels.answer);
-  for (const type of ["keydown", "keypress", "keyup"] as const) input.addEventListener(type, hideTyping);
+  keepKeys(input);
   const send = make("button", "button primary", labels.send);
   const form = make("form", "controls", input, send);
   form.addEventListener("submit", (event) => {

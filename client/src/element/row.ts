@@ -14,13 +14,15 @@ export const blanks = (count: number): Span[] => Array.from({ length: count }, (
 
 /** Joins neighbours that have the same style. */
 export function joined(pieces: readonly Span[]): Span[] {
-  const spans: { text: string; style: Style }[] = [];
-  for (const { text, style } of pieces) {
-    const last = spans.at(-1);
-    if (last?.style === style) last.text += text;
-    else spans.push({ text, style });
-  }
-  return spans;
+  const spans: Span[] = [];
+  let texts: string[] = []; // a string that grows by characters takes many times its length in memory
+  pieces.forEach(({ text, style }, i) => {
+    texts.push(text);
+    if (pieces[i + 1]?.style === style) return;
+    spans.push({ text: texts.join(""), style });
+    texts = [];
+  });
+  return spans.slice(); // without spare capacity
 }
 
 export class Row {

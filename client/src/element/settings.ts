@@ -10,8 +10,12 @@ import { webUrlOf } from "./links.ts";
 
 export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels", "details", "markdown", "tail"];
 
-/** The script that the server serves sets its own address here. */
-export const defaults: { server?: string } = {};
+export const defaults: {
+  /** The script that the server serves sets its own address here. */
+  server?: string;
+  /** With `tail`, so much earlier text is loaded without a request. The page of a read-only link sets it. */
+  eagerBytes?: number;
+} = {};
 
 export interface Properties {
   readonly client: Client | undefined;

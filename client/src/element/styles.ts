@@ -32,7 +32,7 @@ bdi, p { margin: 0; overflow-wrap: anywhere; white-space: pre-line }
 .error { white-space: pre-wrap }
 .error:not(.note) { color: var(--_danger) }
 .run { padding: .8em 1em; border: 1px solid var(--_border); border-radius: calc(1.5 * var(--_radius)); background: var(--_background) }
-.run > .head { min-height: 1.925em }
+.run > .head, .log-tools { min-height: 1.925em }
 .title { font-weight: 600 }
 button, input { font: inherit; color: inherit }
 button { cursor: pointer }
@@ -40,7 +40,7 @@ button.title { display: flex; align-items: center; gap: .55em; min-height: 1.7em
 button.title::before { content: ""; flex: none; width: .45em; height: .45em; border: solid var(--_muted); border-width: 0 2px 2px 0; rotate: -45deg }
 button.title[aria-expanded=true]::before { rotate: 45deg }
 .state { display: flex; align-items: center; gap: .4em; padding: .05em .65em; border-radius: 1em; background: color-mix(in srgb, currentColor 7%, var(--_background)); color: var(--_muted); font-weight: 600 }
-.state, .button { unicode-bidi: plaintext }
+.state, .button, .text:not(.log) > div { unicode-bidi: plaintext }
 .state::before { content: ""; flex: none; box-sizing: border-box; width: .75em; height: .75em; border: 2px solid; border-radius: 50% }
 .running::before { width: .85em; height: .85em; border-color: color-mix(in srgb, currentColor 30%, transparent); border-top-color: currentColor }
 .waiting::before { width: .55em; border-width: 0 .2em; border-radius: 0 }
@@ -59,7 +59,7 @@ button.title[aria-expanded=true]::before { rotate: 45deg }
 .button[aria-disabled=true] { opacity: .5; cursor: default; box-shadow: none }
 .button[data-moved] { pointer-events: none }
 .primary { border-color: var(--_accent); background: var(--_accent); color: var(--_on-accent) }
-.action, .cancel, .earlier, .more, .retry { justify-self: start; min-height: 2.2em; padding-block: 0; border-color: var(--_border); font-size: .875em }
+.action, .cancel, .earlier, .more, .retry, .tool, .search { justify-self: start; min-height: 2.2em; padding-block: 0; border-color: var(--_border); font-size: .875em }
 .actions, .actions:empty + .cancel, .actions:empty + [hidden] + .link, .retry { margin-inline-start: auto }
 .progress { display: grid; grid-template-columns: minmax(0, 1fr) fit-content(50%); place-items: end start }
 .count { grid-column: 2 }
@@ -95,18 +95,13 @@ dd bdi { white-space: pre-wrap }
 .step .title { font-weight: 400 }
 .step > :not(.head, .times) { grid-column: 1 / -1; padding-inline-start: 1em }
 .text { max-height: var(--_height); overflow-y: auto; overflow-anchor: none; padding: .6em .8em; border-radius: var(--_radius); background: color-mix(in srgb, var(--_text) 5%, var(--_background)); white-space: pre-wrap; overflow-wrap: anywhere }
-.log { color-scheme: dark; background: #0e1216; color: #e7ecf1; font: .85em/1.45 var(--_mono) }
-.markdown { display: grid; gap: .6em; max-height: none; white-space: normal }
-.markdown * { margin: 0 }
-.markdown :is(h2, h3, h4, h5, h6) { font-size: 1em }
-.markdown h2 { font-size: 1.1em }
-.markdown a { color: var(--_accent) }
-.markdown :is(ul, ol) { padding-inline-start: 1.6em }
-pre, code { padding: .1em .3em; border-radius: 4px; background: var(--_background); font: .875em/1.45 var(--_mono); white-space: pre-wrap }
-pre { padding: .6em .8em; direction: ltr }
-blockquote { padding-inline-start: .8em; border-inline-start: 3px solid var(--_border); color: var(--_muted) }
-table { display: block; overflow-x: auto; border-collapse: collapse; overflow-wrap: normal; font-size: .9375em }
-th, td { padding: .25em .6em; border-bottom: 1px solid var(--_border); text-align: start }
+.search { flex-basis: 12em }
+::placeholder { color: var(--_muted) }
+.line-number {
+  position: absolute; left: 0; width: 6ch; color: #a0acb9; text-align: end; text-decoration: none; white-space: pre
+}
+.line-number::before { content: attr(data-line) }
+.log { position: relative; padding-left: 7.5ch; color-scheme: dark; background: #0e1216; color: #e7ecf1; font: .85em/1.45 var(--_mono) }
 .question, .notice { padding: .6em .8em; border: 1px solid var(--_border); border-radius: var(--_radius); background: var(--_background) }
 .question-text { font-weight: 600 }
 .open, .temporary, .problem { --_tone: var(--_warning); border-color: color-mix(in srgb, var(--_tone) 45%, var(--_background)); background: color-mix(in srgb, var(--_tone) 7%, var(--_background)) }
@@ -118,19 +113,27 @@ th, td { padding: .25em .6em; border-bottom: 1px solid var(--_border); text-alig
   .run > .head > .title { flex-basis: 100% }
   .run > .head > .cancel { margin-block: -.35em }
   .run > .times { margin-top: -.25em }
-  .state, .action, .cancel { font-size: .8em }
+  .state, .action, .cancel, .tool { font-size: .8em }
+  .tool { padding-inline: .6em }
 }
 @media (forced-colors: active) { .bar { appearance: auto; height: 1em } }
 `;
 
 const sheets = new WeakMap<Document, CSSStyleSheet>();
+let extension = "";
 
 /** A constructed sheet needs no exception in a Content-Security-Policy, unlike a style element. It belongs to one document. */
 export function styleSheet(owner: Document): CSSStyleSheet {
   let sheet = sheets.get(owner);
   if (!sheet) {
     sheets.set(owner, (sheet = new (owner.defaultView ?? window).CSSStyleSheet()));
-    sheet.replaceSync(css);
+    sheet.replaceSync(css + extension);
   }
   return sheet;
+}
+
+/** Puts the styles of a module that was loaded on demand after the element's own. */
+export function extendStyles(owner: Document, styles: string): void {
+  extension = styles;
+  styleSheet(owner).replaceSync(css + extension);
 }

@@ -40,7 +40,7 @@ class TailFollower extends RunFollower {
 
   /** The run stays live meanwhile. */
   async #loadEarlier(): Promise<void> {
-    if (this.#isLoadingEarlier) return;
+    if (this.#isLoadingEarlier || this.#preview) return;
     const { signal } = this.session;
     this.#isLoadingEarlier = true;
     const whole = await this.persist(() => super.fetch(signal), signal).then(({ run }) => run, () => undefined);

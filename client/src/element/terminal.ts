@@ -39,6 +39,7 @@ export class Terminal {
       if (text !== undefined) this.#print(text);
       else if ((command ?? stringEnd ?? final) === "" && match.index + all.length === output.length) this.#unfinished = all;
       else if (command === "m") this.#style = styleOf((this.#pen = afterCodes(this.#pen, parameters)));
+      else if (command === "y" && /^\?\d+$/.test(parameters)) this.screen.resize(+parameters.slice(1)); // from exec
       else this.#control(all, command ?? synonyms[all], parameters);
     }
   }

@@ -1,6 +1,6 @@
 // What the element says about a run and its questions. Pure.
 
-import { hasEnded, type Question, type Run, type RunSummary, type StepCounts } from "../runs/run.ts";
+import { hasEnded, type Question, type Run, type RunSummary, shownAttempt, type StepCounts } from "../runs/run.ts";
 import { fieldsOf, isObject } from "../status.ts";
 import { type AllLabels, fill, type Labels } from "./labels.ts";
 
@@ -20,11 +20,16 @@ export const mayAwaitRetry = (run: RunSummary): boolean => shownStateOf(run) ===
 /** Only a followed run has its error. */
 export const awaitsRetry = (run: RunSummary & Partial<Run>): boolean => shownStateOf(run) === "queued" && run.error !== undefined;
 
-/** A job's attempt also grows after a wait. After a restore, the numbers jump to 1,000 and no longer count tries. */
-export function triesOf({ job, retries, attempt }: RunSummary, labels: AllLabels): string {
-  if (job) return retries ? fill(labels.retries, { retries }) : "";
-  return attempt > 1 && attempt < 1_000 ? fill(labels.attempt, { attempt }) : "";
+/** After a restore, the numbers jump to 1,000 and no longer count tries. */
+export function triesOf(run: RunSummary, labels: AllLabels): string {
+  const attempt = shownAttempt(run);
+  if (attempt === 1) return "";
+  if (run.job) return fill(labels.retries, { attempt, retries: attempt - 1 });
+  return attempt < 1_000 ? fill(labels.attempt, { attempt }) : "";
 }
+
+/** At most one decimal, or two digits of a number below 1. */
+export const rounded = (count: number): number => Number(count < 1 ? count.toPrecision(2) : count.toFixed(1));
 
 export const titleOf = ({ title, id }: RunSummary): string => title.trim() || id;
 
@@ -36,10 +41,17 @@ export const shorten = (text: string, limit: number): string => (text.length <= 
 
 export const plain = (value: unknown): string => (typeof value === "string" ? value : (JSON.stringify(value) ?? ""));
 
-export function errorOf({ error }: Run, labels: Labels): string {
+export function errorOf({ error }: { readonly error?: unknown }, labels: Labels): string {
   const { message } = fieldsOf(error);
   return error === undefined ? "" : fill(labels.error, { error: typeof message === "string" ? message : plain(error) });
 }
+
+/** A line for each attempt that a retry has followed. */
+export const failuresOf = ({ failedAttempts = [] }: Run, labels: AllLabels): string =>
+  failedAttempts.map((failure) => {
+    const error = failure.state === "timed_out" ? labels.silent : errorOf(failure, labels);
+    return fill(labels.failedAttempt, { attempt: failure.number, error });
+  }).join("\n");
 
 const pairsOf = (fields: object): string => Object.entries(fields).map(([name, value]) => `${name}: ${plain(value)}`).join(", ");
 

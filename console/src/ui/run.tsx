@@ -18,9 +18,6 @@ export function State({ run }: { run: Run }): VNode {
   return <span class="state"><Tag tone={tones[state] ?? "plain"}>{label}</Tag> {run.cancel_requested && !run.ended_at && <Tag tone="wait">cancel requested</Tag>}</span>;
 }
 
-/** A job's attempt also grows after a wait, so only its retries count. */
-export const shownAttempt = ({ job, retries = 0, attempt = 1 }: Run): number => (job ? retries + 1 : attempt);
-
 /** Until now, if there is no end. */
 const between = (start: string, end: string | undefined): string =>
   duration(end ? Math.max(0, Date.parse(end) - Date.parse(start)) / 1000 : Math.max(1, Math.round((Date.now() - Date.parse(start)) / 1000)));
@@ -36,7 +33,7 @@ export function Heartbeat({ run }: { run: Run }): VNode {
 }
 
 /** Says why a run ended badly. An error can be any JSON value. */
-export function errorMessage({ error, state }: Run): string | undefined {
+export function errorMessage({ error, state }: Pick<Run, "error" | "state">): string | undefined {
   if (error == null) return state === "timed_out" ? "No worker reported in time." : state === "failed" ? "No error was reported." : undefined;
   if (typeof error === "string") return error;
   return typeof error === "object" && "message" in error && typeof error.message === "string" && error.message ? error.message : JSON.stringify(error);

@@ -2,6 +2,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
+import { shownAttempt } from "../../../client/src/runs/run.ts";
 import { path, withQuery } from "../api/client.ts";
 import { refreshMillis, usePaged, useResource } from "../api/hooks.ts";
 import type { Run, RunPage } from "../api/types.ts";
@@ -10,7 +11,7 @@ import { useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
 import { Filters } from "../ui/forms.tsx";
 import { Card, type Column, NoteRow, Page, Pager, Row, TableFrame } from "../ui/layout.tsx";
-import { errorMessage, hasFailed, Heartbeat, queueWait, runDuration, shownAttempt, State, stepCount, stepSummary } from "../ui/run.tsx";
+import { errorMessage, hasFailed, Heartbeat, queueWait, runDuration, State, stepCount, stepSummary } from "../ui/run.tsx";
 import { describe, Empty, Loaded } from "../ui/states.tsx";
 import { Ago, ConversationLink } from "../ui/values.tsx";
 import { useEnding } from "./run-ending.tsx";
@@ -72,15 +73,17 @@ interface Job {
 
 const keyOf = (conversation: string, id: string): string => `${conversation}/${id}`;
 
-function groupSteps(runs: readonly Run[]): Job[] {
+/** Puts the steps in the order of their creation. */
+function groupSteps(runs: readonly Run[], isNewestFirst: boolean): Job[] {
   const jobs = new Map<string, Job>();
   for (const run of runs) {
     const { conversation, parent, id } = run;
     const key = keyOf(conversation, parent ?? id);
     const job = jobs.get(key) ?? { key, conversation, id: parent ?? id, steps: [] };
     jobs.set(key, job);
-    if (parent) job.steps.push(run);
-    else job.run = run;
+    if (!parent) job.run = run;
+    else if (isNewestFirst) job.steps.unshift(run);
+    else job.steps.push(run);
   }
   return [...jobs.values()];
 }
@@ -100,7 +103,8 @@ interface ListProps {
 export function RunList({ conversation, state = "all", q = "", parent, allStates }: ListProps): VNode {
   const { may } = useSession();
   const nested = !q && !parent && (state === "open" || state === "all");
-  const filters = { ...(selections.get(state) ?? { state }), q, parent, nested: nested || undefined };
+  const order = parent ? { oldest_first: true } : {};
+  const filters = { ...(selections.get(state) ?? { state }), ...order, q, parent, nested: nested || undefined };
   const list = usePaged<RunPage>(conversation ? path`/conversations/${conversation}/runs` : "/runs", filters, refreshMillis);
   const ending = useEnding(list.reload);
   const [toggled, setToggled] = useState<ReadonlyMap<string, boolean>>(new Map());
@@ -136,7 +140,7 @@ export function RunList({ conversation, state = "all", q = "", parent, allStates
     <>
       {ending.dialog}
       <Loaded from={list}>
-        {() => runs.length > 0 ? <TableFrame label={parent ? "Steps" : "Runs"} columns={columns}>{groupSteps(runs).flatMap(rowsOf)}</TableFrame> : state !== "all" ? (
+        {() => runs.length > 0 ? <TableFrame label={parent ? "Steps" : "Runs"} columns={columns}>{groupSteps(runs, !parent).flatMap(rowsOf)}</TableFrame> : state !== "all" ? (
           <Empty title={q ? "No run in this state matches" : "No run is in this state"} paging={list}>{allStates && <a href={allStates}>{q ? "Search" : "Show"} all runs</a>}</Empty>
         ) : q ? (
           <Empty title="No run matches" paging={list}>Check the spelling, or search for a shorter part.</Empty>
@@ -155,10 +159,12 @@ function questionOrError(run: Run): ComponentChildren {
   return Object.entries(run.questions ?? {}).map(([id, { text }]) => <bdi key={id}>{text}</bdi>);
 }
 
-/** The newest steps of a run. */
+/** The first steps of a run. */
 function StepRows({ parent, columns }: { parent: Run; columns: readonly (Column<Run> | false)[] }): VNode {
   const { conversation, id } = parent;
-  const { data, error } = useResource<RunPage>(withQuery(path`/conversations/${conversation}/runs`, { parent: id, limit: shownSteps }), refreshMillis);
+  const query = { parent: id, oldest_first: true, limit: shownSteps };
+  const url = withQuery(path`/conversations/${conversation}/runs`, query);
+  const { data, error } = useResource<RunPage>(url, refreshMillis);
   return (
     <>
       {data?.runs.map((step) => <Row key={step.id} columns={columns} row={step} nested />)}

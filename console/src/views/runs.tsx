@@ -2,13 +2,14 @@
 
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
+import { shownAttempt } from "../../../client/src/runs/run.ts";
 import { path } from "../api/client.ts";
 import { refreshMillis, useResource } from "../api/hooks.ts";
 import type { Question, Run } from "../api/types.ts";
 import { href, runHref } from "../router.ts";
 import { readChat } from "../text/chat.ts";
 import { Card, Facts, Table } from "../ui/layout.tsx";
-import { errorMessage, hasFailed, Heartbeat, queueWait, runDuration, shownAttempt, State, stepSummary } from "../ui/run.tsx";
+import { errorMessage, hasFailed, Heartbeat, queueWait, runDuration, State, stepSummary } from "../ui/run.tsx";
 import { Empty, Loaded } from "../ui/states.tsx";
 import { RunText } from "../ui/text.tsx";
 import { Json, Tag, Time, UserLink } from "../ui/values.tsx";
@@ -58,6 +59,7 @@ export function RunView({ conversation, id }: { conversation: string; id: string
               }} />
               {Object.entries(details).map(([name, value]) => value !== undefined && <div key={name}><h3>{name}</h3><Json value={value} /></div>)}
             </Card>
+            {run.failed_attempts && <FailedAttempts failures={run.failed_attempts} />}
             {run.children && <Card title="Steps" lead={stepSummary(run)}><RunList conversation={conversation} parent={id} /></Card>}
             <Text run={run} />
             <Card title="Questions">
@@ -67,6 +69,23 @@ export function RunView({ conversation, id }: { conversation: string; id: string
         );
       }}
     </Loaded>
+  );
+}
+
+function FailedAttempts({ failures }: { failures: NonNullable<Run["failed_attempts"]> }): VNode {
+  return (
+    <Card title="Failed attempts">
+      <Table
+        label="Failed attempts"
+        rows={failures}
+        rowKey={({ at }) => at}
+        columns={[
+          { name: "Attempt", kind: "short", render: ({ number }) => number },
+          { name: "Ended", kind: "short", render: ({ at }) => <Time at={at} /> },
+          { name: "Error", render: (failure) => <bdi class="run-error">{errorMessage(failure)}</bdi> },
+        ]}
+      />
+    </Card>
   );
 }
 

@@ -31,8 +31,12 @@ func standalone(packageJSON []byte) ([]byte, error) {
 		return nil, err
 	}
 	delete(manifest, "overrides")
-	// This build does not bundle the Markdown parser. The example lists both, so that its lock file has them.
-	manifest["devDependencies"] = encode(object{"typescript": tools["typescript"], "markdown-it": tools["markdown-it"]})
+	// This build does not bundle the Markdown parser. The example lists these, so that its lock file has them.
+	manifest["devDependencies"] = encode(object{
+		"typescript":               tools["typescript"],
+		"markdown-it":              tools["markdown-it"],
+		"markdown-it-cjk-friendly": tools["markdown-it-cjk-friendly"],
+	})
 	manifest["scripts"] = encode(map[string]string{"build": "tsc --noCheck -p tsconfig.json && tsc --noCheck -p tsconfig.cjs.json"})
 	return encode(manifest), nil
 }

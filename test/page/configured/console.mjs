@@ -377,8 +377,7 @@ test("steps appear under their parent", async () => {
   const parts = Array.from({ length: 11 }, (_, i) => `Part ${i}`);
   for (const [i, title] of parts.entries()) await work(id, "PUT", `/runs/part-${i}`, { title, parent: "import", timeout: "1h" });
   await work(id, "POST", "/runs/part-9/end", { state: "failed", error: "row 17 has no address" });
-  parts.reverse();
-  await visit(`runs?conversation=${id}`, "Part 10");
+  await visit(`runs?conversation=${id}`, "Part 9");
   await hasTexts(runRows, ["Other", "Import customers", ...parts.slice(0, 10), "Show all 11 steps"]);
   await hasTexts(".nested .error", ["row 17 has no address"]);
   await button("11 steps: 10 running, 1 failed").press("Enter");
@@ -407,6 +406,10 @@ test("a job that waits for its retry is queued with its error, and a wait is no 
   await link("sync").click();
   await hasTexts(".run-error.wait", ["no route"]);
   await shows(page.locator(".facts > div"), /^Statequeued for a retry.*Attempt1\nExpected again.*Duration\d/s, patience);
+  await work(id, "PUT", "/runs/sync", { job: true, attempt: "next", worker: "w3" });
+  await work(id, "POST", "/runs/sync/end", { attempt: 3, state: "completed" });
+  await shows(page.locator(".facts > div"), /^Statecompleted.*Attempt2\n/s, patience);
+  await hasTexts("[aria-label='Failed attempts'] .run-error", ["no route"]);
 });
 
 test("a question names its approvers, and then who answered", async () => {
@@ -487,6 +490,7 @@ const views = [
   ["parent", "conversations/ticket-1005/runs/import", "row 17 has no address"],
   ["failed-runs", "runs?state=recent_failures", "Steps of import"],
   ["failed-run", "conversations/ticket-1003/runs/export", "OSError"],
+  ["retried-run", "conversations/ticket-1006/runs/sync", "no route"],
   ["approvers", "conversations/ticket-1006/runs/deploy", "Nobody may answer"],
   ["deleted-run", "conversations/ticket-1007/runs/gone", "This run does not exist"],
   ["chat", "conversations/ticket-1001", "It ships today."],

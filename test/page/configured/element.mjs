@@ -58,9 +58,9 @@ describe("the element", { concurrency: 2 }, () => {
     await take("j", "e", { timeout: "100ms" });
     await take("s", "f");
     await step.end("completed", { attempt: 3 });
-    await shows(head, /^jTimed outRetry 1/);
+    await shows(head, /^jTimed outAttempt 2/);
     await job.end("completed", { attempt: 3 });
-    await shows(card, /^jCompletedRetry 1(?!.*boom).*sCompletedRetry 1.*answered: yes/);
+    await shows(card, /^jCompletedAttempt 2.*sCompletedAttempt 2.*answered: yesAttempt 1 failed\. Error: boom(?!.*boom)/);
   });
 
   test("a job is queued, runs its steps, and is approved by the one who may", async (t) => {
@@ -98,7 +98,7 @@ describe("the element", { concurrency: 2 }, () => {
     assert.equal(await theirs.page.locator("img").count(), 0);
 
     await (await start("part-2", { attempt: 2 })).end("completed", { attempt: 2 });
-    await shows(stepOf(page, "Part 2"), /^Part 2CompletedAttempt 2(?!.*no reply)/);
+    await shows(stepOf(page, "Part 2"), /^Part 2CompletedAttempt 2.*Attempt 1 failed\. Error: no reply(?!.*no reply)/);
     await button(theirs.page, "Yes").click();
     await shows(card, new RegExp(`${member} answered: Yes`));
     await job.send({ op: "update", cancelable: false });

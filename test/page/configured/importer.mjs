@@ -22,7 +22,7 @@ try {
   await request("start the worker");
   await shows(job(alice), /Rows: \d+ of \d+|\d Completed/);
   await alice.reload();
-  await shows(job(alice), /^Import contacts.csvWaiting.*3 Completed.*Part 2CompletedRetry 1.*Only bob may answer/);
+  await shows(job(alice), /^Import contacts.csvWaiting.*3 Completed.*Part 2CompletedAttempt 2.*Only bob may answer/);
   await bob.getByRole("button", { name: "yes" }).waitFor();
   await takeShot(bob, "importer");
 

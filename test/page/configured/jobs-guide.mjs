@@ -29,13 +29,13 @@ try {
   let alice = await startImport();
   await shows(job(alice), /^ImportQueued/);
   await request("start_worker");
-  await shows(job(alice), /Retry 1.*Read row 6/s);
+  await shows(job(alice), /Attempt 2.*Read row 6/s);
   await alice.reload();
-  await shows(job(alice), /Retry 1.*Read row 6/s);
+  await shows(job(alice), /Attempt 2.*Read row 6/s);
   await shows(job(alice), /^ImportCompleted.*Read row 20/s);
 
   alice = await startImport();
-  await shows(job(alice), /Retry 1.*Read row 1/s);
+  await shows(job(alice), /Attempt 2.*Read row 1/s);
   await button(alice, "Cancel").click();
   await shows(job(alice), /^ImportCancelled/);
 

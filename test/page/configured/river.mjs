@@ -44,7 +44,7 @@ test("after a panic, the retry does the work, and Bob's approval publishes the r
   await answer(bob, "yes");
   await showsState(alice, /Completed/);
   await downloadLink(alice).waitFor();
-  await alice.getByText("Retry 1", { exact: true }).nth(1).waitFor(); // the job and its step count the panic, and not the approval
+  await alice.getByText("Attempt 2", { exact: true }).nth(1).waitFor(); // the job and its step count the panic, and not the approval
   await takeShot(alice, "river");
 
   await alice.reload();

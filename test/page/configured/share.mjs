@@ -39,7 +39,8 @@ test("a shared build fills the window, and disappears when its link is revoked",
   await shows(log, /assets: Waiting\n$/);
   build.stdin.write(`${e}[2A${e}[2K\rapp: Pushed\n${e}[2Kassets: ${e}[33mPushing 41 MB${e}[0m\n`);
   await shows(log, /1\.8\napp: Pushed\nassets: Pushing 41 MB\n$/);
-  assert.deepEqual([await page.title(), await page.getByRole("button").count()], ["Running: Build and push shop:1.8", 0]);
+  await button(page, "Download").waitFor();
+  assert.deepEqual([await page.title(), await page.getByRole("button").allTextContents()], ["Running: Build and push shop:1.8", ["Download"]]);
   const fillsWindow = () => log.evaluate((box) => box.clientHeight > 0.75 * innerHeight && box.scrollHeight - box.scrollTop - box.clientHeight < 8 && document.documentElement.scrollHeight <= innerHeight);
   await until(fillsWindow, "the log to fill the window");
   await checkLooks(page, "shared-build");

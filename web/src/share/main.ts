@@ -5,11 +5,13 @@ import { createClient, type StatuswireError } from "@statuswire/client";
 import { RunElement } from "@statuswire/client/element";
 import { make } from "../../../client/src/element/dom.ts";
 import { defaultLabels } from "../../../client/src/element/labels.ts";
+import { defaults } from "../../../client/src/element/settings.ts";
 import { shownStateOf, titleOf } from "../../../client/src/element/words.ts";
 import { isConversationId } from "../../../client/src/status.ts";
 import { expiryOf } from "../../../client/src/token.ts";
 import { webSocketUrl } from "../address.ts";
 import { fitText } from "./fit.ts";
+import { offerPlainText } from "./plain-text.ts";
 import { incomplete, type Problem, problemOf } from "./problems.ts";
 import { showTerms } from "./terms.ts";
 
@@ -24,7 +26,7 @@ function showProblem([title, advice]: Problem): void {
 
 function showLink(conversation: string, run: string | undefined, token: string, expiry: number): void {
   const client = createClient({ servers: webSocketUrl(location.href), token, name: "statuswire-share" });
-  const element = Object.assign(new RunElement(), { client, conversation, run, tail: true });
+  const element = Object.assign(new RunElement(), { client, conversation, run, tail: true, markdown: true });
   const check = (error: Partial<StatuswireError> | undefined): void => {
     const problem = problemOf(error?.kind);
     if (!problem || !element.isConnected) return;
@@ -37,6 +39,7 @@ function showLink(conversation: string, run: string | undefined, token: string, 
   const updateTerms = showTerms(terms, client, expiry, run === undefined);
   element.addEventListener("statuswire-change", ({ detail }) => updateTerms(detail.runs));
   problemBox.after(element);
+  offerPlainText(element);
   if (run === undefined) {
     element.runUrl = `#${new URLSearchParams({ conversation })}&run={run}&${new URLSearchParams({ token })}`;
     return;
@@ -46,6 +49,7 @@ function showLink(conversation: string, run: string | undefined, token: string, 
   element.addEventListener("statuswire-change", ({ detail: { runs: [shown] } }) => {
     document.title = shown ? `${defaultLabels[shownStateOf(shown)]}: ${titleOf(shown)}` : "Statuswire";
   });
+  defaults.eagerBytes = 1 << 20; // most logs get their line numbers without a click
   fitText(element);
 }
 
