@@ -3,11 +3,14 @@
 package e2e
 
 import (
+	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,7 +18,11 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/sharelink"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 func (s *statuswire) wantLinkCode(t *testing.T, what string, link sharedLink, want int) {
@@ -85,6 +92,48 @@ func TestLinkEndsWithItsRowInPostgres(t *testing.T) {
 			s.wantLinkCode(t, "the revoked link", revoked, http.StatusUnauthorized)
 			s.wantLinkCode(t, "the next owner's link", s.share(t, "c1"), http.StatusOK)
 		})
+	}
+}
+
+// neverDeleted describes conversations as an external directory does.
+type neverDeleted struct{ sharelink.Directory }
+
+func (neverDeleted) Generation(status.ConversationID) string { return "" }
+
+func (neverDeleted) Conversation(_ context.Context, id status.ConversationID) (directory.Conversation, error) {
+	return directory.Conversation{ID: id}, nil
+}
+
+// Release 0.6 made its links without a record.
+func TestLinkWithoutRecordEnds(t *testing.T) {
+	t.Parallel()
+	d := newPostgresFixture(t)
+	seed, err := os.ReadFile(filepath.Join(keys.Dir(d.s.DataDir), "issuer.nk"))
+	testkit.Must(t, err)
+	maker := sharelink.New(neverDeleted{}, sharelink.Deps{Secret: bytes.TrimSpace(seed)})
+	for c, want := range map[string]int{"opened": http.StatusNotFound, "revoked": http.StatusUnauthorized, "all-revoked": http.StatusNotFound} {
+		link, err := maker.Create(t.Context(), status.ConversationID(c), "", time.Now().Add(time.Hour))
+		testkit.Must(t, err)
+		code := func() int {
+			code, _ := d.s.get(t, "/v1/conversations/"+c+"/history", link.Token)
+			return code
+		}
+		d.exec("insert into conversations values ('" + c + "')")
+		testkit.Eventually(t, c+": the link works", func() bool { return code() == http.StatusOK })
+		switch c {
+		case "opened":
+			d.exec("delete from conversations")
+		case "revoked":
+			d.exec("delete from conversations")
+			d.s.run(t, "share", c, "--revoke", link.ID)
+		default:
+			d.s.run(t, "share", c, "--revoke-all")
+		}
+		testkit.Eventually(t, c+": the link ends", func() bool { return code() == want })
+		d.exec("insert into conversations values ('" + c + "') on conflict do nothing")
+		if got := code(); got != want {
+			t.Errorf("%s: the link gets %d again, want %d", c, got, want)
+		}
 	}
 }
 
