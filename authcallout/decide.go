@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -54,10 +55,16 @@ func (s *Service) completeGrant(ctx context.Context, g grant, tokenExpiry time.T
 		return g, err
 	}
 	g.conversations, err = s.allowedConversations(ctx, g.user, request)
-	if limiter, ok := s.deps.Directory.(directory.CategoryLimiter); ok {
-		g.categories = limiter.CategoriesOf(g.user)
+	if err != nil || !credential.IsLink(g.user) {
+		return g, err
 	}
-	return g, err
+	// Directory is released, so it cannot require the method. Without it, no link gets a grant.
+	limiter, ok := s.deps.Directory.(directory.CategoryLimiter)
+	if !ok {
+		return g, fmt.Errorf("%w: it does not know the categories of read-only links", errDirectory)
+	}
+	g.categories = limiter.CategoriesOf(g.user)
+	return g, nil
 }
 
 // identify verifies the token and returns its identity. Workers pass a context that does not
