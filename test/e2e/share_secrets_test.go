@@ -24,6 +24,18 @@ func TestOuterExecHidesInnerLink(t *testing.T) {
 	wantContains(t, "the outer log", service.mustRun(t, "GET", "outer", "").Parts["output"], "&token=[hidden]\n")
 }
 
+func TestPublishHidesOnlyTheLinkThatExecPrints(t *testing.T) {
+	t.Parallel()
+	service, _ := startWorkerServer(t)
+	s := service.s
+	shared := runCLI(t, s.Bin, "", "share", "c1", "--data", s.DataDir)
+	announced := runCLI(t, s.Bin, "", "exec", "c1", "--data", s.DataDir, "--share", "--", "true")
+	runCLI(t, s.Bin, shared.out+announced.err, "publish", "c1", "engine", "--data", s.DataDir)
+	token := parseLink(t, shared).token
+	_, history := s.get(t, "/v1/conversations/c1/history", token)
+	wantContains(t, "the history", history, token, "token=[hidden]")
+}
+
 func TestLinkShowsOnlyCategoriesOfItsKey(t *testing.T) {
 	t.Parallel()
 	s, native := startNative(t, "")

@@ -29,7 +29,7 @@ func readLines(r io.Reader, secrets *redact.Secrets, emit func(string)) error {
 		}
 		// Concatenated files have a byte order mark each.
 		if text := strings.TrimPrefix(string(line), textenc.BOM); strings.TrimSpace(text) != "" {
-			emit(strings.ToValidUTF8(text, "\uFFFD"))
+			emit(strings.ToValidUTF8(withoutAnnouncedLink(text, secrets), "\uFFFD"))
 		}
 		line = line[:0]
 		if errors.Is(err, io.EOF) {
@@ -39,6 +39,15 @@ func readLines(r io.Reader, secrets *redact.Secrets, emit func(string)) error {
 			return err
 		}
 	}
+}
+
+// withoutAnnouncedLink hides the link that exec --share prints among a command's output. Other links
+// stay, because a script may pipe one from share on purpose.
+func withoutAnnouncedLink(line string, secrets *redact.Secrets) string {
+	if strings.Contains(line, "statuswire: ") {
+		return secrets.TextWithoutLinks(line)
+	}
+	return line
 }
 
 // fit cuts text, with an ellipsis, so that it takes at most maxBytes as a JSON string.

@@ -79,8 +79,16 @@ func (s *Stream) scan(final bool) []byte {
 	return s.out
 }
 
-// NewReader passes r through a Stream.
-func (s *Secrets) NewReader(r io.Reader) io.Reader { return &reader{from: r, stream: s.NewStream()} }
+// TextWithoutLinks is like Text, and also hides the tokens of read-only links.
+func (s *Secrets) TextWithoutLinks(text string) string {
+	stream := Stream{secrets: s, links: true, pending: []byte(text)}
+	return string(stream.End())
+}
+
+// NewReader hides in r what Text hides.
+func (s *Secrets) NewReader(r io.Reader) io.Reader {
+	return &reader{from: r, stream: &Stream{secrets: s}}
+}
 
 type reader struct {
 	from   io.Reader
