@@ -55,6 +55,10 @@ func TestExternalNATSMistakesAreNamed(t *testing.T) {
 		urls + `credentials_file: secret`:                     "begins with SU",
 		urls + `ca_file: secret`:                              "no PEM certificate",
 		urls + `user: u, password: hunter2`:                   "password_file",
+		urls + `subject_prefix: "a.>"`:                        "prefix",
+		urls + `stream: Q, stream_prefix: "a b"`:              "stream_prefix",
+		urls + `stream: "a.b"`:                                "stream",
+		urls + `consumer: c`:                                  "stream",
 	} {
 		_, _, err := loadBoth(t, "\nexternal_nats { "+block+" }", "")
 		if text := fmt.Sprint(err); !strings.Contains(text, want) || !strings.Contains(text, "statuswire.conf:2") || strings.Contains(text, "hunter2") {
