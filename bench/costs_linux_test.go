@@ -19,11 +19,11 @@ func TestRunCostsMeasuresEveryRow(t *testing.T) {
 		Statuswire: build(t), Rows: bench.DefaultCosts().Rows, Waiting: 3, Later: 100, Inbox: 3, TextBytes: 1000, Hold: 100 * time.Millisecond,
 		Hung: 2, Patience: time.Minute, Batches: 2, Log: t.Output(),
 	})
-	if err != nil || len(report.Costs) != 19 {
+	if err != nil || len(report.Costs) != 31 {
 		t.Fatalf("%+v, %v", report, err)
 	}
 	var text strings.Builder
-	if err := report.Print(&text); err != nil || strings.Count(text.String(), " MiB") != 5 || strings.Contains(text.String(), "| over ") || strings.Contains(text.String(), "failed") {
+	if err := report.Print(&text); err != nil || strings.Count(text.String(), " MiB") != 11 || strings.Contains(text.String(), "| over ") || strings.Contains(text.String(), "failed") {
 		t.Errorf("%v: %s", err, &text)
 	}
 }

@@ -92,6 +92,10 @@ bench-runs: build ## measure deltas, cancels and idle runs; BEFORE=path also com
 bench-steps: ## measure a step among 100 and among 1,000, and a cancel of 1,000 steps (about 30 seconds)
 	go test ./app -run '^$$' -bench 'Step' -benchtime 3x
 
+.PHONY: bench-share
+bench-share: ## compare the tails of a 4 MB and a 128 kB log, and open one link with 150 viewers (about 10 seconds)
+	go test ./app -run '^$$' -bench SharedLog -benchtime 10x
+
 .PHONY: bench-job
 bench-job: build client/dist/mod.js ## count the requests of an empty job in each library, with and without the job call (about 15 seconds)
 	@$(REQUIRE) $(PYTHON_NEEDS)
