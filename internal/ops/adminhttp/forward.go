@@ -219,7 +219,7 @@ func createKey(c *call) error {
 
 // operationPattern matches the form of the admin service's operations. It excludes wildcards
 // and further tokens, and the backup service, whose requests need headers.
-var operationPattern = regexp.MustCompile(`^(why|(conversation|category|session|node|key|user|token|run|status)\.[a-z]{1,32})$`)
+var operationPattern = regexp.MustCompile(`^(why|(conversation|category|session|node|key|user|token|run|status)\.[a-z-]{1,32})$`)
 
 // rpc passes a request and its reply on unchanged.
 func rpc(c *call) error {
