@@ -94,7 +94,7 @@ function Causes({ causes }: { causes: NonNullable<Diagnosis["causes"]> }): VNode
             <strong>{unattributed ? "unattributed" : "cause"}</strong>
             <div>
               <bdi>{problem}</bdi>
-              <p><b>Fix:</b> <bdi>{fix}</bdi></p>
+              <p>Fix: <bdi>{fix}</bdi></p>
               {last_seen && <p class="hint">Last seen <Time at={last_seen} /></p>}
             </div>
           </li>

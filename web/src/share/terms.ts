@@ -22,7 +22,7 @@ export function showTerms(
   const keptUntilOf = (run: RunSummary): number => run.keptUntil?.getTime() ?? Number.MAX_SAFE_INTEGER;
   let shown = "";
   return (runs) => {
-    const [first] = [...runs].sort((a, b) => keptUntilOf(a) - keptUntilOf(b));
+    const [first] = runs.toSorted((a, b) => keptUntilOf(a) - keptUntilOf(b));
     if (!first || shown === `${first.state} ${first.id}`) return;
     // Events do not carry the date, which moves when the run ends.
     const isOutdated = first.keptUntil === undefined || (shown !== "" && keptUntilOf(first) < expiry);
