@@ -120,9 +120,11 @@ def test_the_application_works_while_statuswire_is_stopped(tmp_path):
         replies = [browser.get("/login/alice"), browser.get("/statuswire-token"), browser.post("/jobs")]
         assert [reply.status_code for reply in replies] == [200] * 3
 
+        endpoints = tmp_path / "data" / "endpoints.json"
+        endpoints.unlink(missing_ok=True)
         reader.start("server")
         reader.start("worker", next(block for block in reader.blocks if "celery -A" in block))
-        until(lambda: listens(reader.ports["8080"]))
+        until(endpoints.exists)  # the port opens earlier, and its first connections are closed
         url = f"http://127.0.0.1:{reader.ports['8080']}/v1/conversations/c1/runs/{Path(replies[2].url.path).name}"
         headers = {"Authorization": "Bearer " + (tmp_path / "data" / "keys" / "service.token").read_text().strip()}
         run = until(lambda: (reply := browser.get(url, headers=headers)).is_success and reply.json())
