@@ -143,7 +143,8 @@ limits {
 		t.Error("no Retry-After")
 	}
 	wantHTTPError(t, s, "c2/events", alice, 404, 20102) // a valid token still logs in
-	expect("denied", "", "", "", 4)
+	expect("denied", "", "", "", 3)
+	expect("denied", "alice", "", "", 1) // only the expired token has a valid signature
 	expect("refused", "alice", "", "status.c2.*", 1)
 	expect("limited", "", "failed_logins", "", 1)
 	s = restartWithConfig(t, s, `

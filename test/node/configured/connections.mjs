@@ -104,7 +104,8 @@ for (const client of clients) {
           return true;
         });
       }
-      expectAudit({ kind: "denied", address, count: tries.length });
+      expectAudit({ kind: "denied", address, count: bad.length });
+      expectAudit({ kind: "denied", user, count: 2 * signed.length });
 
       const { code, reason, error } = await closedWith(forged);
       const [, seconds] = reason.match(/^4 failed logins from this address within a minute: try again in (\d+) s \[too_many_failed_logins retry_after=\1\]$/) ?? assert.fail(reason);
