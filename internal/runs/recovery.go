@@ -2,6 +2,7 @@ package runs
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -10,6 +11,8 @@ import (
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/status"
 )
+
+var errOtherOwner = errors.New("another node may have owned the runs while they were loaded")
 
 // recovery fills the table from the two streams, at the beginning of a term.
 type recovery struct {
@@ -48,6 +51,9 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	if err := rc.recoverTexts(unfinished, journaled, runsSeq); err != nil {
 		return 0, err
 	}
+	if err := rc.confirmSoleOwner(unfinished, journaled); err != nil {
+		return 0, err
+	}
 	if err := rc.catchUp(unfinished, journaled, rc.stream.LastSeq); err != nil {
 		return 0, err
 	}
@@ -65,6 +71,33 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	}
 	rc.table.clock.Advance(time.Now(), true, time.Time{})
 	return journalSeq, nil
+}
+
+// confirmSoleOwner precedes the first write. catchUp takes a run that is ahead of STATUS to mean that
+// STATUS was replaced, and lowers the run's sequence. If another owner has written since this recovery
+// began, the next recovery would then append those deltas again.
+func (rc *recovery) confirmSoleOwner(runs []*run, journaled map[*run][]journal.Entry) error {
+	if !rc.active() {
+		return errOtherOwner
+	}
+	var newest uint64
+	for _, r := range runs {
+		newest = max(newest, r.seq)
+		for _, e := range journaled[r] {
+			newest = max(newest, e.Seq)
+		}
+	}
+	if !rc.deps.Clustered || newest <= rc.stream.LastSeq {
+		return nil
+	}
+	current, err := rc.store.StatusInfo(rc.ctx)
+	if err != nil {
+		return err
+	}
+	if !current.HasQuorum || current.LastSeq >= newest {
+		return errOtherOwner
+	}
+	return nil
 }
 
 // loadRecords fills the catalog. It returns the runs that are open or have a pending event.

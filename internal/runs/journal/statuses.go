@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/internal/store/directget"
@@ -25,6 +26,8 @@ type StatusInfo struct {
 	Epoch   string
 	// WritesLostAt is the last time that a node found at startup that unsynced writes were lost.
 	WritesLostAt time.Time
+	// HasQuorum is false if the node that replied may have been replaced as the leader.
+	HasQuorum bool
 }
 
 // StatusInfo asks the leader of STATUS for its state.
@@ -34,7 +37,13 @@ func (s *Store) StatusInfo(ctx context.Context) (StatusInfo, error) {
 		return StatusInfo{}, err
 	}
 	metadata := info.Config.Metadata
-	return StatusInfo{info.State.LastSeq, info.Config.MaxAge, history.EpochOf(info.Created, metadata), history.WritesLostAt(metadata)}, nil
+	return StatusInfo{
+		LastSeq:      info.State.LastSeq,
+		MaxAge:       info.Config.MaxAge,
+		Epoch:        history.EpochOf(info.Created, metadata),
+		WritesLostAt: history.WritesLostAt(metadata),
+		HasQuorum:    quorum.BacksReply(info.Cluster),
+	}, nil
 }
 
 // LastStatus returns the sequence of a conversation's last status, or 0.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
 // Confirm returns when the view shows every write that was acknowledged, on any node, before the
@@ -83,7 +84,7 @@ func (b *Bucket[T]) committedRevision(ctx context.Context) (uint64, error) {
 			return 0, err
 		}
 		info := stream.CachedInfo()
-		if !hasQuorumContact(info.Cluster) {
+		if !quorum.BacksReply(info.Cluster) {
 			return 0, errNoQuorumContact
 		}
 		q.sentAt, q.result = sentAt, storedMessage{Sequence: info.State.LastSeq}

@@ -36,5 +36,3 @@ func (b *Bucket[T]) ReloadAround(ctx context.Context, between func()) error {
 	b.view.replace(t)
 	return nil
 }
-
-var HasQuorumContact = hasQuorumContact

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -119,7 +120,7 @@ func TestOnlyLeaderProvesQuorumContact(t *testing.T) {
 		{"a follower", jetstream.ClusterInfo{Leader: "n2", Replicas: seenByN1}, false},
 		{"a candidate", jetstream.ClusterInfo{Replicas: seenByN1}, false},
 	} {
-		if got := kvcache.HasQuorumContact(&tc.reply); got != tc.want {
+		if got := quorum.BacksReply(&tc.reply); got != tc.want {
 			t.Errorf("%s: got %v", tc.sender, got)
 		}
 	}

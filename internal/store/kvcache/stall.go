@@ -7,8 +7,6 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/cluster/fence"
-	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -107,7 +105,7 @@ func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.Stream
 	b.mu.Lock()
 	stallCount, afterStall := b.stallCount, b.reloaded != nil
 	b.mu.Unlock()
-	if afterStall && !hasQuorumContact(stream.Cluster) {
+	if afterStall && !quorum.BacksReply(stream.Cluster) {
 		return 0, stallCount, errNoQuorumContact
 	}
 	m, err := b.leader.last(ctx, b.prefix+">")
@@ -116,13 +114,4 @@ func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.Stream
 	}
 	revision, err = b.lastStoredRevision(ctx, stream.State.LastSeq) // a replaced leader may have replied
 	return revision, stallCount, err
-}
-
-// hasQuorumContact reports whether the reply is from the stream's leader, and the leader has had
-// contact with a quorum since any stall ended.
-func hasQuorumContact(c *jetstream.ClusterInfo) bool {
-	if c == nil { // a standalone server
-		return true
-	}
-	return leader.Replied(c) && quorum.SinceContact(c.Replicas) < fence.StallThreshold-stallCheckInterval
 }
