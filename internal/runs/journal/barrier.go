@@ -32,7 +32,9 @@ func (s *Store) AwaitEarlierWrites(ctx context.Context) (info StatusInfo, runsSe
 	}
 	want, err := s.LastSequence(ctx)
 	for err == nil {
-		if info, err = s.StatusInfo(ctx); err != nil || info.LastSeq >= want {
+		info, err = s.StatusInfo(ctx)
+		isCurrent := info.HasQuorum && info.LastSeq >= want
+		if err != nil || isCurrent {
 			break
 		}
 		pause.For(ctx.Done(), retryInterval/10)
