@@ -81,14 +81,20 @@ func (s *theirStream) publish(t *testing.T, subject string, bodies ...string) {
 // awaitDrained waits until Statuswire has acknowledged every message.
 func (s *theirStream) awaitDrained(t *testing.T) {
 	t.Helper()
-	testkit.Eventually(t, "the stream is drained", func() bool {
-		stream, err := s.js.Stream(t.Context(), s.name)
-		testkit.Must(t, err)
-		consumer, err := stream.Consumer(t.Context(), "statuswire")
-		if err != nil {
-			return false
-		}
-		info := consumer.CachedInfo()
-		return info.Delivered.Stream >= stream.CachedInfo().State.LastSeq && info.NumAckPending == 0
-	})
+	var acknowledged uint64
+	for isDrained := false; !isDrained; {
+		before := acknowledged
+		testkit.Eventually(t, "more of the stream is read", func() bool {
+			stream, err := s.js.Stream(t.Context(), s.name)
+			testkit.Must(t, err)
+			consumer, err := stream.Consumer(t.Context(), "statuswire")
+			if err != nil {
+				return false
+			}
+			info := consumer.CachedInfo()
+			acknowledged = info.AckFloor.Stream
+			isDrained = info.Delivered.Stream >= stream.CachedInfo().State.LastSeq && info.NumAckPending == 0
+			return isDrained || acknowledged > before
+		})
+	}
 }

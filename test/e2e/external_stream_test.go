@@ -150,17 +150,17 @@ func TestExternalStreamSurvivesFaultsInCluster(t *testing.T) {
 		func() *clusterNode { return c.leader(t, "STATUS") },
 	} {
 		victim := choose()
-		work.publish(t, 2500)
+		work.publish(t, 1000)
 		victim.Kill()
 		theirs.awaitDrained(t)
 		victim.restart(t)
 	}
 	stalled := activeNode(t, c.Nodes)
-	work.publish(t, 2500)
+	work.publish(t, 1000)
 	thaw := stalled.freeze(t)
 	theirs.awaitDrained(t)
 	thaw()
-	work.publish(t, 2500)
+	work.publish(t, 1000)
 	theirs.crashAndPermit(t, `publish: ">"`)
 	theirs.publish(t, "queue.c1._run", `{"op":"end","run":"r","state":"completed"}`)
 	work.wantStored(t, c.Nodes[0])

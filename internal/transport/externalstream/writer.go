@@ -14,12 +14,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	// idLifetime is well within the duplicate window of STATUS.
-	idLifetime = time.Minute
-	// quietTime is shorter than an election. After it, one status finds out whether STATUS has a leader.
-	quietTime = 100 * time.Millisecond
-)
+// idLifetime is well within the duplicate window of STATUS.
+const idLifetime = time.Minute
 
 var (
 	errTermEnded = status.ErrUnavailable.Withf("another node may be reading the stream")
@@ -32,7 +28,6 @@ type writer struct {
 	Link
 	duplicates duplicates
 	burst      int // how many statuses to send at once; a failure resets it
-	storedAt   time.Time
 }
 
 // isTemporary reports whether everything else should wait for a retry. That cannot help a
@@ -116,10 +111,13 @@ func (w *writer) withoutStored(ctx context.Context, statuses []*message) ([]*mes
 
 // storeBurst sends the first statuses, up to an invalid one. It returns those that are still pending.
 func (w *writer) storeBurst(ctx context.Context, pending []*message) ([]*message, error) {
-	if w.Clustered && time.Since(w.storedAt) > quietTime {
-		w.burst = 1
+	sendable := len(pending)
+	if w.Clustered { // when the leader changes, any part of a burst may be stored without the rest
+		first, later := firstOfEachConversation(pending)
+		sendable = len(first)
+		pending = append(first, later...)
 	}
-	checked, refusal := w.checkAll(ctx, pending[:min(len(pending), w.burst)])
+	checked, refusal := w.checkAll(ctx, pending[:min(sendable, w.burst)])
 	if len(checked) == 0 {
 		return w.rejectFirst(ctx, pending, refusal)
 	}
@@ -134,7 +132,6 @@ func (w *writer) storeBurst(ctx context.Context, pending []*message) ([]*message
 	pending = slices.DeleteFunc(pending, func(m *message) bool { return m.ack != nil })
 	if failures == nil {
 		w.burst = min(4*w.burst, ingest.MaxBurst)
-		w.storedAt = time.Now()
 		return pending, nil
 	}
 	w.burst = 1
@@ -144,6 +141,19 @@ func (w *writer) storeBurst(ctx context.Context, pending []*message) ([]*message
 		err = failures[i]
 	}
 	return pending, err
+}
+
+func firstOfEachConversation(statuses []*message) (first, later []*message) {
+	seen := map[status.ConversationID]bool{}
+	for _, m := range statuses {
+		if seen[m.conversation] {
+			later = append(later, m)
+			continue
+		}
+		seen[m.conversation] = true
+		first = append(first, m)
+	}
+	return first, later
 }
 
 func (w *writer) noteStored(m *message, ack ingest.Ack) {
@@ -208,7 +218,7 @@ func (w *writer) rejectFirst(ctx context.Context, pending []*message, reason *st
 	return pending[1:], nil
 }
 
-// reportOvertaken covers a burst of which only the end was stored, for example by a new leader.
+// reportOvertaken covers a burst of which only the end was stored, for example by a disk that was briefly full.
 func (w *writer) reportOvertaken(ctx context.Context, statuses []*message) error {
 	next := map[string]uint64{} // by subject, the lowest sequence of the later statuses
 	for _, m := range slices.Backward(statuses) {

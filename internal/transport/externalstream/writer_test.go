@@ -78,14 +78,14 @@ func TestFailuresWithinBurst(t *testing.T) {
 	}{
 		"lost acknowledgement":     {false, map[uint64]fault{2: unacknowledged, 3: lost}, []uint64{1, 2, 3}, false},
 		"lost beginning":           {false, map[uint64]fault{1: lost}, []uint64{2, 3, 1}, true},
-		"new leader gets the end":  {true, map[uint64]fault{1: lost}, []uint64{2, 3, 1}, true},
+		"election drops the first": {true, map[uint64]fault{1: lost}, []uint64{1, 2, 3}, false},
 		"old leader drops the end": {true, map[uint64]fault{2: lost, 3: lost}, []uint64{1, 2, 3}, false},
 		"full storage":             {false, map[uint64]fault{2: full, 3: full}, []uint64{1, 3}, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			store := &faultyStore{faults: tt.faults}
 			var hasFailed bool
-			w := &writer{duplicates: duplicates{history: store}, burst: ingest.MaxBurst, storedAt: time.Now()}
+			w := &writer{duplicates: duplicates{history: store}, burst: ingest.MaxBurst}
 			w.Deps = Deps{Sink: func() ingest.BatchSink { return store }, Clustered: tt.clustered, OnRejected: func(ingest.Rejection) {}, Logger: slog.New(slog.DiscardHandler)}
 			w.Link = Link{HoldsLease: func() bool { return true }, OnDelayed: func(error) {}}
 			w.Request = func(_ context.Context, _ status.ConversationID, body []byte) []byte {
