@@ -9,7 +9,7 @@ import (
 
 func TestWidthPrecedesMovesOverWrappedLines(t *testing.T) {
 	t.Parallel()
-	// ^ begins a code, and | doubles the width of 4 columns.
+	// ^ begins a code, and | widens the terminal from 4 to 8 columns.
 	for printed, want := range map[string]string{
 		"plain and long\r\nagain\r\r\nagain\r": "plain and long\r\nagain\r\r\nagain\r",
 		"full\rfull^2K^Gfull":                  "full\rfull^2K^Gfull",
