@@ -31,7 +31,8 @@ func (s *Service) authorize(ctx context.Context, e endpoint, r micro.Request) (c
 	key, revocable := guard.Login(actorOf(ctx))
 	// A NATS client can set the header too, but it matches only a bearer key of its own name.
 	if hash := r.Headers().Get(credential.HeaderTokenHash); hash != "" {
-		key, revocable = credential.Key{Name: actorOf(ctx), TokenHash: hash}, true
+		key = credential.Key{Name: actorOf(ctx), TokenHash: hash}
+		revocable = true
 	}
 	switch {
 	case !revocable:

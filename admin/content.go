@@ -46,7 +46,8 @@ func (s *Service) listPresence(ctx context.Context, r presenceRequest) (any, err
 		Silent  []string          `json:"silent,omitempty"`
 	}
 	members := s.opts.Presence(r.ID)
-	reply.Total, reply.Silent = len(members), s.opts.Fleet.Silent()
+	reply.Total = len(members)
+	reply.Silent = s.opts.Fleet.Silent()
 	members = slices.DeleteFunc(members, func(m presence.Member) bool { return m.User <= r.After })
 	slices.SortFunc(members, func(a, b presence.Member) int { return cmp.Compare(a.User, b.User) })
 	reply.Members, reply.More, err = encodePage(members, limit, s.maxPageBytes())

@@ -57,7 +57,8 @@ func (s *Service) show(ctx context.Context, r showRequest) (any, error) {
 	reply := ConversationResponse{Conversation: c}
 	if s.opts.Fleet != nil && !r.Brief {
 		use, silent := s.opts.Fleet.ConversationUse(ctx, r.ID)
-		reply.Subscribers, reply.Silent = &use, silent
+		reply.Subscribers = &use
+		reply.Silent = silent
 	}
 	return reply, nil
 }

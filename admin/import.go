@@ -79,7 +79,8 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 			failures[i+1] = err
 			continue
 		}
-		list, numbers = append(list, l.conversation()), append(numbers, i+1)
+		list = append(list, l.conversation())
+		numbers = append(numbers, i+1)
 	}
 	for i, o := range s.dir.Import(ctx, list) {
 		switch o.Result {

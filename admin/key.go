@@ -211,7 +211,8 @@ func (s *Service) keysAfter(after string, limit int) []KeyInfo {
 	var list []KeyInfo
 	builtIn := s.opts.BuiltInKeys
 	if i := slices.IndexFunc(builtIn, func(b BuiltInKey) bool { return b.Name == after }); i >= 0 {
-		builtIn, after = builtIn[i+1:], ""
+		builtIn = builtIn[i+1:]
+		after = ""
 	} else if after != "" {
 		builtIn = nil
 	}

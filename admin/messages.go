@@ -173,7 +173,8 @@ const maxRequestValues = 50_000
 // checkShape refuses a request for v that would take much more memory than its text. The error has
 // the code that a list of that length gets after decoding.
 func checkShape(data []byte, v any) error {
-	shape, tooLong := strictjson.ShapeOf(data), ErrBadRequest
+	shape := strictjson.ShapeOf(data)
+	tooLong := ErrBadRequest
 	switch v.(type) {
 	case *CreateRequest, *putRequest, *importLine:
 		tooLong = ErrInvalid

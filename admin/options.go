@@ -134,7 +134,8 @@ func (o Options) Validate() error {
 
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	d.KeyAvailable, d.Audit = func(keyring.Key) error { return nil }, nopRecorder{}
+	d.KeyAvailable = func(keyring.Key) error { return nil }
+	d.Audit = nopRecorder{}
 	d.DiscardQueued = func(context.Context, status.ConversationID) error { return nil }
 	return options.Fill(o, d)
 }

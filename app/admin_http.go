@@ -130,7 +130,8 @@ func (o Options) adminWarnings() []error {
 }
 
 func (o Options) adminTLSWarnings() []error {
-	addr, hasTLS := cmp.Or(o.AdminHTTP, DefaultAdminHTTP), o.AdminTLS != certificate.Files{}
+	addr := cmp.Or(o.AdminHTTP, DefaultAdminHTTP)
+	hasTLS := o.AdminTLS != certificate.Files{}
 	public := cmp.Or(o.HTTP, DefaultHTTP)
 	switch {
 	case addr == AdminNone:

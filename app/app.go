@@ -245,7 +245,8 @@ func (a *App) Start(ctx context.Context) error {
 	if a.started {
 		return ErrStarted
 	}
-	a.started, a.startedAt = true, time.Now()
+	a.started = true
+	a.startedAt = time.Now()
 	for _, component := range []struct {
 		name  string
 		start func(context.Context) error
@@ -393,7 +394,9 @@ func (a *App) startFanout(ctx context.Context) error {
 	a.pressure = flow.NewPressure()
 	opts.OnQueued = a.pressure.Observe
 	opts.OnDelivered = a.traceDeliveries(a.onDelivered)
-	opts.MaxSubscriptions, opts.Interest, opts.Routes = a.engine.MaxSubscriptions(), a.serverSubscriptions, a.engine.Routes
+	opts.MaxSubscriptions = a.engine.MaxSubscriptions()
+	opts.Interest = a.serverSubscriptions
+	opts.Routes = a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
 	a.startFencing(&opts)
 	a.startLatest(live, replays[:], opts.Await)
@@ -476,7 +479,8 @@ func (a *App) startGateway(ctx context.Context) error {
 		return err
 	}
 	opts := a.opts.Gateway
-	opts.Node, opts.Logger = a.engine.Node(), a.log
+	opts.Node = a.engine.Node()
+	opts.Logger = a.log
 	decider, prevalidate := a.loginAuthority()
 	a.gateway, err = gateway.New(gateway.Deps{
 		Verdicts:  decider,

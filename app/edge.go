@@ -24,7 +24,8 @@ func (a *App) startEdge(ctx context.Context) error {
 		}
 	}
 	opts := a.opts.Edge
-	opts.Logger, opts.Version = a.log, serviceVersion()
+	opts.Logger = a.log
+	opts.Version = serviceVersion()
 	// A join reply reports the same limits as the grants.
 	opts.Limits = edge.Limits{
 		Categories:                a.opts.Callout.MaxCategories,

@@ -31,9 +31,11 @@ func (a *App) Endpoints() Endpoints {
 	e := Endpoints{NATS: a.engine.ClientURL()}
 	if a.httpAddr != nil {
 		host := dialableAddr(a.httpAddr)
-		e.HTTP, e.WS = "http://"+host, "ws://"+host
+		e.HTTP = "http://" + host
+		e.WS = "ws://" + host
 		if a.opts.TLS.Enabled() {
-			e.HTTP, e.WS = "https://"+host, "wss://"+host
+			e.HTTP = "https://" + host
+			e.WS = "wss://" + host
 		}
 		if local, err := netip.ParseAddrPort(host); err == nil {
 			e.ProxyProtocol = a.opts.ProxyProtocol && a.isTrustedProxy(local.Addr())

@@ -35,7 +35,8 @@ func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session
 	decision := session.Step{Name: "verdict", Found: "allowed", From: "length, signature, claims and revocations"}
 	x.Allowed = denial == nil
 	if !x.Allowed {
-		x.Answer, decision.Found = denial.Reason, "refused: "+denial.Reason
+		x.Answer = denial.Reason
+		decision.Found = "refused: " + denial.Reason
 	}
 	x.Steps = append(x.Steps, decision)
 	return x, nil

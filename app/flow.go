@@ -52,7 +52,8 @@ func (a *App) followDelivery(tasks *lifecycle.Group, opts *intake.Options) {
 
 // logDiscards logs when statuses may be lost before the broadcaster can read them.
 func (a *App) logDiscards(tasks *lifecycle.Group, opts *intake.Options) {
-	nc, backlog := opts.Submissions, make(chan struct{}, 1)
+	nc := opts.Submissions
+	backlog := make(chan struct{}, 1)
 	opts.OnBacklog = func() { pause.Wake(backlog) }
 	tasks.Go(func() {
 		for pause.For(tasks.Done(), discardCheckInterval) {

@@ -22,10 +22,13 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 		return a.runs.Summaries(ctx, ids, previews) // the service starts later, but before any feed
 	}
 	if a.conversations != nil {
-		deps.Directory, deps.Cached = a.conversations, a.conversations.CachedUsers
-		deps.Recent, deps.Title = a.conversations.RecentOfUser, a.conversations.CachedTitle
+		deps.Directory = a.conversations
+		deps.Cached = a.conversations.CachedUsers
+		deps.Recent = a.conversations.RecentOfUser
+		deps.Title = a.conversations.CachedTitle
 	} else {
-		deps.Directory, deps.Key = externalLister{a.externalDirectory, a.opts.Directory.Kind}, directory.SpellingKey
+		deps.Directory = externalLister{a.externalDirectory, a.opts.Directory.Kind}
+		deps.Key = directory.SpellingKey
 	}
 	a.latest = latest.New(deps)
 	reader.UseSeenSequence(a.latest.Heard)

@@ -38,7 +38,8 @@ func (a *App) startPresence(ctx context.Context) error {
 		return err
 	}
 	opts := a.opts.Presence
-	opts.Node, opts.Logger = a.engine.Node(), a.log
+	opts.Node = a.engine.Node()
+	opts.Logger = a.log
 	if a.presence, err = presence.New(nc, opts); err != nil {
 		return err
 	}

@@ -110,7 +110,8 @@ type Options struct {
 
 // applyNoPorts disables the listeners that have no address. HTTP stays empty for that.
 func (o *Options) applyNoPorts() error {
-	o.Metrics, o.AdminHTTP = cmp.Or(o.Metrics, MetricsNone), cmp.Or(o.AdminHTTP, AdminNone)
+	o.Metrics = cmp.Or(o.Metrics, MetricsNone)
+	o.AdminHTTP = cmp.Or(o.AdminHTTP, AdminNone)
 	o.Engine.NoListener = o.Engine.Listen == ""
 	switch {
 	case o.HTTP == "" && (o.TLS.Enabled() || o.ProxyProtocol):

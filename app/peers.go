@@ -47,7 +47,8 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 // sharedSettings returns digests of the settings that should be equal on all nodes, keyed by
 // their names in statuswire.conf. An omitted setting has the digest of its default.
 func (a *App) sharedSettings() map[string]string {
-	o, limits := a.opts, a.opts.Gateway.Limits.WithDefaults()
+	o := a.opts
+	limits := a.opts.Gateway.Limits.WithDefaults()
 	limits.Connections = limit.Rule{} // depends on the machine
 	var issuers []string
 	for _, is := range o.Token.Issuers {

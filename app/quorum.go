@@ -60,5 +60,6 @@ func (a *App) startFencing(opts *fanout.Options) {
 		}
 	}})
 	a.steps.add("stop fencing", g.Stop)
-	opts.Await, a.awaitAccessData = g.Wait, g.WaitGeneration
+	opts.Await = g.Wait
+	a.awaitAccessData = g.WaitGeneration
 }

@@ -74,12 +74,15 @@ const (
 // lost: the server is starting or stopping, storage or the directory is failing, or a node has
 // just been lost.
 func (a *App) disruptionCheck() func() (bool, time.Time) {
-	storable, nodes := a.storageCheck(engine.StreamStatus), 0
+	storable := a.storageCheck(engine.StreamStatus)
+	nodes := 0
 	var lastCheck time.Time
 	return func() (lost bool, contact time.Time) {
 		if a.engine.Clustered() && time.Since(lastCheck) > time.Second/4 {
 			now := len(a.engine.Linked())
-			lost, nodes, lastCheck = now < nodes, now, time.Now()
+			lost = now < nodes
+			nodes = now
+			lastCheck = time.Now()
 		}
 		for _, node := range a.peers.Others() {
 			if time.Since(node.Heard) < nodeAbandonedAfter && (contact.IsZero() || node.Heard.Before(contact)) {

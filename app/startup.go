@@ -43,7 +43,8 @@ func (a *App) startStartupServer(context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.httpAddr, a.startup.listener = l.Addr(), httpconn.ReusableListener{TCPListener: l}
+	a.httpAddr = l.Addr()
+	a.startup.listener = httpconn.ReusableListener{TCPListener: l}
 	a.startup.stop = a.serveHTTP(a.startup.listener, httpconn.New(httpconn.Options{
 		Addresses: limit.NewCounters[netip.Prefix](limit.ConnectionsPerAddress, limit.Rule{Value: startupConnsPerAddress}),
 		Total:     a.opts.Gateway.Limits.Connections,

@@ -25,7 +25,8 @@ func (a *App) startTracing(ctx context.Context) error {
 		return nil
 	}
 	//lint:ignore SA1019 deprecated only for other modules
-	a.tracing, a.opts.Broadcaster.Tracer = tracer, tracer
+	a.tracing = tracer
+	a.opts.Broadcaster.Tracer = tracer
 	a.steps.add("export the remaining spans", tracer.Stop)
 	return nil
 }

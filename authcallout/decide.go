@@ -25,7 +25,8 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 	if !registered && !native {
 		return g, errNotFromGateway
 	}
-	watched, generation := native && s.deps.Native != nil, uint64(0)
+	watched := native && s.deps.Native != nil
+	generation := uint64(0)
 	if watched {
 		generation = s.deps.Native.Generation()
 	}

@@ -79,7 +79,8 @@ func (s *Service) handleDirect(ctx context.Context, j job) {
 	if err != nil {
 		s.deny(&v, err)
 	} else {
-		v.Conversations, v.Expires = g.conversations, g.expires
+		v.Conversations = g.conversations
+		v.Expires = g.expires
 	}
 	s.recordDecision(&v, j)
 	q.result <- directResult{signed, v.Denial}

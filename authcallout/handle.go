@@ -177,9 +177,11 @@ func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.Authoriz
 	var reason string
 	if err != nil {
 		s.deny(&v, err)
-		userJWT, reason = "", v.Denial.Reason
+		userJWT = ""
+		reason = v.Denial.Reason
 	} else {
-		v.Conversations, v.Expires = g.conversations, g.expires
+		v.Conversations = g.conversations
+		v.Expires = g.expires
 	}
 	s.recordDecision(&v, j)
 	if err := s.sendResponse(j.msg, req, userJWT, reason); err != nil {
@@ -192,7 +194,8 @@ func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.Authoriz
 func (s *Service) deny(v *Verdict, err error) {
 	d, cause := denialOf(err)
 	d.User = cmp.Or(v.User, d.User)
-	v.Denial, v.Cause = &d, cause
+	v.Denial = &d
+	v.Cause = cause
 	s.deps.Sessions.Deny(v.Key, v.Denial)
 	s.opts.Logger.Debug("authorization denied", "client", v.Key.ClientID, "address", v.Address,
 		"user", string(v.User), "cause", string(cause), "error", err)

@@ -21,7 +21,8 @@ func (s *Service) sign(userNkey string, g grant) (claims *jwt.UserClaims, userJW
 func (s *Service) sendResponse(m *nats.Msg, req *jwt.AuthorizationRequestClaims, userJWT, reason string) error {
 	c := jwt.NewAuthorizationResponseClaims(req.UserNkey)
 	c.Audience = req.Server.ID
-	c.Jwt, c.Error = userJWT, reason
+	c.Jwt = userJWT
+	c.Error = reason
 	token, err := c.Encode(s.signer)
 	if err != nil {
 		return fmt.Errorf("sign the response: %w", err)

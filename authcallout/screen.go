@@ -15,7 +15,8 @@ func (s *Service) Screen(ctx context.Context, token string) (verified session.Pr
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Logger.Error("authorization: the verifier panicked", "panic", p, "stack", string(debug.Stack()))
-			verified, denial = nil, s.recordScreenDenial(errWorkerFailed)
+			verified = nil
+			denial = s.recordScreenDenial(errWorkerFailed)
 		}
 	}()
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)

@@ -99,7 +99,8 @@ func (b *baseline) runCommands(conn net.Conn) error {
 		} else if err != nil {
 			return err
 		}
-		subject, length := binary.LittleEndian.Uint32(header[:]), binary.LittleEndian.Uint32(header[4:])
+		subject := binary.LittleEndian.Uint32(header[:])
+		length := binary.LittleEndian.Uint32(header[4:])
 		if length == 0 {
 			b.mu.Lock()
 			n := b.count

@@ -89,7 +89,8 @@ func (r *capacityRow) search(o CapacityOptions, try func(answers int) (capacityT
 		} else {
 			r.missed = trial
 		}
-		low, high := r.carried.answers, r.missed.answers
+		low := r.carried.answers
+		high := r.missed.answers
 		answers = (low + high) / 2
 		if high == 0 {
 			answers = min(2*low, o.Max)

@@ -123,7 +123,8 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 		return t, err
 	}
 	defer e.close(&err)
-	warmUp, measured := max(1, int(min(time.Second, duration).Seconds()*float64(opts.Rate))), max(1, int(duration.Seconds()*float64(opts.Rate)))
+	warmUp := max(1, int(min(time.Second, duration).Seconds()*float64(opts.Rate)))
+	measured := max(1, int(duration.Seconds()*float64(opts.Rate)))
 	latency := &tokenLatency{runs: answers, rate: opts.Rate, first: warmUp}
 	viewed := slices.Concat(c.servers[1:], c.servers[:1]) // each viewer uses the node after its worker's
 	readers, err := e.startTextReaders(ctx, Row{Sockets: answers, Subjects: answers}, latency, viewed...)
@@ -131,7 +132,9 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 		return t, err
 	}
 	c.trials++
-	load, run, npm := TokensOptions{NPM: opts.NPM, Runs: answers, Rate: opts.Rate, Duration: duration}, fmt.Sprint("trial", c.trials), (*process)(nil)
+	load := TokensOptions{NPM: opts.NPM, Runs: answers, Rate: opts.Rate, Duration: duration}
+	run := fmt.Sprint("trial", c.trials)
+	npm := (*process)(nil)
 	target := tokensTarget{readers: readers}
 	switch c.via {
 	case viaNPM:
@@ -168,7 +171,9 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 	if t.memory, err = largestMemory(c.servers); err != nil {
 		return t, err
 	}
-	t.answers, t.p50, t.p99 = answers, latency.percentile(50), latency.percentile(99)
+	t.answers = answers
+	t.p50 = latency.percentile(50)
+	t.p99 = latency.percentile(99)
 	e.logf("%s, %d nodes, %s, %v: %+v", c.server, c.nodes, c.via, time.Since(*latency.start.Load()).Round(time.Second), t)
 	e.stop()
 	return t, c.endRuns(ctx, run, answers)

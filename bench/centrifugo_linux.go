@@ -60,9 +60,12 @@ func (e *env) startCentrifugo(name string, opts Options) (_ server, err error) {
 			return nil, err
 		}
 	}
-	row, pool := opts.Row, e.newRequestPool()
+	row := opts.Row
+	pool := e.newRequestPool()
 	s := &centrifugoPublisher{e.newCentrifugo(name, opts.Centrifugo, row.Subjects), pool}
-	s.useTLS, s.redis, s.redisAddress = opts.TLS, redis, redisAddress
+	s.useTLS = opts.TLS
+	s.redis = redis
+	s.redisAddress = redisAddress
 	if err := s.launch(); err != nil {
 		return nil, err
 	}
@@ -189,7 +192,8 @@ func (b *publishBatch) add(conversation int, payload []byte) {
 // take returns the request body and empties the batch.
 func (b *publishBatch) take(parallel bool) []byte {
 	body := fmt.Appendf(nil, `{"parallel":%t,"commands":[%s]}`, parallel, b.commands)
-	b.commands, b.count = b.commands[:0], 0
+	b.commands = b.commands[:0]
+	b.count = 0
 	return body
 }
 

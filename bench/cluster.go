@@ -80,7 +80,8 @@ func (r ClusterReport) Print(w io.Writer) error {
 			return fmt.Sprintf("%.2f / %.2f", medianOf(rounds, func(c ClusterRound) float64 { return millis(of(c).P50) }),
 				medianOf(rounds, func(c ClusterRound) float64 { return millis(of(c).P99) }))
 		}
-		other, rates := "–", ""
+		other := "–"
+		rates := ""
 		if nodes > 1 {
 			other = latency(func(c ClusterRound) Percentiles { return c.Other })
 		}

@@ -64,7 +64,8 @@ func (e *env) startCluster(ctx context.Context, binary string, size int) (cluste
 
 // startClusterWith is like startCluster, with the given settings and conversations.
 func (e *env) startClusterWith(ctx context.Context, binary string, size int, settings string, all []directory.Conversation) (_ cluster, err error) {
-	nodes, routes := make(cluster, size), make([]string, size)
+	nodes := make(cluster, size)
+	routes := make([]string, size)
 	for i := range nodes {
 		nodes[i] = e.newStatuswire(fmt.Sprintf("node%d-of-%d", i+1, size), binary, len(all))
 		if routes[i], err = freeAddress(); err != nil {
@@ -164,7 +165,8 @@ func (c cluster) measureLatency(ctx context.Context, opts ClusterOptions) (same,
 			}
 		}
 	}
-	local, remote := summarize(latencies[:count]), summarize(latencies[count:])
+	local := summarize(latencies[:count])
+	remote := summarize(latencies[count:])
 	return Percentiles{local.p50, local.p99}, Percentiles{remote.p50, remote.p99}, nil
 }
 
@@ -176,7 +178,8 @@ func (c cluster) measureThroughput(ctx context.Context, d time.Duration, outstan
 		return 0, err
 	}
 	payload := []byte(`{"text":"one of many","timestamp":"2024-01-19T12:00:00Z"}`)
-	published, start := 0, time.Now()
+	published := 0
+	start := time.Now()
 	for ; time.Since(start) < d && ctx.Err() == nil; published++ {
 		if outstanding == 1 {
 			_, err = p.js.Publish(ctx, subjectOf(1), payload)

@@ -46,7 +46,8 @@ func RunConsole(ctx context.Context, opts ConsoleOptions) (report ConsoleReport,
 type consoleRequest struct{ name, path, list string }
 
 func consoleRequests(opts ConsoleOptions) []consoleRequest {
-	first, user := conversationOf(0), personName(opts.Sessions-1)
+	first := conversationOf(0)
+	user := personName(opts.Sessions - 1)
 	return []consoleRequest{
 		{"overview", "/overview", "nodes"},
 		{"conversations", "/conversations?limit=50", "conversations"},
@@ -136,7 +137,8 @@ func (s *statuswireServer) timeAdminRequests(ctx context.Context, requests []con
 		return nil, err
 	}
 	base := s.endpoints.Admin + "/v1/admin"
-	rows, times := make([]ConsoleRow, len(requests)), make([][]time.Duration, len(requests))
+	rows := make([]ConsoleRow, len(requests))
+	times := make([][]time.Duration, len(requests))
 	for round := range rounds {
 		if _, err := fetch(ctx, http.MethodPut, fmt.Sprint(base, "/conversations/added-", round), bearer(token), []byte(`{"owner":"owner"}`)); err != nil {
 			return nil, err

@@ -17,7 +17,9 @@ var consoleViewsScript string
 
 // consoleViews returns the name and the path of every view.
 func consoleViews() [][2]string {
-	busy, streaming, user := "conversations/"+conversationOf(0), "conversations/"+conversationOf(1), personName(0)
+	busy := "conversations/" + conversationOf(0)
+	streaming := "conversations/" + conversationOf(1)
+	user := personName(0)
 	return [][2]string{
 		{"overview", ""}, {"conversations", "conversations"}, {"runs", "runs"},
 		{"live", busy}, {"live, joined deltas", streaming}, {"history", busy + "/history"}, {"history, joined deltas", streaming + "/history"},

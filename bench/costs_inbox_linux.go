@@ -40,7 +40,8 @@ func (r *costRow) inbox(ctx context.Context) error {
 	if err = cmp.Or(err, r.openInbox(ctx, s)); err != nil || r.server != Before {
 		return err
 	}
-	r.server, s.binary = Statuswire+", upgraded", r.opts.Statuswire
+	r.server = Statuswire + ", upgraded"
+	s.binary = r.opts.Statuswire
 	return r.openInbox(ctx, s)
 }
 

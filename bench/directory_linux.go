@@ -30,7 +30,8 @@ func RunDirectory(ctx context.Context, opts DirectoryOptions) (report DirectoryR
 		name string
 		fill func(context.Context, DirectoryOptions, *statuswireServer) error
 	}{{"built-in", fillBuiltIn}, {"PostgreSQL", fillPostgres}} {
-		s, row := e.newStatuswire(kind.name, opts.Statuswire, 1), DirectoryRow{Kind: kind.name}
+		s := e.newStatuswire(kind.name, opts.Statuswire, 1)
+		row := DirectoryRow{Kind: kind.name}
 		if err = kind.fill(ctx, opts, s); err == nil {
 			err = row.measure(ctx, opts, s)
 		}
@@ -133,7 +134,8 @@ func (row *DirectoryRow) measure(ctx context.Context, opts DirectoryOptions, s *
 	}
 	row.Rate = float64(opts.Logins) / time.Since(start).Seconds()
 	summary := summarize(latencies)
-	row.P50, row.P99 = summary.p50, summary.p99
+	row.P50 = summary.p50
+	row.P99 = summary.p99
 	row.After, err = s.child.rss()
 	return err
 }

@@ -71,7 +71,8 @@ func (s *statuswireServer) openFeed(ctx context.Context, user string, want int) 
 	if err != nil {
 		return nil, err
 	}
-	statuses, line := 0, ""
+	statuses := 0
+	line := ""
 	for lines := bufio.NewScanner(feed); line != "event: ready" && lines.Scan(); {
 		if line = lines.Text(); line == "event: status" {
 			statuses++

@@ -83,7 +83,8 @@ func hostileAddress() proxyDialer {
 // start starts the load. The returned function stops it and returns the counts of the attempts.
 func (spec hostileSpec) start(ctx context.Context) (stop func() map[string]int) {
 	ctx, cancel := context.WithCancel(ctx)
-	g, load := &hostileClients{hostileSpec: spec, attempts: map[string]int{}}, spec.Hostile
+	g := &hostileClients{hostileSpec: spec, attempts: map[string]int{}}
+	load := spec.Hostile
 	g.repeatAtRate(ctx, "junk token", load.JunkTokens, g.tryToken)
 	g.repeatAtRate(ctx, "foreign origin", load.Origins, g.tryOrigin)
 	g.keepOpen(ctx, "idle connection", load.Idle, g.holdIdle)

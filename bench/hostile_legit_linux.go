@@ -157,7 +157,8 @@ func (c *legitClient) handleStatus(m *nats.Msg, arrived time.Duration) error {
 func (l *legitClients) reset(sent []int) {
 	for _, c := range l.all {
 		c.mu.Lock()
-		c.latencies, c.sentBefore = nil, sent[c.conversation]
+		c.latencies = nil
+		c.sentBefore = sent[c.conversation]
 		c.mu.Unlock()
 	}
 	l.disconnects.Store(0)
@@ -218,7 +219,9 @@ func (r *hostileRun) measureLogins(ctx context.Context, p *SiegePhase) error {
 	})
 	running.Wait()
 	summary := summarize(durations)
-	p.Logins, p.LoginP50, p.LoginMax = len(durations), summary.p50, summary.max
+	p.Logins = len(durations)
+	p.LoginP50 = summary.p50
+	p.LoginMax = summary.max
 	return ignoreDone(ctx, err)
 }
 

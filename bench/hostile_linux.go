@@ -149,7 +149,10 @@ func (r *hostileRun) measurePhase(ctx context.Context, name string, changes int)
 	latencies, missing := r.clients.results(r.sent)
 	summary := summarize(latencies)
 	p.Delivery = Delivery{summary.p50, summary.p99, summary.max, used.others + used.stolen}
-	p.Deliveries, p.Missing, p.Disconnects, p.CPU = len(latencies), missing, int(r.clients.disconnects.Load()), used.cpu
+	p.Deliveries = len(latencies)
+	p.Missing = missing
+	p.Disconnects = int(r.clients.disconnects.Load())
+	p.CPU = used.cpu
 	r.env.logf("%s: %+v", name, p)
 	return p, nil
 }

@@ -118,7 +118,8 @@ func measureIdle(ctx context.Context, opts IdleOptions, row IdleRow, name string
 	if err != nil {
 		return m, err
 	}
-	m.PerLogin, m.Busy = opening.cpu/time.Duration(row.Sockets), holding.cores()
+	m.PerLogin = opening.cpu / time.Duration(row.Sockets)
+	m.Busy = holding.cores()
 	if line, err := clients.finish(); line != socketsClosed {
 		return m, cmp.Or(err, fmt.Errorf("client process: %s", line))
 	}

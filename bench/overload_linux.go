@@ -95,7 +95,9 @@ func (e *env) startFlood(ctx context.Context, name string, opts OverloadOptions)
 		if f.quiet, err = e.newPublisherGroup(s, 1, 1); err != nil {
 			return nil, err
 		}
-		f.server, f.heavy.noReply, f.heavy.window = f.heavy, opts.NoReply, int64(opts.Window*opts.Publishers)
+		f.server = f.heavy
+		f.heavy.noReply = opts.NoReply
+		f.heavy.window = int64(opts.Window * opts.Publishers)
 	}
 	if err := f.openSockets(ctx, e); err != nil {
 		return nil, err
@@ -112,7 +114,9 @@ func (e *env) startFlood(ctx context.Context, name string, opts OverloadOptions)
 }
 
 func (f *flood) measure(ctx context.Context, duration time.Duration, p *OverloadPoint) error {
-	sent, delivered, start := f.sent, f.delivered(), time.Now()
+	sent := f.sent
+	delivered := f.delivered()
+	start := time.Now()
 	var quiet errgroup.Group
 	if f.quiet != nil {
 		quiet.Go(func() error {
@@ -126,9 +130,11 @@ func (f *flood) measure(ctx context.Context, duration time.Duration, p *Overload
 	}
 	end := time.Now()
 	seconds := end.Sub(start).Seconds()
-	p.Sent, p.Delivered = float64(f.sent-sent)/seconds, float64(f.delivered()-delivered)/seconds
+	p.Sent = float64(f.sent-sent) / seconds
+	p.Delivered = float64(f.delivered()-delivered) / seconds
 	drainErr := f.drain(ctx)
-	p.Drain, p.Missing = time.Since(end), f.missing()
+	p.Drain = time.Since(end)
+	p.Missing = f.missing()
 	if f.heavy != nil {
 		p.Rejected = float64(f.heavy.rejected.Load()) / seconds
 	}
@@ -136,7 +142,9 @@ func (f *flood) measure(ctx context.Context, duration time.Duration, p *Overload
 	f.sockets.mu.Lock()
 	defer f.sockets.mu.Unlock()
 	ofQuiet := summarize(f.quietLatencies)
-	p.P99, p.QuietP50, p.QuietP99 = summarize(latencies).p99, ofQuiet.p50, ofQuiet.p99
+	p.P99 = summarize(latencies).p99
+	p.QuietP50 = ofQuiet.p50
+	p.QuietP99 = ofQuiet.p99
 	return cmp.Or(drainErr, err)
 }
 

@@ -13,7 +13,8 @@ func (r OverloadReport) SVG() []byte {
 	var servers []string
 	var maxX, maxY float64 = step, step
 	for _, p := range r {
-		maxX, maxY = max(maxX, p.Offered), max(maxY, math.Ceil(p.Delivered/step)*step)
+		maxX = max(maxX, p.Offered)
+		maxY = max(maxY, math.Ceil(p.Delivered/step)*step)
 		if !slices.Contains(servers, p.Server) {
 			servers = append(servers, p.Server)
 		}
@@ -35,7 +36,8 @@ func (r OverloadReport) SVG() []byte {
 	line(`<text transform="translate(25 %d) rotate(-90)">Delivered, thousands per second</text>`, top+height/2)
 	styles := [][2]string{{"#0072b2", "none"}, {"#555555", "8 4"}, {"#009e73", "2 3"}, {"#d55e00", "8 3 2 3"}} // color and dashes
 	for i, server := range servers {
-		style, points := styles[i%len(styles)], ""
+		style := styles[i%len(styles)]
+		points := ""
 		for _, p := range r {
 			if p.Server == server {
 				points += fmt.Sprintf("%.0f,%.0f ", x(p.Offered), y(p.Delivered))

@@ -32,7 +32,8 @@ type process struct {
 func command(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	if path, err := filepath.Abs(cmd.Path); err == nil {
-		cmd.Path, cmd.Dir = path, "/"
+		cmd.Path = path
+		cmd.Dir = "/"
 	}
 	return cmd
 }

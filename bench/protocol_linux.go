@@ -25,7 +25,9 @@ type handshake struct {
 
 // protocol returns the handshake and the parser for s, which is socket number i.
 func (spec socketSpec) protocol(s *socket, i int) (handshake, parser) {
-	subject, token, login := i%spec.Row.Subjects, "", `"verbose":false`
+	subject := i % spec.Row.Subjects
+	token := ""
+	login := `"verbose":false`
 	if spec.Tokens != nil {
 		token = spec.Tokens[i/maxPerUser]
 		login = fmt.Sprintf(`"auth_token":%q`, token)

@@ -99,7 +99,8 @@ type ndjsonStream struct {
 }
 
 func (s *ndjsonPublisher) publish(number int, payload []byte) error {
-	subject, head := number%s.subjects, ""
+	subject := number % s.subjects
+	head := ""
 	stream := s.streams[subject]
 	if stream == nil {
 		conn, err := net.Dial("tcp", s.address)

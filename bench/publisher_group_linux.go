@@ -49,7 +49,8 @@ func (e *env) newPublisherGroup(s streamServer, publishers, subjects int) (*publ
 		if _, err := nc.Subscribe(inbox+"*", g.count); err != nil {
 			return nil, err
 		}
-		g.conns, g.inboxes = append(g.conns, nc), append(g.inboxes, inbox)
+		g.conns = append(g.conns, nc)
+		g.inboxes = append(g.inboxes, inbox)
 		for i := len(g.subjects); i < subjects; i++ {
 			g.subjects = append(g.subjects, root+"."+conversationOf(i)+".engine")
 		}
@@ -76,7 +77,8 @@ func (g *publisherGroup) publish(number int, payload []byte) error {
 		}
 	}
 	subject := number % len(g.subjects)
-	i, reply := subject%len(g.conns), ""
+	i := subject % len(g.conns)
+	reply := ""
 	g.sent.Add(1)
 	if g.noReply {
 		g.accepted.Add(1)

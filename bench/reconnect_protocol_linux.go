@@ -41,7 +41,8 @@ const (
 )
 
 func (r *natsRecovery) open(c *reconnectClient) ([]byte, parser) {
-	n, name := &natsConn{reconnectClient: c}, c.name
+	n := &natsConn{reconnectClient: c}
+	name := c.name
 	if r.history {
 		name = "bench" // too short for the server to resume by name
 	}
@@ -99,7 +100,8 @@ func (n *natsConn) handleHistoryReply(body []byte) error {
 	if bytes.Contains(body, []byte("Status-More")) {
 		return fmt.Errorf("the history does not fit in one reply: %q", body)
 	}
-	n.historyRequest, n.epoch = nil, headerValue(body, "Status-Epoch")
+	n.historyRequest = nil
+	n.epoch = headerValue(body, "Status-Epoch")
 	return n.handleBuffered()
 }
 

@@ -90,7 +90,9 @@ func (r ReplayReport) Print(w io.Writer) error {
 	var replays []time.Duration
 	ratios := "" // listed per round, because the first one reads into memory that the server has not used yet
 	for _, round := range r.Rounds {
-		quiet, reading, replays = append(quiet, round.Quiet), append(reading, round.Reading), append(replays, round.Replays...)
+		quiet = append(quiet, round.Quiet)
+		reading = append(reading, round.Reading)
+		replays = append(replays, round.Replays...)
 		ratios += fmt.Sprintf(" %.2f", float64(round.Reading.P99)/float64(round.Quiet.P99))
 	}
 	t := newTable(w, "live delivery | p50 ms | p99 ms | max ms | others")

@@ -62,7 +62,8 @@ func Replay(ctx context.Context, opts ReplayOptions) (report ReplayReport, err e
 		if err != nil {
 			return report, err
 		}
-		report.Rounds, report.Peak = append(report.Rounds, round), max(report.Peak, peak)
+		report.Rounds = append(report.Rounds, round)
+		report.Peak = max(report.Peak, peak)
 		e.logf("round %d: p99 %v, with %d replays %v", i+1, round.Quiet.P99, len(round.Replays), round.Reading.P99)
 	}
 	report.After, err = s.child.rss()
@@ -79,11 +80,17 @@ func (s *statuswireServer) fillStream(ctx context.Context, opts ReplayOptions) e
 	if err := s.importConversations(ctx, all); err != nil {
 		return err
 	}
-	fillers, categories, replayed := all[1:], status.DefaultCategories()[:4], 0
+	fillers := all[1:]
+	categories := status.DefaultCategories()[:4]
+	replayed := 0
 	for i := range opts.Stream {
-		id, category, number := fillers[i%len(fillers)].ID, categories[0], i
+		id := fillers[i%len(fillers)].ID
+		category := categories[0]
+		number := i
 		if i*opts.Replayed >= replayed*opts.Stream && replayed < opts.Replayed {
-			id, category, number = replayedConversation, categories[replayed%len(categories)], replayed
+			id = replayedConversation
+			category = categories[replayed%len(categories)]
+			number = replayed
 			replayed++
 		}
 		if err := s.publishFiller(ctx, id, category, number); err != nil {
@@ -131,7 +138,8 @@ func measureReplayRound(ctx context.Context, live *target, readers []*nats.Conn,
 // readHistory reads a conversation's whole history and returns how long that took. It fails
 // unless all total statuses arrive once and in order.
 func readHistory(nc *nats.Conn, c status.ConversationID, total int) (time.Duration, error) {
-	start, inbox := time.Now(), nc.NewInbox()
+	start := time.Now()
+	inbox := nc.NewInbox()
 	sub, err := nc.SubscribeSync(inbox)
 	if err != nil {
 		return 0, err

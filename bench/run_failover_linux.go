@@ -66,7 +66,8 @@ func (b *runRecovery) failover(ctx context.Context, name string) error {
 	if err = cmp.Or(err, nodes[leads].child.cmd.Process.Kill()); err != nil {
 		return err
 	}
-	killedAt, result := time.Now(), RunFailover{Server: name, Open: open}
+	killedAt := time.Now()
+	result := RunFailover{Server: name, Open: open}
 	var probes errgroup.Group
 	probe := func(elapsed *time.Duration, f func(context.Context) error) {
 		probes.Go(func() error {

@@ -87,7 +87,8 @@ func (b *runRecovery) restart(ctx context.Context, row string, runs int, fields 
 		return err
 	}
 	err := loadtest.ForEach(ctx, runs, setUpWorkers, func(ctx context.Context, i int) error {
-		c, run := i%count, fmt.Sprint("run", i)
+		c := i % count
+		run := fmt.Sprint("run", i)
 		return cmp.Or(filled.startRun(ctx, c, run), filled.appendToRun(ctx, c, run, 0, "The beginning of an answer."), filled.requestOnRun(ctx, c, run, fields))
 	})
 	filled.close()

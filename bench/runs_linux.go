@@ -90,7 +90,8 @@ func (s *statuswireServer) startRun(ctx context.Context, conversation int, run s
 func measureDeltas(ctx context.Context, s, before *statuswireServer, runsOpts RunsOptions) (Report, error) {
 	opts := Options{Row: Row{Name: "runs", Subjects: 1, Rate: runsOpts.Rate}, Rounds: runsOpts.Rounds, Duration: runsOpts.Duration}
 	plain := []byte(`{"text":" token","job":"run0","member":"answer"}`) // as long as a delta
-	short, long := &tokenPublisher{statuswireServer: s}, &tokenPublisher{statuswireServer: s}
+	short := &tokenPublisher{statuswireServer: s}
+	long := &tokenPublisher{statuswireServer: s}
 	targets := []*target{newTarget(plainStatus, &tokenPublisher{s, plain}, opts.Row), newTarget(shortDelta, short, opts.Row), newTarget(longDelta, long, opts.Row)}
 	if before != nil {
 		targets = append(targets, newTarget(Before, &tokenPublisher{before, plain}, opts.Row))
@@ -147,7 +148,8 @@ func timeCancel(ctx context.Context, publisher *broadcaster.Publisher, base, tok
 	if err != nil {
 		return 0, err
 	}
-	start, cancelled := time.Now(), make(chan time.Duration, 1)
+	start := time.Now()
+	cancelled := make(chan time.Duration, 1)
 	context.AfterFunc(run.Context(), func() { cancelled <- time.Since(start) })
 	reply, err := sendRequest(ctx, http.MethodPost, base+"/v1/conversations/"+conversationOf(0)+"/runs/"+id+"/cancel", bearer(token), nil)
 	if err != nil {

@@ -109,7 +109,8 @@ func (s *socket) login(host string, h handshake) error {
 	if err := s.write([]byte(upgradeRequest(host, h.path, h.headers))); err != nil {
 		return err
 	}
-	buf, endOfHeaders := make([]byte, 4096), []byte("\r\n\r\n")
+	buf := make([]byte, 4096)
+	endOfHeaders := []byte("\r\n\r\n")
 	var response []byte
 	for !bytes.Contains(response, endOfHeaders) {
 		chunk, err := s.read(buf)
@@ -211,8 +212,10 @@ func (s *socket) write(b []byte) error {
 func (set *socketSet) takeResults() (latencies []time.Duration, size int64, err error) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
-	latencies, size = set.latencies, set.bytes
-	set.latencies, set.bytes = make([]time.Duration, 0, cap(latencies)), 0
+	latencies = set.latencies
+	size = set.bytes
+	set.latencies = make([]time.Duration, 0, cap(latencies))
+	set.bytes = 0
 	return latencies, size, set.failure.Err()
 }
 

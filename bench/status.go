@@ -35,7 +35,8 @@ func appendStatus(dst []byte, sent time.Duration, number int) []byte {
 // putDigits fills b with the last decimal digits of n, which must not be negative.
 func putDigits(b []byte, n int64) {
 	for i := range slices.Backward(b) {
-		b[i], n = '0'+byte(n%10), n/10
+		b[i] = '0' + byte(n%10)
+		n = n / 10
 	}
 }
 

@@ -31,9 +31,11 @@ func (e *env) readCentrifugoStore(ctx context.Context, opts StoreOptions, n int)
 	if m.Started, err = s.child.rss(); err != nil {
 		return m, err
 	}
-	random, histories := rand.New(rand.NewPCG(0, 0)), make([]time.Duration, opts.Reads)
+	random := rand.New(rand.NewPCG(0, 0))
+	histories := make([]time.Duration, opts.Reads)
 	for i := range histories {
-		start, query := time.Now(), fmt.Appendf(nil, `{"channel":%q,"limit":-1}`, conversationOf(random.IntN(n)))
+		start := time.Now()
+		query := fmt.Appendf(nil, `{"channel":%q,"limit":-1}`, conversationOf(random.IntN(n)))
 		reply, err := fetch(ctx, http.MethodPost, "http://"+s.address+"/api/history", s.credentials(), query)
 		histories[i] = time.Since(start)
 		got := bytes.Count(reply, []byte(numberPrefix))
@@ -41,7 +43,8 @@ func (e *env) readCentrifugoStore(ctx context.Context, opts StoreOptions, n int)
 			return m, err
 		}
 	}
-	m.History, m.Slowest = summarize(histories).p50, slices.Max(histories)
+	m.History = summarize(histories).p50
+	m.Slowest = slices.Max(histories)
 	m.RSS, err = s.child.rss()
 	return m, err
 }

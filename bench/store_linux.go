@@ -66,7 +66,8 @@ func (e *env) readStoreRounds(ctx context.Context, dir string, n int, opts Store
 		if err != nil {
 			return nil, err
 		}
-		servers, rows = append(servers, s), append(rows, StoreRow{Server: name, Conversations: n, Bytes: size})
+		servers = append(servers, s)
+		rows = append(rows, StoreRow{Server: name, Conversations: n, Bytes: size})
 	}
 	for round := range opts.Rounds {
 		for i, row := range rows {
@@ -133,13 +134,16 @@ func (s *statuswireServer) readStore(ctx context.Context, round, reads int, kill
 		return m, err
 	}
 	random := rand.New(rand.NewPCG(uint64(round), 0))
-	joins, histories := make([]time.Duration, reads), make([]time.Duration, reads)
+	joins := make([]time.Duration, reads)
+	histories := make([]time.Duration, reads)
 	for i := range reads {
 		if joins[i], histories[i], err = s.readConversation(ctx, random.IntN(s.subjects)); err != nil {
 			return m, err
 		}
 	}
-	m.Join, m.History, m.Slowest = summarize(joins).p50, summarize(histories).p50, slices.Max(histories)
+	m.Join = summarize(joins).p50
+	m.History = summarize(histories).p50
+	m.Slowest = slices.Max(histories)
 	m.RSS, err = s.child.rss()
 	return m, err
 }

@@ -53,7 +53,8 @@ func (e *env) startTargets(ctx context.Context, opts Options) (targets []*target
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", name, err)
 			}
-			s, group.window = group, maxUnacknowledged
+			s = group
+			group.window = maxUnacknowledged
 		}
 		targets = append(targets, newTarget(name, s, opts.Row))
 	}
@@ -80,7 +81,8 @@ func (t *target) openSockets(ctx context.Context, e *env) error {
 // publish sends messages at the given rate, or unpaced if it is 0, and waits until the server
 // has accepted them.
 func (t *target) publish(ctx context.Context, messages, rate int) error {
-	schedule, first := loadtest.Schedule{Count: messages, Rate: rate}, t.sent
+	schedule := loadtest.Schedule{Count: messages, Rate: rate}
+	first := t.sent
 	if b, ok := t.server.(batcher); ok {
 		schedule.BeforeWait = func() error { return b.beforeWait(ctx) }
 	}
@@ -122,10 +124,15 @@ func (t *target) measure(ctx context.Context, duration time.Duration) (m Measure
 		}
 		t.result.Bytes = int(size) / deliveries
 		s := summarize(latencies)
-		m.P50, m.P99, m.P999, m.Max = s.p50, s.p99, s.p999, s.max
+		m.P50 = s.p50
+		m.P99 = s.p99
+		m.P999 = s.p999
+		m.Max = s.max
 	}
-	m.PerDelivery, m.Rate = used.cpu/time.Duration(deliveries), float64(messages)/used.wall.Seconds()
-	m.Others, m.Stolen = used.others, used.stolen
+	m.PerDelivery = used.cpu / time.Duration(deliveries)
+	m.Rate = float64(messages) / used.wall.Seconds()
+	m.Others = used.others
+	m.Stolen = used.stolen
 	return m, nil
 }
 

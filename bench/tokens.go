@@ -63,7 +63,8 @@ type tokensRound struct {
 // Print writes two Markdown tables: the cost of each way to send tokens, and the ratios between
 // the servers.
 func (r TokensReport) Print(w io.Writer) error {
-	o, cpu := r.opts, func(m tokensRound) float64 { return m.cpuMicros }
+	o := r.opts
+	cpu := func(m tokensRound) float64 { return m.cpuMicros }
 	fmt.Fprintf(w, "%d runs at %d tokens/s, %d tokens/s offered (%d rounds of %v); all text arrived once and in order\n\n", o.Runs, o.Rate, o.Runs*o.Rate, o.Rounds, o.Duration)
 	t := newTable(w, "server | worker | merges | tokens per message | tokens/s delivered | server CPU µs per token | others")
 	for _, row := range r.rows {

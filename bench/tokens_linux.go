@@ -111,6 +111,8 @@ func (t *tokensTarget) measure(ctx context.Context, opts TokensOptions, count in
 		}
 		return sleep(ctx, textSaveDelay)
 	})
-	m.cpuMicros, m.perMessage, m.others = micros(used.cpu)/tokens, tokens/float64(t.readers.messages.Load()), used.others+used.stolen
+	m.cpuMicros = micros(used.cpu) / tokens
+	m.perMessage = tokens / float64(t.readers.messages.Load())
+	m.others = used.others + used.stolen
 	return m, err
 }

@@ -25,7 +25,8 @@ type textReaders struct {
 
 // startTextReaders divides the sockets among the nodes of one installation.
 func (e *env) startTextReaders(ctx context.Context, row Row, latency *tokenLatency, nodes ...server) (_ *textReaders, err error) {
-	r, urls := &textReaders{latency: latency}, make([]string, len(nodes))
+	r := &textReaders{latency: latency}
+	urls := make([]string, len(nodes))
 	for i, s := range nodes {
 		if r.spec, err = s.socketSpec(row); err != nil {
 			return nil, err
@@ -50,7 +51,8 @@ func (r *textReaders) await(ctx context.Context, count int) error {
 }
 
 func (r *textReaders) open(c *reconnectClient) ([]byte, parser) {
-	token, reader := r.spec.Tokens[c.subject/maxPerUser], textReader{c, r}
+	token := r.spec.Tokens[c.subject/maxPerUser]
+	reader := textReader{c, r}
 	if r.spec.Server == Centrifugo {
 		return centrifugoHello(token, c.subject, ""), lineParser(c, reader.centrifugoReply)
 	}

@@ -67,7 +67,9 @@ func RunTracing(ctx context.Context, opts Options) (report TracingReport, err er
 	e.stop() // the servers export their remaining spans
 	report = TracingReport{Row: opts.Row, Statuses: opts.Rounds * opts.Row.messagesIn(opts.Duration), ExportedBytes: exported.Load()}
 	statuses := time.Duration(max(1, report.Statuses))
-	report.Before, report.Off, report.Sampled = total[Before]/statuses, total["off"]/statuses, total["sampled"]/statuses
+	report.Before = total[Before] / statuses
+	report.Off = total["off"] / statuses
+	report.Sampled = total["sampled"] / statuses
 	return report, cmp.Or(err, require(report.ExportedBytes > 0, "the collector received no spans"))
 }
 

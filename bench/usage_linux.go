@@ -30,7 +30,8 @@ func (u usage) cores() float64 { return float64(u.cpu) / float64(u.wall) }
 
 // measure returns the CPU usage of the process while work runs.
 func (p *process) measure(work func() error) (usage, error) {
-	start, ownBefore := time.Now(), ownCPU()
+	start := time.Now()
+	ownBefore := ownCPU()
 	busyBefore, stolenBefore, machineErr := machineCPU()
 	cpuBefore, err := p.cpu()
 	if err := cmp.Or(machineErr, err); err != nil {

@@ -94,7 +94,8 @@ func parseFrame(b []byte) (op byte, body []byte, size int) {
 	if len(b) < 2 {
 		return 0, nil, 0
 	}
-	start, length := 2, int(b[1]&0x7f)
+	start := 2
+	length := int(b[1] & 0x7f)
 	switch length {
 	case 126:
 		start = 4

@@ -59,7 +59,9 @@ type backgroundPart struct {
 func newBackgroundPart(ctx context.Context, target reportTarget, name string, category status.Category, schedule textbuffer.Schedule) *backgroundPart {
 	p := &backgroundPart{target: target, name: name, noun: "text", category: category, headBytes: math.MaxInt, tailBytes: maxDeltaBytes}
 	if name == jobclaim.LogPart {
-		p.noun, p.headBytes, p.unmeasured = "log", logHeadBytes, true
+		p.noun = "log"
+		p.headBytes = logHeadBytes
+		p.unmeasured = true
 	}
 	p.room, p.reporter = p.headBytes, newReporter(ctx, schedule, p.sendPending)
 	return p
@@ -68,7 +70,12 @@ func newBackgroundPart(ctx context.Context, target reportTarget, name string, ca
 func (p *backgroundPart) replace(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pending, p.room, p.isCut, p.tail, p.cutBytes, p.isReplaced = nil, p.headBytes, false, nil, 0, true
+	p.pending = nil
+	p.room = p.headBytes
+	p.isCut = false
+	p.tail = nil
+	p.cutBytes = 0
+	p.isReplaced = true
 	p.add([]byte(text))
 }
 
@@ -103,7 +110,11 @@ func (p *backgroundPart) next() (delta []byte, isCut bool) {
 	defer p.mu.Unlock()
 	end := deltaLength(p.pending)
 	if p.isReplaced {
-		p.isReplaced, p.replaces, p.showsCut, p.inLine, p.notice = false, true, false, false, ""
+		p.isReplaced = false
+		p.replaces = true
+		p.showsCut = false
+		p.inLine = false
+		p.notice = ""
 		if whole := string(p.pending); utf8.ValidString(whole) {
 			end = len(firstStatusOf(whole))
 		}
@@ -135,7 +146,9 @@ func (p *backgroundPart) cutPending() {
 	if len(p.tail) == p.cutBytes {
 		p.tail = slices.Concat(p.pending[max(len(p.pending)-p.tailBytes, 0):], p.tail)
 	}
-	p.isCut, p.cutBytes, p.pending = true, p.cutBytes+len(p.pending), nil
+	p.isCut = true
+	p.cutBytes = p.cutBytes + len(p.pending)
+	p.pending = nil
 }
 
 func (p *backgroundPart) change(do func()) {
@@ -176,11 +189,15 @@ func (p *backgroundPart) sendPending(ctx context.Context) {
 			p.settle(p.cutPending)
 			continue
 		}
-		p.notice, due = "", due-len(delta)
+		p.notice = ""
+		due = due - len(delta)
 		if err != nil {
 			p.notice = jobclaim.GapNotice
 		}
-		p.settle(func() { p.pending, p.room = p.pending[len(delta):], p.room-len(delta) })
+		p.settle(func() {
+			p.pending = p.pending[len(delta):]
+			p.room = p.room - len(delta)
+		})
 	}
 }
 
@@ -201,7 +218,8 @@ func (p *backgroundPart) append(ctx context.Context, notice string, text []byte)
 
 func (p *backgroundPart) store(ctx context.Context, m apiclient.Status) error {
 	err := p.target.report(ctx, m)
-	p.unsettled, p.replaces = nil, false
+	p.unsettled = nil
+	p.replaces = false
 	switch {
 	case err == nil:
 		p.inLine = m.Text != "" && m.Text[len(m.Text)-1] != '\n'
@@ -218,7 +236,10 @@ func (p *backgroundPart) finish(ctx context.Context) {
 	var wasFinished bool
 	p.change(func() {
 		p.cutPending()
-		tail, cutBytes, wasFinished, p.finished = p.tail, p.cutBytes, p.finished, true
+		tail = p.tail
+		cutBytes = p.cutBytes
+		wasFinished = p.finished
+		p.finished = true
 	})
 	if wasFinished || cutBytes == 0 && p.notice == "" {
 		return

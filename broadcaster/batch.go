@@ -45,7 +45,8 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 		out, err := apiclient.Prepare(o.Conversation, apiclient.Status{Message: o.Message})
 		results[i].Err = err
 		if err == nil {
-			valid, slots = append(valid, out), append(slots, &results[i])
+			valid = append(valid, out)
+			slots = append(slots, &results[i])
 		}
 	}
 	nats, pipelines := p.transport.(*apiclient.NATS)

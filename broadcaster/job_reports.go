@@ -61,7 +61,8 @@ func (j *Job) Progress(description string, done, total int) {
 // Publish sends a status that belongs to the job, without waiting. A text that is too long is cut, and
 // a rejection is logged.
 func (j *Job) Publish(m status.Message) {
-	m.Text, m.Metadata = strings.ToValidUTF8(m.Text, "\uFFFD"), slices.Clone(m.Metadata)
+	m.Text = strings.ToValidUTF8(m.Text, "\uFFFD")
+	m.Metadata = slices.Clone(m.Metadata)
 	if first := firstStatusOf(m.Text); len(first) < len(m.Text) {
 		m.Text = first + "…"
 	}
@@ -143,7 +144,9 @@ func (r *jobReports) sendStatuses(ctx context.Context) {
 	if r.omitted > 0 {
 		unsent = append(unsent, status.Message{Category: "info", Text: fmt.Sprintf("[… %d statuses omitted]", r.omitted)})
 	}
-	r.unsent, r.unsentBytes, r.omitted = nil, 0, 0
+	r.unsent = nil
+	r.unsentBytes = 0
+	r.omitted = 0
 	r.mu.Unlock()
 	for _, m := range unsent {
 		if err := r.job.report(ctx, apiclient.Status{Message: m}); err != nil {

@@ -75,7 +75,8 @@ func (r *Run) finishParts(ctx context.Context) (err error) {
 	for _, w := range writers {
 		w.mu.Lock()
 		if w.err == nil && len(w.partialRune) > 0 {
-			w.err, w.partialRune = w.send(ctx, w.partialRune, appending), nil
+			w.err = w.send(ctx, w.partialRune, appending)
+			w.partialRune = nil
 		}
 		if w.err != nil {
 			err = w.err

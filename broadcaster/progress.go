@@ -50,13 +50,18 @@ func newProgress(ctx context.Context, target reportTarget) *progress {
 
 func (p *progress) report(description string, done, total int) {
 	defer p.changed()
-	done, now := max(done, 0), time.Now()
+	done = max(done, 0)
+	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.firstAt.IsZero() || done < p.done && (description != p.description || done <= p.firstDone+1) {
-		p.firstDone, p.firstAt = done, now
+		p.firstDone = done
+		p.firstAt = now
 	}
-	p.description, p.done, p.total, p.lastAt = description, done, total, now
+	p.description = description
+	p.done = done
+	p.total = total
+	p.lastAt = now
 }
 
 func (p *progress) sendLatest(ctx context.Context) {
@@ -71,9 +76,11 @@ func (p *progress) message() status.Message {
 	defer p.mu.Unlock()
 	tenths := func(seconds float64) float64 { return math.Round(seconds*10) / 10 }
 	elapsed := p.lastAt.Sub(p.firstAt).Seconds()
-	text, fields := fmt.Sprint(p.done), map[string]any{"step": p.done, "elapsed_seconds": tenths(elapsed)}
+	text := fmt.Sprint(p.done)
+	fields := map[string]any{"step": p.done, "elapsed_seconds": tenths(elapsed)}
 	if p.total > 0 && p.done <= p.total {
-		text, fields["total_steps"] = fmt.Sprint(p.done, " of ", p.total), p.total
+		text = fmt.Sprint(p.done, " of ", p.total)
+		fields["total_steps"] = p.total
 		if counted := p.done - p.firstDone; counted > 0 {
 			fields["remaining_seconds"] = tenths(elapsed / float64(counted) * float64(p.total-p.done))
 		}

@@ -65,7 +65,8 @@ func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error
 	}
 	if err != nil && ctx.Err() != nil && r.ctx.Err() == nil && r.startCtx.Err() == nil {
 		if answered, ok := r.abandon(q.ID); ok {
-			state, err = answered, nil
+			state = answered
+			err = nil
 		} else if state.Questions[q.ID].State == status.QuestionOpen && !q.NeedsWorker {
 			r.abandoned.Store(&q)
 		}
@@ -113,7 +114,8 @@ func (r *Run) withdraw(ctx context.Context, question string) error {
 // abandon withdraws a question whose caller has stopped waiting, or returns the run if it was
 // answered first. The caller's context has ended, so a slow withdrawal continues in the background.
 func (r *Run) abandon(question string) (state status.Run, answered bool) {
-	result, done := make(chan status.Run, 1), make(chan struct{})
+	result := make(chan status.Run, 1)
+	done := make(chan struct{})
 	r.withdrawals.Store(question, done)
 	go func() {
 		defer r.withdrawals.CompareAndDelete(question, done)

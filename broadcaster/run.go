@@ -167,9 +167,11 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 	case state.State.Ended():
 		return nil, status.ErrRunEnded.Withf("attempt %d of run %q has ended: start a higher one", state.Attempt, id)
 	default:
-		r.attempt, r.token = state.Attempt, request.Worker
+		r.attempt = state.Attempt
+		r.token = request.Worker
 	}
-	r.canReplace, r.isStep = state.Replace, state.Parent != ""
+	r.canReplace = state.Replace
+	r.isStep = state.Parent != ""
 	r.ignoresJobCancel = r.isStep && !state.Cancelable
 	r.passedNoReturn.Store(state.NoReturnAttempt != 0) // an earlier attempt may have committed
 	// Release 0.4 does not send Resumed, but a new run has rev 1.
@@ -261,7 +263,8 @@ func (r *Run) worker() apiclient.Worker {
 
 // call sends a request of this attempt, and retries it as Publish does.
 func (r *Run) call(ctx context.Context, request status.RunRequest) (status.Run, error) {
-	request.Run, request.Attempt = r.id, r.attempt
+	request.Run = r.id
+	request.Attempt = r.attempt
 	return r.p.runRequest(ctx, r.c, request)
 }
 
@@ -279,7 +282,8 @@ func (r *Run) Publish(ctx context.Context, m status.Message) (Ack, error) {
 }
 
 func (r *Run) publish(ctx context.Context, s apiclient.Status) (Ack, error) {
-	s.Run, s.Attempt = r.id, r.attempt
+	s.Run = r.id
+	s.Attempt = r.attempt
 	out, err := apiclient.Prepare(r.c, s)
 	if err != nil {
 		return Ack{}, err

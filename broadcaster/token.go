@@ -29,7 +29,8 @@ type TokenOptions struct {
 // it only for a user whom your application has authenticated. secret is the server's token secret;
 // white space around it is ignored.
 func SignToken(secret string, user status.UserID, opts TokenOptions) (string, error) {
-	secret, lifetime := textenc.TrimSecret(secret), cmp.Or(opts.ExpiresIn, time.Hour)
+	secret = textenc.TrimSecret(secret)
+	lifetime := cmp.Or(opts.ExpiresIn, time.Hour)
 	if len(secret) < minTokenSecretBytes {
 		return "", fmt.Errorf("sign token: the secret has %d bytes: use the server's token secret, of at least %d", len(secret), minTokenSecretBytes)
 	}
@@ -39,9 +40,12 @@ func SignToken(secret string, user status.UserID, opts TokenOptions) (string, er
 	if lifetime < time.Second {
 		return "", fmt.Errorf("sign token: ExpiresIn is %v: use at least 1s", lifetime)
 	}
-	now, claims := time.Now(), jwt.MapClaims{}
+	now := time.Now()
+	claims := jwt.MapClaims{}
 	maps.Copy(claims, opts.Claims)
-	claims["sub"], claims["iat"], claims["exp"] = user, now.Unix(), now.Add(lifetime).Unix()
+	claims["sub"] = user
+	claims["iat"] = now.Unix()
+	claims["exp"] = now.Add(lifetime).Unix()
 	if opts.Issuer != "" {
 		claims["iss"] = opts.Issuer
 	}

@@ -13,7 +13,8 @@ import (
 
 func (r *Run) startHeartbeats(timeout time.Duration) {
 	beating, stop := context.WithCancel(r.lifetimeCtx)
-	r.stopHeartbeats, r.heartbeatsDone = stop, make(chan struct{})
+	r.stopHeartbeats = stop
+	r.heartbeatsDone = make(chan struct{})
 	go func() {
 		defer close(r.heartbeatsDone)
 		r.worker().SendHeartbeats(r.lifetimeCtx, beating.Done(), timeout, func(state status.Run, err error) {

@@ -61,6 +61,8 @@ func VerifyWebhook(secret string, r *http.Request) (WebhookEvent, error) {
 		return WebhookEvent{}, status.ErrBadRequest.Withf("the webhook is signed, but is not a Statuswire event")
 	}
 	event := sent.Data
-	event.ID, event.Type, event.Timestamp = r.Header.Get(webhook.HeaderID), sent.Type, sent.Timestamp
+	event.ID = r.Header.Get(webhook.HeaderID)
+	event.Type = sent.Type
+	event.Timestamp = sent.Timestamp
 	return event, nil
 }

@@ -88,7 +88,8 @@ func directoryURL() kind {
 func (p *parser) validatePostgres() {
 	d := &p.options.Directory
 	d.Postgres.URL, d.HTTP.URL = d.HTTP.URL, ""
-	url, file := p.seen["directory.url"], p.seen["directory.url_file"]
+	url := p.seen["directory.url"]
+	file := p.seen["directory.url_file"]
 	switch {
 	case !isSet(url) && !isSet(file):
 		p.errs.add(p.seen["directory.kind"].position, "directory.kind is postgres: directory.url_file must be set, or directory.url")

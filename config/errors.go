@@ -18,7 +18,8 @@ type Error struct {
 
 // Error implements error: "statuswire.conf:12: limits.subscriptions is 0: …".
 func (e *Error) Error() string {
-	file, text := redact.Value(e.File), redact.Message(e.Text)
+	file := redact.Value(e.File)
+	text := redact.Message(e.Text)
 	if e.Line < 1 {
 		return fmt.Sprintf("%s: %s", file, text)
 	}

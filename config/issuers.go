@@ -80,7 +80,8 @@ func issuers() kind {
 		var errs problems
 		for _, item := range items {
 			iss, found := issuer(unwrap(item, v.position))
-			all, errs = append(all, iss), append(errs, found...)
+			all = append(all, iss)
+			errs = append(errs, found...)
 		}
 		if len(all) == 0 || len(errs) > 0 {
 			return errs.err()

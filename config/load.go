@@ -37,7 +37,8 @@ func Load(f Files, warnings *slog.Logger) (app.Options, error) {
 	o, err := loadStatuswire(f.Statuswire, warnings)
 	nats := o.Engine
 	nats.NativeWebSocket = o.Engine.NativeWebSocket || err != nil // the setting is unknown after an error
-	nats.ExternalCallout, nats.ExternalNATS = o.ExternalCallout, o.ExternalNATS.Enabled()
+	nats.ExternalCallout = o.ExternalCallout
+	nats.ExternalNATS = o.ExternalNATS.Enabled()
 	var natsErr error
 	nats.ConfigName, nats.Config, natsErr = read(f.NATS, DefaultNATSFile, statuswire.DefaultNATSConfig)
 	if natsErr == nil {
@@ -46,7 +47,8 @@ func Load(f Files, warnings *slog.Logger) (app.Options, error) {
 	if err := errors.Join(err, natsErr); err != nil {
 		return app.Options{}, err
 	}
-	o.Engine.ConfigName, o.Engine.Config = nats.ConfigName, nats.Config
+	o.Engine.ConfigName = nats.ConfigName
+	o.Engine.Config = nats.Config
 	return o, nil
 }
 

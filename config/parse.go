@@ -106,7 +106,8 @@ func newParserFor(o *app.Options, all []setting) *parser {
 // dot.
 func (p *parser) block(prefix string, m map[string]any, at position) {
 	for name, raw := range m {
-		key, v := prefix+strings.ToLower(name), unwrap(raw, at)
+		key := prefix + strings.ToLower(name)
+		v := unwrap(raw, at)
 		s, known := p.settings[key]
 		inner, isBlock := v.data.(map[string]any)
 		switch {
@@ -191,7 +192,8 @@ func (p *parser) validateCombinations() {
 	p.validateDirectory()
 	p.validateExternalNATS()
 	p.inheritCategoryLimit()
-	secret, file := p.seen["token.secret"], p.seen["token.secret_file"]
+	secret := p.seen["token.secret"]
+	file := p.seen["token.secret_file"]
 	if isSet(secret) && isSet(file) {
 		p.errs.add(file.position, "token.secret_file and token.secret are both set: remove one of them")
 	}
@@ -240,7 +242,9 @@ func (p *parser) validateCombinations() {
 
 // validateCertificate checks the certificate and key of the tls or admin_tls block.
 func (p *parser) validateCertificate(block string, files certificate.Files, maxAge time.Duration) {
-	cert, key, hsts := p.seen[block+".cert_file"], p.seen[block+".key_file"], p.seen["tls.hsts"]
+	cert := p.seen[block+".cert_file"]
+	key := p.seen[block+".key_file"]
+	hsts := p.seen["tls.hsts"]
 	switch {
 	case isSet(cert) != isSet(key):
 		p.errs.add(cmp.Or(cert.position, key.position), "%s has only one of cert_file and key_file: set both", block)

@@ -125,7 +125,8 @@ func (p *parser) inheritCategoryLimit() {
 	limits := &p.options.Gateway.Limits
 	limits.CategoriesPerConversation.DryRun = limits.CategoriesPerConversation.DryRun || limits.Categories.DryRun
 	if n := limits.Categories.Value; n > limit.DefaultPerConversation {
-		limits.CategoriesPerConversation.Value, p.options.Callout.MaxCategoriesPerConversation = n, n
+		limits.CategoriesPerConversation.Value = n
+		p.options.Callout.MaxCategoriesPerConversation = n
 	}
 }
 

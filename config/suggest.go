@@ -48,10 +48,12 @@ func namesIn(block string, known []string) []string {
 
 // nearest returns the most similar of names, or "" if none is close.
 func nearest(name string, names []string) string {
-	best, bestDistance := "", len(name)/3+1
+	best := ""
+	bestDistance := len(name)/3 + 1
 	for _, n := range names {
 		if d := distance(name, n); d < bestDistance || d == 0 {
-			best, bestDistance = n, d
+			best = n
+			bestDistance = d
 		}
 	}
 	return best

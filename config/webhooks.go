@@ -96,7 +96,8 @@ func receivers() kind {
 		var errs problems
 		for _, item := range items {
 			r, found := receiver(unwrap(item, v.position))
-			o.Webhooks, errs = append(o.Webhooks, r), append(errs, found...)
+			o.Webhooks = append(o.Webhooks, r)
+			errs = append(errs, found...)
 		}
 		if len(errs) > 0 {
 			return errs.err()

@@ -69,13 +69,15 @@ func Handles(path string) bool {
 func Serve(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Frame-Options", "DENY")
 	name, hasPrefix := strings.CutPrefix(r.URL.Path, Prefix)
-	files, depth := site(), max(0, httpapi.Depth(r)-1)
+	files := site()
+	depth := max(0, httpapi.Depth(r)-1)
 	if !hasPrefix || name == "" || depth >= maxViewDepth {
 		httpapi.Redirect(w, r, Prefix+"/", http.StatusFound)
 		return
 	}
 	if _, isFile := files[name]; !isFile && !strings.HasPrefix(name, "/assets/") {
-		files, name = views()[depth], "/"
+		files = views()[depth]
+		name = "/"
 	}
 	files.Serve(w, r, name, contentSecurityPolicy, "not found; the console is at "+Prefix+"/")
 }

@@ -63,7 +63,8 @@ func (s *Service) enqueue(j job, body []byte, header micro.Headers) error {
 	if j.request, err = parseRequest(j.subject); err != nil {
 		return err
 	}
-	j.request.body, j.request.token = body, credential.DecodeToken(header.Get(credential.HeaderToken))
+	j.request.body = body
+	j.request.token = credential.DecodeToken(header.Get(credential.HeaderToken))
 	if err := s.identifyNative(&j, header); err != nil {
 		return err
 	}

@@ -51,7 +51,8 @@ func (s *Service) ServeLocal(subject, reply string, body []byte, deliver func([]
 	case r.verb == status.EdgeHistory:
 		err = s.startReplay(j, bytes.Clone(body))
 	case r.verb == status.EdgeRun && s.deps.Runs != nil && isRunGet(body):
-		j.handle, j.stats = s.handleRun, s.stats[status.EdgeRun+"-as"]
+		j.handle = s.handleRun
+		j.stats = s.stats[status.EdgeRun+"-as"]
 		err = s.enqueue(j, bytes.Clone(body), nil) // only writes need the token
 	default:
 		return false
@@ -121,7 +122,8 @@ type historyReply struct {
 // sendStatuses sends every message of the reply except the last. A panic fails only this
 // request.
 func (r *historyReply) sendStatuses(body []byte) (err error) {
-	s, j := r.service, r.job
+	s := r.service
+	j := r.job
 	defer func() {
 		if p := recover(); p != nil {
 			s.opts.Logger.Error("edge: panic in history handler", "subject", j.subject, "panic", p, "stack", string(debug.Stack()))
@@ -201,7 +203,8 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 				return 0, false, err
 			}
 			before := r.sentBytes
-			r.hasReadBatch, sent = true, len(b.Messages)
+			r.hasReadBatch = true
+			sent = len(b.Messages)
 			r.more = r.sendBatch(b) || !b.Done
 			if r.more {
 				r.flush()
@@ -253,7 +256,8 @@ const slotHoldTime = 250 * time.Millisecond
 // held. The slot is released while waiting for a slow client, so that it does not block other
 // requests.
 func (r *historyReply) waitForClient(ctx context.Context) bool {
-	s, timeout := r.service, r.service.opts.History.FlowTimeout
+	s := r.service
+	timeout := r.service.opts.History.FlowTimeout
 	if r.flow.wait(ctx, min(slotHoldTime, timeout), s.tasks.Closing()) {
 		r.lastReadyAt = time.Now()
 		return true
@@ -308,7 +312,8 @@ func (r *historyReply) withinLimits() bool {
 func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	r.epoch = b.Epoch
 	if b.Truncated > 0 {
-		r.truncated, r.pendingTruncated = b.Truncated, b.Truncated
+		r.truncated = b.Truncated
+		r.pendingTruncated = b.Truncated
 	}
 	for i, m := range b.Messages {
 		msg := r.statusMessage(m)

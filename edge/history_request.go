@@ -64,7 +64,8 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
 		return r, status.ErrBadRequest.Withf("the request is not a JSON object")
 	}
-	seenFields, hasLimit := map[string]bool{}, false
+	seenFields := map[string]bool{}
+	hasLimit := false
 	for d.More() {
 		t, err := d.Token()
 		name, ok := t.(string)

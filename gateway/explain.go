@@ -262,7 +262,8 @@ func (e *explainer) explainDecision() {
 	for _, v := range e.Sessions {
 		differ = differ || v.Allowed != e.Sessions[0].Allowed
 		if !v.Allowed && e.Allowed {
-			e.Allowed, e.Answer = false, v.Answer
+			e.Allowed = false
+			e.Answer = v.Answer
 		}
 	}
 	switch {

@@ -26,7 +26,8 @@ func (f KeyFailures) MayFail(r *http.Request) limit.Result { return f.slot(r).Ch
 
 // Denied records a 401. If attempt is true, it counts against limits.failed_logins.
 func (f KeyFailures) Denied(r *http.Request, reason string, attempt bool) {
-	g, s := f.Gateway(), f.slot(r)
+	g := f.Gateway()
+	s := f.slot(r)
 	if attempt {
 		s.RecordFailure()
 	}

@@ -76,7 +76,8 @@ func (n *Normalizer) Header(published []HeaderField, c ConversationID, cat Categ
 			return nil, err
 		}
 	}
-	n.fields, n.text = n.fields[:0], n.text[:0]
+	n.fields = n.fields[:0]
+	n.text = n.text[:0]
 	id := n.id
 	for _, f := range published {
 		if string(f.Name) != HeaderMsgID {
@@ -116,7 +117,8 @@ func (n *Normalizer) add(name string, value []byte, prefixes ...string) {
 }
 
 func checkHeader(published []HeaderField) *Error {
-	size, ids := 0, 0
+	size := 0
+	ids := 0
 	for _, f := range published {
 		size += len(f.Name) + len(f.Value) + len(": \r\n")
 		if string(f.Name) == HeaderMsgID {

@@ -50,7 +50,8 @@ func joinValues(fields []HeaderField, name string) (joined HeaderField) {
 	var values [][]byte
 	for _, f := range fields {
 		if f.is(name) {
-			joined.Name, values = f.Name, append(values, f.Value)
+			joined.Name = f.Name
+			values = append(values, f.Value)
 		}
 	}
 	joined.Value = bytes.Join(values, []byte(","))

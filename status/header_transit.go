@@ -31,7 +31,8 @@ func routeOf(published []HeaderField) route {
 	for _, f := range published {
 		switch string(f.Name) {
 		case "Nats-Stream":
-			stream, ownStream = true, ownStream || string(f.Value) == streamName
+			stream = true
+			ownStream = ownStream || string(f.Value) == streamName
 		case "Nats-Subject":
 			ownSubject = ownSubject || bytes.HasPrefix(f.Value, []byte(subjectRoot+".")) && bytes.Count(f.Value, []byte(".")) == 2
 		case "Nats-Sequence":
@@ -42,7 +43,8 @@ func routeOf(published []HeaderField) route {
 			r.traced = true
 		}
 	}
-	r.stored, r.returned = r.stored || stream && sequence, ownStream && ownSubject
+	r.stored = r.stored || stream && sequence
+	r.returned = ownStream && ownSubject
 	return r
 }
 
@@ -64,7 +66,8 @@ func (r route) added(f HeaderField) bool {
 // appendOwnHeaders appends the headers that the publisher meant for the status. It leaves out
 // those that concern only the message's way here, and checks the expected stream.
 func appendOwnHeaders(own, published []HeaderField) ([]HeaderField, *Error) {
-	r, hasID := routeOf(published), false
+	r := routeOf(published)
+	hasID := false
 	if r.returned {
 		return own, errReturned
 	}

@@ -119,7 +119,8 @@ func UserIDFromToken(token string) (UserID, error) {
 		if i+2 >= len(token) {
 			return "", fmt.Errorf("%w token %q: it ends inside an escape", ErrBadUserID, token)
 		}
-		hi, lo := strings.IndexByte(upperHex, token[i+1]), strings.IndexByte(upperHex, token[i+2])
+		hi := strings.IndexByte(upperHex, token[i+1])
+		lo := strings.IndexByte(upperHex, token[i+2])
 		if hi < 0 || lo < 0 {
 			return "", fmt.Errorf("%w token %q: = must be followed by two upper-case hexadecimal digits", ErrBadUserID, token)
 		}

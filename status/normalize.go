@@ -54,7 +54,8 @@ type Normalizer struct {
 
 // Payload is like Normalize, and returns the payload to store.
 func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byte, error) {
-	n.id, n.priority = nil, ""
+	n.id = nil
+	n.priority = ""
 	if len(payload) > MaxMessageBytes {
 		return nil, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
 	}

@@ -40,7 +40,8 @@ func RunFieldsOf(data []byte) (f RunFields) {
 			f.ambiguous = f.ambiguous || isName(name, "run") || isName(name, "category")
 		}
 	})
-	f.data, f.Run = data, runID(f.run)
+	f.data = data
+	f.Run = runID(f.run)
 	return f
 }
 
@@ -123,7 +124,8 @@ func forEachMember(object []byte, f func(name, value []byte)) {
 // a run event. Decoders differ in how they treat repeated fields and letter case, so it
 // considers every interpretation.
 func (f RunFields) Impersonates(cat Category) (runs []string) {
-	workflow, hasEventField := cat == "workflow", false
+	workflow := cat == "workflow"
+	hasEventField := false
 	if !f.ambiguous && (!workflow || f.Run == "") {
 		return nil
 	}

@@ -63,7 +63,8 @@ func canonical(payload []byte, env envelope) []byte {
 // asEmptyDelta returns the payload with "text":"" if it is a delta without text. Models send such
 // chunks with "", with null and without the field. A replacement must spell its text out.
 func asEmptyDelta(payload []byte, env envelope) ([]byte, bool) {
-	f, text := RunFieldsOf(payload), env.fields[fieldText]
+	f := RunFieldsOf(payload)
+	text := env.fields[fieldText]
 	switch raw := string(env.value(payload, fieldText)); {
 	case f.Run == "" || f.Raw("append") == nil:
 		return nil, false

@@ -59,7 +59,9 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	s.must("read the keys", err)
 	s.Token, err = keys.EmbeddedToken(set)
 	s.must("read the keys", err)
-	s.Publisher, s.URL, s.tokenSecret = server.Publisher(), server.Endpoints().HTTP, string(set.TokenSecret)
+	s.Publisher = server.Publisher()
+	s.URL = server.Endpoints().HTTP
+	s.tokenSecret = string(set.TokenSecret)
 	return s
 }
 

@@ -18,7 +18,9 @@ import (
 
 // Gateway returns the statistics of client sessions and callout connections.
 func Gateway(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
-	s, http, links := g.Stats(), g.Connections().Usage(), l.Stats()
+	s := g.Stats()
+	http := g.Connections().Usage()
+	links := l.Stats()
 	return metrics.GatewayStats{
 		Credentials: s.Credentials, IdleGrants: s.IdleGrants, IdleBytes: s.IdleBytes, Links: links.Opened, LinksKept: links.Kept,
 		SlowCloses: s.SlowCloses, Shed: s.Shed, Sheltered: s.Sheltered, Resumed: s.Resumed,
@@ -72,7 +74,8 @@ func Edge(e *edge.Service) map[string]metrics.EndpointStats {
 
 // Marks returns the statistics of the checkpoint store and its writer.
 func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
-	s, k := m.Stats(), w.Stats()
+	s := m.Stats()
+	k := w.Stats()
 	return metrics.CheckpointStats{
 		Keys: s.Keys, Away: s.Away, Bytes: s.Bytes, Forgotten: s.Forgotten, Refused: s.Refused,
 		Written: k.Written, WrittenBytes: k.Bytes, WriteFailures: k.Failures,

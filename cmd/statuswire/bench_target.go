@@ -43,7 +43,8 @@ func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, o
 		if err != nil {
 			return t, err
 		}
-		natsURL, t.WebSocket = cmp.Or(natsURL, endpoints.NATS), cmp.Or(c.WS, endpoints.WS)
+		natsURL = cmp.Or(natsURL, endpoints.NATS)
+		t.WebSocket = cmp.Or(c.WS, endpoints.WS)
 		if natsURL == "" {
 			return t, noListener(c.Data, "NATS", "Options.Engine.Listen")
 		}

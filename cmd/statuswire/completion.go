@@ -54,7 +54,8 @@ func complete(node *kong.Node, words []string) []string {
 	var all []string
 	switch {
 	case pending != nil:
-		all, current = valuesOf(pending.Value, ""), strings.TrimPrefix(current, "=")
+		all = valuesOf(pending.Value, "")
+		current = strings.TrimPrefix(current, "=")
 	case assigned && valueFlag(node, name) != nil:
 		all = valuesOf(valueFlag(node, name).Value, name+"=")
 	case strings.HasPrefix(current, "-"):

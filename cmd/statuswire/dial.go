@@ -66,7 +66,8 @@ func dial(dataDir, key string) (*caller, error) {
 		nats.NoReconnect())
 	switch {
 	case err == nil:
-		c.nc, c.client = nc, adminclient.New(nc, key)
+		c.nc = nc
+		c.client = adminclient.New(nc, key)
 		return c, nil
 	case errors.Is(err, nats.ErrAuthorization):
 		return nil, fmt.Errorf("the server at %s rejected the key in %s: the key was revoked, or the server uses another data directory (check --data)",

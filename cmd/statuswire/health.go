@@ -41,9 +41,11 @@ func (c *healthCommand) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	path, want := "/readyz", "ready"
+	path := "/readyz"
+	want := "ready"
 	if c.Live {
-		path, want = "/healthz", "ok"
+		path = "/healthz"
+		want = "ok"
 	}
 	var first error
 	// The server may have been started with a configuration that this command cannot see.

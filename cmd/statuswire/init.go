@@ -34,9 +34,13 @@ var (
 
 // Run writes the example or the libraries, or else creates the keys that are missing.
 func (c *initCommand) Run(ctx context.Context, std streams, parsed *kong.Context) error {
-	flag, dir, write := "example", c.Example, writeExample
+	flag := "example"
+	dir := c.Example
+	write := writeExample
 	if dir == nil {
-		flag, dir, write = "libraries", c.Libraries, writeLibraries
+		flag = "libraries"
+		dir = c.Libraries
+		write = writeLibraries
 	}
 	if dir == nil {
 		return c.createKeys(std)

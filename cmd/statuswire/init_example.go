@@ -77,9 +77,12 @@ func createExampleKey(ctx context.Context, configFile, dataDir string) (token st
 	if err != nil {
 		return "", err
 	}
-	opts.DataDir, opts.Logger = dataDir, slog.New(slog.DiscardHandler)
-	opts.HTTP, opts.Engine.Listen = "127.0.0.1:0", "127.0.0.1:0"
-	opts.AdminHTTP, opts.Metrics = app.AdminNone, app.MetricsNone
+	opts.DataDir = dataDir
+	opts.Logger = slog.New(slog.DiscardHandler)
+	opts.HTTP = "127.0.0.1:0"
+	opts.Engine.Listen = "127.0.0.1:0"
+	opts.AdminHTTP = app.AdminNone
+	opts.Metrics = app.MetricsNone
 	server, err := app.New(opts)
 	if err != nil {
 		return "", err

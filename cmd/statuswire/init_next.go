@@ -44,7 +44,8 @@ Or start from a complete application:
 // printNextSteps prints commands that can be pasted into a POSIX shell. It omits those that the
 // configuration disables.
 func (c *initCommand) printNextSteps(w io.Writer) {
-	data, keysDir := cmp.Or(c.Data, app.DefaultDataDir), ""
+	data := cmp.Or(c.Data, app.DefaultDataDir)
+	keysDir := ""
 	if c.Keys != "" {
 		keysDir = shellPath(c.Keys)
 	}

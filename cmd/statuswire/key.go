@@ -220,7 +220,8 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 			if !k.BuiltIn {
 				created = k.Created.Format(time.RFC3339)
 			}
-			categoryText, prefixText := "all", "all"
+			categoryText := "all"
+			prefixText := "all"
 			if k.Role != string(keyring.RoleService) {
 				categoryText, prefixText = "-", "-" // these roles do not publish
 			}

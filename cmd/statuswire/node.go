@@ -31,10 +31,14 @@ func (c *nodeListCommand) Run(ctx context.Context, std streams) error {
 func printNodes(w io.Writer, list []clusteradmin.Member, now time.Time) error {
 	const header = "NODE\tSTATE\tROLE\tBROWSERS\tADDRESS\tSINCE\tVERSION"
 	return printRows(w, list, "no nodes", header, func(m clusteradmin.Member) string {
-		state, role, browsers := "ready", m.Role, fmt.Sprint(m.Browsers)
+		state := "ready"
+		role := m.Role
+		browsers := fmt.Sprint(m.Browsers)
 		switch {
 		case !m.Heard.IsZero():
-			state, role, browsers = "unreachable for "+age(now, m.Heard), "-", "-"
+			state = "unreachable for " + age(now, m.Heard)
+			role = "-"
+			browsers = "-"
 		case m.NotReady != "":
 			state = "not ready: " + printable(m.NotReady)
 		}

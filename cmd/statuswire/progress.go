@@ -31,7 +31,8 @@ func (p *progress) show(format string, args ...any) {
 		return
 	}
 	text := fmt.Sprintf(format, args...)
-	p.width, p.lastUpdate = max(p.width, len(text)), time.Now()
+	p.width = max(p.width, len(text))
+	p.lastUpdate = time.Now()
 	fmt.Fprintf(p.w, "\r%-*s", p.width, text)
 }
 

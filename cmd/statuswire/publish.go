@@ -25,9 +25,11 @@ type publishCommand struct {
 
 // Run publishes the text or the lines.
 func (c *publishCommand) Run(ctx context.Context, std streams) error {
-	target, id := c.target(), status.ConversationID(c.Conversation)
+	target := c.target()
+	id := status.ConversationID(c.Conversation)
 	secrets := target.secrets(std)
-	c.Metadata, c.ID = secrets.JSON(c.Metadata), target.credentials().ID(c.ID)
+	c.Metadata = secrets.JSON(c.Metadata)
+	c.ID = target.credentials().ID(c.ID)
 	template, err := c.template()
 	if err != nil {
 		return err

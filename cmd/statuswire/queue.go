@@ -49,7 +49,9 @@ func (c *queueCommand) Run(ctx context.Context, std streams) error {
 		return err
 	}
 	request = runexec.HideSecrets(request, target.secrets(std))
-	request.Run, request.Queued, request.QueueTimeout = cmp.Or(request.Run, runexec.RandomID()), true, c.QueueTimeout.String()
+	request.Run = cmp.Or(request.Run, runexec.RandomID())
+	request.Queued = true
+	request.QueueTimeout = c.QueueTimeout.String()
 	if err := runexec.AwaitEnclosingRun(ctx, status.ConversationID(c.Conversation), request.Parent); err != nil {
 		return err
 	}

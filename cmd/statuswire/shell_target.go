@@ -126,7 +126,9 @@ func (t shellTarget) locate(s apiclient.Server) (apiclient.Server, error) {
 	if held, err := datalock.IsLocked(t.dataDir); err == nil && !held {
 		return s, fmt.Errorf("no server is running with data directory %s", t.dataDir)
 	}
-	s.URL, s.ProxyProtocol, s.FromDataDir = endpoints.HTTP, endpoints.ProxyProtocol, true
+	s.URL = endpoints.HTTP
+	s.ProxyProtocol = endpoints.ProxyProtocol
+	s.FromDataDir = true
 	// A rotated token is in DIR/keys even if the keys are kept elsewhere.
 	if s.Token, err = keys.ReadToken(keys.Dir(t.dataDir), "service"); errors.Is(err, fs.ErrNotExist) {
 		s.Token, err = keys.ReadToken(keys.Location(t.dataDir), "service")

@@ -60,7 +60,8 @@ func (c *tailCommand) Run(ctx context.Context, std streams) error {
 }
 
 func (c *tailCommand) source() (_ follow.Source, closeSource func(), err error) {
-	target, id := c.target(), status.ConversationID(c.Conversation)
+	target := c.target()
+	id := status.ConversationID(c.Conversation)
 	if target.dataDir == "" {
 		server, err := target.settings()
 		if err != nil || !strings.HasPrefix(server.Token, keys.TokenPrefix) {

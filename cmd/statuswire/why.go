@@ -59,7 +59,8 @@ func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, to
 // Run explains the server's current access decision, and why the user is not subscribed.
 func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 	if c.Server != "" && c.TokenFile != "" && (c.User != "" || c.Token != "") {
-		c.KeyTokenFile, c.TokenFile = c.TokenFile, ""
+		c.KeyTokenFile = c.TokenFile
+		c.TokenFile = ""
 	}
 	if c.Server != "" && c.TokenFile != "" && c.KeyTokenFile == "" {
 		return &usageError{"--token-file is the user's token here: name the key's token with --key-token-file, or add --user"}

@@ -79,12 +79,14 @@ func (n *node) start() error {
 	cmd := exec.Command(n.binary, "serve", "--demo", "--data", n.dir, "--nats", filepath.Join(n.dir, "nats.conf"),
 		"--admin-http", "127.0.0.1:0", // the default port collides with the first node's HTTP port
 		"--http", strings.TrimPrefix(n.url, "http://"), "--nats-listen", fmt.Sprintf("127.0.0.1:%d", n.port+natsPortOffset))
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	if err := cmd.Start(); err != nil {
 		return err
 	}
 	exited := make(chan struct{})
-	n.cmd, n.exited = cmd, exited
+	n.cmd = cmd
+	n.exited = exited
 	go func() { // exits with the process
 		_ = cmd.Wait()
 		close(exited)
@@ -157,7 +159,8 @@ func (n *node) stop() {
 // copyKeys copies DIR/keys from one node to another, as an operator would. Cluster nodes
 // authenticate each other with these keys.
 func copyKeys(from, to *node) error {
-	source, target := filepath.Join(from.dir, "keys"), filepath.Join(to.dir, "keys")
+	source := filepath.Join(from.dir, "keys")
+	target := filepath.Join(to.dir, "keys")
 	files, err := os.ReadDir(source)
 	if err != nil {
 		return err

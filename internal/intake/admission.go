@@ -42,13 +42,17 @@ func (in *receiver) admit(r *rawSubmission) bool {
 	if in.backlog.Len() == 0 && b.window.Open() {
 		return true
 	}
-	now, conversation, isStatus := time.Now(), string(r.conversation), r.ingest != ""
+	now := time.Now()
+	conversation := string(r.conversation)
+	isStatus := r.ingest != ""
 	light := !isStatus || in.isLight(r, now)
 	if !in.backlog.Has(conversation) && (!isStatus || light && b.window.OpenForLight()) {
 		return true
 	}
 	// A publisher that gets no reply cannot retry, so it gets more space.
-	canReply, used, limit := len(r.reply) > 0, in.backlog.Bytes(), b.opts.MaxPendingBytes
+	canReply := len(r.reply) > 0
+	used := in.backlog.Bytes()
+	limit := b.opts.MaxPendingBytes
 	if !canReply || light {
 		used /= 2
 	}
@@ -67,7 +71,8 @@ func (in *receiver) admit(r *rawSubmission) bool {
 	}
 	all := slices.Concat(r.reply, r.header, r.data)
 	w := waitingSubmission{target: r.target, bytes: all, replyEnd: int32(len(r.reply)), headerEnd: int32(len(r.reply) + len(r.header))}
-	w.check, w.delay = b.hold(w.raw()), b.beginDelay(r.conversation, r.category, r.data)
+	w.check = b.hold(w.raw())
+	w.delay = b.beginDelay(r.conversation, r.category, r.data)
 	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{Value: w, Bytes: len(all) + waitingOverhead, Arrived: now, Light: light})
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
@@ -97,7 +102,8 @@ func (in *receiver) serveBacklog() {
 	defer close(in.drained)
 	for {
 		in.mu.Lock()
-		waiting, closed := in.backlog.Len(), in.closed
+		waiting := in.backlog.Len()
+		closed := in.closed
 		in.mu.Unlock()
 		switch {
 		case waiting == 0 && closed:
@@ -114,7 +120,8 @@ func (in *receiver) serveBacklog() {
 func (in *receiver) releaseTurn() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	now, delayed := time.Now(), false
+	now := time.Now()
+	delayed := false
 	in.backlog.Take(func(e *flow.Entry[waitingSubmission]) {
 		r := e.Value.raw()
 		r.check = e.Value.check

@@ -83,7 +83,8 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Broadcaster, err
 		markerToken: func(marker uint64, _ []byte) { b.markers.confirm(int64(marker)) },
 	}
 	b.acks.out = inproc.NewWriter(nc)
-	b.receiver.wake, b.receiver.drained = make(chan struct{}, 1), make(chan struct{})
+	b.receiver.wake = make(chan struct{}, 1)
+	b.receiver.drained = make(chan struct{})
 	b.receiver.b, b.receiver.forwarder = b, newForwarder(b)
 	for i := range b.workers {
 		b.workers[i] = newWorker(b)
@@ -131,7 +132,8 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 // server. If ctx ends first, the rest are dropped; none of them was acknowledged.
 func (b *Broadcaster) Stop(ctx context.Context) error {
 	b.mu.Lock()
-	first, running := b.tasks.Close(), b.sub != nil
+	first := b.tasks.Close()
+	running := b.sub != nil
 	b.mu.Unlock()
 	if !first {
 		select {

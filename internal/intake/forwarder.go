@@ -60,7 +60,8 @@ func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	if !ok || len(r.reply) > 0 && !isAllowedReplySubject(unsafeString(r.reply)) {
 		return nil, false
 	}
-	f.fields, f.header = f.fields[:0], f.header[:0]
+	f.fields = f.fields[:0]
+	f.header = f.header[:0]
 	for name, value := range published.All() {
 		if len(f.fields) > status.MaxHeaders {
 			return nil, false

@@ -31,7 +31,9 @@ func (c *chunk) appendBytes(b []byte) []byte {
 func (c *chunk) recycle() {
 	if cap(c.bytes) == chunkBytes {
 		clear(c.items)
-		c.items, c.bytes, c.next = c.items[:0], c.bytes[:0], nil
+		c.items = c.items[:0]
+		c.bytes = c.bytes[:0]
+		c.next = nil
 		chunks.Put(c)
 	}
 }
@@ -57,7 +59,9 @@ func (q *queue) push(r rawSubmission) {
 		q.growLocked(need)
 	}
 	c := q.last
-	r.reply, r.header, r.data = c.appendBytes(r.reply), c.appendBytes(r.header), c.appendBytes(r.data)
+	r.reply = c.appendBytes(r.reply)
+	r.header = c.appendBytes(r.header)
+	r.data = c.appendBytes(r.data)
 	c.items = append(c.items, r)
 }
 

@@ -86,7 +86,8 @@ func (in *receiver) receive(m *inproc.Msg) {
 	if in.closed {
 		return
 	}
-	b, r := in.b, rawSubmission{target: in.resolveTarget(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
+	b := in.b
+	r := rawSubmission{target: in.resolveTarget(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
 	in.batch++
 	if m.Backlog {
 		b.opts.OnBacklog()
@@ -123,7 +124,8 @@ func (in *receiver) drop(r *rawSubmission) {
 
 // enqueue passes r to its worker. The caller must hold mu.
 func (in *receiver) enqueue(r rawSubmission) {
-	b, w := in.b, r.worker
+	b := in.b
+	w := r.worker
 	in.forwarder.flush()
 	b.window.Queued(r.cost())
 	w.needsFlush = true

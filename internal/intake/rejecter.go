@@ -41,7 +41,8 @@ func (j *rejecter) add(t *target, reply []byte, d delay) {
 
 // run sends replies until the queue is closed.
 func (j *rejecter) run() {
-	out, response := inproc.NewWriter(j.b.opts.Submissions), errOverloaded.Response()
+	out := inproc.NewWriter(j.b.opts.Submissions)
+	response := errOverloaded.Response()
 	for open := true; open; {
 		<-j.queue.ready
 		var c *chunk

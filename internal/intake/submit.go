@@ -61,7 +61,8 @@ func (b *Broadcaster) check(s ingest.Submission, lookup lookupFunc) (*nats.Msg, 
 
 // validate is like check, without tracing.
 func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	c, cat := s.Conversation, s.Category
+	c := s.Conversation
+	cat := s.Category
 	stored, err := status.Normalize(s.Payload, cat, time.Now())
 	if err != nil {
 		return nil, wireError(err)
@@ -165,7 +166,8 @@ func (b *Broadcaster) reject(r *rawSubmission, refusal *status.Error) {
 
 // rejectMsg is like reject, for a parsed message.
 func (b *Broadcaster) rejectMsg(m *nats.Msg, refusal *status.Error) {
-	subject, reply := m.Subject, m.Reply
+	subject := m.Subject
+	reply := m.Reply
 	b.counts.countRejection(refusal)
 	b.reportRejection(m, refusal)
 	if refusal.Retryable() {

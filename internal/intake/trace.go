@@ -113,7 +113,9 @@ func (b *Broadcaster) endStoreSpan(number uint64, o ingest.Outcome) {
 		return
 	}
 	s.timeout.Stop()
-	s.outcome.Sequence, s.outcome.Duplicate, s.outcome.Err = o.Ack.Sequence, o.Ack.Duplicate, o.Err
+	s.outcome.Sequence = o.Ack.Sequence
+	s.outcome.Duplicate = o.Ack.Duplicate
+	s.outcome.Err = o.Err
 	s.span.End(s.outcome)
 	b.relay.release()
 }

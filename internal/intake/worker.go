@@ -42,7 +42,8 @@ func (w *worker) run() {
 }
 
 func (w *worker) process(c *chunk) {
-	b, cost := w.b, 0
+	b := w.b
+	cost := 0
 	for i := range c.items {
 		r := &c.items[i]
 		switch refusal := r.check.refusal(); {

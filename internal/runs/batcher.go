@@ -48,7 +48,9 @@ type batcher struct {
 
 // start continues the journal after the sequence last. It precedes the first tick.
 func (b *batcher) start(last uint64) {
-	b.last, b.dirty, b.checkpointedAt = last, last != 0, time.Now()
+	b.last = last
+	b.dirty = last != 0
+	b.checkpointedAt = time.Now()
 	b.running.Go(b.writeJournal)
 }
 
@@ -104,7 +106,8 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 func (b *batcher) nextBatch() (batch []*pendingStatus, entries []journal.Entry, more bool) {
 	b.table.mu.Lock()
 	defer b.table.mu.Unlock()
-	batch, b.pipeline.waiting = b.pipeline.waiting, nil
+	batch = b.pipeline.waiting
+	b.pipeline.waiting = nil
 	size := 0
 	entries = make([]journal.Entry, 0, min(len(batch), batchBytes/journal.EntryOverhead))
 	for i, f := range batch {
@@ -125,12 +128,14 @@ func (b *batcher) startCheckpoint(now time.Time) {
 	if !b.dirty || b.checkpointing || now.Sub(b.checkpointedAt) < checkpointInterval {
 		return
 	}
-	b.dirty, b.checkpointing = false, true
+	b.dirty = false
+	b.checkpointing = true
 	b.running.Go(func() {
 		_ = b.checkpoint() // a failure has ended the term
 		b.table.mu.Lock()
 		defer b.table.mu.Unlock()
-		b.checkpointing, b.checkpointedAt = false, time.Now()
+		b.checkpointing = false
+		b.checkpointedAt = time.Now()
 	})
 }
 

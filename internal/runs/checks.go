@@ -48,7 +48,8 @@ func (q checkQueue) Swap(i, j int) {
 
 func (q *checkQueue) Push(v any) {
 	r := v.(*run)
-	r.check.index, r.check.queued = len(*q), true
+	r.check.index = len(*q)
+	r.check.queued = true
 	*q = append(*q, r)
 }
 

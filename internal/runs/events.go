@@ -76,9 +76,11 @@ func (d *Deps) auditPending(rec *state.Record) {
 	record := audit.Event{User: e.User, Actor: rec.PendingKey, Conversation: rec.Conversation}
 	switch {
 	case e.IsCancel() && !e.Inherited:
-		record.Kind, record.Reason = audit.KindRunCancelled, "requested cancellation of run "+rec.ID
+		record.Kind = audit.KindRunCancelled
+		record.Reason = "requested cancellation of run " + rec.ID
 	case e.Kind == state.EventAnswered:
-		record.Kind, record.Reason = audit.KindRunAnswered, "answered question "+e.Question+" of run "+rec.ID
+		record.Kind = audit.KindRunAnswered
+		record.Reason = "answered question " + e.Question + " of run " + rec.ID
 		if option, isText := strictjson.Text(e.Value); isText && len(rec.Questions[e.Question].Options) > 0 { // free text may be a secret
 			record.Reason += " with " + strconv.Quote(shorten.Beginning(option))
 		}

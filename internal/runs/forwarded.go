@@ -99,7 +99,9 @@ func (f *forwarded) submit(m *nats.Msg) {
 	m.Header[ingest.HeaderKey] = m.Header[headerSubject][1:]
 	delete(m.Header, headerSubject)
 	delete(m.Header, headerReply)
-	sub, taken, statusErr := newSubmission(c, cat, out), false, f.bursts.failure(reply)
+	sub := newSubmission(c, cat, out)
+	taken := false
+	statusErr := f.bursts.failure(reply)
 	switch {
 	case statusErr != nil:
 	case f.service.owner.Load() == f.owner && f.ctx.Err() == nil:
@@ -173,5 +175,6 @@ func (b *failedBursts) fail(reply string, reason *status.Error) {
 	if b.failures == nil || len(b.failures) >= maxEntries {
 		b.failures = map[string]*status.Error{}
 	}
-	b.failures[burst], b.last = reason, time.Now()
+	b.failures[burst] = reason
+	b.last = time.Now()
 }

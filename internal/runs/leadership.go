@@ -68,7 +68,8 @@ func (s *Service) loop() {
 
 func (s *Service) takeOver() {
 	o := newOwner(s)
-	first, peers := s.latest.Swap(o) == nil, &forwarded{service: s, owner: o}
+	first := s.latest.Swap(o) == nil
+	peers := &forwarded{service: s, owner: o}
 	var err error
 	if s.deps.Clustered {
 		err = peers.announce()

@@ -33,8 +33,10 @@ func (t *table) noteChange(c status.ConversationID) { t.changes = append(t.chang
 // because it may have found others in storage, as after a restore.
 func (t *table) announceChanges() {
 	t.mu.Lock()
-	changes, first := t.changes, !t.announced
-	t.changes, t.announced = nil, true
+	changes := t.changes
+	first := !t.announced
+	t.changes = nil
+	t.announced = true
 	t.mu.Unlock()
 	switch {
 	case t.deps.Nodes == nil:

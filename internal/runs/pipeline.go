@@ -101,7 +101,8 @@ func (p *pipeline) track(f *pendingStatus) {
 func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
 	p.track(f)
 	p.token++
-	f.run, f.token = r, p.token
+	f.run = r
+	f.token = p.token
 	if len(r.queue) == 0 && !r.Deleted {
 		p.table.busy[r] = struct{}{}
 	}
@@ -149,7 +150,8 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	p.reuseAckSubject(f.ackSubject)
 	f.response = response
 	for r := f.run; len(r.queue) > 0 && r.queue[0].response != nil; {
-		f, a := r.queue[0], journal.ParseAck(r.queue[0].response)
+		f := r.queue[0]
+		a := journal.ParseAck(r.queue[0].response)
 		if a.Error != nil && a.Error.Code >= 500 {
 			p.fail(a.Error)
 			return
@@ -174,7 +176,9 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 				p.table.catalog.NoteOutput(r.Entry, a.Seq)
 			}
 			if a.Seq > p.table.lastSeq {
-				p.table.lastSeq, p.stored, p.storedAt = a.Seq, f.token, p.table.clock.TickedAt
+				p.table.lastSeq = a.Seq
+				p.stored = f.token
+				p.storedAt = p.table.clock.TickedAt
 			}
 		} else {
 			p.release(r, f)

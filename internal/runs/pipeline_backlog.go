@@ -30,12 +30,14 @@ type backlog struct {
 // checkAckTimeout ends the term if the status's acknowledgement is lost. The caller must hold
 // table.mu.
 func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
-	waited, silence := now.Sub(f.sent), now.Sub(p.storedAt)
+	waited := now.Sub(f.sent)
+	silence := now.Sub(p.storedAt)
 	switch {
 	case waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second && (p.stored > f.token || silence > ackTimeout):
 		p.fail(errNoAck)
 	case min(waited, silence) > probeInterval && !p.probing && f.token > p.probed:
-		p.probing, p.probed = true, p.token
+		p.probing = true
+		p.probed = p.token
 		go func() {
 			p.flush()
 			if err := p.store.Probe(p.ctx, probeInterval, p.recordProgress); err != nil {

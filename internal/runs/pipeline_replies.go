@@ -25,7 +25,8 @@ func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) 
 		p.finish(f, response)
 		return
 	}
-	f.run, f.response = r, response
+	f.run = r
+	f.response = response
 	r.awaitingJournal++
 	p.track(f)
 	p.waiting = append(p.waiting, f)
@@ -36,7 +37,8 @@ func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) 
 // was never tracked.
 func (p *pipeline) finish(f *pendingStatus, response []byte) {
 	if f.tracked != 0 {
-		p.inFlightBytes, f.tracked = p.inFlightBytes-f.tracked, 0
+		p.inFlightBytes = p.inFlightBytes - f.tracked
+		f.tracked = 0
 	}
 	f.response = response
 	f.settle()
@@ -76,7 +78,8 @@ func (p *pipeline) abandon(r *run, reason *status.Error) {
 		p.reportUnstored(r, f, reason)
 		p.finish(f, reason.Response())
 	}
-	r.queue, r.deferred = nil, nil
+	r.queue = nil
+	r.deferred = nil
 }
 
 // reportUnstored is Lost for a status that the owner has taken. The caller must hold table.mu.

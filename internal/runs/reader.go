@@ -30,7 +30,10 @@ type reader struct {
 // summary is like view, but omits the fields that can be large.
 func (rd *reader) summary(r *run, c call) status.Run {
 	v := rd.table.view(r, c)
-	v.Questions, v.Error, v.Result, v.Controllers = nil, nil, nil, nil
+	v.Questions = nil
+	v.Error = nil
+	v.Result = nil
+	v.Controllers = nil
 	v.TypedResult = nil
 	v.KeptUntil = rd.keptUntil(r, c)
 	v.FailedAttempts = nil
@@ -133,7 +136,9 @@ func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (
 	defer rd.table.mu.Unlock()
 	v = r.viewFor(c)
 	// An ended run may be older than STATUS, if that was re-created.
-	v.Progress, v.UpToSeq, v.Epoch = r.text.Progress, max(min(seq, rd.table.lastSeq), last), rd.stream.Epoch
+	v.Progress = r.text.Progress
+	v.UpToSeq = max(min(seq, rd.table.lastSeq), last)
+	v.Epoch = rd.stream.Epoch
 	return v, textView{r.generation, r.rec.Replace, r.textSeq}, err
 }
 

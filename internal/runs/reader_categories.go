@@ -61,7 +61,8 @@ func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
 	}
 	defer rd.storage.textReads.Release(1)
 	rd.table.mu.Lock()
-	key, upTo := textKey{r.Entry, r.generation, r.rec.Rev}, r.seq
+	key := textKey{r.Entry, r.generation, r.rec.Rev}
+	upTo := r.seq
 	all := rd.endedParts[key]
 	if !r.State.Ended() && !r.unloaded {
 		all = maps.Clone(r.text.Parts)

@@ -40,7 +40,8 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 		if v := rd.summary(r, c); query.Wants(v.State, v.Queued) {
 			if c.Role == RoleOperator {
 				whole := rd.table.view(r, c)
-				v.Questions, v.Error = catalog.OldestOpenQuestion(whole.Questions), catalog.ErrorMessage(whole.Error)
+				v.Questions = catalog.OldestOpenQuestion(whole.Questions)
+				v.Error = catalog.ErrorMessage(whole.Error)
 			}
 			reply.Runs = append(reply.Runs, v)
 		}

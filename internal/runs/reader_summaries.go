@@ -45,7 +45,8 @@ func (rd *reader) summaries(c call) (all []catalog.Summary) {
 	size := 0
 	for _, id := range c.Conversations {
 		s := rd.summarize(id, *c.Request.Parts)
-		all, size = append(all, s), size+len(s.Question)+len(s.Preview)
+		all = append(all, s)
+		size = size + len(s.Question) + len(s.Preview)
 		for _, r := range s.Open {
 			size += len(r.ID) + len(r.Title) + len(r.WaitingStep)
 			for _, u := range slices.Concat(r.Controllers, r.Approvers) {

@@ -65,7 +65,8 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 		}
 		rc.table.yield()
 	}
-	rc.table.catalog.StatusMaxAge, rc.table.retentionReadAt = rc.stream.MaxAge, time.Now()
+	rc.table.catalog.StatusMaxAge = rc.stream.MaxAge
+	rc.table.retentionReadAt = time.Now()
 	if rc.table.catalog.FinishLoading() {
 		go rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.table.catalog.Bytes())
 	}
@@ -102,7 +103,8 @@ func (rc *recovery) confirmSoleOwner(runs []*run, journaled map[*run][]journal.E
 
 // loadRecords fills the catalog. It returns the runs that are open or have a pending event.
 func (rc *recovery) loadRecords() (unfinished []*run, err error) {
-	entries, recent := map[journal.Key]*catalog.Entry{}, map[*catalog.Entry]*run{}
+	entries := map[journal.Key]*catalog.Entry{}
+	recent := map[*catalog.Entry]*run{}
 	err = rc.store.Records(rc.ctx, "*", func(stored journal.StoredRecord) {
 		rec := &stored.Record
 		e := catalog.NewEntry(rec, stored.Bytes)

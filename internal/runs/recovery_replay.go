@@ -171,7 +171,8 @@ func (rc *recovery) finishReplay(p *replay) error {
 	if p.text.Drafts() > 0 {
 		rc.table.busy[p.run] = struct{}{} // the next checkpoint saves what the journal has
 	}
-	mustSave, interrupted := p.text.Length > journaled, p.interruption != ""
+	mustSave := p.text.Length > journaled
+	interrupted := p.interruption != ""
 	rc.table.mu.Unlock()
 	if mustSave {
 		_, err = rc.storage.save(p.run)
@@ -195,7 +196,8 @@ func (rc *recovery) applyReplayed(p *replay, m replayedStatus, gap bool) {
 		return
 	case e != nil && e.Rev == p.next.Rev+1:
 		p.next.Pending = nil
-		p.next, p.changed = p.next.Apply(*e), true
+		p.next = p.next.Apply(*e)
+		p.changed = true
 	}
 	rc.table.reserve(p.run, &m.Delta)
 	p.append(&m.Delta, m.seq)

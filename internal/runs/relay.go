@@ -33,7 +33,8 @@ func (r *relay) storeAndRelay(m *nats.Msg, token byte) {
 
 // handleAck passes an acknowledgement on to the publisher.
 func (r *relay) handleAck(m *inproc.Msg) {
-	token, response := string(m.Subject[len(r.inbox):]), m.Data
+	token := string(m.Subject[len(r.inbox):])
+	response := m.Data
 	switch {
 	case len(response) == 0: // no responders
 		response = errUnavailable.Response()

@@ -69,7 +69,8 @@ func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byt
 // RequestMsg is like Request, but takes the whole message, which identifies the recipient of
 // the reply.
 func (s *Service) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
-	body, sender := bytes.Clone(m.Data), Sender{Role: RoleService, Reader: s.deps.ReaderOf(m)}
+	body := bytes.Clone(m.Data)
+	sender := Sender{Role: RoleService, Reader: s.deps.ReaderOf(m)}
 	if s.deps.Publishers != nil {
 		sender.PossibleKeys = s.deps.Publishers(c, status.RunRequests)
 	}

@@ -54,7 +54,8 @@ func (r *routes) forwardsToOwner(c status.ConversationID, start bool) bool {
 				live[c] = until
 			}
 		}
-		r.until, r.swept = live, now
+		r.until = live
+		r.swept = now
 		maps.DeleteFunc(r.sent, func(_ journal.Key, at time.Time) bool { return now.Sub(at) > maxForwardTime })
 	}
 	if start {

@@ -45,11 +45,14 @@ func (s *Service) Stats() Stats {
 	s.counts.mu.Lock()
 	stats := Stats{Started: s.counts.started, Ended: maps.Clone(s.counts.ended)}
 	s.counts.mu.Unlock()
-	stats.Limit, stats.Refused, stats.Evicted = s.opts.StorageBytes, s.counts.refused.Load(), s.counts.evicted.Load()
+	stats.Limit = s.opts.StorageBytes
+	stats.Refused = s.counts.refused.Load()
+	stats.Evicted = s.counts.evicted.Load()
 	if o := s.owner.Load(); o != nil {
 		o.table.mu.Lock()
 		defer o.table.mu.Unlock()
-		stats.Open, stats.Bytes = len(o.table.open), o.table.catalog.Bytes()
+		stats.Open = len(o.table.open)
+		stats.Bytes = o.table.catalog.Bytes()
 	}
 	return stats
 }

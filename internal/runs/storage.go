@@ -19,12 +19,15 @@ type storage struct {
 // sequence of STATUS. The caller must hold r.writeMu.
 func (s *storage) save(r *run) (seq uint64, err error) {
 	s.table.mu.Lock()
-	drafts, seq, gone := r.text.TakeDrafts(), r.seq, r.Deleted
+	drafts := r.text.TakeDrafts()
+	seq = r.seq
+	gone := r.Deleted
 	s.table.mu.Unlock()
 	if gone {
 		return 0, state.NotFoundError(r.ID)
 	}
-	size, reserved := 0, 0
+	size := 0
+	reserved := 0
 	for _, d := range drafts {
 		var n int
 		chunk := r.text.Seal(d)
@@ -34,7 +37,8 @@ func (s *storage) save(r *run) (seq uint64, err error) {
 			return 0, s.failOn(err)
 		}
 		r.index.Add(chunk, previous, r.textSeq)
-		size, reserved = size+n, reserved+d.Reserved
+		size = size + n
+		reserved = reserved + d.Reserved
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
@@ -52,7 +56,9 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 		return err
 	}
 	s.table.mu.Lock()
-	rec.ChunkBytes, rec.Progress, rec.Generation = r.chunkBytes, r.text.Progress, r.generation
+	rec.ChunkBytes = r.chunkBytes
+	rec.Progress = r.text.Progress
+	rec.Generation = r.generation
 	switch {
 	case r.chunkBytes == 0:
 		rec.Preview = nil
@@ -75,14 +81,16 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	s.table.catalog.ResizeRecord(r.Entry, size-r.recordBytes)
-	r.recordBytes, r.recordedSeq = size, rec.Seq
+	r.recordBytes = size
+	r.recordedSeq = rec.Seq
 	return nil
 }
 
 // saveMissing stores the record if the missing deltas have changed. The caller must hold r.writeMu.
 func (s *storage) saveMissing(r *run) error {
 	s.table.mu.Lock()
-	saved, rec := r.State.Ended() || maps.Equal(r.stillMissing(), r.savedMissing), r.rec
+	saved := r.State.Ended() || maps.Equal(r.stillMissing(), r.savedMissing)
+	rec := r.rec
 	s.table.mu.Unlock()
 	if saved {
 		return nil

@@ -52,7 +52,8 @@ func (s *storage) compact(r *run) (err error) {
 	if err != nil {
 		return err
 	}
-	old, generation := r.generation, nuid.Next()
+	old := r.generation
+	generation := nuid.Next()
 	var seq uint64
 	var index text.Index
 	size := 0
@@ -67,7 +68,9 @@ func (s *storage) compact(r *run) (err error) {
 	}
 	s.table.mu.Lock()
 	s.table.catalog.ResizeText(r.Entry, size-r.chunkBytes)
-	r.generation, r.textSeq, r.chunkBytes = generation, seq, size
+	r.generation = generation
+	r.textSeq = seq
+	r.chunkBytes = size
 	r.index = index
 	r.text.Compacted(textBytes)
 	rec := r.rec

@@ -8,7 +8,9 @@ import (
 
 // deferText leaves the text to ensureText. last is the sequence of its last chunk, if known.
 func (r *run) deferText(last uint64) {
-	r.unloaded, r.chunkBytes, r.textSeq = r.rec.ChunkBytes > 0, r.rec.ChunkBytes, last
+	r.unloaded = r.rec.ChunkBytes > 0
+	r.chunkBytes = r.rec.ChunkBytes
+	r.textSeq = last
 }
 
 // ensureText loads the text if recovery has deferred that. The caller must hold r.writeMu.
@@ -16,8 +18,10 @@ func (s *storage) ensureText(r *run) error {
 	if !r.unloaded {
 		return nil
 	}
-	loaded, open := newRun(r.Entry, r.rec), !r.rec.State.Ended()
-	loaded.stateSeq, loaded.textSeq = r.stateSeq, r.textSeq
+	loaded := newRun(r.Entry, r.rec)
+	open := !r.rec.State.Ended()
+	loaded.stateSeq = r.stateSeq
+	loaded.textSeq = r.textSeq
 	if err := s.loadText(loaded, open); err != nil {
 		s.fail(err) // otherwise later deltas could overtake the one that is waiting
 		return errUnavailable
@@ -81,7 +85,8 @@ func (r *run) loadChunk(c journal.StoredChunk) {
 	} else {
 		r.index.Add(c.Chunk, r.textSeq, c.Seq)
 	}
-	r.textSeq, r.chunkBytes = c.Seq, r.chunkBytes+c.Storage()
+	r.textSeq = c.Seq
+	r.chunkBytes = r.chunkBytes + c.Storage()
 	if c.Seq > r.stateSeq {
 		r.seq = max(r.seq, c.Chunk.Seq)
 		if c.Chunk.Progress != nil {

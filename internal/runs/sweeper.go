@@ -72,7 +72,9 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 	lock, unlock := s.table.deletions.lockForDeletion(e.Conversation)
 	defer unlock()
 	s.table.mu.Lock()
-	evicted, keepsRecord, due := e.Evicted, e.KeepsRecord(), s.table.catalog.StillDue(e, evicting, time.Now())
+	evicted := e.Evicted
+	keepsRecord := e.KeepsRecord()
+	due := s.table.catalog.StillDue(e, evicting, time.Now())
 	s.table.mu.Unlock()
 	if !s.active() || !due {
 		return s.ctx.Err()
@@ -124,7 +126,8 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	r.writeMu.Lock()
 	defer r.writeMu.Unlock()
 	s.table.mu.Lock()
-	r.rec.Evicted, r.chunkBytes = true, 0
+	r.rec.Evicted = true
+	r.chunkBytes = 0
 	s.table.catalog.Update(e, &r.rec)
 	s.table.catalog.DropText(e)
 	s.table.noteChange(e.Conversation)

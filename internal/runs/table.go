@@ -159,7 +159,9 @@ func (t *table) load(ctx context.Context, e *catalog.Entry) (*run, error) {
 		return nil, state.NotFoundError(e.ID)
 	}
 	r = newRun(e, rec)
-	r.stateSeq, r.recordBytes, r.chunkBytes = stored.Seq, stored.Bytes, rec.ChunkBytes
+	r.stateSeq = stored.Seq
+	r.recordBytes = stored.Bytes
+	r.chunkBytes = rec.ChunkBytes
 	return r, nil
 }
 
@@ -282,7 +284,8 @@ func (t *table) readRetention() (journal.StatusInfo, error) {
 	if err == nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.catalog.StatusMaxAge, t.retentionReadAt = info.MaxAge, time.Now()
+		t.catalog.StatusMaxAge = info.MaxAge
+		t.retentionReadAt = time.Now()
 	}
 	return info, err
 }

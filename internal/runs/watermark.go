@@ -69,7 +69,8 @@ func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 	w.moveMu.Lock()
 	defer w.moveMu.Unlock()
 	w.table.mu.Lock()
-	from, needed := w.table.watermark, len(w.table.open) > 0
+	from := w.table.watermark
+	needed := len(w.table.open) > 0
 	w.table.mu.Unlock()
 	if !needed || w.deps.CheckWritable() != nil {
 		return false
@@ -105,7 +106,8 @@ func (w *watermarker) runsBehind() (behind []*run, recordKiB uint64) {
 		w.table.yield()
 	}
 	for r := range found {
-		behind, recordKiB = append(behind, r), recordKiB+uint64(r.recordBytes>>10)+1
+		behind = append(behind, r)
+		recordKiB = recordKiB + uint64(r.recordBytes>>10) + 1
 	}
 	return behind, recordKiB
 }
@@ -119,7 +121,9 @@ func (w *watermarker) updateRecord(r *run) error {
 		return err
 	}
 	w.table.mu.Lock()
-	current, interrupted, rec := r.Deleted || r.State.Ended() || r.seq <= r.recordedSeq, r.interruption != "", r.rec
+	current := r.Deleted || r.State.Ended() || r.seq <= r.recordedSeq
+	interrupted := r.interruption != ""
+	rec := r.rec
 	w.table.mu.Unlock()
 	switch {
 	case current:

@@ -42,7 +42,8 @@ func (w *writer) facts(f state.Family, now time.Time) state.Facts {
 // factsAt is facts for a run of the catalog. The caller must hold table.mu.
 func (w *writer) factsAt(r *run, now time.Time) state.Facts {
 	facts := w.facts(r.Family(), now)
-	facts.Written, facts.TimeoutIn = r.written, w.table.clock.UntilSilent(r.timer)
+	facts.Written = r.written
+	facts.TimeoutIn = w.table.clock.UntilSilent(r.timer)
 	facts.HasOutput = r.text.Length > 0 || r.text.Progress != nil
 	return facts
 }

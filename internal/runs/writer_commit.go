@@ -19,7 +19,8 @@ func (w *writer) commit(r *run, next state.Record, authorize permit) error {
 	if statusErr := authorize.check(); statusErr != nil {
 		return statusErr
 	}
-	e, generation := next.Pending, r.generation
+	e := next.Pending
+	generation := r.generation
 	if e != nil && (e.Kind == state.EventEnded || e.Kind == state.EventRestarted) {
 		if err := w.pipeline.closeAttempt(r); err != nil {
 			return err
@@ -63,7 +64,8 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 		}
 	}
 	f := &pendingStatus{sent: time.Now(), begins: m != nil && rec.Pending.BeginsAttempt()}
-	rec.Pending, rec.PendingKey = nil, ""
+	rec.Pending = nil
+	rec.PendingKey = ""
 	w.table.mu.Lock()
 	w.setRecord(r, rec)
 	if m != nil && w.ctx.Err() == nil {
@@ -85,8 +87,10 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 
 // setRecord replaces the run's record in memory. The caller must hold r.writeMu and table.mu.
 func (w *writer) setRecord(r *run, rec state.Record) {
-	before, restarted := r.State, rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
-	newTimeout, wasCancelled := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued, r.AsParent().Cancelled
+	before := r.State
+	restarted := rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
+	newTimeout := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued
+	wasCancelled := r.AsParent().Cancelled
 	awaitedSteps := w.table.awaitsSteps(r.Entry)
 	if restarted && (!rec.Job || rec.Attempt != r.rec.Attempt) { // a job that goes on still owes these deltas
 		r.missing = nil
@@ -112,7 +116,8 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	switch {
 	case restarted:
 		w.pipeline.replyToDeferred(r)
-		r.closing, r.interruption = false, ""
+		r.closing = false
+		r.interruption = ""
 		if before.Ended() {
 			r.seq = min(r.seq, w.table.lastSeq) // STATUS may have been re-created since the end
 			w.table.open[r] = struct{}{}

@@ -157,7 +157,8 @@ func (w *writer) failIfInterrupted(r *run) error {
 		return err
 	}
 	w.table.mu.Lock()
-	reason, deleted := r.interruption, r.Deleted
+	reason := r.interruption
+	deleted := r.Deleted
 	w.table.mu.Unlock()
 	if reason == "" || deleted {
 		return nil

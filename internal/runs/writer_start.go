@@ -65,7 +65,10 @@ func (w *writer) add(c call) (*run, state.Outcome, error) {
 		return nil, out, errTombstone
 	}
 	unstarted := out.Record
-	unstarted.State, unstarted.Rev, unstarted.Pending, unstarted.Seq = "", 0, nil, w.table.lastSeq
+	unstarted.State = ""
+	unstarted.Rev = 0
+	unstarted.Pending = nil
+	unstarted.Seq = w.table.lastSeq
 	r := newRun(catalog.NewEntry(&unstarted, 0), unstarted)
 	r.writeMu.Lock() // cannot block, so the lock order does not matter
 	w.table.catalog.Add(r.Entry)

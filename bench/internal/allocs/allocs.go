@@ -36,7 +36,9 @@ func Run(ctx context.Context, w io.Writer, sockets, statuses int) (err error) {
 		return err
 	}
 	defer os.RemoveAll(opts.DataDir)
-	opts.HTTP, opts.Metrics, opts.Engine.Listen = "127.0.0.1:0", "127.0.0.1:0", "127.0.0.1:0"
+	opts.HTTP = "127.0.0.1:0"
+	opts.Metrics = "127.0.0.1:0"
+	opts.Engine.Listen = "127.0.0.1:0"
 	opts.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	server, err := app.New(opts)
 	if err != nil {

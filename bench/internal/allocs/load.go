@@ -92,7 +92,8 @@ func (l *load) connect(ctx context.Context, endpoints app.Endpoints, dir string,
 	}
 	client := adminclient.New(operator, admin.OperatorName)
 	for i := range sockets {
-		c, user := status.ConversationID(fmt.Sprint("c", i)), status.UserID(fmt.Sprint("user", i))
+		c := status.ConversationID(fmt.Sprint("c", i))
+		user := status.UserID(fmt.Sprint("user", i))
 		if _, err := client.Create(ctx, admin.CreateRequest{ID: c, Owner: user}); err != nil {
 			return err
 		}

@@ -12,7 +12,8 @@ import (
 
 func runCapacity(ctx context.Context, f *flags) error {
 	opts := bench.CapacityOptions{Nodes: []int{1, 3}, Rate: 50, P99: 250 * time.Millisecond, First: 1000, Max: 16_000, Duration: 4 * time.Second, Budget: 130 * time.Second}
-	opts.Full, opts.Confirm = 160, 5*time.Minute
+	opts.Full = 160
+	opts.Confirm = 5 * time.Minute
 	f.common(&opts.Statuswire, &opts.Log)
 	f.StringVar(&opts.NPM, "npm", "", "path of the npm client's built server.js, to measure its worker too")
 	f.StringVar(&opts.Centrifugo, "centrifugo", "", "path of the Centrifugo binary, to measure it too")

@@ -161,7 +161,8 @@ func runIdle(ctx context.Context, f *flags) error {
 	for i, r := range rows {
 		rows[i] = bench.IdleRow{Name: r.Name, Sockets: cmp.Or(*sockets, r.Sockets), Subjects: cmp.Or(*subjects, r.Subjects), Hold: cmp.Or(*hold, r.Hold), After: cmp.Or(*after, r.After)}
 	}
-	opts.Rows, opts.Self = rows, f.self
+	opts.Rows = rows
+	opts.Self = f.self
 	if *only != "all" {
 		opts.Servers = []string{*only}
 	}
@@ -201,7 +202,8 @@ func runPublish(ctx context.Context, f *flags) error {
 		return err
 	}
 	for _, row := range rows {
-		opts.Row, opts.Servers = row.Row, row.Servers
+		opts.Row = row.Row
+		opts.Servers = row.Servers
 		opts.Row.Rate = cmp.Or(*rate, row.Row.Rate)
 		if err := runAndPrint(ctx, f, &opts, bench.RunPublish, bench.Report.PrintPublish); err != nil {
 			return fmt.Errorf("%s: %w", row.Row.Name, err)

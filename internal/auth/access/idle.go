@@ -66,7 +66,8 @@ func (l *idleGrants) add(c *Credential, u status.UserID, bytes int) (evicted []*
 		user = &userIdleGrants{}
 		l.users[u] = user
 	}
-	user.grants, user.bytes = append(user.grants, g), user.bytes+g.bytes
+	user.grants = append(user.grants, g)
+	user.bytes = user.bytes + g.bytes
 	for len(user.grants) > l.limits.PerUser || user.bytes > l.limits.BytesPerUser {
 		evicted = append(evicted, l.drop(user.grants[0]))
 	}

@@ -264,7 +264,8 @@ func (c *Credential) runPendingReview(wait time.Duration) {
 	}
 	c.mu.Lock()
 	ids := slices.Collect(maps.Keys(c.pendingReview))
-	c.pendingReview, c.lastReview = nil, time.Now()
+	c.pendingReview = nil
+	c.lastReview = time.Now()
 	c.mu.Unlock()
 	c.review(ids)
 }

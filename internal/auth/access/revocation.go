@@ -48,8 +48,10 @@ func (r *revocationChecker) add(user status.UserID) {
 func (r *revocationChecker) takePending() (users map[status.UserID]struct{}, allUsers bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	users, allUsers = r.users, r.allUsers
-	r.users, r.allUsers = map[status.UserID]struct{}{}, false
+	users = r.users
+	allUsers = r.allUsers
+	r.users = map[status.UserID]struct{}{}
+	r.allUsers = false
 	return users, allUsers
 }
 

@@ -45,8 +45,10 @@ func (ids changedIDs) isAlternateSpelling(id string) bool {
 func (r *reviews) reviewSpellings() {
 	s := &r.spellings
 	s.mu.Lock()
-	conversations, users := s.conversations, s.users
-	s.conversations, s.users = nil, nil
+	conversations := s.conversations
+	users := s.users
+	s.conversations = nil
+	s.users = nil
 	s.mu.Unlock()
 	if len(conversations) == 0 && len(users) == 0 {
 		return

@@ -63,7 +63,8 @@ func (c *tokenCache) putLocked(token [sha256.Size]byte, e cacheEntry) {
 	}
 	c.bytes += e.bytes()
 	if c.bytes > c.generationBytes {
-		c.old, c.young = c.young, map[[sha256.Size]byte]cacheEntry{}
+		c.old = c.young
+		c.young = map[[sha256.Size]byte]cacheEntry{}
 		c.bytes = e.bytes()
 	}
 	c.young[token] = e

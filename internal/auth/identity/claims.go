@@ -109,7 +109,8 @@ func (r claimRules) readUser(fields map[string]json.RawMessage) (status.UserID, 
 	}
 	name, ok := strictjson.Text(raw)
 	if !ok && r.allowNumericUser && wholeNumber.Match(raw) {
-		name, ok = string(raw), true
+		name = string(raw)
+		ok = true
 	}
 	switch {
 	case !ok:

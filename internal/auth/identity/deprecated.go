@@ -23,7 +23,9 @@ func (o Options) FillDeprecated() Options {
 		return o
 	}
 	is := o.Issuers[0]
-	o.Secret, o.Issuer, o.Audience = slices.Clone(is.Secret), is.Name, is.Audience
+	o.Secret = slices.Clone(is.Secret)
+	o.Issuer = is.Name
+	o.Audience = is.Audience
 	if len(is.Secret) == 0 && len(is.SecretFiles) > 0 {
 		// An unreadable file is reported later, by New.
 		if text, err := keys.ReadSharedSecret(is.SecretFiles[0], ""); err == nil {
@@ -46,7 +48,8 @@ func (o Options) ApplyDeprecated() Options {
 		is = o.Issuers[0]
 	}
 	if set.secret != o.filledDeprecated.secret {
-		is.Secret, is.SecretFiles = o.Secret, nil
+		is.Secret = o.Secret
+		is.SecretFiles = nil
 		if len(is.Secret) > 0 && !slices.ContainsFunc(is.Algorithms, jwk.Algorithm.Symmetric) {
 			is.Algorithms = append(slices.Clone(is.Algorithms), jwk.HS256)
 		}
@@ -55,8 +58,10 @@ func (o Options) ApplyDeprecated() Options {
 		is.Name = set.name
 	}
 	if set.audience != o.filledDeprecated.audience {
-		is.Audience, is.Audiences = set.audience, nil
+		is.Audience = set.audience
+		is.Audiences = nil
 	}
-	o.Issuers, o.filledDeprecated = []Issuer{is}, set
+	o.Issuers = []Issuer{is}
+	o.filledDeprecated = set
 	return o
 }

@@ -44,7 +44,8 @@ func (v *Verifier) Describe(token string, now time.Time) []Finding {
 
 func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Time) []Finding {
 	r := is.rules
-	issuer, audience := "any issuer is accepted", "any audience is accepted"
+	issuer := "any issuer is accepted"
+	audience := "any audience is accepted"
 	if is.name != "" {
 		issuer = "it is a configured issuer"
 	}

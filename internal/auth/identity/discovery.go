@@ -47,7 +47,8 @@ func (d *discovery) readSet(ctx context.Context) ([]byte, error) {
 func (d *discovery) find(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout*3/5) // leaves time for the set
 	defer cancel()
-	name, jwks := d.issuer.Name, d.issuer.JWKS
+	name := d.issuer.Name
+	jwks := d.issuer.JWKS
 	document, err := jwks.get(ctx, "the issuer's "+discoveryPath, strings.TrimSuffix(name, "/")+discoveryPath)
 	if err != nil {
 		return "", err

@@ -32,7 +32,8 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, secret = bytes.TrimRight(raw, space), bytes.TrimRight(secret, space)
+	raw = bytes.TrimRight(raw, space)
+	secret = bytes.TrimRight(secret, space)
 	if utf8.Valid(secret) {
 		secret = bytes.TrimLeft(secret, space)
 	}
@@ -54,7 +55,8 @@ func inlineKeys(secret []byte, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	all, text := []*jwk.Key{k}, []byte(textenc.TrimSecret(string(secret)))
+	all := []*jwk.Key{k}
+	text := []byte(textenc.TrimSecret(string(secret)))
 	if trimmed, err := jwk.NewSecretKey(text, algorithms...); err == nil && !trimmed.Equal(k) {
 		all = append(all, trimmed)
 	}

@@ -152,8 +152,10 @@ func (o Options) OrSharedSecret(secret []byte) Options {
 	}
 	shared := SharedSecret(secret).Issuers[0]
 	if len(o.Issuers) > 0 {
-		shared.Name, shared.Audience = o.Issuers[0].Name, o.Issuers[0].Audience
-		shared.Audiences, shared.AudienceClaim = o.Issuers[0].Audiences, o.Issuers[0].AudienceClaim
+		shared.Name = o.Issuers[0].Name
+		shared.Audience = o.Issuers[0].Audience
+		shared.Audiences = o.Issuers[0].Audiences
+		shared.AudienceClaim = o.Issuers[0].AudienceClaim
 	}
 	o.Issuers = []Issuer{shared}
 	return o
@@ -249,7 +251,8 @@ func (is Issuer) Validate() error {
 		case !a.Symmetric() && !public:
 			return fmt.Errorf("issuer %q has the algorithm %s and no public key: set jwks_url or public_key_file, or discovery: true", is.Name, a)
 		}
-		secrets, keys = secrets || a.Symmetric(), keys || !a.Symmetric()
+		secrets = secrets || a.Symmetric()
+		keys = keys || !a.Symmetric()
 	}
 	switch {
 	case symmetric && !secrets:

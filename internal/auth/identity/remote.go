@@ -95,7 +95,8 @@ func (r *remoteSource) next() time.Time {
 // fetchOnce fetches the key set, applies it and schedules the next fetch.
 func (r *remoteSource) fetchOnce(ctx context.Context) {
 	r.mu.Lock()
-	r.lastFetch, r.running = time.Now(), true
+	r.lastFetch = time.Now()
+	r.running = true
 	r.mu.Unlock()
 
 	all, skipped, err := fetch(ctx, r.read, r.algorithms)
@@ -132,7 +133,8 @@ func (r *remoteSource) applyFetch(all []*jwk.Key, skipped []error, err error) {
 		return
 	}
 	firstSuccess := r.failed || r.lastSuccess.IsZero()
-	r.lastSuccess, r.failed = now, false
+	r.lastSuccess = now
+	r.failed = false
 	added, removed := r.replace(all)
 	if added == 0 && removed == 0 && !firstSuccess {
 		return

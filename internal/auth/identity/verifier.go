@@ -100,7 +100,8 @@ func (v *Verifier) Verify(ctx context.Context, token string) (Identity, error) {
 	if tokenErr != nil {
 		return Identity{}, tokenErr
 	}
-	is, claims := v.defaultIssuer, map[string]json.RawMessage(nil)
+	is := v.defaultIssuer
+	claims := map[string]json.RawMessage(nil)
 	if is == nil {
 		if is, claims = v.issuerOf(t); is == nil {
 			return Identity{}, ErrUnknownIssuer
@@ -212,7 +213,8 @@ func (is *issuer) verifySignature(ctx context.Context, t jws) (*activeKey, error
 
 // findSigningKey returns the currently loaded key that signed the token.
 func (is *issuer) findSigningKey(a jwk.Algorithm, t jws) (*activeKey, *TokenError) {
-	tokenErr, tries := ErrWrongSignature, 0
+	tokenErr := ErrWrongSignature
+	tries := 0
 	for _, from := range is.sources {
 		for _, k := range from.keys() {
 			switch {

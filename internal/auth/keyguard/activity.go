@@ -47,9 +47,11 @@ func (c *connection) sample() {
 	if c.closed {
 		return
 	}
-	c.closed, c.closing = c.closing, !c.client.Open()
+	c.closed = c.closing
+	c.closing = !c.client.Open()
 	if n := c.client.Published(); n != c.published || c.closed && !c.client.ClosedByClient() {
-		c.published, c.end = n, ongoing
+		c.published = n
+		c.end = ongoing
 	}
 }
 
@@ -58,7 +60,8 @@ func (g *Guard) Connected(key keyring.Key, serverID string, clientID uint64) {
 	if g.deps.Client == nil {
 		return
 	}
-	client, id := g.deps.Client(serverID, clientID), credentialOf(key)
+	client := g.deps.Client(serverID, clientID)
+	id := credentialOf(key)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range *g.publishers.Load() {
@@ -132,7 +135,8 @@ func (g *Guard) endRound(active []*connection) {
 func (p *publisher) remember(s span) {
 	p.past = append(p.past, s)
 	if len(p.past) > maxSpans {
-		a, b := p.past[0], p.past[1]
+		a := p.past[0]
+		b := p.past[1]
 		p.past = slices.Replace(p.past, 0, 2, span{min(a.first, b.first), max(a.end, b.end)})
 	}
 }

@@ -48,7 +48,8 @@ func (g *Guard) ByPublic(public string) (keyring.Key, bool) {
 	if !ok {
 		return key, false
 	}
-	c, all := credentialOf(key), *g.publishers.Load()
+	c := credentialOf(key)
+	all := *g.publishers.Load()
 	g.logins[key.Name] = c
 	if key.Role == keyring.RoleService && !slices.ContainsFunc(all, func(p *publisher) bool { return p.credential == c }) {
 		all = append(slices.Clip(all), &publisher{key: key, credential: c, unobserved: g.deps.Client == nil})
@@ -97,7 +98,8 @@ func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *statu
 // HoldFrom is called when a NATS message is queued. Call the returned function when the message is
 // dequeued, to check that it may still be written. Neither call blocks.
 func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin ingest.Origin) func() *status.Error {
-	before, round := g.publishers.Load(), g.round.Load()
+	before := g.publishers.Load()
+	round := g.round.Load()
 	return func() *status.Error {
 		fenced := g.checkFence() // first, because a sweep changes the publishers and so clears the fault
 		if g.publishers.Load() == before {

@@ -124,7 +124,8 @@ func (r *Ring) ByPublic(public string) (key Key, ok bool) {
 	r.bucket.Read(func(get func(string) *entry, index kvcache.Index[Key]) {
 		for _, name := range index.(publicKeyIndex)[public] {
 			if k := get(name).Value; !ok || k.Name < key.Name {
-				key, ok = k, true
+				key = k
+				ok = true
 			}
 		}
 	})

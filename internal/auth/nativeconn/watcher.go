@@ -160,7 +160,8 @@ func (w *Watcher) await(wake <-chan struct{}) bool {
 func (w *Watcher) runScans() {
 	for w.await(w.wakeScan) {
 		w.mu.Lock()
-		changed, clients := w.changes, slices.Collect(maps.Values(w.clients))
+		changed := w.changes
+		clients := slices.Collect(maps.Values(w.clients))
 		w.changes = newChanges()
 		w.mu.Unlock()
 		for _, c := range clients {

@@ -49,7 +49,9 @@ func (r Request) Entry(now time.Time, by string) (Entry, error) {
 	if err != nil {
 		return Entry{}, err
 	}
-	e.By, e.Before, e.Until = by, r.Before, r.Until
+	e.By = by
+	e.Before = r.Before
+	e.Until = r.Until
 	if e.User != "" && e.Before.IsZero() {
 		e.Before = now
 	}

@@ -119,9 +119,11 @@ func packIDs(ids []status.ConversationID) []status.ConversationID {
 	for _, id := range ids {
 		b.WriteString(string(id))
 	}
-	all, out := b.String(), make([]status.ConversationID, len(ids))
+	all := b.String()
+	out := make([]status.ConversationID, len(ids))
 	for i, id := range ids {
-		out[i], all = status.ConversationID(all[:len(id)]), all[len(id):]
+		out[i] = status.ConversationID(all[:len(id)])
+		all = all[len(id):]
 	}
 	return out
 }

@@ -114,13 +114,19 @@ func (r *Registry) Ask(key Key) (AccessRequest, bool) {
 // Grant records the signed user JWT as the decision. It returns false if the gateway has
 // abandoned the login.
 func (r *Registry) Grant(key Key, userJWT string) bool {
-	return r.decide(key, func(l *PendingLogin) { l.jwt, l.denial = userJWT, nil })
+	return r.decide(key, func(l *PendingLogin) {
+		l.jwt = userJWT
+		l.denial = nil
+	})
 }
 
 // Deny records the denial as the decision. It returns false if the gateway has abandoned the
 // login.
 func (r *Registry) Deny(key Key, d *Denial) bool {
-	return r.decide(key, func(l *PendingLogin) { l.jwt, l.denial = "", d })
+	return r.decide(key, func(l *PendingLogin) {
+		l.jwt = ""
+		l.denial = d
+	})
 }
 
 func (r *Registry) decide(key Key, set func(*PendingLogin)) bool {

@@ -113,7 +113,9 @@ func (g *Guard) WaitGeneration(ctx context.Context) (generation uint64, err erro
 	for {
 		g.check()
 		g.mu.Lock()
-		changed, isolated, generation := g.changed, g.isolated && !g.reloading, g.generation
+		changed := g.changed
+		isolated := g.isolated && !g.reloading
+		generation := g.generation
 		g.mu.Unlock()
 		if changed == nil || isolated {
 			return generation, nil
@@ -189,7 +191,8 @@ func (g *Guard) reload() {
 	start := time.Now()
 	for {
 		g.mu.Lock()
-		generation, since := g.generation, g.lastCurrent
+		generation := g.generation
+		since := g.lastCurrent
 		g.mu.Unlock()
 		for _, v := range g.deps.Views {
 			v.MarkStale()
@@ -235,7 +238,9 @@ func (g *Guard) finishReload(generation uint64) bool {
 		return false
 	}
 	close(g.changed)
-	g.changed, g.reloading, g.stalled = nil, false, false
+	g.changed = nil
+	g.reloading = false
+	g.stalled = false
 	g.fenced.Store(false)
 	return true
 }

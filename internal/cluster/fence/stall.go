@@ -28,7 +28,8 @@ func (d *StallDetector) Reset(at time.Time) { d.last.Store(int64(at.Sub(d.start)
 // Check returns the time of the previous recorded check, and whether the process has stalled
 // since. Each stall is reported to one caller.
 func (d *StallDetector) Check() (previous time.Time, stalled bool) {
-	now, last := time.Since(d.start), time.Duration(d.last.Load())
+	now := time.Since(d.start)
+	last := time.Duration(d.last.Load())
 	recorded := now-last >= d.resolution && d.last.CompareAndSwap(int64(last), int64(now))
 	return d.start.Add(last), recorded && now-last >= StallThreshold
 }

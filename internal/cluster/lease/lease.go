@@ -115,7 +115,8 @@ func (t *Term) giveBack() {
 // keep extends the term in the background until it expires or is released.
 func (t *Term) keep() {
 	ctx, stop := context.WithCancel(context.Background())
-	t.stop, t.ended = stop, make(chan struct{})
+	t.stop = stop
+	t.ended = make(chan struct{})
 	go func() {
 		defer close(t.ended)
 		for pause.For(ctx.Done(), t.lease.duration/6) && t.Valid() {
@@ -126,7 +127,9 @@ func (t *Term) keep() {
 
 // extend asks for votes, and reports whether a majority has extended the term.
 func (t *Term) extend(ctx context.Context) bool {
-	l, asked, votes := t.lease, time.Since(t.began), 0
+	l := t.lease
+	asked := time.Since(t.began)
+	votes := 0
 	if l.vote(t.claim) {
 		votes++
 	}

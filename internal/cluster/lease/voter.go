@@ -41,7 +41,8 @@ func (v *voter) promise(c claim) bool {
 	if v.returned[c.Node] == c.Term || now.Before(v.until) && !ownSuccessor {
 		return false
 	}
-	v.promised, v.until = c, now.Add(v.duration)
+	v.promised = c
+	v.until = now.Add(v.duration)
 	return true
 }
 

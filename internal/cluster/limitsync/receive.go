@@ -45,10 +45,12 @@ func (t *Syncer) handleUpdate(node string, m update) {
 	} else if m.Number != o.number+1 {
 		o.complete = false
 	}
-	o.number, o.lastSeen = m.Number, now
+	o.number = m.Number
+	o.lastSeen = now
 	if m.All {
 		before := o.connections
-		o.connections, o.complete = map[status.UserID]int{}, true
+		o.connections = map[status.UserID]int{}
+		o.complete = true
 		for u := range before {
 			t.updateRemoteCountLocked(u)
 		}

@@ -160,13 +160,17 @@ func (t *Syncer) run() {
 // carries subscription changes and, if requested, all connection counts.
 func (t *Syncer) publish(periodic bool) {
 	t.mu.Lock()
-	dirtyUsers, failures := t.dirtyUsers, t.failures
-	t.dirtyUsers, t.failures = map[status.UserID]struct{}{}, map[netip.Prefix]int{}
+	dirtyUsers := t.dirtyUsers
+	failures := t.failures
+	t.dirtyUsers = map[status.UserID]struct{}{}
+	t.failures = map[netip.Prefix]int{}
 	var changes map[status.UserID]int
 	all := false
 	if periodic {
-		changes, t.changes = t.changes, map[status.UserID]int{}
-		all, t.resyncRequested = t.resyncRequested, false
+		changes = t.changes
+		t.changes = map[status.UserID]int{}
+		all = t.resyncRequested
+		t.resyncRequested = false
 	}
 	t.mu.Unlock()
 

@@ -76,7 +76,8 @@ func (m *Mesh) Stop(context.Context) error {
 
 // addresses returns the addresses that this node would gossip for the named nodes.
 func (m *Mesh) addresses(_ context.Context, nodes []string) (map[string]string, error) {
-	found, routes := map[string]string{}, m.server.Links()
+	found := map[string]string{}
+	routes := m.server.Links()
 	for _, k := range m.peers.Others() {
 		route, connected := routes[k.Name]
 		host, port, err := net.SplitHostPort(k.Route)
@@ -107,7 +108,8 @@ func (m *Mesh) repair(ctx context.Context) {
 }
 
 func (m *Mesh) findMissing() {
-	missing, routes := map[string]*outage{}, m.server.Links()
+	missing := map[string]*outage{}
+	routes := m.server.Links()
 	for _, node := range m.peers.Reported() {
 		o := m.missing[node]
 		switch {

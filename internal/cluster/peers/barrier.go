@@ -18,10 +18,12 @@ func (p *Peers) Barrier(ctx context.Context, kind string, request any) (pending 
 	done := map[string]bool{}
 	for {
 		pending = nil
-		waiting, connected := map[string]bool{}, p.opts.Connected()
+		waiting := map[string]bool{}
+		connected := p.opts.Connected()
 		for _, k := range p.Others() {
 			if !done[k.Name] && !p.partitioned(k.Heard, connected[k.Name]) {
-				pending, waiting[k.Name] = append(pending, k.Name), true
+				pending = append(pending, k.Name)
+				waiting[k.Name] = true
 			}
 		}
 		if len(pending) == 0 || ctx.Err() != nil {

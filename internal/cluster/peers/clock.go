@@ -26,15 +26,18 @@ func (d *skewDetector) observe(now, remote time.Time) (ahead time.Duration, newl
 	}
 	offset := remote.Sub(now)
 	if d.windowStart.IsZero() {
-		d.windowStart, d.ahead = now, offset
+		d.windowStart = now
+		d.ahead = offset
 	}
 	d.ahead = max(d.ahead, offset)
 	if now.Sub(d.windowStart) < skewWindow {
 		return 0, false
 	}
 	ahead = d.ahead
-	d.windowStart, d.ahead = now, offset
+	d.windowStart = now
+	d.ahead = offset
 	differs := ahead.Abs() > maxClockSkew
-	newlySkewed, d.reported = differs && !d.reported, differs
+	newlySkewed = differs && !d.reported
+	d.reported = differs
 	return ahead, newlySkewed
 }

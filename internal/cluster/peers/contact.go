@@ -28,7 +28,8 @@ type dataNodeCounts struct {
 func (c dataNodeCounts) isMajority(n int) bool { return c.all == 0 || n >= quorum.Majority(c.all) }
 
 func (p *Peers) countDataNodes() (c dataNodeCounts) {
-	connected, now := p.opts.Connected(), time.Now()
+	connected := p.opts.Connected()
+	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.self.Stores {

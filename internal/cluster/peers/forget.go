@@ -13,7 +13,8 @@ const kindForget = "forget"
 func Running(p *Peers, node string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	m, now := p.others[node], time.Now()
+	m := p.others[node]
+	now := time.Now()
 	return node == p.self.Name || m != nil && !p.silentLocked(m, now) || p.reportedLocked(now)[node]
 }
 

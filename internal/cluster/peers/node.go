@@ -69,7 +69,9 @@ func (m *member) inheritFrom(last *member) {
 	switch {
 	case last == nil:
 	case last.Since.Equal(m.Since):
-		m.previousStart, m.duplicateName, m.clock = last.previousStart, last.duplicateName, last.clock
+		m.previousStart = last.previousStart
+		m.duplicateName = last.duplicateName
+		m.clock = last.clock
 	default:
 		m.previousStart, m.duplicateName = last.Since, last.duplicateName || m.Since.Equal(last.previousStart)
 	}
@@ -171,7 +173,8 @@ func (p *Peers) Met(f func(node string)) {
 
 // handleHello records another node's description.
 func (p *Peers) handleHello(g helloMessage) {
-	n, now := g.Node, time.Now()
+	n := g.Node
+	now := time.Now()
 	p.mu.Lock()
 	m := p.others[n.Name]
 	if m == nil && len(p.others) >= p.opts.MaxNodes {
@@ -188,7 +191,8 @@ func (p *Peers) handleHello(g helloMessage) {
 	ahead, skewed := next.clock.observe(now, g.Now)
 	duplicateName := next.duplicateName && !m.duplicateName
 	p.others[n.Name] = next
-	self, callbacks := p.self, p.onDiscover
+	self := p.self
+	callbacks := p.onDiscover
 	p.mu.Unlock()
 
 	if differ := self.differences(n); warn && len(differ) > 0 {

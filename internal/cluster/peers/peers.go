@@ -107,7 +107,8 @@ func (p *Peers) Start(ctx context.Context) error {
 // without Start.
 func (p *Peers) Stop(ctx context.Context) error {
 	p.mu.Lock()
-	subs, first := p.subs, p.tasks.Cancel()
+	subs := p.subs
+	first := p.tasks.Cancel()
 	p.mu.Unlock()
 	if subs == nil || !first {
 		p.tasks.Stop()

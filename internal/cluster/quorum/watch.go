@@ -80,7 +80,8 @@ func (w *Watcher) Start(nc *nats.Conn) error {
 	if !w.tasks.Start() {
 		return ErrStarted
 	}
-	w.nc, w.inbox = nc, nc.NewInbox()
+	w.nc = nc
+	w.inbox = nc.NewInbox()
 	for subject, to := range map[string]chan *nats.Msg{
 		w.inbox + ".*": w.replies,
 		"$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED." + w.stream: w.elected,

@@ -86,7 +86,8 @@ func (p Prober) gossipScript(user *url.Userinfo, pinned []string, address string
 	}
 	self := routeInfo{serverInfo: serverInfo{ID: nuid.Next(), Name: GossipName, Cluster: p.Cluster}, Headers: true, GossipMode: gossipDisabled}
 	if len(pinned) > 0 { // such a route does not count as a member of the cluster
-		self.PoolSize, self.Account = 1, pinned[len(pinned)-1]
+		self.PoolSize = 1
+		self.Account = pinned[len(pinned)-1]
 	}
 	var script []byte
 	add := func(verb string, argument any) {
@@ -127,7 +128,8 @@ func (p Prober) withConn(ctx context.Context, address string, verify func(tls.Co
 	conn := raw
 	if p.TLS != nil {
 		config := p.TLS.Clone()
-		config.InsecureSkipVerify, config.VerifyConnection = true, verify
+		config.InsecureSkipVerify = true
+		config.VerifyConnection = verify
 		conn = tls.Client(raw, config)
 	}
 	lines := bufio.NewReaderSize(conn, maxInfoBytes)

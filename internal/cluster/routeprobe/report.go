@@ -21,7 +21,8 @@ func Summarize(results []Result, isDataNode, firstStart bool) (text string, hasQ
 	if len(missing) == 0 {
 		return "", true
 	}
-	all, needed := len(results), quorum.Majority(len(results))
+	all := len(results)
+	needed := quorum.Majority(len(results))
 	text = fmt.Sprintf("%s; %d of %d reachable, %d needed", strings.Join(missing, ", "), all-len(missing), all, needed)
 	if isDataNode && firstStart {
 		text += fmt.Sprintf("; the first start needs all %d", all)

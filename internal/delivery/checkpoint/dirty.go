@@ -47,7 +47,8 @@ func (s *Store) takeRecords(keys []Key) []record {
 	var all []record
 	for _, key := range keys {
 		if e := s.sockets.byKey[key]; e != nil {
-			e.dirty, e.writtenAt = false, now
+			e.dirty = false
+			e.writtenAt = now
 			delete(s.urgent, key)
 			all = append(all, e.record())
 		}
@@ -92,7 +93,8 @@ func (e *entry) recordLocked(now time.Time) record {
 			continue
 		}
 		r.connections++
-		r.ids, r.predecessors = append(r.ids, h.id), append(r.predecessors, h.predecessors...)
+		r.ids = append(r.ids, h.id)
+		r.predecessors = append(r.predecessors, h.predecessors...)
 		for subject, cp := range h.checkpointsLocked(now) {
 			if _, open := h.active[subject]; open {
 				cp.expiresAt = time.Time{}
@@ -178,8 +180,11 @@ func (s *Store) restore(records []record) {
 		if slices.ContainsFunc(r.ids, e.hasSuccessor) {
 			continue // the client has already reconnected to another node
 		}
-		e.stored, e.writtenAt = true, now
-		e.closedCount, e.closedIDs, e.predecessors = r.connections, r.ids, r.predecessors
+		e.stored = true
+		e.writtenAt = now
+		e.closedCount = r.connections
+		e.closedIDs = r.ids
+		e.predecessors = r.predecessors
 		s.mergeLocked(e.closedCheckpoints, r.checkpoints)
 		s.addDisconnectedLocked(e, r.expiresAt)
 	}

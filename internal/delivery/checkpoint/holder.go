@@ -173,7 +173,8 @@ func (h *Holder) Blocked(since time.Time) {
 // idempotent.
 func (h *Holder) Close() {
 	now := time.Now()
-	s, e := h.store, h.entry
+	s := h.store
+	e := h.entry
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h.closed {

@@ -81,7 +81,8 @@ func (k *Keeper) Start(ctx context.Context) error {
 // called.
 func (k *Keeper) Stop(ctx context.Context) error {
 	k.mu.Lock()
-	started, first := k.started, k.tasks.Cancel()
+	started := k.started
+	first := k.tasks.Cancel()
 	k.mu.Unlock()
 	if !started {
 		return nil
@@ -173,7 +174,8 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 			k.bytes.Add(uint64(len(message)))
 			size += len(message)
 		}
-		message, pending = message[:0], pending[:0]
+		message = message[:0]
+		pending = pending[:0]
 		return err
 	}
 	for len(keys) > 0 {
@@ -195,7 +197,8 @@ func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
 					return size, err
 				}
 			}
-			message, pending = append(message, line...), append(pending, r)
+			message = append(message, line...)
+			pending = append(pending, r)
 		}
 	}
 	return size, send()

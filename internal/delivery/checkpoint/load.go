@@ -58,7 +58,8 @@ func (k *Keeper) readToEnd(ctx context.Context, p *loadState) error {
 	if err != nil {
 		return err
 	}
-	state, now := stream.CachedInfo().State, time.Now()
+	state := stream.CachedInfo().State
+	now := time.Now()
 	for p.nextSeq = max(p.nextSeq, state.FirstSeq, 1); p.nextSeq <= state.LastSeq; {
 		startSeq := p.nextSeq
 		messages, err := jetstreamext.GetBatch(ctx, k.js, k.stream, readBatchMessages, jetstreamext.GetBatchSeq(startSeq), jetstreamext.GetBatchMaxBytes(readBatchBytes))

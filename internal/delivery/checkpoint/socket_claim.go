@@ -67,7 +67,8 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Channels,
 			if e.changed == nil {
 				e.changed = make(chan struct{})
 			}
-			changed, wait = e.changed, left
+			changed = e.changed
+			wait = left
 		}
 	}
 	if changed != nil || len(fitting) == 0 {
@@ -90,7 +91,8 @@ func (s *Store) probeLocked(e *socketEntry, now time.Time) {
 // certain successor, so that a wrong guess takes nothing from the tab that returns later.
 func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Channels {
 	chosen := likeliest(fitting, firstRef)
-	merged, settled := Channels{}, true
+	merged := Channels{}
+	settled := true
 	for _, e := range chosen {
 		for c, ch := range e.channels {
 			merged[c] = merged[c].merge(c, ch)
@@ -103,7 +105,9 @@ func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Channels {
 			continue
 		}
 		state := e.socketState
-		state.claims, state.spent, state.closedAt = state.claims+1, settled, e.endedAt()
+		state.claims = state.claims + 1
+		state.spent = settled
+		state.closedAt = e.endedAt()
 		s.changeSocketLocked(e, state, true)
 	}
 	return merged
@@ -158,7 +162,8 @@ func (ch Channel) merge(c status.ConversationID, other Channel) Channel {
 			subject := status.Subject(c, name)
 			seq := lower.At(subject)
 			if !slices.Contains(merged.Categories, name) {
-				merged.Categories, seq = append(merged.Categories, name), from.Position.At(subject)
+				merged.Categories = append(merged.Categories, name)
+				seq = from.Position.At(subject)
 			}
 			if lower.Epoch == from.Position.Epoch {
 				merged.Position.Seen[subject] = seq

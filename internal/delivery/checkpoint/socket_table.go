@@ -94,7 +94,8 @@ func (s *Store) putSocketLocked(e *socketEntry, state socketState) {
 		if other != nil { // a copy from another node, received after e was evicted
 			s.dropSocketLocked(other)
 		}
-		t.byKey[e.key], t.byUser[e.key.User] = e, append(t.byUser[e.key.User], e)
+		t.byKey[e.key] = e
+		t.byUser[e.key.User] = append(t.byUser[e.key.User], e)
 	}
 	if state.answers > e.answers {
 		e.answeredAt = time.Now()
@@ -139,7 +140,8 @@ func (s *Store) evictSocketLocked(e *socketEntry) {
 }
 
 func (s *Store) dropSocketLocked(e *socketEntry) {
-	t, user := &s.sockets, e.key.User
+	t := &s.sockets
+	user := e.key.User
 	t.release(e)
 	delete(t.byKey, e.key)
 	delete(s.urgent, e.key)
@@ -158,7 +160,9 @@ func (t *socketTable) release(e *socketEntry) {
 		close(e.changed)
 	}
 	t.bytes -= e.bytes
-	e.bytes, e.closedElem, e.changed = 0, nil, nil
+	e.bytes = 0
+	e.closedElem = nil
+	e.changed = nil
 }
 
 func (e *socketEntry) size() int {

@@ -51,7 +51,8 @@ type Checkpoint struct {
 
 // Lower moves c back so that it skips nothing that other still has to receive.
 func (c *Checkpoint) Lower(other Checkpoint) {
-	c.Place, c.Filter = streampos.Lower(c.Place, other.Place), filter.Common(c.Filter, other.Filter)
+	c.Place = streampos.Lower(c.Place, other.Place)
+	c.Filter = filter.Common(c.Filter, other.Filter)
 }
 
 // timedCheckpoint is a Checkpoint with an expiry time, which is zero while its connection is
@@ -137,7 +138,8 @@ func (s *Store) Stats() Stats {
 	defer s.mu.Unlock()
 	s.expireLocked(time.Now())
 	st := s.stats
-	st.Keys, st.Away = len(s.entries), s.disconnected.Len()
+	st.Keys = len(s.entries)
+	st.Away = s.disconnected.Len()
 	st.Bytes += s.sockets.bytes
 	return st
 }
@@ -157,7 +159,9 @@ func (s *Store) Open(key Key) *Holder {
 		e = s.addLocked(key)
 	}
 	h := &Holder{store: s, entry: e, id: newID(), active: map[string]timedCheckpoint{}, inherited: map[string]timedCheckpoint{}, resuming: map[string]timedCheckpoint{}}
-	older, localIDs, tabs := e.holders, slices.Concat(e.predecessors, e.closedIDs), e.closedCount
+	older := e.holders
+	localIDs := slices.Concat(e.predecessors, e.closedIDs)
+	tabs := e.closedCount
 	for _, other := range older {
 		if other.superseded.Load() {
 			continue // a newer connection, here or on another node, has its checkpoints
@@ -274,7 +278,9 @@ func (s *Store) claimClosedLocked(e *entry) {
 	e.closedCount--
 	if e.closedCount <= 0 {
 		s.clearLocked(e.closedCheckpoints)
-		e.closedCount, e.closedIDs, e.predecessors = 0, nil, nil
+		e.closedCount = 0
+		e.closedIDs = nil
+		e.predecessors = nil
 	}
 }
 

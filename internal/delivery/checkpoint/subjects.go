@@ -35,6 +35,7 @@ func (k *Keeper) SaveSubjects(ctx context.Context, subjects []string) error {
 func (k *Keeper) TakeSavedSubjects() (subjects []string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	subjects, k.savedSubjects = k.savedSubjects, nil
+	subjects = k.savedSubjects
+	k.savedSubjects = nil
 	return subjects
 }

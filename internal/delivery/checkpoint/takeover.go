@@ -126,7 +126,8 @@ func (s *Store) remoteOpenTTL() time.Duration {
 func (s *Store) applyTakeoverLocked(e *entry, node, id string) {
 	for _, h := range e.holders {
 		if h.id == id && !h.takenOver {
-			h.takenOver, h.takenOverAt = true, time.Now()
+			h.takenOver = true
+			h.takenOverAt = time.Now()
 			h.superseded.Store(true)
 			e.dirty = true
 		}
@@ -182,7 +183,8 @@ func (s *Store) deleteRemoteLocked(e *entry, node string) {
 // connection. localIDs identifies the connections from which it has already inherited.
 // multipleTabs is true if those may belong to different tabs.
 func (h *Holder) inheritRemoteLocked(localIDs []string, multipleTabs bool, now time.Time) {
-	s, e := h.store, h.entry
+	s := h.store
+	e := h.entry
 	if len(e.remote) == 0 {
 		return
 	}
@@ -239,7 +241,9 @@ func (h *Holder) reviveLocked() bool {
 	if h.takenOver && min(time.Since(h.takenOverAt), time.Since(h.lastSubscribedAt)) < lateInputWindow {
 		return false
 	}
-	h.id, h.predecessors, h.takenOver = newID(), nil, false
+	h.id = newID()
+	h.predecessors = nil
+	h.takenOver = false
 	return true
 }
 
@@ -258,7 +262,8 @@ func (s *Store) queueBroadcastLocked(e *entry, closedIDs ...string) {
 func (s *Store) recordLocked(e *entry, now time.Time) record {
 	r := e.recordLocked(now)
 	if !s.clustered {
-		r.ids, r.predecessors = nil, nil
+		r.ids = nil
+		r.predecessors = nil
 		return r
 	}
 	s.version++
@@ -282,7 +287,8 @@ func (s *Store) takeBroadcasts() (all []record) {
 	for key, closedIDs := range s.pendingBroadcasts {
 		if e := s.sockets.byKey[key]; e != nil {
 			r := e.record()
-			r.probe, e.sendProbe = e.sendProbe, false
+			r.probe = e.sendProbe
+			e.sendProbe = false
 			all = append(all, r)
 			continue
 		}

@@ -58,14 +58,17 @@ func (c *capacity) reserve(evictable int) (ok bool, alarm capacityAlarm) {
 	if c.max == 0 {
 		return true, alarmNone
 	}
-	used, usable := c.nc.NumSubscriptions()+c.reserved-evictable, c.max-reservedSubscriptions
+	used := c.nc.NumSubscriptions() + c.reserved - evictable
+	usable := c.max - reservedSubscriptions
 	if used*100 < usable*alarmResetPercent {
-		c.alarmed, c.loggedFull = false, false
+		c.alarmed = false
+		c.loggedFull = false
 	}
 	switch {
 	case used >= usable:
 		if !c.loggedFull {
-			c.alarmed, c.loggedFull = true, true
+			c.alarmed = true
+			c.loggedFull = true
 			return false, alarmFull
 		}
 		return false, alarmNone

@@ -75,8 +75,11 @@ func (l *changeLog) resume(state recovery.StreamState) (upTo uint64, live sequen
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if state.Epoch != l.epoch || state.Last < l.upTo {
-		l.epoch, l.from, l.upTo = state.Epoch, state.Last, state.Last
-		l.newest, l.live = map[status.ConversationID]uint64{}, sequenceSet{}
+		l.epoch = state.Epoch
+		l.from = state.Last
+		l.upTo = state.Last
+		l.newest = map[status.ConversationID]uint64{}
+		l.live = sequenceSet{}
 	}
 	return l.upTo, maps.Clone(l.live)
 }

@@ -42,7 +42,8 @@ func (f *Fanout) startChecks() error {
 			prevHandler(nc, sub, err)
 		}
 	})
-	elections, deletions := make(chan *nats.Msg, 8), make(chan *nats.Msg, 64)
+	elections := make(chan *nats.Msg, 8)
+	deletions := make(chan *nats.Msg, 64)
 	var subs []*nats.Subscription
 	for subject, ch := range map[string]chan *nats.Msg{leaderElectedSubject: elections, purgeSubject: deletions, msgDeleteSubject: deletions} {
 		sub, err := f.nc.ChanSubscribe(subject, ch)

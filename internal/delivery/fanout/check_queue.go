@@ -113,7 +113,8 @@ func (q *checkQueue) takeUnverified(epoch string) (opened []*upstream, changed b
 			}
 		}
 	}
-	changed, q.epoch = q.epoch != epoch, epoch
+	changed = q.epoch != epoch
+	q.epoch = epoch
 	return opened, changed
 }
 

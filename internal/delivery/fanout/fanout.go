@@ -285,7 +285,8 @@ func (f *Fanout) Newest() uint64 { return f.set.newest.Load() }
 // Stats returns the current statistics.
 func (f *Fanout) Stats() Stats {
 	f.set.mu.Lock()
-	upstreams, idle := len(f.set.upstreams), f.set.idle.Len()
+	upstreams := len(f.set.upstreams)
+	idle := f.set.idle.Len()
 	f.set.mu.Unlock()
 	var cached replaycache.Stats
 	if cacheStore := f.set.shared.CacheStore; cacheStore != nil {

@@ -114,7 +114,8 @@ func (s *upstreamSet) deliverToGroup(from upstreamKey, m *topic.Message) {
 	}
 	s.mu.Unlock()
 	var buf [8][]topic.Recipient
-	lists, n := buf[:0], 0
+	lists := buf[:0]
+	n := 0
 	for _, f := range topics {
 		if natsproto.Matches(f.key.subject, m.Subject) {
 			members := f.Recipients()

@@ -151,7 +151,8 @@ func (s *upstreamSet) openBatch(all []pendingOpen) (remaining []pendingOpen, err
 		case !o.upstream.IsResumable():
 			o.done()
 		default:
-			remaining, subjects = append(remaining, o), append(subjects, o.upstream.key.subject)
+			remaining = append(remaining, o)
+			subjects = append(subjects, o.upstream.key.subject)
 		}
 	}
 	if len(remaining) == 0 {

@@ -63,7 +63,8 @@ func (s *upstreamSet) endPurge(f *upstream) bool {
 
 // subjectsOverlap reports whether some subject matches both patterns.
 func subjectsOverlap(a, b string) bool {
-	as, bs := strings.Split(a, "."), strings.Split(b, ".")
+	as := strings.Split(a, ".")
+	bs := strings.Split(b, ".")
 	for i := 0; ; i++ {
 		switch {
 		case i == len(as) || i == len(bs):

@@ -99,7 +99,9 @@ func (s *upstreamSet) startRestored(ctx context.Context, all []*pendingRestore) 
 	}
 	started := make([]*upstream, len(all))
 	for i, r := range all {
-		r.State, r.From, r.Stored = current, from, stored[r.upstream.key.subject]
+		r.State = current
+		r.From = from
+		r.Stored = stored[r.upstream.key.subject]
 		r.upstream.Start(r.InitialState)
 		close(r.upstream.opened)
 		started[i] = r.upstream
@@ -119,7 +121,8 @@ func (s *upstreamSet) readLastSequences(state recovery.StreamState, batch []*pen
 		return err
 	}
 	for _, r := range batch {
-		r.Last, r.UpTo = r.upstream.FilterSequences(last), upTo
+		r.Last = r.upstream.FilterSequences(last)
+		r.UpTo = upTo
 	}
 	return nil
 }

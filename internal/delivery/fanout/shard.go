@@ -69,7 +69,8 @@ func (u *upstream) subjectOf(subject []byte) string {
 
 // serve delivers the messages of one shard.
 func (s *upstreamSet) serve(shard <-chan shardItem) {
-	all, scratch := make([]shardItem, 0, topic.MaxBatch), make([]*topic.Message, 0, topic.MaxBatch)
+	all := make([]shardItem, 0, topic.MaxBatch)
+	scratch := make([]*topic.Message, 0, topic.MaxBatch)
 	for {
 		select {
 		case a := <-shard:

@@ -60,7 +60,9 @@ func (s *upstreamSet) readStateLocked() (recovery.StreamState, error) {
 	} else {
 		err = fmt.Errorf("%w: %w", errStateUnavailable, err)
 	}
-	s.stream.last, s.stream.err, s.stream.readAt = last, err, time.Now()
+	s.stream.last = last
+	s.stream.err = err
+	s.stream.readAt = time.Now()
 	return last, err
 }
 

@@ -40,8 +40,10 @@ type sweeper struct {
 
 // sweepLoop does the fan-out's periodic work until Stop.
 func (f *Fanout) sweepLoop() {
-	w, interval := &sweeper{set: f.set}, f.set.bucketInterval()
-	start, swept := time.Now(), 0
+	w := &sweeper{set: f.set}
+	interval := f.set.bucketInterval()
+	start := time.Now()
+	swept := 0
 	for range pause.Ticks(f.set.ctx().Done(), interval) {
 		state := f.checkEpoch()
 		due := int(time.Since(start) / interval) // slow replies must not stretch CheckEvery

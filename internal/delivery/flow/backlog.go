@@ -53,7 +53,8 @@ func (b *Backlog[T]) Longest() (conversation string) {
 	most := 0
 	for _, q := range b.queues {
 		if q.length > most {
-			conversation, most = q.conversation, q.length
+			conversation = q.conversation
+			most = q.length
 		}
 	}
 	return conversation
@@ -67,7 +68,8 @@ func (b *Backlog[T]) Push(conversation string, e *Entry[T]) {
 	q := b.queues[conversation]
 	if q == nil {
 		q = &conversationQueue[T]{conversation: conversation, first: e}
-		b.queues[conversation], q.element = q, b.heavy.PushBack(q)
+		b.queues[conversation] = q
+		q.element = b.heavy.PushBack(q)
 	} else {
 		q.last.next = e
 	}
@@ -88,7 +90,8 @@ func (b *Backlog[T]) count(q *conversationQueue[T], e *Entry[T], sign int) {
 // pop removes the first entry of q.
 func (b *Backlog[T]) pop(q *conversationQueue[T]) *Entry[T] {
 	e := q.first
-	q.first, e.next = e.next, nil
+	q.first = e.next
+	e.next = nil
 	b.count(q, e, -1)
 	return e
 }

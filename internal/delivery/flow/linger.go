@@ -47,11 +47,14 @@ func (l *Linger) review(rate float64, now time.Time) {
 		}
 	case rate < 0.85*l.baseRate:
 		l.backoff = min(max(2*l.backoff, lingerPeriod), maxLingerBackoff)
-		l.baseRate, l.retryAt = 0, now.Add(l.backoff)
+		l.baseRate = 0
+		l.retryAt = now.Add(l.backoff)
 	case now.Sub(l.since) >= lingerTrial:
-		l.baseRate, l.backoff = 0, 0
+		l.baseRate = 0
+		l.backoff = 0
 	default:
 		return
 	}
-	l.since, l.count = now, 0
+	l.since = now
+	l.count = 0
 }

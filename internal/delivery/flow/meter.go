@@ -26,7 +26,8 @@ type Meter struct {
 // Add records a status and reports whether its sender is light. It does not retain sender.
 func (m *Meter) Add(sender string, cost int, now time.Time) (light bool) {
 	if m.costs == nil {
-		m.costs, m.halvedAt = map[uint64]int64{}, now
+		m.costs = map[uint64]int64{}
+		m.halvedAt = now
 	}
 	if halvings := now.Sub(m.halvedAt) / halfLife; halvings > 0 {
 		m.halve(uint(min(halvings, 63)))
@@ -42,7 +43,8 @@ func (m *Meter) Add(sender string, cost int, now time.Time) (light bool) {
 }
 
 func (m *Meter) halve(times uint) {
-	m.sum, m.squares = 0, 0
+	m.sum = 0
+	m.squares = 0
 	for key, cost := range m.costs {
 		cost >>= times
 		if cost == 0 {

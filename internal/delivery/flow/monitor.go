@@ -84,8 +84,11 @@ func (m *Monitor) endLocked() {
 	duration := time.Since(m.first)
 	m.log.Info("the overload has ended", "duration", duration.Round(time.Millisecond), "rejected", m.rejected, "dropped", m.dropped)
 	m.earlier += duration
-	m.timer, m.rejected, m.dropped = nil, 0, 0
-	m.loggedFull, m.loggedDiscard = false, false
+	m.timer = nil
+	m.rejected = 0
+	m.dropped = 0
+	m.loggedFull = false
+	m.loggedDiscard = false
 }
 
 // Stop ends the current overload, if any.

@@ -59,7 +59,8 @@ func (p *Pressure) Receive(queued int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if queued >= p.remote || time.Since(p.receivedAt) >= reportLifetime/2 {
-		p.remote, p.receivedAt = queued, time.Now()
+		p.remote = queued
+		p.receivedAt = time.Now()
 	}
 }
 

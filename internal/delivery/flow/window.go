@@ -82,7 +82,8 @@ func (w *Window) Sent(cost int) (marker int64) {
 	if sent-w.marked < min(Turn, w.size/2) {
 		return 0
 	}
-	w.marked, w.progressAt = sent, time.Now()
+	w.marked = sent
+	w.progressAt = time.Now()
 	return sent
 }
 

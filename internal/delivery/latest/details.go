@@ -31,7 +31,8 @@ var detailsSeed = maphash.MakeSeed()
 // notePlain remembers a status for the preview, if it is the newest plain one.
 func (d *details) notePlain(u *update) {
 	if u.isPlain() && u.sequence > d.plainSeq {
-		d.plain, d.plainSeq = u, u.sequence
+		d.plain = u
+		d.plainSeq = u.sequence
 	}
 }
 
@@ -82,7 +83,9 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 		fields = "," + string(object[1:len(object)-1])
 	}
 	before := e.sent
-	e.sent, e.outdated, e.urgent = maphash.String(detailsSeed, fields), false, false
+	e.sent = maphash.String(detailsSeed, fields)
+	e.outdated = false
+	e.urgent = false
 	return fields, e.sent != before
 }
 
@@ -92,7 +95,9 @@ func (f *Feed) setSummary(e *entry, s *catalog.Summary, urgent bool) {
 	defer f.mu.Unlock()
 	e.summarized = true
 	if s != nil && (e.summary != nil || !s.ActiveAt.IsZero()) {
-		e.summary, e.outdated, e.urgent = s, true, e.urgent || urgent
+		e.summary = s
+		e.outdated = true
+		e.urgent = e.urgent || urgent
 	}
 	f.sendLocked(e)
 	f.sendReadyLocked()

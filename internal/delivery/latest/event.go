@@ -107,7 +107,8 @@ func (u *update) event(details string) Event {
 			b = append(b, `,"partial":true`...)
 		}
 		b = append(append(b, `,"status":`...), u.data...)
-		u.encoded, u.details = append(append(b, details...), '}'), details
+		u.encoded = append(append(b, details...), '}')
+		u.details = details
 	}
 	return Event{TypeStatus, u.encoded}
 }

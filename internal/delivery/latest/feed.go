@@ -119,7 +119,8 @@ func (f *Feed) holdAll() {
 	defer f.mu.Unlock()
 	for _, e := range f.entries {
 		e.changes++
-		e.held, e.unchecked = true, e.unchecked || !e.loaded || !e.announced || len(e.queue) > 0
+		e.held = true
+		e.unchecked = e.unchecked || !e.loaded || !e.announced || len(e.queue) > 0
 	}
 	f.relist = true
 	f.signal()
@@ -169,8 +170,12 @@ func (f *Feed) reload(e *entry) {
 }
 
 func (e *entry) unload() {
-	e.queue, e.sequence, e.loaded = nil, 0, false
-	e.plain, e.plainLine, e.plainSeq = nil, "", 0
+	e.queue = nil
+	e.sequence = 0
+	e.loaded = false
+	e.plain = nil
+	e.plainLine = ""
+	e.plainSeq = 0
 	e.unchecked = e.unchecked || e.held
 }
 
@@ -319,7 +324,9 @@ func (f *Feed) flush() {
 
 // removeLocked drops the entry with its unsent statuses. The caller unlinks it.
 func (f *Feed) removeLocked(e *entry) {
-	e.removed, e.queue, e.plain = true, nil, nil
+	e.removed = true
+	e.queue = nil
+	e.plain = nil
 	delete(f.entries, e.id)
 	delete(f.waiting, e)
 	if e.announced {

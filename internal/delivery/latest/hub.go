@@ -275,7 +275,9 @@ func (h *Hub) removeFeed(f *Feed) {
 	defer h.mu.Unlock()
 	h.feeds.remove(h.key(string(f.req.User)), f)
 	if len(h.feeds) == 0 { // maps never shrink
-		h.feeds, h.entries, h.byKey = index[string, *Feed]{}, index[status.ConversationID, *entry]{}, index[string, *entry]{}
+		h.feeds = index[string, *Feed]{}
+		h.entries = index[status.ConversationID, *entry]{}
+		h.byKey = index[string, *entry]{}
 		h.ranking = index[status.ConversationID, *Feed]{}
 	}
 }

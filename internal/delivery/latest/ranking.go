@@ -37,7 +37,8 @@ func (f *Feed) noteActivity(c status.ConversationID, isEvent bool) {
 		a = &activity{}
 		f.activity[c] = a
 	}
-	a.at, a.runsRead = time.Now().UnixNano(), a.runsRead && !isEvent
+	a.at = time.Now().UnixNano()
+	a.runsRead = a.runsRead && !isEvent
 	if f.entries[c] == nil || isEvent {
 		f.relist = true
 		f.signal()
@@ -49,7 +50,8 @@ func (f *Feed) rerank(c status.ConversationID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if a := f.activity[c]; a != nil {
-		a.runsRead, f.relist = false, true
+		a.runsRead = false
+		f.relist = true
 		f.signal()
 	}
 }
@@ -92,7 +94,8 @@ func (f *Feed) watch(all []status.ConversationID, changed []time.Time) {
 	var watched map[status.ConversationID]bool
 	var activities map[status.ConversationID]*activity
 	if len(all) > 0 {
-		watched, activities = map[status.ConversationID]bool{}, map[status.ConversationID]*activity{}
+		watched = map[status.ConversationID]bool{}
+		activities = map[status.ConversationID]*activity{}
 	}
 	f.mu.Lock()
 	for i, c := range all {
@@ -122,7 +125,8 @@ func (f *Feed) unread(ids []status.ConversationID, flag func(*activity) *bool) (
 	defer f.mu.Unlock()
 	for _, c := range ids {
 		if read := flag(f.activity[c]); !*read {
-			missing, *read = append(missing, c), true
+			missing = append(missing, c)
+			*read = true
 		}
 	}
 	return missing
@@ -166,7 +170,8 @@ func (f *Feed) readWaiting(ids []status.ConversationID) {
 	for i, c := range ids {
 		a := f.activity[c]
 		if err != nil {
-			a.runsRead, f.relist = false, true
+			a.runsRead = false
+			f.relist = true
 		} else {
 			a.waiting = found[i].Waiting()
 			if !found[i].ActiveAt.IsZero() {

@@ -65,7 +65,8 @@ func (f *Feed) clear() {
 func (f *Feed) refresh() {
 	timer := time.NewTimer(listInterval)
 	defer timer.Stop()
-	listedAt, retry := time.Now(), pause.Backoff{First: minRetryDelay, Max: maxRetryDelay}
+	listedAt := time.Now()
+	retry := pause.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for f.ctx.Err() == nil {
 		err := f.check()
 		if f.timeUntilList(listedAt) <= 0 {
@@ -133,7 +134,8 @@ func (f *Feed) list() error {
 		f.mu.Unlock()
 		return err
 	}
-	wanted, truncated := make(map[status.ConversationID]bool, min(len(ids), f.req.Limit)), len(ids) >= fetchLimit
+	wanted := make(map[status.ConversationID]bool, min(len(ids), f.req.Limit))
+	truncated := len(ids) >= fetchLimit
 	for _, id := range ids {
 		if len(wanted) < f.req.Limit {
 			wanted[id] = true
@@ -165,7 +167,8 @@ func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (a
 		}
 	}
 	if truncated != f.truncated {
-		f.truncated, f.ready = truncated, false
+		f.truncated = truncated
+		f.ready = false
 	}
 	if len(added) > 0 {
 		f.signal()
@@ -229,7 +232,8 @@ func (f *Feed) checkOne(e *entry) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if e.changes == changes {
-		e.unchecked, e.held = false, false
+		e.unchecked = false
+		e.held = false
 		f.sendLocked(e)
 	}
 	return nil
@@ -259,7 +263,8 @@ func (f *Feed) load() (more bool, err error) {
 	if err != nil {
 		return true, err
 	}
-	last, plain := map[status.ConversationID]*update{}, map[status.ConversationID][]*update{}
+	last := map[status.ConversationID]*update{}
+	plain := map[status.ConversationID][]*update{}
 	for _, m := range stored {
 		u := newUpdate(m.Subject, m.Sequence, m.Header, m.Data)
 		if u == nil || !f.sink.MayReceive(u.subject) {

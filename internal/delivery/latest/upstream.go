@@ -156,7 +156,9 @@ func (u *upstream) check(ctx context.Context, state history.State) {
 	restored := !state.Created.Equal(u.created)
 	u.created = state.Created
 	if state.Epoch != u.epoch {
-		u.epoch, u.complete, u.stuck = state.Epoch, state.Last, false
+		u.epoch = state.Epoch
+		u.complete = state.Last
+		u.stuck = false
 		u.hub.lastSequence.Store(state.Last)
 		u.hub.reset()
 		return

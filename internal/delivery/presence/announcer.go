@@ -82,7 +82,8 @@ func pickAnnouncer(nodes []string, c status.ConversationID) (best string) {
 		h = (h ^ h>>13) * 0xc2b2ae35
 		h ^= h >> 16
 		if best == "" || h > top || h == top && n < best {
-			best, top = n, h
+			best = n
+			top = h
 		}
 	}
 	return best
@@ -181,12 +182,14 @@ func (a *announcer) step(now time.Time, v *view) (out []outgoing) {
 
 // announce appends the changes since the last announcement, if there are any.
 func (a *announcer) announce(out []outgoing, now time.Time, c status.ConversationID, v *view, forceReset bool) []outgoing {
-	t, reset := a.announced[c], false
+	t := a.announced[c]
+	reset := false
 	if t == nil {
 		if !forceReset && len(v.present[c]) == 0 {
 			return out
 		}
-		t, reset = &announcedState{}, true
+		t = &announcedState{}
+		reset = true
 		a.announced[c] = t
 	}
 	list := v.members(c)
@@ -195,7 +198,8 @@ func (a *announcer) announce(out []outgoing, now time.Time, c status.Conversatio
 		return out
 	}
 	t.list = list
-	t.notBefore, t.confirmAt = now.Add(a.spacing), now.Add(a.confirmAfter)
+	t.notBefore = now.Add(a.spacing)
+	t.confirmAt = now.Add(a.confirmAfter)
 	a.confirms = append(a.confirms, deadline{t.confirmAt, c})
 	return a.send(out, now, c, t, reset, joins, leaves)
 }
@@ -228,7 +232,8 @@ func (a *announcer) confirmList(out []outgoing, now time.Time, c status.Conversa
 // send splits the changes into one or more announcements.
 func (a *announcer) send(out []outgoing, now time.Time, c status.ConversationID, t *announcedState, reset bool, joins []Member, leaves []Departure) []outgoing {
 	for first := true; first || len(joins)+len(leaves) > 0; first = false {
-		j, l := min(len(joins), maxChangesPerAnnouncement), min(len(leaves), maxChangesPerAnnouncement)
+		j := min(len(joins), maxChangesPerAnnouncement)
+		l := min(len(leaves), maxChangesPerAnnouncement)
 		m := Announcement{
 			Version: max(t.version+1, uint64(now.UnixMilli())), After: t.version, Reset: reset && first,
 			Joins: append([]Member{}, joins[:j]...), Leaves: append([]Departure{}, leaves[:l]...),
@@ -237,7 +242,8 @@ func (a *announcer) send(out []outgoing, now time.Time, c status.ConversationID,
 			m.After = 0
 		}
 		t.version = m.Version
-		joins, leaves = joins[j:], leaves[l:]
+		joins = joins[j:]
+		leaves = leaves[l:]
 		out = append(out, outgoing{status.PresenceSubject(c), m})
 		a.sent++
 	}

@@ -89,7 +89,10 @@ func newStateMachine(self string, incarnation uint64, opts Options) *stateMachin
 	return m
 }
 
-func (m *stateMachine) start(now time.Time) { m.started, m.snapshotDue = now, now }
+func (m *stateMachine) start(now time.Time) {
+	m.started = now
+	m.snapshotDue = now
+}
 
 // join adds a connection, unless it has ids that other nodes would reject.
 func (m *stateMachine) join(now time.Time, k key, conn uint64) {
@@ -135,7 +138,9 @@ func (m *stateMachine) receive(now time.Time, msg message) {
 		return
 	}
 	p.lastSeen = now
-	incarnation, ready, ended := r.incarnation, r.ready, r.ended
+	incarnation := r.incarnation
+	ready := r.ready
+	ended := r.ended
 	var touched []status.ConversationID
 	m.overflow += uint64(r.apply(msg, m.opts.MaxMembers, func(c change) {
 		m.view.changed(c)
@@ -249,7 +254,8 @@ func (m *stateMachine) step(now time.Time) (out []outgoing, next time.Time) {
 	out = m.resyncRequests(m.diffs(out))
 	if !m.snapshotDue.After(now) {
 		out = m.snapshot(out, now)
-		m.lastSnapshot, m.snapshotDue = now, now.Add(m.opts.SnapshotInterval)
+		m.lastSnapshot = now
+		m.snapshotDue = now.Add(m.opts.SnapshotInterval)
 	}
 	out = append(out, m.announcer.step(now, m.view)...)
 	return out, m.next()
@@ -345,7 +351,8 @@ func (m *stateMachine) diffs(out []outgoing) []outgoing {
 		clear(m.dirty)
 		return out
 	}
-	part, size := message{verb: verbDiff}, 0
+	part := message{verb: verbDiff}
+	size := 0
 	for k := range m.dirty {
 		e := newEntry(k, m.own.get(k))
 		part.Entries = append(part.Entries, e)
@@ -353,7 +360,8 @@ func (m *stateMachine) diffs(out []outgoing) []outgoing {
 		if size > maxMessageBytes {
 			m.seq++
 			out = append(out, m.newOutgoing(part))
-			part, size = message{verb: verbDiff}, 0
+			part = message{verb: verbDiff}
+			size = 0
 		}
 	}
 	clear(m.dirty)
@@ -402,8 +410,12 @@ func (m *stateMachine) snapshot(out []outgoing, now time.Time) []outgoing {
 }
 
 func (m *stateMachine) newOutgoing(msg message) outgoing {
-	msg.Node, msg.Incarnation, msg.Seq, msg.Ready = m.self, m.incarnation, m.seq, m.ready
-	msg.checksum, msg.hasChecksum = m.own.checksum, true
+	msg.Node = m.self
+	msg.Incarnation = m.incarnation
+	msg.Seq = m.seq
+	msg.Ready = m.ready
+	msg.checksum = m.own.checksum
+	msg.hasChecksum = true
 	return outgoing{nodePrefix + msg.verb, msg}
 }
 

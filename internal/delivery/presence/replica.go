@@ -193,12 +193,14 @@ func (r *replica) clear(changed func(change)) {
 // snapshot splits this node's own replica into one or more messages of about maxBytes each.
 func (r *replica) snapshot(maxBytes int) []message {
 	var parts []message
-	part, size := message{verb: verbSnapshot}, 0
+	part := message{verb: verbSnapshot}
+	size := 0
 	for b, bucket := range r.entries {
 		if size > maxBytes {
 			part.To = b
 			parts = append(parts, part)
-			part, size = message{verb: verbSnapshot, From: b}, 0
+			part = message{verb: verbSnapshot, From: b}
+			size = 0
 		}
 		for k, n := range bucket {
 			if n.connections > 0 {

@@ -90,7 +90,8 @@ func (t *Tracker) Start(ctx context.Context) error {
 // ends.
 func (t *Tracker) Stop(ctx context.Context) error {
 	t.mu.Lock()
-	started, first := t.started, t.tasks.Cancel()
+	started := t.started
+	first := t.tasks.Cancel()
 	t.mu.Unlock()
 	if err := t.tasks.Wait(ctx); err != nil {
 		return fmt.Errorf("presence: stop: %w", err)
@@ -230,7 +231,8 @@ func (t *Tracker) receive(m *nats.Msg) {
 		t.opts.Logger.Warn("presence: ignoring invalid message from another node", "subject", m.Subject, "error", err)
 		return
 	}
-	nodes, conflicts := len(t.state.peers), t.state.nameConflicts
+	nodes := len(t.state.peers)
+	conflicts := t.state.nameConflicts
 	t.state.receive(time.Now(), msg)
 	if len(t.state.peers) > nodes {
 		t.opts.Logger.Info("presence: discovered a node", "node", msg.Node)

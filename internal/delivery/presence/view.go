@@ -33,7 +33,8 @@ func (v *view) replica(node string) *replica {
 
 // changed updates present after a change in a replica.
 func (v *view) changed(c change) {
-	wasPresent, isPresent := c.old.connections > 0, c.new.connections > 0
+	wasPresent := c.old.connections > 0
+	isPresent := c.new.connections > 0
 	if wasPresent == isPresent {
 		return
 	}

@@ -51,7 +51,9 @@ func (c *Cache) Reset(base uint64, floors map[string]uint64) {
 	c.store.mu.Lock()
 	defer c.store.mu.Unlock()
 	c.clearLocked()
-	c.open, c.base, c.floors = true, base, floors
+	c.open = true
+	c.base = base
+	c.floors = floors
 	if c.floors == nil {
 		c.floors = map[string]uint64{}
 	}

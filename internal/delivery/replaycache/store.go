@@ -81,7 +81,8 @@ func (s *Store) newNodeLocked(st Status, t *Cache) *node {
 		}
 	}
 	n := s.spare
-	s.spare, s.spares = n.next, s.spares-1
+	s.spare = n.next
+	s.spares = s.spares - 1
 	*n = node{Status: st, cache: t}
 	return n
 }

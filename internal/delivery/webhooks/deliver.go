@@ -130,7 +130,8 @@ func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *s
 	var httpStatus int
 	rejection, replied := errors.AsType[*rejection](err)
 	if replied {
-		retryAfter, httpStatus = rejection.retryAfter, rejection.code
+		retryAfter = rejection.retryAfter
+		httpStatus = rejection.code
 	}
 	if b.opts.OnFailed != nil {
 		b.opts.OnFailed(b.name, m.Data(), httpStatus, err)

@@ -46,7 +46,8 @@ func (r Receiver) ID() string {
 	if r.Name != "" {
 		return r.Name
 	}
-	host, sum := notInName.ReplaceAllString(httpclient.Host(r.URL), "-"), sha256.Sum256([]byte(r.URL))
+	host := notInName.ReplaceAllString(httpclient.Host(r.URL), "-")
+	sum := sha256.Sum256([]byte(r.URL))
 	return fmt.Sprintf("%.55s-%x", strings.Trim(host, "-"), sum[:4])
 }
 

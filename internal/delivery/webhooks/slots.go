@@ -81,7 +81,8 @@ func (s *slots) takeRetry(ctx context.Context, waiting uint64) *slot {
 	s.all <- struct{}{}
 	taken := &slot{isRetry: true, unavailable: &s.unavailableRetries}
 	taken.ctx, taken.cancel = context.WithCancel(ctx)
-	s.retries, s.retriedAt = append(s.retries, taken), time.Now()
+	s.retries = append(s.retries, taken)
+	s.retriedAt = time.Now()
 	return taken
 }
 

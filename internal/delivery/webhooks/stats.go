@@ -85,7 +85,8 @@ func (b *backlog) watch() {
 	for ok := true; ok; ok = pause.For(b.loops.Done(), watchInterval) {
 		if size, oldest, err := b.measure(b.loops.Context()); err == nil {
 			b.mu.Lock()
-			b.size, b.oldest = size, oldest
+			b.size = size
+			b.oldest = oldest
 			b.mu.Unlock()
 		}
 	}

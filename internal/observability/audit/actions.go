@@ -64,7 +64,8 @@ func (a *actionQueue) record(e Event) {
 	case a.bytes+len(data) > a.opts.MaxActionBytes:
 		a.dropLocked("the queue for the stream AUDIT_ADMIN is full", action{e.Kind, data})
 	default:
-		a.pending, a.bytes = append(a.pending, action{e.Kind, data}), a.bytes+len(data)
+		a.pending = append(a.pending, action{e.Kind, data})
+		a.bytes = a.bytes + len(data)
 		pause.Wake(a.wake)
 	}
 }
@@ -135,7 +136,8 @@ func (a *actionQueue) dropAll() {
 	for _, lost := range a.pending {
 		a.dropLocked("the stream AUDIT_ADMIN did not acknowledge in time", lost)
 	}
-	a.pending, a.bytes = nil, 0
+	a.pending = nil
+	a.bytes = 0
 }
 
 // stop rejects further actions. run returns once the queue is drained.

@@ -36,7 +36,8 @@ func NewReads(record func(Event)) *Reads {
 
 // Record notes that the key named actor has read content, such as "history", of a conversation.
 func (r *Reads) Record(actor string, c status.ConversationID, content string) {
-	key, now := read{actor, content, c}, time.Now()
+	key := read{actor, content, c}
+	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if at, ok := r.recorded[key]; ok && now.Sub(at) < readInterval {

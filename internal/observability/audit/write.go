@@ -25,7 +25,8 @@ func streamWriter(js jetstream.JetStream) writer {
 // acknowledgement is lost, the message id prevents a duplicate within the stream's duplicate
 // window. retry is called after each failed attempt.
 func deliver(ctx context.Context, write writer, o Options, subject string, data []byte, retry func(attempt int, err error)) error {
-	id, backoff := nuid.Next(), pause.Backoff{First: o.RetryWait, Max: 16 * o.RetryWait}
+	id := nuid.Next()
+	backoff := pause.Backoff{First: o.RetryWait, Max: 16 * o.RetryWait}
 	for attempt := 1; ; attempt++ {
 		attemptCtx, cancel := context.WithTimeout(ctx, o.WriteTimeout)
 		err := write(attemptCtx, subject, id, data)

@@ -56,7 +56,8 @@ func (e *Entry) add(other *Entry) {
 		e.First = other.First
 	}
 	if !other.Last.Before(e.Last) {
-		e.Last, e.Reason = other.Last, other.Reason
+		e.Last = other.Last
+		e.Reason = other.Reason
 	}
 	e.Count += other.Count
 }
@@ -81,15 +82,19 @@ func (l *Log) Record(kind Kind, c status.ConversationID, reason string) {
 	if l == nil {
 		return
 	}
-	kind.Key, reason = clip(kind.Key), clip(reason)
+	kind.Key = clip(kind.Key)
+	reason = clip(reason)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Now()
 	e := l.group(kind).entry(c)
 	if e.Count == 0 || now.Sub(e.Last) > maxAge {
-		e.Count, e.First = 0, now
+		e.Count = 0
+		e.First = now
 	}
-	e.Count, e.Last, e.Reason = e.Count+1, now, reason
+	e.Count = e.Count + 1
+	e.Last = now
+	e.Reason = reason
 }
 
 func (l *Log) group(kind Kind) *group {
@@ -115,10 +120,12 @@ func (g *group) entry(c status.ConversationID) *Entry {
 	switch {
 	case i >= 0:
 	case len(g.entries) < maxConversations:
-		i, g.entries = len(g.entries), append(g.entries, &Entry{Kind: g.others.Kind})
+		i = len(g.entries)
+		g.entries = append(g.entries, &Entry{Kind: g.others.Kind})
 	default:
 		g.others.add(g.entries[0])
-		i, g.entries[0].Count = 0, 0
+		i = 0
+		g.entries[0].Count = 0
 	}
 	e := g.entries[i]
 	e.Conversation = c
@@ -140,20 +147,24 @@ func (l *Log) Recent() []Entry {
 	all = slices.DeleteFunc(all, func(e Entry) bool { return time.Since(e.Last) > maxAge })
 	for i := range all {
 		e := &all[i]
-		e.First, e.Last, e.Reason = e.First.UTC(), e.Last.UTC(), redact(e.Kind, e.Reason)
+		e.First = e.First.UTC()
+		e.Last = e.Last.UTC()
+		e.Reason = redact(e.Kind, e.Reason)
 	}
 	return Merge(all)
 }
 
 // Merge adds up the entries of several nodes, and orders them newest first.
 func Merge(entries []Entry) []Entry {
-	merged, index := []Entry{}, map[Entry]int{}
+	merged := []Entry{}
+	index := map[Entry]int{}
 	for _, e := range entries {
 		id := Entry{Kind: e.Kind, Conversation: e.Conversation, Others: e.Others}
 		if i, ok := index[id]; ok {
 			merged[i].add(&e)
 		} else {
-			index[id], merged = len(merged), append(merged, e)
+			index[id] = len(merged)
+			merged = append(merged, e)
 		}
 	}
 	slices.SortStableFunc(merged, func(a, b Entry) int { return b.Last.Compare(a.Last) })

@@ -62,9 +62,11 @@ func (h *Handler) Handle(ctx context.Context, r slog.Record) error {
 
 // classify returns the record's group and, if known, the client address that caused it.
 func (h *Handler) classify(ctx context.Context, r slog.Record) (group, netip.Addr) {
-	k, from := group{r.Level, r.Message}, h.from
+	k := group{r.Level, r.Message}
+	from := h.from
 	if s, ok := ctx.Value(sourceKey{}).(source); ok {
-		k.text, from = s.group, s.from
+		k.text = s.group
+		from = s.from
 	}
 	r.Attrs(func(a slog.Attr) bool {
 		if addr, ok := addressOf(a.Value); ok {

@@ -36,7 +36,8 @@ type lineWriter struct {
 
 func (w lineWriter) Write(p []byte) (int, error) {
 	text, stack, _ := strings.Cut(strings.TrimSuffix(string(p), "\n"), "\n")
-	groupText, from := text, netip.Addr{}
+	groupText := text
+	from := netip.Addr{}
 	if i := strings.IndexAny(text, "[0123456789"); i >= 0 {
 		groupText = text[:i]
 		word, _, _ := strings.Cut(text[i:], " ")

@@ -122,7 +122,8 @@ func (l *lineLimiter) logSummary() {
 	counts := map[group]int{}
 	for k, t := range l.groups {
 		if t.omitted > 0 {
-			counts[k], t.omitted = t.omitted, 0
+			counts[k] = t.omitted
+			t.omitted = 0
 		}
 	}
 	l.mu.Unlock()

@@ -42,7 +42,8 @@ func truncate(s string, maxBytes int) string {
 	// matches by its prefix.
 	suffix := ""
 	if maxScan := 4 * maxBytes; len(s) > maxScan {
-		s, suffix = s[:maxScan], ellipsis
+		s = s[:maxScan]
+		suffix = ellipsis
 	}
 	s = strings.ToValidUTF8(redact(s), string(utf8.RuneError))
 	if len(s) <= maxBytes {

@@ -34,7 +34,8 @@ func (c *collector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector. It reads every non-nil source.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
-	to, s := emitter(ch), c.sources
+	to := emitter(ch)
+	s := c.sources
 	if s.Ready != nil {
 		to.gauge("statuswire_ready", "1 if /readyz passes, else 0.").set(boolToFloat(s.Ready()))
 	}

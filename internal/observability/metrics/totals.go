@@ -41,11 +41,14 @@ func (m *Metrics) Totals() Totals {
 			t.Refusals[string(reason)] = n
 		}
 	}
-	h, below := sample(m.latency).GetHistogram(), uint64(0)
+	h := sample(m.latency).GetHistogram()
+	below := uint64(0)
 	for _, b := range h.GetBucket() {
-		t.Latency, below = append(t.Latency, b.GetCumulativeCount()-below), b.GetCumulativeCount()
+		t.Latency = append(t.Latency, b.GetCumulativeCount()-below)
+		below = b.GetCumulativeCount()
 	}
-	t.Latency, t.LatencySeconds = append(t.Latency, h.GetSampleCount()-below), h.GetSampleSum()
+	t.Latency = append(t.Latency, h.GetSampleCount()-below)
+	t.LatencySeconds = h.GetSampleSum()
 	return t
 }
 

@@ -40,15 +40,18 @@ type delivery struct {
 // Delivered adds receivers to this node's span for a sampled status. The span lasts from the
 // time that the status was stored, which may be zero, to the last receiver.
 func (t *Tracer) Delivered(p span.Parent, outcome span.Outcome, stored time.Time, receivers int) {
-	parent, now := parseTraceparent(p.Traceparent), time.Now()
+	parent := parseTraceparent(p.Traceparent)
+	now := time.Now()
 	if !parent.valid() {
 		return
 	}
-	all, id := &t.deliveries, parent.span
+	all := &t.deliveries
+	id := parent.span
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if d := all.open[id]; d != nil {
-		d.receivers, d.last = d.receivers+receivers, now
+		d.receivers = d.receivers + receivers
+		d.last = now
 		return
 	}
 	_, ended := all.ended[id]

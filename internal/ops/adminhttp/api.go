@@ -137,9 +137,11 @@ func (c *call) authorize(operation string) error {
 	if operation == "" {
 		return nil
 	}
-	subject, what := "admin."+operation+"."+string(role), "call "+operation
+	subject := "admin." + operation + "." + string(role)
+	what := "call " + operation
 	if stream, reads := strings.CutPrefix(operation, directGet); reads {
-		subject, what = operation, "read the stream "+stream
+		subject = operation
+		what = "read the stream " + stream
 	}
 	if !c.api.permits(role, subject) {
 		return c.forbid(what)

@@ -49,7 +49,8 @@ func readAudit(c *call) error {
 		return err
 	}
 	is := func(parameter, value string) bool { return c.query[parameter] == "" || c.query[parameter] == value }
-	records, highest := []storedRecord{}, uint64(0)
+	records := []storedRecord{}
+	highest := uint64(0)
 	visit := func(m message) bool {
 		highest = max(highest, m.seq)
 		r, ok := decodeRecord(m, c.query["user"], c.query["conversation"], c.query["actor"])
@@ -64,7 +65,8 @@ func readAudit(c *call) error {
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), serviceTimeout)
 	defer cancel()
-	source, reply := scan{c.api.deps.Conn, stream, subject, w.period, maxScanned, nil}, fields{}
+	source := scan{c.api.deps.Conn, stream, subject, w.period, maxScanned, nil}
+	reply := fields{}
 	var next uint64
 	var more bool
 	if w.newest {
@@ -94,10 +96,14 @@ func listAuditKinds(c *call) error {
 // auditSource returns the stream and the subjects to read. A kind implies its stream. The
 // stream is valid even with an error.
 func auditSource(name string, kind audit.Kind) (stream, subject string, err error) {
-	stream, prefix, kinds := "AUDIT_ADMIN", "audit.admin.", audit.AdminKinds()
+	stream = "AUDIT_ADMIN"
+	prefix := "audit.admin."
+	kinds := audit.AdminKinds()
 	switch {
 	case name == "security", name == "" && slices.Contains(audit.Kinds(), kind):
-		stream, prefix, kinds = "AUDIT", "audit.", audit.Kinds()
+		stream = "AUDIT"
+		prefix = "audit."
+		kinds = audit.Kinds()
 	case name != "" && name != "admin":
 		return stream, "", status.ErrBadRequest.Withf("parameter stream is %s: use admin or security", status.Quote(name))
 	}

@@ -96,8 +96,10 @@ func (c *call) historyRead() (*historyRead, error) {
 	}
 	h := &historyRead{window: w, run: c.query["run"], text: strings.ToLower(c.query["q"]), page: historyPage{Statuses: []storedStatus{}}}
 	q := &h.query
-	q.Conversation, q.Since = status.ConversationID(c.r.PathValue("id")), w.since
-	q.Place.After, q.Place.Epoch = w.after, c.query["epoch"]
+	q.Conversation = status.ConversationID(c.r.PathValue("id"))
+	q.Since = w.since
+	q.Place.After = w.after
+	q.Place.Epoch = c.query["epoch"]
 	if q.Categories, err = c.query.Categories(); err != nil {
 		return nil, err
 	}
@@ -155,7 +157,8 @@ func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosit
 	if from.Seq > 0 {
 		q.Place.Epoch, q.Place.After, q.Last = from.Epoch, from.Seq, 0 // "last" applies only to the first page
 	}
-	upTo, scanned := q.Place.After, 0
+	upTo := q.Place.After
+	scanned := 0
 	h.page.UpTo = &upTo
 	for replay := a.history.Replay(q); ; {
 		// One status beyond the page shows whether there is more.
@@ -163,7 +166,8 @@ func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosit
 		if err != nil {
 			return 0, err
 		}
-		h.page.Epoch, h.page.Truncated = batch.Epoch, cmp.Or(h.page.Truncated, batch.Truncated)
+		h.page.Epoch = batch.Epoch
+		h.page.Truncated = cmp.Or(h.page.Truncated, batch.Truncated)
 		for _, m := range batch.Messages {
 			if h.endsBefore(m.Time) {
 				return 0, nil

@@ -55,7 +55,8 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 	for scanned, pending := 0, true; pending; {
 		q := s.batch(after + 1)
 		if after == 0 && !s.since.IsZero() {
-			q.Seq, q.StartTime = 0, s.since
+			q.Seq = 0
+			q.StartTime = s.since
 		}
 		var batch []message
 		if batch, pending, err = s.fetch(ctx, q); err != nil {

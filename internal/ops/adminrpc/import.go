@@ -73,7 +73,8 @@ func (i *importer[R, E]) add(ctx context.Context, record importfile.Record) erro
 	if len(i.lines) > 0 {
 		i.chunk = append(i.chunk, '\n')
 	}
-	i.chunk, i.lines = append(i.chunk, record.JSON...), append(i.lines, record.Line)
+	i.chunk = append(i.chunk, record.JSON...)
+	i.lines = append(i.lines, record.Line)
 	return nil
 }
 
@@ -97,8 +98,10 @@ func (i *importer[R, E]) flush(ctx context.Context) error {
 	if len(i.lines) == 0 {
 		return nil
 	}
-	chunk, lines := i.chunk, i.lines
-	i.chunk, i.lines = chunk[:0], lines[:0]
+	chunk := i.chunk
+	lines := i.lines
+	i.chunk = chunk[:0]
+	i.lines = lines[:0]
 	last := lines[len(lines)-1]
 	var response importResult[lineError]
 	if err := i.caller.send(ctx, "conversation.import", chunk, &response); err != nil {

@@ -52,7 +52,8 @@ func (c Caller) Sessions(ctx context.Context, user status.UserID) (list []sessio
 		if err := c.Call(ctx, "session.list", r, &page); err != nil {
 			return nil, nil, err
 		}
-		list, silent = append(list, page.Sessions...), append(silent, page.Silent...)
+		list = append(list, page.Sessions...)
+		silent = append(silent, page.Silent...)
 		for _, s := range page.Sessions {
 			r.After[s.ID.Node] = max(r.After[s.ID.Node], s.ID.Number)
 		}

@@ -80,7 +80,8 @@ func (r *Remote) Do(ctx context.Context, method, path, contentType string, body 
 	}
 	request.Header.Set("Authorization", "Bearer "+r.token)
 	if size > 0 {
-		request.Body, request.ContentLength = io.NopCloser(body), size
+		request.Body = io.NopCloser(body)
+		request.ContentLength = size
 		request.Header.Set("Content-Type", contentType)
 	}
 	response, err := r.client.Do(request)

@@ -163,7 +163,8 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	if err != nil {
 		return fmt.Errorf("write to the bucket %s: %w", b.stream, err)
 	}
-	b.pending, b.written = append(b.pending, ack), b.written+1
+	b.pending = append(b.pending, ack)
+	b.written = b.written + 1
 	return nil
 }
 

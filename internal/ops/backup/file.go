@@ -51,8 +51,13 @@ func (w *writer) addStream(s Stream, write func(io.Writer) (snapshot.State, erro
 	if err != nil {
 		return err
 	}
-	s.Messages, s.First, s.Last, s.LastTime, s.Stored = state.Messages, state.First, state.Last, state.LastTime, state.Bytes
-	s.Bytes, s.SHA256 = counted.bytes, hex.EncodeToString(sum.Sum(nil))
+	s.Messages = state.Messages
+	s.First = state.First
+	s.Last = state.Last
+	s.LastTime = state.LastTime
+	s.Stored = state.Bytes
+	s.Bytes = counted.bytes
+	s.SHA256 = hex.EncodeToString(sum.Sum(nil))
 	w.manifest.Streams = append(w.manifest.Streams, s)
 	return nil
 }

@@ -122,7 +122,8 @@ func (c conns) describeExisting(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	statuses, conversations := info.State.Msgs, b.countLive()
+	statuses := info.State.Msgs
+	conversations := b.countLive()
 	if statuses == 0 && conversations == 0 { // with an external directory, there may still be runs
 		if found, err := c.hasRuns(ctx); !found {
 			return "", err
@@ -198,7 +199,8 @@ func (r *restorer) withSwap(ctx context.Context, name string, put func(*swap, sn
 // replaceStatusStream replaces STATUS with the stream in the file.
 func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 	return r.withSwap(ctx, s.Name, func(sw *swap, state snapshot.State) error {
-		epoch, live := s.Epoch, uint64(0)
+		epoch := s.Epoch
+		live := uint64(0)
 		if epoch == sw.Epoch() {
 			live = sw.State.Last
 		}

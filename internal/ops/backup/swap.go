@@ -131,9 +131,12 @@ func (s *swap) appendNewer(since time.Time, state snapshot.State, write func(*sn
 	next := state.Last
 	err := s.eachOldAfter(since, func(m snapshot.Message) error {
 		if state.Messages == 0 {
-			state.First, state.FirstTime = state.Last+1, m.Time
+			state.First = state.Last + 1
+			state.FirstTime = m.Time
 		}
-		state.Messages, state.Last, state.LastTime = state.Messages+1, state.Last+1, m.Time
+		state.Messages = state.Messages + 1
+		state.Last = state.Last + 1
+		state.LastTime = m.Time
 		return nil
 	})
 	return state, func(w *snapshot.Writer) error {

@@ -43,8 +43,10 @@ func (s *swap) deleteStream(ctx context.Context) error {
 // closeStream makes the stream reject writes, and returns when all earlier ones are stored. After
 // an error, the stream may be closed nevertheless.
 func (s *swap) closeStream(ctx context.Context) error {
-	subject, closed := closedSubject+s.config.Name, s.config
-	closed.Subjects, closed.SubjectTransform = []string{subject}, nil
+	subject := closedSubject + s.config.Name
+	closed := s.config
+	closed.Subjects = []string{subject}
+	closed.SubjectTransform = nil
 	if err := s.updateStream(ctx, closed); err != nil {
 		return err
 	}

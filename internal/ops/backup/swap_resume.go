@@ -76,7 +76,8 @@ func resumeSwaps(ctx context.Context, dir string, conn func(stream string) *nats
 			continue // incomplete journal: the stream was not deleted yet
 		}
 		err = n.rollBack(ctx, conn(n.Stream), filepath.Join(dir, copyPath))
-		kept[copyPath], kept[file.Name()] = err != nil, err != nil
+		kept[copyPath] = err != nil
+		kept[file.Name()] = err != nil
 		report(n.Stream, err)
 	}
 	var errs []error

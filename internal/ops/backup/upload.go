@@ -67,7 +67,8 @@ func (u *upload) handle(m *nats.Msg) (*nats.Msg, bool) {
 	if _, err := u.file.Write(m.Data); err != nil {
 		return errorReply(u.job.service.toStatusError(err)), true
 	}
-	u.lastChunk, u.received = number, u.received+int64(len(m.Data))
+	u.lastChunk = number
+	u.received = u.received + int64(len(m.Data))
 	return jsonReply(progress{}), false
 }
 

@@ -89,7 +89,8 @@ func (f *Failures) limit(bytes int) {
 			data, _ := json.Marshal(e) // an Entry always encodes
 			left -= len(data) + 1
 			if i == maxFailures || left < 0 {
-				*list, f.More = (*list)[:i], true
+				*list = (*list)[:i]
+				f.More = true
 				break
 			}
 		}

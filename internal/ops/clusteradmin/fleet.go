@@ -107,7 +107,8 @@ func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []s
 		page.More = page.More || r.Value.More
 	}
 	if len(page.Sessions) > q.Limit {
-		page.Sessions, page.More = page.Sessions[:q.Limit], true
+		page.Sessions = page.Sessions[:q.Limit]
+		page.More = true
 	}
 	return page, silent, nil
 }

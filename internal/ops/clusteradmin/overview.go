@@ -53,7 +53,9 @@ func (f *Fleet) Overview(ctx context.Context) Overview {
 	own := peers.Reply[Report]{Node: o.Node, Value: f.local.Report()} // before the requests, so that it matches Time
 	others, silent := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
-	states, counters, builds := map[string]State{}, map[string]*Counters{}, map[string]string{}
+	states := map[string]State{}
+	counters := map[string]*Counters{}
+	builds := map[string]string{}
 	if len(silent) > len(f.Silent()) { // older versions report only their state
 		replies, _ := peers.Request[State](ctx, f.peers, kindState, struct{}{})
 		for _, r := range replies {
@@ -61,7 +63,9 @@ func (f *Fleet) Overview(ctx context.Context) Overview {
 		}
 	}
 	for _, r := range reports {
-		states[r.Node], counters[r.Node], builds[r.Node] = r.Value.State, &r.Value.Counters, r.Value.Build
+		states[r.Node] = r.Value.State
+		counters[r.Node] = &r.Value.Counters
+		builds[r.Node] = r.Value.Build
 	}
 	for _, m := range f.members(states) {
 		m.Version = cmp.Or(m.Version, builds[m.Name])

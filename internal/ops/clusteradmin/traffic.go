@@ -66,9 +66,11 @@ func SampleTraffic(f *Fleet, done <-chan struct{}, read func() (c Counters, conn
 		counters, connections := read()
 		now := time.Now()
 		s := sampleBetween(before, counters, now.Sub(at))
-		s.Time, s.Connections = now.Round(sampleInterval).UTC(), connections
+		s.Time = now.Round(sampleInterval).UTC()
+		s.Connections = connections
 		f.samples.add(s)
-		before, at = counters, now
+		before = counters
+		at = now
 	}
 }
 

@@ -42,7 +42,8 @@ func Tokens(secret []byte, dataDir, consoleURL string) http.HandlerFunc {
 			Console   string `json:"console,omitempty"`
 			TokenFile string `json:"operator_token_file"`
 		}
-		body.Console, body.TokenFile = consoleURL, operatorTokenFile(dataDir)
+		body.Console = consoleURL
+		body.TokenFile = operatorTokenFile(dataDir)
 		if path, err := filepath.Abs(dataDir); err == nil {
 			body.Data = path
 		}

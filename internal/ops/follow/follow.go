@@ -135,7 +135,8 @@ func (f *follower) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	f.after, f.epoch = p.NextAfter, p.Epoch
+	f.after = p.NextAfter
+	f.epoch = p.Epoch
 	if f.Last == 0 || len(p.entries) == 0 {
 		return f.Printer.begin(ctx, nil)
 	}
@@ -158,7 +159,8 @@ func (f *follower) readPage(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	f.epoch, f.offline = p.Epoch, false
+	f.epoch = p.Epoch
+	f.offline = false
 	if p.Truncated != 0 {
 		f.gap()
 	}
@@ -192,7 +194,8 @@ func (f *follower) gap() {
 }
 
 func (f *follower) reset(epoch string) {
-	f.after, f.epoch = 0, epoch
+	f.after = 0
+	f.epoch = epoch
 	clear(f.seen)
 	f.Printer.gap(true)
 	f.Warn(errors.New("the server's data was reset: continuing from its beginning"))

@@ -63,7 +63,8 @@ func (s *screen) stream(label, text string) {
 	}
 	i := slices.IndexFunc(s.waiting, func(l labelled) bool { return l.label == label })
 	if i < 0 {
-		i, s.waiting = len(s.waiting), append(s.waiting, labelled{label: label})
+		i = len(s.waiting)
+		s.waiting = append(s.waiting, labelled{label: label})
 	}
 	s.waiting[i].text += text
 	s.release(len(s.waiting[i].text) > maxWaitingBytes || len(s.waiting) > maxWaitingItems)

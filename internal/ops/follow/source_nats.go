@@ -111,8 +111,11 @@ func (s *NATSSource) history(ctx context.Context, q query) (p page, err error) {
 			p.entries = append(p.entries, entry{headerNumber(m, status.HeaderSequence), m.Data})
 			return true
 		}
-		count, p.NextAfter, p.Truncated = headerNumber(m, status.HeaderCount), headerNumber(m, status.HeaderNextAfter), headerNumber(m, status.HeaderTruncated)
-		p.Epoch, p.More = m.Header.Get(status.HeaderEpoch), m.Header.Get(status.HeaderMore) == "true"
+		count = headerNumber(m, status.HeaderCount)
+		p.NextAfter = headerNumber(m, status.HeaderNextAfter)
+		p.Truncated = headerNumber(m, status.HeaderTruncated)
+		p.Epoch = m.Header.Get(status.HeaderEpoch)
+		p.More = m.Header.Get(status.HeaderMore) == "true"
 		return false
 	})
 	if err == nil && count != uint64(len(p.entries)) {

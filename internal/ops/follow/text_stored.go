@@ -74,12 +74,14 @@ func (p *TextPrinter) load(ctx context.Context, id string) (run status.Run, err 
 func (p *TextPrinter) learnReplace(ctx context.Context, run *runView, m message, stored status.Run) (err error) {
 	switch {
 	case m.event == "started", m.event == "restarted", m.event == "updated":
-		run.canReplace, run.checkedReplace = m.metadata.text("replace") == "true", false
+		run.canReplace = m.metadata.text("replace") == "true"
+		run.checkedReplace = false
 	case m.mayReplace() && !run.canReplace && !run.checkedReplace:
 		if stored.ID == "" {
 			stored, err = p.load(ctx, run.id)
 		}
-		run.canReplace, run.checkedReplace = stored.Replace, err == nil
+		run.canReplace = stored.Replace
+		run.checkedReplace = err == nil
 	}
 	return err
 }
@@ -95,7 +97,8 @@ func ignoreUnreadable(err error) error {
 
 // printStored prints the text and the open questions that have not been printed yet.
 func (p *TextPrinter) printStored(run *runView, stored status.Run) {
-	run.complete, run.upTo = true, max(run.upTo, stored.UpToSeq)
+	run.complete = true
+	run.upTo = max(run.upTo, stored.UpToSeq)
 	for _, name := range slices.Sorted(maps.Keys(stored.Parts)) {
 		p.setText(run, name, stored.Parts[name])
 	}

@@ -46,14 +46,16 @@ type header struct {
 // findHeader returns the first line that has the columns id and owner, with any of the usual
 // separators. Earlier lines, such as a title, are not part of the table.
 func findHeader(head []byte) (header, bool) {
-	h, buffer := header{line: 1}, bufio.NewReader(nil)
+	h := header{line: 1}
+	buffer := bufio.NewReader(nil)
 	for line := range bytes.Lines(head) {
 		for _, h.separator = range separators {
 			if bytes.ContainsRune(line, h.separator) && h.parse(buffer, line) {
 				return h, true
 			}
 		}
-		h.line, h.offset = h.line+1, h.offset+len(line)
+		h.line = h.line + 1
+		h.offset = h.offset + len(line)
 	}
 	return header{}, false
 }

@@ -110,13 +110,15 @@ func splitDocument(data []byte, visit func(line int, value []byte) error) error 
 	var length valueLength
 	var visitErr error
 	d := json.NewDecoder(bytes.NewReader(data))
-	line, counted := 1, 0
+	line := 1
+	counted := 0
 	readValue := func() error {
 		if err := d.Decode(&length); err != nil {
 			return err
 		}
 		start := int(d.InputOffset()) - int(length)
-		line, counted = line+bytes.Count(data[counted:start], []byte("\n")), start
+		line = line + bytes.Count(data[counted:start], []byte("\n"))
+		counted = start
 		visitErr = visit(line, data[start:d.InputOffset()])
 		return visitErr
 	}

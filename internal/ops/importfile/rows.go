@@ -24,7 +24,9 @@ type rows struct {
 func newRows(buffer *bufio.Reader, data []byte, line int, separator rune) rows {
 	buffer.Reset(bytes.NewReader(data))
 	r := csv.NewReader(buffer)
-	r.Comma, r.FieldsPerRecord, r.ReuseRecord = separator, -1, true
+	r.Comma = separator
+	r.FieldsPerRecord = -1
+	r.ReuseRecord = true
 	r.TrimLeadingSpace = separator != '\t' // trimming tabs would drop empty cells
 	// Neither psql's tables nor COPY's text format quote cells, so an array such as {"Ann Lee"}
 	// has bare quotes.

@@ -87,7 +87,8 @@ func (r *reader) collect(table []byte, h header) (all []*conversation, err error
 		c := byID[id]
 		if c == nil || id == "" {
 			c = &conversation{id: id, line: line}
-			byID[id], all = c, append(all, c)
+			byID[id] = c
+			all = append(all, c)
 		}
 		if len(all) > r.maxRecords {
 			return nil, ErrTooMany
@@ -178,7 +179,8 @@ func (r *reader) addRow(c *conversation, h header, cells []string, line int) err
 			if c.owner != "" && c.owner != cell {
 				return fmt.Errorf("the owner is %.80q, but line %d says %.80q: a conversation has one owner", cell, c.ownerLine, c.owner)
 			}
-			c.owner, c.ownerLine = cell, line
+			c.owner = cell
+			c.ownerLine = line
 		case columnMember:
 			c.members.add(cell)
 		case columnMembers:

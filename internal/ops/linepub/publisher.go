@@ -123,7 +123,8 @@ func (p *Publisher) send(ctx context.Context, statuses []apiclient.Status, onFai
 			return err
 		}
 		for i := range statuses {
-			statuses[i].Run, statuses[i].Attempt = run, attempt
+			statuses[i].Run = run
+			statuses[i].Attempt = attempt
 		}
 	}
 	key := rand.Text()

@@ -50,14 +50,16 @@ func (q *queue) add(l line) {
 		pause.For(q.taken, wait)
 		q.mu.Lock()
 	}
-	q.lines, q.bytes = append(q.lines, l), q.bytes+l.size
+	q.lines = append(q.lines, l)
+	q.bytes = q.bytes + l.size
 	pause.Wake(q.added)
 }
 
 func (q *queue) pop() line {
 	l := q.lines[0]
 	q.lines[0] = line{}
-	q.lines, q.bytes = q.lines[1:], q.bytes-l.size
+	q.lines = q.lines[1:]
+	q.bytes = q.bytes - l.size
 	return l
 }
 

@@ -48,9 +48,11 @@ func (r Report) Clean() bool { return r.Failed == 0 && r.Lost == 0 && r.Disconne
 
 // Print writes the report as human-readable text.
 func (r Report) Print(w io.Writer) error {
-	latency, rate := "latency", fmt.Sprintf(" (%.0f/s)", r.PublishedPerSecond)
+	latency := "latency"
+	rate := fmt.Sprintf(" (%.0f/s)", r.PublishedPerSecond)
 	if r.Scenario == Reconnect {
-		latency, rate = "caught up", ""
+		latency = "caught up"
+		rate = ""
 	}
 	l := r.Latency
 	_, err := fmt.Fprintf(w, `scenario   %s: sockets %d, conversations %d, %.1f s

@@ -145,7 +145,8 @@ func (l *load) cleanUp(ctx context.Context) error {
 func (l *load) delete(ctx context.Context, id status.ConversationID) error {
 	backoff := pause.Backoff{First: 10 * time.Millisecond, Max: 2 * replyTimeout}
 	for {
-		err, delay := l.target.Delete(ctx, id), backoff.Next()
+		err := l.target.Delete(ctx, id)
+		delay := backoff.Next()
 		var serverErr *status.Error
 		switch {
 		case errors.Is(err, status.ErrUnknownConversation):
@@ -208,14 +209,16 @@ func (l *load) runReconnect(ctx context.Context) (time.Duration, error) {
 // awaitDeliveries waits until all statuses are delivered, or none has arrived for replyTimeout.
 // It returns the time of the last delivery.
 func (l *load) awaitDeliveries(ctx context.Context) (last time.Time, err error) {
-	last, seen := time.Now(), l.delivered.Load()
+	last = time.Now()
+	seen := l.delivered.Load()
 	for l.missing() > 0 && time.Since(last) < replyTimeout {
 		l.reportProgress("waiting for %d deliveries", l.missing())
 		if !pause.For(ctx.Done(), 10*time.Millisecond) {
 			return last, ctx.Err()
 		}
 		if now := l.delivered.Load(); now != seen {
-			last, seen = time.Now(), now
+			last = time.Now()
+			seen = now
 		}
 	}
 	return last, nil
@@ -235,9 +238,11 @@ func (l *load) report(elapsed time.Duration) Report {
 		Lost: l.missing(), Duplicates: l.duplicates.Load(), Disconnected: l.disconnected.Load(),
 		Latency: l.latencies.percentiles(),
 	}
-	r.PublishedPerSecond, r.DeliveredPerSecond = float64(r.Published)/r.Seconds, float64(r.Delivered)/r.Seconds
+	r.PublishedPerSecond = float64(r.Published) / r.Seconds
+	r.DeliveredPerSecond = float64(r.Delivered) / r.Seconds
 	if r.Scenario == Reconnect { // the measured time covers only the reconnects
-		r.PublishedPerSecond, r.DeliveredPerSecond = 0, float64(max(0, r.Delivered-int64(r.Sockets)))/r.Seconds
+		r.PublishedPerSecond = 0
+		r.DeliveredPerSecond = float64(max(0, r.Delivered-int64(r.Sockets))) / r.Seconds
 	}
 	if err := l.firstError.Err(); err != nil {
 		r.FirstError = err.Error()

@@ -97,9 +97,11 @@ func (q *Question) hide(secrets *redact.Secrets) (map[string]string, error) {
 		if other, ok := given[shown]; ok && other != option {
 			return nil, errors.New("two options differ only in a hidden secret: rename them, or give exec --no-mask-env")
 		}
-		given[shown], options = option, append(options, shown)
+		given[shown] = option
+		options = append(options, shown)
 	}
-	q.Text, q.Options = secrets.Text(q.Text), options
+	q.Text = secrets.Text(q.Text)
+	q.Options = options
 	return given, nil
 }
 

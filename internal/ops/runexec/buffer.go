@@ -28,7 +28,8 @@ func (b *buffer) write(p []byte) {
 	defer b.mu.Unlock()
 	for len(p) > 0 {
 		n := copy(b.ring[b.size%int64(len(b.ring)):], p)
-		p, b.size = p[n:], b.size+int64(n)
+		p = p[n:]
+		b.size = b.size + int64(n)
 	}
 	pause.Wake(b.written)
 }

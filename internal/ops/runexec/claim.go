@@ -35,9 +35,11 @@ func isQueuedOrStep(run status.Run) bool { return run.QueueTimeout != "" || run.
 // admit returns the run, if the server has replied in time, and decides whether the command starts.
 // If not, the exit takes its place. It has Stopped set if this process must still end the run.
 func (r *reporter) admit() (status.Run, *subprocess.Exit) {
-	limit, failed := min(lookTimeout, r.job.FlushTimeout), r.startFailed
+	limit := min(lookTimeout, r.job.FlushTimeout)
+	failed := r.startFailed
 	if r.job.Claim {
-		limit, failed = claimTimeout, nil
+		limit = claimTimeout
+		failed = nil
 	}
 	var reply startReply
 	select {
@@ -50,7 +52,8 @@ func (r *reporter) admit() (status.Run, *subprocess.Exit) {
 			reply.err = apiclient.ErrNoReply
 		}
 	}
-	run, strict := reply.run, r.job.Claim || isQueuedOrStep(reply.run)
+	run := reply.run
+	strict := r.job.Claim || isQueuedOrStep(reply.run)
 	switch {
 	case strict && run.State == status.RunCompleted:
 		return run, &subprocess.Exit{Err: fmt.Errorf("the command is skipped: run %q is already completed", run.ID)}

@@ -55,6 +55,7 @@ func (s *maskedStream) Close() error {
 
 // HideSecrets returns a start without secrets in its title and metadata.
 func HideSecrets(start status.RunRequest, secrets *redact.Secrets) status.RunRequest {
-	start.Title, start.Metadata = secrets.Text(start.Title), json.RawMessage(secrets.JSON(string(start.Metadata)))
+	start.Title = secrets.Text(start.Title)
+	start.Metadata = json.RawMessage(secrets.JSON(string(start.Metadata)))
 	return start
 }

@@ -27,7 +27,9 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
-	r, ctx, path := h.reporter, request.Context(), request.URL.Path
+	r := h.reporter
+	ctx := request.Context()
+	path := request.URL.Path
 	var sent notice
 	body, _ := io.ReadAll(io.LimitReader(request.Body, runop.MaxServiceRequestBytes)) // only then is a disconnect noticed
 	_ = json.Unmarshal(body, &sent)                                                   // other requests have no body
@@ -50,7 +52,8 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	case err != nil:
 	case path == noReturnPath:
 		err = r.passNoReturn(ctx, attempt)
-		reply.Passed, reply.Cancelled = err == nil, errors.Is(err, errCancelled)
+		reply.Passed = err == nil
+		reply.Cancelled = errors.Is(err, errCancelled)
 		if reply.Cancelled {
 			r.setState(func(s *state) { s.refused = true })
 		}

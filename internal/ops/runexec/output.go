@@ -51,7 +51,10 @@ func (r *reporter) sendOutput(ctx context.Context, attempt status.Attempt) error
 			continue
 		}
 		delay := w.stored(u, encodedBytes)
-		r.setState(func(s *state) { s.sent, s.cut = w.end, w.isCut() })
+		r.setState(func(s *state) {
+			s.sent = w.end
+			s.cut = w.isCut()
+		})
 		select {
 		case <-time.After(delay):
 		case <-r.sendNow:
@@ -77,7 +80,8 @@ func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Atte
 			return 0, err
 		}
 		pause.Wake(r.progressed)
-		rest, encodedBytes = rest[len(text):], encodedBytes+len(delta.Data)+len(delta.ID)
+		rest = rest[len(text):]
+		encodedBytes = encodedBytes + len(delta.Data) + len(delta.ID)
 	}
 	return encodedBytes, nil
 }

@@ -145,6 +145,7 @@ func (p *Parent) listen() (net.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.secret, p.address = rand.Text(), listener.Addr().String()
+	p.secret = rand.Text()
+	p.address = listener.Addr().String()
 	return netutil.LimitListener(listener, maxNestedCommands), nil
 }

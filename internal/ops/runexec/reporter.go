@@ -70,7 +70,9 @@ func newReporter(client apiclient.Client, job Job) *reporter {
 }
 
 func (r *reporter) commandExited(exit subprocess.Exit, process *subprocess.Process) {
-	r.exit, r.exitedAt, r.process = exit, time.Now(), process
+	r.exit = exit
+	r.exitedAt = time.Now()
+	r.process = process
 	close(r.exited)
 }
 
@@ -109,7 +111,10 @@ func (r *reporter) report(ctx context.Context) error {
 		return err
 	}
 	pause.Wake(r.progressed)
-	r.setState(func(s *state) { s.attempt, s.err = run.Attempt, nil })
+	r.setState(func(s *state) {
+		s.attempt = run.Attempt
+		s.err = nil
+	})
 	background.Go(func() {
 		r.worker(run.Attempt).SendHeartbeats(ctx, ctx.Done(), r.job.Timeout, func(status.Run, error) {}) // watch reports failures
 	})
@@ -159,7 +164,10 @@ func (r *reporter) awaitFlushTimeout(ctx context.Context) {
 // does not exist yet. After that it does not wait for a server that has never replied.
 func (r *reporter) start(ctx context.Context) (run status.Run, err error) {
 	request := r.job.Start
-	request.Timeout, request.Attempt, request.Worker, request.Replace = r.job.Timeout.String(), status.NextAttempt, rand.Text(), true
+	request.Timeout = r.job.Timeout.String()
+	request.Attempt = status.NextAttempt
+	request.Worker = rand.Text()
+	request.Replace = true
 	onOutage := func(err error) {
 		select {
 		case r.startFailed <- err:

@@ -31,7 +31,8 @@ func (s *screenStream) filter(control []byte) string {
 	case code == "K", code == "0K": // grep and compilers send it after each colour, where it erases nothing
 		keep = s.redraws
 	case strings.ContainsRune("@ABCDEFGHJKLMPSTXdfsu", final):
-		keep, s.redraws = true, true
+		keep = true
+		s.redraws = true
 	}
 	if !keep {
 		return ""

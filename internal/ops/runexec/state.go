@@ -37,7 +37,8 @@ func (r *reporter) sync(ctx context.Context, forQuestion bool) (status.Attempt, 
 	target := r.output.end()
 	for {
 		r.mu.Lock()
-		s, changed := r.state, r.changed
+		s := r.state
+		changed := r.changed
 		r.mu.Unlock()
 		if s.err != nil || s.attempt != 0 && (s.sent >= target || s.outputEnded || s.cut && !forQuestion) {
 			return s.attempt, s.err

@@ -53,7 +53,8 @@ func (w *window) next(final bool) (update, bool) {
 		total := w.output.end()
 		behind := total-w.end > size
 		tooShort := final && total-w.start < min(size, total)/2
-		replace, from := w.mustReplace || w.isCut() && (behind || tooShort), w.end
+		replace := w.mustReplace || w.isCut() && (behind || tooShort)
+		from := w.end
 		if replace {
 			from = max(total-size, 0)
 		}
@@ -68,7 +69,8 @@ func (w *window) next(final bool) (update, bool) {
 		}
 		if replace && from > 0 {
 			skip := cleanStart(data)
-			data, u.start = data[skip:], from+int64(skip)
+			data = data[skip:]
+			u.start = from + int64(skip)
 			u.text = fmt.Sprintf("[… %d bytes of earlier output omitted]\n", u.start)
 		}
 		u.text += strings.ToValidUTF8(string(data), "\uFFFD")
@@ -80,7 +82,9 @@ func (w *window) next(final bool) (update, bool) {
 // Replaced text stays in the status stream, which all conversations share. So the rate falls with
 // each MiB, and endless output adds about 14 MiB in an hour and 73 MiB in a day.
 func (w *window) stored(u update, encodedBytes int) time.Duration {
-	w.start, w.end, w.mustReplace = u.start, u.end, false
+	w.start = u.start
+	w.end = u.end
+	w.mustReplace = false
 	switch {
 	case w.isCut():
 		w.sentSinceCut += int64(encodedBytes)
@@ -94,13 +98,15 @@ func (w *window) stored(u update, encodedBytes int) time.Duration {
 
 // rejected records that an update exceeded the limit, and reports whether a smaller one is possible.
 func (w *window) rejected(u update) bool {
-	w.maxBytes, w.mustReplace = min(w.maxBytes, (u.end-u.start)/2), true
+	w.maxBytes = min(w.maxBytes, (u.end-u.start)/2)
+	w.mustReplace = true
 	return w.maxBytes >= minWindowBytes
 }
 
 // hurry gives up a backlog in favour of the very end of the output.
 func (w *window) hurry() {
 	if w.output.end()-w.end > updateBytes {
-		w.maxBytes, w.mustReplace = min(w.maxBytes, updateBytes), true
+		w.maxBytes = min(w.maxBytes, updateBytes)
+		w.mustReplace = true
 	}
 }

@@ -38,7 +38,9 @@ func Update(dir string, files Files) (kept []string, err error) {
 		if err := u.plan(); err != nil {
 			return nil, err
 		}
-		updates, conflicts, kept = append(updates, u), append(conflicts, u.conflicts...), append(kept, u.kept...)
+		updates = append(updates, u)
+		conflicts = append(conflicts, u.conflicts...)
+		kept = append(kept, u.kept...)
 	}
 	if len(conflicts) > 0 {
 		return nil, fmt.Errorf("nothing was written, because %s has files that were edited, or that this command did not write: %s: move them away, or choose another directory",

@@ -156,7 +156,8 @@ func (s *Service) list(ctx context.Context, verb string, body []byte) ([]byte, e
 			page.Streams = append(page.Streams, entry)
 		}
 	}
-	reply["total"], reply["streams"] = page.Total, page.Streams
+	reply["total"] = page.Total
+	reply["streams"] = page.Streams
 	return json.Marshal(reply)
 }
 

@@ -58,7 +58,8 @@ func (r *reader) inline(f *source, data []byte) {
 		r.fatal = append(r.fatal, Location{File: f.name}.Errorf("%v", err))
 		return
 	}
-	f.text, f.line = lineEnds.Replace(string(data)), 1
+	f.text = lineEnds.Replace(string(data))
+	f.line = 1
 	if utf8Err := textenc.Check([]byte(f.text)); utf8Err != nil {
 		r.fatal = append(r.fatal, Location{f.name, utf8Err.Line}.Errorf("%v: save the file as UTF-8", utf8Err))
 		return
@@ -215,9 +216,11 @@ func (r *reader) BadSize(line int, what string) {
 // Key warns about a key that is repeated within one file. Overriding a value from another file
 // is the normal use of includes.
 func (r *reader) Key(name string, line int) {
-	keys, at := r.blocks[len(r.blocks)-1], r.at(line)
+	keys := r.blocks[len(r.blocks)-1]
+	at := r.at(line)
 	earlier, found := keys[name]
-	keys[name], r.overrideWarning = at, nil
+	keys[name] = at
+	r.overrideWarning = nil
 	switch {
 	case !found:
 	case earlier.File == at.File:
@@ -237,7 +240,10 @@ func (r *reader) EnterBlock() {
 }
 
 // LeaveBlock implements visitor.
-func (r *reader) LeaveBlock() { r.blocks, r.overrideWarning = r.blocks[:len(r.blocks)-1], nil }
+func (r *reader) LeaveBlock() {
+	r.blocks = r.blocks[:len(r.blocks)-1]
+	r.overrideWarning = nil
+}
 
 func (r *reader) warn(e *Error) {
 	r.opts.Logger.Warn("a key is repeated", "file", e.File, "line", e.Line, "effect", e.Text)

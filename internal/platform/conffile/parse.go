@@ -96,14 +96,16 @@ func (r *reader) node(value any, key string, outer Node) *Node {
 	n := Node{Location: outer.Location, Env: outer.Env, order: outer.order}
 	if t, ok := value.(token); ok {
 		value = t.Value()
-		n.Location, n.Referenced = r.location(t.Line()-preludeLines), t.IsUsedVariable()
+		n.Location = r.location(t.Line() - preludeLines)
+		n.Referenced = t.IsUsedVariable()
 		n.order = int64(t.Line())<<32 + int64(t.Position())
 	}
 	if s, ok := value.(string); ok {
 		if name, ok := strings.CutPrefix(s, programMarker); ok {
 			value = Variable(name)
 		} else if name, ok := strings.CutPrefix(s, envMarker); ok {
-			value, n.Env = fromEnvironment(name, key), name
+			value = fromEnvironment(name, key)
+			n.Env = name
 		}
 	}
 	switch v := value.(type) {

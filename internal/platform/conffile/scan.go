@@ -238,7 +238,8 @@ func (s *scanner) bareKey(in blockContext) (include bool) {
 // includePath scans the path of an include directive.
 func (s *scanner) includePath(start int) {
 	s.skip(isBlank)
-	line, quote := s.line, s.peek()
+	line := s.line
+	quote := s.peek()
 	if quote == '"' || quote == '\'' {
 		s.next()
 		path := s.until(func(r rune) bool { return r == quote })

@@ -43,7 +43,8 @@ func allocate(available int) Budget {
 
 // Needed returns the minimum number of descriptors for the given number of clients.
 func Needed(clients int) int {
-	low, high := clients, 2*clients+2*maxAvailable
+	low := clients
+	high := 2*clients + 2*maxAvailable
 	for low < high {
 		if mid := (low + high) / 2; allocate(mid).Clients < clients {
 			low = mid + 1

@@ -17,11 +17,14 @@ var leadingUnit = regexp.MustCompile(`^(\d+(?:\.\d+)?)([wdWD]) ?`)
 func Parse(text string) (time.Duration, error) {
 	var total time.Duration
 	for rest := text; ; {
-		number, scale := rest, time.Duration(1)
+		number := rest
+		scale := time.Duration(1)
 		if m := leadingUnit.FindStringSubmatch(rest); m == nil {
 			rest = ""
 		} else {
-			number, scale, rest = m[1]+"h", 24, rest[len(m[0]):]
+			number = m[1] + "h"
+			scale = 24
+			rest = rest[len(m[0]):]
 			if strings.EqualFold(m[2], "w") {
 				scale *= 7
 			}

@@ -54,7 +54,8 @@ func (w *Watcher) Poll(read func()) Change {
 	current := w.stat()
 	switch {
 	case !sameFiles(current, w.seen):
-		w.seen, w.stablePolls = current, 0
+		w.seen = current
+		w.stablePolls = 0
 		return Unchanged
 	case sameFiles(current, w.loaded):
 		return Unchanged
@@ -69,7 +70,8 @@ func (w *Watcher) Poll(read func()) Change {
 	}
 	read()
 	if after := w.stat(); !sameFiles(after, current) {
-		w.seen, w.stablePolls = after, 0
+		w.seen = after
+		w.stablePolls = 0
 		return Unchanged
 	}
 	w.loaded = current

@@ -35,7 +35,8 @@ func Load(dataDir string) (*Set, error) {
 // Symbolic links are not resolved, because Kubernetes swaps their targets. An empty dir means
 // DIR/keys, which is rejected if Load would then replace separate keys with new ones.
 func SetLocation(dataDir, dir string) error {
-	last, record := Location(dataDir), filepath.Join(dataDir, pathFile)
+	last := Location(dataDir)
+	record := filepath.Join(dataDir, pathFile)
 	if dir == "" {
 		if last == Dir(dataDir) {
 			return nil

@@ -30,7 +30,8 @@ type Group struct {
 func (g *Group) Context() context.Context {
 	g.once.Do(func() {
 		g.ctx, g.cancel = context.WithCancel(context.Background())
-		g.closing, g.idle = make(chan struct{}), make(chan struct{})
+		g.closing = make(chan struct{})
+		g.idle = make(chan struct{})
 	})
 	return g.ctx
 }

@@ -20,7 +20,8 @@ func (b *bucket) take(name Name, now time.Time, r Rule) Result {
 	if r.Value == 0 {
 		return Result{Name: name, Wanted: 1, Dry: r.DryRun}
 	}
-	step, missing := tokenInterval(r.Value), b.timeToFull(now)
+	step := tokenInterval(r.Value)
+	missing := b.timeToFull(now)
 	if burst := time.Duration(r.Value-1) * step; missing > burst {
 		return Result{
 			Name: name, Limit: r.Value, Used: r.Value, Wanted: 1,
@@ -37,7 +38,8 @@ func (b *bucket) reserve(now time.Time, r Rule) time.Duration {
 	if r.Value <= 0 || r.DryRun {
 		return 0
 	}
-	step, missing := tokenInterval(r.Value), b.timeToFull(now)
+	step := tokenInterval(r.Value)
+	missing := b.timeToFull(now)
 	b.fullAt = now.Add(missing + step)
 	return max(0, missing-time.Duration(r.Value-1)*step)
 }

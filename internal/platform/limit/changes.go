@@ -210,7 +210,8 @@ func (m *ChangeMeter) Unsub(now time.Time, subject string) (counted bool) {
 	u := m.user
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	at, conversation := u.advanceLocked(now), conversationOf(subject)
+	at := u.advanceLocked(now)
+	conversation := conversationOf(subject)
 	if c := m.batches.find(at, conversation); c.acceptsUnsub() {
 		c.remaining--
 		return false

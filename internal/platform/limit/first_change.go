@@ -35,7 +35,8 @@ func (v *visitedSet) add(at time.Duration, conversation string) bool {
 		return false
 	}
 	if len(v.conversations) == 0 || len(v.conversations) == maxVisited {
-		v.conversations, v.since = nil, at
+		v.conversations = nil
+		v.since = at
 	}
 	v.conversations = append(v.conversations, conversation)
 	return true

@@ -76,7 +76,8 @@ func (m *Meter) Sub(op SubOp) Result {
 	if op.Category == Wildcard {
 		m.SetCategories(op.Conversation, op.Covered)
 	}
-	before, inConversation := len(m.pairs), m.countInConversation(op)
+	before := len(m.pairs)
+	inConversation := m.countInConversation(op)
 	duplicates := m.add(op)
 	v = v.merge(m.rules.Categories.check(Categories, before, len(m.pairs)-before))
 	if r := m.rules.CategoriesPerConversation; r.Value != 0 && !v.Refused() {

@@ -80,7 +80,8 @@ func (r *restorableSets) take(subject string) bool {
 			continue
 		}
 		last := len(s.subjects) - 1
-		s.subjects[j], s.subjects[last] = s.subjects[last], ""
+		s.subjects[j] = s.subjects[last]
+		s.subjects[last] = ""
 		s.subjects = s.subjects[:last]
 		r.total--
 		r.spend(i)

@@ -36,7 +36,8 @@ func (l *slidingLog) grow(size int) {
 	for i := range l.count {
 		bigger[i] = l.ring[(l.first+i)%len(l.ring)]
 	}
-	l.ring, l.first = bigger, 0
+	l.ring = bigger
+	l.first = 0
 }
 
 // newest returns the n-th newest entry, for n from 1 to count.

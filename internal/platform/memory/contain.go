@@ -42,7 +42,8 @@ type readGarbage struct {
 func (g *readGarbage) add(before, after, scannable uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	before, g.countedUpTo = max(before, g.countedUpTo), max(after, g.countedUpTo)
+	before = max(before, g.countedUpTo)
+	g.countedUpTo = max(after, g.countedUpTo)
 	g.bytes += g.countedUpTo - before
 	if g.bytes < max(minContainedBytes, poolCollections*scannable) {
 		return false

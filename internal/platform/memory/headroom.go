@@ -53,7 +53,8 @@ func TuneGC(ctx context.Context) {
 		return
 	}
 	defer debug.SetGCPercent(defaultGCPercent)
-	p, set := &pacer{last: readHeap()}, defaultGCPercent
+	p := &pacer{last: readHeap()}
+	set := defaultGCPercent
 	for range pause.Ticks(ctx.Done(), paceInterval) {
 		percent := p.percent(readHeap())
 		if until := economicalUntil.Load(); until != nil && time.Now().Before(*until) {
@@ -80,9 +81,11 @@ type pacer struct {
 func (p *pacer) percent(now heapStats) int {
 	scanned := max(now.live+now.roots, 1) // what GOGC is a percentage of
 	if now.allocated-p.last.allocated >= scanned/2 && now.live <= p.last.live+scanned/8 {
-		p.busy, p.calm = p.busy+1, 0
+		p.busy = p.busy + 1
+		p.calm = 0
 	} else {
-		p.busy, p.calm = 0, p.calm+1
+		p.busy = 0
+		p.calm = p.calm + 1
 	}
 	p.last = now
 	p.hasHeadroom = p.busy >= busySamples || p.hasHeadroom && p.calm < calmSamples

@@ -68,13 +68,17 @@ type releasePolicy struct {
 // needed again immediately.
 func (p *releasePolicy) shouldRelease(now heapStats) bool {
 	allocated := now.allocated - p.last.allocated
-	p.last, p.minResident = now, min(p.minResident, now.resident)
+	p.last = now
+	p.minResident = min(p.minResident, now.resident)
 	dead := now.resident - min(now.live, now.resident)
 	return allocated < max(now.live/4, dead/8) && now.resident > p.minResident+max(minReleaseBytes, p.minResident/minGrowthDivisor)
 }
 
 // recordRelease records the heap's state after a release.
-func (p *releasePolicy) recordRelease(now heapStats) { p.last, p.minResident = now, now.resident }
+func (p *releasePolicy) recordRelease(now heapStats) {
+	p.last = now
+	p.minResident = now.resident
+}
 
 // readHeap reads runtime metrics, which does not stop the world.
 func readHeap() heapStats {

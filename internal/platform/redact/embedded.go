@@ -80,7 +80,8 @@ func parameterValue(text string, hasSemicolons bool) (written string, readings [
 		}
 	}
 	if written != "" {
-		inner, quote := written[1:len(written)-1], written[len(written)-1:]
+		inner := written[1 : len(written)-1]
+		quote := written[len(written)-1:]
 		return written, []string{
 			inner, strings.ReplaceAll(inner, quote+quote, quote),
 			backslashed.ReplaceAllString(inner, "$1"), backslashed.ReplaceAllString(unescapeLines.Replace(inner), "$1"),

@@ -50,7 +50,8 @@ func (s *secret) match(text []byte) (m match) {
 				case found && !slices.Contains(next, end):
 					next = append(next, end)
 				case !found && end == len(text):
-					m.incomplete, m.begun = true, i
+					m.incomplete = true
+					m.begun = i
 				}
 			}
 		}
@@ -105,7 +106,8 @@ func matchToken(text []byte, prefix, punctuation string) (m match) {
 	for ; n < maxTokenBytes; n++ {
 		at := skipCodes(text, end)
 		if at == len(text) {
-			m.incomplete, m.begun = true, n
+			m.incomplete = true
+			m.begun = n
 			break
 		}
 		if c := text[at]; !isAlphanumeric(c) && strings.IndexByte(punctuation, c) < 0 {

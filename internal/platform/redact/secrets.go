@@ -92,7 +92,8 @@ func (s *Secrets) newSecret(text string) *secret {
 		seconds[escape] = true
 		switch {
 		case len(spelling) > 1:
-			seconds[spelling[1]], seconds[spelling[1]&^('a'-'A')] = true, true
+			seconds[spelling[1]] = true
+			seconds[spelling[1]&^('a'-'A')] = true
 		case len(added.characters) > 1:
 			for _, next := range added.characters[1].spellings {
 				seconds[next[0]] = true

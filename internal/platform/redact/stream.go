@@ -51,8 +51,10 @@ func (s *Stream) Release() []byte {
 }
 
 func (s *Stream) scan(final bool) []byte {
-	text, out := s.pending, s.out[:0]
-	i, done := 0, max(s.hidden, s.released)
+	text := s.pending
+	out := s.out[:0]
+	i := 0
+	done := max(s.hidden, s.released)
 	for ; i < len(text); i++ {
 		if i+1 < len(text) && !s.secrets.beginnings[text[i]][text[i+1]] {
 			continue
@@ -75,7 +77,8 @@ func (s *Stream) scan(final bool) []byte {
 	}
 	s.out = append(out, text[min(done, i):i]...)
 	s.pending = append(text[:0], text[i:]...)
-	s.hidden, s.released = max(s.hidden-i, 0), max(s.released-i, 0)
+	s.hidden = max(s.hidden-i, 0)
+	s.released = max(s.released-i, 0)
 	return s.out
 }
 

@@ -59,7 +59,9 @@ func (g *group) connect(to *output, allowTerminal bool) (r, w *os.File, err erro
 	to.handOver = g.tree.startRelay
 	if allowTerminal {
 		if p, r, w := openPseudoTerminal(to.file); p != nil {
-			g.ptys, to.isTerminal, to.beforeWrite = append(g.ptys, p), true, p.copyModes
+			g.ptys = append(g.ptys, p)
+			to.isTerminal = true
+			to.beforeWrite = p.copyModes
 			return r, w, nil
 		}
 	}
@@ -78,7 +80,8 @@ func (g *group) start(path string, args []string, attr *os.ProcAttr) error {
 		return err
 	}
 	keepDescriptorsFromHelpers()
-	g.id, g.tree.group = process.Pid, process.Pid
+	g.id = process.Pid
+	g.tree.group = process.Pid
 	g.tree.session, _ = unix.Getsid(0) // cannot fail for the caller
 	if g.terminal != nil {
 		g.sentinel, g.dismissSentinel = g.tree.startSentinel() // it must not inherit what attach ignores
@@ -101,7 +104,9 @@ func (g *group) reap() {
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil && !g.exited:
-			g.exited, g.exit.Code, g.exit.Err = true, 1, err
+			g.exited = true
+			g.exit.Code = 1
+			g.exit.Err = err
 		case pid <= 0:
 			return
 		case pid == g.id && !g.exited:
@@ -123,9 +128,11 @@ func (g *group) commandChanged(s syscall.WaitStatus) {
 	}
 	switch {
 	case s.Signaled():
-		g.exited, g.exit.Code = true, 128+int(s.Signal())
+		g.exited = true
+		g.exit.Code = 128 + int(s.Signal())
 	case s.Exited():
-		g.exited, g.exit.Code = true, s.ExitStatus()
+		g.exited = true
+		g.exit.Code = s.ExitStatus()
 	}
 }
 
@@ -162,7 +169,8 @@ func (g *group) awaitCommand(stop <-chan struct{}, grace time.Duration, onUnstop
 		case <-stop:
 			g.reap()
 			if !g.exited {
-				stop, graceEnded = nil, g.terminate(grace)
+				stop = nil
+				graceEnded = g.terminate(grace)
 			}
 		case <-graceEnded:
 			graceEnded = nil
@@ -200,7 +208,8 @@ func (g *group) terminate(grace time.Duration) (graceEnded <-chan time.Time) {
 
 func (g *group) kill() {
 	fatal, survivors := g.tree.kill(g.reap)
-	g.exit.Interrupted, g.exit.Survivors = g.exit.Interrupted || fatal, survivors
+	g.exit.Interrupted = g.exit.Interrupted || fatal
+	g.exit.Survivors = survivors
 }
 
 // endDescendants waits until the command has no processes, and kills them when the grace period

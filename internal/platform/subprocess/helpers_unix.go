@@ -83,7 +83,9 @@ func program(args ...string) *exec.Cmd {
 // the pipe, and would get SIGPIPE otherwise. Unlike cat, the relay survives write errors.
 func (t *tree) startRelay(from, to *os.File) {
 	relay := program("relay")
-	relay.Stdin, relay.Stdout, relay.SysProcAttr = from, to, &syscall.SysProcAttr{Setsid: true}
+	relay.Stdin = from
+	relay.Stdout = to
+	relay.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if t.startHelper(relay) {
 		_ = relay.Process.Release() // cannot fail after a start
 	}

@@ -96,7 +96,8 @@ func (p *Process) start(c Command) error {
 			return err
 		}
 		defer w.Close()
-		writers, p.pipes = append(writers, w), append(p.pipes, startPipe(r, to, c.Copy(to.columns())))
+		writers = append(writers, w)
+		p.pipes = append(p.pipes, startPipe(r, to, c.Copy(to.columns())))
 		if to.isTerminal && file == os.Stdout {
 			env = append(env, withoutPagers(env)...)
 		}
@@ -152,12 +153,14 @@ func (p *Process) Wait(stop <-chan struct{}) Exit {
 		close(finished)
 	}()
 	if !p.group.awaitOutput(finished) {
-		exit.Code, exit.Err = max(exit.Code, 1), errors.New("interrupted before all output was written")
+		exit.Code = max(exit.Code, 1)
+		exit.Err = errors.New("interrupted before all output was written")
 		return exit
 	}
 	// Programs fail if they cannot write their result, but not if they cannot write a diagnostic.
 	if err := p.pipes[0].writeErr; err != nil {
-		exit.Code, exit.Err = max(exit.Code, 1), err
+		exit.Code = max(exit.Code, 1)
+		exit.Err = err
 	}
 	held := slices.ContainsFunc(p.pipes, func(p *pipe) bool { return p.handedOver })
 	if exit.Stopped && exit.Survivors == nil && held && !p.group.findsAll() {

@@ -57,7 +57,8 @@ func readProcess(name string) (p process, ok bool) {
 		return p, false
 	}
 	stat, _ := os.ReadFile("/proc/" + name + "/stat") // empty if it has gone
-	open, end := bytes.IndexByte(stat, '('), bytes.LastIndexByte(stat, ')')
+	open := bytes.IndexByte(stat, '(')
+	end := bytes.LastIndexByte(stat, ')')
 	fields := strings.Fields(string(stat[end+1:]))
 	if open < 0 || end < open || len(fields) < 32 {
 		return p, false
@@ -67,7 +68,9 @@ func readProcess(name string) (p process, ok bool) {
 		return n
 	}
 	const term = 1 << (unix.SIGTERM - 1)
-	blocked, ignored, caught := field(32)&term != 0, field(33)&term != 0, field(34)&term != 0
+	blocked := field(32)&term != 0
+	ignored := field(33)&term != 0
+	caught := field(34)&term != 0
 	return process{
 		identity: identity{pid, fields[22-3]}, parent: field(4), group: field(5), session: field(6), name: string(stat[open+1 : end]),
 		zombie: fields[0] == "Z", suspended: fields[0] == "T", diesOfTerm: !blocked && !ignored && !caught, ignoresTerm: ignored && !blocked,

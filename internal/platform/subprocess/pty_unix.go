@@ -53,9 +53,12 @@ func openPseudoTerminal(real *os.File) (p *pseudoTerminal, r, w *os.File) {
 	if err == nil {
 		if p.master, err = unix.FcntlInt(master.Fd(), unix.F_DUPFD_CLOEXEC, 0); err == nil {
 			_ = unix.SetNonblock(p.master, true) // Fd has cleared it for all copies; it has worked before
-			p.original, p.initial, p.copied = *original, modes, modes
+			p.original = *original
+			p.initial = modes
+			p.copied = modes
 			if stored, err := unix.IoctlGetTermios(p.master, getModes); err == nil { // it may lack some bits
-				p.initial, p.copied = *stored, *stored
+				p.initial = *stored
+				p.copied = *stored
 			}
 			p.copySize()
 			return p, r, w
@@ -84,7 +87,8 @@ func interruptible(f *os.File) (*os.File, error) {
 func (p *pseudoTerminal) attach(job *terminal) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.attached, p.job = true, job
+	p.attached = true
+	p.job = job
 }
 
 // update brings the two terminals into line, and reports whether the size has changed.

@@ -45,7 +45,8 @@ func (t *tree) terminate() (noticed, fatal bool) {
 	c, frozen := t.freeze()
 	for _, p := range c.members {
 		if !p.zombie && kill(p.pid, 0) {
-			noticed, fatal = noticed || !p.ignoresTerm, fatal || p.diesOfTerm
+			noticed = noticed || !p.ignoresTerm
+			fatal = fatal || p.diesOfTerm
 		}
 	}
 	for _, target := range c.targets {

@@ -89,7 +89,8 @@ func needsTerminal(s syscall.WaitStatus) bool {
 // commandChanged shows the shell what happened to the command.
 func (t *terminal) commandChanged(s syscall.WaitStatus) {
 	// While the command had the terminal, the rest of our group missed Ctrl-C and Ctrl-Z.
-	target, hadTerminal := os.Getpid(), t.pass(t.command, t.own)
+	target := os.Getpid()
+	hadTerminal := t.pass(t.command, t.own)
 	if hadTerminal {
 		target = -t.own
 	}

@@ -76,7 +76,8 @@ func (t *tree) count() (c census) {
 	all, err := listProcesses()
 	if err != nil {
 		if err := syscall.Kill(-t.group, 0); !errors.Is(err, syscall.ESRCH) {
-			c.members, c.targets = []process{{identity: identity{pid: t.group}, name: "its group"}}, []int{-t.group}
+			c.members = []process{{identity: identity{pid: t.group}, name: "its group"}}
+			c.targets = []int{-t.group}
 		}
 		return c
 	}

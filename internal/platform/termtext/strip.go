@@ -65,10 +65,12 @@ func (s *Stripper) Replace(piece string, with func(control []byte) string) strin
 // consume reports whether b belongs to a sequence.
 func (s *Stripper) consume(b byte) bool {
 	state := s.state
-	s.state, s.length = inText, s.length+1
+	s.state = inText
+	s.length = s.length + 1
 	switch {
 	case b == escape: // also the first half of a string's terminator
-		s.state, s.length = afterEscape, 0
+		s.state = afterEscape
+		s.length = 0
 	case state == inText, b == '\n', s.length > maxSequenceBytes && b&0xc0 != 0x80: // not within a character
 		return false
 	case state == inString:

@@ -51,7 +51,8 @@ func (f *Filter) Next(piece string) string {
 		if end > 0 || !f.afterCR {
 			b.WriteString(Line(text[:end]) + "\n")
 		}
-		f.afterCR, text = text[end] == '\r', text[end+1:]
+		f.afterCR = text[end] == '\r'
+		text = text[end+1:]
 	}
 	return b.String()
 }

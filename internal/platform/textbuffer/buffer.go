@@ -114,7 +114,8 @@ func (b *Buffer) accept(part string, text []byte) int {
 	}
 	i := slices.IndexFunc(b.pending, func(c chunk) bool { return c.part == part })
 	if i < 0 {
-		i, b.pending = len(b.pending), append(b.pending, chunk{part: part})
+		i = len(b.pending)
+		b.pending = append(b.pending, chunk{part: part})
 	}
 	b.pending[i].text = append(b.pending[i].text, text[:n]...)
 	b.accepted += int64(n)
@@ -169,7 +170,8 @@ func (b *Buffer) sendPending() {
 		b.mu.Lock()
 		b.notify()
 		if err != nil {
-			b.sendErr, b.pending = err, nil
+			b.sendErr = err
+			b.pending = nil
 			return
 		}
 		b.sent += int64(len(c.text))

@@ -77,7 +77,8 @@ func GetState(run string) status.RunRequest {
 // AwaitChange returns the run, without its text, once it has an event after rev or the long poll ends.
 func (c Client) AwaitChange(ctx context.Context, run string, rev uint64) (status.Run, error) {
 	request := GetState(run)
-	request.Wait, request.Rev = LongPoll.String(), &rev
+	request.Wait = LongPoll.String()
+	request.Rev = &rev
 	if c.Retries.TryTimeout > 0 {
 		c.Retries.TryTimeout += LongPoll
 	}

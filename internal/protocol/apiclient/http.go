@@ -51,7 +51,8 @@ func (h *HTTP) current() (Server, *http.Client, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.client == nil || server != h.server {
-		h.server, h.client = server, server.newHTTPClient()
+		h.server = server
+		h.client = server.newHTTPClient()
 	}
 	return server, h.client, nil
 }

@@ -100,7 +100,8 @@ func (h *HTTP) Request(ctx context.Context, c status.ConversationID, r status.Ru
 		return h.Call(ctx, op.Method, c, path+"?"+queryOf(r).Encode(), nil, nil)
 	}
 	shorten.Request(&r)
-	r.Run, r.Question = "", ""
+	r.Run = ""
+	r.Question = ""
 	body, err := strictjson.Encode(struct {
 		status.RunRequest
 		Op string `json:"op,omitempty"` // hides the embedded field

@@ -28,7 +28,8 @@ func (n *NATS) PublishAll(ctx context.Context, r Retries, maxInFlight int, statu
 	}
 	inboxErr := r.Do(ctx, n.checkInbox)
 	for i := range statuses {
-		b.pending, b.outcomes[i].Err = append(b.pending, i), cmp.Or(inboxErr, ErrNoReply)
+		b.pending = append(b.pending, i)
+		b.outcomes[i].Err = cmp.Or(inboxErr, ErrNoReply)
 	}
 	if inboxErr != nil {
 		return b.outcomes, nil

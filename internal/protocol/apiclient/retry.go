@@ -45,11 +45,13 @@ func Retry[T any](ctx context.Context, r Retries, try func(context.Context) (T, 
 	defer tries.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	outcomes, returned := make(chan tryOutcome[T]), make(chan struct{})
+	outcomes := make(chan tryOutcome[T])
+	returned := make(chan struct{})
 	defer close(returned)
 
 	var lastErr error
-	backoff, underWay := r.backoff(), 0
+	backoff := r.backoff()
+	underWay := 0
 	for number := 0; ; number++ {
 		underWay++
 		tries.Go(func() {

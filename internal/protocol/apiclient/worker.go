@@ -22,7 +22,8 @@ type Worker struct {
 
 // Do sends a request in the name of the attempt.
 func (w Worker) Do(ctx context.Context, request status.RunRequest) (status.Run, error) {
-	request.Run, request.Attempt = w.Run, w.Attempt
+	request.Run = w.Run
+	request.Attempt = w.Attempt
 	return w.Client.Do(ctx, request)
 }
 

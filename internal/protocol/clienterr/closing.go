@@ -198,7 +198,8 @@ func CloseUnexpectedInput() CloseReason {
 // CloseRefused closes an HTTP stream whose subscription was rejected or has ended. The caller
 // has already recorded the refusal.
 func CloseRefused(r Refusal) CloseReason {
-	httpErr, wait := httpErrorFor(r), r.RetryAfter
+	httpErr := httpErrorFor(r)
+	wait := r.RetryAfter
 	if wait == 0 && httpErr.Retryable() {
 		wait = DefaultRetryAfter
 	}

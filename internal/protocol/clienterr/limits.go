@@ -62,7 +62,8 @@ func ByLimit(v limit.Result) Refusal {
 
 // UpgradeLimited returns the response to an upgrade that a limit rejects.
 func UpgradeLimited(v limit.Result) *UpgradeError {
-	u, s := &UpgradeError{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()), ReasonLimited(v)}, limit.Lookup(v.Name)
+	u := &UpgradeError{http.StatusTooManyRequests, max(1, v.RetryAfterSeconds()), ReasonLimited(v)}
+	s := limit.Lookup(v.Name)
 	if Code(s.Code) == codeOverloaded {
 		u.Code = http.StatusServiceUnavailable
 	}

@@ -129,10 +129,13 @@ func (r *Request) stopWatching() {
 // read a response only after they have sent everything, and closing with unread input would reset
 // the connection.
 func (r *Request) discardBody() {
-	pause, total, body := r.Timeout/10, r.Timeout/4, io.Reader(r.Body)
+	pause := r.Timeout / 10
+	total := r.Timeout / 4
+	body := io.Reader(r.Body)
 	switch {
 	case !r.Authenticated:
-		total, body = r.Timeout/20, io.LimitReader(r.Body, maxAnonymousDiscardBytes)
+		total = r.Timeout / 20
+		body = io.LimitReader(r.Body, maxAnonymousDiscardBytes)
 	case r.readsCanceled(): // the key was revoked, or the server is stopping
 		total = r.Timeout / 40
 	case r.readCtx != nil:

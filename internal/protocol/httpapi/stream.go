@@ -31,7 +31,8 @@ type streamedBody struct {
 }
 
 func (b *streamedBody) Write(p []byte) (int, error) {
-	r, now := b.request, time.Now()
+	r := b.request
+	now := time.Now()
 	if !b.started {
 		b.started = true
 		SetContentHeaders(r.Writer.Header(), "application/json")

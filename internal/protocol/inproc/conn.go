@@ -44,7 +44,9 @@ func (c *conn) Read(p []byte) (n int, err error) {
 		rest := c.buf[c.start:]
 		if c.passthrough > 0 && len(rest) > 0 {
 			copied := copy(p[n:], rest[:min(c.passthrough, len(rest))])
-			n, c.start, c.passthrough = n+copied, c.start+copied, c.passthrough-copied
+			n = n + copied
+			c.start = c.start + copied
+			c.passthrough = c.passthrough - copied
 			continue
 		}
 		if n > 0 && !c.tap.isFast {
@@ -103,10 +105,12 @@ func (c *conn) idle() {
 // other goroutines once per batch, instead of once per message.
 func (c *conn) fill() error {
 	if c.start > 0 {
-		c.buf, c.start = c.buf[:copy(c.buf, c.buf[c.start:])], 0
+		c.buf = c.buf[:copy(c.buf, c.buf[c.start:])]
+		c.start = 0
 	}
 	if len(c.buf) == 0 && cap(c.buf) > maxKeptBytes {
-		c.buf, c.msg = nil, Msg{}
+		c.buf = nil
+		c.msg = Msg{}
 	}
 	c.buf = slices.Grow(c.buf, minReadBytes)
 	if err := c.readOnce(); err != nil {

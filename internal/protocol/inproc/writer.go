@@ -58,7 +58,8 @@ func (w *Writer) selectPipe() {
 		return
 	}
 	if buffered, err := w.nc.Buffered(); err == nil && buffered == 0 {
-		w.pipe, w.maxPayload = pipe, int(w.nc.MaxPayload())
+		w.pipe = pipe
+		w.maxPayload = int(w.nc.MaxPayload())
 	}
 }
 

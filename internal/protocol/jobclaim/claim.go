@@ -64,7 +64,9 @@ type Claim struct {
 // Start sends the start in the background until the server replies. ctx only provides values. Call
 // Leave at the end, unless Err reports that the claim is over.
 func Start(ctx context.Context, deps Deps, start status.RunRequest) *Claim {
-	start.Job, start.Attempt, start.Worker = true, status.NextAttempt, rand.Text()
+	start.Job = true
+	start.Attempt = status.NextAttempt
+	start.Worker = rand.Text()
 	c := &Claim{
 		deps: deps, start: start, createdAt: time.Now(),
 		started: make(chan struct{}), failed: make(chan struct{}, 1), rejoining: make(chan struct{}, 1),

@@ -45,7 +45,8 @@ func (c *Claim) AwaitStart(ctx context.Context) {
 	if c.deps.Parent != nil && !c.deps.Parent.isHeld() {
 		return
 	}
-	begin, wait := time.Now(), c.deps.Patience/3
+	begin := time.Now()
+	wait := c.deps.Patience / 3
 	if c.deps.Outage.since.Load() != nil {
 		wait = min(wait, startGrace)
 	}

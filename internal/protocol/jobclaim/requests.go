@@ -76,7 +76,8 @@ func (c *Claim) rejoin(ctx context.Context) error {
 		return apiclient.ErrNoReply
 	}
 	start := c.start
-	start.Attempt, start.IfExists = c.Run().Attempt, true
+	start.Attempt = c.Run().Attempt
+	start.IfExists = true
 	run, err := c.sendStart(ctx, start)
 	if err == nil && run.Attempt != start.Attempt {
 		err = c.markLostText(ctx, run.Attempt)

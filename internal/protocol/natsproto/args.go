@@ -56,14 +56,16 @@ func parseArgs(v verb, args []byte, op *Operation) (size int, err error) {
 	var split [5][]byte
 	fields := splitFields(args, split[:0])
 	if v.kind == Sub && len(fields) == 4 && string(fields[2]) == "AFTER" { // Statuswire's extension
-		op.After, fields = fields[3], fields[:2]
+		op.After = fields[3]
+		fields = fields[:2]
 	}
 	if len(fields) < v.args[0] || len(fields) > v.args[1] {
 		return 0, fmt.Errorf("%w: %s takes %d to %d arguments", ErrUnknownOperation, v.name, v.args[0], v.args[1])
 	}
 	switch v.kind {
 	case Sub:
-		op.Subject, op.SID = fields[0], fields[len(fields)-1]
+		op.Subject = fields[0]
+		op.SID = fields[len(fields)-1]
 		if len(fields) == 3 {
 			op.Queue = fields[1]
 		}

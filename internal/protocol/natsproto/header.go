@@ -29,7 +29,8 @@ func ParseHeader(block []byte) (Header, bool) {
 		if line, next, ok = cutLine(rest); ok && len(line) == 0 {
 			return withStatus(lines[:len(lines)-len(rest)], code)
 		}
-		rest, ok = next, ok && bytes.IndexByte(line, ':') >= 0
+		rest = next
+		ok = ok && bytes.IndexByte(line, ':') >= 0
 	}
 	return nil, false
 }
@@ -55,7 +56,8 @@ func cutLine(data []byte) (line, rest []byte, ok bool) {
 	if end < 0 {
 		return nil, nil, false
 	}
-	line, rest = data[:end], data[end+1:]
+	line = data[:end]
+	rest = data[end+1:]
 	if end > 0 && line[end-1] == '\r' {
 		line = line[:end-1]
 	}

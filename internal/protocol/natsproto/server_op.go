@@ -25,7 +25,8 @@ func ParseServerOp(data []byte) (ServerOp, bool) {
 	op := ServerOp{Bytes: len(data) - len(rest)}
 	sizes := 1
 	if len(line) > 0 && line[0] == 'H' {
-		line, sizes = line[1:], 2
+		line = line[1:]
+		sizes = 2
 	}
 	args, ok := bytes.CutPrefix(line, []byte("MSG "))
 	if !ok {
@@ -37,18 +38,21 @@ func ParseServerOp(data []byte) (ServerOp, bool) {
 	if names != 2 && names != 3 {
 		return op, true
 	}
-	headerBytes, total := 0, parseSize(fields[len(fields)-1])
+	headerBytes := 0
+	total := parseSize(fields[len(fields)-1])
 	if sizes == 2 {
 		headerBytes = parseSize(fields[names])
 	}
 	if headerBytes < 0 || total < headerBytes {
 		return op, true
 	}
-	op.Subject, op.SID = fields[0], fields[1]
+	op.Subject = fields[0]
+	op.SID = fields[1]
 	if names == 3 {
 		op.Reply = fields[2]
 	}
-	op.lineBytes, op.headerBytes = op.Bytes, headerBytes
+	op.lineBytes = op.Bytes
+	op.headerBytes = headerBytes
 	op.Bytes += total + len("\r\n")
 	return op, true
 }
@@ -56,7 +60,8 @@ func ParseServerOp(data []byte) (ServerOp, bool) {
 // Body returns the header block and the payload of a message. data is what ParseServerOp was
 // given, and must hold op.Bytes bytes.
 func (op *ServerOp) Body(data []byte) (header, payload []byte) {
-	split, end := op.lineBytes+op.headerBytes, op.Bytes-len("\r\n")
+	split := op.lineBytes + op.headerBytes
+	end := op.Bytes - len("\r\n")
 	return data[op.lineBytes:split:split], data[split:end:end]
 }
 

@@ -17,7 +17,8 @@ func Matches(pattern, subject string) bool {
 		if !pMore {
 			return true
 		}
-		pattern, subject = pRest, sRest
+		pattern = pRest
+		subject = sRest
 	}
 }
 

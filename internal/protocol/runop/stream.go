@@ -96,7 +96,8 @@ func (s *textStream) begin(name string) {
 		_, _ = s.out.WriteString(piece.Value())
 	}
 	delete(s.held, name)
-	s.current, s.prefix = name, []byte(`",`)
+	s.current = name
+	s.prefix = []byte(`",`)
 }
 
 func (s *textStream) finish() error {

@@ -40,7 +40,8 @@ func smallestFields(fields map[string]json.RawMessage, maxBytes int, preferred .
 	bySize := slices.SortedFunc(maps.Keys(fields), func(a, b string) int {
 		return cmp.Or(len(a)+len(fields[a])-len(b)-len(fields[b]), cmp.Compare(a, b))
 	})
-	kept, free := map[string]json.RawMessage{}, maxBytes-len("{}")
+	kept := map[string]json.RawMessage{}
+	free := maxBytes - len("{}")
 	for _, name := range slices.Concat(preferred, bySize) {
 		field := fields[name]
 		if field == nil || kept[name] != nil || len(name)+len(field) > free {
@@ -48,7 +49,8 @@ func smallestFields(fields map[string]json.RawMessage, maxBytes int, preferred .
 		}
 		quoted, _ := strictjson.Encode(name) // decoded JSON always encodes
 		if size := len(quoted) + len(field) + len(":,"); size <= free {
-			kept[name], free = field, free-size
+			kept[name] = field
+			free = free - size
 		}
 	}
 	data, _ := strictjson.Encode(kept)

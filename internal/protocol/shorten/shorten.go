@@ -32,7 +32,8 @@ const (
 // only in what is cut must stay different, so a long one ends with the SHA-256 of its whole text.
 // Cutting a request again changes nothing. The npm and Python libraries produce the same form.
 func Request(r *status.RunRequest) {
-	r.Title, r.Error = Text(r.Title, maxTitleBytes), value(r.Error, maxErrorBytes)
+	r.Title = Text(r.Title, maxTitleBytes)
+	r.Error = value(r.Error, maxErrorBytes)
 	if len(r.Text) > maxQuestionBytes+hex.EncodedLen(sha256.Size) {
 		r.Text = Text(r.Text, maxQuestionBytes) + digestOf(r.Text)
 	}

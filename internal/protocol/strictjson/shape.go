@@ -46,12 +46,14 @@ func (s *Shape) Scan(piece []byte) {
 		case s.escaped:
 			s.escaped = false
 		case s.inString:
-			s.escaped, s.inString = c == '\\', c != '"'
+			s.escaped = c == '\\'
+			s.inString = c != '"'
 		case c == ' ' || c == '\t' || c == '\r' || c == '\n':
 		case c == ',':
 			s.fresh = true
 		case c == ']' || c == '}':
-			s.depth, s.fresh = s.depth-1, false
+			s.depth = s.depth - 1
+			s.fresh = false
 		default:
 			s.scanValue(c)
 		}
@@ -65,7 +67,8 @@ func (s *Shape) scanValue(c byte) {
 			s.Entries++
 		}
 	}
-	s.inString, s.fresh = c == '"', c == '[' || c == '{'
+	s.inString = c == '"'
+	s.fresh = c == '[' || c == '{'
 	if s.fresh {
 		s.depth++
 		s.Depth = max(s.Depth, s.depth)

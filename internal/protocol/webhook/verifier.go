@@ -45,7 +45,8 @@ type Verifier struct {
 // Verify returns nil if the message is signed with one of the secrets, has a timestamp within
 // Window of now, and was not accepted before. The error wraps ErrForged.
 func (v *Verifier) Verify(now time.Time, secrets Secrets, h http.Header, body []byte) error {
-	id, timestamp := h.Get(HeaderID), h.Get(HeaderTime)
+	id := h.Get(HeaderID)
+	timestamp := h.Get(HeaderTime)
 	second, err := strconv.ParseInt(timestamp, 10, 64)
 	if err != nil || id == "" || strings.Contains(id, ".") || h.Get(HeaderSignature) == "" {
 		return ErrNotSigned

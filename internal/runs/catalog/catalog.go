@@ -79,7 +79,8 @@ func (x *Catalog) Add(e *Entry) {
 		in = &conversation{runs: map[string]*Entry{}}
 		x.conversations[e.Conversation] = in
 	}
-	in.runs[e.ID], in.order = e, append(in.order, e)
+	in.runs[e.ID] = e
+	in.order = append(in.order, e)
 	x.lastStart = e.Started
 	e.attach(in.runs[e.parentID])
 	in.count(e, 1)
@@ -125,7 +126,9 @@ func (x *Catalog) StartTime(now time.Time) time.Time {
 
 // Update follows each change of a run's record.
 func (x *Catalog) Update(e *Entry, rec *state.Record) {
-	wasEnded, endedAt, in := e.State.Ended(), e.ended, x.conversations[e.Conversation]
+	wasEnded := e.State.Ended()
+	endedAt := e.ended
+	in := x.conversations[e.Conversation]
 	in.count(e, -1)
 	x.update(e, func() { e.describe(rec) })
 	in.count(e, 1)

@@ -73,9 +73,17 @@ func NewEntry(rec *state.Record, recordBytes int) *Entry {
 
 // describe copies the fields that can change during a run.
 func (e *Entry) describe(rec *state.Record) {
-	e.State, e.Evicted, e.ended, e.keepFor, e.exclusive = rec.State, rec.Evicted, rec.EndedAt.UnixNano(), rec.KeepFor, rec.Exclusive
-	e.turn, e.hasDecision, e.queued, e.asParent = turnOf(rec), hasDecision(rec), rec.Queued, rec.AsParent()
-	e.foldedTitle, e.askedAt = foldCase(rec.Title), newestOpenQuestion(rec).AskedAt.UnixNano()
+	e.State = rec.State
+	e.Evicted = rec.Evicted
+	e.ended = rec.EndedAt.UnixNano()
+	e.keepFor = rec.KeepFor
+	e.exclusive = rec.Exclusive
+	e.turn = turnOf(rec)
+	e.hasDecision = hasDecision(rec)
+	e.queued = rec.Queued
+	e.asParent = rec.AsParent()
+	e.foldedTitle = foldCase(rec.Title)
+	e.askedAt = newestOpenQuestion(rec).AskedAt.UnixNano()
 	if until := rec.WorkerExpectedUntil(); !until.IsZero() {
 		e.expected = max(e.expected, until.UnixNano())
 	}

@@ -55,7 +55,8 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 		if e.steps != nil && !e.KeepsRecord() {
 			deleted[e] = true
 		}
-		chosen, excess = append(chosen, e), excess-freed
+		chosen = append(chosen, e)
+		excess = excess - freed
 		return freed
 	}
 	for len(h) > 0 && excess > 0 {

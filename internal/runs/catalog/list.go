@@ -45,7 +45,8 @@ type Query struct {
 // ParseQuery reads a list request.
 func ParseQuery(req status.RunRequest) (q Query, err error) {
 	q = Query{exclusive: req.Exclusive, before: math.MaxInt64, limit: cmp.Or(req.Limit, defaultListLimit)}
-	q.parent, q.omitSteps = req.Parent, req.Steps != nil && !*req.Steps
+	q.parent = req.Parent
+	q.omitSteps = req.Steps != nil && !*req.Steps
 	if q.parent != "" && q.omitSteps {
 		return q, status.ErrBadRequest.Withf("parent selects steps, and steps=false omits them: use only one")
 	}
@@ -67,7 +68,8 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 
 // Inspect adds an operator's filters. List calls isSilent for open runs.
 func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry) bool) error {
-	q.search, q.nested = foldCase(in.Search), in.Nested
+	q.search = foldCase(in.Search)
+	q.nested = in.Nested
 	if q.nested && q.parent != "" {
 		return status.ErrBadRequest.Withf("parent selects steps, and nested omits them: use only one")
 	}
@@ -125,7 +127,8 @@ func (x *Catalog) merge(found []*Entry, q Query, c status.ConversationID, in *co
 			continue
 		}
 		e := rest[len(rest)-1]
-		rest, q.before = rest[:len(rest)-1], e.Started
+		rest = rest[:len(rest)-1]
+		q.before = e.Started
 		if len(found) == n && e.Started < found[n-1].Started {
 			break
 		}
@@ -180,7 +183,10 @@ func OldestOpenQuestion(all map[string]status.Question) map[string]status.Questi
 	}
 	id := slices.MinFunc(open, func(a, b string) int { return all[a].AskedAt.Compare(all[b].AskedAt) })
 	q := all[id]
-	q.Text, q.Options, q.Metadata, q.Approvers = listedText(q.Text), nil, nil, nil
+	q.Text = listedText(q.Text)
+	q.Options = nil
+	q.Metadata = nil
+	q.Approvers = nil
 	return map[string]status.Question{id: q}
 }
 

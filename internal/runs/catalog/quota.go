@@ -36,7 +36,8 @@ type usage struct {
 }
 
 func (u *usage) add(other usage, sign int64) {
-	u.bytes, u.pinned = u.bytes+sign*other.bytes, u.pinned+sign*other.pinned
+	u.bytes = u.bytes + sign*other.bytes
+	u.pinned = u.pinned + sign*other.pinned
 }
 
 func (e *Entry) usage() usage {
@@ -70,7 +71,10 @@ func (x *Catalog) ResizeRecord(e *Entry, by int) {
 
 // ResizeText counts a change in the size of a run's text.
 func (x *Catalog) ResizeText(e *Entry, by int) {
-	x.update(e, func() { e.size, e.textSize = e.size+int64(by), e.textSize+int64(by) })
+	x.update(e, func() {
+		e.size = e.size + int64(by)
+		e.textSize = e.textSize + int64(by)
+	})
 }
 
 // DropText stops counting a run's text.

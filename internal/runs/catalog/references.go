@@ -60,7 +60,8 @@ func (x *Catalog) awaitsApproval(e *Entry) bool {
 	if e.Deleted || e.turn != "" {
 		return false
 	}
-	in, expiry := x.conversations[e.Conversation], e.ended+int64(x.keep(e))
+	in := x.conversations[e.Conversation]
+	expiry := e.ended + int64(x.keep(e))
 	for approval := range in.approvals {
 		switch turn := in.runs[approval.turn]; {
 		case turn == e:

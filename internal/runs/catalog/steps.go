@@ -28,7 +28,8 @@ func (e *Entry) attach(parent *Entry) {
 	if parent.steps == nil {
 		parent.steps = &steps{}
 	}
-	e.parent, e.keptForParent = parent, !parent.pastRetryWindow
+	e.parent = parent
+	e.keptForParent = !parent.pastRetryWindow
 	parent.steps.order = append(parent.steps.order, e)
 }
 
@@ -41,7 +42,9 @@ func (e *Entry) detach() {
 
 // count adds an entry to the totals of its conversation and its parent, or removes it if n is -1.
 func (in *conversation) count(e *Entry, n int) {
-	job, isOpen, waits := e.Job(), !e.State.Ended(), e.State == status.RunWaiting
+	job := e.Job()
+	isOpen := !e.State.Ended()
+	waits := e.State == status.RunWaiting
 	switch {
 	case job != e:
 		job.steps.count(e, n)
@@ -111,7 +114,9 @@ func (e *Entry) AsParent() (p state.Parent) {
 func (e *Entry) Family() state.Family {
 	f := state.Family{Parent: e.parent.AsParent()}
 	if s := e.steps; s != nil {
-		f.Steps, f.OpenSteps, f.LastStepEnd = s.counts, s.open, time.Unix(0, s.lastEnd)
+		f.Steps = s.counts
+		f.OpenSteps = s.open
+		f.LastStepEnd = time.Unix(0, s.lastEnd)
 	}
 	return f
 }

@@ -128,7 +128,8 @@ func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previe
 	if e := in.lastEnded; e != nil && !e.Deleted && e.State.Ended() {
 		consider(e, *cmp.Or(e.Preview, &text.Preview{}), e.Preview != nil, e.ended)
 	}
-	s.Preview, s.PreviewSeq = shown.Text, shown.Seq
+	s.Preview = shown.Text
+	s.PreviewSeq = shown.Seq
 	return s, unknown
 }
 
@@ -152,7 +153,9 @@ func summarizeJob(e *Entry, recordOf RecordFunc) OpenRun {
 	open := OpenRun{ID: e.ID, State: e.State, Title: rec.Title, Controllers: rec.ControllersIn(e.Family()), Queued: rec.Queued, Approvers: q.Approvers}
 	if step := e.waitingStep(); step != nil && (e.State != status.RunWaiting || step.askedAt > e.askedAt) {
 		rec = recordOf(step)
-		open.State, open.WaitingStep, open.Approvers = status.RunWaiting, step.ID, newestOpenQuestion(rec).Approvers
+		open.State = status.RunWaiting
+		open.WaitingStep = step.ID
+		open.Approvers = newestOpenQuestion(rec).Approvers
 		if open.Approvers == nil {
 			open.Approvers = rec.Controllers
 		}

@@ -28,7 +28,8 @@ func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err e
 // go through state.Record.FromBackup. Text without a record is dropped, because a new run with the
 // same ID would otherwise start with it. So is the watermark, which may be newer than a record.
 func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write func(snapshot.Message) error) error {
-	recorded, chunkBytes := map[string]bool{}, map[string]int{}
+	recorded := map[string]bool{}
+	chunkBytes := map[string]int{}
 	err := each(func(m snapshot.Message) error {
 		if run, kind := splitSubject(m.Subject); kind == kindState {
 			recorded[run] = true

@@ -61,7 +61,8 @@ func (b BulkReader) FindLast(ctx context.Context, all []*Selection) error {
 
 // askReplica is FindLast for a sorted group. It reports whether the result is complete and current.
 func (b BulkReader) askReplica(ctx context.Context, group []*Selection) bool {
-	byFilter, req := b.index(group), directget.Request{Seq: group[0].After + 1}
+	byFilter := b.index(group)
+	req := directget.Request{Seq: group[0].After + 1}
 	for _, s := range group {
 		req.MultiLast = append(req.MultiLast, s.filter)
 	}
@@ -90,11 +91,14 @@ func (b BulkReader) askReplica(ctx context.Context, group []*Selection) bool {
 func (b BulkReader) Read(ctx context.Context, all []*Selection) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(s *Selection) bool { return s.Last <= s.After })
 	slices.SortFunc(all, byAfter)
-	separate, lowest, last := len(all), uint64(len(all))*filteredScanCost, uint64(0)
+	separate := len(all)
+	lowest := uint64(len(all)) * filteredScanCost
+	last := uint64(0)
 	for i, s := range slices.Backward(all) {
 		last = max(last, s.Last)
 		if cost := uint64(i+1)*filteredScanCost + last - s.After; cost < lowest {
-			separate, lowest = i, cost
+			separate = i
+			lowest = cost
 		}
 	}
 	if err := b.readTogether(ctx, ">", all[separate:]...); err != nil {
@@ -108,9 +112,12 @@ func (b BulkReader) readTogether(ctx context.Context, filter string, all ...*Sel
 	if len(all) == 0 {
 		return nil
 	}
-	byFilter, after, last := b.index(all), uint64(math.MaxUint64), uint64(0)
+	byFilter := b.index(all)
+	after := uint64(math.MaxUint64)
+	last := uint64(0)
 	for _, s := range all {
-		after, last = min(after, s.After), max(last, s.Last)
+		after = min(after, s.After)
+		last = max(last, s.Last)
 	}
 	return scanMessages(ctx, b.nc, b.stream, filter, after, func(m directget.Message) bool {
 		if s := byFilter[b.filterOf(m.Subject)]; s != nil && m.Sequence > s.After && m.Sequence <= s.Last {

@@ -52,7 +52,8 @@ func (s *Store) decodeChunk(k Key, seq uint64, data []byte) StoredChunk {
 	c := StoredChunk{Seq: seq, Bytes: len(data)}
 	if json.Unmarshal(data, &c.Chunk) != nil {
 		s.log.Error("a run's stored text is unreadable", "conversation", string(k.Conversation), "run", k.Run, "sequence", seq)
-		c.Chunk, c.Damaged = text.Chunk{}, true
+		c.Chunk = text.Chunk{}
+		c.Damaged = true
 	}
 	return c
 }

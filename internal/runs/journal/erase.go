@@ -29,7 +29,8 @@ func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs 
 	if err != nil {
 		return nil, nil, err
 	}
-	oldest, full := map[string]history.TruncationMark{}, map[string]history.TruncationMark{}
+	oldest := map[string]history.TruncationMark{}
+	full = map[string]history.TruncationMark{}
 	err = scanMessages(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(m directget.Message) bool {
 		if _, seen := oldest[m.Subject]; !seen {
 			oldest[m.Subject] = history.TruncationMark{Oldest: m.Sequence, Time: m.Time}

@@ -67,7 +67,8 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 func batch(ctx context.Context, nc *nats.Conn, stream string, req directget.Request) (all []directget.Message, end directget.End) {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	req.Batch, req.MaxBytes = scanBatch, scanBytes
+	req.Batch = scanBatch
+	req.MaxBytes = scanBytes
 	if req.NextFor == ">" || req.NextFor == subjectsOf("*", kindState) {
 		req.MaxBytes = wideScanBytes
 	}

@@ -112,7 +112,8 @@ func (t *Tracker) count(w Worker, n int) {
 		}
 		delete(t.waiting, w)
 		if len(t.recent) >= 2*generationSize {
-			t.older, t.recent = t.recent, map[Worker]time.Time{}
+			t.older = t.recent
+			t.recent = map[Worker]time.Time{}
 		}
 		t.recent[w] = time.Now()
 	}

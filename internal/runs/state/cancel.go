@@ -43,7 +43,8 @@ func (r Record) awaitsRetry() bool {
 // WorkerExpectedUntil returns until when a worker may come that the cancel of this ended run must
 // stop. It is zero without a cancel, and if the worker has stopped for it.
 func (r Record) WorkerExpectedUntil() time.Time {
-	since, wait := r.EndedAt, durationOr(r.QueueTimeout, 0)
+	since := r.EndedAt
+	wait := durationOr(r.QueueTimeout, 0)
 	switch {
 	case !r.State.Ended(), r.State == status.RunCompleted, !r.isCancelled():
 		return time.Time{}

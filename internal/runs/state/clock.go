@@ -65,13 +65,18 @@ func (c *Clock) at(now time.Time) time.Duration {
 func (c *Clock) Advance(now time.Time, disrupted bool, contact time.Time) {
 	switch gap := now.Sub(c.TickedAt); {
 	case gap > maxStall:
-		c.StalledAt, c.stall, disrupted = now, 0, true
+		c.StalledAt = now
+		c.stall = 0
+		disrupted = true
 	case gap > minStall:
-		c.StalledAt, c.stall = now, gap
+		c.StalledAt = now
+		c.stall = gap
 	}
-	c.Elapsed, c.TickedAt = c.at(now), now
+	c.Elapsed = c.at(now)
+	c.TickedAt = now
 	if disrupted {
-		c.resumed, c.resumedAt = c.Elapsed, now
+		c.resumed = c.Elapsed
+		c.resumedAt = now
 	}
 	c.lag = 0
 	if !contact.IsZero() {
@@ -133,14 +138,18 @@ func (c *Clock) afterStall(left time.Duration) time.Duration {
 func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *Event) {
 	switch {
 	case r.Released && r.returnsToQueue(f):
-		left, e = c.UntilSilent(t), r.queueEvent(true, f)
+		left = c.UntilSilent(t)
+		e = r.queueEvent(true, f)
 	case r.needsWorker() && r.CancelledWaiting && f.OpenSteps == 0: // its worker had left
-		left, e = c.UntilSilent(t), new(r.endWithoutWorker())
+		left = c.UntilSilent(t)
+		e = new(r.endWithoutWorker())
 	case r.needsWorker():
-		left, e = c.UntilSilent(t), &timedOut
+		left = c.UntilSilent(t)
+		e = &timedOut
 	case r.Queued && r.State == status.RunRunning && f.OpenSteps == 0:
 		since := latest(r.QueuedAt, r.RetryAt, f.LastStepEnd)
-		left, e = c.untilDeadline(since, since.Add(t.queueTimeout)), &timedOut
+		left = c.untilDeadline(since, since.Add(t.queueTimeout))
+		e = &timedOut
 		if r.Error != nil {
 			e = &Event{Kind: EventEnded, State: status.RunTimedOut, Error: r.Error}
 		}
@@ -150,7 +159,8 @@ func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *
 			continue
 		}
 		if d := c.untilDeadline(q.AskedAt, q.ExpiresAt); e == nil || d < left {
-			left, e = d, &Event{Kind: EventExpired, Question: id}
+			left = d
+			e = &Event{Kind: EventExpired, Question: id}
 		}
 	}
 	return left, e

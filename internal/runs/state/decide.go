@@ -59,7 +59,8 @@ type Outcome struct {
 // not modified. The caller checks the limits and the stored text, and applies Record.FollowUp. The
 // reply is the View of the last record.
 func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
-	rec.Pending, rec.PendingKey = nil, ""
+	rec.Pending = nil
+	rec.PendingKey = ""
 	next, err := nextRecord(rec, req, facts)
 	if err == nil && len(next.Metadata) > maxMergedMetadataBytes {
 		err = status.ErrRunLimit.Withf("the metadata of run %q would exceed %d bytes: reuse its keys", rec.ID, maxMergedMetadataBytes)

@@ -48,7 +48,8 @@ func (r Record) acceptsLateEnd(requested status.RunState) bool {
 // withLateReport adds the error and the result that the record lacks. The state stays, because
 // viewers and webhook receivers have acted on it.
 func (r Record) withLateReport(req status.RunRequest, facts Facts) Record {
-	addsError, addsResult := r.Error == nil && req.Error != nil, r.Result == nil && req.Result != nil
+	addsError := r.Error == nil && req.Error != nil
+	addsResult := r.Result == nil && req.Result != nil
 	if addsError {
 		r.Error = req.Error
 	}

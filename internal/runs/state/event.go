@@ -82,13 +82,17 @@ func (e Event) IsCancel() bool {
 // After returns the record after an event that happens now. Its Pending is the event, with the
 // time, rev, attempt, state, parent and queued filled in.
 func (r Record) After(e Event, now time.Time) Record {
-	e.At, e.Rev, e.Attempt = now.UTC(), max(e.Rev, r.Rev+1), r.LaterAttempt()
+	e.At = now.UTC()
+	e.Rev = max(e.Rev, r.Rev+1)
+	e.Attempt = r.LaterAttempt()
 	next := r.Apply(e)
 	if next.State != r.State || e.Kind == EventRestarted {
 		e.State = next.State
 	}
-	e.Parent, e.Queued = next.Parent, next.Queued
-	next.Pending, next.PendingKey = &e, ""
+	e.Parent = next.Parent
+	e.Queued = next.Queued
+	next.Pending = &e
+	next.PendingKey = ""
 	return next
 }
 
@@ -105,14 +109,16 @@ func (r Record) Apply(e Event) Record {
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
 	if e.IsCancel() {
-		r.CancelRequested, r.CancelledBy = true, e.User
+		r.CancelRequested = true
+		r.CancelledBy = e.User
 		r.CancelledWaiting = r.State == status.RunWaiting && !r.needsWorker()
 		if r.State.Ended() {
 			r.CancelledAt = e.At
 		}
 	}
 	before := r.State
-	r.Rev, r.Questions = e.Rev, questions
+	r.Rev = e.Rev
+	r.Questions = questions
 	if !before.Ended() || e.BeginsAttempt() {
 		r.State = status.RunRunning
 	}
@@ -120,21 +126,28 @@ func (r Record) Apply(e Event) Record {
 	switch e.Kind {
 	case EventAsked:
 		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt}
-		q.Approvers, q.NeedsWorker = e.Approvers, e.NeedsWorker
+		q.Approvers = e.Approvers
+		q.NeedsWorker = e.NeedsWorker
 	case EventAnswered:
-		q.State, q.Answer = status.QuestionAnswered, &status.Answer{User: e.User, Value: e.Value, At: e.At}
+		q.State = status.QuestionAnswered
+		q.Answer = &status.Answer{User: e.User, Value: e.Value, At: e.At}
 	case EventExpired:
 		q.State = status.QuestionExpired
 	case EventWithdrawn:
 		q.State = status.QuestionClosed
 	case EventEnded:
-		r.State, r.Error, r.Result, r.Queued = e.State, e.Error, e.Result, false
+		r.State = e.State
+		r.Error = e.Error
+		r.Result = e.Result
+		r.Queued = false
 		if !before.Ended() {
-			r.EndedAt, r.EndedWithoutWorker = e.At, e.withoutWorker
+			r.EndedAt = e.At
+			r.EndedWithoutWorker = e.withoutWorker
 		}
 	}
 	if e.setsQueued {
-		r.Queued, r.QueuedAt = e.Queued, time.Time{}
+		r.Queued = e.Queued
+		r.QueuedAt = time.Time{}
 	}
 	if e.Question != "" {
 		questions[e.Question] = q

@@ -49,7 +49,9 @@ func (r Record) Removed(now time.Time) Record {
 func (r Record) AsTombstone(keepsParent bool, now time.Time) Record {
 	run := status.Run{ID: r.ID, Conversation: r.Conversation, State: status.RunFailed, Rev: 1, StartedAt: now.UTC(), EndedAt: now.UTC()}
 	if keepsParent {
-		run.Parent, run.State, run.EndedAt = r.Parent, r.State, r.EndedAt
+		run.Parent = r.Parent
+		run.State = r.State
+		run.EndedAt = r.EndedAt
 	}
 	return Record{Run: run, Tombstone: true, Evicted: true, KeepFor: r.KeepFor}
 }

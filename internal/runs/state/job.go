@@ -22,7 +22,8 @@ const maxFormerWorkers = 16
 // startJob applies a job's start to a run that exists. With the number of an attempt, it comes from a
 // worker that has begun its work, and wants to go on.
 func (r Record) startJob(req status.RunRequest, facts Facts) (Record, error) {
-	isHolder, isNew := req.Worker == r.Worker, req.Attempt == status.NextAttempt
+	isHolder := req.Worker == r.Worker
+	isNew := req.Attempt == status.NextAttempt
 	switch {
 	case isHolder && r.acceptsLateReport(facts) && r.CancelledAt.IsZero():
 		return r.restart(r.sameAttempt(), keepAll, facts)
@@ -73,7 +74,8 @@ func (r Record) nextJobAttempt(req status.RunRequest, facts Facts) (Record, erro
 	if hasFailed && req.Attempt == status.NextAttempt {
 		r.Retries++
 	}
-	req.Attempt, req.Resume = r.followingAttempt(), (req.Resume || r.ResumesNext) && r.isResumable(facts)
+	req.Attempt = r.followingAttempt()
+	req.Resume = (req.Resume || r.ResumesNext) && r.isResumable(facts)
 	switch {
 	case r.Interrupted || r.LostWrites(facts.PowerCut) != "":
 		return r.restart(req, keepNothing, facts)

@@ -43,7 +43,8 @@ func (r Record) ask(req Request, facts Facts) (Record, error) {
 func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
 	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
 	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
-	e.Approvers, e.NeedsWorker = req.Approvers, req.NeedsWorker
+	e.Approvers = req.Approvers
+	e.NeedsWorker = req.NeedsWorker
 	if e.Approvers != nil {
 		e.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
 	}
@@ -165,7 +166,9 @@ func (r Record) withoutQuestions(ids ...string) Record {
 			delete(dropped, key)
 		}
 	}
-	r.Questions, r.Digests, r.Dropped = maps.Clone(r.Questions), maps.Clone(r.Digests), dropped
+	r.Questions = maps.Clone(r.Questions)
+	r.Digests = maps.Clone(r.Digests)
+	r.Dropped = dropped
 	for _, id := range ids {
 		key, sum := r.questionHashes(id)
 		if earlier, ok := dropped[key]; ok && earlier != sum {

@@ -32,7 +32,9 @@ func (r Record) origin() Origin {
 // inQueue returns the record of a run that no worker holds from now on.
 func (r Record) inQueue(now time.Time) Record {
 	r.Origin = r.origin() // before the queue timeout is set
-	r.Queued, r.QueuedAt, r.Worker = true, now.UTC(), ""
+	r.Queued = true
+	r.QueuedAt = now.UTC()
+	r.Worker = ""
 	r.QueueTimeout = cmp.Or(r.QueueTimeout, defaultQueueTimeout.String())
 	return r
 }
@@ -46,8 +48,13 @@ func (r Record) held(facts Facts) Record {
 	if !r.QueuedAt.IsZero() && !r.Released && r.TakenAt.IsZero() {
 		r.TakenAt = facts.Now.UTC()
 	}
-	r.Queued, r.QueuedAt, r.Released = false, time.Time{}, false
-	r.Error, r.RetryAt, r.ResumesNext, r.WithParent = nil, time.Time{}, false, false
+	r.Queued = false
+	r.QueuedAt = time.Time{}
+	r.Released = false
+	r.Error = nil
+	r.RetryAt = time.Time{}
+	r.ResumesNext = false
+	r.WithParent = false
 	return r
 }
 
@@ -74,8 +81,11 @@ func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 		return r.leftAfterCancel(facts), nil
 	}
 	next := r.inQueue(facts.Now)
-	next.Released, next.Error, next.RetryAt = true, req.Error, time.Time{}
-	next.ResumesNext, next.WithParent = req.Resume, req.WithParent
+	next.Released = true
+	next.Error = req.Error
+	next.RetryAt = time.Time{}
+	next.ResumesNext = req.Resume
+	next.WithParent = req.WithParent
 	if req.RetryIn != "" {
 		next.RetryAt = facts.Now.UTC().Add(min(durationOr(req.RetryIn, 0), maxWaitingTimeout))
 	}
@@ -85,7 +95,8 @@ func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 	if !r.State.Ended() {
 		return next.updated(facts), nil
 	}
-	next.EndedAt, next.KeepFor = time.Time{}, 0
+	next.EndedAt = time.Time{}
+	next.KeepFor = 0
 	e := next.settingsEvent(EventRestarted, reloadRevGap, facts.Family)
 	e.Resume = true
 	return next.After(e, facts.Now), nil
@@ -131,6 +142,7 @@ func (r Record) returnsToQueue(f Family) bool {
 
 func (r Record) queueEvent(queued bool, f Family) *Event {
 	e := r.settingsEvent(EventUpdated, reloadRevGap, f)
-	e.Queued, e.setsQueued = queued, true
+	e.Queued = queued
+	e.setsQueued = true
 	return &e
 }

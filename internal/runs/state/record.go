@@ -112,7 +112,10 @@ func (r Record) MayChangeAfterEnd(op string) bool {
 // View returns the run as a caller may see it, without its text.
 func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	v := r.Run
-	v.Progress, v.Attempt, v.Cancelable, v.Controllers = nil, r.CurrentAttempt(), r.isCancelableIn(f), r.ControllersIn(f)
+	v.Progress = nil
+	v.Attempt = r.CurrentAttempt()
+	v.Cancelable = r.isCancelableIn(f)
+	v.Controllers = r.ControllersIn(f)
 	if !r.Queued {
 		v.RetryAt = time.Time{}
 	}

@@ -113,7 +113,8 @@ func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.Raw
 		return r, nil, status.ErrBadRequest.Withf("asked_at is %s: use the asked_at of the question", status.Quote(string(raw)))
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		name, kind := strings.ToLower(wrong.Field), "a string"
+		name := strings.ToLower(wrong.Field)
+		kind := "a string"
 		if wrong.Type == reflect.TypeFor[bool]() {
 			kind = "true or false"
 		}

@@ -44,7 +44,9 @@ func (r Record) withSettings(req status.RunRequest) Record {
 	if req.Resume {
 		r.Resumed = new(r.Rev != 0)
 	}
-	r.Replace, r.Worker, r.Job = r.Replace || req.Replace || req.Job, req.Worker, req.Job
+	r.Replace = r.Replace || req.Replace || req.Job
+	r.Worker = req.Worker
+	r.Job = req.Job
 	return r
 }
 
@@ -106,8 +108,11 @@ func (r Record) isClaim(req status.RunRequest) bool {
 
 // hasSettingsOf compares the runs whole, except for what only describes the claim of an attempt.
 func (r Record) hasSettingsOf(other Record) bool {
-	a, b := r.Run, other.Run
-	a.Attempt, a.Resumed, a.Metadata = b.Attempt, b.Resumed, b.Metadata
+	a := r.Run
+	b := other.Run
+	a.Attempt = b.Attempt
+	a.Resumed = b.Resumed
+	a.Metadata = b.Metadata
 	return reflect.DeepEqual(a, b) && sameJSON(r.Metadata, other.Metadata) && (r.Parent == "" || r.ExplicitlyCancelable == other.ExplicitlyCancelable)
 }
 

@@ -57,7 +57,8 @@ func (r Record) startAgain(req status.RunRequest, facts Facts) (Record, error) {
 // startAttempt takes, joins or restarts a run that still needs work.
 func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error) {
 	r = r.withUnusedAttempt(facts)
-	current, isRetry := r.CurrentAttempt(), req.Worker != "" && req.Worker == r.Worker
+	current := r.CurrentAttempt()
+	isRetry := req.Worker != "" && req.Worker == r.Worker
 	if req.Attempt == status.NextAttempt {
 		isFirstWorker := r.isVacant() && !r.Released && r.isResumable(facts)
 		req.Attempt = current
@@ -120,8 +121,14 @@ func (r Record) restart(req status.RunRequest, keep kept, facts Facts) (Record, 
 		revGap = interruptRevGap
 	}
 	r = r.withSettings(req)
-	r.Attempt, r.EndedAt, r.Error, r.Result = max(r.Attempt, req.Attempt), time.Time{}, nil, nil
-	r.Restored, r.Evicted, r.KeepFor, r.KeptAt = false, false, 0, facts.Now.UTC()
+	r.Attempt = max(r.Attempt, req.Attempt)
+	r.EndedAt = time.Time{}
+	r.Error = nil
+	r.Result = nil
+	r.Restored = false
+	r.Evicted = false
+	r.KeepFor = 0
+	r.KeptAt = facts.Now.UTC()
 	r = r.held(facts)
 	e := r.settingsEvent(EventRestarted, revGap, facts.Family)
 	e.Resume = keep == keepAll

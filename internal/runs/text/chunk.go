@@ -68,8 +68,12 @@ func (c *Draft) add(d *Delta) {
 		c.size -= p.size
 		*p = draftPart{text: p.text[:0], replaces: true}
 	}
-	p.text, p.size, p.half = append(p.text, d.Text...), p.size+d.Size-idBytes, d.Half
-	c.size, c.Reserved, c.hasEmpty = c.size+d.Size, c.Reserved+len(d.Text), c.hasEmpty || d.Text == ""
+	p.text = append(p.text, d.Text...)
+	p.size = p.size + d.Size - idBytes
+	p.half = d.Half
+	c.size = c.size + d.Size
+	c.Reserved = c.Reserved + len(d.Text)
+	c.hasEmpty = c.hasEmpty || d.Text == ""
 	c.categories.add(d.Part, d.Category)
 	if d.ID != 0 {
 		c.ids = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(c.ids, d.ID), d.Seq)
@@ -82,9 +86,11 @@ func (t *Text) Drafts() int { return len(t.drafts) }
 
 // TakeDrafts removes the unsaved chunks. The caller must seal and store them in order.
 func (t *Text) TakeDrafts() (drafts []*Draft) {
-	drafts, t.drafts = t.drafts, nil
+	drafts = t.drafts
+	t.drafts = nil
 	if len(drafts) > 0 && t.newProgress {
-		drafts[0].progress, t.newProgress = t.Progress, false
+		drafts[0].progress = t.Progress
+		t.newProgress = false
 	}
 	return drafts
 }
@@ -93,7 +99,8 @@ func (t *Text) TakeDrafts() (drafts []*Draft) {
 func (t *Text) Seal(d *Draft) Chunk {
 	c := Chunk{Parts: map[string]string{}, Halves: map[string]rune{}, Seq: d.seq, IDs: d.ids, Sums: d.sums, Categories: d.categories, Progress: d.progress}
 	for name, p := range d.parts {
-		c.Parts[name], t.savedBytes = string(p.text), t.savedBytes+len(p.text)
+		c.Parts[name] = string(p.text)
+		t.savedBytes = t.savedBytes + len(p.text)
 		if p.half != 0 {
 			c.Halves[name] = p.half
 		}

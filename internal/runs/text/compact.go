@@ -18,12 +18,17 @@ func (t *Text) NeedsCompaction() bool {
 }
 
 // Compacted records that the result of Compact has replaced the stored chunks.
-func (t *Text) Compacted(textBytes int) { t.starts, t.savedBytes = nil, textBytes }
+func (t *Text) Compacted(textBytes int) {
+	t.starts = nil
+	t.savedBytes = textBytes
+}
 
 // Compact returns chunks with only the current text of the stored ones, and its size. They keep
 // the newest keepIDs message ids.
 func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int) {
-	texts, halves, categories := map[string][]byte{}, map[string]rune{}, Parts{}
+	texts := map[string][]byte{}
+	halves := map[string]rune{}
+	categories := Parts{}
 	var last Chunk
 	var ids, sums []byte
 	var forgotten uint64
@@ -32,16 +37,20 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 			if c.replaces(part) {
 				texts[part] = nil
 			}
-			texts[part], halves[part] = append(texts[part], text...), c.Halves[part]
+			texts[part] = append(texts[part], text...)
+			halves[part] = c.Halves[part]
 		}
 		categories.AddChunk(c)
-		ids, sums = append(ids, c.IDs...), append(sums, c.Sums...)
+		ids = append(ids, c.IDs...)
+		sums = append(sums, c.Sums...)
 		sums = append(sums, make([]byte, len(ids)/4-len(sums))...) // release 0.3 stored none
-		last, forgotten = c, max(forgotten, c.Forgotten)
+		last = c
+		forgotten = max(forgotten, c.Forgotten)
 	}
 	if excess := len(ids)/16 - keepIDs; excess > 0 {
 		forgotten = max(forgotten, binary.BigEndian.Uint64(ids[excess*16-8:]))
-		ids, sums = ids[excess*16:], sums[excess*4:]
+		ids = ids[excess*16:]
+		sums = sums[excess*4:]
 	}
 	chunks = []Chunk{{IDs: ids, Sums: sums, Forgotten: forgotten, Seq: last.Seq, Length: last.Length}}
 	for _, part := range slices.Sorted(maps.Keys(texts)) {

@@ -112,7 +112,8 @@ func (d *Delta) joinHalves(earlier rune, raw []byte) {
 		return
 	}
 	if last := unit(raw[len(raw)-escapeBytes:]); last >= 0xd800 && last < 0xdc00 && strings.HasSuffix(d.Text, replacementCharacter) {
-		d.Text, d.Half = strings.TrimSuffix(d.Text, replacementCharacter), last
+		d.Text = strings.TrimSuffix(d.Text, replacementCharacter)
+		d.Half = last
 	}
 	if whole := utf16.DecodeRune(earlier, unit(raw[:escapeBytes])); whole != utf8.RuneError && !d.Replace {
 		d.Text = string(whole) + strings.TrimPrefix(d.Text, replacementCharacter)

@@ -82,7 +82,8 @@ func (r *recentIDs) load(pairs, sums []byte) {
 	for ; len(pairs) >= 16; pairs = pairs[16:] {
 		used := usedID{seq: binary.BigEndian.Uint64(pairs[8:])}
 		if len(sums) >= 4 {
-			used.sum, sums = binary.BigEndian.Uint32(sums), sums[4:]
+			used.sum = binary.BigEndian.Uint32(sums)
+			sums = sums[4:]
 		}
 		r.add(binary.BigEndian.Uint64(pairs), used)
 	}
@@ -132,7 +133,8 @@ func (d *Delta) identify(id string, payload []byte) {
 		_ = json.Unmarshal(payload, &s) // already validated
 		content = append(content, s.Text...)
 	}
-	d.ID, d.Sum = HashID(id), max(crc32.ChecksumIEEE(content), 1)
+	d.ID = HashID(id)
+	d.Sum = max(crc32.ChecksumIEEE(content), 1)
 }
 
 // HashID returns the Delta.ID of a message id.

@@ -60,7 +60,8 @@ func (p *previewer) add(part, text string, replace bool, seq uint64) {
 		end.tail = append(end.tail[:0], end.tail[len(end.tail)-keep:]...)
 	}
 	if end.readable {
-		p.newest, p.seq = end, seq
+		p.newest = end
+		p.seq = seq
 	}
 }
 
@@ -88,7 +89,8 @@ func PreviewOfEnds(first Chunk, last iter.Seq[Chunk], title string) Preview {
 	t := New(nil)
 	t.Load(first)
 	for _, end := range t.previewer.ends {
-		end.tail, end.codes = nil, termtext.Stripper{}
+		end.tail = nil
+		end.codes = termtext.Stripper{}
 	}
 	t.previewer.newest = nil
 	for c := range last {

@@ -25,7 +25,8 @@ func (t *Tails) Add(c Chunk) {
 	keep := t.maxBytes + utf8.UTFMax // Parts never reaches a split character
 	for name, text := range c.Parts {
 		if c.replaces(name) {
-			t.ends[name], t.sizes[name] = nil, 0
+			t.ends[name] = nil
+			t.sizes[name] = 0
 		}
 		t.sizes[name] += len(text)
 		end := append(t.ends[name], text...)
@@ -36,7 +37,8 @@ func (t *Tails) Add(c Chunk) {
 // Parts returns the ends, and how many bytes precede those that are cut. Short parts stay whole, and
 // the long ones share the rest equally. Together they take at most maxBytes as JSON.
 func (t *Tails) Parts(maxBytes int) (parts map[string]string, omitted map[string]int) {
-	parts, omitted = map[string]string{}, map[string]int{}
+	parts = map[string]string{}
+	omitted = map[string]int{}
 	bySize := func(a, b string) int { return cmp.Or(t.sizes[a]-t.sizes[b], cmp.Compare(a, b)) }
 	left := max(min(maxBytes, t.maxBytes), 0)
 	for i, name := range slices.SortedFunc(maps.Keys(t.ends), bySize) {
@@ -47,7 +49,8 @@ func (t *Tails) Parts(maxBytes int) (parts map[string]string, omitted map[string
 			}
 			omitted[name] = t.sizes[name] - len(end)
 		}
-		parts[name], left = end, left-used
+		parts[name] = end
+		left = left - used
 	}
 	return parts, omitted
 }
@@ -67,7 +70,8 @@ func endWithin(text string, maxBytes int) (end string, used int) {
 		if used+encoded > maxBytes {
 			break
 		}
-		start, used = start-size, used+encoded
+		start = start - size
+		used = used + encoded
 	}
 	return text[start:], used
 }

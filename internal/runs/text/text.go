@@ -86,7 +86,8 @@ func (t *Text) Release(d *Delta, later iter.Seq[*Delta]) {
 // Append applies a delta that STATUS has stored at seq. upTo is the run's highest sequence.
 func (t *Text) Append(d *Delta, seq, upTo uint64) {
 	if d.Progress != nil {
-		t.Progress, t.newProgress = d.Progress, true
+		t.Progress = d.Progress
+		t.newProgress = true
 	}
 	t.ids.add(d.ID, usedID{seq, d.Sum})
 	if d.Writer != 0 {
@@ -102,7 +103,8 @@ func (t *Text) Append(d *Delta, seq, upTo uint64) {
 	t.stored[d.Part] = t.stored[d.Part].after(d)
 	t.previewer.add(d.Part, d.Text, d.Replace, seq)
 	draft := t.drafts[len(t.drafts)-1]
-	draft.seq, draft.length = upTo, t.Length
+	draft.seq = upTo
+	draft.length = t.Length
 	draft.add(d)
 }
 
@@ -114,7 +116,8 @@ func (t *Text) Load(c Chunk) {
 		t.previewer.add(part, d.Text, d.Replace, c.Seq)
 		t.stored[part] = t.stored[part].after(&d)
 		t.plan(part, t.stored[part])
-		t.Length, t.savedBytes = t.Length+len(d.Text), t.savedBytes+len(d.Text)
+		t.Length = t.Length + len(d.Text)
+		t.savedBytes = t.savedBytes + len(d.Text)
 	}
 	t.starts = c.Starts
 	if c.Length != 0 {
@@ -128,4 +131,9 @@ func (t *Text) Load(c Chunk) {
 func (t *Text) IsUnused() bool { return t.Length == 0 && t.ids.current == nil }
 
 // Close frees what only an open run needs. The text still recognizes retries.
-func (t *Text) Close() { t.previewer, t.Parts, t.planned, t.stored = previewer{}, nil, nil, nil }
+func (t *Text) Close() {
+	t.previewer = previewer{}
+	t.Parts = nil
+	t.planned = nil
+	t.stored = nil
+}

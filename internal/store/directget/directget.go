@@ -70,7 +70,8 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 	if err != nil {
 		return End{}, err
 	}
-	maxMessages, multi := req.Batch, len(req.MultiLast) > 0
+	maxMessages := req.Batch
+	multi := len(req.MultiLast) > 0
 	if multi {
 		maxMessages = maxSubjects
 	}
@@ -122,7 +123,8 @@ func GetVisible(ctx context.Context, nc *nats.Conn, stream string, req Request, 
 		if err != nil || visited || lastHidden == 0 || end.Pending == 0 {
 			return end, err
 		}
-		req.Seq, req.StartTime = lastHidden+1, time.Time{}
+		req.Seq = lastHidden + 1
+		req.StartTime = time.Time{}
 	}
 }
 

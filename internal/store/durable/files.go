@@ -33,7 +33,8 @@ type Files struct {
 func (f *Files) Sync(dir string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	found, changed := map[string]fs.FileInfo{}, map[string]bool{}
+	found := map[string]fs.FileInfo{}
+	changed := map[string]bool{}
 	// The separator makes WalkDir follow dir if it is a symbolic link.
 	err := filepath.WalkDir(dir+string(filepath.Separator), func(path string, entry fs.DirEntry, err error) error {
 		path = filepath.Clean(path)
@@ -51,7 +52,8 @@ func (f *Files) Sync(dir string) error {
 		}
 		found[path] = info
 		if old := f.synced[path]; old == nil || !os.SameFile(old, info) {
-			changed[path], changed[filepath.Dir(path)] = true, true
+			changed[path] = true
+			changed[filepath.Dir(path)] = true
 		} else if old.Size() != info.Size() || !old.ModTime().Equal(info.ModTime()) {
 			changed[path] = true
 		}
@@ -67,7 +69,8 @@ func (f *Files) Sync(dir string) error {
 }
 
 func syncAll(paths map[string]bool) (err error) {
-	results, slots := make(chan error, len(paths)), make(chan struct{}, parallelSyncs)
+	results := make(chan error, len(paths))
+	slots := make(chan struct{}, parallelSyncs)
 	for path := range paths {
 		slots <- struct{}{}
 		go func() {

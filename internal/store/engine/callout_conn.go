@@ -87,7 +87,8 @@ func proxyHeader(from netip.AddrPort) []byte {
 	if !from.IsValid() {
 		return append(header, local, 0, 0, 0)
 	}
-	addr, family := from.Addr().Unmap(), byte(tcp6)
+	addr := from.Addr().Unmap()
+	family := byte(tcp6)
 	if addr.Is4() {
 		family = tcp4
 	}

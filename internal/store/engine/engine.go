@@ -91,7 +91,8 @@ func New(opts Options) (*Engine, error) {
 		opts: opts, logger: opts.Logger, conf: conf, vars: vars,
 		errorLogged: make(chan struct{}, 1), stopped: make(chan struct{}),
 	}
-	e.power, e.files = e.newPowerGuard(), newStreamFiles()
+	e.power = e.newPowerGuard()
+	e.files = newStreamFiles()
 	return e, nil
 }
 

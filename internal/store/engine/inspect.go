@@ -74,7 +74,8 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 		if srv != nil {
 			fault = inspect(srv, s)
 			if logged := log.lastWriteError(); fault.Cause == causeShutDown && logged != "" {
-				fault.Cause, fault.Detail = watchdog.Cause(logged), logged
+				fault.Cause = watchdog.Cause(logged)
+				fault.Detail = logged
 			}
 			if logged := log.writeError(s.name); logged != "" && !fault.Stays {
 				fault = watchdog.Fault{Cause: watchdog.Cause(logged), Detail: logged, Stays: true}

@@ -119,7 +119,8 @@ func (e *Engine) reportMissingPeers(ctx context.Context, srv *server.Server, fir
 // catchUp waits until this node has a replica of each stream, or the wait times out. In that
 // case it serves from the other nodes, and Copies reports what is missing.
 func (e *Engine) catchUp(ctx context.Context, srv *server.Server) error {
-	all, startedAt := e.streams(), time.Now()
+	all := e.streams()
+	startedAt := time.Now()
 	unassigned, err := awaitReplicas(ctx, srv, all, replicaAssignTimeout, func(names []string) {
 		if time.Since(startedAt) > probeInterval {
 			e.setWaitingFor("stream replicas to catch up: " + strings.Join(names, ", "))

@@ -132,7 +132,10 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 		return nil, false
 	}
 	booted = make(chan struct{})
-	e.srv, e.log, e.booted, e.stopRepair = srv, log, booted, func() {}
+	e.srv = srv
+	e.log = log
+	e.booted = booted
+	e.stopRepair = func() {}
 	if e.Stores() {
 		e.maintainer = filestore.StartMaintainer(srv, StreamStatus, natsconf.AccountStatus, natsconf.AccountState)
 	}
@@ -180,7 +183,8 @@ func (e *Engine) setState(next state) bool {
 // later call waits again. It may be called without Start.
 func (e *Engine) Stop(ctx context.Context) error {
 	e.mu.Lock()
-	first, wasRunning := e.state != stateStopped, e.state == stateRunning
+	first := e.state != stateStopped
+	wasRunning := e.state == stateRunning
 	e.state = stateStopped
 	conns := e.conns
 	e.conns = nil
@@ -214,9 +218,17 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 	if e.srv == nil {
 		return e.serverStopped
 	}
-	srv, load, booted, stopRepair, ended := e.srv, e.log.load, e.booted, e.stopRepair, make(chan struct{})
+	srv := e.srv
+	load := e.log.load
+	booted := e.booted
+	stopRepair := e.stopRepair
+	ended := make(chan struct{})
 	maintainer := e.maintainer
-	e.srv, e.log, e.booted, e.stopRepair, e.serverStopped = nil, nil, nil, nil, ended
+	e.srv = nil
+	e.log = nil
+	e.booted = nil
+	e.stopRepair = nil
+	e.serverStopped = ended
 	go func() {
 		defer close(ended)
 		stopRepair()

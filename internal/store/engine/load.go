@@ -95,7 +95,8 @@ func (w *loadWatch) onNotice(text string) {
 
 // onWarning is called for each warning and error, on the goroutine that logs it.
 func (w *loadWatch) onWarning(text string) {
-	isFilestore, isReplica := strings.HasPrefix(text, "Filestore ["), strings.HasPrefix(text, "Stream create failed for ")
+	isFilestore := strings.HasPrefix(text, "Filestore [")
+	isReplica := strings.HasPrefix(text, "Stream create failed for ")
 	if !isFilestore && !isReplica && !strings.HasPrefix(text, "  ") {
 		return
 	}
@@ -138,8 +139,10 @@ func allKeys(blockKey) bool { return true }
 // and before any is created.
 func (w *loadWatch) check() error {
 	w.mu.Lock()
-	checked, warnings := w.checked, w.warnings
-	w.checked, w.warnings = true, nil
+	checked := w.checked
+	warnings := w.warnings
+	w.checked = true
+	w.warnings = nil
 	w.mu.Unlock()
 	if checked {
 		return w.err()

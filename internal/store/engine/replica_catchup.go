@@ -25,14 +25,16 @@ const catchUpPoll = 100 * time.Millisecond
 // restore may have lowered the last sequence. A replicaWatch tracks them afterwards.
 func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, timeout time.Duration, onWait func(names []string)) (unavailable []string, err error) {
 	startedAt := time.Now()
-	lastSeq, lastProgress := make([]uint64, len(all)), slices.Repeat([]time.Time{startedAt}, len(all))
+	lastSeq := make([]uint64, len(all))
+	lastProgress := slices.Repeat([]time.Time{startedAt}, len(all))
 	for {
 		var behind, unavailable []string
 		for i, s := range all {
 			switch health := streamHealth(srv, s.account, s.name, true); {
 			case !slices.ContainsFunc(health.Errors, isStreamError):
 				if own, _ := detailOf(srv, s); own.State.LastSeq != lastSeq[i] {
-					lastSeq[i], lastProgress[i] = own.State.LastSeq, time.Now()
+					lastSeq[i] = own.State.LastSeq
+					lastProgress[i] = time.Now()
 				}
 				switch {
 				case lastSeq[i] >= s.last:
@@ -44,7 +46,8 @@ func awaitReplicas(ctx context.Context, srv *server.Server, all []stream, timeou
 			case health.StatusCode == http.StatusNotFound:
 				unavailable = append(unavailable, s.name)
 			default:
-				behind, lastProgress[i] = append(behind, s.name), time.Now()
+				behind = append(behind, s.name)
+				lastProgress[i] = time.Now()
 			}
 		}
 		if len(behind) == 0 && (len(unavailable) == 0 || time.Since(startedAt) > timeout) {

@@ -88,7 +88,8 @@ func (e *Engine) sampleReplica(ctx context.Context, js jetstream.JetStream, s st
 	sample := replicaSample{LeaderReplied: true, LeaderSeq: info.State.LastSeq}
 	sample.LocalSeq, sample.Fault = localReplica(srv, s)
 	if sample.Fault == replicaUnassigned {
-		connected, holders := connectedNodes(srv), 1
+		connected := connectedNodes(srv)
+		holders := 1
 		for _, peer := range info.Cluster.Replicas {
 			if _, up := connected[status.SafeToken(peer.Name)]; up && peer.Current {
 				holders++

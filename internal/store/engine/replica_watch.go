@@ -120,10 +120,14 @@ func (p *replicaProgress) add(s replicaSample, now time.Time) {
 	}
 	switch {
 	case p.targetAt.IsZero():
-		p.target, p.targetAt = s.LeaderSeq, now
+		p.target = s.LeaderSeq
+		p.targetAt = now
 	case s.Fault == "" && s.LocalSeq >= p.target:
 		recent := p.misses == 0 || now.Sub(p.targetAt) <= currentLag
-		p.currentAt, p.target, p.targetAt, p.misses = p.targetAt, s.LeaderSeq, now, 0
+		p.currentAt = p.targetAt
+		p.target = s.LeaderSeq
+		p.targetAt = now
+		p.misses = 0
 		if recent {
 			p.problem = ""
 			return

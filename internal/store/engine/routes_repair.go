@@ -49,7 +49,8 @@ func (e *Engine) routePool() (shared int, pinned []string) {
 // Links implements mesh.Server.
 func (e *Engine) Links() map[string]mesh.Route {
 	shared, pinned := e.routePool()
-	routes, connections := map[string]mesh.Route{}, map[string]int{}
+	routes := map[string]mesh.Route{}
+	connections := map[string]int{}
 	for _, r := range routesOf(e.running()) {
 		node := status.SafeToken(r.RemoteName)
 		connections[node]++

@@ -62,7 +62,8 @@ func (e *Engine) Stats() (Stats, error) {
 				Subjects: st.State.NumSubjects, LastSequence: st.State.LastSeq,
 			}
 			if st.Config != nil {
-				stats.MaxBytes, stats.MaxAge = max(st.Config.MaxBytes, 0), st.Config.MaxAge
+				stats.MaxBytes = max(st.Config.MaxBytes, 0)
+				stats.MaxAge = st.Config.MaxAge
 			}
 			if st.State.Msgs > 0 {
 				stats.OldestAge = time.Since(st.State.FirstTime)

@@ -77,7 +77,8 @@ func (f storeDir) checkIdentity(stored datadir.Identity) error {
 	if f.Edge {
 		return f.edgeError()
 	}
-	configured, peers := f.Identity, f.peers()
+	configured := f.Identity
+	peers := f.peers()
 	// A version that writes no marker may have refilled the directory under another node name.
 	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(stored.ServerName))
 	if stored.ServerName == "" || outdated && stored.ServerName != configured.ServerName {

@@ -116,7 +116,8 @@ func (f storeDir) readKey(s fileStore, path, suffix string) (keyFile, error) {
 		return k, ignoreMissing(err)
 	}
 	if same, kind := reseal(text, deriveKey(f.Key, context), deriveKey(f.Key, context)); same != nil {
-		k.decryptable, k.cipher = true, kind
+		k.decryptable = true
+		k.cipher = kind
 		return k, nil
 	}
 	k.rotated, k.cipher = reseal(text, deriveKey(f.PreviousKey, context), deriveKey(f.Key, context))
@@ -133,7 +134,8 @@ func reseal(text, fromKey, toKey []byte) ([]byte, server.StoreCipher) {
 		if errFrom != nil || errTo != nil || len(text) < from.NonceSize() {
 			continue // a cipher that FIPS mode forbids, or a damaged file
 		}
-		nonce, sealed := text[:from.NonceSize()], text[from.NonceSize():]
+		nonce := text[:from.NonceSize()]
+		sealed := text[from.NonceSize():]
 		if own, err := from.Open(nil, nonce, sealed, nil); err == nil {
 			return to.Seal(slices.Clone(nonce), nonce, own, nil), kind
 		}

@@ -80,7 +80,8 @@ func (f storeDir) inFormat1Cluster() bool {
 func (f storeDir) moveToState() error {
 	var move []string
 	for _, stream := range f.StateStreams {
-		from, to := f.streamDir(f.Status, stream), f.streamDir(f.State, stream)
+		from := f.streamDir(f.Status, stream)
+		to := f.streamDir(f.State, stream)
 		old, err := exists(from)
 		if err != nil {
 			return err

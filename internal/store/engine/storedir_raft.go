@@ -93,7 +93,8 @@ func decodeSnapshot(text []byte) []byte {
 	if len(text) < head+checksum {
 		return nil
 	}
-	start, end := head+uint64(binary.LittleEndian.Uint32(text[head-4:])), uint64(len(text)-checksum)
+	start := head + uint64(binary.LittleEndian.Uint32(text[head-4:]))
+	end := uint64(len(text) - checksum)
 	if start > end {
 		return nil
 	}

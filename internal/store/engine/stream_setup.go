@@ -92,7 +92,8 @@ func runSequentially(ctx context.Context, all []streamSetup) (results []streams.
 func runConcurrently(ctx context.Context, all []streamSetup) ([]streams.Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results, errs := make([]streams.Result, len(all)), make([]error, len(all))
+	results := make([]streams.Result, len(all))
+	errs := make([]error, len(all))
 	var running sync.WaitGroup
 	for i, r := range all {
 		running.Go(func() {

@@ -81,13 +81,16 @@ func logStream(name, subject string, maxAge time.Duration, maxBytes int64, descr
 
 func auditStream() jetstream.StreamConfig {
 	c := logStream(StreamAudit, "audit.*", AuditMaxAge, AuditMaxBytes, "denials and other security events")
-	c.DenyDelete, c.DenyPurge = true, true
+	c.DenyDelete = true
+	c.DenyPurge = true
 	return c
 }
 
 func auditAdminStream() jetstream.StreamConfig {
 	c := logStream(StreamAuditAdmin, "audit.admin.*", auditAdminMaxAge, auditAdminMaxBytes, "what administrators have done, kicks and revocations")
-	c.DenyDelete, c.DenyPurge, c.Duplicates = true, true, auditAdminDuplicateWindow
+	c.DenyDelete = true
+	c.DenyPurge = true
+	c.Duplicates = auditAdminDuplicateWindow
 	return c
 }
 

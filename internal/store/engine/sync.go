@@ -33,7 +33,8 @@ func newStreamFiles() map[string]*streamFiles {
 // SyncReplica implements durable.Node. It relies on nats-server writing a message to its file
 // before the acknowledgement: to the stream's block, or with replicas to the Raft log.
 func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
-	srv, files := e.running(), e.files[name]
+	srv := e.running()
+	files := e.files[name]
 	if srv == nil {
 		return r, ErrNotRunning
 	} else if files == nil {

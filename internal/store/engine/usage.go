@@ -61,7 +61,9 @@ func (e *Engine) streamUsage(st server.StreamDetail) StreamUsage {
 		s.Oldest = st.State.FirstTime.UTC()
 	}
 	if c := st.Config; c != nil {
-		s.MaxBytes, s.MaxAgeSeconds, s.MaxPerSubject = max(c.MaxBytes, 0), c.MaxAge.Seconds(), max(c.MaxMsgsPer, 0)
+		s.MaxBytes = max(c.MaxBytes, 0)
+		s.MaxAgeSeconds = c.MaxAge.Seconds()
+		s.MaxPerSubject = max(c.MaxMsgsPer, 0)
 	}
 	if !e.Clustered() || st.Cluster == nil {
 		return s

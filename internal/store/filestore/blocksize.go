@@ -29,7 +29,8 @@ func setBlockSize(store server.StreamStore) {
 	config := fieldAs[server.FileStoreConfig](fs, "fcfg")
 	blocks := field(fs, "blks")
 	mu.RLock()
-	current, wanted := config.BlockSize, nextBlockSize(blocks.Len())
+	current := config.BlockSize
+	wanted := nextBlockSize(blocks.Len())
 	mu.RUnlock()
 	if current != wanted {
 		mu.Lock()

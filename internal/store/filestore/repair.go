@@ -32,7 +32,8 @@ func (w *watched) repair() {
 	if state.Msgs == w.messages && state.LastSeq == w.lastSeq {
 		return
 	}
-	w.messages, w.lastSeq = state.Msgs, state.LastSeq
+	w.messages = state.Msgs
+	w.lastSeq = state.LastSeq
 	w.updateBlocks()
 	for _, b := range w.blocks {
 		b.repair(w.store)
@@ -43,10 +44,12 @@ func (w *watched) repair() {
 // anywhere, but adds them only at the end.
 func (w *watched) updateBlocks() {
 	store := reflect.ValueOf(w.store)
-	mu, list := fieldAs[sync.RWMutex](store, "mu"), field(store, "blks")
+	mu := fieldAs[sync.RWMutex](store, "mu")
+	list := field(store, "blks")
 	mu.RLock()
 	defer mu.RUnlock()
-	kept, full := 0, list.Len()-1
+	kept := 0
+	full := list.Len() - 1
 	w.blocks = slices.DeleteFunc(w.blocks, func(b *block) bool {
 		if kept >= full || b.address != list.Index(kept).Pointer() {
 			return true
@@ -110,7 +113,8 @@ func (b *block) repair(store server.StreamStore) {
 // check returns the sequence of the block's last remaining message, and the entries that end after
 // it. The caller holds b.mu.
 func (b *block) check() (end uint64, faulty map[string]*server.SimpleState) {
-	first, last := atomic.LoadUint64(b.first), atomic.LoadUint64(b.last)
+	first := atomic.LoadUint64(b.first)
+	last := atomic.LoadUint64(b.last)
 	end = last
 	if last == b.checkedLast {
 		end = b.checkedEnd
@@ -131,7 +135,8 @@ func (b *block) check() (end uint64, faulty map[string]*server.SimpleState) {
 		return true
 	})
 	if faulty == nil {
-		b.checkedLast, b.checkedEnd = last, end
+		b.checkedLast = last
+		b.checkedEnd = end
 	}
 	return end, faulty
 }

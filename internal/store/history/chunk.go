@@ -30,7 +30,8 @@ func newChunk(epoch string, from, last uint64, read []Message) *chunk {
 	for n > 0 && read[n-1].Sequence > last {
 		n--
 	}
-	p.messages, p.next = slices.Clone(read[:n]), make([]int, n)
+	p.messages = slices.Clone(read[:n])
+	p.next = make([]int, n)
 	for i, m := range slices.Backward(p.messages) {
 		c := conversationPrefix(m.Subject)
 		p.next[i] = p.first[c] // 0 can mean none, because index 0 never follows another

@@ -91,7 +91,8 @@ func (r *Reader) readUpdates(ctx context.Context, queries []updatesQuery) (Snaps
 	var subjects []string
 	from := queries[0].from
 	for _, q := range queries {
-		subjects, from = append(subjects, q.subjects...), min(from, q.from)
+		subjects = append(subjects, q.subjects...)
+		from = min(from, q.from)
 	}
 	return r.newest(ctx, subjects, from)
 }

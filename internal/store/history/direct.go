@@ -59,7 +59,9 @@ func (r *Reader) read(ctx context.Context, conns pool, req request) (page, error
 	p, err := roundTrip(ctx, r, conns, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
 		start := time.Now()
 		end, err := directget.GetVisible(ctx, nc, "STATUS", req, hidden, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
-		p.pending, p.upTo, p.took = end.Pending, end.UpTo, time.Since(start)
+		p.pending = end.Pending
+		p.upTo = end.UpTo
+		p.took = time.Since(start)
 		return p, err
 	})
 	if err == nil {

@@ -52,7 +52,8 @@ func (p *Replay) beginSearch(ctx context.Context) error {
 	if err := p.beginPass(ctx); err != nil {
 		return err
 	}
-	p.search.end, p.search.width = p.pass.target, p.pass.target
+	p.search.end = p.pass.target
+	p.search.width = p.pass.target
 	return nil
 }
 
@@ -87,10 +88,15 @@ func (p *Replay) searchWindow(ctx context.Context) error {
 		s.resume = pg.messages[n-1].Sequence + 1
 	case len(s.found) >= s.missing:
 		first := s.found[len(s.found)-s.missing]
-		p.after, p.pass.next, s.missing = first-1, first, 0
+		p.after = first - 1
+		p.pass.next = first
+		s.missing = 0
 	default:
 		s.missing -= len(s.found)
-		s.end, s.width, s.resume, s.found = from-1, 2*width, 0, s.found[:0]
+		s.end = from - 1
+		s.width = 2 * width
+		s.resume = 0
+		s.found = s.found[:0]
 	}
 	return nil
 }

@@ -42,7 +42,8 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 		if pc == nil || len(read.chunks) > 0 && pc.epoch != read.epoch {
 			return read, len(read.chunks) > 0, nil
 		}
-		read.epoch, read.chunks = pc.epoch, append(read.chunks, pc)
+		read.epoch = pc.epoch
+		read.chunks = append(read.chunks, pc)
 		if read.oldest == nil {
 			read.oldest = pc.firstFrom(next)
 		}
@@ -60,7 +61,9 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 		next = pc.through + 1
 		read.upTo = max(p.after, pc.through)
 	}
-	read.passEnded, read.reachedTarget, read.upTo = true, true, ps.upTo
+	read.passEnded = true
+	read.reachedTarget = true
+	read.upTo = ps.upTo
 	return read, true, nil
 }
 
@@ -71,8 +74,10 @@ func (read *readResult) trimAtGap(oldest, dropped uint64) {
 	for _, p := range read.chunks {
 		if at := p.firstGap(oldest, dropped); at > 0 && at <= read.upTo {
 			n, _ := slices.BinarySearchFunc(read.messages, at, bySequence)
-			read.messages, read.upTo = read.messages[:n], at-1
-			read.passEnded, read.reachedTarget = false, false
+			read.messages = read.messages[:n]
+			read.upTo = at - 1
+			read.passEnded = false
+			read.reachedTarget = false
 			return
 		}
 	}

@@ -78,7 +78,8 @@ func (r *Reader) OnSequence(f func(uint64)) { r.onSequence = f }
 func NewReader(conns ...*nats.Conn) *Reader {
 	r := &Reader{batches: newPool(1, conns), smallReads: newPool(smallReadsPerConn, conns), onSequence: func(uint64) {}}
 	r.segments = newSegments(r)
-	r.wideRange, r.sparseGap = wideRange, sparseGap
+	r.wideRange = wideRange
+	r.sparseGap = sparseGap
 	r.sharedUpdates = newCoalescer(r.readUpdates)
 	r.sharedState = newCoalescer(func(ctx context.Context, _ []struct{}) (streamState, error) { return r.streamState(ctx, "") })
 	return r

@@ -26,6 +26,9 @@ func (p *Replay) readRecent(limit int) (Batch, bool) {
 		}
 		b.Messages = append(b.Messages, m)
 	}
-	p.after, p.epochFixed, p.emptyReads, p.pass = ps.upTo, true, 0, nil
+	p.after = ps.upTo
+	p.epochFixed = true
+	p.emptyReads = 0
+	p.pass = nil
 	return b, true
 }

@@ -265,7 +265,8 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 	read := readResult{messages: pg.messages, upTo: p.after}
 	for i, m := range pg.messages {
 		if m.Sequence > ps.upTo {
-			read.messages, read.reachedTarget = pg.messages[:i], true
+			read.messages = pg.messages[:i]
+			read.reachedTarget = true
 			break
 		}
 		read.upTo = m.Sequence
@@ -273,7 +274,8 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 	}
 	switch {
 	case read.reachedTarget:
-		read.passEnded, read.upTo = true, ps.upTo
+		read.passEnded = true
+		read.upTo = ps.upTo
 	case pg.pending == 0:
 		read.passEnded = true // the target was dropped, or this replica does not have it yet
 	}
@@ -286,7 +288,8 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 	}
 	p.emptyReads++
 	if p.emptyReads >= maxEmptyReads {
-		p.emptyReads, p.pass = 0, nil
+		p.emptyReads = 0
+		p.pass = nil
 		return readResult{}, ErrReadFailed
 	}
 	return read, nil

@@ -142,7 +142,8 @@ func (s *segments) dropLocked(index uint64, g *segment) {
 // replays that are few or far apart use a filter. Segments that are already cached cost
 // nothing, and save this replay's scan.
 func (s *segments) shouldShare(from, to, end uint64) bool {
-	begin, last := indexOf(from), indexOf(to)
+	begin := indexOf(from)
+	last := indexOf(to)
 	if last-begin >= maxSegments {
 		return false
 	}
@@ -184,7 +185,8 @@ func (s *segments) chunkAt(ctx context.Context, seq uint64) (*chunk, error) {
 			s.mu.Unlock()
 			return p, nil
 		}
-		f, isFetcher := g.flight, g.flight == nil
+		f := g.flight
+		isFetcher := g.flight == nil
 		if isFetcher {
 			f = &flight{done: make(chan struct{})}
 			g.flight = f
@@ -217,7 +219,9 @@ func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 	defer func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		f.chunk, f.err, f.abandoned = p, err, err != nil && ctx.Err() != nil
+		f.chunk = p
+		f.err = err
+		f.abandoned = err != nil && ctx.Err() != nil
 		g.flight = nil
 		if p != nil && s.byIndex[indexOf(g.first)] == g && p.epoch == s.epoch {
 			s.addChunkLocked(g, p, start)
@@ -233,7 +237,8 @@ func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 	s.mu.Unlock()
 	var pg page
 	if pg, err = s.read(ctx, from); err == nil && len(pg.messages) > 0 {
-		p, start = newChunk(epoch, from, g.last, pg.messages), time.Now().Add(-pg.took)
+		p = newChunk(epoch, from, g.last, pg.messages)
+		start = time.Now().Add(-pg.took)
 	}
 }
 
@@ -251,7 +256,8 @@ func (s *segments) addChunkLocked(g *segment, p *chunk, start time.Time) {
 		var oldest *segment
 		for i, other := range s.byIndex {
 			if other.bytes > 0 && (oldest == nil || other.startedAt.Before(oldest.startedAt)) {
-				at, oldest = i, other
+				at = i
+				oldest = other
 			}
 		}
 		s.dropLocked(at, oldest)

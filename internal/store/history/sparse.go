@@ -51,23 +51,27 @@ func (p *Replay) readBySubject(ctx context.Context, from uint64, limit int) (all
 			return page{}, err
 		}
 		all.messages = append(all.messages, pg.messages...)
-		all.pending, all.took = all.pending+pg.pending, max(all.took, pg.took)
+		all.pending = all.pending + pg.pending
+		all.took = max(all.took, pg.took)
 		reached := from - 1
 		if n := len(pg.messages); n > 0 {
 			reached = pg.messages[n-1].Sequence
 		}
 		if reached < newest {
-			complete, missing = min(complete, reached), missing || pg.pending == 0
+			complete = min(complete, reached)
+			missing = missing || pg.pending == 0
 		}
 	}
 	slices.SortFunc(all.messages, func(a, b Message) int { return cmp.Compare(a.Sequence, b.Sequence) })
-	n, bytes := 0, 0
+	n := 0
+	bytes := 0
 	for ; n < min(len(all.messages), limit) && all.messages[n].Sequence <= complete && bytes < maxReplayBytes; n++ {
 		m := all.messages[n]
 		bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header)
 	}
 	all.pending += uint64(len(all.messages) - n)
-	all.messages, all.merged = all.messages[:n], true
+	all.messages = all.messages[:n]
+	all.merged = true
 	if missing { // retention has dropped the subject's newest message, or a replica lags
 		all.pending = 0
 	}

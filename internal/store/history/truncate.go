@@ -58,10 +58,12 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 	if err != nil {
 		return truncation{}, err
 	}
-	first, dropped := state.first, state.droppedBefore()
+	first := state.first
+	dropped := state.droppedBefore()
 	if m := read.oldest; m != nil && m.Sequence < first {
 		read.trimAtGap(m.Sequence, first)
-		first, dropped = m.Sequence, m.Time
+		first = m.Sequence
+		dropped = m.Time
 	}
 	oldestRead := oldestOfEach(oldestStored, read.messages)
 	for subject, was := range oldestRead {

@@ -87,7 +87,8 @@ func (b *Bucket[T]) committedRevision(ctx context.Context) (uint64, error) {
 		if !quorum.BacksReply(info.Cluster) {
 			return 0, errNoQuorumContact
 		}
-		q.sentAt, q.result = sentAt, storedMessage{Sequence: info.State.LastSeq}
+		q.sentAt = sentAt
+		q.result = storedMessage{Sequence: info.State.LastSeq}
 		return info.State.LastSeq, nil
 	})
 	if noQuorum != nil {

@@ -69,7 +69,8 @@ func (c Codec[T]) decodeEntry(key string, header nats.Header, data []byte, revis
 	if err := c.ValidateKey(key); err != nil {
 		return nil, err
 	}
-	generation, cutoff := header.Get(GenerationHeader), header.Get(CutoffHeader)
+	generation := header.Get(GenerationHeader)
+	cutoff := header.Get(CutoffHeader)
 	if header.Get(operationHeader) != "" || header.Get(jetstream.MarkerReasonHeader) != "" {
 		generation = cmp.Or(generation, strconv.FormatUint(revision, 10)) // other writers set none
 		return &Entry[T]{State: Absent, Revision: revision, Generation: generation, Cutoff: cutoff}, nil

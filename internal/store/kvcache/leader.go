@@ -92,7 +92,8 @@ func (l *leaderReader) lookup(ctx context.Context, subject string) (storedMessag
 	sentAt := time.Now()
 	reply, err := l.last(ctx, subject)
 	if err == nil {
-		q.sentAt, q.result = sentAt, reply
+		q.sentAt = sentAt
+		q.result = reply
 	}
 	return reply, err
 }

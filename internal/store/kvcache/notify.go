@@ -48,7 +48,8 @@ func (n *notifier) run(ctx context.Context) {
 			return
 		}
 		n.mu.Lock()
-		batch, listeners := n.queue, slices.Clone(n.listeners)
+		batch := n.queue
+		listeners := slices.Clone(n.listeners)
 		n.queue = nil
 		n.mu.Unlock()
 		for _, key := range batch {

@@ -103,7 +103,8 @@ func (b *Bucket[T]) leaderRevision(ctx context.Context, stream *jetstream.Stream
 		return 0, 0, nil
 	}
 	b.mu.Lock()
-	stallCount, afterStall := b.stallCount, b.reloaded != nil
+	stallCount = b.stallCount
+	afterStall := b.reloaded != nil
 	b.mu.Unlock()
 	if afterStall && !quorum.BacksReply(stream.Cluster) {
 		return 0, stallCount, errNoQuorumContact

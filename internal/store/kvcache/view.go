@@ -70,7 +70,8 @@ func (t *table[T]) put(key string, e *Entry[T]) {
 	if old != nil && old.Revision > e.Revision {
 		return // a newer entry was already fetched from the leader
 	}
-	wasLive, isLive := old != nil && old.State == Live, e.State == Live
+	wasLive := old != nil && old.State == Live
+	isLive := e.State == Live
 	if wasLive != isLive {
 		t.sorted.set(key, isLive)
 	}

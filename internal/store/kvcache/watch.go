@@ -118,7 +118,8 @@ func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T]
 	if meta.Sequence.Consumer != w.consumerSeq+1 {
 		return "", nil, 0, errGap
 	}
-	w.consumerSeq, w.pending = meta.Sequence.Consumer, meta.NumPending
+	w.consumerSeq = meta.Sequence.Consumer
+	w.pending = meta.NumPending
 	revision = meta.Sequence.Stream
 	key = strings.TrimPrefix(m.Subject(), b.prefix)
 	e, err = b.codec.decodeEntry(key, m.Headers(), m.Data(), revision)

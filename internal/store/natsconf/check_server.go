@@ -26,7 +26,8 @@ func (c *Config) CheckServer() error {
 	confErr := c.raw.Errorf("%v", err)
 	for _, key := range settingNamePattern.FindAllString(confErr.Text, -1) {
 		if n := c.raw.Get(key); n != nil && n.File != "" {
-			confErr.File, confErr.Line = n.File, n.Line
+			confErr.File = n.File
+			confErr.Line = n.Line
 			break
 		}
 	}

@@ -48,7 +48,8 @@ func setClusterDefaults(o *server.Options, vars *Variables) error {
 		if err != nil {
 			return err
 		}
-		o.Cluster.Username, o.Cluster.Password = routeUser, password
+		o.Cluster.Username = routeUser
+		o.Cluster.Password = password
 	}
 	for _, r := range o.Routes {
 		if r.User == nil {

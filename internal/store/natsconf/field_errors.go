@@ -15,7 +15,8 @@ var position = regexp.MustCompile(`^:(\d+):-?\d+: `)
 // file locations. Warnings are logged.
 func fieldErrors(opts Options, places []conffile.Location, err error) error {
 	locate := func(err error) *Error {
-		text, place := err.Error(), conffile.Location{File: opts.Name}
+		text := err.Error()
+		place := conffile.Location{File: opts.Name}
 		if m := position.FindStringSubmatch(text); m != nil {
 			text = text[len(m[0]):]
 			if line, err := strconv.Atoi(m[1]); err == nil && line >= 1 && line <= len(places) {

@@ -64,7 +64,8 @@ func (c *checker) intakeSubjects(account string, visited []string) (subjects []s
 
 // leadsToIntake reports whether the source of a service import covers a subject for statuses.
 func (c *checker) leadsToIntake(source *conffile.Node, visited []string) bool {
-	account, subject := source.Get("account").Text(), source.Get("subject").Text()
+	account := source.Get("account").Text()
+	subject := source.Get("subject").Text()
 	subjects := c.intakeSubjects(account, visited)
 	if account == AccountStatus {
 		subjects = append(subjects, "submit.>", "ingest.*.*")

@@ -52,7 +52,9 @@ func mergeBlocks(base, original, file *conffile.Node) *conffile.Node {
 
 // mergeLists matches entries by identity.
 func mergeLists(key string, base, original, file *conffile.Node) *conffile.Node {
-	inBase, inOriginal, inFile := index(base), index(original), index(file)
+	inBase := index(base)
+	inOriginal := index(original)
+	inFile := index(file)
 	merged := conffile.List{}
 	for _, entry := range base.List() {
 		id := identity(entry)

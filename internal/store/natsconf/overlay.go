@@ -163,7 +163,8 @@ func findUser(root *conffile.Node, variable string) (string, *conffile.Node) {
 func nearestOriginal(file *conffile.Node) original {
 	fileValues := map[string]bool{}
 	flatten(file, "", fileValues)
-	nearest, fewest := originals[0], -1
+	nearest := originals[0]
+	fewest := -1
 	for _, o := range originals {
 		originalValues := map[string]bool{}
 		flatten(o.tree(), "", originalValues)
@@ -174,7 +175,8 @@ func nearestOriginal(file *conffile.Node) original {
 			}
 		}
 		if fewest < 0 || differences < fewest {
-			nearest, fewest = o, differences
+			nearest = o
+			fewest = differences
 		}
 	}
 	return nearest
@@ -215,7 +217,8 @@ func splitListen(base, file *conffile.Node) {
 	listen := base.Get("listen")
 	delete(base.Block(), "listen")
 	if host, port, err := splitAddress(listen.Text()); err == nil && file.Get("listen") == nil {
-		base.Block()["host"], base.Block()["port"] = listen.With(host), listen.With(int64(port))
+		base.Block()["host"] = listen.With(host)
+		base.Block()["port"] = listen.With(int64(port))
 	}
 }
 

@@ -27,7 +27,8 @@ func (c *Config) CheckOwnRoute(ctx context.Context) error {
 	own := c.ownNames()
 	var hosts []string
 	for _, r := range c.Server.Routes {
-		host, port := r.Hostname(), r.Port()
+		host := r.Hostname()
+		port := r.Port()
 		label, _, _ := strings.Cut(host, ".")
 		if slices.Contains(own, strings.ToLower(host)) || net.ParseIP(host) == nil && slices.Contains(own, strings.ToLower(label)) {
 			return nil

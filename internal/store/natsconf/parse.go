@@ -66,7 +66,8 @@ func applyOptions(o *server.Options, opts Options, vars map[string]string) error
 		if port == 0 {
 			port = server.RANDOM_PORT
 		}
-		o.Host, o.Port = host, port
+		o.Host = host
+		o.Port = port
 	}
 	o.DontListen = opts.NoListener
 	if o.DontListen && o.Cluster.Port != 0 { // nats-server 2.15.3 would never open its routes

@@ -142,7 +142,8 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 		u.warn(user, "clients are not allowed in account SYS: this user is now in OPS, where it can request the server's monitoring reports")
 		return AccountOperators
 	}
-	publish, subscribe := allowed(user, "publish"), allowed(user, "subscribe")
+	publish := allowed(user, "publish")
+	subscribe := allowed(user, "subscribe")
 	subjects := slices.Concat(publish, subscribe)
 	if !slices.ContainsFunc(subjects, needsOperators) {
 		return account

@@ -40,7 +40,8 @@ func addViewers(root *conffile.Node) error {
 	imports.Data = slices.DeleteFunc(imports.List(), changesConsumersOfAnyStream)
 	exported := map[string]bool{}
 	for _, imported := range imports.List() {
-		source, local := imported.Get("service"), localSubject(imported)
+		source := imported.Get("service")
+		local := localSubject(imported)
 		from := accounts[source.Get("account").Text()]
 		for prefix, operation := range viewerRequests {
 			rest, ok := strings.CutPrefix(local.Text(), prefix)

@@ -29,7 +29,8 @@ func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason s
 	if s, ok := g.opts.Stream.Local(); ok && g.suspicion == "" && !g.lastSeen.isAheadOf(s) {
 		return "", s, nil
 	}
-	intact, wasShort := map[string]bool{}, false
+	intact := map[string]bool{}
+	wasShort := false
 	for end := time.Now().Add(peerTimeout); ; {
 		if g.suspicion != "" {
 			intact = queryIntact(ctx, p)

@@ -102,7 +102,8 @@ func (g *Guard) Inspect() error {
 	} else {
 		g.blocks = readBlockTimes(g.opts.StreamDir)
 		if at := modTime(g.leftoverPath()); !at.IsZero() && !g.opts.SyncAlways {
-			g.handledLossAt, suspicion = at, reasonReboot
+			g.handledLossAt = at
+			suspicion = reasonReboot
 		}
 	}
 	if err != nil {
@@ -126,7 +127,10 @@ func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
 	if err != nil {
 		return err
 	}
-	g.suspicion, g.blocks, g.handledLossAt, g.checked = "", blockTimes{}, history.WritesLostAt(s.Metadata), true
+	g.suspicion = ""
+	g.blocks = blockTimes{}
+	g.handledLossAt = history.WritesLostAt(s.Metadata)
+	g.checked = true
 	g.suspect.Store(false)
 	g.watermark.advanceTo(s)
 	if err := g.writeMarker(); err != nil { // a full disk must not prevent serving

@@ -62,7 +62,8 @@ func readBlockTimes(streamDir string) blockTimes {
 	}
 	modTimeOf := func(name string) time.Time { return modTime(filepath.Join(streamDir, name)) }
 	block := fmt.Sprintf("msgs/%d.blk", last)
-	at, encrypted := modTimeOf(block), !modTimeOf("meta.key").IsZero()
+	at := modTimeOf(block)
+	encrypted := !modTimeOf("meta.key").IsZero()
 	if encrypted || !at.After(modTimeOf("msgs/index.db")) || at.Sub(modTimeOf("meta.inf")) < writeDelay {
 		return blockTimes{}
 	}

@@ -58,7 +58,8 @@ func (m marker) write(path string) error {
 		return err
 	}
 	// Use a time that every file system can store exactly, and that no later write can produce.
-	m.File, m.Modified = fileID(temporary), time.Now().UTC().Add(-time.Second).Truncate(2*time.Second)
+	m.File = fileID(temporary)
+	m.Modified = time.Now().UTC().Add(-time.Second).Truncate(2 * time.Second)
 	err = errors.Join(json.NewEncoder(file).Encode(m), os.Chtimes(temporary, m.Modified, m.Modified), file.Sync(), file.Close())
 	if err != nil {
 		_ = os.Remove(temporary) // the first error is more useful

@@ -36,7 +36,8 @@ func (g *Guard) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			writing, samples = g.writing, 0
+			writing = g.writing
+			samples = 0
 		case <-writing:
 			samples++
 			if samples == samplesPerTick {
@@ -64,7 +65,8 @@ func (g *Guard) sample(ctx context.Context) {
 		_ = g.opts.Stream.Annotate(ctx, old.epoch(), g.change.metadata) // retried with the next sample
 	}
 	if at := history.WritesLostAt(s.Metadata); at.After(g.handledLossAt) {
-		g.handledLossAt, g.markerCurrent = at, false
+		g.handledLossAt = at
+		g.markerCurrent = false
 	}
 	if !g.markerCurrent {
 		_ = g.writeMarker() // retried with the next sample

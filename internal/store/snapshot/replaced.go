@@ -71,7 +71,8 @@ func readAfter(ctx context.Context, nc *nats.Conn, stream string, after uint64) 
 		if err != nil {
 			return nil, err
 		}
-		all, after = append(all, Message(reply.Message)), reply.Message.Sequence
+		all = append(all, Message(reply.Message))
+		after = reply.Message.Sequence
 	}
 	return nil, errors.New("it changes faster than it can be read: retry when there are fewer writes")
 }
@@ -108,7 +109,8 @@ func merge(r io.Reader, extra []Message, w io.Writer) (State, error) {
 	}
 	state := in.State
 	if len(extra) > 0 {
-		state.First, state.Last = min(state.First, extra[0].Sequence), max(state.Last, extra[len(extra)-1].Sequence)
+		state.First = min(state.First, extra[0].Sequence)
+		state.Last = max(state.Last, extra[len(extra)-1].Sequence)
 	}
 	out, err := NewWriter(w, state)
 	addBefore := func(sequence uint64) (err error) {

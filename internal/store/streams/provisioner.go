@@ -105,7 +105,8 @@ func (p *Provisioner) update(ctx context.Context, existing jetstream.StreamConfi
 	if err != nil && existing.Replicas < p.Replicas {
 		p.Logger.Warn("a stream has fewer replicas than configured; retrying until enough nodes are available",
 			"stream", existing.Name, "servers", existing.Replicas, "wanted", p.Replicas, "error", err)
-		needsRetry, err = true, try(existing.Replicas)
+		needsRetry = true
+		err = try(existing.Replicas)
 	}
 	if err != nil {
 		// This can happen if a newer version created the stream with settings that this one

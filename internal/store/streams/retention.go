@@ -51,7 +51,9 @@ func (p *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 			return Result{}, fmt.Errorf("stream %s: %w", config.Name, err)
 		}
 	}
-	config.MaxAge, config.MaxBytes, config.MaxMsgsPerSubject = next.MaxAge, next.MaxBytes, next.MaxPerSubject
+	config.MaxAge = next.MaxAge
+	config.MaxBytes = next.MaxBytes
+	config.MaxMsgsPerSubject = next.MaxPerSubject
 	if next.MaxAge > 0 {
 		config.Duplicates = min(config.Duplicates, next.MaxAge)
 	}

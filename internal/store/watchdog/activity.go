@@ -33,10 +33,12 @@ func SampleActivity() Activity {
 		metrics.Read(counts)
 		a.Syscalls = counts[2].Value.Uint64()
 		if counts[0].Value.Uint64()+counts[1].Value.Uint64() > 1 {
-			quiet, syscalls = 0, 0
+			quiet = 0
+			syscalls = 0
 			continue
 		}
-		quiet, syscalls = quiet+1, max(syscalls, a.Syscalls)
+		quiet = quiet + 1
+		syscalls = max(syscalls, a.Syscalls)
 		if quiet == agreeingReads {
 			a.Syscalls = syscalls
 			return a

@@ -85,7 +85,8 @@ func (w *Watchdog) observe(r *round) {
 	if r.samples == 0 {
 		r.firstCPU = a.CPU
 	}
-	r.samples, r.lastCPU = r.samples+1, a.CPU
+	r.samples = r.samples + 1
+	r.lastCPU = a.CPU
 	if a.Syscalls <= slices.Min(d.restingSyscalls) {
 		r.withoutSyscalls++
 		if !a.Computing {

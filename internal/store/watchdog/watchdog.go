@@ -254,7 +254,8 @@ func (w *Watchdog) check(mayRestart bool) checkResult {
 	found := checkResult{faults: w.inspect()}
 	slices.SortFunc(found.faults, func(a, b Fault) int { return strings.Compare(a.Stream, b.Stream) })
 	if w.wantsRestart(found.faults) && mayRestart {
-		found.probed, found.probeErr = true, w.probe(found.faults)
+		found.probed = true
+		found.probeErr = w.probe(found.faults)
 	}
 	return found
 }
@@ -263,7 +264,8 @@ func (w *Watchdog) check(mayRestart bool) checkResult {
 // must be confirmed by a later check, because it may be about to be re-created.
 func (w *Watchdog) wantsRestart(faults []Fault) bool {
 	now := time.Now()
-	failed, missing := false, false
+	failed := false
+	missing := false
 	for _, f := range faults {
 		failed = failed || f.Stays && !f.Gone
 		missing = missing || f.Stays && f.Gone
@@ -318,7 +320,9 @@ func (w *Watchdog) setFaults(now time.Time, faults []Fault) {
 		return
 	}
 	if len(before) == 0 {
-		w.failedSince, w.recreated, w.lastWaitCause = now, nil, ""
+		w.failedSince = now
+		w.recreated = nil
+		w.lastWaitCause = ""
 	}
 	for _, f := range failed {
 		w.opts.Logger.Error("a stream is not writable; requests that need it are rejected until it recovers", "stream", f.Stream, "cause", f.Cause, "detail", f.Detail)

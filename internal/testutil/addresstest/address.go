@@ -56,7 +56,8 @@ func reserveBlockLocked(t testing.TB) {
 		first := firstPort + i*blockSize
 		if l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", first)); err == nil {
 			reserved.listeners = append(reserved.listeners, l)
-			reserved.next, reserved.end = first+1, first+blockSize
+			reserved.next = first + 1
+			reserved.end = first + blockSize
 			return
 		}
 	}

@@ -76,7 +76,8 @@ func (a *Authority) Issue(t testing.TB, notAfter time.Time, names ...string) (ce
 // Write writes cert.pem and key.pem for the names to dir. They are valid for a day.
 func (a *Authority) Write(t testing.TB, dir string, names ...string) (certFile, keyFile string) {
 	t.Helper()
-	certFile, keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	certFile = filepath.Join(dir, "cert.pem")
+	keyFile = filepath.Join(dir, "key.pem")
 	cert, key := a.Issue(t, time.Now().Add(24*time.Hour), names...)
 	write(t, certFile, cert)
 	write(t, keyFile, key)

@@ -174,7 +174,8 @@ func startFilled(t *testing.T, backend Backend, opts cache.Options) *fixture {
 
 func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	t.Helper()
-	opts.Negative, opts.Timeout = time.Hour, 20*time.Second
+	opts.Negative = time.Hour
+	opts.Timeout = 20 * time.Second
 	source := backend.Source(t)
 	d, err := cache.New(source, opts)
 	testkit.Must(t, err)

@@ -241,7 +241,8 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		wantList(t, d, "", "new", "other", "same", "was")
 	})
 	t.Run("concurrent writers lose no updates", func(t *testing.T) {
-		d, e := open(t), open(t)
+		d := open(t)
+		e := open(t)
 		start(t, d)
 		start(t, e)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
@@ -264,7 +265,8 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		})
 	})
 	t.Run("only one concurrent create succeeds", func(t *testing.T) {
-		d, e := open(t), open(t)
+		d := open(t)
+		e := open(t)
 		start(t, d)
 		start(t, e)
 		for i := range 20 {
@@ -273,7 +275,8 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 			for _, by := range []Directory{d, e} {
 				go func() { results <- by.Create(t.Context(), directory.Conversation{ID: id, Owner: "alice"}) }()
 			}
-			one, two := <-results, <-results
+			one := <-results
+			two := <-results
 			if (one == nil) == (two == nil) {
 				t.Errorf("%s: %v and %v", id, one, two)
 			}
@@ -281,7 +284,8 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		}
 	})
 	t.Run("changes are reported in order, after they are visible", func(t *testing.T) {
-		d, e := open(t), open(t)
+		d := open(t)
+		e := open(t)
 		start(t, d)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "before", Owner: "alice"}))
 		var mu sync.Mutex

@@ -47,8 +47,10 @@ func (r *PageRun) Execute(t *testing.T, page string, s Snippet) bool {
 // Command returns the command for a script.
 func (r *PageRun) Command(s Snippet, out *logtest.Log) *exec.Cmd {
 	cmd := exec.Command("bash", "-euo", "pipefail", "-c", r.Addresses.Replace(s.Text))
-	cmd.Dir, cmd.Env = r.Dir, r.Env
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Dir = r.Dir
+	cmd.Env = r.Env
+	cmd.Stdout = out
+	cmd.Stderr = out
 	setProcessGroup(cmd)
 	return cmd
 }

@@ -102,21 +102,29 @@ func (s Signer) JWK(t testing.TB) map[string]any {
 		k["kid"] = s.ID
 	}
 	if secret, ok := s.Private.([]byte); ok {
-		k["kty"], k["k"] = "oct", segment(secret)
+		k["kty"] = "oct"
+		k["k"] = segment(secret)
 		return k
 	}
 	switch p := s.Public().(type) {
 	case *rsa.PublicKey:
-		k["kty"], k["n"], k["e"] = "RSA", segment(p.N.Bytes()), segment(big.NewInt(int64(p.E)).Bytes())
+		k["kty"] = "RSA"
+		k["n"] = segment(p.N.Bytes())
+		k["e"] = segment(big.NewInt(int64(p.E)).Bytes())
 	case *ecdsa.PublicKey:
 		point, err := p.Bytes()
 		if err != nil {
 			t.Fatal(err)
 		}
 		half := len(point) / 2
-		k["kty"], k["crv"], k["x"], k["y"] = "EC", p.Params().Name, segment(point[1:1+half]), segment(point[1+half:])
+		k["kty"] = "EC"
+		k["crv"] = p.Params().Name
+		k["x"] = segment(point[1 : 1+half])
+		k["y"] = segment(point[1+half:])
 	case ed25519.PublicKey:
-		k["kty"], k["crv"], k["x"] = "OKP", "Ed25519", segment(p)
+		k["kty"] = "OKP"
+		k["crv"] = "Ed25519"
+		k["x"] = segment(p)
 	}
 	return k
 }

@@ -65,13 +65,15 @@ func StartTLS(t testing.TB, config *tls.Config) *Collector {
 		c.add(&request, r.Header.Get("Authorization"))
 	})
 	web := httptest.NewUnstartedServer(mux)
-	scheme, security := "http://", insecure.NewCredentials()
+	scheme := "http://"
+	security := insecure.NewCredentials()
 	web.TLS = config
 	if config == nil {
 		web.Start()
 	} else {
 		web.StartTLS()
-		scheme, security = "https://", credentials.NewTLS(config)
+		scheme = "https://"
+		security = credentials.NewTLS(config)
 	}
 	t.Cleanup(web.Close)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -82,7 +84,8 @@ func StartTLS(t testing.TB, config *tls.Config) *Collector {
 	collect.RegisterTraceServiceServer(server, service{collector: c})
 	go server.Serve(listener) // exits on Stop
 	t.Cleanup(server.Stop)
-	c.HTTP, c.GRPC = web.URL, scheme+listener.Addr().String()
+	c.HTTP = web.URL
+	c.GRPC = scheme + listener.Addr().String()
 	return c
 }
 

@@ -120,7 +120,8 @@ func (s *Server) Up() {
 	s.tb.Helper()
 	s.cmd = s.command("postgres", "-D", s.data, "-p", strconv.Itoa(s.port), "-c", "listen_addresses=127.0.0.1",
 		"-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "max_connections=40")
-	s.cmd.Stdout, s.cmd.Stderr = &s.out, &s.out
+	s.cmd.Stdout = &s.out
+	s.cmd.Stderr = &s.out
 	testkit.Must(s.tb, s.cmd.Start())
 	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		conn, err := s.dial("postgres")

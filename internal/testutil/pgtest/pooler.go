@@ -36,8 +36,11 @@ func (s *Server) Pooler(tb testing.TB, database string, settings ...string) stri
 	}
 	var out strings.Builder
 	cmd := s.command("", base+".ini")
-	cmd.Path, cmd.Args[0], cmd.Err = program, program, nil
-	cmd.Stdout, cmd.Stderr = &out, &out
+	cmd.Path = program
+	cmd.Args[0] = program
+	cmd.Err = nil
+	cmd.Stdout = &out
+	cmd.Stderr = &out
 	if err := cmd.Start(); err != nil {
 		tb.Fatal(err)
 	}

@@ -96,9 +96,12 @@ func check(s Server, name string, step map[string]any) error {
 	if parent, ok := step["parent"].(string); ok {
 		step["parent"] = name + parent
 	}
-	id, want, before := name+suffix, map[string]any{"error": nil}, 0
+	id := name + suffix
+	want := map[string]any{"error": nil}
+	before := 0
 	if step["op"] != "get" {
-		want["event"], before = "", len(s.Events(id))
+		want["event"] = ""
+		before = len(s.Events(id))
 	}
 	maps.Copy(want, step["want"].(map[string]any))
 	got, err := fieldsOf(send(s, id, step))
@@ -134,7 +137,8 @@ func fieldsOf(run status.Run, err error) (map[string]any, error) {
 	if refusal, ok := errors.AsType[*status.Error](err); ok {
 		return map[string]any{"error": float64(refusal.ErrCode)}, nil
 	}
-	fields, questions := map[string]any{}, map[string]any{}
+	fields := map[string]any{}
+	questions := map[string]any{}
 	data, encodeErr := json.Marshal(run)
 	err = errors.Join(err, encodeErr, json.Unmarshal(data, &fields))
 	for id, q := range run.Questions {

@@ -76,7 +76,8 @@ const excerptLines = 100
 func excerpt(output string) string {
 	lines := slices.DeleteFunc(strings.Split(strings.TrimRight(output, "\n"), "\n"), nonFailureLine.MatchString)
 	var text strings.Builder
-	showUntil, omitted := excerptLines, 0
+	showUntil := excerptLines
+	omitted := 0
 	for i, line := range lines {
 		if goTestFailed.MatchString(line) || goPackageFailed.MatchString(line) || nodeTestFailed.MatchString(line) ||
 			strings.HasPrefix(line, "panic: ") || line == "WARNING: DATA RACE" {

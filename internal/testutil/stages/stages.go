@@ -78,7 +78,8 @@ func (s *stage) run(ctx context.Context, logPath string) string {
 	}
 	defer log.Close()
 	cmd := command(ctx, "make", "--keep-going", s.target)
-	cmd.Stdout, cmd.Stderr = log, log
+	cmd.Stdout = log
+	cmd.Stderr = log
 	start := time.Now()
 	err = cmd.Run()
 	s.elapsed = time.Since(start)
@@ -90,7 +91,8 @@ func (s *stage) run(ctx context.Context, logPath string) string {
 		return ""
 	}
 	output, readErr := os.ReadFile(logPath)
-	s.failedTests, s.reason = failedTests(string(output)), firstReason(string(output))
+	s.failedTests = failedTests(string(output))
+	s.reason = firstReason(string(output))
 	if ctx.Err() != nil {
 		s.result = interrupted
 		return ""
@@ -110,7 +112,8 @@ func summarize(out io.Writer, stages []*stage, elapsed time.Duration) error {
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\n", s.target, s.result, minutes(s.elapsed), minutes(s.cpu), strings.Join(s.failedTests, "\n\t\t\t\t"))
 		cpu += s.cpu
 		if s.result != passed {
-			result, err = failed, errors.New("not every stage passed; repeat one with: make STAGE")
+			result = failed
+			err = errors.New("not every stage passed; repeat one with: make STAGE")
 		}
 	}
 	fmt.Fprintf(table, "total\t%s\t%s\t%s\t\n", result, minutes(elapsed), minutes(cpu))

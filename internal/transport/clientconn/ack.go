@@ -123,7 +123,8 @@ func (s *Session) confirmLocked(all []pendingAck) {
 	subjects := make([]string, 0, len(all))
 	for _, r := range all {
 		if s.subs[r.sub.sid] == r.sub {
-			r.sub.position, r.sub.hasPosition = r.position, true
+			r.sub.position = r.position
+			r.sub.hasPosition = true
 			subjects = append(subjects, r.sub.subject)
 		}
 	}

@@ -22,9 +22,11 @@ func (s *Session) RecordRefusal(subject string, r clienterr.Refusal) {
 	}
 	s.hub.deps.Metrics.Refused(r.Metric, false)
 	if r.Limit != "" {
-		e.Kind, e.Limit = audit.KindLimited, string(r.Limit)
+		e.Kind = audit.KindLimited
+		e.Limit = string(r.Limit)
 	}
-	e.Subject, e.Reason = subject, r.Reason
+	e.Subject = subject
+	e.Reason = r.Reason
 	e.Conversation, _ = status.ConversationOf(subject)
 	s.hub.deps.Audit.Record(e)
 }
@@ -48,7 +50,10 @@ func (s *Session) RecordLimitHit(v limit.Result, subject, reason string) {
 		dry := v.Dry || name == v.Also
 		s.hub.deps.Metrics.Refused(metrics.Refusal(name), dry)
 		e := s.auditEvent(audit.KindLimited)
-		e.Limit, e.Subject, e.Reason, e.DryRun = string(name), subject, reason, dry
+		e.Limit = string(name)
+		e.Subject = subject
+		e.Reason = reason
+		e.DryRun = dry
 		e.Conversation, _ = status.ConversationOf(subject)
 		s.hub.deps.Audit.Record(e)
 	}
@@ -80,10 +85,13 @@ func (s *Session) recordRevoked(lost []*Subscription) {
 		return cmp.Or(strings.Compare(string(a.conversation), string(s.conversation)), strings.Compare(a.subject, s.subject))
 	})
 	for len(lost) > 0 {
-		conversation, e := lost[0].conversation, s.auditEvent(audit.KindRevoked)
-		e.Conversation, e.Reason = conversation, clienterr.ReasonLostAccess(conversation)
+		conversation := lost[0].conversation
+		e := s.auditEvent(audit.KindRevoked)
+		e.Conversation = conversation
+		e.Reason = clienterr.ReasonLostAccess(conversation)
 		for len(lost) > 0 && lost[0].conversation == conversation {
-			e.Subject, e.Count = strings.TrimSpace(e.Subject+" "+lost[0].subject), e.Count+1
+			e.Subject = strings.TrimSpace(e.Subject + " " + lost[0].subject)
+			e.Count = e.Count + 1
 			lost = lost[1:]
 		}
 		s.hub.deps.Audit.Record(e)

@@ -49,7 +49,8 @@ func (s *Session) SetAway(left []status.ConversationID, now time.Time) (keep []s
 	for len(away) > 0 && (changes.Limit < 0 || spare > 0 || len(away) > maxKept || isCrowded(usage.Subscriptions, room) || isCrowded(usage.Categories, room)) {
 		usage.Subscriptions.Used -= s.subsByConversation[away[0]]
 		usage.Categories.Used -= s.meter.CategoriesIn(string(away[0]))
-		away, spare = away[1:], spare-1
+		away = away[1:]
+		spare = spare - 1
 	}
 	return append([]status.ConversationID{}, away...)
 }

@@ -14,7 +14,8 @@ import (
 
 // JoinConversation extends the grant to the conversation, unless it already covers it.
 func (s *Session) JoinConversation(c status.ConversationID) clienterr.Refusal {
-	g, subject := s.Grant(), status.PresenceSubject(c)
+	g := s.Grant()
+	subject := status.PresenceSubject(c)
 	if g.CanSubscribe(subject, "") || g.CanSubscribe(status.ConversationSubjects(c), "") {
 		return clienterr.Refusal{}
 	}

@@ -51,7 +51,8 @@ func (s *Session) storeFilter(subject string, f fanout.Filter) (changed []*Subsc
 	for _, sub := range s.subs {
 		if sub.resumable() && sub.upstream != nil && (subject == "" || sub.subject == subject) {
 			sub.filter = &f
-			changed, subjects = append(changed, sub), append(subjects, sub.subject)
+			changed = append(changed, sub)
+			subjects = append(subjects, sub.subject)
 		}
 	}
 	s.checkpointLocked(subjects...)

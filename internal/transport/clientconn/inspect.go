@@ -18,7 +18,8 @@ import (
 func (h *Hub) Sessions(f session.Filter) []session.Info {
 	list := []session.Info{}
 	for {
-		page, gone := h.selectSessions(f), 0
+		page := h.selectSessions(f)
+		gone := 0
 		for _, s := range page {
 			if info, ok := s.info(); ok {
 				list = append(list, info)
@@ -36,7 +37,8 @@ func (h *Hub) Sessions(f session.Filter) []session.Info {
 // selectSessions returns the sessions that match f, ordered by id. With a limit, it sorts at
 // most twice that many at a time.
 func (h *Hub) selectSessions(f session.Filter) (list []*Session) {
-	text, highest := strings.ToLower(f.Text), uint64(math.MaxUint64)
+	text := strings.ToLower(f.Text)
+	highest := uint64(math.MaxUint64)
 	trim := func() {
 		slices.SortFunc(list, func(a, b *Session) int { return cmp.Compare(a.id, b.id) })
 		if f.Limit > 0 && len(list) > f.Limit {
@@ -175,7 +177,8 @@ func (h *Hub) ConversationUse(c status.ConversationID) session.Usage {
 			use.Categories[name]++
 		}
 	}
-	use.Users, use.Who = len(users), users
+	use.Users = len(users)
+	use.Who = users
 	return use
 }
 

@@ -72,8 +72,10 @@ func (s *Session) Login() session.Login {
 // RefreshToken switches to a new token of the same user and returns its grant. Errors are those
 // of a login. Limit refusals are audited.
 func (s *Session) RefreshToken(token string) (*session.Grant, error) {
-	login, old := s.Login(), s.currentCredential()
-	login.Token, login.User = strings.TrimRight(token, "\r\n"), ""
+	login := s.Login()
+	old := s.currentCredential()
+	login.Token = strings.TrimRight(token, "\r\n")
+	login.User = ""
 	fresh, err := s.hub.deps.Access.SwitchToken(s.ctx, s, s.id, s.slot, old, s.Grant().User, login)
 	if err != nil {
 		s.recordLoginLimit(status.GatewayToken, access.Refusal(err))

@@ -16,7 +16,8 @@ import (
 // limitRules returns the limits for a connection with the given grant. The grant's values
 // override the settings, but dry-run flags always come from the settings.
 func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes limit.Rule) {
-	meter, changes = h.opts.Limits.MeterRules, h.opts.Limits.SubscriptionChanges
+	meter = h.opts.Limits.MeterRules
+	changes = h.opts.Limits.SubscriptionChanges
 	meter.Subscriptions.Value = grant.MaxSubscriptions
 	meter.Categories.Value = cmp.Or(grant.MaxCategories, meter.Categories.Value)
 	meter.CategoriesPerConversation.Value = cmp.Or(grant.MaxCategoriesPerConversation,

@@ -137,7 +137,8 @@ func (sub *Subscription) resumable() bool {
 func (s *Session) setPosition(sub *Subscription, p streampos.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sub.position, sub.hasPosition = p, true
+	sub.position = p
+	sub.hasPosition = true
 }
 
 // checkpointLocked updates the checkpoints of the given subjects. A subject with several

@@ -94,9 +94,15 @@ type Slot interface {
 
 // Init initializes a zero Session for Hub.Serve.
 func (s *Session) Init(h *Hub, conn net.Conn, remote netip.AddrPort, slot Slot, d Transport) {
-	s.hub, s.conn, s.remote, s.slot, s.transport = h, conn, remote, slot, d
-	s.id, s.openedAt = h.lastID.Add(1), time.Now()
-	s.subs, s.subsByConversation = map[string]*Subscription{}, map[status.ConversationID]int{}
+	s.hub = h
+	s.conn = conn
+	s.remote = remote
+	s.slot = slot
+	s.transport = d
+	s.id = h.lastID.Add(1)
+	s.openedAt = time.Now()
+	s.subs = map[string]*Subscription{}
+	s.subsByConversation = map[status.ConversationID]int{}
 	s.ctx, s.cancel = context.WithCancel(h.ctx)
 	s.out.Init(conn, sendqueue.Limits{MaxBytes: h.opts.MaxQueueBytes, WriteTimeout: h.opts.WriteTimeout}, (*outboxOwner)(s))
 }

@@ -39,7 +39,8 @@ func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.G
 		next, r, err := h.simulateJoin(ctx, q.Subject, g, s, v.Free, counted, preview)
 		previewErr = err
 		if next != g {
-			o.Grant, o.Joined = next, true
+			o.Grant = next
+			o.Joined = true
 		}
 		return next, r
 	}
@@ -90,7 +91,8 @@ func (h *Hub) simulateJoin(ctx context.Context, subject string, g *session.Grant
 
 // simulateLimits checks a SUB against the limits without counting it, and returns their usage.
 func (h *Hub) simulateLimits(ctx context.Context, q session.Question, grant *session.Grant, s *Session) (limit.Result, []limit.Usage) {
-	op, now := h.subOp(ctx, q.Subject), time.Now()
+	op := h.subOp(ctx, q.Subject)
+	now := time.Now()
 	meterRules, changeRule := h.limitRules(grant)
 	var v, c limit.Result
 	var usage limit.MeterUsage
@@ -99,14 +101,17 @@ func (h *Hub) simulateLimits(ctx context.Context, q session.Question, grant *ses
 	if s != nil {
 		s.mu.Lock()
 		if counting = s.meter != nil; counting {
-			v, usage = s.meter.Check(op), s.meter.Usage(now)
-			c, changes = s.changes.Check(now, changeSubject(q.Subject)), s.changes.Usage(now)
+			v = s.meter.Check(op)
+			usage = s.meter.Usage(now)
+			c = s.changes.Check(now, changeSubject(q.Subject))
+			changes = s.changes.Usage(now)
 		}
 		s.mu.Unlock()
 	}
 	if !counting {
 		meter := limit.NewMeter(meterRules)
-		v, usage = meter.Check(op), meter.Usage(now)
+		v = meter.Check(op)
+		usage = meter.Usage(now)
 		c, changes = h.changes.Check(now, string(q.User), changeSubject(q.Subject), changeRule)
 		c = limit.Result{Free: c.Free} // a new connection's first change is always allowed
 	}

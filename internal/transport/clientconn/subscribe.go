@@ -138,7 +138,8 @@ func (s *Session) join(subject string, g *session.Grant, beforeCallout func() cl
 	}
 	ctx, cancel := s.hub.deps.Access.WithLoginTimeout(s.ctx)
 	defer cancel()
-	cred, restored := s.currentCredential(), s.isResubscribe(subject)
+	cred := s.currentCredential()
+	restored := s.isResubscribe(subject)
 	if r := s.hub.deps.Access.RequestJoin(ctx, s, c, g.User, cred, restored); r.IsRefused() {
 		return g, r
 	}

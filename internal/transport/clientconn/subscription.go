@@ -49,7 +49,10 @@ type Subscription struct {
 
 // Init initializes a zero Subscription. It does not register it with the session.
 func (sub *Subscription) Init(s *Session, subject, queue, sid string) {
-	sub.session, sub.sid, sub.subject, sub.queue = s, sid, subject, queue
+	sub.session = s
+	sub.sid = sid
+	sub.subject = subject
+	sub.queue = queue
 	sub.conversation, _ = status.ConversationOf(subject)
 }
 

@@ -108,7 +108,8 @@ func (id ID) withPositions(fields []string) (ID, bool) {
 	if err != nil || back > id.seq || len(fields)%2 == 0 || len(fields) > 2*maxIDCategories {
 		return ID{}, false
 	}
-	id.after, id.seen = id.seq-back, make(map[status.Category]uint64, len(fields)/2)
+	id.after = id.seq - back
+	id.seen = make(map[status.Category]uint64, len(fields)/2)
 	for pair := range slices.Chunk(fields[1:], 2) {
 		category, err := status.ParseCategory(pair[0])
 		if err != nil {

@@ -94,7 +94,9 @@ func (t *tracker) connected(nc *nats.Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if server != "" { // or it was lost again, which is reported next
-		t.server, t.lastError, t.logged = server, "", nil
+		t.server = server
+		t.lastError = ""
+		t.logged = nil
 		t.log.Info("connected to the external NATS", "server", server)
 	}
 }
@@ -129,9 +131,11 @@ func (t *tracker) failed(err error) {
 func (t *tracker) record(text string) bool {
 	pause.Wake(t.outcome)
 	text = redact.Credentials(text)
-	t.lastError, t.failedAt = text, time.Now()
+	t.lastError = text
+	t.failedAt = time.Now()
 	if time.Since(t.loggedSince) > errorLifetime {
-		t.logged, t.loggedSince = nil, t.failedAt
+		t.logged = nil
+		t.loggedSince = t.failedAt
 	}
 	if slices.Contains(t.logged, text) || len(t.logged) >= maxLogged {
 		return false
@@ -149,7 +153,8 @@ func (t *tracker) setActive(active bool) {
 		return
 	}
 	if !t.refusedAt.IsZero() {
-		t.refusedAt, t.lastError = time.Time{}, ""
+		t.refusedAt = time.Time{}
+		t.lastError = ""
 	}
 	t.log.Info("receiving statuses from the external NATS", "subjects", t.subjects)
 	if t.stream == "" {

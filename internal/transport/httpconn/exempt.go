@@ -16,8 +16,10 @@ func (c *Conn) exempt() {
 		return
 	}
 	c.counter.mu.Lock()
-	network, refund := c.network, !c.served && (c.counted || c.spare)
-	c.served, c.exempted = true, network.IsValid()
+	network := c.network
+	refund := !c.served && (c.counted || c.spare)
+	c.served = true
+	c.exempted = network.IsValid()
 	c.releaseAddressLocked()
 	c.counter.mu.Unlock()
 	if refund {
@@ -32,8 +34,10 @@ func (c *Conn) endExemption() bool {
 		return true
 	}
 	c.counter.mu.Lock()
-	recount, conn := c.exempted && !c.released, c.conn
-	c.served, c.exempted = true, false
+	recount := c.exempted && !c.released
+	conn := c.conn
+	c.served = true
+	c.exempted = false
 	c.counter.mu.Unlock()
 	return !recount || !c.counter.admitAddress(conn, addrPort(conn.RemoteAddr()))
 }

@@ -18,7 +18,8 @@ func (c *Conn) throttle(done <-chan struct{}) {
 		return
 	}
 	c.counter.mu.Lock()
-	network, refused := c.network, !c.counted && !c.spare
+	network := c.network
+	refused := !c.counted && !c.spare
 	c.counter.mu.Unlock()
 	if refused || !network.IsValid() {
 		return

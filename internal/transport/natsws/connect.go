@@ -57,9 +57,11 @@ func (s *Socket) doConnect(raw []byte) error {
 		}
 		join = c
 	}
-	s.verbose, s.pedantic = opts.Verbose, opts.Pedantic
+	s.verbose = opts.Verbose
+	s.pedantic = opts.Pedantic
 	if opts.Headers {
-		s.variant, s.noResponders = variantHeaders, opts.NoResponders
+		s.variant = variantHeaders
+		s.noResponders = opts.NoResponders
 	}
 	if s.ws.IsCompressed() {
 		s.variant |= variantDeflate
@@ -72,7 +74,8 @@ func (s *Socket) doConnect(raw []byte) error {
 		return err
 	}
 	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) })
-	s.connected, s.parser.ConnectOnly = true, false
+	s.connected = true
+	s.parser.ConnectOnly = false
 	s.ws.SetLoggedIn()
 	s.sendOK()
 	return nil

@@ -39,7 +39,8 @@ func appendDeliveredHeader(dst []byte, h natsproto.Header) []byte {
 func appendHeaderBlock(dst []byte, h nats.Header) []byte {
 	start := len(dst)
 	dst = append(dst, "NATS/1.0"...)
-	status, description := h.Get(headerStatus), h.Get(headerDescription)
+	status := h.Get(headerStatus)
+	description := h.Get(headerDescription)
 	if status != "" {
 		dst = append(dst, ' ')
 		dst = append(dst, status...)

@@ -16,7 +16,8 @@ import (
 
 // doPub handles PUB and HPUB. Clients may publish only requests.
 func (s *Socket) doPub(op *natsproto.Operation) error {
-	subject, reply := string(op.Subject), string(op.Reply)
+	subject := string(op.Subject)
+	reply := string(op.Reply)
 	if s.pedantic && !natsproto.IsLiteral(subject) {
 		s.sendErr(clienterr.InvalidSubjectText())
 	}

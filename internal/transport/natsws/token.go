@@ -32,7 +32,8 @@ func (s *Socket) handleTokenRefresh(reply, token string) {
 	if !g.Expires.IsZero() {
 		t := g.Expires.UTC()
 		left := max(0, int(time.Until(t)/time.Second))
-		response.Expires, response.ExpiresIn = &t, &left
+		response.Expires = &t
+		response.ExpiresIn = &left
 	}
 	if body, err := strictjson.Encode(response); err == nil && reply != "" {
 		s.sendReply(reply, body)

@@ -50,14 +50,17 @@ func (r *resumption) probe() {
 
 // pingLocked sends a ping, unless one is outstanding.
 func (r *resumption) pingLocked() {
-	a, out := &r.acks, r.socket.Outbox()
+	a := &r.acks
+	out := r.socket.Outbox()
 	if a.awaiting || r.frozen || r.saved == nil {
 		return
 	}
 	out.TakeUnacked() // first, so that a delivery after the positions are read gets the next ping
 	r.markPendingLocked()
 	a.pings++
-	a.awaiting, a.probing, a.probeWanted = true, a.probeWanted, false
+	a.awaiting = true
+	a.probing = a.probeWanted
+	a.probeWanted = false
 	out.Put(websocket.AppendFrame(nil, ws.OpPing, []byte(strconv.Itoa(a.pings))))
 }
 
@@ -121,7 +124,8 @@ func (r *resumption) markPendingLocked() {
 func (r *resumption) confirmLocked() {
 	for _, ch := range r.channels {
 		if ch.pending != nil {
-			ch.Position, ch.pending = *ch.pending, nil
+			ch.Position = *ch.pending
+			ch.pending = nil
 		}
 	}
 }

@@ -237,7 +237,9 @@ func (ch *channel) endLocked(endSub func(*clientconn.Subscription)) (wasOpen boo
 	for _, sub := range ch.subsLocked() {
 		endSub(sub)
 	}
-	ch.categories, ch.presenceSub, ch.roster = nil, nil, nil
+	ch.categories = nil
+	ch.presenceSub = nil
+	ch.roster = nil
 	ch.socket.unregister(ch)
 	return ch.joined
 }

@@ -133,7 +133,8 @@ func (f format) status(st cursor.Stored) pushBody {
 	if err != nil {
 		return nil
 	}
-	fields["category"], fields["event_id"] = marshal(category), marshal(string(st.ID.Append(nil)))
+	fields["category"] = marshal(category)
+	fields["event_id"] = marshal(string(st.ID.Append(nil)))
 	if metadata := fields["metadata"]; metadata == nil || string(metadata) == "null" {
 		fields["metadata"] = json.RawMessage("{}")
 	}

@@ -74,13 +74,16 @@ func (f *statusFeed) freeze() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p := f.positionLocked()
-	f.final, f.categories, f.buffered = &p, nil, nil
+	f.final = &p
+	f.categories = nil
+	f.buffered = nil
 }
 
 func (f *statusFeed) recordWrittenLocked(m *fanout.Message) {
 	for _, c := range f.categories {
 		if c.sub.Subject() == m.Subject {
-			c.epoch, c.sequence = m.Epoch, m.Sequence
+			c.epoch = m.Epoch
+			c.sequence = m.Sequence
 			return
 		}
 	}
@@ -122,7 +125,8 @@ func (f *statusFeed) flush() {
 	for _, d := range f.buffered {
 		f.writeLocked(d)
 	}
-	f.start, f.buffered = cursor.Start{}, nil
+	f.start = cursor.Start{}
+	f.buffered = nil
 }
 
 func (f *statusFeed) writeLocked(d delivery) {
@@ -170,7 +174,8 @@ func (f *statusFeed) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 }
 
 func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
-	first, firstCount := f.subLocked(r.Messages[0].Subject), 0
+	first := f.subLocked(r.Messages[0].Subject)
+	firstCount := 0
 	for _, m := range r.Messages {
 		switch f.subLocked(m.Subject) {
 		case nil:

@@ -39,7 +39,8 @@ func (e *Endpoint) Check(r *http.Request, cookie string) (Handshake, *clienterr.
 		}
 		return Handshake{}, rejection
 	}
-	hs, query := Handshake{ws: ws, format: formatBase, client: clientOf(r)}, r.URL.Query()
+	hs := Handshake{ws: ws, format: formatBase, client: clientOf(r)}
+	query := r.URL.Query()
 	vsn := cmp.Or(query.Get("vsn"), "1.0.0")
 	if !vsnPattern.MatchString(vsn) {
 		return Handshake{}, forbidden("the parameter vsn must be 2.0.0 or 1.0.0")

@@ -86,7 +86,8 @@ func (s *Socket) unregister(ch *channel) {
 // join runs a phx_join. It checks access before it validates the categories, because their
 // names are private.
 func (ch *channel) join(f frame) *failure {
-	s, subject := ch.socket, status.PresenceSubject(ch.conversation)
+	s := ch.socket
+	subject := status.PresenceSubject(ch.conversation)
 	previous, isRejoin := s.resumption.previous(s.Context(), ch.conversation)
 	if s.IsClosing() { // the claim may be incomplete
 		return unavailable()
@@ -185,7 +186,8 @@ func (ch *channel) requireAll(wanted, known []status.Category) *failure {
 // knownCategories returns the conversation's categories. It fails if it cannot tell whether a
 // wanted one exists.
 func (ch *channel) knownCategories(wanted []status.Category) ([]status.Category, *failure) {
-	ctx, dir := ch.socket.Context(), ch.socket.endpoint.deps.Directory
+	ctx := ch.socket.Context()
+	dir := ch.socket.endpoint.deps.Directory
 	if finder, ok := dir.(directory.CategoryFinder); ok {
 		for _, c := range wanted {
 			if finder.MayFindCategory(ch.conversation, c) && !finder.FindCategory(ctx, ch.conversation, c) {

@@ -75,7 +75,8 @@ func parseCategories(raw json.RawMessage) (all []status.Category, failed *failur
 			return nil, invalidCategories("%v", err)
 		}
 		if !seen[c] {
-			all, seen[c] = append(all, c), true
+			all = append(all, c)
+			seen[c] = true
 		}
 	}
 	return all, nil

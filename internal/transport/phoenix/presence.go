@@ -184,7 +184,8 @@ func (r *roster) updateLocked() {
 		return
 	}
 	now := metasOf(r.set.members(r.conversation))
-	joins, leaves := difference(now, r.metas), difference(r.metas, now)
+	joins := difference(now, r.metas)
+	leaves := difference(r.metas, now)
 	r.metas = now
 	if len(joins)+len(leaves) == 0 || len(r.watchers) == 0 {
 		return

@@ -63,7 +63,8 @@ func failureOf(closing clienterr.CloseReason) *failure {
 	case e.ErrCode == status.ErrTooManyCategories.ErrCode:
 		f.Reason = reasonTooManyCategories
 	case e.Code == http.StatusTooManyRequests:
-		f.Reason, f.RetryAfter = "rate_limited", cmp.Or(closing.RetryAfter, 1)
+		f.Reason = "rate_limited"
+		f.RetryAfter = cmp.Or(closing.RetryAfter, 1)
 	case e.Code == http.StatusUnauthorized, e.Code == http.StatusForbidden, e.Code == http.StatusNotFound:
 		f.Reason = reasonUnauthorized
 	}

@@ -50,7 +50,8 @@ func (r *resumption) begin(client string) {
 	defer r.mu.Unlock()
 	r.channels = map[status.ConversationID]*resumable{}
 	if store := s.endpoint.deps.Checkpoints; store != nil {
-		r.saved, r.claimUntil = checkpoint.OpenSocket(store, s.Grant().User, client, r.probe), time.Now().Add(rejoinWindow)
+		r.saved = checkpoint.OpenSocket(store, s.Grant().User, client, r.probe)
+		r.claimUntil = time.Now().Add(rejoinWindow)
 		r.scheduleAckLocked()
 	}
 }
@@ -79,7 +80,9 @@ func (r *resumption) previous(ctx context.Context, c status.ConversationID) (_ c
 		return checkpoint.Channel{}, false
 	}
 	if ch.feed != nil { // the client has read phx_error, and so everything before it
-		ch.Position, ch.feed, ch.pending = ch.feed.position(), nil, nil
+		ch.Position = ch.feed.position()
+		ch.feed = nil
+		ch.pending = nil
 	}
 	ch.expires = time.Now().Add(rejoinWindow)
 	return ch.Channel, true
@@ -122,7 +125,8 @@ func (r *resumption) claim(ctx context.Context, c status.ConversationID) {
 func (r *resumption) update(joined *channel) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	c, feed := joined.conversation, joined.feed
+	c := joined.conversation
+	feed := joined.feed
 	ch := r.channels[c]
 	if ch == nil || ch.feed != feed {
 		ch = &resumable{feed: feed}
@@ -140,7 +144,9 @@ func (r *resumption) update(joined *channel) {
 	if r.frozen && feed != nil {
 		feed.freeze()
 	}
-	ch.Categories, ch.Params, ch.expires = names(joined.categories), joined.params.categories, time.Time{}
+	ch.Categories = names(joined.categories)
+	ch.Params = joined.params.categories
+	ch.expires = time.Time{}
 	r.saveLocked(true)
 }
 

@@ -107,7 +107,8 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 			return s.refuse(sub.Subject(), clienterr.LostAccess(ch.conversation))
 		}
 	}
-	ch.joined, ch.categories = true, slices.Concat(ch.categories, a.added)
+	ch.joined = true
+	ch.categories = slices.Concat(ch.categories, a.added)
 	if a.feed != nil {
 		// Store it before replying: after the reply, losing access must wait for earlier
 		// statuses to be delivered.
@@ -118,7 +119,9 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	s.replyOK(a.request, ch.responseLocked(a))
 	switch {
 	case a.presenceSub != nil:
-		ch.presenceSub, ch.roster, ch.changeCounted = a.presenceSub, a.roster, true
+		ch.presenceSub = a.presenceSub
+		ch.roster = a.roster
+		ch.changeCounted = true
 		a.roster.watch(ch, a.presenceSub)
 	case a.available != nil:
 		ch.sendPresenceState(nil)

@@ -49,7 +49,8 @@ func (q *topicQueue) add(f frame, handle func(frame)) bool {
 	if q.bytes > maxWaitingBytes {
 		return false
 	}
-	q.waiting, q.bytes = append(q.waiting, f), q.bytes+f.size()
+	q.waiting = append(q.waiting, f)
+	q.bytes = q.bytes + f.size()
 	return true
 }
 
@@ -68,7 +69,8 @@ func (q *topicQueue) next(done string) (frame, bool) {
 	if len(q.waiting) == 0 {
 		q.waiting = nil
 	}
-	q.running, q.bytes = append(q.running, f.topic), q.bytes-f.size()
+	q.running = append(q.running, f.topic)
+	q.bytes = q.bytes - f.size()
 	return f, true
 }
 

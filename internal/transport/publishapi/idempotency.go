@@ -84,7 +84,8 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, searchTimeout)
 	defer cancel()
-	found, prefix := progress{sequences: map[int]uint64{}, sums: map[int]string{}}, p.key+"."
+	found := progress{sequences: map[int]uint64{}, sums: map[int]string{}}
+	prefix := p.key + "."
 	anyStored := false
 	visit := func(s Stored) {
 		anyStored = true
@@ -96,7 +97,8 @@ func (p *publication) findProgress() (progress, *status.Error) {
 		ordinal, err1 := strconv.Atoi(first)
 		acknowledged, err2 := strconv.Atoi(second)
 		if err1 == nil && err2 == nil {
-			found.sequences[ordinal], found.stored = s.Sequence, max(found.stored, acknowledged)
+			found.sequences[ordinal] = s.Sequence
+			found.stored = max(found.stored, acknowledged)
 			found.sums[ordinal] = s.Header.Get(headerRunSum)
 		}
 	}

@@ -90,7 +90,8 @@ func (p *publication) readArray(r *bufio.Reader, deadline time.Time) *failure {
 			if refusal := p.skip(earlier, p.pending[0].Header.Get(headerRunSum)); refusal != nil {
 				return p.reject(refusal, p.positions[0])
 			}
-			p.pending, p.positions = p.pending[1:], p.positions[1:]
+			p.pending = p.pending[1:]
+			p.positions = p.positions[1:]
 		}
 	}
 	return p.flush()
@@ -137,7 +138,9 @@ func splitArray(r *bufio.Reader, add func(element []byte, index int) *status.Err
 // element that nests too deep, which validation then rejects.
 func readElement(r *bufio.Reader) (element []byte, last bool, err error) {
 	element = make([]byte, 0, 128)
-	depth, inString, escaped := 0, false, false
+	depth := 0
+	inString := false
+	escaped := false
 	for depth <= status.MaxDepth {
 		c, err := r.ReadByte()
 		switch {
@@ -148,7 +151,8 @@ func readElement(r *bufio.Reader) (element []byte, last bool, err error) {
 		case escaped:
 			escaped = false
 		case inString:
-			escaped, inString = c == '\\', c != '"'
+			escaped = c == '\\'
+			inString = c != '"'
 		case c == '"':
 			inString = true
 		case depth <= 0 && (c == ',' || c == ']'):

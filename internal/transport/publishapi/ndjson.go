@@ -29,7 +29,8 @@ func (p *publication) readStream() *failure {
 	line := 1
 	p.request.SetReadTimeout(p.api.opts.IdleTimeout)
 	for {
-		carried, firstLine := len(buf), line
+		carried := len(buf)
+		firstLine := line
 		n, err := p.request.Read(buf[carried:cap(buf)])
 		buf = buf[:carried+n]
 		complete := 0

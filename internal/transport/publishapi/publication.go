@@ -199,8 +199,10 @@ func (p *publication) count(ack ingest.Ack) {
 
 // flush stores the queued statuses, one burst after the other.
 func (p *publication) flush() *failure {
-	pending, positions := p.pending, p.positions
-	p.pending, p.positions = pending[:0], positions[:0]
+	pending := p.pending
+	positions := p.positions
+	p.pending = pending[:0]
+	p.positions = positions[:0]
 	defer clear(pending)
 	for len(pending) > 0 {
 		n := 0
@@ -215,7 +217,8 @@ func (p *publication) flush() *failure {
 		if err != nil {
 			return &failure{err, positions[len(acks)]}
 		}
-		pending, positions = pending[n:], positions[n:]
+		pending = pending[n:]
+		positions = positions[n:]
 	}
 	return nil
 }

@@ -57,7 +57,8 @@ func (p *publication) appendResult(out []byte) []byte {
 // httpError returns the error for a failed request, with its position and the number of statuses
 // that were stored before it.
 func (p *publication) httpError(f *failure) *httpapi.Error {
-	e, fields := httpapi.FromNATS(f.err), ""
+	e := httpapi.FromNATS(f.err)
+	fields := ""
 	switch {
 	case e.ErrCode < status.ErrBadSubject.ErrCode: // lower codes are JetStream's
 		e = status.ErrUnavailable.Withf("the stream did not store the status: %s", e.Description)
@@ -67,9 +68,11 @@ func (p *publication) httpError(f *failure) *httpapi.Error {
 	switch {
 	case f.position == noPosition:
 	case p.format == formatArray:
-		e, fields = e.Withf("index %d: %s", f.position, e.Description), fmt.Sprintf(`,"index":%d`, f.position)
+		e = e.Withf("index %d: %s", f.position, e.Description)
+		fields = fmt.Sprintf(`,"index":%d`, f.position)
 	case p.format == formatStream:
-		e, fields = e.Withf("line %d: %s", f.position, e.Description), fmt.Sprintf(`,"line":%d`, f.position)
+		e = e.Withf("line %d: %s", f.position, e.Description)
+		fields = fmt.Sprintf(`,"line":%d`, f.position)
 	}
 	if p.format != formatSingle {
 		fields += fmt.Sprintf(`,"stored":%d`, p.stored)

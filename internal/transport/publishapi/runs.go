@@ -55,7 +55,8 @@ func (p *publication) hasOwnAttempt(run string) bool {
 		p.ownAttempt = map[string]bool{}
 	}
 	uses, err := p.api.opts.UsesAttempts(p.ctx, p.conversation, run)
-	p.ownAttempt[strings.Clone(run)], p.lookupErr = !uses, err
+	p.ownAttempt[strings.Clone(run)] = !uses
+	p.lookupErr = err
 	return !uses
 }
 

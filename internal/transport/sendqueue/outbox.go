@@ -69,9 +69,13 @@ type Tally struct {
 // data is encrypted with it.
 func (o *Outbox) Init(conn net.Conn, limits Limits, owner Owner) {
 	if c, ok := conn.(Cipher); ok {
-		o.cipher, conn = c, c.RawConn()
+		o.cipher = c
+		conn = c.RawConn()
 	}
-	o.conn, o.limits, o.owner, o.finished = conn, limits, owner, make(chan struct{})
+	o.conn = conn
+	o.limits = limits
+	o.owner = owner
+	o.finished = make(chan struct{})
 	if sc, ok := conn.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
 			o.raw = raw
@@ -93,7 +97,10 @@ func LimitUnsent(conn syscall.Conn) {
 }
 
 // Hold queues all data until Begin or Close. Call it before the first write.
-func (o *Outbox) Hold() { o.writing, o.held = true, true }
+func (o *Outbox) Hold() {
+	o.writing = true
+	o.held = true
+}
 
 // Begin ends Hold: it writes first, followed by the queued data. It returns false if the outbox
 // is not held, or is sealed or closed.
@@ -210,7 +217,8 @@ func (o *Outbox) DeliverBatch(t *Tally, n int, b []byte) bool { return o.deliver
 
 func (o *Outbox) deliverBatch(t *Tally, n int, b []byte, borrowed bool) bool {
 	o.mu.Lock()
-	ended, oneByOne := t.ended, t.maxMessages > 0 || o.isCongestedLocked()
+	ended := t.ended
+	oneByOne := t.maxMessages > 0 || o.isCongestedLocked()
 	if ended || oneByOne {
 		o.mu.Unlock()
 		return ended
@@ -319,8 +327,10 @@ func (o *Outbox) drain() {
 			o.mu.Unlock()
 			return
 		}
-		rest, batch := o.ciphertext, o.queue
-		o.ciphertext, o.queue = nil, nil
+		rest := o.ciphertext
+		batch := o.queue
+		o.ciphertext = nil
+		o.queue = nil
 		o.mu.Unlock()
 
 		size := len(rest)
@@ -334,7 +344,10 @@ func (o *Outbox) drain() {
 		o.queued -= size
 		o.signalSpaceLocked()
 		if err != nil {
-			o.closed, o.writing, o.queue, o.ciphertext = true, false, nil, nil
+			o.closed = true
+			o.writing = false
+			o.queue = nil
+			o.ciphertext = nil
 			o.finishLocked()
 			o.mu.Unlock()
 			_ = o.conn.Close() // wakes the reader, which ends the session
@@ -360,7 +373,10 @@ func (o *Outbox) Close(last []byte) <-chan struct{} {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.held {
-		o.held, o.writing, o.queue, o.queued = false, false, nil, 0
+		o.held = false
+		o.writing = false
+		o.queue = nil
+		o.queued = 0
 	}
 	if !o.closed {
 		if len(last) > 0 {

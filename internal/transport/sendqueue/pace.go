@@ -94,10 +94,12 @@ func (o *Outbox) reserve(sender any, bytes int) (<-chan struct{}, time.Duration,
 		return nil, 0, net.ErrClosed
 	}
 	now := time.Now()
-	wait, used := o.limits.WriteTimeout, o.queued
+	wait := o.limits.WriteTimeout
+	used := o.queued
 	for other, r := range o.pacer.reservations {
 		if left := r.expires.Sub(now); left > 0 {
-			wait, used = min(wait, left), used+r.bytes
+			wait = min(wait, left)
+			used = used + r.bytes
 		} else {
 			delete(o.pacer.reservations, other)
 		}

@@ -42,7 +42,8 @@ func Events(r *httpapi.Request) (Source, error) {
 
 // open implements Source. It returns once the upstream subscription is active.
 func (e *events) open(s *Stream) error {
-	e.stream, e.framing = s, s.framing
+	e.stream = s
+	e.framing = s.framing
 	if r := e.admit(); r.IsRefused() {
 		s.RecordRefusal(e.auditSubject(), r)
 		return clienterr.End(clienterr.CloseRefused(r))

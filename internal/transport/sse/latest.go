@@ -44,7 +44,8 @@ func Latest(r *httpapi.Request) (Source, error) {
 // open implements Source.
 func (l *latestEvents) open(s *Stream) error {
 	subject := status.LatestSubject(s.Grant().User) + l.categories
-	l.Subscription, l.framing = s.subscription(subject, ""), s.framing
+	l.Subscription = s.subscription(subject, "")
+	l.framing = s.framing
 	feed, r := s.SubscribeLatest(l.Subscription, l)
 	if r = r.WithDefaultReason(); r.IsRefused() {
 		s.RecordRefusal(subject, r)

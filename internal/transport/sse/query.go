@@ -55,10 +55,12 @@ func parseEventsQuery(r *http.Request) (eventsQuery, error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return eventsQuery{}, err
 	}
-	name, id := "header "+lastEventID, r.Header.Get(lastEventID)
+	name := "header " + lastEventID
+	id := r.Header.Get(lastEventID)
 	for _, parameter := range []string{"lastEventId", "last_event_id"} {
 		if id == "" {
-			name, id = "parameter "+parameter, q[parameter]
+			name = "parameter " + parameter
+			id = q[parameter]
 		}
 	}
 	if id == "" {

@@ -57,7 +57,9 @@ func (c *captureConn) Write(b []byte) (int, error) {
 func (c *captureConn) beginEncrypt(dst []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.dst, c.pending, c.encrypting = append(dst, c.pending...), nil, true
+	c.dst = append(dst, c.pending...)
+	c.pending = nil
+	c.encrypting = true
 }
 
 // endEncrypt returns the buffer that was filled since beginEncrypt.
@@ -65,7 +67,8 @@ func (c *captureConn) endEncrypt() []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.dst
-	c.dst, c.encrypting = nil, false
+	c.dst = nil
+	c.encrypting = false
 	return b
 }
 

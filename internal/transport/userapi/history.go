@@ -123,7 +123,8 @@ type historyWriter struct {
 
 // OnPart implements relay.Receiver.
 func (h *historyWriter) OnPart(header nats.Header, data []byte) {
-	s, subject := h.session, header.Get(status.HeaderSubject)
+	s := h.session
+	subject := header.Get(status.HeaderSubject)
 	s.begin()
 	if g := s.Grant(); g.Filters() && !g.CanReceive(subject, "") {
 		return

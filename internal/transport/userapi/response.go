@@ -48,7 +48,8 @@ func newResponse(r *httpapi.Request) *response {
 // setContent sets the content type, and the length in bytes or unknownLength.
 func (w *response) setContent(contentType string, length int) {
 	w.request.EndReads()
-	w.contentType, w.length = contentType, length
+	w.contentType = contentType
+	w.length = length
 }
 
 func (w *response) hasLength() bool { return w.length != unknownLength }

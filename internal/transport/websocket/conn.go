@@ -70,7 +70,10 @@ type Conn struct {
 
 // Init initializes a zero Conn. in is the reader that read the upgrade request.
 func (c *Conn) Init(session *clientconn.Session, in *readbuf.Reader, hs Handshake, opts *Options, h Handler) {
-	c.session, c.in, c.opts, c.handler = session, in, opts, h
+	c.session = session
+	c.in = in
+	c.opts = opts
+	c.handler = h
 	c.deflates = hs.extensions != ""
 }
 

@@ -54,7 +54,8 @@ func (v *utf8Validator) validPrefix(chunk []byte) int {
 				return i
 			}
 			v.missing--
-			v.lo, v.hi = 0x80, 0xBF
+			v.lo = 0x80
+			v.hi = 0xBF
 		case b < utf8.RuneSelf:
 		case !v.startRune(b):
 			return i
@@ -66,7 +67,8 @@ func (v *utf8Validator) validPrefix(chunk []byte) int {
 // startRune handles the first byte of a multi-byte character (RFC 3629, section 4). It
 // restricts the next byte to exclude surrogates, out-of-range values and overlong encodings.
 func (v *utf8Validator) startRune(b byte) bool {
-	v.lo, v.hi = 0x80, 0xBF
+	v.lo = 0x80
+	v.hi = 0xBF
 	switch {
 	case b >= 0xC2 && b <= 0xDF:
 		v.missing = 1

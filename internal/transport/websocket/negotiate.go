@@ -37,7 +37,8 @@ func acceptOffer(offer string) string {
 	var seen []string
 	for _, part := range parts[1:] {
 		name, value, hasValue := strings.Cut(part, "=")
-		name, value = strings.TrimSpace(name), unquote(strings.TrimSpace(value))
+		name = strings.TrimSpace(name)
+		value = unquote(strings.TrimSpace(value))
 		valid := false
 		switch name {
 		case "server_no_context_takeover", "client_no_context_takeover":

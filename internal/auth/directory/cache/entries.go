@@ -32,7 +32,8 @@ func (r replyCache) get(q directory.Query) (entry, bool) {
 }
 
 func (r replyCache) put(q directory.Query, m entry) {
-	to, from := r.positive, r.negative
+	to := r.positive
+	from := r.negative
 	if !m.reply.OK {
 		to, from = from, to
 	}

@@ -73,7 +73,8 @@ func (m *monitor) Stats() httpsource.Stats {
 // responds only with errors. It does nothing while another probe is running.
 func (m *monitor) probe(ctx context.Context) {
 	m.mu.Lock()
-	q, busy := m.lastSuccess, m.probing
+	q := m.lastSuccess
+	busy := m.probing
 	m.probing = true
 	m.mu.Unlock()
 	if busy {
@@ -88,5 +89,6 @@ func (m *monitor) probe(ctx context.Context) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.stats.Down, m.probing = err != nil, false
+	m.stats.Down = err != nil
+	m.probing = false
 }

@@ -83,7 +83,8 @@ func (o Options) newSource(log *slog.Logger) (Source, error) {
 		if err != nil {
 			return nil, err
 		}
-		o.NATS.Conn, o.NATS.Logger = nc, log
+		o.NATS.Conn = nc
+		o.NATS.Logger = log
 		return natssource.New(o.NATS)
 	default:
 		return nil, fmt.Errorf("directory kind %q is not an external directory", o.Kind)

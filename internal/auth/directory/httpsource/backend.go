@@ -47,7 +47,8 @@ type backendHealth struct {
 func (b *backendHealth) markStarting() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failures, b.missedChanges = downThreshold, true
+	b.failures = downThreshold
+	b.missedChanges = true
 }
 
 // isDown reports whether the backend is down. If so, it keeps q as the fallback probe query.
@@ -63,7 +64,8 @@ func (b *backendHealth) isDown(q directory.Query) bool {
 func (b *backendHealth) recordSuccess(q directory.Query) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failures, b.lastSuccess = 0, q
+	b.failures = 0
+	b.lastSuccess = q
 	b.stats.Answered++
 }
 
@@ -79,7 +81,8 @@ func (b *backendHealth) recordFailure() {
 func (b *backendHealth) recordProbeFailure() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.unreachable, b.missedChanges = true, true
+	b.unreachable = true
+	b.missedChanges = true
 	b.failures++
 	if b.stats.Down || b.failures < downThreshold {
 		return false
@@ -93,8 +96,12 @@ func (b *backendHealth) recordProbeFailure() bool {
 func (b *backendHealth) recordProbeSuccess() (wasDown bool, lastFailure directory.Query) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	wasDown, lastFailure = b.stats.Down, b.lastFailure
-	b.stats.Down, b.probing, b.unreachable, b.failures = false, false, false, 0
+	wasDown = b.stats.Down
+	lastFailure = b.lastFailure
+	b.stats.Down = false
+	b.probing = false
+	b.unreachable = false
+	b.failures = 0
 	return wasDown, lastFailure
 }
 
@@ -125,7 +132,8 @@ func (s *Source) startProbing(q directory.Query) {
 	b := &s.health
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.fallback, b.lastFailure = q, q
+	b.fallback = q
+	b.lastFailure = q
 	if !b.probing {
 		b.probing = s.tasks.Go(s.probeUntilHealthy) // exits on success, or on Stop
 	}

@@ -26,13 +26,15 @@ type recheckBackoff struct {
 // next reserves the next recheck and returns the delay until it.
 func (b *recheckBackoff) next(now time.Time) time.Duration {
 	if now.Sub(b.last) > maxRecheckInterval {
-		b.last, b.interval = now, 0
+		b.last = now
+		b.interval = 0
 	}
 	at := b.last.Add(b.interval)
 	if at.Before(now) {
 		at = now
 	}
-	b.last, b.interval = at, min(max(2*b.interval, minRecheckInterval), maxRecheckInterval)
+	b.last = at
+	b.interval = min(max(2*b.interval, minRecheckInterval), maxRecheckInterval)
 	return at.Sub(now)
 }
 

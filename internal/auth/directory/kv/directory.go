@@ -180,7 +180,8 @@ func (d *Directory) Page(ctx context.Context, owner status.UserID, after status.
 
 // Search returns up to limit conversations that s selects, by id, after the given one.
 func (d *Directory) Search(_ context.Context, s directory.Search, after status.ConversationID, limit int) ([]directory.Conversation, error) {
-	user, matches := cmp.Or(s.Owner, s.Member), s.Matcher()
+	user := cmp.Or(s.Owner, s.Member)
+	matches := s.Matcher()
 	if user == "" {
 		return d.bucket.Find(string(after), limit, matches), nil
 	}

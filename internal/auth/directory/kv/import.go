@@ -20,7 +20,8 @@ const concurrentPurges = 16
 // order, once the cache reflects all writes.
 func (d *Directory) Import(ctx context.Context, list []directory.Conversation) []directory.Outcome {
 	outcomes := make([]directory.Outcome, len(list))
-	reuses, todo := make([]reuse, len(list)), make([]int, len(list))
+	reuses := make([]reuse, len(list))
+	todo := make([]int, len(list))
 	for i := range todo {
 		todo[i] = i
 	}

@@ -21,13 +21,16 @@ func (d *Directory) RecentOfUser(user status.UserID) (ids []status.ConversationI
 	})
 	slices.SortFunc(all, func(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) })
 	// The time of a change is not stored. It is after the creation of all that have a lower revision.
-	ids, changed = make([]status.ConversationID, len(all)), make([]time.Time, len(all))
-	at, now := time.Unix(0, 0), time.Now()
+	ids = make([]status.ConversationID, len(all))
+	changed = make([]time.Time, len(all))
+	at := time.Unix(0, 0)
+	now := time.Now()
 	for i, e := range slices.Backward(all) {
 		if created := e.Value.Created; created.After(at) && created.Before(now) {
 			at = created
 		}
-		ids[i], changed[i] = e.Value.ID, at
+		ids[i] = e.Value.ID
+		changed[i] = at
 	}
 	return ids, changed
 }

@@ -90,7 +90,8 @@ func (s *Source) describe(ctx context.Context, sql string) (*pgconn.StatementDes
 }
 
 func (q query) wrapError(err error) error {
-	e, advice := statementError(err), ""
+	e := statementError(err)
+	advice := ""
 	switch e.Code {
 	case "42501":
 		advice = ": grant the role SELECT on the tables, and USAGE on their schema"

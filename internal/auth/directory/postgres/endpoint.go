@@ -42,7 +42,8 @@ type urlSetting struct {
 func (o Options) urlSettings() []*urlSetting {
 	all := []*urlSetting{{setting: "url", variables: queryVariables}}
 	if o.URLFile != "" {
-		all[0].setting, all[0].path = "url_file", o.URLFile
+		all[0].setting = "url_file"
+		all[0].path = o.URLFile
 	}
 	if o.ListenURLFile != "" {
 		all = append(all, &urlSetting{setting: "listen_url_file", path: o.ListenURLFile, variables: listenVariables})

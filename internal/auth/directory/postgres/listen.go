@@ -106,7 +106,8 @@ func (s *Source) receive(ctx context.Context, ep *endpoint, listener directory.C
 func (s *Source) subscribe(ctx context.Context, ep *endpoint, onNotification func(payload string)) (_ *pgconn.PgConn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*s.opts.Timeout)
 	defer cancel()
-	test, arrived := "statuswire_test_"+rand.Text(), false
+	test := "statuswire_test_" + rand.Text()
+	arrived := false
 	conn, err := ep.connect(ctx, func(_ *pgconn.PgConn, n *pgconn.Notification) {
 		if n.Channel == test {
 			arrived = true

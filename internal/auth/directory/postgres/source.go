@@ -54,7 +54,8 @@ func New(opts Options) (_ *Source, err error) {
 		}
 		a.set(s.tasks.Context(), t, s.opts.Timeout)
 	}
-	s.queries, s.notifications = all[0], all[len(all)-1]
+	s.queries = all[0]
+	s.notifications = all[len(all)-1]
 	config := s.queries.Load().Copy()
 	config.MaxConns = int32(s.opts.Connections)
 	config.BeforeConnect = s.queries.beforeConnect

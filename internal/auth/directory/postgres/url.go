@@ -132,7 +132,8 @@ func libpqURL(rest string) (string, error) {
 	case err != nil:
 		return "", errors.New("the URL cannot be read: separate its parameters with &, and " + encodePasswordHint)
 	}
-	kept, implied := url.Values{}, url.Values{}
+	kept := url.Values{}
+	implied := url.Values{}
 	for name, values := range given {
 		switch lower, value := strings.ToLower(name), values[0]; {
 		case lower == "schema":
@@ -168,7 +169,8 @@ func libpqURL(rest string) (string, error) {
 func libpqAuthority(authority string) string {
 	user := ""
 	if ep := strings.LastIndex(authority, "@"); ep >= 0 {
-		user, authority = strings.ReplaceAll(authority[:ep], "@", "%40")+"@", authority[ep+1:]
+		user = strings.ReplaceAll(authority[:ep], "@", "%40") + "@"
+		authority = authority[ep+1:]
 	}
 	hosts := strings.Split(authority, ",")
 	var ports []string

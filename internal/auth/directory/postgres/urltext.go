@@ -40,9 +40,11 @@ func findURL(text string, preferred []string) (string, error) {
 			continue
 		}
 		lines = append(lines, line)
-		name, value := "", strings.TrimPrefix(line, "psql ")
+		name := ""
+		value := strings.TrimPrefix(line, "psql ")
 		if m := assignment.FindStringSubmatch(line); m != nil {
-			name, value = m[1], line[len(m[0]):]
+			name = m[1]
+			value = line[len(m[0]):]
 		}
 		value = unquote(value)
 		if before, twice := found[""]; twice && name == "" && value != before && postgresScheme.MatchString(value) {

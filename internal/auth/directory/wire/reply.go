@@ -35,7 +35,8 @@ func ParseReply(data []byte) (directory.Reply, error) {
 		ok := false
 		switch name {
 		case "allowed":
-			a.OK, ok = string(raw) == "true", string(raw) == "true" || string(raw) == "false"
+			a.OK = string(raw) == "true"
+			ok = string(raw) == "true" || string(raw) == "false"
 			allowed = true
 		case "ttl":
 			a.TTL, ok = readTTL(raw)

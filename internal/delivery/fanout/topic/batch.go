@@ -89,7 +89,8 @@ func (t *Topic) sendBatch(ms []*Message) {
 	to := t.currentMembers()
 	batch := &Batch{Messages: ms}
 	for i, m := range ms {
-		m.earlierInBatch, m.Private = ms[:i], len(to.recipients) == 1
+		m.earlierInBatch = ms[:i]
+		m.Private = len(to.recipients) == 1
 	}
 	for _, r := range to.recipients {
 		if r.batchReceiver != nil {

@@ -69,7 +69,8 @@ func (t *Topic) AddAfter(s *Subscription, pos streampos.Position) (added bool, c
 	case !t.IsResumable():
 		return false, nil, ErrNotResumable
 	}
-	s.start, s.hasStart = pos, true
+	s.start = pos
+	s.hasStart = true
 	c := newCatchUp(s, pos)
 	s.catchUp.Store(c)
 	added, served := c.join()
@@ -127,7 +128,9 @@ func (c *catchUp) bufferLocked(m *Message) {
 	shared := c.topic.shared
 	c.bufferedBytes += len(m.Data)
 	if len(c.buffered) == shared.MaxHeld || c.bufferedBytes > shared.MaxHeldBytes {
-		c.phase, c.buffered, c.bufferedBytes = reading, nil, 0
+		c.phase = reading
+		c.buffered = nil
+		c.bufferedBytes = 0
 		return
 	}
 	c.buffered = append(c.buffered, m.privateCopy())

@@ -160,7 +160,8 @@ func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) 
 		f.arrived = map[string]uint64{}
 		maps.Copy(f.arrived, f.sub.start.Seen)
 	}
-	f.newest, f.arrived[m.Subject] = *m.fixedPosition, m.Sequence
+	f.newest = *m.fixedPosition
+	f.arrived[m.Subject] = m.Sequence
 
 	if isRunUpdate || priority == status.PriorityUrgent || strings.HasSuffix(m.Subject, ".error") || m.Header.Value(status.HeaderTruncated) != nil {
 		f.overtaken = f.overtaken || len(f.held) > 0
@@ -266,5 +267,7 @@ func (f *filterStage) set(next filter.Filter) {
 	if f.interval != nil {
 		f.interval.Stop()
 	}
-	f.filter, f.interval, f.arrived = next, nil, nil
+	f.filter = next
+	f.interval = nil
+	f.arrived = nil
 }

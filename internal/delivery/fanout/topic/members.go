@@ -43,7 +43,8 @@ func (t *Topic) add(s *Subscription) bool {
 	if t.retired {
 		return false
 	}
-	s.index, s.isMember = len(t.members), true
+	s.index = len(t.members)
+	s.isMember = true
 	t.members = append(t.members, s)
 	t.snapshot = nil
 	return true
@@ -76,7 +77,8 @@ func (t *Topic) clear() []*Subscription {
 		s.isMember = false
 		s.stop()
 	}
-	t.members, t.snapshot = nil, nil
+	t.members = nil
+	t.snapshot = nil
 	return all
 }
 

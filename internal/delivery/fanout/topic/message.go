@@ -122,7 +122,8 @@ func (f *MessageFactory) New(subject string, header natsproto.Header, data []byt
 		}
 		kept = natsproto.AppendField(kept, name, value)
 	}
-	m.Subject, m.packed = subject, true
+	m.Subject = subject
+	m.packed = true
 	m.Header, m.Data = pack(kept, data)
 	m.Low = prioritized && isLow(m.Header)
 	return m
@@ -171,10 +172,16 @@ func replayedMessage(st recovery.StoredStatus) *Message {
 // the cached encodings.
 func (m *Message) privateCopy() *Message {
 	c := *m
-	c.encoded, c.encodedBuf, c.subjectState, c.filtered, c.declined = nil, [1]encodedFrame{}, nil, nil, 0
+	c.encoded = nil
+	c.encodedBuf = [1]encodedFrame{}
+	c.subjectState = nil
+	c.filtered = nil
+	c.declined = 0
 	if m.tracker != nil {
 		before := m.positionBefore()
-		c.tracker, c.earlierInBatch, c.basePosition = nil, nil, &before
+		c.tracker = nil
+		c.earlierInBatch = nil
+		c.basePosition = &before
 	}
 	return &c
 }
@@ -225,7 +232,8 @@ func (m *Message) positionBefore() streampos.Position {
 // markTruncated adds status.HeaderTruncated with the first retained sequence. It must be called
 // before m is delivered.
 func (m *Message) markTruncated(first uint64) {
-	m.Header, m.packed = m.Header.With(status.HeaderTruncated, formatSequence(first)), false
+	m.Header = m.Header.With(status.HeaderTruncated, formatSequence(first))
+	m.packed = false
 }
 
 func isLow(h natsproto.Header) bool {

@@ -58,7 +58,8 @@ func (t *Topic) recoverGaps() {
 		t.order.Lock()
 		g := t.nextGapLocked()
 		if g == nil {
-			t.recovering, t.waiting = false, nil
+			t.recovering = false
+			t.waiting = nil
 			needsCheck := t.needsCheck
 			t.needsCheck = false
 			t.order.Unlock()
@@ -203,7 +204,10 @@ func (t *Topic) abandonGap(g *recovery.Gap) []*Subscription {
 			t.tracker.SkipTo(w.message.Subject, w.message.Sequence)
 		}
 	}
-	t.recovering, t.waiting, t.needsCheck, t.truncated = false, nil, false, 0
+	t.recovering = false
+	t.waiting = nil
+	t.needsCheck = false
+	t.truncated = 0
 	t.invalidateCacheLocked(t.tracker.Newest())
 	return all
 }

@@ -79,7 +79,8 @@ func (c *catchUp) startBuffering() {
 	defer c.topic.order.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.phase, c.bufferedAfter = buffering, c.topic.tracker.Newest()
+	c.phase = buffering
+	c.bufferedAfter = c.topic.tracker.Newest()
 }
 
 // currentPosition returns the position from which to continue reading.
@@ -134,7 +135,9 @@ func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 			continue
 		}
 		m := replayedMessage(st)
-		m.Replayed, m.Epoch, m.basePosition = true, c.epoch, &c.sub.start
+		m.Replayed = true
+		m.Epoch = c.epoch
+		m.basePosition = &c.sub.start
 		c.setLastSequenceLocked(m)
 		c.seen[st.Subject] = st.Sequence
 		ms = append(ms, m)
@@ -148,7 +151,8 @@ func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 // sequence is known.
 func (c *catchUp) setLastSequenceLocked(m *Message) {
 	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
-		m.Header, m.packed = m.Header.With(headerLastSequence, formatSequence(prev)), false
+		m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
+		m.packed = false
 	}
 }
 
@@ -201,7 +205,8 @@ func (c *catchUp) finish() (bool, error) {
 	}
 	c.deliverBufferedLocked(len(c.buffered))
 	c.reportGapLocked()
-	c.phase, c.buffered = following, nil
+	c.phase = following
+	c.buffered = nil
 	if c.tryGoLiveLocked() {
 		// The topic has caught up with this receiver, so its other receivers have too.
 		c.topic.markCompleteLocked(c.upTo)
@@ -266,7 +271,9 @@ func (c *catchUp) waitReady() error {
 func (c *catchUp) restart() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.epoch, c.startAfter, c.upTo = "", 0, 0
+	c.epoch = ""
+	c.startAfter = 0
+	c.upTo = 0
 	clear(c.seen)
 	c.truncated = 1
 }

@@ -34,7 +34,8 @@ func NewReplayQueue() *fairqueue.Queue[status.UserID] {
 // acquireReadSlot waits until the receiver's user may read the next page. The caller must call
 // done after the read.
 func (c *catchUp) acquireReadSlot() (done func(), err error) {
-	u, replays := c.pacer.User(), c.topic.shared.ReplayQueue
+	u := c.pacer.User()
+	replays := c.topic.shared.ReplayQueue
 	replays.Enter(u)
 	if err := replays.Acquire(c.ctx, u, nil); err != nil {
 		replays.Leave(u)

@@ -45,7 +45,8 @@ func (s *Subscription) Unsubscribe() {
 // position.
 func (s *Subscription) Place() (p streampos.Position, ok bool) {
 	if c := s.catchUp.Load(); c != nil {
-		p, ok = *c.position.Load(), true
+		p = *c.position.Load()
+		ok = true
 	} else {
 		p, ok = s.topic.Position()
 	}

@@ -106,7 +106,8 @@ func (t *Topic) acceptLocked(m *Message) bool {
 // advanceLocked records m as accepted. order must be held until m is delivered.
 func (t *Topic) advanceLocked(m *Message) {
 	m.Epoch = t.tracker.Epoch()
-	m.subjectState, m.tracker = t.tracker.Accept(m.Subject, m.Sequence), t.tracker
+	m.subjectState = t.tracker.Accept(m.Subject, m.Sequence)
+	m.tracker = t.tracker
 	if t.truncated != 0 {
 		m.markTruncated(t.truncated)
 		t.truncated = 0
