@@ -125,7 +125,7 @@ type App struct {
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
 	callout           *authcallout.Service                  // nil with Options.ExternalCallout
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
-	broadcaster       *intake.Broadcaster
+	broadcaster       *intake.Service
 	publishAPI        *publishapi.API
 	runs              *runs.Service
 	runAccess         *authorize.Checker

@@ -17,7 +17,7 @@ import (
 // after Stop. It is safe for concurrent use.
 //
 // Deprecated: Run the server with package app.
-type Broadcaster struct{ intake *intake.Broadcaster }
+type Broadcaster struct{ intake *intake.Service }
 
 // New creates the Broadcaster for the named node without starting it. nc needs the
 // broadcaster's permissions from nats.conf. The caller remains responsible for closing nc.

@@ -38,21 +38,21 @@ func (w *waitingSubmission) raw() rawSubmission {
 // admit reports whether r may be dispatched now. Otherwise r has been added to the backlog,
 // rejected or dropped.
 func (in *receiver) admit(r *rawSubmission) bool {
-	b := in.b
-	if in.backlog.Len() == 0 && b.window.Open() {
+	s := in.service
+	if in.backlog.Len() == 0 && s.window.Open() {
 		return true
 	}
 	now := time.Now()
 	conversation := string(r.conversation)
 	isStatus := r.ingest != ""
 	light := !isStatus || in.isLight(r, now)
-	if !in.backlog.Has(conversation) && (!isStatus || light && b.window.OpenForLight()) {
+	if !in.backlog.Has(conversation) && (!isStatus || light && s.window.OpenForLight()) {
 		return true
 	}
 	// A publisher that gets no reply cannot retry, so it gets more space.
 	canReply := len(r.reply) > 0
 	used := in.backlog.Bytes()
-	limit := b.opts.MaxPendingBytes
+	limit := s.opts.MaxPendingBytes
 	if !canReply || light {
 		used /= 2
 	}
@@ -61,9 +61,9 @@ func (in *receiver) admit(r *rawSubmission) bool {
 	}
 	switch {
 	case used > limit && canReply:
-		b.reportRawLoss(r)
-		b.rejecter.add(r.target, r.reply, b.beginDelay(r.conversation, r.category, r.data))
-		b.overload.Report(1, 0, in.backlog.Longest)
+		s.reportRawLoss(r)
+		s.rejecter.add(r.target, r.reply, s.beginDelay(r.conversation, r.category, r.data))
+		s.overload.Report(1, 0, in.backlog.Longest)
 		return false
 	case used > limit:
 		in.drop(r)
@@ -71,8 +71,8 @@ func (in *receiver) admit(r *rawSubmission) bool {
 	}
 	all := slices.Concat(r.reply, r.header, r.data)
 	w := waitingSubmission{target: r.target, bytes: all, replyEnd: int32(len(r.reply)), headerEnd: int32(len(r.reply) + len(r.header))}
-	w.check = b.hold(w.raw())
-	w.delay = b.beginDelay(r.conversation, r.category, r.data)
+	w.check = s.hold(w.raw())
+	w.delay = s.beginDelay(r.conversation, r.category, r.data)
 	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{Value: w, Bytes: len(all) + waitingOverhead, Arrived: now, Light: light})
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
@@ -92,8 +92,8 @@ func (in *receiver) isLight(r *rawSubmission, now time.Time) bool {
 // backlogChanged lets statuses that might otherwise be lost go ahead of delivery. Only
 // those without a reply subject fill the backlog to 5/4 of the limit.
 func (in *receiver) backlogChanged() {
-	in.b.counts.waiting.Store(int64(in.backlog.Len()))
-	in.b.window.IgnoreDelivery(in.closed || in.backlog.Bytes()/5 > in.b.opts.MaxPendingBytes/4)
+	in.service.counts.waiting.Store(int64(in.backlog.Len()))
+	in.service.window.IgnoreDelivery(in.closed || in.backlog.Bytes()/5 > in.service.opts.MaxPendingBytes/4)
 }
 
 // serveBacklog passes the backlog to the workers as the window opens. It returns when the receiver
@@ -110,8 +110,8 @@ func (in *receiver) serveBacklog() {
 			return
 		case waiting == 0:
 			<-in.wake
-		case in.b.tasks.Context().Err() != nil || !in.b.window.Wait(in.b.tasks.Context().Done(), nil, in.releaseTurn):
-			in.b.opts.Logger.Error("stopped before the backlog was stored", "dropped", waiting)
+		case in.service.tasks.Context().Err() != nil || !in.service.window.Wait(in.service.tasks.Context().Done(), nil, in.releaseTurn):
+			in.service.opts.Logger.Error("stopped before the backlog was stored", "dropped", waiting)
 			return
 		}
 	}
@@ -130,7 +130,7 @@ func (in *receiver) releaseTurn() {
 		e.Value.delay.end()
 	})
 	if delayed {
-		in.b.overload.Report(0, 0, in.backlog.Longest)
+		in.service.overload.Report(0, 0, in.backlog.Longest)
 	}
 	in.backlogChanged()
 }

@@ -19,7 +19,7 @@ func TestFullBacklogRejectsPublishersThatCanRetry(t *testing.T) {
 	replies := c.inbox(t)
 	c.publish(t, 1000, replies.Subject)
 	wantRefusal(t, replies, status.ErrOverloaded)
-	if s := c.broadcaster.Stats(); s.Dropped > 0 || s.Overloaded == 0 || !strings.Contains(c.log.String(), "busiest_conversation=c1") {
+	if s := c.intake.Stats(); s.Dropped > 0 || s.Overloaded == 0 || !strings.Contains(c.log.String(), "busiest_conversation=c1") {
 		t.Errorf("%+v, log:\n%s", s, c.log)
 	}
 }
@@ -30,9 +30,9 @@ func TestLargeLocalBurstWaitsForDelivery(t *testing.T) {
 	store := func(n int) (int, *status.Error) {
 		msgs := make([]*nats.Msg, n)
 		for i := range msgs {
-			msgs[i], _ = c.broadcaster.Local().Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
+			msgs[i], _ = c.intake.Local().Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
 		}
-		acks, refusal := c.broadcaster.Local().Store(msgs)
+		acks, refusal := c.intake.Local().Store(msgs)
 		return len(acks), refusal
 	}
 	if n, refusal := store(1); n != 1 {

@@ -36,7 +36,7 @@ func newCongestionWithDeps(t *testing.T, deps intake.Deps, opts intake.Options) 
 	c.publisher, c.stored = c.service(t), c.subscribe(t, "status.c1.engine")
 	testkit.Eventually(t, "statuses wait", func() bool {
 		c.publish(t, 50, "")
-		return c.broadcaster.Stats().Waiting >= 100
+		return c.intake.Stats().Waiting >= 100
 	})
 	return c
 }
@@ -93,7 +93,7 @@ func TestStopStoresAndAcknowledgesBacklog(t *testing.T) {
 	c := newCongestion(t, intake.Options{})
 	acks := c.inbox(t)
 	c.publish(t, 1000, acks.Subject)
-	testkit.Must(t, c.broadcaster.Stop(waitContext(t)))
+	testkit.Must(t, c.intake.Stop(waitContext(t)))
 	c.wantAllStored(t)
 	for i := range 1000 {
 		if m, err := acks.NextMsg(testkit.WaitLimit); err != nil || status.ErrorOf(m.Data) != nil {
@@ -107,7 +107,7 @@ func TestSlowDeliveryDoesNotCostStatusesWithoutReplySubject(t *testing.T) {
 	c := newCongestion(t, intake.Options{MaxPendingBytes: 128 << 10}) // for about 640 statuses
 	for range 30 {
 		c.publish(t, 100, "")
-		testkit.Eventually(t, "the backlog is stored", func() bool { return c.broadcaster.Stats().Waiting < 900 })
+		testkit.Eventually(t, "the backlog is stored", func() bool { return c.intake.Stats().Waiting < 900 })
 	}
 	c.undelivered.Store(0)
 	c.wantAllStored(t)
@@ -160,7 +160,7 @@ func TestDroppedDeltasAreLoggedAndReportedToRuns(t *testing.T) {
 	}
 	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	testkit.Must(t, h.nc.FlushTimeout(testkit.WaitLimit))
-	if dropped := h.broadcaster.Stats().Dropped; dropped == 0 || dropped != runs.lost.Load() || !strings.Contains(h.log.String(), "dropping statuses") {
+	if dropped := h.intake.Stats().Dropped; dropped == 0 || dropped != runs.lost.Load() || !strings.Contains(h.log.String(), "dropping statuses") {
 		t.Errorf("dropped %d, reported %d, log:\n%s", dropped, runs.lost.Load(), h.log)
 	}
 }

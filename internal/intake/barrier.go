@@ -8,13 +8,13 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// Barrier waits until every NATS message that the server has routed to the Broadcaster so far is
+// Barrier waits until every NATS message that the server has routed to the Service so far is
 // forwarded, rejected or passed to Senders.HoldFrom.
-func (b *Broadcaster) Barrier(ctx context.Context) error {
-	if err := natsconn.AwaitHandlers(ctx, b.opts.Submissions, flushTimeout); err != nil {
+func (s *Service) Barrier(ctx context.Context) error {
+	if err := natsconn.AwaitHandlers(ctx, s.opts.Submissions, flushTimeout); err != nil {
 		return err
 	}
-	for _, w := range b.workers {
+	for _, w := range s.workers {
 		if err := w.awaitQueue(ctx); err != nil {
 			return err
 		}

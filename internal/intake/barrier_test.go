@@ -24,12 +24,12 @@ func TestBarrierWaitsForQueuedStatuses(t *testing.T) {
 	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
 	short, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if err := h.broadcaster.Barrier(short); !errors.Is(err, context.DeadlineExceeded) {
+	if err := h.intake.Barrier(short); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("while the worker is blocked: got %v, want a timeout", err)
 	}
 	close(release)
-	testkit.Must(t, h.broadcaster.Barrier(waitContext(t)))
-	if n := h.broadcaster.Stats().Forwarded; n != 10 {
+	testkit.Must(t, h.intake.Barrier(waitContext(t)))
+	if n := h.intake.Stats().Forwarded; n != 10 {
 		t.Errorf("%d statuses were forwarded, want 10", n)
 	}
 }

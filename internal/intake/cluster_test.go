@@ -23,13 +23,13 @@ func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)
 	dir := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
-	var broadcasters []*intake.Broadcaster
+	var services []*intake.Service
 	for _, e := range engines {
 		b, err := intake.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), e.Node(), complete(intake.Deps{}, dir), intake.Options{})
 		testkit.Must(t, err)
 		testkit.Must(t, b.Start(waitContext(t)))
 		t.Cleanup(func() { testkit.Must(t, b.Stop(waitContext(t))) })
-		broadcasters = append(broadcasters, b)
+		services = append(services, b)
 	}
 	const perNode = 500
 	for i, e := range engines {
@@ -45,7 +45,7 @@ func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 			t.Fatalf("the statuses of %s are not acknowledged", e.Node())
 		}
 	}
-	for i, b := range broadcasters {
+	for i, b := range services {
 		if n := b.Stats().Received; n != perNode {
 			t.Errorf("%s received %d statuses, want the %d published on that node", engines[i].Node(), n, perNode)
 		}

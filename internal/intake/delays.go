@@ -15,16 +15,16 @@ func (d delay) end() {
 	}
 }
 
-func (b *Broadcaster) beginDelay(c status.ConversationID, cat status.Category, payload []byte) delay {
+func (s *Service) beginDelay(c status.ConversationID, cat status.Category, payload []byte) delay {
 	if c == "" {
 		return nil
 	}
-	return b.deps.Delays.Hold(c, cat, payload)
+	return s.deps.Delays.Hold(c, cat, payload)
 }
 
 // reportTurnedAway reports a message that gets a temporary error as a sign of life.
-func (b *Broadcaster) reportTurnedAway(m *nats.Msg) {
-	if c, cat, err := b.parse(m.Subject); err == nil {
-		b.beginDelay(c, cat, m.Data).end()
+func (s *Service) reportTurnedAway(m *nats.Msg) {
+	if c, cat, err := s.parse(m.Subject); err == nil {
+		s.beginDelay(c, cat, m.Data).end()
 	}
 }

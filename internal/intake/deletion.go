@@ -11,8 +11,8 @@ import (
 
 // idScope returns what stands for the category in a stored message id. JetStream remembers the ids
 // of purged statuses, so a conversation that reuses an id adds its generation.
-func (b *Broadcaster) idScope(c status.ConversationID, cat status.Category) status.Category {
-	if generation := b.deps.Directory.Generation(c); generation != "" {
+func (s *Service) idScope(c status.ConversationID, cat status.Category) status.Category {
+	if generation := s.deps.Directory.Generation(c); generation != "" {
 		return cat + "~" + status.Category(generation)
 	}
 	return cat
@@ -21,15 +21,15 @@ func (b *Broadcaster) idScope(c status.ConversationID, cat status.Category) stat
 // Discard returns when every NATS message that has arrived for a deleted conversation is rejected
 // or forwarded, so that none can reach a later conversation with the same id. It does nothing if
 // exists, which must bypass caches, reports that there is one already.
-func (b *Broadcaster) Discard(ctx context.Context, c status.ConversationID, exists func(context.Context, status.ConversationID) (bool, error)) error {
-	if err := natsconn.AwaitHandlers(ctx, b.opts.Submissions, flushTimeout); err != nil {
+func (s *Service) Discard(ctx context.Context, c status.ConversationID, exists func(context.Context, status.ConversationID) (bool, error)) error {
+	if err := natsconn.AwaitHandlers(ctx, s.opts.Submissions, flushTimeout); err != nil {
 		return err
 	}
 	arrivedBy := time.Now()
 	if reused, err := exists(ctx, c); err != nil || reused {
 		return err
 	}
-	in := &b.receiver
+	in := &s.receiver
 	in.mu.Lock()
 	in.forwarder.flush()
 	waiting := in.backlog.Remove(string(c), arrivedBy)
@@ -38,9 +38,9 @@ func (b *Broadcaster) Discard(ctx context.Context, c status.ConversationID, exis
 	refusal := ingest.Deleted(c)
 	for _, e := range waiting {
 		e.Value.delay.end()
-		b.reject(new(e.Value.raw()), refusal)
+		s.reject(new(e.Value.raw()), refusal)
 	}
-	w := b.workers[shard("submit."+b.node+"."+string(c)+".", len(b.workers))]
+	w := s.workers[shard("submit."+s.node+"."+string(c)+".", len(s.workers))]
 	if err := w.awaitQueue(ctx); err != nil {
 		return err
 	}

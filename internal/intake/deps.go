@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Deps are the components that a Broadcaster works with. All are required.
+// Deps are the components that a Service works with. All are required.
 type Deps struct {
 	Directory Directory
 	Runs      Runs
@@ -34,7 +34,7 @@ func (d Deps) validate() error {
 type Directory interface {
 	// Categories returns the default and custom categories of a conversation. An unknown id yields
 	// directory.ErrNotFound; any other error is treated as temporary. The context is canceled when
-	// the Broadcaster stops.
+	// the Service stops.
 	Categories(ctx context.Context, id status.ConversationID) ([]status.Category, error)
 	// Remembers reports whether Categories can answer from memory. It is called before Categories,
 	// so that a slow lookup does not delay other conversations.

@@ -1,7 +1,7 @@
 // Package intake is the server's side of publishing. Package broadcaster is the Go client, and
 // package ingest is the interface for the server's other transports.
 //
-// A Broadcaster receives what services publish to status.<c>.<cat>
+// A Service receives what services publish to status.<c>.<cat>
 // on its node (an account mapping rewrites that to submit.<node>.<c>.<cat>), validates
 // it, fills in missing fields and forwards it to the stream:
 //

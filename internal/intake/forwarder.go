@@ -16,39 +16,39 @@ import (
 // statuses that need a directory lookup take the slow path through submit, which uses the same
 // validator. A forwarder is not safe for concurrent use.
 type forwarder struct {
-	b   *Broadcaster
-	out *inproc.Writer
+	service *Service
+	out     *inproc.Writer
 
 	normalizer status.Normalizer
 	fields     []status.HeaderField
 	header     natsproto.Header
 }
 
-func newForwarder(b *Broadcaster) *forwarder {
-	return &forwarder{b: b, out: inproc.NewWriter(b.nc)}
+func newForwarder(s *Service) *forwarder {
+	return &forwarder{service: s, out: inproc.NewWriter(s.nc)}
 }
 
 // tryForward reports whether it handled r, by rejecting it or by buffering it for the next
 // flush. If not, the caller must flush and then pass r to submit.
 func (f *forwarder) tryForward(r *rawSubmission) bool {
-	b := f.b
-	if r.needsSlowPath || r.ingest == "" || !b.deps.Directory.KnowsCategory(r.conversation, r.category) {
+	s := f.service
+	if r.needsSlowPath || r.ingest == "" || !s.deps.Directory.KnowsCategory(r.conversation, r.category) {
 		return false
 	}
-	if b.hasRuns && looksLikeDelta(r.data) {
+	if s.hasRuns && looksLikeDelta(r.data) {
 		return false
 	}
 	data, valid := f.normalize(r)
-	r.needsSlowPath = !valid || !b.hasRuns && isEmptyDelta(data) ||
-		b.hasRuns && b.deps.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
+	r.needsSlowPath = !valid || !s.hasRuns && isEmptyDelta(data) ||
+		s.hasRuns && s.deps.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
 	if r.needsSlowPath {
 		return false
 	}
-	refusal := b.markers.send(r.ingest, unsafeString(r.reply), len(f.header)+len(data), false, func(reply string) *status.Error {
-		return b.send(r.ingest, reply, func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
+	refusal := s.markers.send(r.ingest, unsafeString(r.reply), len(f.header)+len(data), false, func(reply string) *status.Error {
+		return s.send(r.ingest, reply, func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
 	})
 	if refusal != nil {
-		b.reject(r, refusal)
+		s.reject(r, refusal)
 	}
 	return true
 }
@@ -72,7 +72,7 @@ func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	if err != nil {
 		return nil, false
 	}
-	stored, err := f.normalizer.Header(f.fields, r.conversation, f.b.idScope(r.conversation, r.category))
+	stored, err := f.normalizer.Header(f.fields, r.conversation, f.service.idScope(r.conversation, r.category))
 	for _, field := range stored {
 		f.header = natsproto.AppendField(f.header, field.Name, bytes.Trim(field.Value, " \t")) // as nats.go does
 	}
@@ -81,7 +81,7 @@ func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 
 // sample makes the sampling decision for a valid status.
 func (f *forwarder) sample(r *rawSubmission) bool {
-	if f.b.opts.Tracer == nil {
+	if f.service.opts.Tracer == nil {
 		return false
 	}
 	var parent span.Parent
@@ -98,13 +98,13 @@ func (f *forwarder) sample(r *rawSubmission) bool {
 			parent.Tracestate += "," + string(field.Value)
 		}
 	}
-	r.span = f.b.opts.Tracer.Validate(parent)
+	r.span = f.service.opts.Tracer.Validate(parent)
 	return r.span != nil
 }
 
 func (f *forwarder) flush() {
 	if err := f.out.Flush(); err != nil { // the publishers get no acknowledgement and retry
-		f.b.opts.Logger.Warn("failed to forward statuses to the stream", "error", err)
+		f.service.opts.Logger.Warn("failed to forward statuses to the stream", "error", err)
 	}
 }
 

@@ -29,8 +29,8 @@ func TestStopProcessesReceivedStatuses(t *testing.T) {
 		testkit.Must(t, err)
 		futures = append(futures, f)
 	}
-	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
-	stats := h.broadcaster.Stats()
+	testkit.Must(t, h.intake.Stop(waitContext(t)))
+	stats := h.intake.Stats()
 	if stats.Received != stats.Forwarded || stats.Dropped != 0 {
 		t.Errorf("received %d, forwarded %d, dropped %d", stats.Received, stats.Forwarded, stats.Dropped)
 	}
@@ -142,7 +142,7 @@ func TestStopReturnsAtContextDeadline(t *testing.T) {
 	<-entered
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if err := h.broadcaster.Stop(ctx); !errors.Is(err, context.DeadlineExceeded) {
+	if err := h.intake.Stop(ctx); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want context.DeadlineExceeded", err)
 	}
 }

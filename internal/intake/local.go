@@ -23,14 +23,14 @@ const inProcessWait = 20 * time.Millisecond
 
 // Local returns the entry point for Statuswire's own transports, such as the HTTP API. It
 // works between Start and Stop.
-func (b *Broadcaster) Local() ingest.BatchSink { return localSink{b} }
+func (s *Service) Local() ingest.BatchSink { return localSink{s} }
 
-type localSink struct{ b *Broadcaster }
+type localSink struct{ service *Service }
 
 func (l localSink) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
-	m, refusal := l.b.check(s, l.newLookupFunc(ctx))
+	m, refusal := l.service.check(s, l.newLookupFunc(ctx))
 	if refusal != nil && refusal.Is(status.ErrUnknownCategory) && l.categoryExistsOnLeader(ctx, s.Conversation, s.Category) {
-		return l.b.check(s, l.newLookupFunc(ctx))
+		return l.service.check(s, l.newLookupFunc(ctx))
 	}
 	return m, refusal
 }
@@ -41,28 +41,28 @@ func (l localSink) Check(ctx context.Context, s ingest.Submission) (*nats.Msg, *
 func (l localSink) categoryExistsOnLeader(ctx context.Context, c status.ConversationID, cat status.Category) bool {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	return l.b.deps.Directory.FindCategory(ctx, c, cat)
+	return l.service.deps.Directory.FindCategory(ctx, c, cat)
 }
 
 func (l localSink) Admit(ctx context.Context, c status.ConversationID) *status.Error {
-	return l.b.checkCategory(l.newLookupFunc(ctx), c, "info") // every conversation has this category
+	return l.service.checkCategory(l.newLookupFunc(ctx), c, "info") // every conversation has this category
 }
 
 // newLookupFunc returns a function that looks up a conversation, waiting for an external
 // directory if necessary.
 func (l localSink) newLookupFunc(ctx context.Context) lookupFunc {
 	return func(_ context.Context, id status.ConversationID) ([]status.Category, error) {
-		if l.b.deps.Directory.Remembers(id) {
-			return l.b.deps.Directory.Categories(ctx, id)
+		if l.service.deps.Directory.Remembers(id) {
+			return l.service.deps.Directory.Categories(ctx, id)
 		}
-		a := l.b.lookUp(id)
+		a := l.service.lookUp(id)
 		return a.categories, a.err
 	}
 }
 
 func (l localSink) Rejected(refusal *status.Error) {
-	l.b.counts.received.Add(1)
-	l.b.counts.countRejection(refusal)
+	l.service.counts.received.Add(1)
+	l.service.counts.countRejection(refusal)
 }
 
 func (l localSink) Store(msgs []*nats.Msg) ([]ingest.Ack, *status.Error) {
@@ -101,7 +101,7 @@ func (l localSink) sendUntilDecided(msgs []*nats.Msg, send func([]*nats.Msg, []i
 			outcomes[indexes[i]] = o
 		}
 		indexes = slices.DeleteFunc(indexes, func(i int) bool { return !isInProcess(outcomes[i]) })
-		if len(indexes) == 0 || time.Now().After(deadline) || !pause.For(l.b.tasks.Done(), inProcessWait) {
+		if len(indexes) == 0 || time.Now().After(deadline) || !pause.For(l.service.tasks.Done(), inProcessWait) {
 			return outcomes
 		}
 		undecided = nil
@@ -117,7 +117,7 @@ func isInProcess(o ingest.Outcome) bool { return o.Err != nil && errors.Is(o.Err
 func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *status.Error) []ingest.Outcome {
 	timeout := time.NewTimer(time.Until(deadline))
 	defer timeout.Stop()
-	w := l.b.acks.register(len(msgs), timeout.C)
+	w := l.service.acks.register(len(msgs), timeout.C)
 	if w == nil {
 		l.Rejected(errOverloaded)
 		return slices.Repeat([]ingest.Outcome{{Err: errOverloaded}}, len(msgs))
@@ -125,7 +125,7 @@ func (l localSink) send(msgs []*nats.Msg, deadline time.Time, authorize func() *
 	for next := 0; next < len(msgs); {
 		var refusal *status.Error
 		if next, refusal = l.sendTurn(w, msgs, next, deadline, authorize); refusal != nil {
-			l.b.acks.failFrom(w, next, refusal)
+			l.service.acks.failFrom(w, next, refusal)
 			break
 		}
 	}
@@ -136,9 +136,9 @@ func (l localSink) awaitOutcomes(w *waiter, timeout <-chan time.Time) []ingest.O
 	select {
 	case <-w.done:
 	case <-timeout:
-	case <-l.b.tasks.Done():
+	case <-l.service.tasks.Done():
 	}
-	return l.b.acks.finish(w)
+	return l.service.acks.finish(w)
 }
 
 // sendTurn forwards a flow.Turn of messages from index first. It returns the index of the first
@@ -147,7 +147,7 @@ func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline tim
 	end, cost := nextTurn(msgs, first, flow.Turn)
 	refusal := errOverloaded
 	if l.reserve(msgs[first:end], cost, len(msgs) <= smallBurst, deadline) {
-		defer l.b.window.Queued(-cost)
+		defer l.service.window.Queued(-cost)
 		refusal = authorize()
 	}
 	if refusal != nil {
@@ -155,8 +155,8 @@ func (l localSink) sendTurn(w *waiter, msgs []*nats.Msg, first int, deadline tim
 		return first, refusal
 	}
 	for i := first; i < end; i++ {
-		msgs[i].Reply = l.b.acks.inbox(w) + "." + strconv.Itoa(i)
-		if refusal := l.storeCounted(l.b.deps.Runs, msgs[i]); refusal != nil {
+		msgs[i].Reply = l.service.acks.inbox(w) + "." + strconv.Itoa(i)
+		if refusal := l.storeCounted(l.service.deps.Runs, msgs[i]); refusal != nil {
 			return i, refusal
 		}
 	}
@@ -172,11 +172,11 @@ func nextTurn(msgs []*nats.Msg, first, maxCost int) (end, cost int) {
 }
 
 func (l localSink) storeCounted(runs ingest.Submitter, m *nats.Msg) *status.Error {
-	l.b.counts.received.Add(1)
+	l.service.counts.received.Add(1)
 	c, cat := splitIngestSubject(m.Subject)
-	refusal := l.b.store(runs, c, cat, m)
+	refusal := l.service.store(runs, c, cat, m)
 	if refusal != nil {
-		l.b.counts.countRejection(refusal)
+		l.service.counts.countRejection(refusal)
 	}
 	return refusal
 }
@@ -184,7 +184,7 @@ func (l localSink) storeCounted(runs ingest.Submitter, m *nats.Msg) *status.Erro
 // reserve waits for space in the window, unless that leaves no time for the acknowledgements. A
 // small request counts as light, because its sender waits for the reply.
 func (l localSink) reserve(turn []*nats.Msg, cost int, isLight bool, deadline time.Time) bool {
-	window := l.b.window
+	window := l.service.window
 	if window.Open() || (isLight && window.OpenForLight()) {
 		window.Queued(cost)
 		return true
@@ -195,16 +195,16 @@ func (l localSink) reserve(turn []*nats.Msg, cost int, isLight bool, deadline ti
 	}
 	for _, m := range turn {
 		c, cat := splitIngestSubject(m.Subject)
-		if d := l.b.beginDelay(c, cat, m.Data); d != nil {
+		if d := l.service.beginDelay(c, cat, m.Data); d != nil {
 			defer d.end()
 		}
 	}
-	if !window.Wait(l.b.tasks.Done(), time.After(time.Until(deadline)-ackGracePeriod), func() { window.Queued(cost) }) {
-		l.b.overload.Report(1, 0, conversation)
+	if !window.Wait(l.service.tasks.Done(), time.After(time.Until(deadline)-ackGracePeriod), func() { window.Queued(cost) }) {
+		l.service.overload.Report(1, 0, conversation)
 		return false
 	}
 	if ackTimeout-time.Until(deadline) > flow.LongWait {
-		l.b.overload.Report(0, 0, conversation)
+		l.service.overload.Report(0, 0, conversation)
 	}
 	return true
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func (l localSink) Knows(c status.ConversationID, cat status.Category) bool {
-	return l.b.deps.Directory.KnowsCategory(c, cat)
+	return l.service.deps.Directory.KnowsCategory(c, cat)
 }
 
 func (l localSink) StoreEach(msgs []*nats.Msg, authorizer ingest.Authorizer) []ingest.Outcome {
@@ -19,8 +19,8 @@ func (l localSink) StoreEach(msgs []*nats.Msg, authorizer ingest.Authorizer) []i
 		return nil
 	}
 	return l.sendUntilDecided(msgs, func(msgs []*nats.Msg, indexes []int, deadline time.Time) []ingest.Outcome {
-		b := localBatch{localSink: l, msgs: msgs, indexes: indexes, authorizer: authorizer, deadline: deadline}
-		return b.send()
+		batch := localBatch{localSink: l, msgs: msgs, indexes: indexes, authorizer: authorizer, deadline: deadline}
+		return batch.send()
 	})
 }
 
@@ -37,8 +37,8 @@ type localBatch struct {
 }
 
 func (l *localBatch) send() []ingest.Outcome {
-	l.waiter = l.b.acks.registerBatch(len(l.msgs))
-	l.runs = l.b.deps.Runs.NewBatch()
+	l.waiter = l.service.acks.registerBatch(len(l.msgs))
+	l.runs = l.service.deps.Runs.NewBatch()
 	for next := 0; next < len(l.msgs); {
 		next = l.sendTurn(next)
 	}
@@ -51,11 +51,11 @@ func (l *localBatch) sendTurn(first int) int {
 	end, cost := nextTurn(l.msgs, first, ingest.MaxBurst)
 	ofAll := errOverloaded
 	if l.reserve(l.msgs[first:end], cost, true, l.deadline) {
-		defer l.b.window.Queued(-cost)
+		defer l.service.window.Queued(-cost)
 		ofAll = l.authorizer.AuthorizeSender()
 	}
 	defer l.runs.Flush()
-	inbox := l.b.acks.inbox(l.waiter)
+	inbox := l.service.acks.inbox(l.waiter)
 	for i := first; i < end; i++ {
 		refusal := cmp.Or(ofAll, l.authorizer.AuthorizeItem(l.indexes[i]))
 		if refusal == nil {
@@ -65,7 +65,7 @@ func (l *localBatch) sendTurn(first int) int {
 			l.Rejected(refusal)
 		}
 		if refusal != nil {
-			l.b.acks.fail(l.waiter, i, refusal)
+			l.service.acks.fail(l.waiter, i, refusal)
 		}
 	}
 	return end

@@ -9,8 +9,8 @@ import (
 
 // AdmitRunRequest checks the conversation of a run request that did not arrive over NATS. It
 // works between Start and Stop.
-func (b *Broadcaster) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
-	return b.checkCategory(localSink{b}.newLookupFunc(ctx), c, status.RunRequests)
+func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
+	return s.checkCategory(localSink{s}.newLookupFunc(ctx), c, status.RunRequests)
 }
 
 // looksLikeDelta guesses from an unvalidated payload that Runs wants it, which saves validating it

@@ -27,7 +27,7 @@ func TestLocalStoreStopsAtFirstFailure(t *testing.T) {
 		}
 		return nil
 	}})
-	sink := h.broadcaster.Local()
+	sink := h.intake.Local()
 	var burst []*nats.Msg
 	for range 5 {
 		m, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: "deploy", Payload: []byte(`{"text":"a"}`)})
@@ -40,7 +40,7 @@ func TestLocalStoreStopsAtFirstFailure(t *testing.T) {
 	if len(acks) != 2 || acks[1].Sequence != 2 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
 		t.Fatalf("got %v, %v", acks, refusal)
 	}
-	if s := h.broadcaster.Stats(); s.Received != 3 || s.Forwarded != 2 || s.Refused["unavailable"] != 1 {
+	if s := h.intake.Stats(); s.Received != 3 || s.Forwarded != 2 || s.Refused["unavailable"] != 1 {
 		t.Errorf("stats: %+v", s)
 	}
 	if acks, refusal = sink.Store(burst[2:]); refusal != nil || acks[0].Sequence != 3 {
@@ -65,7 +65,7 @@ func (d *fakeDirectory) FindCategory(_ context.Context, id status.ConversationID
 func TestAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	nc, sink := h.service(t), h.broadcaster.Local()
+	nc, sink := h.service(t), h.intake.Local()
 	replies, err := nc.SubscribeSync(nc.NewInbox())
 	testkit.Must(t, err)
 	for _, cat := range []string{"never", "engine", "late", "never", "engine"} {
@@ -99,10 +99,10 @@ func TestStreamFailedNotifiesLocalPublishers(t *testing.T) {
 	var h *fixture
 	// Report the failure after the status is recorded and before it is sent.
 	h = newFixtureWithOptions(t, intake.Options{Storable: func() error {
-		h.broadcaster.StreamFailed(time.Time{})
+		h.intake.StreamFailed(time.Time{})
 		return nil
 	}})
-	acks, refusal := h.broadcaster.Local().Store([]*nats.Msg{{Subject: status.IngestSubject("c1", "tool"), Data: []byte(`{"text":"a"}`)}})
+	acks, refusal := h.intake.Local().Store([]*nats.Msg{{Subject: status.IngestSubject("c1", "tool"), Data: []byte(`{"text":"a"}`)}})
 	if len(acks) != 0 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
 		t.Fatalf("got %v, %v", acks, refusal)
 	}

@@ -12,28 +12,28 @@ import (
 
 // reportLoss keeps a run from completing without a valid delta that is not stored. A reply is not
 // enough, because an asynchronous publisher may end the run without having read it.
-func (b *Broadcaster) reportLoss(m *nats.Msg, reason *status.Error) {
-	if !b.hasRuns || !mayBeDelta(m.Data) {
+func (s *Service) reportLoss(m *nats.Msg, reason *status.Error) {
+	if !s.hasRuns || !mayBeDelta(m.Data) {
 		return
 	}
 	c, cat, err := status.ParseSubmitSubject(m.Subject)
 	if err != nil {
 		return
 	}
-	s := ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}
+	submitted := ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}
 	assumeCategory := func(context.Context, status.ConversationID) ([]status.Category, error) {
 		return []status.Category{cat}, nil
 	}
-	if checked, invalid := b.validate(s, assumeCategory); invalid == nil {
+	if checked, invalid := s.validate(submitted, assumeCategory); invalid == nil {
 		checked.Reply = m.Reply
-		b.deps.Runs.Lost(c, cat, checked, reason)
+		s.deps.Runs.Lost(c, cat, checked, reason)
 	}
 }
 
 // reportRawLoss is reportLoss for a submission that there is no memory for.
-func (b *Broadcaster) reportRawLoss(r *rawSubmission) {
+func (s *Service) reportRawLoss(r *rawSubmission) {
 	if mayBeDelta(r.data) {
-		b.reportLoss(r.copy().Msg, errOverloaded)
+		s.reportLoss(r.copy().Msg, errOverloaded)
 	}
 }
 

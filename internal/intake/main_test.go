@@ -111,12 +111,12 @@ func (d *fakeDirectory) setError(err error) {
 // fixture is a server with a broadcaster and two conversations: c1, which has the custom
 // category "deploy", and c2.
 type fixture struct {
-	engine      *engine.Engine
-	keys        *keys.Set
-	dir         *fakeDirectory
-	nc          *nats.Conn // the broadcaster's connection
-	broadcaster *intake.Broadcaster
-	log         *logBuffer
+	engine *engine.Engine
+	keys   *keys.Set
+	dir    *fakeDirectory
+	nc     *nats.Conn // the broadcaster's connection
+	intake *intake.Service
+	log    *logBuffer
 }
 
 func newFixture(t testing.TB) *fixture {
@@ -148,10 +148,10 @@ func newFixtureWithConfig(t testing.TB, deps intake.Deps, opts intake.Options, c
 	// Rate-limit the log as production does, so that a misbehaving publisher cannot flood it.
 	opts.Logger = slog.New(loglimit.New(slog.NewTextHandler(h.log, nil), loglimit.Options{}))
 	var err error
-	h.broadcaster, err = intake.New(nc, h.engine.Node(), complete(deps, h.dir), opts)
+	h.intake, err = intake.New(nc, h.engine.Node(), complete(deps, h.dir), opts)
 	testkit.Must(t, err)
-	testkit.Must(t, h.broadcaster.Start(t.Context()))
-	t.Cleanup(func() { testkit.Must(t, h.broadcaster.Stop(waitContext(t))) })
+	testkit.Must(t, h.intake.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, h.intake.Stop(waitContext(t))) })
 	return h
 }
 

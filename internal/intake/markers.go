@@ -25,7 +25,7 @@ const (
 // so the reply to about every 64th status is redirected through here. It is safe for concurrent
 // use.
 type markers struct {
-	b *Broadcaster
+	service *Service
 
 	mu      sync.Mutex          // guards pending
 	pending map[int64]time.Time // markers with a reply that a publisher waits for
@@ -34,11 +34,11 @@ type markers struct {
 // send counts a status against the window, and calls publish with the reply subject to use. If
 // keepReply is true, that is always the publisher's.
 func (m *markers) send(subject, reply string, bytes int, keepReply bool, publish func(reply string) *status.Error) *status.Error {
-	marker := m.b.window.Sent(flow.Cost(bytes))
+	marker := m.service.window.Sent(flow.Cost(bytes))
 	if marker == 0 {
 		return publish(reply)
 	}
-	inbox := m.b.acks.redirectPrefix + markerToken + "." + strconv.FormatInt(marker, 10)
+	inbox := m.service.acks.redirectPrefix + markerToken + "." + strconv.FormatInt(marker, 10)
 	switch {
 	case keepReply || len(reply) > maxMarkedReply:
 		m.probe(subject, inbox)
@@ -58,7 +58,7 @@ func (m *markers) send(subject, reply string, bytes int, keepReply bool, publish
 // the reply does not wait for replication.
 func (m *markers) probe(subject, inbox string) {
 	header := nats.Header{nats.ExpectedStreamHdr: {"none"}}
-	_ = m.b.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: inbox, Header: header}) // the window times out
+	_ = m.service.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: inbox, Header: header}) // the window times out
 }
 
 func (m *markers) expect(marker int64) {
@@ -77,7 +77,7 @@ func (m *markers) expireLocked() {
 }
 
 func (m *markers) confirm(marker int64) {
-	m.b.window.Confirm(marker)
+	m.service.window.Confirm(marker)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.pending, marker)

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 )
 
-// Options configures a Broadcaster. A zero field selects its default.
+// Options configures a Service. A zero field selects its default.
 type Options struct {
 	// Workers is the number of goroutines that validate statuses. All statuses of a conversation
 	// use the same worker, which preserves their order. Default 4.

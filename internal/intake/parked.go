@@ -55,48 +55,48 @@ func newParkedStatuses() *parkedStatuses {
 
 // processOrPark processes a submission, or adds it to its conversation's queue if it has to
 // wait for a directory lookup.
-func (b *Broadcaster) processOrPark(p *parkedStatuses, r *rawSubmission) {
+func (s *Service) processOrPark(p *parkedStatuses, r *rawSubmission) {
 	m := r.copy()
-	id, cat, err := b.parse(m.Subject)
+	id, cat, err := s.parse(m.Subject)
 	waiting, isWaiting := p.queues[id]
 	switch {
-	case err != nil || !isWaiting && b.deps.Directory.Remembers(id) && !b.mayFindCategory(id, cat):
-		if cat == status.RunRequests && !b.opts.HoldPerWait {
-			m.check = b.holdAgain(*r)
+	case err != nil || !isWaiting && s.deps.Directory.Remembers(id) && !s.mayFindCategory(id, cat):
+		if cat == status.RunRequests && !s.opts.HoldPerWait {
+			m.check = s.holdAgain(*r)
 		}
-		b.process(m, b.deps.Directory.Categories)
+		s.process(m, s.deps.Directory.Categories)
 		return
-	case p.count >= b.opts.QueueLength || p.bytes+m.size > b.opts.MaxPendingBytes/b.opts.Workers, !isWaiting && len(p.queues) >= maxParkedConversations:
-		b.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
+	case p.count >= s.opts.QueueLength || p.bytes+m.size > s.opts.MaxPendingBytes/s.opts.Workers, !isWaiting && len(p.queues) >= maxParkedConversations:
+		s.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	m.check = b.holdAgain(*r)
-	p.queues[id] = append(waiting, parkedSubmission{submission: m, delay: b.beginDelay(id, cat, m.Data)})
+	m.check = s.holdAgain(*r)
+	p.queues[id] = append(waiting, parkedSubmission{submission: m, delay: s.beginDelay(id, cat, m.Data)})
 	p.count++
 	p.bytes += m.size
 	if !isWaiting {
-		b.startLookup(p, id)
+		s.startLookup(p, id)
 	}
 }
 
 // mayFindCategory reports whether another node may have added a category that this node has not
 // seen yet.
-func (b *Broadcaster) mayFindCategory(id status.ConversationID, cat status.Category) bool {
-	return cat != status.RunRequests && b.deps.Directory.MayFindCategory(id, cat)
+func (s *Service) mayFindCategory(id status.ConversationID, cat status.Category) bool {
+	return cat != status.RunRequests && s.deps.Directory.MayFindCategory(id, cat)
 }
 
 // startLookup starts one lookup for all statuses currently in the conversation's queue.
-func (b *Broadcaster) startLookup(p *parkedStatuses, id status.ConversationID) {
+func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID) {
 	waiting := p.queues[id]
 	var wanted []status.Category
 	for _, m := range waiting {
-		if _, cat, _ := b.parse(m.Subject); b.mayFindCategory(id, cat) {
+		if _, cat, _ := s.parse(m.Subject); s.mayFindCategory(id, cat) {
 			wanted = append(wanted, cat)
 		}
 	}
 	numCovered := len(waiting)
 	go func() { // the worker always receives the result, so this does not leak
-		a := b.lookUp(id, wanted...)
+		a := s.lookUp(id, wanted...)
 		a.numCovered = numCovered
 		p.results <- a
 	}()
@@ -105,20 +105,20 @@ func (b *Broadcaster) startLookup(p *parkedStatuses, id status.ConversationID) {
 // finishLookup processes a conversation's queue. A status that was queued during the lookup may
 // use a category that is newer than the result. In that case it and the statuses behind it wait
 // for another lookup.
-func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
+func (s *Service) finishLookup(p *parkedStatuses, a lookupResult) {
 	waiting := p.queues[a.id]
 	for i, m := range waiting {
-		if _, cat, _ := b.parse(m.Subject); i >= a.numCovered && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
+		if _, cat, _ := s.parse(m.Subject); i >= a.numCovered && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
 			p.queues[a.id] = slices.Clone(waiting[i:])
-			b.startLookup(p, a.id)
+			s.startLookup(p, a.id)
 			return
 		}
 		p.count--
 		p.bytes -= m.size
 		if refusal := m.check.refusal(); refusal != nil {
-			b.rejectHeld(m.Msg, refusal)
+			s.rejectHeld(m.Msg, refusal)
 		} else {
-			b.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+			s.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
 		}
 		m.delay.end()
 		for _, done := range m.waiters {
@@ -130,23 +130,23 @@ func (b *Broadcaster) finishLookup(p *parkedStatuses, a lookupResult) {
 
 // lookUp queries the directory once a lookup slot is free. wanted lists the categories for
 // which mayFindCategory is true.
-func (b *Broadcaster) lookUp(id status.ConversationID, wanted ...status.Category) lookupResult {
-	ctx, cancel := context.WithTimeout(b.tasks.Context(), lookupTimeout)
+func (s *Service) lookUp(id status.ConversationID, wanted ...status.Category) lookupResult {
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
 	select {
-	case b.lookupSlots <- struct{}{}:
-		defer func() { <-b.lookupSlots }()
+	case s.lookupSlots <- struct{}{}:
+		defer func() { <-s.lookupSlots }()
 	case <-ctx.Done():
 		return lookupResult{id: id, err: fmt.Errorf("%w: too many conversation lookups in progress", directory.ErrUnavailable)}
 	}
-	categories, err := b.deps.Directory.Categories(ctx, id)
+	categories, err := s.deps.Directory.Categories(ctx, id)
 	if err == nil && len(wanted) > 0 {
 		for _, cat := range wanted {
-			if !b.deps.Directory.FindCategory(ctx, id, cat) {
+			if !s.deps.Directory.FindCategory(ctx, id, cat) {
 				break // this queried the leader, which covers the other categories too
 			}
 		}
-		categories, err = b.deps.Directory.Categories(ctx, id)
+		categories, err = s.deps.Directory.Categories(ctx, id)
 	}
 	return lookupResult{id: id, categories: categories, err: err}
 }

@@ -40,7 +40,7 @@ func (slowPathDirectory) KnowsCategory(status.ConversationID, status.Category) b
 func TestFastAndSlowPathsPreserveContentAndOrder(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
+	testkit.Must(t, h.intake.Stop(waitContext(t)))
 	plainConn, err := h.engine.Connect(natsconf.ComponentBroadcaster, func(o *nats.Options) error {
 		o.InProcessServer = struct{ nats.InProcessConnProvider }{o.InProcessServer}
 		return nil

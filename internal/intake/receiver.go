@@ -66,7 +66,7 @@ func (r *rawSubmission) copy() submission {
 
 // receiver receives submissions in the connection's read loop.
 type receiver struct {
-	b *Broadcaster
+	service *Service
 
 	mu        sync.Mutex // guards the fields below
 	closed    bool
@@ -86,14 +86,14 @@ func (in *receiver) receive(m *inproc.Msg) {
 	if in.closed {
 		return
 	}
-	b := in.b
+	s := in.service
 	r := rawSubmission{target: in.resolveTarget(m.Subject), reply: m.Reply, header: m.Header, data: m.Data}
 	in.batch++
 	if m.Backlog {
-		b.opts.OnBacklog()
+		s.opts.OnBacklog()
 	}
-	b.counts.received.Add(1)
-	if (b.pendingBytes.Load()+int64(r.size()))/2 > int64(b.opts.MaxPendingBytes) {
+	s.counts.received.Add(1)
+	if (s.pendingBytes.Load()+int64(r.size()))/2 > int64(s.opts.MaxPendingBytes) {
 		in.drop(&r)
 		return
 	}
@@ -115,23 +115,23 @@ func (in *receiver) receive(m *inproc.Msg) {
 
 // drop discards r without a reply. The caller must hold mu.
 func (in *receiver) drop(r *rawSubmission) {
-	in.b.counts.dropped.Add(1)
-	in.b.reportOverload(r)
-	in.b.reportRawLoss(r)
-	in.b.beginDelay(r.conversation, r.category, r.data).end()
-	in.b.overload.Report(0, 1, func() string { return cmp.Or(in.backlog.Longest(), string(r.conversation)) })
+	in.service.counts.dropped.Add(1)
+	in.service.reportOverload(r)
+	in.service.reportRawLoss(r)
+	in.service.beginDelay(r.conversation, r.category, r.data).end()
+	in.service.overload.Report(0, 1, func() string { return cmp.Or(in.backlog.Longest(), string(r.conversation)) })
 }
 
 // enqueue passes r to its worker. The caller must hold mu.
 func (in *receiver) enqueue(r rawSubmission) {
-	b := in.b
+	s := in.service
 	w := r.worker
 	in.forwarder.flush()
-	b.window.Queued(r.cost())
+	s.window.Queued(r.cost())
 	w.needsFlush = true
 	w.enqueued.Add(1)
 	w.unfinished.Add(1)
-	b.pendingBytes.Add(int64(r.size()))
+	s.pendingBytes.Add(int64(r.size()))
 	w.queue.push(r)
 }
 
@@ -142,7 +142,7 @@ func (in *receiver) idle() {
 	lingers := in.linger.After(in.batch, time.Now()) && in.backlog.Len() == 0
 	in.batch = 0
 	in.mu.Unlock()
-	if nc := in.b.opts.Submissions; lingers && nc != in.b.nc && inproc.Tapped(nc) { // nothing else is delayed
+	if nc := in.service.opts.Submissions; lingers && nc != in.service.nc && inproc.Tapped(nc) { // nothing else is delayed
 		time.Sleep(flow.LingerTime)
 	}
 }
@@ -163,10 +163,10 @@ func (in *receiver) resolveTarget(subject []byte) *target {
 		return t
 	}
 	t := &target{subject: string(subject)}
-	t.worker = in.b.workers[shard(t.subject, len(in.b.workers))]
+	t.worker = in.service.workers[shard(t.subject, len(in.service.workers))]
 	t.limited = strings.Count(t.subject, ".") > 3
 	var err error
-	if t.conversation, t.category, err = in.b.parse(t.subject); err != nil || t.category == status.RunRequests {
+	if t.conversation, t.category, err = in.service.parse(t.subject); err != nil || t.category == status.RunRequests {
 		return t
 	}
 	t.ingest = status.IngestSubject(t.conversation, t.category)

@@ -107,7 +107,7 @@ func TestRejectionsAreAPIErrorsAndNotDelivered(t *testing.T) {
 	if !strings.Contains(string(m.Data), `"text":"good"`) {
 		t.Errorf("a refused status was delivered: %s", m.Data)
 	}
-	stats := h.broadcaster.Stats()
+	stats := h.intake.Stats()
 	if n := stats.Refused["unknown_category"]; n != 6 {
 		t.Errorf("counted %d unknown categories, want 6", n)
 	}
@@ -149,7 +149,7 @@ func TestRejectsNonInboxReplySubjects(t *testing.T) {
 	testkit.Must(t, nc.PublishRequest("status.c1.engine", "$JS.API.STREAM.PURGE.STATUS", []byte(`{"text":"hi"}`)))
 	testkit.Eventually(t, "the server rejects a reply to its API", func() bool { return errors.Is(nc.LastError(), nats.ErrPermissionViolation) })
 	want := uint64(2 * len(replies))
-	testkit.Eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["bad_reply"] == want })
+	testkit.Eventually(t, "all are refused", func() bool { return h.intake.Stats().Refused["bad_reply"] == want })
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
 	testkit.Must(t, err)
 	ack, err := js.Publish(waitContext(t), "status.c1.engine", []byte(`{"text":"good"}`))
@@ -162,7 +162,7 @@ func TestRejectsNonInboxReplySubjects(t *testing.T) {
 	if !strings.Contains(string(m.Data), `"text":"good"`) {
 		t.Errorf("delivered on %s: %s", m.Subject, m.Data)
 	}
-	if n := h.broadcaster.Stats().Unanswered; n != want {
+	if n := h.intake.Stats().Unanswered; n != want {
 		t.Errorf("counted %d unanswered, want %d", n, want)
 	}
 }
@@ -174,7 +174,7 @@ func TestRejectionWithoutReplyIsLoggedWithoutPayload(t *testing.T) {
 	for range 1000 {
 		testkit.Must(t, nc.Publish("status.nobody.engine", []byte(`{"text":"password=hunter2"}`)))
 	}
-	testkit.Eventually(t, "all are refused", func() bool { return h.broadcaster.Stats().Refused["unknown_conversation"] == 1000 })
+	testkit.Eventually(t, "all are refused", func() bool { return h.intake.Stats().Refused["unknown_conversation"] == 1000 })
 	text := h.log.String()
 	for _, want := range []string{" subject=status.nobody.engine ", "unknown conversation", "err_code=20002"} {
 		if !strings.Contains(text, want) {

@@ -9,7 +9,7 @@ import (
 )
 
 // RefuseAll rejects every status published through the node with status.ErrUnavailable, until
-// nc is closed. Use it while a Broadcaster cannot start yet. reason returns the start of the
+// nc is closed. Use it while a Service cannot start yet. reason returns the start of the
 // error text, such as "this server is starting". nc needs the same permissions as for New.
 func RefuseAll(nc *nats.Conn, node string, reason func() string) error {
 	_, err := nc.Subscribe(status.SubmitSubjects(node), func(m *nats.Msg) {

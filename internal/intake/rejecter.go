@@ -22,7 +22,7 @@ var errOverloaded = status.ErrOverloaded.Withf("too many statuses at the moment:
 // rejecter replies to the statuses that admission turns away. It has its own goroutine and writes
 // on Options.Submissions, so that the rejections of a flood delay no accepted status.
 type rejecter struct {
-	b            *Broadcaster
+	service      *Service
 	queue        *queue
 	pendingBytes atomic.Int64
 }
@@ -30,7 +30,7 @@ type rejecter struct {
 // add queues the reply errOverloaded. If too many are queued, the publisher times out instead.
 func (j *rejecter) add(t *target, reply []byte, d delay) {
 	if j.pendingBytes.Load() > maxRejectionBytes {
-		j.b.counts.dropped.Add(1)
+		j.service.counts.dropped.Add(1)
 		d.end()
 		return
 	}
@@ -41,7 +41,7 @@ func (j *rejecter) add(t *target, reply []byte, d delay) {
 
 // run sends replies until the queue is closed.
 func (j *rejecter) run() {
-	out := inproc.NewWriter(j.b.opts.Submissions)
+	out := inproc.NewWriter(j.service.opts.Submissions)
 	response := errOverloaded.Response()
 	for open := true; open; {
 		<-j.queue.ready
@@ -49,17 +49,17 @@ func (j *rejecter) run() {
 		if c, open = j.queue.pop(); c == nil {
 			continue
 		}
-		pause.For(j.b.tasks.Closing(), time.Until(c.began.Add(rejectionDelay)))
+		pause.For(j.service.tasks.Closing(), time.Until(c.began.Add(rejectionDelay)))
 		for i := range c.items {
 			r := &c.items[i]
 			r.delay.end()
 			j.pendingBytes.Add(-int64(r.size()))
 			if reply := unsafeString(r.reply); isAllowedReplySubject(reply) {
-				j.b.counts.countRejection(errOverloaded)
-				j.b.reportOverload(r)
+				j.service.counts.countRejection(errOverloaded)
+				j.service.reportOverload(r)
 				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out
 			} else {
-				j.b.reject(r, errOverloaded)
+				j.service.reject(r, errOverloaded)
 			}
 		}
 		_ = out.Flush()

@@ -19,8 +19,8 @@ func TestOverloadRejectionsAreReportedOnce(t *testing.T) {
 		}
 	}})
 	c.publish(t, 1000, c.inbox(t).Subject)
-	testkit.Must(t, c.broadcaster.Stop(waitContext(t)))
-	if got, want := reported.Load(), c.broadcaster.Stats().Refused["overloaded"]; got != want || got == 0 {
+	testkit.Must(t, c.intake.Stop(waitContext(t)))
+	if got, want := reported.Load(), c.intake.Stats().Refused["overloaded"]; got != want || got == 0 {
 		t.Errorf("reported %d of %d rejections", got, want)
 	}
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // parse is like status.ParseSubmitSubject, but also accepts status.RunRequests as the category.
-func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Category, error) {
+func (s *Service) parse(subject string) (status.ConversationID, status.Category, error) {
 	c, cat, err := status.ParseSubmitSubject(subject)
-	if err == nil || !b.hasRuns {
+	if err == nil || !s.hasRuns {
 		return c, cat, err
 	}
 	if tokens := strings.SplitN(subject, ".", 5); len(tokens) >= 4 && tokens[3] == string(status.RunRequests) {
@@ -27,11 +27,11 @@ func (b *Broadcaster) parse(subject string) (status.ConversationID, status.Categ
 }
 
 // handleRunRequest checks that the conversation exists and passes the request to Deps.Runs.
-func (b *Broadcaster) handleRunRequest(m submission, lookup lookupFunc, c status.ConversationID) *status.Error {
-	if refusal := b.checkCategory(lookup, c, status.RunRequests); refusal != nil {
+func (s *Service) handleRunRequest(m submission, lookup lookupFunc, c status.ConversationID) *status.Error {
+	if refusal := s.checkCategory(lookup, c, status.RunRequests); refusal != nil {
 		return refusal
 	}
-	b.requestRun(c, m.Msg, m.check, maxRunRepeats)
+	s.requestRun(c, m.Msg, m.check, maxRunRepeats)
 	return nil
 }
 
@@ -40,50 +40,50 @@ const maxRunRepeats = 3
 
 // requestRun passes a request to Deps.Runs, which rejects it if any key that may publish to the
 // conversation is revoked meanwhile. It repeats the request if that key cannot have sent it.
-func (b *Broadcaster) requestRun(c status.ConversationID, m *nats.Msg, check senderCheck, repeats int) {
+func (s *Service) requestRun(c status.ConversationID, m *nats.Msg, check senderCheck, repeats int) {
 	respond := func(reply []byte) {
 		if refusal := status.ErrorOf(reply); refusal != nil {
-			if repeats > 0 && b.deps.Senders.AwaitRevocation(b.tasks.Context(), refusal) && check.refusal() == nil {
-				b.requestRun(c, m, check, repeats-1)
+			if repeats > 0 && s.deps.Senders.AwaitRevocation(s.tasks.Context(), refusal) && check.refusal() == nil {
+				s.requestRun(c, m, check, repeats-1)
 				return
 			}
-			b.reportRejection(m, refusal)
+			s.reportRejection(m, refusal)
 			if refusal.Retryable() {
-				b.reportTurnedAway(m)
+				s.reportTurnedAway(m)
 			}
 		}
 		if m.Reply != "" {
-			_ = b.nc.PublishMsg(&nats.Msg{Subject: m.Reply, Header: b.batchOffer(m), Data: reply}) // if this fails, the service retries
+			_ = s.nc.PublishMsg(&nats.Msg{Subject: m.Reply, Header: s.batchOffer(m), Data: reply}) // if this fails, the service retries
 		}
 	}
-	b.deps.Runs.RequestMsg(c, m, respond)
+	s.deps.Runs.RequestMsg(c, m, respond)
 }
 
 // batchOffer returns the header for a run request that has asked for a batch subject, if it has one.
-func (b *Broadcaster) batchOffer(request *nats.Msg) nats.Header {
+func (s *Service) batchOffer(request *nats.Msg) nats.Header {
 	nkey, serverID, hasAsked := strings.Cut(request.Header.Get(runop.HeaderBatchQuery), " ")
-	if !hasAsked || serverID != b.nc.ConnectedServerId() { // another NATS system has passed it on
+	if !hasAsked || serverID != s.nc.ConnectedServerId() { // another NATS system has passed it on
 		return nil
 	}
-	return nats.Header{runop.HeaderBatchSubject: {b.opts.BatchSubject(nkey)}}
+	return nats.Header{runop.HeaderBatchSubject: {s.opts.BatchSubject(nkey)}}
 }
 
 // store forwards a valid status, through its run if it has one.
-func (b *Broadcaster) store(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+func (s *Service) store(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
-	return b.markers.send(m.Subject, m.Reply, len(m.Data), m.Reply == "", func(reply string) *status.Error {
+	return s.markers.send(m.Subject, m.Reply, len(m.Data), m.Reply == "", func(reply string) *status.Error {
 		m.Reply = reply
-		if b.opts.Tracer != nil && m.Header[span.Header] != nil {
-			return b.storeTraced(runs, c, cat, m)
+		if s.opts.Tracer != nil && m.Header[span.Header] != nil {
+			return s.storeTraced(runs, c, cat, m)
 		}
-		return b.route(runs, c, cat, m)
+		return s.route(runs, c, cat, m)
 	})
 }
 
 // route is like store, without tracing.
-func (b *Broadcaster) route(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
-	if !b.hasRuns {
-		return b.forward(m)
+func (s *Service) route(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+	if !s.hasRuns {
+		return s.forward(m)
 	}
 	reply := m.Reply
 	taken, refusal := runs.Submit(c, cat, m)
@@ -91,10 +91,10 @@ func (b *Broadcaster) route(runs ingest.Submitter, c status.ConversationID, cat 
 	case refusal != nil:
 		return refusal
 	case !taken:
-		return b.forward(m)
+		return s.forward(m)
 	case reply != "":
-		b.recent.record(sendRecord{reply: reply, sentAt: time.Now()})
+		s.recent.record(sendRecord{reply: reply, sentAt: time.Now()})
 	}
-	b.counts.forwarded.Add(1)
+	s.counts.forwarded.Add(1)
 	return nil
 }

@@ -21,39 +21,39 @@ func (c senderCheck) refusal() *status.Error {
 }
 
 // hold returns the check for a submission that begins to wait. It keeps r.header.
-func (b *Broadcaster) hold(r rawSubmission) senderCheck {
-	origin := ingest.Origin{Known: b.deps.SubjectsShowAccount, Limited: r.limited}
+func (s *Service) hold(r rawSubmission) senderCheck {
+	origin := ingest.Origin{Known: s.deps.SubjectsShowAccount, Limited: r.limited}
 	if r.limited {
 		origin.Header = r.header
 	}
-	return b.deps.Senders.HoldFrom(r.conversation, r.category, origin)
+	return s.deps.Senders.HoldFrom(r.conversation, r.category, origin)
 }
 
 // holdAgain is like hold, for a submission in a worker's buffer.
-func (b *Broadcaster) holdAgain(r rawSubmission) senderCheck {
-	if r.check != nil && !b.opts.HoldPerWait {
+func (s *Service) holdAgain(r rawSubmission) senderCheck {
+	if r.check != nil && !s.opts.HoldPerWait {
 		return r.check
 	}
 	r.header = bytes.Clone(r.header)
-	return b.hold(r)
+	return s.hold(r)
 }
 
 // rejectHeld rejects a message that has failed its senderCheck. Its publisher may have sent more
 // without waiting for the reply, as under overload, so a delta is lost even if it has no id.
-func (b *Broadcaster) rejectHeld(m *nats.Msg, refusal *status.Error) {
-	b.reportLoss(m, errOverloaded)
-	b.rejectMsg(m, refusal)
+func (s *Service) rejectHeld(m *nats.Msg, refusal *status.Error) {
+	s.reportLoss(m, errOverloaded)
+	s.rejectMsg(m, refusal)
 }
 
 // discard is rejectHeld for the backlog, whose losses are logged together.
-func (b *Broadcaster) discard(r *rawSubmission, refusal *status.Error) {
+func (s *Service) discard(r *rawSubmission, refusal *status.Error) {
 	m := r.copy().Msg
-	b.overload.Discarded(m.Reply != "", string(r.conversation), refusal.Description)
+	s.overload.Discarded(m.Reply != "", string(r.conversation), refusal.Description)
 	if m.Reply != "" {
-		b.rejectHeld(m, refusal)
+		s.rejectHeld(m, refusal)
 		return
 	}
-	b.counts.dropped.Add(1)
-	b.reportRejection(m, refusal)
-	b.reportLoss(m, refusal)
+	s.counts.dropped.Add(1)
+	s.reportRejection(m, refusal)
+	s.reportLoss(m, refusal)
 }

@@ -46,20 +46,20 @@ func (c *counters) countRejection(e *status.Error) {
 }
 
 // Stats returns the current counters. They are not read atomically as a set.
-func (b *Broadcaster) Stats() Stats {
-	s := Stats{
-		Received:   b.counts.received.Load(),
-		Forwarded:  b.counts.forwarded.Load(),
-		Unanswered: b.counts.unanswered.Load(),
-		Dropped:    b.counts.dropped.Load(),
-		Waiting:    int(b.counts.waiting.Load()),
-		Overloaded: b.overload.Total(),
+func (s *Service) Stats() Stats {
+	stats := Stats{
+		Received:   s.counts.received.Load(),
+		Forwarded:  s.counts.forwarded.Load(),
+		Unanswered: s.counts.unanswered.Load(),
+		Dropped:    s.counts.dropped.Load(),
+		Waiting:    int(s.counts.waiting.Load()),
+		Overloaded: s.overload.Total(),
 		Refused:    map[string]uint64{},
 	}
-	for _, r := range b.counts.rejected {
+	for _, r := range s.counts.rejected {
 		if n := r.n.Load(); n > 0 {
-			s.Refused[r.name] = n
+			stats.Refused[r.name] = n
 		}
 	}
-	return s
+	return stats
 }

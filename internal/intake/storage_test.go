@@ -67,13 +67,13 @@ func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
 	if got := nextReply(); !strings.Contains(got, `"seq":1`) {
 		t.Fatalf("got %s", got)
 	}
-	h.broadcaster.StreamFailed(time.Now().Add(time.Hour)) // the failure began after the publish
-	h.broadcaster.StreamFailed(before)
+	h.intake.StreamFailed(time.Now().Add(time.Hour)) // the failure began after the publish
+	h.intake.StreamFailed(before)
 	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
 	if got := nextReply(); !strings.Contains(got, `"seq":2`) {
 		t.Errorf("unexpected failure notice: %s", got)
 	}
-	h.broadcaster.StreamFailed(before)
+	h.intake.StreamFailed(before)
 	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) {
 		t.Errorf("got %s", got)
 	}
@@ -82,7 +82,7 @@ func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
 	if got := nextReply(); !strings.Contains(got, `"seq":3`) {
 		t.Errorf("got %s", got)
 	}
-	h.broadcaster.LeaderElected() // also notifies for acknowledged statuses
+	h.intake.LeaderElected() // also notifies for acknowledged statuses
 	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "leader changed") {
 		t.Errorf("got %s", got)
 	}

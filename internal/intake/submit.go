@@ -22,61 +22,61 @@ func isAllowedReplySubject(reply string) bool {
 }
 
 // submit checks a submission and forwards it to the stream.
-func (b *Broadcaster) submit(m submission, lookup lookupFunc) *status.Error {
+func (s *Service) submit(m submission, lookup lookupFunc) *status.Error {
 	if m.Reply != "" && !isAllowedReplySubject(m.Reply) {
 		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(m.Reply))
 	}
-	c, cat, err := b.parse(m.Subject)
+	c, cat, err := s.parse(m.Subject)
 	if err != nil {
 		return status.ErrBadSubject.Withf("subject %s is not status.<conversation>.<category>: %v", status.Quote(originalSubject(m.Subject)), err)
 	}
 	if cat == status.RunRequests {
-		return b.handleRunRequest(m, lookup, c)
+		return s.handleRunRequest(m, lookup, c)
 	}
 	if m.malformed {
 		return ingest.ErrMalformedHeader
 	}
-	s := ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}
+	submitted := ingest.Submission{Conversation: c, Category: cat, Payload: m.Data, Header: m.Header}
 	var checked *nats.Msg
 	var refusal *status.Error
 	if m.span != nil {
-		checked, refusal = b.validateInSpan(m.span, s, lookup)
+		checked, refusal = s.validateInSpan(m.span, submitted, lookup)
 	} else {
-		checked, refusal = b.check(s, lookup)
+		checked, refusal = s.check(submitted, lookup)
 	}
 	if refusal != nil {
 		return refusal
 	}
 	checked.Reply = m.Reply
-	return b.store(b.deps.Runs, c, cat, checked)
+	return s.store(s.deps.Runs, c, cat, checked)
 }
 
 // check validates a status from any transport and returns the message for the stream.
-func (b *Broadcaster) check(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	if b.opts.Tracer != nil {
-		return b.checkTraced(s, lookup)
+func (s *Service) check(submitted ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	if s.opts.Tracer != nil {
+		return s.checkTraced(submitted, lookup)
 	}
-	return b.validate(s, lookup)
+	return s.validate(submitted, lookup)
 }
 
 // validate is like check, without tracing.
-func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	c := s.Conversation
-	cat := s.Category
-	stored, err := status.Normalize(s.Payload, cat, time.Now())
+func (s *Service) validate(submitted ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	c := submitted.Conversation
+	cat := submitted.Category
+	stored, err := status.Normalize(submitted.Payload, cat, time.Now())
 	if err != nil {
 		return nil, wireError(err)
 	}
-	if !b.hasRuns && isEmptyDelta(stored.Data) {
+	if !s.hasRuns && isEmptyDelta(stored.Data) {
 		return nil, status.ErrNoText.Withf(`text is empty: put what happened into "text"`)
 	}
-	published := s.Header
-	if stored.ID == "" && s.DefaultID != "" {
-		published = nats.Header{status.HeaderMsgID: {s.DefaultID}}
-		maps.Copy(published, s.Header)
+	published := submitted.Header
+	if stored.ID == "" && submitted.DefaultID != "" {
+		published = nats.Header{status.HeaderMsgID: {submitted.DefaultID}}
+		maps.Copy(published, submitted.Header)
 	}
-	refusal := b.checkCategory(lookup, c, cat) // first, because the lookup may find a new generation
-	header, err := status.NormalizeHeader(published, stored, c, b.idScope(c, cat))
+	refusal := s.checkCategory(lookup, c, cat) // first, because the lookup may find a new generation
+	header, err := status.NormalizeHeader(published, stored, c, s.idScope(c, cat))
 	if err != nil {
 		return nil, wireError(err)
 	}
@@ -90,13 +90,13 @@ func (b *Broadcaster) validate(s ingest.Submission, lookup lookupFunc) (*nats.Ms
 func isEmptyDelta(data []byte) bool { return string(status.RunFieldsOf(data).Raw("text")) == `""` }
 
 // checkCategory returns an error unless the conversation exists and has the category.
-func (b *Broadcaster) checkCategory(lookup lookupFunc, c status.ConversationID, cat status.Category) *status.Error {
-	all, err := lookup(b.tasks.Context(), c)
+func (s *Service) checkCategory(lookup lookupFunc, c status.ConversationID, cat status.Category) *status.Error {
+	all, err := lookup(s.tasks.Context(), c)
 	switch {
 	case errors.Is(err, directory.ErrNotFound):
 		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)
 	case err != nil:
-		b.opts.Logger.Warn("failed to look up conversation", "conversation", string(c), "error", err)
+		s.opts.Logger.Warn("failed to look up conversation", "conversation", string(c), "error", err)
 		return status.ErrUnavailable.Withf("conversation %q cannot be looked up at the moment: publish again with the same id", c)
 	}
 	if cat == status.RunRequests || slices.Contains(all, cat) {
@@ -114,39 +114,39 @@ func joinCategories(categories []status.Category) string {
 }
 
 // forward publishes a checked status to the stream.
-func (b *Broadcaster) forward(m *nats.Msg) *status.Error {
-	return b.send(m.Subject, m.Reply, func(reply string) error {
+func (s *Service) forward(m *nats.Msg) *status.Error {
+	return s.send(m.Subject, m.Reply, func(reply string) error {
 		m.Reply = reply
-		return b.nc.PublishMsg(m)
+		return s.nc.PublishMsg(m)
 	})
 }
 
 // send calls publish with the subject for JetStream's reply. That is the publisher's reply
 // subject, or a relay subject if the publisher is in another account. send does not retain
 // reply.
-func (b *Broadcaster) send(subject, reply string, publish func(reply string) error) *status.Error {
+func (s *Service) send(subject, reply string, publish func(reply string) error) *status.Error {
 	relayed := fromOtherAccount(reply)
 	if reply != "" {
-		b.recent.record(sendRecord{reply, relayed, time.Now()})
+		s.recent.record(sendRecord{reply, relayed, time.Now()})
 	}
 	// Check after recording the send, so that StreamFailed notifies every publisher that passes
 	// this check.
-	if err := b.opts.Storable(); err != nil {
+	if err := s.opts.Storable(); err != nil {
 		return status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
 	if relayed {
-		reply = b.relay.expect(reply)
+		reply = s.relay.expect(reply)
 	}
-	b.counts.forwarded.Add(1) // count before the acknowledgement can arrive
+	s.counts.forwarded.Add(1) // count before the acknowledgement can arrive
 	err := publish(reply)
 	if err == nil {
 		return nil
 	}
-	b.counts.forwarded.Add(^uint64(0))
+	s.counts.forwarded.Add(^uint64(0))
 	if relayed {
-		b.relay.release()
+		s.relay.release()
 	}
-	b.opts.Logger.Warn("failed to forward status to the stream", "subject", subject, "error", err)
+	s.opts.Logger.Warn("failed to forward status to the stream", "subject", subject, "error", err)
 	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")
 }
 
@@ -160,28 +160,28 @@ func originalSubject(subject string) string {
 }
 
 // reject sends the error to the publisher, or logs it if there is no usable reply subject.
-func (b *Broadcaster) reject(r *rawSubmission, refusal *status.Error) {
-	b.rejectMsg(r.copy().Msg, refusal)
+func (s *Service) reject(r *rawSubmission, refusal *status.Error) {
+	s.rejectMsg(r.copy().Msg, refusal)
 }
 
 // rejectMsg is like reject, for a parsed message.
-func (b *Broadcaster) rejectMsg(m *nats.Msg, refusal *status.Error) {
+func (s *Service) rejectMsg(m *nats.Msg, refusal *status.Error) {
 	subject := m.Subject
 	reply := m.Reply
-	b.counts.countRejection(refusal)
-	b.reportRejection(m, refusal)
+	s.counts.countRejection(refusal)
+	s.reportRejection(m, refusal)
 	if refusal.Retryable() {
-		b.reportLoss(m, refusal)
-		b.reportTurnedAway(m)
+		s.reportLoss(m, refusal)
+		s.reportTurnedAway(m)
 	}
 	if !isAllowedReplySubject(reply) {
-		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("rejected a status that has no reply subject", "subject", originalSubject(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
+		s.counts.unanswered.Add(1)
+		s.opts.Logger.Warn("rejected a status that has no reply subject", "subject", originalSubject(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
 		return
 	}
-	if err := b.nc.Publish(reply, refusal.Response()); err != nil {
-		b.counts.unanswered.Add(1)
-		b.opts.Logger.Warn("failed to reply to a rejected status", "subject", originalSubject(subject), "reason", refusal.Description, "error", err)
+	if err := s.nc.Publish(reply, refusal.Response()); err != nil {
+		s.counts.unanswered.Add(1)
+		s.opts.Logger.Warn("failed to reply to a rejected status", "subject", originalSubject(subject), "reason", refusal.Description, "error", err)
 	}
 }
 

@@ -38,53 +38,53 @@ type storeSpan struct {
 }
 
 // checkTraced calls validate, inside a span if the status is sampled.
-func (b *Broadcaster) checkTraced(s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	if sp := b.opts.Tracer.Validate(span.ParentOf(s.Header)); sp != nil {
-		return b.validateInSpan(sp, s, lookup)
+func (s *Service) checkTraced(submitted ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	if sp := s.opts.Tracer.Validate(span.ParentOf(submitted.Header)); sp != nil {
+		return s.validateInSpan(sp, submitted, lookup)
 	}
-	return b.validate(s, lookup)
+	return s.validate(submitted, lookup)
 }
 
 // validateInSpan validates a status, marks it as sampled and ends the span.
-func (b *Broadcaster) validateInSpan(sp span.Span, s ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	m, refusal := b.validate(s, lookup)
+func (s *Service) validateInSpan(sp span.Span, submitted ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
+	m, refusal := s.validate(submitted, lookup)
 	if refusal == nil {
 		if m.Header == nil {
 			m.Header = nats.Header{}
 		}
 		m.Header[span.Header] = []string{sp.Traceparent()}
 	}
-	sp.End(span.Outcome{Conversation: s.Conversation, Category: s.Category, Err: refusal})
+	sp.End(span.Outcome{Conversation: submitted.Conversation, Category: submitted.Category, Err: refusal})
 	return m, refusal
 }
 
 // storeTraced is like route, for a sampled status. JetStream replies to the broadcaster instead
 // of the publisher, so that the span can record the duration and the result of the write.
-func (b *Broadcaster) storeTraced(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
+func (s *Service) storeTraced(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	parent := span.ParentOf(m.Header)
 	parent.Traceparent = m.Header.Get(span.Header)
-	sp := b.opts.Tracer.Store(parent)
+	sp := s.opts.Tracer.Store(parent)
 	if sp == nil {
-		return b.route(runs, c, cat, m)
+		return s.route(runs, c, cat, m)
 	}
 	m.Header[span.Header] = []string{sp.Traceparent()}
-	s := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
-	number, registered := b.awaitAck(s, m)
-	refusal := b.route(runs, c, cat, m)
+	pending := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
+	number, registered := s.awaitAck(pending, m)
+	refusal := s.route(runs, c, cat, m)
 	switch {
 	case !registered:
-		s.outcome.Err = refusal
-		sp.End(s.outcome)
+		pending.outcome.Err = refusal
+		sp.End(pending.outcome)
 	case refusal != nil:
-		b.endStoreSpan(number, ingest.Outcome{Err: refusal})
+		s.endStoreSpan(number, ingest.Outcome{Err: refusal})
 	}
 	return refusal
 }
 
 // awaitAck registers the span and redirects m's reply subject to the broadcaster, unless a
 // limit is reached or m may be a delta without one (see store).
-func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, registered bool) {
-	spans := &b.storeSpans
+func (s *Service) awaitAck(pending *storeSpan, m *nats.Msg) (number uint64, registered bool) {
+	spans := &s.storeSpans
 	spans.mu.Lock()
 	defer spans.mu.Unlock()
 	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply || m.Reply == "" && mayBeDelta(m.Data) {
@@ -95,27 +95,27 @@ func (b *Broadcaster) awaitAck(s *storeSpan, m *nats.Msg) (number uint64, regist
 	}
 	spans.lastID++
 	number = spans.lastID
-	spans.open[number] = s
-	b.relay.expect("") // makes Stop wait until the reply is relayed
-	s.timeout = time.AfterFunc(ackTimeout, func() { b.endStoreSpan(number, ingest.Outcome{Err: errUnacknowledged}) })
-	m.Reply = strings.TrimSuffix(b.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
+	spans.open[number] = pending
+	s.relay.expect("") // makes Stop wait until the reply is relayed
+	pending.timeout = time.AfterFunc(ackTimeout, func() { s.endStoreSpan(number, ingest.Outcome{Err: errUnacknowledged}) })
+	m.Reply = strings.TrimSuffix(s.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true
 }
 
 // endStoreSpan ends a span with the given outcome, unless it has already ended.
-func (b *Broadcaster) endStoreSpan(number uint64, o ingest.Outcome) {
-	spans := &b.storeSpans
+func (s *Service) endStoreSpan(number uint64, o ingest.Outcome) {
+	spans := &s.storeSpans
 	spans.mu.Lock()
-	s := spans.open[number]
+	pending := spans.open[number]
 	delete(spans.open, number)
 	spans.mu.Unlock()
-	if s == nil {
+	if pending == nil {
 		return
 	}
-	s.timeout.Stop()
-	s.outcome.Sequence = o.Ack.Sequence
-	s.outcome.Duplicate = o.Ack.Duplicate
-	s.outcome.Err = o.Err
-	s.span.End(s.outcome)
-	b.relay.release()
+	pending.timeout.Stop()
+	pending.outcome.Sequence = o.Ack.Sequence
+	pending.outcome.Duplicate = o.Ack.Duplicate
+	pending.outcome.Err = o.Err
+	pending.span.End(pending.outcome)
+	s.relay.release()
 }

@@ -18,35 +18,35 @@ const (
 // may not have been stored. A failed stream sends no acknowledgements, so they would otherwise
 // wait for their timeout. Publishers that already have an acknowledgement ignore the notice.
 // Call it only after Options.Storable has begun to return an error.
-func (b *Broadcaster) StreamFailed(since time.Time) {
-	records := b.recent.takeSince(since)
-	for _, s := range records {
-		if s.relayed {
-			b.relay.release() // the stream will not reply
+func (s *Service) StreamFailed(since time.Time) {
+	records := s.recent.takeSince(since)
+	for _, sent := range records {
+		if sent.relayed {
+			s.relay.release() // the stream will not reply
 		}
 	}
-	b.notifyUnacknowledged(records, "the status may not be stored, because the stream failed: publish again with the same id")
+	s.notifyUnacknowledged(records, "the status may not be stored, because the stream failed: publish again with the same id")
 }
 
 // LeaderElected notifies the publishers of statuses forwarded so far that these may not have
 // been stored. A leader that steps down sends no more acknowledgements, even for statuses that
 // its successor stores (nats-server 2.15.2). Acknowledgements in flight get time to arrive
 // first.
-func (b *Broadcaster) LeaderElected() {
-	records := b.recent.takeSince(time.Now().Add(-ackTimeout))
-	if pause.For(b.tasks.Done(), ackGracePeriod) {
-		b.notifyUnacknowledged(records, "the status may not be stored, because the stream leader changed: publish again with the same id")
+func (s *Service) LeaderElected() {
+	records := s.recent.takeSince(time.Now().Add(-ackTimeout))
+	if pause.For(s.tasks.Done(), ackGracePeriod) {
+		s.notifyUnacknowledged(records, "the status may not be stored, because the stream leader changed: publish again with the same id")
 	}
 }
 
-func (b *Broadcaster) notifyUnacknowledged(records []sendRecord, reason string) {
+func (s *Service) notifyUnacknowledged(records []sendRecord, reason string) {
 	refusal := status.ErrUnavailable.Withf("%s", reason).Response()
-	for _, s := range records {
-		if b.acks.deliver(s.reply, refusal) {
+	for _, sent := range records {
+		if s.acks.deliver(sent.reply, refusal) {
 			continue
 		}
-		if err := b.nc.Publish(s.reply, refusal); err != nil {
-			b.opts.Logger.Warn("failed to notify the publisher of an unacknowledged status", "error", err)
+		if err := s.nc.Publish(sent.reply, refusal); err != nil {
+			s.opts.Logger.Warn("failed to notify the publisher of an unacknowledged status", "error", err)
 		}
 	}
 }

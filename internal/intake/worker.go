@@ -6,7 +6,7 @@ import (
 
 // worker processes the submissions of its share of the conversations, in order.
 type worker struct {
-	b         *Broadcaster
+	service   *Service
 	queue     *queue
 	forwarder *forwarder
 	parked    *parkedStatuses
@@ -17,8 +17,8 @@ type worker struct {
 	needsFlush bool         // work was queued since the receiver last found the worker idle; guarded by receiver.mu
 }
 
-func newWorker(b *Broadcaster) *worker {
-	return &worker{b: b, queue: newQueue(), forwarder: newForwarder(b), parked: newParkedStatuses()}
+func newWorker(s *Service) *worker {
+	return &worker{service: s, queue: newQueue(), forwarder: newForwarder(s), parked: newParkedStatuses()}
 }
 
 // run processes submissions until the queue is closed and no statuses are parked.
@@ -33,7 +33,7 @@ func (w *worker) run() {
 				w.process(c)
 			}
 		case a := <-w.parked.results:
-			w.b.finishLookup(w.parked, a)
+			w.service.finishLookup(w.parked, a)
 		case waiter := <-w.parked.waiters:
 			w.parked.addWaiter(waiter)
 		}
@@ -42,25 +42,25 @@ func (w *worker) run() {
 }
 
 func (w *worker) process(c *chunk) {
-	b := w.b
+	s := w.service
 	cost := 0
 	for i := range c.items {
 		r := &c.items[i]
 		switch refusal := r.check.refusal(); {
-		case b.tasks.Context().Err() != nil: // Stop timed out
+		case s.tasks.Context().Err() != nil: // Stop timed out
 		case refusal != nil:
-			b.discard(r, refusal)
-		case b.pendingBytes.Load() > int64(b.opts.MaxPendingBytes):
-			b.reject(r, errOverloaded)
+			s.discard(r, refusal)
+		case s.pendingBytes.Load() > int64(s.opts.MaxPendingBytes):
+			s.reject(r, errOverloaded)
 		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
 		default:
 			w.forwarder.flush()
-			b.processOrPark(w.parked, r)
+			s.processOrPark(w.parked, r)
 		}
-		b.pendingBytes.Add(-int64(r.size()))
+		s.pendingBytes.Add(-int64(r.size()))
 		cost += r.cost()
 	}
-	b.window.Queued(-cost)
+	s.window.Queued(-cost)
 	w.forwarder.flush()
 	w.processed.Add(int64(len(c.items)))
 	c.recycle()

@@ -19,9 +19,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Broadcaster validates and stores the statuses that services publish. It cannot be restarted
+// Service validates and stores the statuses that services publish. It cannot be restarted
 // after Stop. It is safe for concurrent use.
-type Broadcaster struct {
+type Service struct {
 	nc     *nats.Conn
 	node   string
 	deps   Deps
@@ -54,15 +54,15 @@ type Broadcaster struct {
 	sub *nats.Subscription
 }
 
-// New creates the Broadcaster for the named node without starting it. nc needs the
+// New creates the Service for the named node without starting it. nc needs the
 // broadcaster's permissions from nats.conf. The caller remains responsible for closing nc.
-func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Broadcaster, error) {
+func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) {
 	if err := errors.Join(deps.validate(), opts.Validate()); err != nil {
 		return nil, err
 	}
 	opts = options.Fill(opts, DefaultOptions())
 	opts.Submissions = cmp.Or(opts.Submissions, nc)
-	b := &Broadcaster{
+	s := &Service{
 		nc: nc, node: node, deps: deps, opts: opts,
 		hasRuns:     deps.Runs != NoRuns,
 		counts:      newCounters(),
@@ -76,53 +76,53 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Broadcaster, err
 		subClosed:   make(chan struct{}),
 		done:        make(chan struct{}),
 	}
-	b.markers = &markers{b: b, pending: map[int64]time.Time{}}
-	b.rejecter = &rejecter{b: b, queue: newQueue()}
-	b.acks.redirected = map[string]func(uint64, []byte){
-		tracedToken: func(number uint64, reply []byte) { b.endStoreSpan(number, parseOutcome(reply)) },
-		markerToken: func(marker uint64, _ []byte) { b.markers.confirm(int64(marker)) },
+	s.markers = &markers{service: s, pending: map[int64]time.Time{}}
+	s.rejecter = &rejecter{service: s, queue: newQueue()}
+	s.acks.redirected = map[string]func(uint64, []byte){
+		tracedToken: func(number uint64, reply []byte) { s.endStoreSpan(number, parseOutcome(reply)) },
+		markerToken: func(marker uint64, _ []byte) { s.markers.confirm(int64(marker)) },
 	}
-	b.acks.out = inproc.NewWriter(nc)
-	b.receiver.wake = make(chan struct{}, 1)
-	b.receiver.drained = make(chan struct{})
-	b.receiver.b, b.receiver.forwarder = b, newForwarder(b)
-	for i := range b.workers {
-		b.workers[i] = newWorker(b)
+	s.acks.out = inproc.NewWriter(nc)
+	s.receiver.wake = make(chan struct{}, 1)
+	s.receiver.drained = make(chan struct{})
+	s.receiver.service, s.receiver.forwarder = s, newForwarder(s)
+	for i := range s.workers {
+		s.workers[i] = newWorker(s)
 	}
-	return b, nil
+	return s, nil
 }
 
 // Start subscribes to published statuses and returns once the subscription is active.
-func (b *Broadcaster) Start(ctx context.Context) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.sub != nil || b.tasks.Closed() {
+func (s *Service) Start(ctx context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.sub != nil || s.tasks.Closed() {
 		return errors.New("broadcaster: already started or stopped: create a new one")
 	}
-	if err := b.relay.start(); err != nil {
+	if err := s.relay.start(); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
-	if err := b.acks.start(b.nc); err != nil {
-		b.relay.stop()
+	if err := s.acks.start(s.nc); err != nil {
+		s.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
-	sub, err := inproc.Subscribe(b.opts.Submissions, status.SubmitSubjects(b.node), "", inproc.Handler{
-		Message: b.receiver.receive,
-		Idle:    b.receiver.idle,
-		Closed:  func() { close(b.subClosed) },
+	sub, err := inproc.Subscribe(s.opts.Submissions, status.SubmitSubjects(s.node), "", inproc.Handler{
+		Message: s.receiver.receive,
+		Idle:    s.receiver.idle,
+		Closed:  func() { close(s.subClosed) },
 	})
 	if err != nil {
-		b.acks.stop()
-		b.relay.stop()
+		s.acks.stop()
+		s.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
-	b.sub = sub
-	b.tasks.Go(b.receiver.serveBacklog)
-	b.tasks.Go(b.rejecter.run)
-	for _, w := range b.workers {
-		b.tasks.Go(w.run) // ends when drain closes the queue
+	s.sub = sub
+	s.tasks.Go(s.receiver.serveBacklog)
+	s.tasks.Go(s.rejecter.run)
+	for _, w := range s.workers {
+		s.tasks.Go(w.run) // ends when drain closes the queue
 	}
-	if err := b.flush(ctx); err != nil {
+	if err := s.flush(ctx); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nil
@@ -130,71 +130,71 @@ func (b *Broadcaster) Start(ctx context.Context) error {
 
 // Stop stops accepting statuses, processes those already received and flushes them to the
 // server. If ctx ends first, the rest are dropped; none of them was acknowledged.
-func (b *Broadcaster) Stop(ctx context.Context) error {
-	b.mu.Lock()
-	first := b.tasks.Close()
-	running := b.sub != nil
-	b.mu.Unlock()
+func (s *Service) Stop(ctx context.Context) error {
+	s.mu.Lock()
+	first := s.tasks.Close()
+	running := s.sub != nil
+	s.mu.Unlock()
 	if !first {
 		select {
-		case <-b.done:
+		case <-s.done:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	defer close(b.done)
-	defer b.tasks.Stop()
+	defer close(s.done)
+	defer s.tasks.Stop()
 	if !running {
 		return nil
 	}
-	err := b.drain(ctx)
-	b.overload.Stop()
-	b.acks.stop()
-	b.relay.stop()
+	err := s.drain(ctx)
+	s.overload.Stop()
+	s.acks.stop()
+	s.relay.stop()
 	if err != nil {
 		return fmt.Errorf("broadcaster: stopped with statuses still pending: %w", err)
 	}
 	return nil
 }
 
-func (b *Broadcaster) drain(ctx context.Context) error {
-	stopDirectory := context.AfterFunc(ctx, func() { b.tasks.Cancel() })
-	if err := b.sub.Drain(); err != nil { // the connection is closed
-		_ = b.sub.Unsubscribe()
+func (s *Service) drain(ctx context.Context) error {
+	stopDirectory := context.AfterFunc(ctx, func() { s.tasks.Cancel() })
+	if err := s.sub.Drain(); err != nil { // the connection is closed
+		_ = s.sub.Unsubscribe()
 	}
 	var err error
 	select {
-	case <-b.subClosed:
+	case <-s.subClosed:
 	case <-ctx.Done():
 		err = ctx.Err()
-		_ = b.sub.Unsubscribe()
-		<-b.subClosed
+		_ = s.sub.Unsubscribe()
+		<-s.subClosed
 	}
-	b.receiver.close()
-	b.rejecter.queue.close()
-	for _, w := range b.workers {
+	s.receiver.close()
+	s.rejecter.queue.close()
+	for _, w := range s.workers {
 		w.queue.close()
 	}
-	_ = b.tasks.Wait(context.Background())
+	_ = s.tasks.Wait(context.Background())
 	if !stopDirectory() { // lookups were canceled, which a successful flush would hide
 		err = ctx.Err()
 	}
-	if b.nc.IsClosed() {
+	if s.nc.IsClosed() {
 		return errors.Join(err, nats.ErrConnectionClosed)
 	}
 	if err == nil {
-		b.markers.waitIdle(ctx)
-		err = b.relay.waitIdle(ctx)
+		s.markers.waitIdle(ctx)
+		err = s.relay.waitIdle(ctx)
 	}
 	if err == nil {
-		err = b.flush(ctx)
+		err = s.flush(ctx)
 	}
 	return err
 }
 
-func (b *Broadcaster) flush(ctx context.Context) error {
-	return cmp.Or(natsconn.Flush(ctx, b.nc, flushTimeout), natsconn.Flush(ctx, b.opts.Submissions, flushTimeout))
+func (s *Service) flush(ctx context.Context) error {
+	return cmp.Or(natsconn.Flush(ctx, s.nc, flushTimeout), natsconn.Flush(ctx, s.opts.Submissions, flushTimeout))
 }
 
 // flushTimeout bounds a flush when the caller's context has no deadline.
@@ -203,8 +203,8 @@ const flushTimeout = 10 * time.Second
 // lookupFunc returns the categories of a conversation, like Directory.Categories.
 type lookupFunc func(context.Context, status.ConversationID) ([]status.Category, error)
 
-func (b *Broadcaster) process(s submission, lookup lookupFunc) {
-	if refusal := b.submit(s, lookup); refusal != nil {
-		b.rejectMsg(s.Msg, refusal)
+func (s *Service) process(m submission, lookup lookupFunc) {
+	if refusal := s.submit(m, lookup); refusal != nil {
+		s.rejectMsg(m.Msg, refusal)
 	}
 }
