@@ -48,11 +48,11 @@ func (call jobCall) deliver(ctx context.Context, work Work) error {
 	for ctx.Err() == nil {
 		j := &Job{jobCall: call, asked: map[string]int{}}
 		err := j.attempt(ctx, work)
-		decision := j.claim.Decision()
-		wait := waitForOtherWorker(decision)
+		dismissal := j.claim.Dismissal()
+		wait := waitForOtherWorker(dismissal)
 		switch {
 		case wait == 0:
-			*outcome = outcomeOf(err, decision)
+			*outcome = outcomeOf(err, dismissal)
 			return err
 		case call.opts.Queue.Postpone != nil:
 			return call.opts.Queue.Postpone(wait)
@@ -67,9 +67,9 @@ func (call jobCall) deliver(ctx context.Context, work Work) error {
 	return context.Cause(ctx)
 }
 
-// waitForOtherWorker returns 0 unless the decision is that another worker has the run.
-func waitForOtherWorker(decision error) time.Duration {
-	refusal, isRefusal := errors.AsType[*status.Error](decision)
+// waitForOtherWorker returns 0 unless the dismissal is that another worker has the run.
+func waitForOtherWorker(dismissal error) time.Duration {
+	refusal, isRefusal := errors.AsType[*status.Error](dismissal)
 	switch {
 	case !isRefusal:
 		return 0
@@ -96,8 +96,8 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 		j.claim.AwaitStart(ctx)
 	}
 	switch err := j.claim.Err(); {
-	case j.claim.Decision() != nil:
-		return j.obey(j.claim.Decision())
+	case j.claim.Dismissal() != nil:
+		return j.obey(j.claim.Dismissal())
 	case err != nil && !j.continuesUnreported(err):
 		return runError(j.id, runop.Start, err)
 	case j.ctx.Err() != nil:

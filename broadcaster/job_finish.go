@@ -59,8 +59,8 @@ func (j *Job) finish(ctx context.Context, result any, err error) error {
 		return j.complete(request, result)
 	}
 	run := j.leave(request)
-	if decision := j.claim.Decision(); decision != nil {
-		return j.obey(decision)
+	if dismissal := j.claim.Dismissal(); dismissal != nil {
+		return j.obey(dismissal)
 	}
 	if run.CancelRequested {
 		return ErrRunCancelled
@@ -98,8 +98,8 @@ func (j *Job) complete(request status.RunRequest, result any) error {
 		request.Result = omittedResult
 	}
 	j.leave(request)
-	if decision := j.claim.Decision(); decision != nil {
-		return j.obey(decision)
+	if dismissal := j.claim.Dismissal(); dismissal != nil {
+		return j.obey(dismissal)
 	}
 	return j.decodeResult(data)
 }
@@ -113,16 +113,16 @@ func (j *Job) leave(request status.RunRequest) status.Run {
 	return run
 }
 
-// obey returns the call's error for a jobclaim.Claim.Decision.
-func (j *Job) obey(decision error) error {
-	switch decision {
+// obey returns the call's error for a jobclaim.Claim.Dismissal.
+func (j *Job) obey(dismissal error) error {
+	switch dismissal {
 	case jobclaim.ErrCompleted:
 		j.logSkip("it is already completed")
 		return j.decodeResult(j.claim.Run().Result)
 	case ErrRunCancelled:
 		j.logSkip("it was cancelled")
 	}
-	return decision
+	return dismissal
 }
 
 // logSkip warns of a job, because two jobs may share an id. Steps are skipped in every retry.

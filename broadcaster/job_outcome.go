@@ -83,8 +83,8 @@ func (e workEnd) errorText() json.RawMessage {
 	return text
 }
 
-// outcomeOf takes an attempt's error and its jobclaim.Claim.Decision.
-func outcomeOf(err, decision error) Outcome {
+// outcomeOf takes an attempt's error and its jobclaim.Claim.Dismissal.
+func outcomeOf(err, dismissal error) Outcome {
 	switch {
 	case err == errWaiting:
 		return JobWaiting
@@ -92,7 +92,7 @@ func outcomeOf(err, decision error) Outcome {
 		return JobCancelled
 	case err != nil:
 		return ""
-	case decision == jobclaim.ErrCompleted:
+	case dismissal == jobclaim.ErrCompleted:
 		return JobSkipped
 	}
 	return JobCompleted

@@ -85,7 +85,7 @@ func (j *Job) storedBytes(ctx context.Context, part string) int {
 	return j.p.storedBytes(ctx, j.c, j.id, part)
 }
 
-func (j *Job) logger() *slog.Logger { return runLogger(j.c, j.id, j.claim.Decision() != nil) }
+func (j *Job) logger() *slog.Logger { return runLogger(j.c, j.id, j.claim.Dismissal() != nil) }
 
 // jobReports has all that a job sends in the background.
 type jobReports struct {

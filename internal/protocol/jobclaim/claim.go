@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The server's decisions that are no refusals.
+// The dismissals that are not errors of the server.
 var (
 	ErrCancelled = errors.New("a user cancelled the run")
 	ErrCompleted = errors.New("the run is completed already")
@@ -34,7 +34,7 @@ type Deps struct {
 	Outage   *Outage
 	// Parent is the claim of the job whose worker does this step.
 	Parent *Claim
-	// StopWork gets ErrCancelled, or the error of Claim.Decision. It may be called repeatedly.
+	// StopWork gets ErrCancelled, or the error of Claim.Dismissal. It may be called repeatedly.
 	StopWork func(cause error)
 }
 
@@ -103,9 +103,9 @@ func (c *Claim) Err() error {
 	return nil
 }
 
-// Decision is like Err, but only for what must stop the work: ErrCancelled, ErrCompleted or a
+// Dismissal is like Err, but only for what must stop the work: ErrCancelled, ErrCompleted or a
 // conflict. After other errors, the work goes on unreported.
-func (c *Claim) Decision() error {
+func (c *Claim) Dismissal() error {
 	err := c.Err()
 	refusal, refused := errors.AsType[*status.Error](err)
 	if err == ErrCancelled || err == ErrCompleted || refused && refusal.Code == http.StatusConflict {
@@ -114,10 +114,10 @@ func (c *Claim) Decision() error {
 	return nil
 }
 
-func (c *Claim) lose(err error) {
+func (c *Claim) abort(err error) {
 	c.close(err)
-	if decision := c.Decision(); decision != nil {
-		c.deps.StopWork(decision)
+	if dismissal := c.Dismissal(); dismissal != nil {
+		c.deps.StopWork(dismissal)
 	}
 }
 
@@ -135,7 +135,7 @@ func (c *Claim) hold() {
 		timeout, err = time.ParseDuration(run.Timeout)
 	}
 	if err != nil {
-		c.lose(err)
+		c.abort(err)
 		return
 	}
 	c.run.Store(&run)

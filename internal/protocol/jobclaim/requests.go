@@ -61,7 +61,7 @@ func (c *Claim) send(ctx context.Context, try func(status.Attempt) (status.Run, 
 				continue
 			}
 		case apiclient.RunIsGone(err):
-			c.lose(err)
+			c.abort(err)
 		}
 		return run, err
 	}
@@ -86,7 +86,7 @@ func (c *Claim) rejoin(ctx context.Context) error {
 	case err == nil:
 		c.run.Store(&run)
 	case ctx.Err() == nil: // after Leave has stopped the watch, the reply may show the worker's own end
-		c.lose(err)
+		c.abort(err)
 	}
 	return cmp.Or(context.Cause(c.ctx), err)
 }
