@@ -163,7 +163,7 @@ func TestPreservesOrderPerSubject(t *testing.T) {
 }
 
 // A service import gives the message a reply subject (_R_.…) that clients may not use as their
-// own, so the broadcaster has to relay the reply.
+// own, so the Service has to relay the reply.
 func TestRelaysAckToPublisherInOtherAccount(t *testing.T) {
 	t.Parallel()
 	config := string(statuswire.DefaultNATSConfig())

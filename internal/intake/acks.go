@@ -26,7 +26,8 @@ const (
 var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
 
 // ackRouter passes JetStream's replies to publishers in this process. The reply to status i of
-// waiter n arrives on <prefix><n>.<i>, and for a batch as ingest.ItemReply describes. It is safe for concurrent use.
+// waiter n arrives on <prefix><n>.<i>, and for a batch as ingest.ItemReply describes.
+// It is safe for concurrent use.
 type ackRouter struct {
 	prefix string
 	subs   []*nats.Subscription
@@ -135,11 +136,14 @@ func (a *ackRouter) deliver(subject string, reply []byte) bool {
 
 func (a *ackRouter) record(id uint64, index string, reply []byte) {
 	i, err := strconv.Atoi(index)
-	o := parseOutcome(reply)
+	if err != nil || i < 0 {
+		return
+	}
+	outcome := parseOutcome(reply)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if w := a.waiters[id]; w != nil && err == nil && i >= 0 && i < len(w.outcomes) {
-		w.setOutcome(i, o)
+	if w := a.waiters[id]; w != nil && i < len(w.outcomes) {
+		w.setOutcome(i, outcome)
 	}
 }
 
@@ -150,7 +154,8 @@ func (a *ackRouter) relay(suffix string, reply []byte, handle func(uint64, []byt
 	if len(reply) == 0 { // no responders
 		reply = errUnacknowledged.Response()
 	}
-	if publisher != "" && !a.deliver(publisher, reply) && isAllowedReplySubject(publisher) {
+	isLocal := a.deliver(publisher, reply)
+	if !isLocal && publisher != "" && isAllowedReplySubject(publisher) {
 		a.outMu.Lock()
 		// Data in the buffer of nats.go would put the forwarders on its slower path.
 		if a.out.Publish(publisher, "", nil, reply) == nil {

@@ -38,55 +38,82 @@ func (w *waitingSubmission) raw() rawSubmission {
 // admit reports whether r may be dispatched now. Otherwise r has been added to the backlog,
 // rejected or dropped.
 func (in *receiver) admit(r *rawSubmission) bool {
-	s := in.service
-	if in.backlog.Len() == 0 && s.window.Open() {
+	if in.backlog.Len() == 0 && in.service.window.Open() {
 		return true
 	}
 	now := time.Now()
-	conversation := string(r.conversation)
-	isStatus := r.ingest != ""
-	light := !isStatus || in.isLight(r, now)
-	if !in.backlog.Has(conversation) && (!isStatus || light && s.window.OpenForLight()) {
+	isLight := true
+	if r.isStatus() {
+		isLight = in.meter(r, now)
+	}
+	if in.mayOvertake(r, isLight) {
 		return true
 	}
-	// A publisher that gets no reply cannot retry, so it gets more space.
-	canReply := len(r.reply) > 0
+	switch {
+	case in.hasSpace(r, isLight):
+		in.addToBacklog(r, isLight, now)
+	case r.canReply():
+		in.rejectOverload(r)
+	default:
+		in.drop(r)
+	}
+	return false
+}
+
+// mayOvertake reports whether r may go ahead of the backlog of other conversations.
+func (in *receiver) mayOvertake(r *rawSubmission, isLight bool) bool {
+	if in.backlog.Has(string(r.conversation)) {
+		return false
+	}
+	if !r.isStatus() {
+		return true
+	}
+	return isLight && in.service.window.OpenForLight()
+}
+
+// hasSpace reports whether the backlog can take r. A light submission gets more space, and so does
+// one whose publisher gets no reply and therefore cannot retry.
+func (in *receiver) hasSpace(r *rawSubmission, isLight bool) bool {
 	used := in.backlog.Bytes()
-	limit := s.opts.MaxPendingBytes
-	if !canReply || light {
+	if !r.canReply() || isLight {
 		used /= 2
 	}
-	if light {
+	if isLight {
 		used -= used / 8
 	}
-	switch {
-	case used > limit && canReply:
-		s.reportRawLoss(r)
-		s.rejecter.add(r.target, r.reply, s.beginDelay(r.conversation, r.category, r.data))
-		s.overload.Report(1, 0, in.backlog.Longest)
-		return false
-	case used > limit:
-		in.drop(r)
-		return false
+	return used <= in.service.opts.MaxPendingBytes
+}
+
+func (in *receiver) addToBacklog(r *rawSubmission, isLight bool, now time.Time) {
+	waiting := waitingSubmission{
+		target:    r.target,
+		bytes:     slices.Concat(r.reply, r.header, r.data),
+		replyEnd:  int32(len(r.reply)),
+		headerEnd: int32(len(r.reply) + len(r.header)),
 	}
-	all := slices.Concat(r.reply, r.header, r.data)
-	w := waitingSubmission{target: r.target, bytes: all, replyEnd: int32(len(r.reply)), headerEnd: int32(len(r.reply) + len(r.header))}
-	w.check = s.hold(w.raw())
-	w.delay = s.beginDelay(r.conversation, r.category, r.data)
-	in.backlog.Push(conversation, &flow.Entry[waitingSubmission]{Value: w, Bytes: len(all) + waitingOverhead, Arrived: now, Light: light})
+	waiting.check = in.service.hold(waiting.raw())
+	waiting.delay = in.service.beginDelay(r.conversation, r.category, r.data)
+	in.backlog.Push(string(r.conversation), &flow.Entry[waitingSubmission]{Value: waiting, Bytes: len(waiting.bytes) + waitingOverhead, Arrived: now, Light: isLight})
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
 	}
 	in.backlogChanged()
-	return false
 }
 
-// isLight reports whether the status's conversation or its publisher sends much less than others.
+func (in *receiver) rejectOverload(r *rawSubmission) {
+	s := in.service
+	s.reportRawLoss(r)
+	s.rejecter.add(r.target, r.reply, s.beginDelay(r.conversation, r.category, r.data))
+	s.overload.Report(1, 0, in.backlog.Longest)
+}
+
+// meter counts a status. It is light if its conversation or its publisher sends much less than others.
 // A NATS message does not name its sender, but the reply subjects of one client share a prefix.
-func (in *receiver) isLight(r *rawSubmission, now time.Time) bool {
+func (in *receiver) meter(r *rawSubmission, now time.Time) (isLight bool) {
 	inbox := r.reply[:bytes.LastIndexByte(r.reply, '.')+1]
 	lightPublisher := in.publishers.Add(unsafeString(inbox), r.cost(), now)
-	return in.conversations.Add(string(r.conversation), r.cost(), now) || lightPublisher
+	lightConversation := in.conversations.Add(string(r.conversation), r.cost(), now)
+	return lightConversation || lightPublisher
 }
 
 // backlogChanged lets statuses that might otherwise be lost go ahead of delivery. Only
@@ -100,6 +127,7 @@ func (in *receiver) backlogChanged() {
 // is closed and the backlog empty, or when Stop times out.
 func (in *receiver) serveBacklog() {
 	defer close(in.drained)
+	ctx := in.service.tasks.Context()
 	for {
 		in.mu.Lock()
 		waiting := in.backlog.Len()
@@ -110,7 +138,7 @@ func (in *receiver) serveBacklog() {
 			return
 		case waiting == 0:
 			<-in.wake
-		case in.service.tasks.Context().Err() != nil || !in.service.window.Wait(in.service.tasks.Context().Done(), nil, in.releaseTurn):
+		case ctx.Err() != nil || !in.service.window.Wait(ctx.Done(), nil, in.releaseTurn):
 			in.service.opts.Logger.Error("stopped before the backlog was stored", "dropped", waiting)
 			return
 		}

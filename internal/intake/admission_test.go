@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// congestion is a broadcaster whose delivery is behind, with statuses of c1 in its backlog.
+// congestion is a Service whose delivery is behind, with statuses of c1 in its backlog.
 type congestion struct {
 	*fixture
 	undelivered atomic.Int64
@@ -41,7 +41,7 @@ func newCongestionWithDeps(t *testing.T, deps intake.Deps, opts intake.Options) 
 	return c
 }
 
-// publish sends numbered statuses, and waits until the broadcaster has received them.
+// publish sends numbered statuses, and waits until the Service has received them.
 func (c *congestion) publish(t *testing.T, n int, reply string) {
 	t.Helper()
 	for range n {

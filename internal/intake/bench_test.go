@@ -17,7 +17,7 @@ import (
 const benchPayload = `{"text":"Processing query… step 3 of 12","metadata":{"step":3,"total_steps":12,"tool":"search"}}`
 
 // BenchmarkBroadcaster measures the round trip of a status over TCP into the stream and of its
-// acknowledgement, with 1000 in flight. The server, the broadcaster and the publisher share the
+// acknowledgement, with 1000 in flight. The server, the Service and the publisher share the
 // process. "floor" is the baseline: it publishes directly to the stream.
 func BenchmarkBroadcaster(b *testing.B) {
 	b.Run("floor", func(b *testing.B) {

@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// If the three broadcasters shared one service's statuses, they would reorder them.
+// If the three Services shared one service's statuses, they would reorder them.
 func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 	t.Parallel()
 	engines, options := enginetest.StartCluster(t)

@@ -10,7 +10,10 @@
 //	   publisher ◀──────────────┴──────────── the publisher's reply ◀────┘
 //
 // It forwards with the publisher's reply subject, so JetStream acknowledges directly to
-// the publisher. The broadcaster only tracks recent reply subjects, to notify publishers
+// the publisher. The Service only tracks recent reply subjects, to notify publishers
 // if the stream fails. Rejections use JetStream's error format, so the JetStream publish
 // call of every SDK returns them as API errors.
+//
+// The released name of this component is "broadcaster". It remains in the settings, in the NATS
+// user and in error texts.
 package intake

@@ -32,16 +32,20 @@ func newForwarder(s *Service) *forwarder {
 // flush. If not, the caller must flush and then pass r to submit.
 func (f *forwarder) tryForward(r *rawSubmission) bool {
 	s := f.service
-	if r.needsSlowPath || r.ingest == "" || !s.deps.Directory.KnowsCategory(r.conversation, r.category) {
+	if r.needsSlowPath || !r.isStatus() || !s.deps.Directory.KnowsCategory(r.conversation, r.category) {
 		return false
 	}
 	if s.hasRuns && looksLikeDelta(r.data) {
 		return false
 	}
 	data, valid := f.normalize(r)
-	r.needsSlowPath = !valid || !s.hasRuns && isEmptyDelta(data) ||
-		s.hasRuns && s.deps.Runs.Wants(r.conversation, r.category, data) || f.sample(r)
-	if r.needsSlowPath {
+	if !valid || f.belongsToRun(r, data) {
+		r.needsSlowPath = true
+		return false
+	}
+	r.span = f.startSpan()
+	if r.span != nil {
+		r.needsSlowPath = true
 		return false
 	}
 	refusal := s.markers.send(r.ingest, unsafeString(r.reply), len(f.header)+len(data), false, func(reply string) *status.Error {
@@ -53,11 +57,22 @@ func (f *forwarder) tryForward(r *rawSubmission) bool {
 	return true
 }
 
+// belongsToRun reports whether Deps.Runs wants a normalized status, or it is invalid without runs.
+func (f *forwarder) belongsToRun(r *rawSubmission, data []byte) bool {
+	if !f.service.hasRuns {
+		return isEmptyDelta(data)
+	}
+	return f.service.deps.Runs.Wants(r.conversation, r.category, data)
+}
+
 // normalize returns the payload to store. It leaves the publisher's headers in f.fields and the
 // headers to store in f.header.
 func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	published, ok := natsproto.ParseHeader(r.header)
-	if !ok || len(r.reply) > 0 && !isAllowedReplySubject(unsafeString(r.reply)) {
+	if !ok {
+		return nil, false
+	}
+	if r.canReply() && !isAllowedReplySubject(unsafeString(r.reply)) {
 		return nil, false
 	}
 	f.fields = f.fields[:0]
@@ -79,10 +94,11 @@ func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
 	return data, err == nil
 }
 
-// sample makes the sampling decision for a valid status.
-func (f *forwarder) sample(r *rawSubmission) bool {
+// startSpan starts the validation span of the status that was normalized last. It returns nil if the
+// status is not sampled.
+func (f *forwarder) startSpan() span.Span {
 	if f.service.opts.Tracer == nil {
-		return false
+		return nil
 	}
 	var parent span.Parent
 	for _, field := range f.fields {
@@ -98,8 +114,7 @@ func (f *forwarder) sample(r *rawSubmission) bool {
 			parent.Tracestate += "," + string(field.Value)
 		}
 	}
-	r.span = f.service.opts.Tracer.Validate(parent)
-	return r.span != nil
+	return f.service.opts.Tracer.Validate(parent)
 }
 
 func (f *forwarder) flush() {

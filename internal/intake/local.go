@@ -55,8 +55,8 @@ func (l localSink) newLookupFunc(ctx context.Context) lookupFunc {
 		if l.service.deps.Directory.Remembers(id) {
 			return l.service.deps.Directory.Categories(ctx, id)
 		}
-		a := l.service.lookUp(id)
-		return a.categories, a.err
+		result := l.service.lookUp(id)
+		return result.categories, result.err
 	}
 }
 
@@ -101,7 +101,10 @@ func (l localSink) sendUntilDecided(msgs []*nats.Msg, send func([]*nats.Msg, []i
 			outcomes[indexes[i]] = o
 		}
 		indexes = slices.DeleteFunc(indexes, func(i int) bool { return !isInProcess(outcomes[i]) })
-		if len(indexes) == 0 || time.Now().After(deadline) || !pause.For(l.service.tasks.Done(), inProcessWait) {
+		if len(indexes) == 0 || time.Now().After(deadline) {
+			return outcomes
+		}
+		if !pause.For(l.service.tasks.Done(), inProcessWait) {
 			return outcomes
 		}
 		undecided = nil
@@ -199,7 +202,8 @@ func (l localSink) reserve(turn []*nats.Msg, cost int, isLight bool, deadline ti
 			defer d.end()
 		}
 	}
-	if !window.Wait(l.service.tasks.Done(), time.After(time.Until(deadline)-ackGracePeriod), func() { window.Queued(cost) }) {
+	timeout := time.After(time.Until(deadline) - ackGracePeriod)
+	if !window.Wait(l.service.tasks.Done(), timeout, func() { window.Queued(cost) }) {
 		l.service.overload.Report(1, 0, conversation)
 		return false
 	}

@@ -49,15 +49,15 @@ func (l *localBatch) send() []ingest.Outcome {
 // count as light, as they would one by one. The usual batch, of small deltas, is one turn.
 func (l *localBatch) sendTurn(first int) int {
 	end, cost := nextTurn(l.msgs, first, ingest.MaxBurst)
-	ofAll := errOverloaded
+	turnRefusal := errOverloaded
 	if l.reserve(l.msgs[first:end], cost, true, l.deadline) {
 		defer l.service.window.Queued(-cost)
-		ofAll = l.authorizer.AuthorizeSender()
+		turnRefusal = l.authorizer.AuthorizeSender()
 	}
 	defer l.runs.Flush()
 	inbox := l.service.acks.inbox(l.waiter)
 	for i := first; i < end; i++ {
-		refusal := cmp.Or(ofAll, l.authorizer.AuthorizeItem(l.indexes[i]))
+		refusal := cmp.Or(turnRefusal, l.authorizer.AuthorizeItem(l.indexes[i]))
 		if refusal == nil {
 			l.msgs[i].Reply = ingest.ItemReply(inbox, i)
 			refusal = l.storeCounted(l.runs, l.msgs[i])

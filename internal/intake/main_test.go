@@ -108,13 +108,13 @@ func (d *fakeDirectory) setError(err error) {
 	d.err = err
 }
 
-// fixture is a server with a broadcaster and two conversations: c1, which has the custom
+// fixture is a server with a Service and two conversations: c1, which has the custom
 // category "deploy", and c2.
 type fixture struct {
 	engine *engine.Engine
 	keys   *keys.Set
 	dir    *fakeDirectory
-	nc     *nats.Conn // the broadcaster's connection
+	nc     *nats.Conn // the Service's connection
 	intake *intake.Service
 	log    *logBuffer
 }

@@ -29,7 +29,7 @@ type Options struct {
 	// Undelivered returns how many stored statuses wait for delivery. The heaviest publishers wait
 	// while there are hundreds. It must not block. Default: always 0.
 	Undelivered func() int
-	// Submissions is a second connection with the broadcaster's permissions, on which statuses are
+	// Submissions is a second connection with the same permissions, on which statuses are
 	// received. Without it, a flood delays the stream's replies. The caller closes it. Default:
 	// the first connection.
 	Submissions *nats.Conn

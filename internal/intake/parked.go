@@ -49,6 +49,11 @@ type lookupResult struct {
 	numCovered int // length of the queue when the lookup began
 }
 
+// lacks reports whether the conversation was found without the category.
+func (r lookupResult) lacks(cat status.Category) bool {
+	return r.err == nil && cat != status.RunRequests && !slices.Contains(r.categories, cat)
+}
+
 func newParkedStatuses() *parkedStatuses {
 	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult), waiters: make(chan parkedWaiter)}
 }
@@ -59,14 +64,15 @@ func (s *Service) processOrPark(p *parkedStatuses, r *rawSubmission) {
 	m := r.copy()
 	id, cat, err := s.parse(m.Subject)
 	waiting, isWaiting := p.queues[id]
-	switch {
-	case err != nil || !isWaiting && s.deps.Directory.Remembers(id) && !s.mayFindCategory(id, cat):
+	mustWait := err == nil && (isWaiting || s.needsLookup(id, cat))
+	if !mustWait {
 		if cat == status.RunRequests && !s.opts.HoldPerWait {
 			m.check = s.holdAgain(*r)
 		}
 		s.process(m, s.deps.Directory.Categories)
 		return
-	case p.count >= s.opts.QueueLength || p.bytes+m.size > s.opts.MaxPendingBytes/s.opts.Workers, !isWaiting && len(p.queues) >= maxParkedConversations:
+	}
+	if !s.canPark(p, m.size, isWaiting) {
 		s.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
@@ -77,6 +83,19 @@ func (s *Service) processOrPark(p *parkedStatuses, r *rawSubmission) {
 	if !isWaiting {
 		s.startLookup(p, id)
 	}
+}
+
+func (s *Service) needsLookup(id status.ConversationID, cat status.Category) bool {
+	return !s.deps.Directory.Remembers(id) || s.mayFindCategory(id, cat)
+}
+
+// canPark reports whether the limits allow one more submission. hasQueue says that its conversation
+// has parked others.
+func (s *Service) canPark(p *parkedStatuses, bytes int, hasQueue bool) bool {
+	if p.count >= s.opts.QueueLength || p.bytes+bytes > s.opts.MaxPendingBytes/s.opts.Workers {
+		return false
+	}
+	return hasQueue || len(p.queues) < maxParkedConversations
 }
 
 // mayFindCategory reports whether another node may have added a category that this node has not
@@ -96,21 +115,21 @@ func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID) {
 	}
 	numCovered := len(waiting)
 	go func() { // the worker always receives the result, so this does not leak
-		a := s.lookUp(id, wanted...)
-		a.numCovered = numCovered
-		p.results <- a
+		result := s.lookUp(id, wanted...)
+		result.numCovered = numCovered
+		p.results <- result
 	}()
 }
 
 // finishLookup processes a conversation's queue. A status that was queued during the lookup may
 // use a category that is newer than the result. In that case it and the statuses behind it wait
 // for another lookup.
-func (s *Service) finishLookup(p *parkedStatuses, a lookupResult) {
-	waiting := p.queues[a.id]
+func (s *Service) finishLookup(p *parkedStatuses, result lookupResult) {
+	waiting := p.queues[result.id]
 	for i, m := range waiting {
-		if _, cat, _ := s.parse(m.Subject); i >= a.numCovered && a.err == nil && cat != status.RunRequests && !slices.Contains(a.categories, cat) {
-			p.queues[a.id] = slices.Clone(waiting[i:])
-			s.startLookup(p, a.id)
+		if _, cat, _ := s.parse(m.Subject); i >= result.numCovered && result.lacks(cat) {
+			p.queues[result.id] = slices.Clone(waiting[i:])
+			s.startLookup(p, result.id)
 			return
 		}
 		p.count--
@@ -118,14 +137,16 @@ func (s *Service) finishLookup(p *parkedStatuses, a lookupResult) {
 		if refusal := m.check.refusal(); refusal != nil {
 			s.rejectHeld(m.Msg, refusal)
 		} else {
-			s.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) { return a.categories, a.err })
+			s.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) {
+				return result.categories, result.err
+			})
 		}
 		m.delay.end()
 		for _, done := range m.waiters {
 			close(done)
 		}
 	}
-	delete(p.queues, a.id)
+	delete(p.queues, result.id)
 }
 
 // lookUp queries the directory once a lookup slot is free. wanted lists the categories for

@@ -29,6 +29,8 @@ type target struct {
 	limited      bool // the subject spells the conversation, as those from account LIMITED do
 }
 
+func (t *target) isStatus() bool { return t.ingest != "" }
+
 // rawSubmission is a submission whose byte slices point into a reused buffer.
 type rawSubmission struct {
 	*target
@@ -39,6 +41,8 @@ type rawSubmission struct {
 	check         senderCheck // set if it has waited in the backlog
 	delay         delay       // set while its rejection waits
 }
+
+func (r *rawSubmission) canReply() bool { return len(r.reply) > 0 }
 
 // size returns the number of bytes that count against Options.MaxPendingBytes.
 func (r *rawSubmission) size() int {
@@ -61,7 +65,7 @@ type submission struct {
 func (r *rawSubmission) copy() submission {
 	header, ok := natsproto.ParseHeader(r.header)
 	m := &nats.Msg{Subject: r.subject, Reply: string(r.reply), Header: header.Map(), Data: append([]byte(nil), r.data...)}
-	return submission{m, r.size(), !ok, r.span, nil}
+	return submission{Msg: m, size: r.size(), malformed: !ok, span: r.span}
 }
 
 // receiver receives submissions in the connection's read loop.
@@ -142,9 +146,15 @@ func (in *receiver) idle() {
 	lingers := in.linger.After(in.batch, time.Now()) && in.backlog.Len() == 0
 	in.batch = 0
 	in.mu.Unlock()
-	if nc := in.service.opts.Submissions; lingers && nc != in.service.nc && inproc.Tapped(nc) { // nothing else is delayed
+	if lingers && in.hasOwnReadLoop() {
 		time.Sleep(flow.LingerTime)
 	}
+}
+
+// hasOwnReadLoop reports whether a pause of the receiver delays nothing but submissions.
+func (in *receiver) hasOwnReadLoop() bool {
+	nc := in.service.opts.Submissions
+	return nc != in.service.nc && inproc.Tapped(nc)
 }
 
 // close makes later calls to receive no-ops, and waits until the workers have the backlog.
@@ -166,7 +176,8 @@ func (in *receiver) resolveTarget(subject []byte) *target {
 	t.worker = in.service.workers[shard(t.subject, len(in.service.workers))]
 	t.limited = strings.Count(t.subject, ".") > 3
 	var err error
-	if t.conversation, t.category, err = in.service.parse(t.subject); err != nil || t.category == status.RunRequests {
+	t.conversation, t.category, err = in.service.parse(t.subject)
+	if err != nil || t.category == status.RunRequests {
 		return t
 	}
 	t.ingest = status.IngestSubject(t.conversation, t.category)

@@ -11,7 +11,7 @@ const maxRecentSends = 4096
 
 // recentSends records the reply subjects of recently forwarded statuses, so that their
 // publishers can be notified of a stream failure. A stream that fails to write sends no reply
-// (nats-server 2.15.2: "We don't want to respond back to the user"), and the broadcaster does
+// (nats-server 2.15.2: "We don't want to respond back to the user"), and the Service does
 // not see acknowledgements. It is safe for concurrent use.
 type recentSends struct {
 	mu    sync.Mutex   // guards the fields below

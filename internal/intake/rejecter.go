@@ -46,7 +46,8 @@ func (j *rejecter) run() {
 	for open := true; open; {
 		<-j.queue.ready
 		var c *chunk
-		if c, open = j.queue.pop(); c == nil {
+		c, open = j.queue.pop()
+		if c == nil {
 			continue
 		}
 		pause.For(j.service.tasks.Closing(), time.Until(c.began.Add(rejectionDelay)))

@@ -48,13 +48,14 @@ func (r *relay) stop() {
 	}
 }
 
-// expect counts one outstanding reply and returns the subject to which JetStream should send
-// it.
-func (r *relay) expect(reply string) string {
+// inbox returns the subject to which JetStream should send the reply for a publisher.
+func (r *relay) inbox(reply string) string { return r.prefix + reply }
+
+// acquire counts one outstanding reply, until release.
+func (r *relay) acquire() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.outstanding++
-	return r.prefix + reply
 }
 
 func (r *relay) release() {

@@ -1,8 +1,6 @@
 package intake
 
 import (
-	"strings"
-
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
@@ -12,9 +10,7 @@ import (
 // reportRejection calls Options.OnRejected.
 func (s *Service) reportRejection(m *nats.Msg, refusal *status.Error) {
 	// Unlike parse, this finds the conversation also if the category is invalid.
-	_, rest, _ := strings.Cut(strings.TrimPrefix(m.Subject, "submit."), ".")
-	id, rest, _ := strings.Cut(rest, ".")
-	category, _, _ := strings.Cut(rest, ".")
+	id, category := splitSubmitSubject(m.Subject)
 	c, _ := status.ParseConversationID(id)
 	s.opts.OnRejected(ingest.Rejection{Conversation: c, Category: status.Category(category), Reply: m.Reply, Header: m.Header, Data: m.Data, Err: refusal})
 }

@@ -19,7 +19,7 @@ func (s *Service) parse(subject string) (status.ConversationID, status.Category,
 		return c, cat, err
 	}
 	if tokens := strings.SplitN(subject, ".", 5); len(tokens) >= 4 && tokens[3] == string(status.RunRequests) {
-		tokens[3] = "workflow"
+		tokens[3] = "workflow" // any valid category, to check the rest of the subject
 		c, _, err = status.ParseSubmitSubject(strings.Join(tokens, "."))
 		return c, status.RunRequests, err
 	}
@@ -53,7 +53,8 @@ func (s *Service) requestRun(c status.ConversationID, m *nats.Msg, check senderC
 			}
 		}
 		if m.Reply != "" {
-			_ = s.nc.PublishMsg(&nats.Msg{Subject: m.Reply, Header: s.batchOffer(m), Data: reply}) // if this fails, the service retries
+			response := &nats.Msg{Subject: m.Reply, Header: s.batchOffer(m), Data: reply}
+			_ = s.nc.PublishMsg(response) // if this fails, the service retries
 		}
 	}
 	s.deps.Runs.RequestMsg(c, m, respond)
@@ -71,7 +72,8 @@ func (s *Service) batchOffer(request *nats.Msg) nats.Header {
 // store forwards a valid status, through its run if it has one.
 func (s *Service) store(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
-	return s.markers.send(m.Subject, m.Reply, len(m.Data), m.Reply == "", func(reply string) *status.Error {
+	keepReply := m.Reply == ""
+	return s.markers.send(m.Subject, m.Reply, len(m.Data), keepReply, func(reply string) *status.Error {
 		m.Reply = reply
 		if s.opts.Tracer != nil && m.Header[span.Header] != nil {
 			return s.storeTraced(runs, c, cat, m)

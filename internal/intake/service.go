@@ -55,7 +55,7 @@ type Service struct {
 }
 
 // New creates the Service for the named node without starting it. nc needs the
-// broadcaster's permissions from nats.conf. The caller remains responsible for closing nc.
+// permissions of natsconf.ComponentBroadcaster. The caller remains responsible for closing nc.
 func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) {
 	if err := errors.Join(deps.validate(), opts.Validate()); err != nil {
 		return nil, err
@@ -85,7 +85,8 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	s.acks.out = inproc.NewWriter(nc)
 	s.receiver.wake = make(chan struct{}, 1)
 	s.receiver.drained = make(chan struct{})
-	s.receiver.service, s.receiver.forwarder = s, newForwarder(s)
+	s.receiver.service = s
+	s.receiver.forwarder = newForwarder(s)
 	for i := range s.workers {
 		s.workers[i] = newWorker(s)
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 // isAllowedReplySubject reports whether a publisher may use reply for JetStream's
-// acknowledgement or for a rejection. The check is needed because the broadcaster's permissions
+// acknowledgement or for a rejection. The check is needed because the Service's permissions
 // do not restrict where JetStream replies.
 func isAllowedReplySubject(reply string) bool {
 	return status.CanReply(reply, status.ReplyDefault, status.ReplyKey, status.ReplyImport)
@@ -135,14 +135,15 @@ func (s *Service) send(subject, reply string, publish func(reply string) error) 
 		return status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
 	if relayed {
-		reply = s.relay.expect(reply)
+		s.relay.acquire()
+		reply = s.relay.inbox(reply)
 	}
 	s.counts.forwarded.Add(1) // count before the acknowledgement can arrive
 	err := publish(reply)
 	if err == nil {
 		return nil
 	}
-	s.counts.forwarded.Add(^uint64(0))
+	s.counts.forwarded.Add(^uint64(0)) // subtracts 1
 	if relayed {
 		s.relay.release()
 	}
@@ -153,10 +154,16 @@ func (s *Service) send(subject, reply string, publish func(reply string) error) 
 // originalSubject returns the subject that the publisher used, before the account's mapping
 // rewrote it to submit.<node>.<conversation>.<category>.<letters>.
 func originalSubject(subject string) string {
+	conversation, category := splitSubmitSubject(subject)
+	return "status." + conversation + "." + category
+}
+
+// splitSubmitSubject does not validate, unlike parse.
+func splitSubmitSubject(subject string) (conversation, category string) {
 	_, rest, _ := strings.Cut(strings.TrimPrefix(subject, "submit."), ".")
-	id, rest, _ := strings.Cut(rest, ".")
-	category, _, _ := strings.Cut(rest, ".")
-	return "status." + id + "." + category
+	conversation, rest, _ = strings.Cut(rest, ".")
+	category, _, _ = strings.Cut(rest, ".")
+	return conversation, category
 }
 
 // reject sends the error to the publisher, or logs it if there is no usable reply subject.

@@ -58,7 +58,7 @@ func (s *Service) validateInSpan(sp span.Span, submitted ingest.Submission, look
 	return m, refusal
 }
 
-// storeTraced is like route, for a sampled status. JetStream replies to the broadcaster instead
+// storeTraced is like route, for a sampled status. JetStream replies to the Service instead
 // of the publisher, so that the span can record the duration and the result of the write.
 func (s *Service) storeTraced(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
 	parent := span.ParentOf(m.Header)
@@ -69,7 +69,7 @@ func (s *Service) storeTraced(runs ingest.Submitter, c status.ConversationID, ca
 	}
 	m.Header[span.Header] = []string{sp.Traceparent()}
 	pending := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
-	number, registered := s.awaitAck(pending, m)
+	number, registered := s.expectAck(pending, m)
 	refusal := s.route(runs, c, cat, m)
 	switch {
 	case !registered:
@@ -81,13 +81,16 @@ func (s *Service) storeTraced(runs ingest.Submitter, c status.ConversationID, ca
 	return refusal
 }
 
-// awaitAck registers the span and redirects m's reply subject to the broadcaster, unless a
+// expectAck registers the span and redirects m's reply subject to the Service, unless a
 // limit is reached or m may be a delta without one (see store).
-func (s *Service) awaitAck(pending *storeSpan, m *nats.Msg) (number uint64, registered bool) {
+func (s *Service) expectAck(pending *storeSpan, m *nats.Msg) (number uint64, registered bool) {
 	spans := &s.storeSpans
 	spans.mu.Lock()
 	defer spans.mu.Unlock()
-	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply || m.Reply == "" && mayBeDelta(m.Data) {
+	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply {
+		return 0, false
+	}
+	if m.Reply == "" && mayBeDelta(m.Data) {
 		return 0, false
 	}
 	if spans.open == nil {
@@ -96,7 +99,7 @@ func (s *Service) awaitAck(pending *storeSpan, m *nats.Msg) (number uint64, regi
 	spans.lastID++
 	number = spans.lastID
 	spans.open[number] = pending
-	s.relay.expect("") // makes Stop wait until the reply is relayed
+	s.relay.acquire() // makes Stop wait until the reply is relayed
 	pending.timeout = time.AfterFunc(ackTimeout, func() { s.endStoreSpan(number, ingest.Outcome{Err: errUnacknowledged}) })
 	m.Reply = strings.TrimSuffix(s.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
 	return number, true

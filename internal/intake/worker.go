@@ -28,12 +28,13 @@ func (w *worker) run() {
 		select {
 		case <-w.queue.ready:
 			var c *chunk
-			if c, open = w.queue.pop(); c != nil {
+			c, open = w.queue.pop()
+			if c != nil {
 				outstanding += len(c.items)
 				w.process(c)
 			}
-		case a := <-w.parked.results:
-			w.service.finishLookup(w.parked, a)
+		case result := <-w.parked.results:
+			w.service.finishLookup(w.parked, result)
 		case waiter := <-w.parked.waiters:
 			w.parked.addWaiter(waiter)
 		}
@@ -46,17 +47,7 @@ func (w *worker) process(c *chunk) {
 	cost := 0
 	for i := range c.items {
 		r := &c.items[i]
-		switch refusal := r.check.refusal(); {
-		case s.tasks.Context().Err() != nil: // Stop timed out
-		case refusal != nil:
-			s.discard(r, refusal)
-		case s.pendingBytes.Load() > int64(s.opts.MaxPendingBytes):
-			s.reject(r, errOverloaded)
-		case w.parked.queues[r.conversation] == nil && w.forwarder.tryForward(r):
-		default:
-			w.forwarder.flush()
-			s.processOrPark(w.parked, r)
-		}
+		w.handle(r)
 		s.pendingBytes.Add(-int64(r.size()))
 		cost += r.cost()
 	}
@@ -64,4 +55,26 @@ func (w *worker) process(c *chunk) {
 	w.forwarder.flush()
 	w.processed.Add(int64(len(c.items)))
 	c.recycle()
+}
+
+// handle forwards, parks or rejects a submission.
+func (w *worker) handle(r *rawSubmission) {
+	s := w.service
+	refusal := r.check.refusal()
+	switch {
+	case s.tasks.Context().Err() != nil: // Stop timed out
+		return
+	case refusal != nil:
+		s.discard(r, refusal)
+		return
+	case s.pendingBytes.Load() > int64(s.opts.MaxPendingBytes):
+		s.reject(r, errOverloaded)
+		return
+	}
+	isBehindParked := w.parked.queues[r.conversation] != nil
+	if !isBehindParked && w.forwarder.tryForward(r) {
+		return
+	}
+	w.forwarder.flush()
+	s.processOrPark(w.parked, r)
 }
