@@ -48,7 +48,7 @@ type backgroundPart struct {
 
 	mu         sync.Mutex // guards the fields below
 	pending    []byte
-	room       int // of the beginning, including pending
+	headLeft   int // bytes of headBytes that are not sent yet
 	isCut      bool
 	tail       []byte // the end of the text after the cut
 	cutBytes   int    // the length of that text
@@ -63,7 +63,8 @@ func newBackgroundPart(ctx context.Context, target reportTarget, name string, ca
 		p.headBytes = logHeadBytes
 		p.unmeasured = true
 	}
-	p.room, p.reporter = p.headBytes, newReporter(ctx, schedule, p.sendPending)
+	p.headLeft = p.headBytes
+	p.reporter = newReporter(ctx, schedule, p.sendPending)
 	return p
 }
 
@@ -71,7 +72,7 @@ func (p *backgroundPart) replace(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pending = nil
-	p.room = p.headBytes
+	p.headLeft = p.headBytes
 	p.isCut = false
 	p.tail = nil
 	p.cutBytes = 0
@@ -91,7 +92,7 @@ func (p *backgroundPart) add(record []byte) {
 	if p.finished {
 		return
 	}
-	p.isCut = p.isCut || len(p.pending)+len(record) > min(p.room, maxUnsentBytes)
+	p.isCut = p.isCut || len(p.pending)+len(record) > min(p.headLeft, maxUnsentBytes)
 	if p.isCut {
 		p.cutBytes += len(record)
 		p.tail = append(p.tail, record[max(len(record)-p.tailBytes, 0):]...)
@@ -104,8 +105,9 @@ func (p *backgroundPart) add(record []byte) {
 	p.changed()
 }
 
-// next returns the next delta, which stays pending.
-func (p *backgroundPart) next() (delta []byte, isCut bool) {
+// prepareDelta returns the next delta, which stays pending. It first applies a replacement, and cuts
+// the part if the delta does not fit.
+func (p *backgroundPart) prepareDelta() (delta []byte, isCut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	end := deltaLength(p.pending)
@@ -119,7 +121,7 @@ func (p *backgroundPart) next() (delta []byte, isCut bool) {
 			end = len(firstStatusOf(whole))
 		}
 	}
-	if end > p.room {
+	if end > p.headLeft {
 		p.cutPending()
 		end = 0
 	}
@@ -151,15 +153,15 @@ func (p *backgroundPart) cutPending() {
 	p.pending = nil
 }
 
-func (p *backgroundPart) change(do func()) {
+func (p *backgroundPart) locked(do func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	do()
 }
 
-// settle is change for the outcome of a delta, which a replacement since then makes irrelevant.
+// settle records the outcome of a delta, unless the part was replaced meanwhile.
 func (p *backgroundPart) settle(do func()) {
-	p.change(func() {
+	p.locked(func() {
 		if !p.isReplaced {
 			do()
 		}
@@ -170,13 +172,13 @@ func (p *backgroundPart) sendPending(ctx context.Context) {
 	if p.unmeasured {
 		stored := p.target.storedBytes(ctx, p.name)
 		p.unmeasured = false
-		p.settle(func() { p.room -= stored })
+		p.settle(func() { p.headLeft -= stored })
 	}
 	// Text that arrives meanwhile waits for the next call, so that a flush ends.
 	var due int
-	p.change(func() { due = len(p.pending) })
+	p.locked(func() { due = len(p.pending) })
 	for ctx.Err() == nil {
-		delta, isCut := p.next()
+		delta, isCut := p.prepareDelta()
 		if len(delta) == 0 && isCut && !p.showsCut {
 			p.showsCut = true
 			_ = p.append(ctx, "[… the "+p.noun+" is cut here]\n", nil) // finish adds another notice
@@ -196,7 +198,7 @@ func (p *backgroundPart) sendPending(ctx context.Context) {
 		}
 		p.settle(func() {
 			p.pending = p.pending[len(delta):]
-			p.room = p.room - len(delta)
+			p.headLeft = p.headLeft - len(delta)
 		})
 	}
 }
@@ -212,7 +214,8 @@ func (p *backgroundPart) append(ctx context.Context, notice string, text []byte)
 	if notice != "" && p.inLine {
 		notice = "\n" + notice
 	}
-	m := status.Message{ID: p.ids.Next(), Category: p.category, Text: notice + string(bytes.ToValidUTF8(text, []byte("?")))}
+	text = bytes.ToValidUTF8(text, []byte("?"))
+	m := status.Message{ID: p.ids.Next(), Category: p.category, Text: notice + string(text)}
 	return p.store(ctx, apiclient.Status{Message: m, Append: p.name, Replace: p.replaces, MergedID: m.ID})
 }
 
@@ -234,14 +237,18 @@ func (p *backgroundPart) finish(ctx context.Context) {
 	var tail []byte
 	var cutBytes int
 	var wasFinished bool
-	p.change(func() {
+	p.locked(func() {
 		p.cutPending()
 		tail = p.tail
 		cutBytes = p.cutBytes
 		wasFinished = p.finished
 		p.finished = true
 	})
-	if wasFinished || cutBytes == 0 && p.notice == "" {
+	if wasFinished {
+		return
+	}
+	isComplete := cutBytes == 0 && p.notice == ""
+	if isComplete {
 		return
 	}
 	var err error

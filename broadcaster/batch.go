@@ -49,8 +49,8 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []Outgoing) ([]Resul
 			slots = append(slots, &results[i])
 		}
 	}
-	nats, pipelines := p.transport.(*apiclient.NATS)
-	if !pipelines || len(valid) == 0 {
+	nats, isNATS := p.transport.(*apiclient.NATS)
+	if !isNATS || len(valid) == 0 {
 		p.sendByConversation(ctx, valid, slots)
 		return results, batchError(results)
 	}

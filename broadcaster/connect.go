@@ -39,8 +39,9 @@ func ConnectWith(url, token string, opts PublisherOptions) (*Publisher, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
+	url = strings.TrimSpace(cmp.Or(url, os.Getenv("STATUSWIRE_URL")))
 	// The errors quote neither argument, because the two may be swapped.
-	base, err := httpclient.ParseBase(strings.TrimSpace(cmp.Or(url, os.Getenv("STATUSWIRE_URL"))), "the server, such as http://127.0.0.1:8080")
+	base, err := httpclient.ParseBase(url, "the server, such as http://127.0.0.1:8080")
 	if err != nil {
 		return nil, fmt.Errorf("publisher: the URL or STATUSWIRE_URL is missing or invalid: %w", err)
 	}

@@ -43,7 +43,8 @@ func (p *Publisher) PutConversation(ctx context.Context, c Conversation) (Conver
 		}
 	}
 	title := shorten.Text(strings.ToValidUTF8(c.Title, "\uFFFD"), maxSentTitleBytes)
-	body, _ := json.Marshal(Conversation{Title: title, Owner: c.Owner, Members: c.Members, Categories: c.Categories}) // strings always encode
+	fields := Conversation{Title: title, Owner: c.Owner, Members: c.Members, Categories: c.Categories}
+	body, _ := json.Marshal(fields) // strings always encode
 	return p.manage(ctx, http.MethodPut, c.ID, "", body)
 }
 

@@ -20,7 +20,8 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx)
 	}
-	if r.outer != nil && (ctx.Err() == nil || runOf(ctx).hasEnded(ctx)) { // the server decides whether the job's cancel came first
+	callerGaveUp := ctx.Err() != nil && !runOf(ctx).hasEnded(ctx)
+	if r.outer != nil && !callerGaveUp { // the server decides whether the job's cancel came first
 		var cancel context.CancelFunc
 		ctx, cancel = r.uninterrupted(ctx)
 		defer cancel()
@@ -45,9 +46,9 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 // End ends the run. If cause is nil, the work has finished, and the run is completed with result,
 // even after a cancel request. result may be nil. With a cause, the run is cancelled if a user has
 // requested that or cause is ErrRunCancelled, and otherwise failed. Once any attempt has passed
-// PointOfNoReturn, it is always failed. cause becomes the run's error, unless it only reports the cancellation. If a part
-// has lost text, or the result is rejected, the run ends as failed instead of completed, and End
-// returns that error.
+// PointOfNoReturn, it is always failed. cause becomes the run's error, unless it only reports the
+// cancellation. If a part has lost text, or the result is rejected, the run ends as failed instead of
+// completed, and End returns that error.
 //
 // End works even if ctx has already ended, as Context has after a cancel request;
 // PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
@@ -66,7 +67,9 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 
 // conclude chooses the final state. flushErr reports lost text.
 func (r *Run) conclude(ctx context.Context, result any, cause, flushErr error) error {
-	switch cancelled := cause != nil && r.cancelRequested.Load() || errors.Is(cause, ErrRunCancelled); {
+	stoppedForCancel := cause != nil && r.cancelRequested.Load()
+	cancelled := stoppedForCancel || errors.Is(cause, ErrRunCancelled)
+	switch {
 	case cancelled && !r.passedNoReturn.Load():
 		if onlyCancellation(cause) {
 			cause = flushErr
@@ -85,10 +88,15 @@ func (r *Run) conclude(ctx context.Context, result any, cause, flushErr error) e
 	} else {
 		err = r.end(ctx, status.RunRequest{State: status.RunCompleted, Result: data})
 	}
-	if statusErr, ok := errors.AsType[*status.Error](err); ok && (statusErr.Code == http.StatusBadRequest || errors.Is(statusErr, status.ErrTooLarge)) {
+	if isInvalidResult(err) {
 		return errors.Join(err, r.endAs(ctx, status.RunFailed, err))
 	}
 	return err
+}
+
+func isInvalidResult(err error) bool {
+	refusal, ok := errors.AsType[*status.Error](err)
+	return ok && (refusal.Code == http.StatusBadRequest || errors.Is(refusal, status.ErrTooLarge))
 }
 
 // onlyCancellation reports whether err wraps nothing but the cancellation.

@@ -48,7 +48,8 @@ func (p *Publisher) ConsumeJobs(ctx context.Context, consumer jetstream.Consumer
 	if consumer == nil || handle == nil {
 		return errors.New("consume jobs: the consumer or the handler is nil")
 	}
-	return jobconsumer.Run(ctx, consumer, cmp.Or(opts.Concurrency, defaultConcurrency), func(ctx context.Context, m *jobconsumer.Message) error {
+	concurrency := cmp.Or(opts.Concurrency, defaultConcurrency)
+	return jobconsumer.Run(ctx, consumer, concurrency, func(ctx context.Context, m *jobconsumer.Message) error {
 		return handle(ctx, &Delivery{Subject: m.Subject(), Header: m.Headers(), Data: m.Data(), p: p, message: m})
 	})
 }
@@ -72,7 +73,8 @@ func (d *Delivery) Job(ctx context.Context, c status.ConversationID, id string, 
 	}
 	o.Timeout = cmp.Or(o.Timeout, deliveryTimeout)
 	o.Queue = Queue{Retry: d.retry, Postpone: d.Postpone}
-	return jobCall{p: d.p, c: c, id: id, opts: o, hasWaited: d.message.WasPostponed}.deliverJob(ctx, work)
+	call := jobCall{p: d.p, c: c, id: id, opts: o, hasWaited: d.message.WasPostponed}
+	return call.deliverJob(ctx, work)
 }
 
 // Postpone returns an error for the work or the handler to return. The handler is then called again

@@ -49,7 +49,7 @@ func (call jobCall) deliver(ctx context.Context, work Work) error {
 		j := &Job{jobCall: call, asked: map[string]int{}}
 		err := j.attempt(ctx, work)
 		dismissal := j.claim.Dismissal()
-		wait := waitForOtherWorker(dismissal)
+		wait := delayAfter(dismissal)
 		switch {
 		case wait == 0:
 			*outcome = outcomeOf(err, dismissal)
@@ -67,8 +67,8 @@ func (call jobCall) deliver(ctx context.Context, work Work) error {
 	return context.Cause(ctx)
 }
 
-// waitForOtherWorker returns 0 unless the dismissal is that another worker has the run.
-func waitForOtherWorker(dismissal error) time.Duration {
+// delayAfter returns how long to wait for another worker that has the run, and otherwise 0.
+func delayAfter(dismissal error) time.Duration {
 	refusal, isRefusal := errors.AsType[*status.Error](dismissal)
 	switch {
 	case !isRefusal:

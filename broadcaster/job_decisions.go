@@ -46,12 +46,15 @@ func (j *Job) Ask(ctx context.Context, q Question) (status.Answer, error) {
 	run, err := j.request(ctx, request)
 	for err == nil && run.Questions[request.Question].State == status.QuestionOpen {
 		run, err = j.claim.AwaitChange(ctx, run.Rev)
-		if state := run.Questions[request.Question].State; err == nil && (state == "" || state == status.QuestionClosed) {
+		state := run.Questions[request.Question].State
+		isGone := state == "" || state == status.QuestionClosed
+		if err == nil && isGone {
 			run, err = j.request(ctx, request) // a timeout or a restore has closed it
 		}
 	}
 	if err != nil && ctx.Err() != nil {
-		ctx, cause := context.WithoutCancel(ctx), context.Cause(ctx)
+		cause := context.Cause(ctx)
+		ctx := context.WithoutCancel(ctx)
 		_, err = j.request(ctx, status.RunRequest{Op: runop.Withdraw, Question: request.Question})
 		if !errors.Is(err, status.ErrQuestionClosed) {
 			return status.Answer{}, j.note(cause)

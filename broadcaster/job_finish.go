@@ -25,7 +25,8 @@ var omittedResult = []byte(`{"result_omitted":true}`)
 func (j *Job) note(err error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if err == ErrRunCancelled || err == errWaiting && j.halted == nil {
+	beginsToWait := err == errWaiting && j.halted == nil
+	if err == ErrRunCancelled || beginsToWait {
 		j.halted = err
 	}
 	return err
@@ -38,7 +39,7 @@ func (j *Job) setUnfinished(err error) {
 	j.unfinished = err
 }
 
-// checkGoesOn returns an error if the work should have stopped.
+// checkGoesOn returns an error for the work if it should have stopped, and records that.
 func (j *Job) checkGoesOn() error {
 	j.mu.Lock()
 	halted := j.halted
@@ -93,7 +94,7 @@ func (j *Job) complete(request status.RunRequest, result any) error {
 		data = omittedResult
 	}
 	request.Result = data
-	if err != nil || len(data) > runop.MaxResultBytes || !status.WellFormed(slices.Concat([]byte(`{"a":[`), data, []byte(`]}`))) {
+	if err != nil || !isStorableResult(data) {
 		j.logger().Warn("the result of a job is left out", "error", cmp.Or(err, errors.New("it is too large, or nests too deep")))
 		request.Result = omittedResult
 	}
@@ -104,10 +105,22 @@ func (j *Job) complete(request status.RunRequest, result any) error {
 	return j.decodeResult(data)
 }
 
+// isStorableResult checks the size of a result, and its depth inside the two levels that enclose it.
+func isStorableResult(data []byte) bool {
+	if len(data) > runop.MaxResultBytes {
+		return false
+	}
+	return status.WellFormed(slices.Concat([]byte(`{"a":[`), data, []byte(`]}`)))
+}
+
 // leave sends the last request. The run is zero if that has failed.
 func (j *Job) leave(request status.RunRequest) status.Run {
 	run, err := j.claim.Leave(j.reports.finish, request)
-	if err != nil && (j.parent == nil || !apiclient.Temporary(err)) { // a job waits for its steps' reports
+	if err == nil {
+		return run
+	}
+	isLeftToJob := j.parent != nil && apiclient.Temporary(err) // a job waits for its steps' reports
+	if !isLeftToJob {
 		j.logger().Warn("the server has not stored the outcome of a job", "error", err)
 	}
 	return run

@@ -105,7 +105,9 @@ type jobReports struct {
 func (r *jobReports) init(j *Job) {
 	ctx := j.claim.Context()
 	r.schedule = j.p.sender.Pace.NewSchedule()
-	r.job, r.progress, r.statuses = j, newProgress(ctx, j), newReporter(ctx, spacedBy(0), r.sendStatuses)
+	r.job = j
+	r.progress = newProgress(ctx, j)
+	r.statuses = newReporter(ctx, spacedBy(0), r.sendStatuses)
 }
 
 func (r *jobReports) part(name string) *backgroundPart {
@@ -114,7 +116,8 @@ func (r *jobReports) part(name string) *backgroundPart {
 	if i := slices.IndexFunc(r.parts, func(p *backgroundPart) bool { return p.name == name }); i >= 0 {
 		return r.parts[i]
 	}
-	p := newBackgroundPart(r.job.claim.Context(), r.job, name, cmp.Or(r.job.opts.Category, defaultCategory), r.schedule)
+	category := cmp.Or(r.job.opts.Category, defaultCategory)
+	p := newBackgroundPart(r.job.claim.Context(), r.job, name, category, r.schedule)
 	p.tailBytes = jobTailBytes
 	r.parts = append(r.parts, p)
 	return p

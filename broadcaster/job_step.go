@@ -40,7 +40,7 @@ func (j *Job) stepOptions(name string, o JobOptions) JobOptions {
 	return o
 }
 
-// reserveStep reports whether no other step has the id. The step "a.b" has that of "b" inside "a".
+// reserveStep takes the id, unless another step has it. The step "a.b" has that of "b" inside "a".
 func (j *Job) reserveStep(id, name string) bool {
 	outermost := j
 	for outermost.parent != nil {

@@ -135,7 +135,7 @@ func (r *Run) followOuter() {
 	}
 	r.hasFollowed = true
 	switch cancelled := errors.Is(cause, ErrRunCancelled); {
-	case r.hasCommitted, cancelled && r.ignoresJobCancel:
+	case r.hasCommitted, cancelled && r.ignoresJobCancel: // the step goes on
 	case cancelled:
 		r.cancelRequested.Store(true)
 		r.cancel(cause)
@@ -191,7 +191,9 @@ func (r *Run) explainFailure(ctx context.Context, cause error) {
 }
 
 // skippedStepError is the error of StartRun for a step that is refused because of a cancel.
-type skippedStepError struct{ err error } // an embedded error would make go doc list constructors apart from their types
+type skippedStepError struct {
+	err error // an embedded error would make go doc list constructors apart from their types
+}
 
 func (e skippedStepError) Error() string { return e.err.Error() }
 func (e skippedStepError) Unwrap() error { return e.err }

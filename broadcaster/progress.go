@@ -54,7 +54,9 @@ func (p *progress) report(description string, done, total int) {
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.firstAt.IsZero() || done < p.done && (description != p.description || done <= p.firstDone+1) {
+	looksLikeNewCount := description != p.description || done <= p.firstDone+1
+	hasRestarted := done < p.done && looksLikeNewCount
+	if p.firstAt.IsZero() || hasRestarted {
 		p.firstDone = done
 		p.firstAt = now
 	}

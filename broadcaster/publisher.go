@@ -1,7 +1,6 @@
 package broadcaster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,7 +142,10 @@ func (p *Publisher) send(ctx context.Context, out *apiclient.Prepared) (Ack, err
 		aloneErr = publishError(ctx, out, err)
 		return ack, err
 	})
-	return ackOf(ack), cmp.Or(aloneErr, publishError(ctx, out, err))
+	if aloneErr != nil {
+		return ackOf(ack), aloneErr
+	}
+	return ackOf(ack), publishError(ctx, out, err)
 }
 
 func ackOf(ack apiclient.Ack) Ack {

@@ -55,15 +55,11 @@ func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error
 	defer context.AfterFunc(r.ctx, cancel)()
 	q.ID = cmp.Or(q.ID, nuid.Next())
 	state, err := r.ask(ctx, q)
-	for err == nil && state.Attempt <= r.Attempt() && state.Questions[q.ID].State == status.QuestionOpen {
-		next, pollErr := r.poll(ctx, state.Rev)
-		if pollErr == nil {
-			state = next
-		} else if ctx.Err() != nil || !apiclient.Temporary(pollErr) {
-			err = pollErr
-		}
+	if err == nil {
+		state, err = r.awaitAnswer(ctx, q.ID, state)
 	}
-	if err != nil && ctx.Err() != nil && r.ctx.Err() == nil && r.startCtx.Err() == nil {
+	onlyCallerGaveUp := ctx.Err() != nil && r.ctx.Err() == nil && r.startCtx.Err() == nil
+	if err != nil && onlyCallerGaveUp {
 		if answered, ok := r.abandon(q.ID); ok {
 			state = answered
 			err = nil
@@ -72,16 +68,32 @@ func (r *Run) AskQuestion(ctx context.Context, q Question) (status.Answer, error
 		}
 	}
 	r.applyState(state, err)
-	switch q := state.Questions[q.ID]; {
-	case q.Answer != nil && !errors.Is(context.Cause(r.ctx), status.ErrWrongAttempt): // or two workers would act on it
-		return *q.Answer, nil
+	asked := state.Questions[q.ID]
+	isReplaced := errors.Is(context.Cause(r.ctx), status.ErrWrongAttempt)
+	switch {
+	case asked.Answer != nil && !isReplaced: // or two workers would act on it
+		return *asked.Answer, nil
 	case r.ctx.Err() != nil:
 		return status.Answer{}, context.Cause(r.ctx)
 	case err != nil:
 		return status.Answer{}, err
 	default:
-		return status.Answer{}, status.ErrQuestionClosed.Withf("the question is %s", q.State)
+		return status.Answer{}, status.ErrQuestionClosed.Withf("the question is %s", asked.State)
 	}
+}
+
+// awaitAnswer polls until the question is not open or a later attempt has begun. It returns the last
+// known state, also with an error.
+func (r *Run) awaitAnswer(ctx context.Context, question string, state status.Run) (status.Run, error) {
+	for state.Attempt <= r.Attempt() && state.Questions[question].State == status.QuestionOpen {
+		next, err := r.poll(ctx, state.Rev)
+		if err == nil {
+			state = next
+		} else if ctx.Err() != nil || !apiclient.Temporary(err) {
+			return state, err
+		}
+	}
+	return state, nil
 }
 
 // AskWithoutWaiting asks a question and returns its current state. If it is open, the worker can

@@ -64,7 +64,8 @@ func (r *Run) StartStep(ctx context.Context, id string, opts RunOptions) (*Run, 
 // tells whether a part has lost text, or the run could not be queued.
 func (r *Run) Detach(ctx context.Context) error {
 	defer r.stop(errDetached)
-	held := r.token != "" && !r.hasLeft.Swap(true)
+	hadLeft := r.hasLeft.Swap(true)
+	held := r.token != "" && !hadLeft
 	ctx, cancel := r.uninterrupted(ctx)
 	defer cancel()
 	err := r.finishParts(ctx)
@@ -78,10 +79,15 @@ func (r *Run) Detach(ctx context.Context) error {
 	r.finishHeartbeats(ctx)
 	r.stop(errDetached)
 	_, err = r.call(ctx, status.RunRequest{Op: runop.Release, Worker: r.token, KeepTimeout: true})
-	if errors.Is(err, status.ErrBadRequest) || // an older server
-		errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken) ||
-		errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation) {
-		return nil // there is nothing to release
+	if hasNothingToRelease(err) {
+		return nil
 	}
 	return err
+}
+
+func hasNothingToRelease(err error) bool {
+	isOlderServer := errors.Is(err, status.ErrBadRequest)
+	isReplaced := errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken)
+	isGone := errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation)
+	return isOlderServer || isReplaced || isGone
 }

@@ -58,7 +58,10 @@ func spacedBy(pause time.Duration) textbuffer.Schedule {
 
 // changed schedules a call of send.
 func (r *reporter) changed() {
-	if r.ctx.Err() != nil || r.scheduled.Swap(true) {
+	if r.ctx.Err() != nil {
+		return
+	}
+	if wasScheduled := r.scheduled.Swap(true); wasScheduled {
 		return
 	}
 	var delay time.Duration

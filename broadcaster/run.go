@@ -140,33 +140,36 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 	if err := checkConversation(c); err != nil {
 		return nil, err
 	}
-	r := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, defaultCategory), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
-	if _, err := status.ParseCategory(string(r.category)); err != nil {
+	run := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, defaultCategory), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
+	if _, err := status.ParseCategory(string(run.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
 	if opts.FlushInterval < 0 || opts.BufferBytes < 0 {
 		return nil, status.ErrBadRequest.Withf("FlushInterval is %v and BufferBytes is %d: neither may be negative", opts.FlushInterval, opts.BufferBytes)
 	}
+	if err := run.start(ctx, opts); err != nil {
+		return nil, err
+	}
+	return run, nil
+}
+
+// start sends the start request, and begins the heartbeats and the watch.
+func (r *Run) start(ctx context.Context, opts RunOptions) error {
 	request := opts.startRequest()
-	request.Run = id
+	request.Run = r.id
 	if r.outer != nil && ctx.Err() == nil { // an interrupted start could leave a step that nobody ends
 		var cancel context.CancelFunc
 		ctx, cancel = r.outer.uninterrupted(ctx)
 		defer cancel()
 	}
-	state, err := p.runRequest(ctx, c, request)
-	done := state.State == status.RunCompleted || state.State == status.RunCancelled || state.CancelRequested
-	switch {
-	case err != nil:
-		return nil, err
-	case done && (opts.Attempt != 0 || state.Parent != "" || state.QueueTimeout != ""):
-		return nil, r.doneError(ctx, state)
-	case opts.Attempt == 0 && state.State.Ended(): // not wrapped, because released callers may assert its type
-		return nil, status.ErrRunEnded.Withf("run %q has ended: use a new id", id)
-	case opts.Attempt == 0:
-	case state.State.Ended():
-		return nil, status.ErrRunEnded.Withf("attempt %d of run %q has ended: start a higher one", state.Attempt, id)
-	default:
+	state, err := r.p.runRequest(ctx, r.c, request)
+	if err != nil {
+		return err
+	}
+	if err := r.checkStarted(ctx, state, opts.Attempt); err != nil {
+		return err
+	}
+	if opts.Attempt != 0 {
 		r.attempt = state.Attempt
 		r.token = request.Worker
 	}
@@ -178,7 +181,7 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 	r.resumed = opts.Resume && *cmp.Or(state.Resumed, new(state.Rev > 1))
 	timeout, err := time.ParseDuration(state.Timeout)
 	if err != nil {
-		return nil, fmt.Errorf("run %q: %w", id, err)
+		return fmt.Errorf("run %q: %w", r.id, err)
 	}
 	r.createContexts(opts)
 	r.applyState(state, nil)
@@ -188,7 +191,22 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 		r.followOuter()
 	}
 	go r.watch(state.Rev)
-	return r, nil
+	return nil
+}
+
+// checkStarted returns an error if the reply to a start leaves the worker nothing to do.
+func (r *Run) checkStarted(ctx context.Context, state status.Run, requested status.Attempt) error {
+	isDone := state.State == status.RunCompleted || state.State == status.RunCancelled || state.CancelRequested
+	isJob := requested != 0 || state.Parent != "" || state.QueueTimeout != ""
+	switch {
+	case isDone && isJob:
+		return r.doneError(ctx, state)
+	case !state.State.Ended():
+		return nil
+	case requested == 0: // not wrapped, because released callers may assert its type
+		return status.ErrRunEnded.Withf("run %q has ended: use a new id", r.id)
+	}
+	return status.ErrRunEnded.Withf("attempt %d of run %q has ended: start a higher one", state.Attempt, r.id)
 }
 
 // createContexts also creates the senders that use them.
@@ -202,7 +220,8 @@ func (r *Run) createContexts(opts RunOptions) {
 	}
 	r.ctx, r.cancel = context.WithCancelCause(context.WithValue(r.lifetimeCtx, runKey{}, r))
 	r.schedule = r.p.newSchedule(opts.FlushInterval)
-	r.buffer, r.progress = r.newBuffer(sendCtx, opts), newProgress(sendCtx, r)
+	r.buffer = r.newBuffer(sendCtx, opts)
+	r.progress = newProgress(sendCtx, r)
 	r.log = newBackgroundPart(sendCtx, r, jobclaim.LogPart, r.category, r.schedule)
 }
 

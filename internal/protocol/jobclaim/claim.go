@@ -108,12 +108,14 @@ func (c *Claim) Err() error {
 func (c *Claim) Dismissal() error {
 	err := c.Err()
 	refusal, refused := errors.AsType[*status.Error](err)
-	if err == ErrCancelled || err == ErrCompleted || refused && refusal.Code == http.StatusConflict {
+	isConflict := refused && refusal.Code == http.StatusConflict
+	if err == ErrCancelled || err == ErrCompleted || isConflict {
 		return err
 	}
 	return nil
 }
 
+// abort ends the claim, and stops the work if err is a dismissal.
 func (c *Claim) abort(err error) {
 	c.close(err)
 	if dismissal := c.Dismissal(); dismissal != nil {

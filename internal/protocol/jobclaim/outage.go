@@ -134,8 +134,10 @@ func (c *Claim) patience() time.Duration {
 
 func (c *Claim) linger(op string) {
 	limit := lingerTime
+	lingering := c.deps.Outage.lingering.Add(1)
 	// A late start only to release the run would be in the way of the job's next delivery.
-	if c.deps.Outage.lingering.Add(1) > maxLingering || op == runop.Release && !c.isHeld() {
+	wouldOnlyRelease := op == runop.Release && !c.isHeld()
+	if lingering > maxLingering || wouldOnlyRelease {
 		limit = 0
 	}
 	timer := time.AfterFunc(limit, func() { c.close(errClosed) })

@@ -18,7 +18,8 @@ func (c *Claim) Do(ctx context.Context, request status.RunRequest) (status.Run, 
 	return c.send(ctx, func(attempt status.Attempt) (status.Run, error) {
 		run, err := apiclient.Worker{Client: c.deps.Client, Run: c.start.Run, Attempt: attempt}.Do(ctx, request)
 		// The server ends a cancelled run at its release.
-		hasEndedIt := request.Op == runop.End || request.Op == runop.Release && run.CancelRequested
+		releasesCancelled := request.Op == runop.Release && run.CancelRequested
+		hasEndedIt := request.Op == runop.End || releasesCancelled
 		if run.State.Ended() && !hasEndedIt {
 			err = status.ErrRunEnded
 		}

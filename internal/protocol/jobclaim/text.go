@@ -32,7 +32,10 @@ func (c *Claim) Publish(ctx context.Context, s apiclient.Status) error {
 	s.ID = cmp.Or(s.ID, nuid.Next())
 	_, err := c.send(ctx, func(attempt status.Attempt) (status.Run, error) {
 		_, written := c.parts.Load(s.Append)
-		s.Replace = s.Replace || c.rewrites && !written && s.Append != "" && s.Append != LogPart
+		beginsPart := s.Append != "" && !written
+		if c.rewrites && beginsPart && s.Append != LogPart {
+			s.Replace = true
+		}
 		return status.Run{}, c.store(ctx, s, attempt)
 	})
 	if err == nil && s.Append != "" {
@@ -64,7 +67,11 @@ func (c *Claim) storeAlone(ctx context.Context, prepared *apiclient.Prepared, is
 			return apiclient.Ack{}, errTextRefused
 		}
 		ack, err := c.deps.Client.Transport.Publish(ctx, prepared)
-		if errors.Is(err, status.ErrUnavailable) && c.leaving.Load() && c.serverReplies(ctx) && refusals.Add(1) >= maxRefusals {
+		delaysEnd := errors.Is(err, status.ErrUnavailable) && c.leaving.Load()
+		if !delaysEnd || !c.serverReplies(ctx) {
+			return ack, err
+		}
+		if refusals.Add(1) >= maxRefusals {
 			c.refusesText.Store(true)
 			return ack, errTextRefused
 		}
