@@ -20,7 +20,7 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx)
 	}
-	callerGaveUp := ctx.Err() != nil && !runOf(ctx).hasEnded(ctx)
+	callerGaveUp := ctx.Err() != nil && !runOf(ctx).causedEndOf(ctx)
 	if r.outer != nil && !callerGaveUp { // the server decides whether the job's cancel came first
 		var cancel context.CancelFunc
 		ctx, cancel = r.uninterrupted(ctx)
@@ -29,7 +29,7 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 	var state status.Run
 	err = r.Flush(ctx)
 	if err == nil {
-		state, err = within(ctx, r.p.opts.Timeout, r.worker().PassNoReturn)
+		state, err = within(ctx, r.publisher.opts.Timeout, r.worker().PassNoReturn)
 		err = runError(r.id, runop.Update, err)
 	}
 	state.CancelRequested = state.CancelRequested || errors.Is(err, status.ErrRunCancelRequested)

@@ -50,7 +50,7 @@ func (p *Publisher) ConsumeJobs(ctx context.Context, consumer jetstream.Consumer
 	}
 	concurrency := cmp.Or(opts.Concurrency, defaultConcurrency)
 	return jobconsumer.Run(ctx, consumer, concurrency, func(ctx context.Context, m *jobconsumer.Message) error {
-		return handle(ctx, &Delivery{Subject: m.Subject(), Header: m.Headers(), Data: m.Data(), p: p, message: m})
+		return handle(ctx, &Delivery{Subject: m.Subject(), Header: m.Headers(), Data: m.Data(), publisher: p, message: m})
 	})
 }
 
@@ -60,8 +60,8 @@ type Delivery struct {
 	Header  nats.Header
 	Data    []byte
 
-	p       *Publisher
-	message *jobconsumer.Message
+	publisher *Publisher
+	message   *jobconsumer.Message
 }
 
 // Job is Publisher.Job with JetStream as JobOptions.Queue. The default JobOptions.Timeout is 15 s, also
@@ -73,7 +73,7 @@ func (d *Delivery) Job(ctx context.Context, c status.ConversationID, id string, 
 	}
 	o.Timeout = cmp.Or(o.Timeout, deliveryTimeout)
 	o.Queue = Queue{Retry: d.retry, Postpone: d.Postpone}
-	call := jobCall{p: d.p, c: c, id: id, opts: o, hasWaited: d.message.WasPostponed}
+	call := jobCall{publisher: d.publisher, conversation: c, id: id, opts: o, hasWaited: d.message.WasPostponed}
 	return call.deliverJob(ctx, work)
 }
 

@@ -112,7 +112,7 @@ func (p *Publisher) Job(ctx context.Context, c status.ConversationID, id string,
 	if err != nil {
 		return err
 	}
-	return jobCall{p: p, c: c, id: id, opts: o}.deliverJob(ctx, work)
+	return jobCall{publisher: p, conversation: c, id: id, opts: o}.deliverJob(ctx, work)
 }
 
 // whileWorking returns a context that also ends with that of the work.
@@ -156,5 +156,5 @@ func (j *Job) Retries() int { return j.claim.Run().Retries }
 // Get returns the run with its whole text, questions and answers.
 func (j *Job) Get(ctx context.Context) (status.Run, error) {
 	j.flushBriefly(ctx)
-	return j.p.GetRun(ctx, j.c, j.id)
+	return j.publisher.GetRun(ctx, j.conversation, j.id)
 }

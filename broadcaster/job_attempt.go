@@ -20,11 +20,11 @@ const replacedWait = 5 * time.Second
 
 // jobCall is one call of Publisher.Job or Job.Step.
 type jobCall struct {
-	p      *Publisher
-	c      status.ConversationID
-	id     string
-	opts   JobOptions
-	parent *Job // nil unless it is from Job.Step
+	publisher    *Publisher
+	conversation status.ConversationID
+	id           string
+	opts         JobOptions
+	parent       *Job // nil unless it is from Job.Step
 	// hasWaited means that another worker has held the run. Only the server can say that this is over.
 	hasWaited bool
 }
@@ -42,7 +42,7 @@ func (call jobCall) deliverJob(ctx context.Context, work Work) error {
 func (call jobCall) deliver(ctx context.Context, work Work) error {
 	outcome := cmp.Or(call.opts.Outcome, new(Outcome))
 	*outcome = ""
-	if err := cmp.Or(checkConversation(call.c), checkRequest(call.opts.startRequest(call.id))); err != nil {
+	if err := cmp.Or(checkConversation(call.conversation), checkRequest(call.opts.startRequest(call.id))); err != nil {
 		return err
 	}
 	for ctx.Err() == nil {
@@ -59,7 +59,7 @@ func (call jobCall) deliver(ctx context.Context, work Work) error {
 		case j.Attempt() != 0:
 			return status.ErrWrongAttempt.Withf("another worker has replaced attempt %d of run %q", j.Attempt(), call.id)
 		case !call.hasWaited:
-			slog.Info("waiting for the other worker of a job", "conversation", call.c, "run", call.id)
+			slog.Info("waiting for the other worker of a job", "conversation", call.conversation, "run", call.id)
 		}
 		call.hasWaited = true
 		pause.For(ctx.Done(), wait)
@@ -84,7 +84,7 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 	var stop context.CancelCauseFunc
 	j.ctx, stop = context.WithCancelCause(ctx)
 	defer stop(nil)
-	deps := jobclaim.Deps{Client: j.p.client(j.c), Sender: j.p.sender, Patience: j.p.opts.Timeout, Outage: j.p.outage, StopWork: stop}
+	deps := jobclaim.Deps{Client: j.publisher.client(j.conversation), Sender: j.publisher.sender, Patience: j.publisher.opts.Timeout, Outage: j.publisher.outage, StopWork: stop}
 	if j.parent != nil {
 		deps.Parent = j.parent.claim
 	}

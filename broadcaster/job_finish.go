@@ -20,9 +20,9 @@ import (
 // omittedResult is stored for a result that the server would reject.
 var omittedResult = []byte(`{"result_omitted":true}`)
 
-// note passes on an error for the work. It remembers those after which the work has not finished,
+// recordHalt passes on an error for the work. It remembers those after which the work has not finished,
 // whatever it returns.
-func (j *Job) note(err error) error {
+func (j *Job) recordHalt(err error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	beginsToWait := err == errWaiting && j.halted == nil
@@ -44,7 +44,7 @@ func (j *Job) checkGoesOn() error {
 	j.mu.Lock()
 	halted := j.halted
 	j.mu.Unlock()
-	return j.note(cmp.Or(halted, context.Cause(j.ctx)))
+	return j.recordHalt(cmp.Or(halted, context.Cause(j.ctx)))
 }
 
 // finish reports what the work has returned. Its error is exactly errWaiting or ErrRunCancelled if the
@@ -140,7 +140,7 @@ func (j *Job) obey(dismissal error) error {
 
 // logSkip warns of a job, because two jobs may share an id. Steps are skipped in every retry.
 func (j *Job) logSkip(reason string) {
-	logger := slog.With("conversation", j.c, "run", j.id, "reason", reason)
+	logger := slog.With("conversation", j.conversation, "run", j.id, "reason", reason)
 	if j.parent != nil {
 		logger.Info("a step is skipped")
 		return

@@ -71,7 +71,7 @@ func (j *Job) Publish(m status.Message) {
 
 // flushBriefly lets the reports so far precede a request, unless the server does not take them.
 func (j *Job) flushBriefly(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, j.p.opts.Timeout/3)
+	ctx, cancel := context.WithTimeout(ctx, j.publisher.opts.Timeout/3)
 	defer cancel()
 	j.reports.flush(ctx)
 }
@@ -82,10 +82,12 @@ func (j *Job) storedBytes(ctx context.Context, part string) int {
 	if j.Attempt() <= 1 {
 		return 0
 	}
-	return j.p.storedBytes(ctx, j.c, j.id, part)
+	return j.publisher.storedBytes(ctx, j.conversation, j.id, part)
 }
 
-func (j *Job) logger() *slog.Logger { return runLogger(j.c, j.id, j.claim.Dismissal() != nil) }
+func (j *Job) logger() *slog.Logger {
+	return runLogger(j.conversation, j.id, j.claim.Dismissal() != nil)
+}
 
 // jobReports has all that a job sends in the background.
 type jobReports struct {
@@ -104,7 +106,7 @@ type jobReports struct {
 
 func (r *jobReports) init(j *Job) {
 	ctx := j.claim.Context()
-	r.schedule = j.p.sender.Pace.NewSchedule()
+	r.schedule = j.publisher.sender.Pace.NewSchedule()
 	r.job = j
 	r.progress = newProgress(ctx, j)
 	r.statuses = newReporter(ctx, spacedBy(0), r.sendStatuses)

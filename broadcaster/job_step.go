@@ -17,7 +17,7 @@ func (j *Job) Step(ctx context.Context, name string, work Work, opts ...JobOptio
 	if err = cmp.Or(err, j.checkGoesOn()); err != nil {
 		return err
 	}
-	step := jobCall{p: j.p, c: j.c, id: j.id + "." + name, opts: j.stepOptions(name, o), parent: j}
+	step := jobCall{publisher: j.publisher, conversation: j.conversation, id: j.id + "." + name, opts: j.stepOptions(name, o), parent: j}
 	if !j.reserveStep(step.id, name) { // it would be skipped as completed
 		return status.ErrBadRequest.Withf("run %q already has a step %q: give each step its own name", j.id, name)
 	}
@@ -26,7 +26,7 @@ func (j *Job) Step(ctx context.Context, name string, work Work, opts ...JobOptio
 	if err = step.deliver(ctx, work); err != nil {
 		j.stepNames.Delete(name) // the work may retry it
 	}
-	return j.note(err)
+	return j.recordHalt(err)
 }
 
 func (j *Job) stepOptions(name string, o JobOptions) JobOptions {

@@ -21,12 +21,12 @@ func runOf(ctx context.Context) *Run {
 	return r
 }
 
-// hasEnded reports whether r, or a run around it, has ended ctx. r may be nil.
-func (r *Run) hasEnded(ctx context.Context) bool {
+// causedEndOf reports whether r, or a run around it, has ended ctx. r may be nil.
+func (r *Run) causedEndOf(ctx context.Context) bool {
 	if r == nil || ctx.Err() == nil || !errors.Is(context.Cause(ctx), context.Cause(r.ctx)) {
 		return false
 	}
-	return r.startCtx.Err() == nil || r.outer.hasEnded(r.startCtx)
+	return r.startCtx.Err() == nil || r.outer.causedEndOf(r.startCtx)
 }
 
 // rootContext returns the application's context, with which the outermost run was started.
@@ -100,7 +100,7 @@ func (r *Run) uninterrupted(ctx context.Context) (context.Context, context.Cance
 	}
 	shielded, cancel := withDeadlineOf(ctx)
 	unregister := context.AfterFunc(ctx, func() {
-		if errors.Is(ctx.Err(), context.Canceled) && !r.hasEnded(ctx) && !runOf(ctx).hasEnded(ctx) {
+		if errors.Is(ctx.Err(), context.Canceled) && !r.causedEndOf(ctx) && !runOf(ctx).causedEndOf(ctx) {
 			cancel()
 		}
 	})
@@ -124,7 +124,7 @@ func (r *Run) followOuter() {
 		return
 	}
 	cause := context.Cause(r.startCtx)
-	if !r.outer.hasEnded(r.startCtx) {
+	if !r.outer.causedEndOf(r.startCtx) {
 		r.endLifetime(cause)
 		return
 	}
@@ -168,7 +168,7 @@ func (r *Run) catchUp(ctx context.Context) {
 	if r == nil || r.cancelRequested.Load() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.p.opts.AttemptTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.publisher.opts.AttemptTimeout)
 	defer cancel()
 	if state, _ := r.state(ctx); state.CancelRequested { // the caller goes on without it
 		r.applyState(state, nil)

@@ -140,7 +140,7 @@ func (r *Run) abandon(question string) (state status.Run, answered bool) {
 	}()
 	select {
 	case state = <-result:
-	case <-time.After(r.p.opts.AttemptTimeout):
+	case <-time.After(r.publisher.opts.AttemptTimeout):
 	}
 	return state, state.Questions[question].Answer != nil
 }

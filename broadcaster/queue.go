@@ -37,7 +37,7 @@ func (p *Publisher) EndRun(ctx context.Context, c status.ConversationID, id stri
 	if err := checkConversation(c); err != nil {
 		return err
 	}
-	r := &Run{p: p, c: c, id: id}
+	r := &Run{publisher: p, conversation: c, id: id}
 	state, err := r.state(ctx)
 	if err != nil {
 		return err
@@ -55,7 +55,7 @@ func (p *Publisher) EndRun(ctx context.Context, c status.ConversationID, id stri
 // PointOfNoReturn, goes on: its own Context does not end, so do its work with that one.
 func (r *Run) StartStep(ctx context.Context, id string, opts RunOptions) (*Run, error) {
 	opts.Parent = r.id
-	return r.p.startRun(ctx, r.c, id, opts, r)
+	return r.publisher.startRun(ctx, r.conversation, id, opts, r)
 }
 
 // Detach stops the heartbeats and ends Context, but leaves the run and its questions open. If

@@ -81,25 +81,25 @@ type RunOptions struct {
 // Run is a run in progress. It sends heartbeats until End or Detach is called, or the context of StartRun
 // ends. It is safe for concurrent use.
 type Run struct {
-	p           *Publisher
-	c           status.ConversationID
-	id          string
-	category    status.Category
-	attempt     status.Attempt // 0 if RunOptions has none
-	token       string         // with which this worker has claimed attempt
-	canReplace  bool
-	resumed     bool
-	isStep      bool
-	startCtx    context.Context // as given to StartRun
-	lifetimeCtx context.Context // not canceled by a cancel request, so that the worker can finish
-	endLifetime context.CancelCauseFunc
-	stop        context.CancelCauseFunc // also gives up the text that is not stored
-	ctx         context.Context
-	cancel      context.CancelCauseFunc
-	schedule    textbuffer.Schedule
-	buffer      *textbuffer.Buffer
-	progress    *progress
-	log         *backgroundPart
+	publisher    *Publisher
+	conversation status.ConversationID
+	id           string
+	category     status.Category
+	attempt      status.Attempt // 0 if RunOptions has none
+	token        string         // with which this worker has claimed attempt
+	canReplace   bool
+	resumed      bool
+	isStep       bool
+	startCtx     context.Context // as given to StartRun
+	lifetimeCtx  context.Context // not canceled by a cancel request, so that the worker can finish
+	endLifetime  context.CancelCauseFunc
+	stop         context.CancelCauseFunc // also gives up the text that is not stored
+	ctx          context.Context
+	cancel       context.CancelCauseFunc
+	schedule     textbuffer.Schedule
+	buffer       *textbuffer.Buffer
+	progress     *progress
+	log          *backgroundPart
 
 	outer            *Run // the run whose Context startCtx is derived from, or nil
 	job              *Run // the parent, if this process is known to hold it
@@ -130,7 +130,7 @@ type Run struct {
 // exception: see Run.StartStep.
 func (p *Publisher) StartRun(ctx context.Context, c status.ConversationID, id string, opts RunOptions) (*Run, error) {
 	job := runOf(ctx)
-	for job != nil && (job.c != c || job.id != opts.Parent) {
+	for job != nil && (job.conversation != c || job.id != opts.Parent) {
 		job = job.outer
 	}
 	return p.startRun(ctx, c, id, opts, job)
@@ -140,7 +140,7 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 	if err := checkConversation(c); err != nil {
 		return nil, err
 	}
-	run := &Run{p: p, c: c, id: id, category: cmp.Or(opts.Category, defaultCategory), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
+	run := &Run{publisher: p, conversation: c, id: id, category: cmp.Or(opts.Category, defaultCategory), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
 	if _, err := status.ParseCategory(string(run.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
@@ -162,7 +162,7 @@ func (r *Run) start(ctx context.Context, opts RunOptions) error {
 		ctx, cancel = r.outer.uninterrupted(ctx)
 		defer cancel()
 	}
-	state, err := r.p.runRequest(ctx, r.c, request)
+	state, err := r.publisher.runRequest(ctx, r.conversation, request)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (r *Run) createContexts(opts RunOptions) {
 		stopSending(cause)
 	}
 	r.ctx, r.cancel = context.WithCancelCause(context.WithValue(r.lifetimeCtx, runKey{}, r))
-	r.schedule = r.p.newSchedule(opts.FlushInterval)
+	r.schedule = r.publisher.newSchedule(opts.FlushInterval)
 	r.buffer = r.newBuffer(sendCtx, opts)
 	r.progress = newProgress(sendCtx, r)
 	r.log = newBackgroundPart(sendCtx, r, jobclaim.LogPart, r.category, r.schedule)
@@ -252,7 +252,7 @@ func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
 	if err := r.Flush(ctx); err != nil {
 		return state, err
 	}
-	state, err = r.p.GetRun(ctx, r.c, r.id)
+	state, err = r.publisher.GetRun(ctx, r.conversation, r.id)
 	if state.CancelRequested { // the caller may stop for it before watch has heard of it
 		r.cancelRequested.Store(true)
 	}
@@ -277,19 +277,19 @@ func (r *Run) Context() context.Context {
 }
 
 func (r *Run) worker() apiclient.Worker {
-	return apiclient.Worker{Client: r.p.client(r.c), Run: r.id, Attempt: r.attempt}
+	return apiclient.Worker{Client: r.publisher.client(r.conversation), Run: r.id, Attempt: r.attempt}
 }
 
 // call sends a request of this attempt, and retries it as Publish does.
 func (r *Run) call(ctx context.Context, request status.RunRequest) (status.Run, error) {
 	request.Run = r.id
 	request.Attempt = r.attempt
-	return r.p.runRequest(ctx, r.c, request)
+	return r.publisher.runRequest(ctx, r.conversation, request)
 }
 
 // state returns the run without its text.
 func (r *Run) state(ctx context.Context) (status.Run, error) {
-	return r.p.runRequest(ctx, r.c, apiclient.GetState(r.id))
+	return r.publisher.runRequest(ctx, r.conversation, apiclient.GetState(r.id))
 }
 
 // Publish sends a status that belongs to the run.
@@ -303,11 +303,11 @@ func (r *Run) Publish(ctx context.Context, m status.Message) (Ack, error) {
 func (r *Run) publish(ctx context.Context, s apiclient.Status) (Ack, error) {
 	s.Run = r.id
 	s.Attempt = r.attempt
-	out, err := apiclient.Prepare(r.c, s)
+	out, err := apiclient.Prepare(r.conversation, s)
 	if err != nil {
 		return Ack{}, err
 	}
-	ack, err := r.p.send(ctx, out)
+	ack, err := r.publisher.send(ctx, out)
 	if errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrRunNotFound) {
 		r.stop(err)
 	}

@@ -28,10 +28,12 @@ func (r *Run) storedBytes(ctx context.Context, part string) int {
 	if !r.resumed && r.attempt != 0 {
 		return 0
 	}
-	return r.p.storedBytes(ctx, r.c, r.id, part)
+	return r.publisher.storedBytes(ctx, r.conversation, r.id, part)
 }
 
-func (r *Run) logger() *slog.Logger { return runLogger(r.c, r.id, r.lifetimeCtx.Err() != nil) }
+func (r *Run) logger() *slog.Logger {
+	return runLogger(r.conversation, r.id, r.lifetimeCtx.Err() != nil)
+}
 
 // flushReports waits for the progress and the log so far. They may take only half of the caller's
 // time, and their failure is no error.
@@ -57,7 +59,7 @@ func (r *Run) finishReports(ctx context.Context) {
 
 // halfOfTime returns the context for a request that must leave time for a more important one.
 func (r *Run) halfOfTime(ctx context.Context) (context.Context, context.CancelFunc) {
-	left := r.p.opts.Timeout
+	left := r.publisher.opts.Timeout
 	if deadline, ok := ctx.Deadline(); ok {
 		left = min(left, time.Until(deadline))
 	}

@@ -29,14 +29,14 @@ func (r *Run) finishHeartbeats(ctx context.Context) {
 	r.stopHeartbeats()
 	select {
 	case <-r.heartbeatsDone:
-	case <-time.After(r.p.opts.AttemptTimeout):
+	case <-time.After(r.publisher.opts.AttemptTimeout):
 	case <-ctx.Done():
 	}
 }
 
 // watch follows the run's events until its context ends.
 func (r *Run) watch(rev uint64) {
-	backoff := pause.Backoff{First: r.p.opts.RetryWait, Max: maxRetryWait}
+	backoff := pause.Backoff{First: r.publisher.opts.RetryWait, Max: maxRetryWait}
 	for r.ctx.Err() == nil {
 		state, err := r.poll(r.ctx, rev)
 		r.applyState(state, err)
@@ -51,8 +51,8 @@ func (r *Run) watch(rev uint64) {
 
 // poll waits for an event after rev.
 func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
-	state, err := within(ctx, r.p.opts.Timeout+apiclient.LongPoll, func(ctx context.Context) (status.Run, error) {
-		return r.p.client(r.c).AwaitChange(ctx, r.id, rev)
+	state, err := within(ctx, r.publisher.opts.Timeout+apiclient.LongPoll, func(ctx context.Context) (status.Run, error) {
+		return r.publisher.client(r.conversation).AwaitChange(ctx, r.id, rev)
 	})
 	if err != nil && ctx.Err() != nil {
 		return state, context.Cause(ctx)

@@ -16,10 +16,10 @@ import (
 
 const benchPayload = `{"text":"Processing query… step 3 of 12","metadata":{"step":3,"total_steps":12,"tool":"search"}}`
 
-// BenchmarkBroadcaster measures the round trip of a status over TCP into the stream and of its
+// BenchmarkIntake measures the round trip of a status over TCP into the stream and of its
 // acknowledgement, with 1000 in flight. The server, the Service and the publisher share the
 // process. "floor" is the baseline: it publishes directly to the stream.
-func BenchmarkBroadcaster(b *testing.B) {
+func BenchmarkIntake(b *testing.B) {
 	b.Run("floor", func(b *testing.B) {
 		h := newFixture(b)
 		nc, err := h.engine.Connect(natsconf.ComponentBroadcaster)

@@ -27,7 +27,7 @@ func (j *Job) Commit(ctx context.Context, commit func(context.Context) error) er
 func (j *Job) passNoReturn(ctx context.Context) error {
 	err := j.checkGoesOn()
 	if err == nil && j.parent != nil {
-		err = j.note(j.parent.passNoReturn(ctx))
+		err = j.recordHalt(j.parent.passNoReturn(ctx))
 	}
 	if err == nil {
 		_, err = j.request(ctx, status.RunRequest{Op: runop.Update, Cancelable: new(false)})
@@ -57,7 +57,7 @@ func (j *Job) Ask(ctx context.Context, q Question) (status.Answer, error) {
 		ctx := context.WithoutCancel(ctx)
 		_, err = j.request(ctx, status.RunRequest{Op: runop.Withdraw, Question: request.Question})
 		if !errors.Is(err, status.ErrQuestionClosed) {
-			return status.Answer{}, j.note(cause)
+			return status.Answer{}, j.recordHalt(cause)
 		}
 		run, err = j.request(ctx, request) // it was answered first
 	}
@@ -85,7 +85,7 @@ func (j *Job) answer(q status.Question, err error) (status.Answer, error) {
 	default:
 		err = status.ErrQuestionClosed.Withf("the question is %s", q.State)
 	}
-	return status.Answer{}, j.note(err)
+	return status.Answer{}, j.recordHalt(err)
 }
 
 // askRequest gives a question the id that a later attempt will give it too. A question that the work
@@ -112,7 +112,7 @@ func (j *Job) request(ctx context.Context, request status.RunRequest) (status.Ru
 		return status.Run{}, err
 	}
 	j.flushBriefly(ctx)
-	run, err := within(ctx, j.p.opts.Timeout, func(ctx context.Context) (status.Run, error) { return j.claim.Do(ctx, request) })
+	run, err := within(ctx, j.publisher.opts.Timeout, func(ctx context.Context) (status.Run, error) { return j.claim.Do(ctx, request) })
 	if err != nil && j.ctx.Err() != nil {
 		return run, j.checkGoesOn()
 	}
