@@ -31,7 +31,15 @@ func (p *Publisher) AnswerRun(ctx context.Context, c status.ConversationID, run 
 	if err != nil {
 		return status.Run{}, status.ErrNotJSON.Withf("run %q: the answer: %v", run, err)
 	}
-	return p.act(ctx, c, status.RunRequest{Op: runop.Answer, Run: run, User: a.User, Question: a.Question, Value: value, Attempt: a.Attempt, AskedAt: a.AskedAt})
+	return p.act(ctx, c, status.RunRequest{
+		Op:       runop.Answer,
+		Run:      run,
+		User:     a.User,
+		Question: a.Question,
+		Value:    value,
+		Attempt:  a.Attempt,
+		AskedAt:  a.AskedAt,
+	})
 }
 
 // CancelRun requests the cancellation of a run in the name of a user. It is otherwise like

@@ -57,7 +57,14 @@ type backgroundPart struct {
 }
 
 func newBackgroundPart(ctx context.Context, target reportTarget, name string, category status.Category, schedule textbuffer.Schedule) *backgroundPart {
-	p := &backgroundPart{target: target, name: name, noun: "text", category: category, headBytes: math.MaxInt, tailBytes: maxDeltaBytes}
+	p := &backgroundPart{
+		target:    target,
+		name:      name,
+		noun:      "text",
+		category:  category,
+		headBytes: math.MaxInt,
+		tailBytes: maxDeltaBytes,
+	}
 	if name == jobclaim.LogPart {
 		p.noun = "log"
 		p.headBytes = logHeadBytes

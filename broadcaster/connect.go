@@ -49,7 +49,13 @@ func ConnectWith(url, token string, opts PublisherOptions) (*Publisher, error) {
 	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, errors.New("publisher: the token or STATUSWIRE_TOKEN is missing or invalid: use a service key's, such as the one in DIR/keys/service.token")
 	}
-	server := apiclient.Server{URL: base.String(), Token: token, Client: opts.HTTPClient, CASetting: "PublisherOptions.HTTPClient", RetryProxyPages: true}
+	server := apiclient.Server{
+		URL:             base.String(),
+		Token:           token,
+		Client:          opts.HTTPClient,
+		CASetting:       "PublisherOptions.HTTPClient",
+		RetryProxyPages: true,
+	}
 	if server.Client == nil {
 		server.CASetting = "STATUSWIRE_CA_FILE"
 		if server.Client, err = defaultClient(); err != nil {

@@ -93,7 +93,9 @@ func (p *Publisher) manage(ctx context.Context, method string, c status.Conversa
 	retries := p.retries()
 	retries.TryTimeout = 0 // overlapping changes would refuse each other, and a deletion can take long
 	data, err := within(ctx, p.opts.Timeout, func(ctx context.Context) ([]byte, error) {
-		return apiclient.Retry(ctx, retries, func(ctx context.Context) ([]byte, error) { return transport.Call(ctx, method, c, path, nil, body) })
+		return apiclient.Retry(ctx, retries, func(ctx context.Context) ([]byte, error) {
+			return transport.Call(ctx, method, c, path, nil, body)
+		})
 	})
 	var reply struct{ Conversation Conversation }
 	if err == nil {

@@ -15,7 +15,12 @@ import (
 // here supply those that a program lacks. The server itself does not use them.
 
 func (o Options) intakeDeps(dir Directory) intake.Deps {
-	deps := intake.Deps{Directory: directoryAdapter{dir}, Runs: intake.NoRuns, Senders: sendersAdapter{o}, Delays: runsAdapter{o.Runs}}
+	deps := intake.Deps{
+		Directory: directoryAdapter{dir},
+		Runs:      intake.NoRuns,
+		Senders:   sendersAdapter{o},
+		Delays:    runsAdapter{o.Runs},
+	}
 	if o.Runs != nil {
 		deps.Runs = runsAdapter{o.Runs}
 	}

@@ -119,7 +119,10 @@ func (p *Publisher) Job(ctx context.Context, c status.ConversationID, id string,
 func (j *Job) whileWorking(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	unregister := context.AfterFunc(j.ctx, func() { cancel(context.Cause(j.ctx)) })
-	return ctx, func() { unregister(); cancel(nil) }
+	return ctx, func() {
+		unregister()
+		cancel(nil)
+	}
 }
 
 func oneJobOptions(opts []JobOptions) (o JobOptions, err error) {
@@ -137,8 +140,16 @@ func oneJobOptions(opts []JobOptions) (o JobOptions, err error) {
 
 func (o JobOptions) startRequest(id string) status.RunRequest {
 	request := RunOptions{
-		Title: o.Title, Timeout: o.Timeout, QueueTimeout: o.QueueTimeout, NotCancelable: o.NotCancelable, Controllers: o.Controllers,
-		Metadata: o.Metadata, Exclusive: o.Exclusive, Parent: o.Parent, IfExists: o.IfExists, Resume: o.KeepText,
+		Title:         o.Title,
+		Timeout:       o.Timeout,
+		QueueTimeout:  o.QueueTimeout,
+		NotCancelable: o.NotCancelable,
+		Controllers:   o.Controllers,
+		Metadata:      o.Metadata,
+		Exclusive:     o.Exclusive,
+		Parent:        o.Parent,
+		IfExists:      o.IfExists,
+		Resume:        o.KeepText,
 	}.startRequest()
 	request.Run = id
 	return request

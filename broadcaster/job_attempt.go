@@ -84,7 +84,13 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 	var stop context.CancelCauseFunc
 	j.ctx, stop = context.WithCancelCause(ctx)
 	defer stop(nil)
-	deps := jobclaim.Deps{Client: j.publisher.client(j.conversation), Sender: j.publisher.sender, Patience: j.publisher.opts.Timeout, Outage: j.publisher.outage, StopWork: stop}
+	deps := jobclaim.Deps{
+		Client:   j.publisher.client(j.conversation),
+		Sender:   j.publisher.sender,
+		Patience: j.publisher.opts.Timeout,
+		Outage:   j.publisher.outage,
+		StopWork: stop,
+	}
 	if j.parent != nil {
 		deps.Parent = j.parent.claim
 	}

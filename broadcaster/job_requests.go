@@ -112,7 +112,9 @@ func (j *Job) request(ctx context.Context, request status.RunRequest) (status.Ru
 		return status.Run{}, err
 	}
 	j.flushBriefly(ctx)
-	run, err := within(ctx, j.publisher.opts.Timeout, func(ctx context.Context) (status.Run, error) { return j.claim.Do(ctx, request) })
+	run, err := within(ctx, j.publisher.opts.Timeout, func(ctx context.Context) (status.Run, error) {
+		return j.claim.Do(ctx, request)
+	})
 	if err != nil && j.ctx.Err() != nil {
 		return run, j.checkGoesOn()
 	}

@@ -17,7 +17,13 @@ func (j *Job) Step(ctx context.Context, name string, work Work, opts ...JobOptio
 	if err = cmp.Or(err, j.checkGoesOn()); err != nil {
 		return err
 	}
-	step := jobCall{publisher: j.publisher, conversation: j.conversation, id: j.id + "." + name, opts: j.stepOptions(name, o), parent: j}
+	step := jobCall{
+		publisher:    j.publisher,
+		conversation: j.conversation,
+		id:           j.id + "." + name,
+		opts:         j.stepOptions(name, o),
+		parent:       j,
+	}
 	if !j.reserveStep(step.id, name) { // it would be skipped as completed
 		return status.ErrBadRequest.Withf("run %q already has a step %q: give each step its own name", j.id, name)
 	}
@@ -64,5 +70,8 @@ func (j *Job) stepContext(ctx context.Context, ignoresCancel bool) (context.Cont
 			cancel()
 		}
 	})
-	return shielded, func() { unregister(); cancel() }
+	return shielded, func() {
+		unregister()
+		cancel()
+	}
 }

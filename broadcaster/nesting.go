@@ -55,7 +55,10 @@ func (r *Run) newLifetime() (context.Context, context.CancelCauseFunc) {
 	}
 	base, release := withDeadlineOf(r.startCtx)
 	lifetime, end := context.WithCancelCause(expiry{base, r.startCtx})
-	return lifetime, func(cause error) { end(cause); release() }
+	return lifetime, func(cause error) {
+		end(cause)
+		release()
+	}
 }
 
 // expiry is the result of withDeadlineOf, with the cause that the original gives its deadline.
@@ -104,7 +107,10 @@ func (r *Run) uninterrupted(ctx context.Context) (context.Context, context.Cance
 			cancel()
 		}
 	})
-	return shielded, func() { unregister(); cancel() }
+	return shielded, func() {
+		unregister()
+		cancel()
+	}
 }
 
 // after calls do when ctx ends, unless the run's lifetime ends first.

@@ -166,7 +166,13 @@ func (r *Run) sendQuestion(ctx context.Context, q Question) (status.Run, error) 
 
 func (q Question) request() status.RunRequest {
 	return status.RunRequest{
-		Op: runop.Ask, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: durationOrNone(q.Timeout), Metadata: q.Metadata,
-		Approvers: q.Approvers, NeedsWorker: q.NeedsWorker,
+		Op:          runop.Ask,
+		Question:    q.ID,
+		Text:        q.Text,
+		Options:     q.Options,
+		Timeout:     durationOrNone(q.Timeout),
+		Metadata:    q.Metadata,
+		Approvers:   q.Approvers,
+		NeedsWorker: q.NeedsWorker,
 	}
 }

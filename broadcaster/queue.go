@@ -26,7 +26,8 @@ func (p *Publisher) QueueRun(ctx context.Context, c status.ConversationID, id st
 	request.Queued = true
 	run, err := p.runRequest(ctx, c, request)
 	if run.State == status.RunCompleted || run.State == status.RunCancelled {
-		slog.Warn("a run that has ended was queued again, so its job will be skipped: give each job its own id", "conversation", c, "run", id, "state", run.State)
+		slog.Warn("a run that has ended was queued again, so its job will be skipped: give each job its own id",
+			"conversation", c, "run", id, "state", run.State)
 	}
 	return run, err
 }

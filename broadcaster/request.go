@@ -61,7 +61,9 @@ func (p *Publisher) runRequest(ctx context.Context, c status.ConversationID, req
 	if err := checkRequest(request); err != nil {
 		return status.Run{}, err
 	}
-	state, err := within(ctx, p.opts.Timeout, func(ctx context.Context) (status.Run, error) { return p.client(c).Do(ctx, request) })
+	state, err := within(ctx, p.opts.Timeout, func(ctx context.Context) (status.Run, error) {
+		return p.client(c).Do(ctx, request)
+	})
 	return state, runError(request.Run, request.Op, err)
 }
 
@@ -90,7 +92,9 @@ func (p *Publisher) GetRun(ctx context.Context, c status.ConversationID, id stri
 		if cursor != "" { // after a failure, the loop below starts again from the first page
 			return within(ctx, p.opts.AttemptTimeout, try)
 		}
-		return within(ctx, p.opts.Timeout, func(ctx context.Context) ([]byte, error) { return apiclient.Retry(ctx, p.retries(), try) })
+		return within(ctx, p.opts.Timeout, func(ctx context.Context) ([]byte, error) {
+			return apiclient.Retry(ctx, p.retries(), try)
+		})
 	}
 	for retries := 2; ; retries-- {
 		reply, err := page("")

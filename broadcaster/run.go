@@ -140,7 +140,16 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 	if err := checkConversation(c); err != nil {
 		return nil, err
 	}
-	run := &Run{publisher: p, conversation: c, id: id, category: cmp.Or(opts.Category, defaultCategory), startCtx: ctx, outer: runOf(ctx), job: job, parts: map[string]*partWriter{}}
+	run := &Run{
+		publisher:    p,
+		conversation: c,
+		id:           id,
+		category:     cmp.Or(opts.Category, defaultCategory),
+		startCtx:     ctx,
+		outer:        runOf(ctx),
+		job:          job,
+		parts:        map[string]*partWriter{},
+	}
 	if _, err := status.ParseCategory(string(run.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
 	}
@@ -227,9 +236,19 @@ func (r *Run) createContexts(opts RunOptions) {
 
 func (o RunOptions) startRequest() status.RunRequest {
 	request := status.RunRequest{
-		Op: runop.Start, Title: o.Title, Controllers: o.Controllers, Metadata: o.Metadata, Timeout: durationOrNone(o.Timeout),
-		Attempt: o.Attempt, Resume: o.Resume, IfExists: o.IfExists, Exclusive: o.Exclusive, IfNewest: o.IfNewest, Replace: o.Replace,
-		Parent: o.Parent, QueueTimeout: durationOrNone(o.QueueTimeout),
+		Op:           runop.Start,
+		Title:        o.Title,
+		Controllers:  o.Controllers,
+		Metadata:     o.Metadata,
+		Timeout:      durationOrNone(o.Timeout),
+		Attempt:      o.Attempt,
+		Resume:       o.Resume,
+		IfExists:     o.IfExists,
+		Exclusive:    o.Exclusive,
+		IfNewest:     o.IfNewest,
+		Replace:      o.Replace,
+		Parent:       o.Parent,
+		QueueTimeout: durationOrNone(o.QueueTimeout),
 	}
 	if o.NotCancelable {
 		request.Cancelable = new(false)

@@ -54,13 +54,20 @@ type waiter struct {
 }
 
 func newAckRouter(nc *nats.Conn) *ackRouter {
-	return &ackRouter{prefix: nc.NewInbox() + ".", redirectPrefix: nc.NewInbox() + ".", bursts: make(chan struct{}, maxBursts), waiters: map[uint64]*waiter{}}
+	return &ackRouter{
+		prefix:         nc.NewInbox() + ".",
+		redirectPrefix: nc.NewInbox() + ".",
+		bursts:         make(chan struct{}, maxBursts),
+		waiters:        map[uint64]*waiter{},
+	}
 }
 
 // start subscribes. The connection's read loop wakes the waiters itself, which saves a hand-off
 // per request. Relaying may block, so it has its own goroutine.
 func (a *ackRouter) start(nc *nats.Conn) error {
-	own, err := inproc.Subscribe(nc, a.prefix+">", "", inproc.Handler{Message: func(m *inproc.Msg) { a.deliver(unsafeString(m.Subject), m.Data) }})
+	own, err := inproc.Subscribe(nc, a.prefix+">", "", inproc.Handler{Message: func(m *inproc.Msg) {
+		a.deliver(unsafeString(m.Subject), m.Data)
+	}})
 	if err != nil {
 		return err
 	}
@@ -220,7 +227,13 @@ func parseOutcome(reply []byte) ingest.Outcome {
 	case err != nil || r.Sequence == 0:
 		return ingest.Outcome{Err: errUnacknowledged}
 	}
-	return ingest.Outcome{Ack: ingest.Ack{Sequence: r.Sequence, Duplicate: r.Duplicate, Unjoined: r.Unjoined(), CancelRequested: r.CancelRequested, FlushMillis: r.FlushMillis}}
+	return ingest.Outcome{Ack: ingest.Ack{
+		Sequence:        r.Sequence,
+		Duplicate:       r.Duplicate,
+		Unjoined:        r.Unjoined(),
+		CancelRequested: r.CancelRequested,
+		FlushMillis:     r.FlushMillis,
+	}}
 }
 
 // parseUsualAck saves the cost of a JSON decoder.

@@ -32,7 +32,12 @@ type waitingSubmission struct {
 }
 
 func (w *waitingSubmission) raw() rawSubmission {
-	return rawSubmission{target: w.target, reply: w.bytes[:w.replyEnd], header: w.bytes[w.replyEnd:w.headerEnd], data: w.bytes[w.headerEnd:]}
+	return rawSubmission{
+		target: w.target,
+		reply:  w.bytes[:w.replyEnd],
+		header: w.bytes[w.replyEnd:w.headerEnd],
+		data:   w.bytes[w.headerEnd:],
+	}
 }
 
 // admit reports whether r may be dispatched now. Otherwise r has been added to the backlog,
@@ -93,7 +98,12 @@ func (in *receiver) addToBacklog(r *rawSubmission, isLight bool, now time.Time) 
 	}
 	waiting.check = in.service.hold(waiting.raw())
 	waiting.delay = in.service.beginDelay(r.conversation, r.category, r.data)
-	in.backlog.Push(string(r.conversation), &flow.Entry[waitingSubmission]{Value: waiting, Bytes: len(waiting.bytes) + waitingOverhead, Arrived: now, Light: isLight})
+	in.backlog.Push(string(r.conversation), &flow.Entry[waitingSubmission]{
+		Value:   waiting,
+		Bytes:   len(waiting.bytes) + waitingOverhead,
+		Arrived: now,
+		Light:   isLight,
+	})
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
 	}

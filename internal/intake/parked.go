@@ -55,7 +55,11 @@ func (r lookupResult) lacks(cat status.Category) bool {
 }
 
 func newParkedStatuses() *parkedStatuses {
-	return &parkedStatuses{queues: map[status.ConversationID][]parkedSubmission{}, results: make(chan lookupResult), waiters: make(chan parkedWaiter)}
+	return &parkedStatuses{
+		queues:  map[status.ConversationID][]parkedSubmission{},
+		results: make(chan lookupResult),
+		waiters: make(chan parkedWaiter),
+	}
 }
 
 // processOrPark processes a submission, or adds it to its conversation's queue if it has to

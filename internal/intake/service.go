@@ -63,7 +63,10 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	opts = options.Fill(opts, DefaultOptions())
 	opts.Submissions = cmp.Or(opts.Submissions, nc)
 	s := &Service{
-		nc: nc, node: node, deps: deps, opts: opts,
+		nc:          nc,
+		node:        node,
+		deps:        deps,
+		opts:        opts,
 		hasRuns:     deps.Runs != NoRuns,
 		counts:      newCounters(),
 		relay:       newRelay(nc),

@@ -183,12 +183,14 @@ func (s *Service) rejectMsg(m *nats.Msg, refusal *status.Error) {
 	}
 	if !isAllowedReplySubject(reply) {
 		s.counts.unanswered.Add(1)
-		s.opts.Logger.Warn("rejected a status that has no reply subject", "subject", originalSubject(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
+		s.opts.Logger.Warn("rejected a status that has no reply subject",
+			"subject", originalSubject(subject), "reason", refusal.Description, "err_code", refusal.ErrCode)
 		return
 	}
 	if err := s.nc.Publish(reply, refusal.Response()); err != nil {
 		s.counts.unanswered.Add(1)
-		s.opts.Logger.Warn("failed to reply to a rejected status", "subject", originalSubject(subject), "reason", refusal.Description, "error", err)
+		s.opts.Logger.Warn("failed to reply to a rejected status",
+			"subject", originalSubject(subject), "reason", refusal.Description, "error", err)
 	}
 }
 

@@ -68,8 +68,12 @@ func Start(ctx context.Context, deps Deps, start status.RunRequest) *Claim {
 	start.Attempt = status.NextAttempt
 	start.Worker = rand.Text()
 	c := &Claim{
-		deps: deps, start: start, createdAt: time.Now(),
-		started: make(chan struct{}), failed: make(chan struct{}, 1), rejoining: make(chan struct{}, 1),
+		deps:      deps,
+		start:     start,
+		createdAt: time.Now(),
+		started:   make(chan struct{}),
+		failed:    make(chan struct{}, 1),
+		rejoining: make(chan struct{}, 1),
 	}
 	c.deps.Client = deps.Client.OnFailure(func(error) {
 		deps.Outage.note(time.Now())

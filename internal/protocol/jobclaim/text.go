@@ -51,7 +51,9 @@ func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.At
 	if err != nil {
 		return err
 	}
-	_, err = c.deps.Sender.Publish(ctx, prepared, func() (apiclient.Ack, error) { return c.storeAlone(ctx, prepared, s.Append != "") })
+	_, err = c.deps.Sender.Publish(ctx, prepared, func() (apiclient.Ack, error) {
+		return c.storeAlone(ctx, prepared, s.Append != "")
+	})
 	if err == nil {
 		c.storedAt.Store(time.Now().UnixNano())
 	}
