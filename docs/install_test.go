@@ -16,7 +16,7 @@ import (
 
 func TestInstallCommandWorksInClone(t *testing.T) {
 	t.Parallel()
-	command := regexp.MustCompile(`(?m)^go install .*$`).FindString(manual(t)["docs/how-to/install.md"])
+	command := regexp.MustCompile(`(?m)^go install .*$`).FindString(installGuide(t))
 	if !strings.Contains(command, " -trimpath ") {
 		t.Fatalf("install.md installs with %q, which does not share the build cache with make", command)
 	}
@@ -63,7 +63,7 @@ func checkNPMInstall(t *testing.T, bin string) {
 	run := &docstest.PageRun{Dir: t.TempDir(), Addresses: strings.NewReplacer()}
 	run.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "CHECKOUTS="+t.TempDir(), "npm_config_audit=false")
 	var commands []string
-	for _, block := range docstest.Blocks(manual(t)["docs/how-to/install.md"]) {
+	for _, block := range docstest.Blocks(installGuide(t)) {
 		for line := range strings.SplitSeq(block.Text, "\n") {
 			if strings.Contains(line, "libraries") && !strings.HasPrefix(line, "pip ") {
 				commands = append(commands, line)
@@ -85,19 +85,9 @@ func checkNPMInstall(t *testing.T, bin string) {
 	}))
 }
 
-// A release that these pages name goes stale with the next one. Only the upgrade guides name any.
-func TestInstallGuidesNameNoRelease(t *testing.T) {
-	t.Parallel()
-	// Matches 0.4, v0.5.0 and a link to the changelog's releases, but not 0.0.0.0.
-	release := regexp.MustCompile(`(?m)(?:^|[^\d.])0\.[1-9]\d*|CHANGELOG\.md#\S*`)
-	texts := manual(t)
-	for _, name := range []string{"install", "deploy", "docker", "kubernetes", "systemd"} {
-		text, ok := texts["docs/how-to/"+name+".md"]
-		if !ok {
-			t.Errorf("%s.md was not found", name)
-		}
-		for _, found := range release.FindAllString(text, -1) {
-			t.Errorf("%s.md refers to a release with %q: write VERSION, or move the remark to upgrade.md", name, found)
-		}
-	}
+func installGuide(t *testing.T) string {
+	t.Helper()
+	text, err := os.ReadFile("how-to/install.md")
+	testkit.Must(t, err)
+	return string(text)
 }

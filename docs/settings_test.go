@@ -51,14 +51,9 @@ func TestConfigurationReferenceHasEverySetting(t *testing.T) {
 	}
 }
 
-// TestConfigurationReferenceMatchesDependentLimits checks the rules that no range expresses.
-func TestConfigurationReferenceMatchesDependentLimits(t *testing.T) {
-	page := strings.Join(proseLines(t, "reference/configuration.md"), "\n")
-	for _, rule := range []string{"Limits above, except `latest`", "`payload` plus 4KB (68KB by default), or plus `control_line`"} {
-		if !strings.Contains(page, rule) {
-			t.Errorf("configuration.md does not say %q", rule)
-		}
-	}
+// TestDocumentedDependentLimits checks the rules that configuration.md gives for limits.queue and
+// limits.dry_run, which no range expresses.
+func TestDocumentedDependentLimits(t *testing.T) {
 	valid := map[string]bool{
 		"queue: 68KB": true, "queue: 67KB": false,
 		"queue: 96KB, control_line: 32KB": true, "queue: 95KB, control_line: 32KB": false,

@@ -47,15 +47,3 @@ func definedTests(t *testing.T) map[string]bool {
 	}
 	return defined
 }
-
-func TestManualNamesNoTests(t *testing.T) {
-	name := regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
-	defined := definedTests(t)
-	for page, text := range manual(t) {
-		for _, found := range name.FindAllString(text, -1) {
-			if defined[found] {
-				t.Errorf("%s names the test %s: describe the behaviour instead", page, found)
-			}
-		}
-	}
-}

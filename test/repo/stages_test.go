@@ -26,7 +26,7 @@ func TestEveryTestIsRunBySomeStage(t *testing.T) {
 	}
 }
 
-// docs/promises_test.go checks that the file covers the manual.
+// The file of promises describes its own format.
 func TestPromisesAreTestedInCI(t *testing.T) {
 	t.Parallel()
 	const promises = "docs/testdata/promises.txt"
@@ -44,9 +44,13 @@ func TestPromisesAreTestedInCI(t *testing.T) {
 	text, err := os.ReadFile(promises)
 	testkit.Must(t, err)
 	for i, line := range strings.Split(string(text), "\n") {
-		_, names, _ := strings.Cut(line, " => ")
-		if strings.HasPrefix(line, "#") || strings.HasPrefix(names, "none: ") {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' || line[0] == '[' {
 			continue
+		}
+		_, names, ok := strings.Cut(line, " => ")
+		if !ok {
+			t.Errorf("%s:%d: want PROMISE => TESTS", promises, i+1)
 		}
 		for name := range strings.FieldsSeq(names) {
 			if !isInCI[name] {
