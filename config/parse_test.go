@@ -125,16 +125,12 @@ func FuzzParse(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(shipped)
-	files, err := filepath.Glob("testdata/bad/*.conf")
-	if err != nil || len(files) == 0 {
-		f.Fatalf("no seed files found: %v", err)
-	}
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			f.Fatal(err)
+	for _, a := range readArchives(f, "testdata/bad") {
+		for _, file := range a.Files {
+			if name, text := unpack(file); strings.HasSuffix(name, ".conf") {
+				f.Add([]byte(text))
+			}
 		}
-		f.Add(data)
 	}
 	for _, odd := range []string{
 		"", "{", "}", "{ http: ':0' }", "http: ':0'}", "a: $a", "limits: $limits", "limits { limits { } }", "limits []",

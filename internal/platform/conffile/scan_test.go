@@ -2,13 +2,13 @@ package conffile
 
 import (
 	"flag"
-	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/conf"
+	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/statuswire/statuswire"
 )
@@ -90,16 +90,23 @@ func blocksIn(v any) (all []node) {
 func FuzzScan(f *testing.F) {
 	f.Add(string(statuswire.DefaultConfig()))
 	f.Add(string(statuswire.DefaultNATSConfig()))
-	files, err := filepath.Glob("../../../config/testdata/bad/*.conf")
+	files, err := filepath.Glob("../../../config/testdata/bad/*.txtar")
 	if err != nil || len(files) == 0 {
 		f.Fatalf("no seed files found: %v", err)
 	}
 	for _, file := range files {
-		data, err := os.ReadFile(file)
+		archive, err := txtar.ParseFile(file)
 		if err != nil {
 			f.Fatal(err)
 		}
-		f.Add(string(data))
+		for _, seed := range archive.Files {
+			switch filepath.Ext(seed.Name) {
+			case ".conf":
+				f.Add(string(seed.Data))
+			case ".conf (no final newline)":
+				f.Add(strings.TrimSuffix(string(seed.Data), "\n"))
+			}
+		}
 	}
 	for _, odd := range []string{
 		"a: 1; b: 2, c = 3\nd {e: [1, 2, {f: 3}, [{g: 4}]], h: '}'}", "{\"a\": 1, \"b\": {\"c\": [\"d\"]}}\n", "a 1kb\nb 1.5\nc 1.2.3.4:5\nd 2006-01-02T15:04:05Z\ne -5\nf -5k",
