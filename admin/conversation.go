@@ -179,7 +179,8 @@ func encodePage[T any](list []T, limit, maxBytes int) (bodies []json.RawMessage,
 			return nil, false, err
 		}
 		maxBytes -= len(body) + 1
-		if i == limit || i > 0 && maxBytes < 0 {
+		overflows := i > 0 && maxBytes < 0
+		if i == limit || overflows {
 			return bodies, true, nil
 		}
 		bodies = append(bodies, body)

@@ -67,8 +67,10 @@ func (a *App) startKeyGuard() {
 func (a *App) subjectsShowAccount() bool {
 	account, service, err := a.engine.Pattern(string(keyring.RoleService))
 	limitedAccount, limited, limitedErr := a.engine.Pattern(keyring.PatternLimited)
-	return err == nil && limitedErr == nil && account != limitedAccount &&
-		submitsOnlyOn(service.Pub.Allow, "submit.*.*.*") && submitsOnlyOn(limited.Pub.Allow, "submit.*.*.*.>")
+	if err != nil || limitedErr != nil || account == limitedAccount {
+		return false
+	}
+	return submitsOnlyOn(service.Pub.Allow, "submit.*.*.*") && submitsOnlyOn(limited.Pub.Allow, "submit.*.*.*.>")
 }
 
 // submitsOnlyOn reports whether an allow list has the subject, and otherwise only inboxes.

@@ -12,6 +12,9 @@ func IsLoopback(addr string) bool {
 	if err != nil {
 		return false
 	}
+	if host == "localhost" {
+		return true
+	}
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return ip != nil && ip.IsLoopback()
 }

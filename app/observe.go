@@ -112,7 +112,8 @@ func (a *App) directoryStats() (metrics.DirectoryStats, bool) {
 // logins that bypassed the gateway are audited here.
 func (a *App) onDecision(v authcallout.Verdict) {
 	a.metrics.CalloutTook(v.Duration)
-	if v.Denial == nil || v.Cause != authcallout.CauseNoLink && v.Cause != authcallout.CauseKey {
+	bypassedGateway := v.Cause == authcallout.CauseNoLink || v.Cause == authcallout.CauseKey
+	if v.Denial == nil || !bypassedGateway {
 		return
 	}
 	a.audit.Record(audit.Event{Kind: audit.KindDenied, Address: v.Address, User: v.User, Actor: string(v.Named), Reason: v.Denial.Reason})

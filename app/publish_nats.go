@@ -47,7 +47,8 @@ func (a *App) takesBatchesOf(key keyring.Key) bool {
 	hasMapping := account == natsconf.AccountStatus || account == natsconf.AccountLimited
 	subject := runop.MappedActSubject(a.engine.Node(), runop.BatchToken, string(key.Name))
 	isDenied := slices.ContainsFunc(permissions.Pub.Deny, func(denied string) bool { return natsproto.Matches(denied, subject) })
-	return err == nil && key.Role == keyring.RoleService && hasMapping && !isDenied && !a.opts.ExternalCallout
+	mayPublish := key.Role == keyring.RoleService && hasMapping && !isDenied
+	return err == nil && mayPublish && !a.opts.ExternalCallout
 }
 
 // natsBatches passes the batches of this node's NATS clients to the publish API.

@@ -89,7 +89,9 @@ func (a *App) disruptionCheck() func() (bool, time.Time) {
 				contact = node.Heard
 			}
 		}
-		lost = lost || !contact.IsZero() && time.Since(contact) > nodeLateAfter
+		if !lost && !contact.IsZero() {
+			lost = time.Since(contact) > nodeLateAfter
+		}
 		return lost || !a.readiness.IsServing() || storable() != nil || a.accessCachesReady() != nil, contact
 	}
 }

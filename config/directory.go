@@ -87,7 +87,8 @@ func directoryURL() kind {
 // validatePostgres checks the URL settings of a PostgreSQL directory.
 func (p *parser) validatePostgres() {
 	d := &p.options.Directory
-	d.Postgres.URL, d.HTTP.URL = d.HTTP.URL, ""
+	d.Postgres.URL = d.HTTP.URL
+	d.HTTP.URL = ""
 	url := p.seen["directory.url"]
 	file := p.seen["directory.url_file"]
 	switch {

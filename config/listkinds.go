@@ -94,7 +94,10 @@ func dryRunLimits(key string, of func(*app.Options) *limit.Options) kind {
 func listenerAddress(to ...field[string]) kind {
 	return scalar(`host:port, http or none`, func(v any) (string, error) {
 		s, ok := v.(string)
-		if !ok || s != app.MetricsOnHTTP && s != app.MetricsNone && CheckAddress(s) != nil {
+		if s == app.MetricsOnHTTP || s == app.MetricsNone {
+			return s, nil
+		}
+		if !ok || CheckAddress(s) != nil {
 			return "", errInvalidValue
 		}
 		return s, nil

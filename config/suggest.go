@@ -37,7 +37,8 @@ func namesIn(block string, known []string) []string {
 	for _, k := range known {
 		b, name, nested := cutLast(k)
 		if block == "" && nested {
-			b, name = "", b
+			name = b
+			b = ""
 		}
 		if b == block && !slices.Contains(names, name) {
 			names = append(names, name)

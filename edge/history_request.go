@@ -77,7 +77,8 @@ func parseHistoryRequest(body []byte, maxLimit int) (historyRequest, error) {
 			return r, status.ErrBadRequest.Withf("field %s appears more than once", status.Quote(name))
 		}
 		seenFields[name] = true
-		if string(value) == "null" || name == "seen" && string(value) == "[]" { // unset, or PHP's empty map
+		isEmptyMap := name == "seen" && string(value) == "[]" // as PHP encodes it
+		if string(value) == "null" || isEmptyMap {
 			continue
 		}
 		hasLimit = hasLimit || name == "limit"

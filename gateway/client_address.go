@@ -67,7 +67,8 @@ func parseForwarded(s string) (netip.AddrPort, bool) {
 		inner, opened := strings.CutPrefix(s, "[")
 		inner, closed := strings.CutSuffix(inner, "]")
 		a, err := netip.ParseAddr(inner)
-		if err != nil || opened != closed || opened && a.Is4() {
+		isBracketedIPv4 := opened && a.Is4()
+		if err != nil || opened != closed || isBracketedIPv4 {
 			return netip.AddrPort{}, false
 		}
 		ap = netip.AddrPortFrom(a, 0)

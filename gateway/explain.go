@@ -196,10 +196,20 @@ func (e *explainer) explainGrant(ctx context.Context) error {
 	return nil
 }
 
+func (e *explainer) isAllowedBy(grant *session.Grant) bool {
+	switch e.Action {
+	case session.Publish:
+		return grant.CanPublish(e.Subject)
+	case session.Subscribe:
+		return grant.CanSubscribe(e.Subject, e.Queue)
+	}
+	return false
+}
+
 func (e *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 	covers := "covers " + listConversations(o.Grant.Conversations)
 	allows := "does not allow"
-	if e.Action == session.Publish && o.Grant.CanPublish(e.Subject) || e.Action == session.Subscribe && o.Grant.CanSubscribe(e.Subject, e.Queue) {
+	if e.isAllowedBy(o.Grant) {
 		allows = "allows"
 	}
 	extended := ""
@@ -257,7 +267,8 @@ func (e *explainer) addLimitsStep(owner string, o clientconn.Outcome) {
 }
 
 func (e *explainer) explainDecision() {
-	e.Allowed, e.Answer = !e.next.Refused.IsRefused(), e.errorText(e.next)
+	e.Allowed = !e.next.Refused.IsRefused()
+	e.Answer = e.errorText(e.next)
 	differ := false
 	for _, v := range e.Sessions {
 		differ = differ || v.Allowed != e.Sessions[0].Allowed

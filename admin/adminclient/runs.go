@@ -40,7 +40,9 @@ func (c *Client) ListRuns(ctx context.Context, q RunQuery) (runs []status.Run, m
 		if err := c.caller.Call(ctx, "run.list", request, &page); err != nil {
 			return nil, false, err
 		}
-		if runs, cursor = append(runs, page.Runs...), page.Next; cursor == "" || len(runs) >= q.Limit {
+		runs = append(runs, page.Runs...)
+		cursor = page.Next
+		if cursor == "" || len(runs) >= q.Limit {
 			return runs, cursor != "", nil
 		}
 	}

@@ -17,7 +17,8 @@ func (s *Store) dueKeys() []Key {
 	s.expireLocked(now)
 	keys := s.dueSocketsLocked(now)
 	for key, e := range s.entries {
-		if e.dirty || e.stored && now.Sub(e.writtenAt) >= s.opts.RewriteEvery {
+		needsRewrite := e.stored && now.Sub(e.writtenAt) >= s.opts.RewriteEvery
+		if e.dirty || needsRewrite {
 			keys = append(keys, key)
 		}
 	}
@@ -116,7 +117,8 @@ func (s *Store) confirmWritten(records []record) {
 			continue
 		}
 		e.stored = len(r.checkpoints) > 0
-		if !e.dirty && !e.stored && len(e.holders) == 0 && len(e.closedCheckpoints) == 0 && len(e.remote) == 0 {
+		isEmpty := len(e.holders) == 0 && len(e.closedCheckpoints) == 0 && len(e.remote) == 0
+		if !e.dirty && !e.stored && isEmpty {
 			s.dropLocked(e)
 		}
 	}

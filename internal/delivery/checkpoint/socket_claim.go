@@ -53,8 +53,9 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Channels,
 	now := time.Now()
 	fitting := filterSockets(s.sockets.byUser[k.entry.key.User], func(e *socketEntry) bool {
 		_, joined := e.channels[c]
-		return joined && e.client == k.client && e.lastRef < firstRef && firstRef-e.lastRef-1 <= maxSkippedRefs &&
-			(!e.isOpen() || e.answeredAt.Before(k.openedAt))
+		refsContinue := e.lastRef < firstRef && firstRef-e.lastRef-1 <= maxSkippedRefs
+		mayBeGone := !e.isOpen() || e.answeredAt.Before(k.openedAt)
+		return joined && e.client == k.client && refsContinue && mayBeGone
 	})
 	for _, e := range fitting {
 		if !e.isOpen() {
@@ -142,7 +143,8 @@ func withoutAbandoned(all []*socketEntry) []*socketEntry {
 		return all
 	}
 	return filterSockets(all, func(e *socketEntry) bool {
-		return e == newest || e.isOpen() || !e.closedAt.Before(newest.openedAt) && newest.closedAt.Sub(e.closedAt) <= promptReturn
+		closedWithNewest := !e.closedAt.Before(newest.openedAt) && newest.closedAt.Sub(e.closedAt) <= promptReturn
+		return e == newest || e.isOpen() || closedWithNewest
 	})
 }
 
@@ -173,7 +175,9 @@ func (ch Channel) merge(c status.ConversationID, other Channel) Channel {
 	// A rejoin drops the Params that it does not name, so they exclude what a tab has pushed.
 	for _, name := range slices.Concat(ch.Params, other.Params) {
 		shared := slices.Contains(ch.Params, name) && slices.Contains(other.Params, name)
-		if (shared || slices.Contains(merged.Categories, name)) && !ch.pushed(name) && !other.pushed(name) && !slices.Contains(merged.Params, name) {
+		wanted := shared || slices.Contains(merged.Categories, name)
+		pushed := ch.pushed(name) || other.pushed(name)
+		if wanted && !pushed && !slices.Contains(merged.Params, name) {
 			merged.Params = append(merged.Params, name)
 		}
 	}

@@ -217,7 +217,8 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 		_, isActive := h.active[subject]
 		_, isResuming := h.resuming[subject]
 		inherited, known := h.inherited[subject]
-		if isActive || isResuming && !known {
+		allResumed := isResuming && !known
+		if isActive || allResumed {
 			continue
 		}
 		if known {
