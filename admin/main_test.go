@@ -86,7 +86,7 @@ func (h *fixture) dial(t testing.TB, key nkeys.KeyPair, opts ...nats.Option) *na
 	return nc
 }
 
-// store puts n statuses of the conversation into the stream, as the broadcaster does.
+// store puts n statuses of the conversation into the stream, as the intake does.
 func (h *fixture) store(t testing.TB, id status.ConversationID, n int) {
 	t.Helper()
 	js, err := jetstream.New(h.connectAs(t, natsconf.ComponentBroadcaster), jetstream.WithDefaultTimeout(testkit.WaitLimit))

@@ -94,8 +94,8 @@ type App struct {
 	native atomic.Pointer[nativeconn.Watcher]
 	// calloutUp is set once the callout can be notified of key changes.
 	calloutUp atomic.Bool
-	// broadcasterUp is set once the broadcaster exists.
-	broadcasterUp atomic.Bool
+	// intakeUp is set once the intake exists.
+	intakeUp atomic.Bool
 	// componentsUp is set while a scrape can read the components' statistics.
 	componentsUp atomic.Bool
 
@@ -125,7 +125,7 @@ type App struct {
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
 	callout           *authcallout.Service                  // nil with Options.ExternalCallout
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
-	broadcaster       *intake.Service
+	intake            *intake.Service
 	publishAPI        *publishapi.API
 	runs              *runs.Service
 	runAccess         *authorize.Checker
@@ -271,7 +271,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"callout", a.startCallout},
 		{"fan-out", a.startFanout},
 		{"presence", a.startPresence},
-		{"broadcaster", a.startBroadcaster},
+		{"broadcaster", a.startIntake},
 		{"recovery of runs after lost writes", a.reloadRunsAfterPowerLoss},
 		{"publish API", a.startPublishAPI},
 		{"service for keys that act for users", a.startActing},
@@ -404,7 +404,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
 }
 
-func (a *App) startBroadcaster(ctx context.Context) error {
+func (a *App) startIntake(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentBroadcaster)
 	if err != nil {
 		return err
@@ -429,12 +429,12 @@ func (a *App) startBroadcaster(ctx context.Context) error {
 	opts.BatchSubject = a.batchSubject
 	a.startFlowControl(&opts)
 	a.startup.stopRejecting()
-	if a.broadcaster, err = intake.New(nc, a.engine.Node(), deps, opts); err != nil {
+	if a.intake, err = intake.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err
 	}
-	a.broadcasterUp.Store(true)
+	a.intakeUp.Store(true)
 	a.serveDiscards()
-	return a.steps.start(ctx, a.broadcaster, "drain the broadcaster")
+	return a.steps.start(ctx, a.intake, "drain the broadcaster")
 }
 
 func (a *App) startAdmin(ctx context.Context) error {
@@ -455,7 +455,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		//lint:ignore SA1019 deprecated only for other modules
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
 		//lint:ignore SA1019 deprecated only for other modules
-		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.broadcaster.Local(), Audit: a.audit,
+		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.intake.Local(), Audit: a.audit,
 		Members:       clusteradmin.NewRemover(a.peers, a.engine),
 		SyncPurges:    a.syncPurges,
 		DeleteRuns:    a.runs.Delete,

@@ -47,7 +47,7 @@ func (a *App) discardLocally(ctx context.Context, id status.ConversationID) erro
 			return err
 		}
 	}
-	if err := a.broadcaster.Discard(ctx, id, a.directory.Exists); err != nil {
+	if err := a.intake.Discard(ctx, id, a.directory.Exists); err != nil {
 		return err
 	}
 	_, err := a.runs.LastSequence(ctx)

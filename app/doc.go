@@ -6,7 +6,7 @@
 //
 // Start opens the HTTP listener first, so that health checks work during startup. Then
 // come the NATS server, the access data (directory, keys, revocations), audit, callout,
-// fan-out, presence, broadcaster, edge, checkpoints, gateway, the admin services and the
+// fan-out, presence, intake, edge, checkpoints, gateway, the admin services and the
 // monitors. Finally it serves clients and writes DataDir/endpoints.json.
 //
 // Each component registers a named stop step. Stop, and a Start that fails, run the steps

@@ -36,9 +36,9 @@ func (a *App) openExternalNATS(context.Context) error {
 			}
 			return nil
 		},
-		Barrier: func(ctx context.Context) error { return a.broadcaster.Barrier(ctx) },
+		Barrier: func(ctx context.Context) error { return a.intake.Barrier(ctx) },
 		Stream: externalstream.Deps{
-			Sink:       func() ingest.BatchSink { return a.broadcaster.Local() },
+			Sink:       func() ingest.BatchSink { return a.intake.Local() },
 			History:    func() externalstream.History { return a.runs },
 			Clustered:  a.engine.Clustered(),
 			OnRejected: func(r ingest.Rejection) { a.recordRejectionOfKey("service", r) },

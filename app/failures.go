@@ -35,7 +35,7 @@ func (a *App) recordRejectionOfKey(key string, r ingest.Rejection) {
 	a.rejections.Record(kind, r.Conversation, r.Err.Description)
 }
 
-// publisherInbox removes the prefixes with which the broadcaster redirects an acknowledgement.
+// publisherInbox removes the prefixes with which the intake redirects an acknowledgement.
 func publisherInbox(reply string) string {
 	if strings.HasPrefix(reply, "_INBOX_broadcaster.") {
 		return reply[strings.LastIndex(reply, "."+status.ReplyDefault)+1:]

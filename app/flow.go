@@ -13,13 +13,13 @@ import (
 const (
 	// kindPressure is the broadcast of a node whose fan-out is behind.
 	kindPressure = "pressure"
-	// clusterInFlight replaces the broadcaster's default, to cover the round trips of replication.
+	// clusterInFlight replaces the intake's default, to cover the round trips of replication.
 	clusterInFlight = 1024
 	// discardCheckInterval is shorter than it takes to read a full buffer of the NATS server.
 	discardCheckInterval = 20 * time.Millisecond
 )
 
-// startFlowControl connects the broadcaster's overload handling (ADR 0037) to the other components.
+// startFlowControl connects the intake's overload handling (ADR 0037) to the other components.
 func (a *App) startFlowControl(opts *intake.Options) {
 	var tasks lifecycle.Group
 	a.followDelivery(&tasks, opts)
@@ -30,7 +30,7 @@ func (a *App) startFlowControl(opts *intake.Options) {
 	})
 }
 
-// followDelivery makes the broadcaster slow publishers down when the fan-out of any node is behind.
+// followDelivery makes the intake slow publishers down when the fan-out of any node is behind.
 func (a *App) followDelivery(tasks *lifecycle.Group, opts *intake.Options) {
 	local := a.fanout.Queued
 	if own := opts.Undelivered; own != nil { // of a program that embeds the server
@@ -50,7 +50,7 @@ func (a *App) followDelivery(tasks *lifecycle.Group, opts *intake.Options) {
 	})
 }
 
-// logDiscards logs when statuses may be lost before the broadcaster can read them.
+// logDiscards logs when statuses may be lost before the intake can read them.
 func (a *App) logDiscards(tasks *lifecycle.Group, opts *intake.Options) {
 	nc := opts.Submissions
 	backlog := make(chan struct{}, 1)

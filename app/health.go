@@ -51,7 +51,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 	for _, f := range c.Failed {
 		if f.Stream == engine.StreamStatus {
 			// The stream was writable at the last check; allow for the duration of that check.
-			a.broadcaster.StreamFailed(c.Good.Add(-a.storage.DetectionDelay()))
+			a.intake.StreamFailed(c.Good.Add(-a.storage.DetectionDelay()))
 		}
 		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: f.Stream, Reason: f.Error()})
 	}

@@ -39,7 +39,7 @@ func (n node) Report() clusteradmin.Report {
 }
 
 func (n node) counters() clusteradmin.Counters {
-	published := n.app.broadcaster.Stats()
+	published := n.app.intake.Stats()
 	counters := clusteradmin.Counters{Statuses: published.Forwarded, Totals: n.app.metrics.Totals()}
 	for _, count := range published.Refused {
 		counters.Rejected += count

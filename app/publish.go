@@ -24,7 +24,7 @@ func (a *App) startPublishAPI(context.Context) error {
 	}
 	reader := a.newHistoryReader(reads)
 	reader.UseSeenSequence(a.fanout.Newest)
-	a.publishAPI = publishapi.New(a.bearer, a.broadcaster.Local(), publishHistory{reader}, publishapi.Options{
+	a.publishAPI = publishapi.New(a.bearer, a.intake.Local(), publishHistory{reader}, publishapi.Options{
 		OnSequence:     a.engine.SawSequence,
 		Permits:        a.publishPermissions(),
 		CheckRun:       a.runs.Check,

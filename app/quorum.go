@@ -16,15 +16,15 @@ import (
 func (a *App) initQuorumMonitor() {
 	if a.engine.Clustered() {
 		a.quorum = quorum.New(engine.StreamStatus, quorum.Options{
-			OnLost:    func(until time.Time) { a.broadcaster.StreamFailed(until) },
-			OnElected: func() { a.broadcaster.LeaderElected() },
+			OnLost:    func(until time.Time) { a.intake.StreamFailed(until) },
+			OnElected: func() { a.intake.LeaderElected() },
 			Missing:   a.engine.Missing,
 			Logger:    a.log,
 		})
 	}
 }
 
-// startQuorum starts the quorum monitor. It must run after the broadcaster, which it notifies
+// startQuorum starts the quorum monitor. It must run after the intake, which it notifies
 // of a lost quorum.
 func (a *App) startQuorum(context.Context) error {
 	if a.quorum == nil {

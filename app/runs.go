@@ -18,7 +18,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// startRuns starts the run service on the broadcaster's connection.
+// startRuns starts the run service on the intake's connection.
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes) (err error) {
 	storable := a.storageCheck(engine.StreamStatus)
 	a.runAccess = &authorize.Checker{

@@ -15,7 +15,7 @@ func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 	return runsapi.New(runsapi.Deps{
 		Auth: a.bearer, Permits: a.publishPermissions(), Users: users, Rejections: &a.rejections,
 		Do: func(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
-			if refusal := a.broadcaster.AdmitRunRequest(ctx, c); refusal != nil {
+			if refusal := a.intake.AdmitRunRequest(ctx, c); refusal != nil {
 				return nil, refusal
 			}
 			key := credential.From[credential.Key](ctx)

@@ -41,12 +41,12 @@ func (a *App) newRunNodes() runNodes {
 	return n
 }
 
-// awaitSubmissions is the broadcaster's Barrier, once there is a broadcaster.
+// awaitSubmissions is the intake's Barrier, once there is an intake.
 func (a *App) awaitSubmissions(ctx context.Context) error {
-	if !a.broadcasterUp.Load() {
+	if !a.intakeUp.Load() {
 		return nil
 	}
-	return a.broadcaster.Barrier(ctx)
+	return a.intake.Barrier(ctx)
 }
 
 // localDelays includes the backlog of an external stream, in which any worker's messages may wait.

@@ -101,7 +101,7 @@ func (a *App) rejectStatuses() {
 	}
 }
 
-// stopRejecting undoes rejectStatuses so that the broadcaster can start.
+// stopRejecting undoes rejectStatuses so that the intake can start.
 func (s *startupServer) stopRejecting() {
 	if s.rejectConn != nil {
 		s.rejectConn.Close()

@@ -70,7 +70,7 @@ func (s *Service) snapshot(src history.Snapshot, capacity int64) Snapshot {
 		}
 	}
 	for _, m := range src.Messages[first:] {
-		if !status.WellFormed(m.Data) { // only possible if a writer bypassed the broadcaster
+		if !status.WellFormed(m.Data) { // only possible if a writer bypassed the intake
 			s.opts.Logger.Error("edge: stored status is not valid JSON", "subject", m.Subject, "sequence", m.Sequence)
 			continue
 		}

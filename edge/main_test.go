@@ -29,7 +29,7 @@ type fixture struct {
 	keys      *keys.Set
 	directory *kv.Directory
 	service   *edge.Service
-	store     *nats.Conn // has the broadcaster's permissions
+	store     *nats.Conn // has the intake's permissions
 	gateway   *nats.Conn
 	operator  *nats.Conn
 }
@@ -145,7 +145,7 @@ func stop(tb testing.TB, stop func(context.Context) error) {
 	}
 }
 
-// ingest stores one status as the broadcaster does, and returns its sequence.
+// ingest stores one status as the intake does, and returns its sequence.
 func (r *fixture) ingest(tb testing.TB, c status.ConversationID, cat status.Category, data string) uint64 {
 	tb.Helper()
 	m, err := r.store.Request(status.IngestSubject(c, cat), []byte(data), testkit.WaitLimit)
