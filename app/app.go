@@ -449,6 +449,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	//lint:ignore SA1019 deprecated only for other modules
 	service, err := admin.New(nc, a.directory, admin.Options{
 		//lint:ignore SA1019 deprecated only for other modules
 		Revocations: a.revocations, Links: a.links, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
@@ -482,6 +483,7 @@ func (a *App) startGateway(ctx context.Context) error {
 	opts.Node = a.engine.Node()
 	opts.Logger = a.log
 	decider, prevalidate := a.loginAuthority()
+	//lint:ignore SA1019 deprecated only for other modules
 	a.gateway, err = gateway.New(gateway.Deps{
 		Verdicts:  decider,
 		Links:     a.calloutConns,

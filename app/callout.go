@@ -44,6 +44,7 @@ func (a *App) startCallout(ctx context.Context) error {
 	if a.engine.SealsCallouts() {
 		deps.XKey = a.keys.XKey
 	}
+	//lint:ignore SA1019 deprecated only for other modules
 	a.callout, err = authcallout.New(nc, deps, opts)
 	if err != nil {
 		return err
@@ -58,6 +59,7 @@ func (a *App) startCalloutObserver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	//lint:ignore SA1019 deprecated only for other modules
 	a.calloutObserver = authcallout.NewWitness(nc, authcallout.WitnessDeps{
 		ServerID: a.engine.ServerID, Issuer: a.engine.CalloutIssuer(), Answers: natsconf.CalloutReplySubjects,
 		Sessions: a.sessions, OnVerdict: a.onDecision,

@@ -42,6 +42,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	if !a.opts.ExternalCallout {
 		deps.Identify = a.identifyNative
 	}
+	//lint:ignore SA1019 deprecated only for other modules
 	if a.edge, err = edge.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err
 	}

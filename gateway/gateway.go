@@ -100,6 +100,9 @@ type Gateway struct {
 }
 
 // New creates a gateway without starting it.
+//
+// Deprecated: Other programs cannot create its dependencies. Run the server with package app.
+// To mount it in your own HTTP server, use App.Handler.
 func New(deps Deps, opts Options) (*Gateway, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("gateway options: %w", err)
