@@ -20,9 +20,6 @@ var apiExceptions = map[string][]apiException{
 	},
 	"3b1b47a": {
 		adminDirectoryMethods,
-		{"unusable: only a fan-out passes these messages, which only internal packages create, and App does not expose its own", []string{
-			"internal/fanout/topic.Message.Header: changed",
-		}},
 	},
 	"eef58af": {
 		adminDirectoryMethods,
@@ -73,7 +70,6 @@ var apiExceptions = map[string][]apiException{
 		}},
 		{"unusable: a working Gateway needs a session registry and a fan-out, which only internal packages create, and App does not expose its own", []string{
 			"(*gateway.Gateway).Hit: removed",
-			"(*internal/fanout.Message).Encoded: changed",
 			"gateway.Deps.Directory: changed",
 			"gateway.Deps.Engine: removed",
 			"gateway.Deps.Presence: changed",
@@ -86,7 +82,6 @@ var apiExceptions = map[string][]apiException{
 			"gateway.Stats.Credentials: removed",
 			"gateway.Stats.Links: removed",
 			"gateway.Stats.LinksKept: removed",
-			"internal/fanout.Message.Header: changed",
 		}},
 	},
 }

@@ -25,6 +25,7 @@ const (
 type flatAPI struct {
 	pkg    *types.Package
 	copies map[string]*types.Named
+	usable typeSet // if not nil, all other types lose their members
 }
 
 // isPublic reports whether another module can import the package.
@@ -34,14 +35,10 @@ func inModule(p *types.Package) bool {
 	return p != nil && strings.HasPrefix(p.Path()+"/", modulePath+"/")
 }
 
-func flatten(public []*types.Package) *types.Package {
-	f := flatAPI{pkg: types.NewPackage("api", "api"), copies: map[string]*types.Named{}}
-	for _, p := range public {
-		for _, name := range p.Scope().Names() {
-			if obj := p.Scope().Lookup(name); obj.Exported() {
-				f.pkg.Scope().Insert(f.object(obj))
-			}
-		}
+func flatten(public []*types.Package, usable typeSet) *types.Package {
+	f := flatAPI{pkg: types.NewPackage("api", "api"), copies: map[string]*types.Named{}, usable: usable}
+	for _, obj := range exportsOf(public) {
+		f.pkg.Scope().Insert(f.object(obj))
 	}
 	return f.pkg
 }
@@ -89,7 +86,7 @@ func (f flatAPI) copy(t types.Type) types.Type {
 	case *types.Struct:
 		var fields []*types.Var
 		for v := range t.Fields() {
-			fields = append(fields, types.NewField(token.NoPos, f.pkg, v.Name(), f.copy(v.Type()), v.Embedded()))
+			fields = append(fields, types.NewField(token.NoPos, f.pkg, v.Name(), f.fieldType(v), v.Embedded()))
 		}
 		return types.NewStruct(fields, nil)
 	case *types.Interface:
@@ -97,6 +94,32 @@ func (f flatAPI) copy(t types.Type) types.Type {
 	default:
 		return t
 	}
+}
+
+var incomparable = types.NewSlice(types.Typ[types.Int])
+
+// fieldType copies the type of a field. Of a hidden field, only its comparability matters.
+func (f flatAPI) fieldType(field *types.Var) types.Type {
+	switch {
+	case !isHidden(field):
+		return f.copy(field.Type())
+	case types.Comparable(field.Type()):
+		return types.Typ[types.Int]
+	}
+	return incomparable
+}
+
+// opaque returns an underlying type for t that promises nothing but its kind.
+func (f flatAPI) opaque(t *types.Named) types.Type {
+	hidden := "_" + t.String()
+	switch t.Underlying().(type) {
+	case *types.Struct:
+		return types.NewStruct([]*types.Var{types.NewField(token.NoPos, f.pkg, hidden, incomparable, false)}, nil)
+	case *types.Interface:
+		seal := types.NewFunc(token.NoPos, f.pkg, hidden, types.NewSignatureType(nil, nil, nil, nil, nil, false))
+		return types.NewInterfaceType([]*types.Func{seal}, nil)
+	}
+	return f.copy(t.Underlying())
 }
 
 func (f flatAPI) named(t *types.Named) types.Type {
@@ -112,6 +135,10 @@ func (f flatAPI) named(t *types.Named) types.Type {
 	}
 	c := types.NewNamed(types.NewTypeName(token.NoPos, f.pkg, name, nil), nil, nil)
 	f.copies[name] = c
+	if f.usable != nil && !f.usable[t.Obj()] {
+		c.SetUnderlying(f.opaque(t))
+		return c
+	}
 	if i, ok := t.Underlying().(*types.Interface); ok {
 		c.SetUnderlying(f.iface(types.NewParam(token.NoPos, f.pkg, "", c), i))
 		return c

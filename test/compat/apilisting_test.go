@@ -16,15 +16,14 @@ func TestGoAPIMatchesListing(t *testing.T) {
 }
 
 // listAPI returns a sorted line for each exported name, field and method. It includes the
-// internal types that those refer to, because outside programs can use their members too.
+// internal types that programs can use.
 func listAPI(public []*types.Package) []string {
-	l := apiListing{seen: map[*types.TypeName]bool{}}
-	for _, p := range public {
-		for _, name := range p.Scope().Names() {
-			if obj := p.Scope().Lookup(name); obj.Exported() {
-				l.object(obj)
-			}
-		}
+	var l apiListing
+	for _, obj := range exportsOf(public) {
+		l.object(obj)
+	}
+	for name := range usableTypes(public) {
+		l.members(name.Type().(*types.Named))
 	}
 	slices.Sort(l.lines)
 	return l.lines
@@ -32,7 +31,6 @@ func listAPI(public []*types.Package) []string {
 
 type apiListing struct {
 	lines []string
-	seen  map[*types.TypeName]bool
 }
 
 func (l *apiListing) object(obj types.Object) {
@@ -47,8 +45,6 @@ func (l *apiListing) object(obj types.Object) {
 	case *types.TypeName:
 		if obj.IsAlias() {
 			l.add(name+" =", types.Unalias(obj.Type()))
-		} else {
-			l.follow(obj.Type())
 		}
 	}
 }
@@ -58,7 +54,6 @@ func (l *apiListing) add(prefix string, t types.Type) {
 		t = types.NewSignatureType(nil, nil, nil, withoutNames(s.Params()), withoutNames(s.Results()), s.Variadic())
 	}
 	l.lines = append(l.lines, prefix+" "+types.TypeString(t, (*types.Package).Name))
-	l.follow(t)
 }
 
 func withoutNames(t *types.Tuple) *types.Tuple {
@@ -67,38 +62,6 @@ func withoutNames(t *types.Tuple) *types.Tuple {
 		vars = append(vars, types.NewParam(token.NoPos, nil, "", v.Type()))
 	}
 	return types.NewTuple(vars...)
-}
-
-// follow lists the module's types that t refers to.
-func (l *apiListing) follow(t types.Type) {
-	switch t := types.Unalias(t).(type) {
-	case *types.Named:
-		for arg := range t.TypeArgs().Types() {
-			l.follow(arg)
-		}
-		if inModule(t.Obj().Pkg()) && !l.seen[t.Obj()] {
-			l.seen[t.Obj()] = true
-			l.members(t.Origin())
-		}
-	case *types.Map:
-		l.follow(t.Key())
-		l.follow(t.Elem())
-	case interface{ Elem() types.Type }:
-		l.follow(t.Elem())
-	case *types.Signature:
-		l.follow(t.Params())
-		l.follow(t.Results())
-	case *types.Tuple:
-		for v := range t.Variables() {
-			l.follow(v.Type())
-		}
-	case *types.Struct:
-		for field := range t.Fields() {
-			if field.Exported() || field.Embedded() {
-				l.follow(field.Type())
-			}
-		}
-	}
 }
 
 func (l *apiListing) members(t *types.Named) {

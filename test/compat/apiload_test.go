@@ -16,12 +16,6 @@ import (
 
 var publicPackagesByDir memo[[]*types.Package]
 
-// loadAPI returns the flattened API of the module in dir.
-func loadAPI(t *testing.T, dir string) *types.Package {
-	t.Helper()
-	return flatten(publicPackages(t, dir))
-}
-
 // publicPackages returns the packages of the module in dir that another module can import.
 func publicPackages(t *testing.T, dir string) []*types.Package {
 	t.Helper()
