@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -112,7 +113,7 @@ func TestLinkWithoutRecordEnds(t *testing.T) {
 	testkit.Must(t, err)
 	maker := sharelink.New(neverDeleted{}, sharelink.Deps{Secret: bytes.TrimSpace(seed)})
 	for c, want := range map[string]int{"opened": http.StatusNotFound, "revoked": http.StatusUnauthorized, "all-revoked": http.StatusNotFound} {
-		link, err := maker.Create(t.Context(), status.ConversationID(c), "", time.Now().Add(time.Hour))
+		link, err := maker.Issue(t.Context(), revocation.Link{Conversation: status.ConversationID(c), Expires: time.Now().Add(time.Hour)})
 		testkit.Must(t, err)
 		code := func() int {
 			code, _ := d.s.get(t, "/v1/conversations/"+c+"/history", link.Token)

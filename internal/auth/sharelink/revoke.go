@@ -35,7 +35,7 @@ func (l *Links) Revoke(ctx context.Context, c status.ConversationID, id, by stri
 }
 
 func (l *Links) revokeUnrecorded(ctx context.Context, c status.ConversationID, id, by string) error {
-	switch isFor, err := l.IsFor(ctx, c, id); {
+	switch isFor, err := l.IsFor(ctx, c, id, nil); {
 	case err != nil:
 		return err
 	case isFor:

@@ -60,7 +60,7 @@ func (l *Links) Share(ctx context.Context, r Request) (Shared, error) {
 	if l.worksUnrecorded(record, err) {
 		shared.warn("the link is not recorded, because the server has too many links or cannot write: " +
 			"it keeps no run, and you should revoke it when you delete its conversation")
-		shared.Link, err = l.Create(ctx, r.Conversation, r.Run, r.Expires)
+		shared.Link, err = l.Issue(ctx, record)
 	}
 	if err != nil {
 		return Shared{}, err
@@ -91,7 +91,7 @@ func (l *Links) createRecorded(ctx context.Context, record revocation.Link) (lin
 	ctx, cancel := context.WithTimeout(ctx, optionalStepTimeout)
 	defer cancel()
 	for range maxIDTries {
-		if link, err = l.issue(ctx, record); err != nil {
+		if link, err = l.Issue(ctx, record); err != nil {
 			return Link{}, err
 		}
 		record.ID = link.ID

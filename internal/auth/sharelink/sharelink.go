@@ -106,13 +106,8 @@ func (l Link) PathTo(run string) string {
 	return "/share#" + fragment.Encode()
 }
 
-// Create returns a link without a record. Its errors are the directory's.
-func (l *Links) Create(ctx context.Context, c status.ConversationID, run string, expires time.Time) (Link, error) {
-	return l.issue(ctx, revocation.Link{Conversation: c, Run: run, Expires: expires.UTC().Truncate(time.Second)})
-}
-
-// issue returns a link with a new id.
-func (l *Links) issue(ctx context.Context, record revocation.Link) (link Link, err error) {
+// Issue returns a link with a new id, without storing the record. Its errors are the directory's.
+func (l *Links) Issue(ctx context.Context, record revocation.Link) (link Link, err error) {
 	link = Link{Conversation: record.Conversation, ExpiresAt: record.Expires}
 	if link.ID, err = l.idFor(ctx, record.Conversation, rand.Text()[:nonceLength], record.Categories); err != nil {
 		return Link{}, err
@@ -145,12 +140,9 @@ func (l *Links) creationOf(ctx context.Context, c status.ConversationID) (time.T
 	return conversation.Created, err
 }
 
-// IsFor reports whether the id is that of a link to the whole conversation, even one that has ended.
-func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string) (bool, error) {
-	return l.isSigned(ctx, c, id, nil)
-}
-
-func (l *Links) isSigned(ctx context.Context, c status.ConversationID, id string, categories []status.Category) (bool, error) {
+// IsFor reports whether the id is that of a link to these categories of the conversation, even one
+// that has ended. No categories means the whole conversation.
+func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string, categories []status.Category) (bool, error) {
 	want, err := l.idFor(ctx, c, id[:min(len(id), nonceLength)], categories)
 	if errors.Is(err, directory.ErrNotFound) {
 		return false, nil
@@ -184,7 +176,7 @@ func (l *Links) admitsLink(ctx context.Context, c status.ConversationID, id stri
 	if !isRecorded || record.End == revocation.LinkOrphaned {
 		return false, nil
 	}
-	isFor, err := l.isSigned(ctx, c, id, record.Categories)
+	isFor, err := l.IsFor(ctx, c, id, record.Categories)
 	if !isFor || l.deps.External == nil {
 		return isFor, err
 	}
@@ -195,7 +187,7 @@ func (l *Links) admitsUnrecorded(ctx context.Context, c status.ConversationID, i
 	if l.unrecordedHaveEnded(c) {
 		return false, nil
 	}
-	isFor, err := l.IsFor(ctx, c, id)
+	isFor, err := l.IsFor(ctx, c, id, nil)
 	if !isFor || l.deps.External == nil {
 		return isFor, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -26,7 +27,7 @@ func (everyConversation) Conversation(_ context.Context, id status.ConversationI
 // The fuzzer changes a valid link, which differs in each process.
 func FuzzChangedLinkIsRefused(f *testing.F) {
 	links := sharelink.New(everyConversation{}, sharelink.Deps{Secret: []byte("this server")})
-	link, err := links.Create(f.Context(), "c1", "", time.Now().Add(time.Hour))
+	link, err := links.Issue(f.Context(), revocation.Link{Conversation: "c1", Expires: time.Now().Add(time.Hour)})
 	testkit.Must(f, err)
 	users, err := identity.New(identity.Options{}.OrSharedSecret([]byte(strings.Repeat("s", 32))))
 	testkit.Must(f, err)
@@ -45,7 +46,7 @@ func FuzzChangedLinkIsRefused(f *testing.F) {
 			t.Errorf("%q gives %+v and the error %v", token, verified, err)
 		}
 		for _, c := range []status.ConversationID{"c1", "c2"} {
-			if isFor, _ := links.IsFor(t.Context(), c, id); isFor != (id == link.ID && c == "c1") {
+			if isFor, _ := links.IsFor(t.Context(), c, id, nil); isFor != (id == link.ID && c == "c1") {
 				t.Errorf("IsFor(%s, %q) is %v", c, id, isFor)
 			}
 		}
