@@ -10,6 +10,10 @@ await build({
     emptyOutDir: false,
     target: "es2022",
     license: { fileName: "licenses.txt" },
-    lib: { entry: "src/element/markdown-parser.ts", formats: ["es", "cjs"], fileName: (format) => `${format === "cjs" ? "cjs/" : ""}element/markdown-parser.js` },
+    lib: {
+      entry: "src/element/markdown-parser.ts",
+      formats: ["es", "cjs"],
+      fileName: (format) => `${format === "cjs" ? "cjs/" : ""}element/markdown-parser.js`,
+    },
   },
 });

@@ -13,7 +13,10 @@ interface BullJob {
   readonly attemptsStarted?: number;
   readonly delay?: number;
   readonly token?: string | undefined;
-  readonly opts: { readonly attempts?: number; readonly backoff?: number | { readonly type: string; readonly delay?: number } };
+  readonly opts: {
+    readonly attempts?: number;
+    readonly backoff?: number | { readonly type: string; readonly delay?: number };
+  };
   moveToDelayed(timestamp: number, token?: string): Promise<unknown>;
   extendLock?(token: string, duration: number): Promise<number>;
   getState?(): Promise<string>;
@@ -22,7 +25,9 @@ interface BullJob {
 interface WorkerSettings {
   readonly lockDuration?: number;
   readonly maxStartedAttempts?: number;
-  readonly settings?: { backoffStrategy?(attemptsMade: number, type: string, error: unknown, job: BullJob): number | Promise<number> };
+  readonly settings?: {
+    backoffStrategy?(attemptsMade: number, type: string, error: unknown, job: BullJob): number | Promise<number>;
+  };
 }
 
 /** Returns the option `queue` of `publisher.job`. Pass the first two arguments of your processor. */
@@ -33,7 +38,8 @@ export function bullmq(job: BullJob, token: string | undefined = job?.token): Jo
     async retry(error) {
       const { name, message } = fieldsOf(error);
       if (name === "DelayedError") return { postponed: true, afterMillis: job.delay };
-      if (name === "WaitingChildrenError" || name === "WaitingError" || message === "bullmq:rateLimitExceeded") return { postponed: true };
+      if (name === "WaitingChildrenError" || name === "WaitingError" || message === "bullmq:rateLimitExceeded")
+        return { postponed: true };
       return (await plannedRetry(job, error)) || isRedelivered(job, token);
     },
     async postpone(millis) {
@@ -62,7 +68,8 @@ async function plannedRetry(job: BullJob, error: unknown): Promise<Retry> {
   const { maxStartedAttempts, settings } = workerOf(job);
   const { attempts = 1, backoff = 0 } = job.opts;
   const made = job.attemptsMade + 1;
-  if (made >= attempts || fieldsOf(error).name === "UnrecoverableError" || fieldsOf(job).discarded === true) return false;
+  if (made >= attempts || fieldsOf(error).name === "UnrecoverableError" || fieldsOf(job).discarded === true)
+    return false;
   if (maxStartedAttempts && (job.attemptsStarted ?? 0) >= maxStartedAttempts) return false;
   const { type, delay = 0 } = typeof backoff === "number" ? { type: "fixed", delay: backoff } : backoff;
   if (type === "fixed") return { afterMillis: delay };
@@ -87,7 +94,10 @@ interface RunAddress {
  * Returns a listener for a worker's event `failed`. It fails the queued run of a job that BullMQ has given up outside
  * the job call, as for `failParentOnFailure`. `runOf` returns a job's run, or undefined if it has none. It never rejects.
  */
-export function endDroppedRuns<J>(publisher: Publisher, runOf: (job: J) => RunAddress | undefined): (job: J | undefined) => Promise<void> {
+export function endDroppedRuns<J>(
+  publisher: Publisher,
+  runOf: (job: J) => RunAddress | undefined,
+): (job: J | undefined) => Promise<void> {
   if (typeof runOf !== "function") bad("endDroppedRuns needs a function that returns a job's conversation and id");
   return async (job) => {
     if (!job || !fieldsOf(job).finishedOn) return; // a retry follows
@@ -95,7 +105,8 @@ export function endDroppedRuns<J>(publisher: Publisher, runOf: (job: J) => RunAd
       const address = runOf(job);
       if (address) await endDroppedRun(publisher, address, job);
     } catch (error) {
-      if (!hasCode(error, "run_not_found")) console.warn("statuswire: cannot end the run of a job that BullMQ has dropped:", error);
+      if (!hasCode(error, "run_not_found"))
+        console.warn("statuswire: cannot end the run of a job that BullMQ has dropped:", error);
     }
   };
 }
@@ -104,5 +115,8 @@ async function endDroppedRun(publisher: Publisher, { conversation, id }: RunAddr
   const run = await publisher.getRun(conversation, id, { parts: false });
   const awaitsWebhook = awaitsAnswer(run) && !hasParent(job);
   if (!run.queued || awaitsWebhook) return;
-  await publisher.endRun(conversation, id, { error: "The queue has dropped the job, because it or a job before it did not finish.", attempt: run.attempt });
+  await publisher.endRun(conversation, id, {
+    error: "The queue has dropped the job, because it or a job before it did not finish.",
+    attempt: run.attempt,
+  });
 }

@@ -66,7 +66,11 @@ interface FeedEvent extends Omit<ConversationSummary, "runs"> {
   readonly seq: number;
   readonly status: unknown;
   readonly truncated: unknown;
-  readonly runs?: readonly (Pick<OpenRun, "id" | "state" | "title" | "queued"> & { readonly can_control: boolean; readonly waiting_step?: string; readonly can_answer?: boolean })[];
+  readonly runs?: readonly (Pick<OpenRun, "id" | "state" | "title" | "queued"> & {
+    readonly can_control: boolean;
+    readonly waiting_step?: string;
+    readonly can_answer?: boolean;
+  })[];
 }
 
 export class LatestWatch extends Watcher<LatestChange, LatestState> {
@@ -111,18 +115,40 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
   ready(): void {}
 
   message(message: Message): void {
-    const { type, conversation: id, subject, seq, status, truncated, title, preview, runs = [] } = fieldsOf(parseJson(message.string())) as unknown as FeedEvent;
-    if (type === "status") this.#received.set(id, readStatus(subject, seq, status, {}, { snapshot: this.#truncated === undefined }));
+    const {
+      type,
+      conversation: id,
+      subject,
+      seq,
+      status,
+      truncated,
+      title,
+      preview,
+      runs = [],
+    } = fieldsOf(parseJson(message.string())) as unknown as FeedEvent;
+    if (type === "status")
+      this.#received.set(id, readStatus(subject, seq, status, {}, { snapshot: this.#truncated === undefined }));
     if (type === "empty") this.#received.set(id, undefined);
     if (type === "status" || type === "empty" || type === "changed") {
-      const open = runs.map(({ can_control: canControl, waiting_step: waitingStep, can_answer: canAnswer, ...run }) => ({ ...run, canControl, ...(waitingStep && { waitingStep }), ...(canAnswer !== undefined && { canAnswer }) }));
+      const open = runs.map(
+        ({ can_control: canControl, waiting_step: waitingStep, can_answer: canAnswer, ...run }) => ({
+          ...run,
+          canControl,
+          ...(waitingStep && { waitingStep }),
+          ...(canAnswer !== undefined && { canAnswer }),
+        }),
+      );
       this.#summaries.set(id, { title, preview, runs: open });
     }
     if (type === "removed") for (const map of [this.#received, this.#summaries]) map.delete(id);
     if (type === "ready") this.#truncated = truncated === true;
     if (this.#truncated === undefined) return;
     this.attempt = 0;
-    this.#state = { conversations: new Map(this.#received), summaries: new Map(this.#summaries), truncated: this.#truncated };
+    this.#state = {
+      conversations: new Map(this.#received),
+      summaries: new Map(this.#summaries),
+      truncated: this.#truncated,
+    };
     Object.assign(this.#view, this.#state);
     this.tell();
   }

@@ -10,7 +10,11 @@ export function commonPosition(subject: string, places: readonly Place[]): strin
   const epoch = places[0]?.epoch;
   const lowest = (sequenceOf: (place: Place) => number): number => Math.min(...places.map(sequenceOf));
   const categories = places.flatMap((place) => Object.keys(place.seen));
-  const seen = Object.fromEntries(categories.map((name) => [name, lowest((place) => Number(place.seen[name]) || place.after)]));
+  const seen = Object.fromEntries(
+    categories.map((name) => [name, lowest((place) => Number(place.seen[name]) || place.after)]),
+  );
   const text = JSON.stringify({ epoch, after: lowest((place) => place.after), seen });
-  return epoch && places.every((place) => place.epoch === epoch) && subject.length + text.length <= maxLength ? text : undefined;
+  return epoch && places.every((place) => place.epoch === epoch) && subject.length + text.length <= maxLength
+    ? text
+    : undefined;
 }

@@ -15,7 +15,17 @@ import type { Tracker } from "./runs/tracker.ts";
 import type { Standing } from "./stores/following.ts";
 
 export type { RunErrorCode } from "./runs/codes.ts";
-export { type Answer, type FailedAttempt, hasEnded, isDeletion, type Question, type Run, type RunState, type RunSummary, type StepCounts } from "./runs/run.ts";
+export {
+  type Answer,
+  type FailedAttempt,
+  hasEnded,
+  isDeletion,
+  type Question,
+  type Run,
+  type RunState,
+  type RunSummary,
+  type StepCounts,
+} from "./runs/run.ts";
 export type { ListOptions, RunCallbacks, RunPage, RunsOptions, RunsView, RunView };
 
 export interface LiveOptions<View> {
@@ -53,7 +63,12 @@ export interface Runs {
    * So does an answer to a question that was asked after `attempt`, the attempt that the user saw.
    * The default is the one that `get` or `follow` of this object last gave for the run.
    */
-  answer(id: string | number, question: string | number, value: unknown, options?: { readonly attempt?: number | undefined }): Promise<void>;
+  answer(
+    id: string | number,
+    question: string | number,
+    value: unknown,
+    options?: { readonly attempt?: number | undefined },
+  ): Promise<void>;
   /**
    * Follows a run, without a gap or a duplicate. The stored text is downloaded once. After an end as
    * `failed` or `timed_out`, `closed` resolves, but a restart is still followed until you stop it.
@@ -77,19 +92,24 @@ export function runsOf(client: Client, conversation: string): Runs {
     },
     list: (options = {}) => requests.list(options),
     cancel: (id) => requests.cancel(id),
-    answer: async (id, question, value, { attempt } = {}) => requests.answer(id, question, value, attempt ?? attempts.get(checkId("run", id))),
+    answer: async (id, question, value, { attempt } = {}) =>
+      requests.answer(id, question, value, attempt ?? attempts.get(checkId("run", id))),
     follow(id, options = {}) {
       checkCallbacks({ onText: options.onText, onReset: options.onReset, onStatus: options.onStatus });
-      return liveOf((changed) => {
-        const onChange = (): void => {
-          const { run } = follower.view;
-          if (run) attempts.set(run.id, run.attempt);
-          if (follower.isDormant && !options.signal && !options.onReset) limitDormant(client, follower);
-          changed();
-        };
-        const follower: RunFollower = new RunFollower(host, conversation, id, onChange, options);
-        return follower;
-      }, options, options.onReset !== undefined);
+      return liveOf(
+        (changed) => {
+          const onChange = (): void => {
+            const { run } = follower.view;
+            if (run) attempts.set(run.id, run.attempt);
+            if (follower.isDormant && !options.signal && !options.onReset) limitDormant(client, follower);
+            changed();
+          };
+          const follower: RunFollower = new RunFollower(host, conversation, id, onChange, options);
+          return follower;
+        },
+        options,
+        options.onReset !== undefined,
+      );
     },
     watch: (options = {}) => liveOf((changed) => new RunList(host, conversation, options, changed), options, false),
   };
@@ -105,7 +125,11 @@ function limitDormant(client: Client, follower: RunFollower): void {
   dormant.set(client, all);
 }
 
-function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & { readonly view: View }, options: LiveOptions<View>, waitsByDefault: boolean): Live<View> {
+function liveOf<View extends Standing>(
+  make: (changed: () => void) => Tracker & { readonly view: View },
+  options: LiveOptions<View>,
+  waitsByDefault: boolean,
+): Live<View> {
   const { onChange, signal, waitForAccess = waitsByDefault } = options;
   check("waitForAccess", waitForAccess, typeof waitForAccess === "boolean", "a boolean");
   checkCallbacks({ onChange });
@@ -117,7 +141,8 @@ function liveOf<View extends Standing>(make: (changed: () => void) => Tracker & 
     if (isAwaited && tracker.isOverdue) tracker.giveUp();
     current = tracker.view;
     if (current.state === "ended" && !tracker.isOverdue) closed.resolve(current.reason);
-    if (current.state === "ended" && current.reason === undefined && !tracker.isDormant) signal?.removeEventListener("abort", stop);
+    if (current.state === "ended" && current.reason === undefined && !tracker.isDormant)
+      signal?.removeEventListener("abort", stop);
   };
   const stop = (): void => {
     tracker.stop();

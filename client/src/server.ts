@@ -1,7 +1,14 @@
 // The entry point for back ends: publish statuses, work on runs, manage conversations, sign tokens
 // and verify webhooks, with `fetch` and Web Crypto alone.
 
-export { AccessError, AuthenticationError, ConnectionError, RequestError, StatuswireError, UnavailableError } from "./errors.ts";
+export {
+  AccessError,
+  AuthenticationError,
+  ConnectionError,
+  RequestError,
+  StatuswireError,
+  UnavailableError,
+} from "./errors.ts";
 export type { ChatChanges } from "./turns/changes.ts";
 export type { RunErrorCode } from "./runs/codes.ts";
 export type { ListOptions } from "./runs/requests.ts";
@@ -9,7 +16,17 @@ export type { FailedAttempt, Question, RunState, StepCounts } from "./runs/run.t
 export type { Acknowledgement, OutgoingStatus, PublisherOptions } from "./server/api.ts";
 export { type ChatChunks, type ChatRun, streamChat, type StreamChatOptions } from "./server/chat.ts";
 export type { ConversationSettings, StoredConversation } from "./server/conversations.ts";
-export type { Job, JobOptions, JobOutcome, JobQueue, ResultCodec, Retry, StepOptions, StreamOptions, Successors } from "./server/job/types.ts";
+export type {
+  Job,
+  JobOptions,
+  JobOutcome,
+  JobQueue,
+  ResultCodec,
+  Retry,
+  StepOptions,
+  StreamOptions,
+  Successors,
+} from "./server/job/types.ts";
 export type { PartWriter } from "./server/outbox.ts";
 export { createPublisher, type Publisher } from "./server/publisher.ts";
 export type { Answer, AskOptions, EndState, Outcome, QueueOptions, RunOptions, WorkerRun } from "./server/run.ts";

@@ -23,18 +23,30 @@ test("the state that is shown", () => {
     ["running", { cancel_requested: true }, "cancelling"],
     ["completed", { cancel_requested: true }, "completed"],
     ["timed_out", { cancel_requested: true }, "timedOut"],
-  ] as const) assert.equal(shownStateOf(run("r", state, more)), want, JSON.stringify([state, more]));
+  ] as const)
+    assert.equal(shownStateOf(run("r", state, more)), want, JSON.stringify([state, more]));
 });
 
 test("a duration has its two largest units", () => {
-  assert.deepEqual([-5, 0.9, 59.9, 60, 200, 3_605, 90_061].map((seconds) => durationOf(seconds * 1_000, "en")), ["<1s", "<1s", "59s", "1m", "3m 20s", "1h", "1d 1h"]);
+  assert.deepEqual(
+    [-5, 0.9, 59.9, 60, 200, 3_605, 90_061].map((seconds) => durationOf(seconds * 1_000, "en")),
+    ["<1s", "<1s", "59s", "1m", "3m 20s", "1h", "1d 1h"],
+  );
 });
 
-test("a user's text is not a pattern", () => assert.equal(fill("{user}: {answer} {constructor}", { user: "{answer}$&", answer: 1 }), "{answer}$&: 1 {constructor}"));
+test("a user's text is not a pattern", () =>
+  assert.equal(
+    fill("{user}: {answer} {constructor}", { user: "{answer}$&", answer: 1 }),
+    "{answer}$&: 1 {constructor}",
+  ));
 
 test("a list reports each end once, and none of an older run", () => {
   const ends: string[] = [];
-  const report = makeReporter((type, detail) => type !== "statuswire-end" || ends.push(`${(detail as RunEventDetails["statuswire-end"]).run.id}`) > 0, true);
+  const report = makeReporter(
+    (type, detail) =>
+      type !== "statuswire-end" || ends.push(`${(detail as RunEventDetails["statuswire-end"]).run.id}`) > 0,
+    true,
+  );
   report([run("b", "running"), run("a", "completed")]);
   report([run("c", "completed"), run("b", "failed"), run("a", "completed"), run("older", "completed")]);
   report([run("c", "completed"), run("b", "failed", { attempt: 2 })]);
@@ -46,5 +58,8 @@ test("the reference lists every attribute, label and CSS variable", async () => 
   const [page, styles] = await Promise.all([read("../docs/reference/element.md"), read("src/element/styles.ts")]);
   const names = [...attributeNames, ...(styles.match(/--statuswire-[a-z-]+/g) ?? [])].map((name) => `\`${name}\``);
   const labels = Object.entries(defaultLabels).map(([name, text]) => `"${name}": "${text}"`);
-  assert.deepEqual([...names, ...labels].filter((text) => !page.includes(text)), []);
+  assert.deepEqual(
+    [...names, ...labels].filter((text) => !page.includes(text)),
+    [],
+  );
 });

@@ -6,13 +6,17 @@ import { test } from "node:test";
 function packagesOf(file: URL, seen = new Set<string>()): string[] {
   if (seen.has(file.href)) return [];
   seen.add(file.href);
-  const imported = Array.from(readFileSync(file, "utf8").matchAll(/^(?:import|export|\}).* from "(.*)";$/gm), ([, name = ""]) => name);
+  const imported = Array.from(
+    readFileSync(file, "utf8").matchAll(/^(?:import|export|\}).* from "(.*)";$/gm),
+    ([, name = ""]) => name,
+  );
   return imported.flatMap((name) => (name.startsWith(".") ? packagesOf(new URL(name, file), seen) : name));
 }
 
 const packagesOfEntry = (entry: string): string[] => packagesOf(new URL(`../../src/${entry}.ts`, import.meta.url));
 
 test("an application without the optional peers can type-check the entries that need none", () => {
-  for (const entry of ["mod", "runs", "element", "http", "shared", "server", "bullmq", "ag-ui/server"]) assert.deepEqual(packagesOfEntry(entry), [], entry);
+  for (const entry of ["mod", "runs", "element", "http", "shared", "server", "bullmq", "ag-ui/server"])
+    assert.deepEqual(packagesOfEntry(entry), [], entry);
   assert.ok(packagesOfEntry("ai").includes("ai"));
 });

@@ -41,7 +41,13 @@ test("a follower and a list see a run enter and leave the queue", mayHang, async
   const { server, runs } = begin(t);
   server.queueRun("c", "r");
   const [live, queue] = [runs.follow("r"), runs.watch({ queued: true })];
-  const shows = (queued: true | undefined): Promise<void> => until(() => live.current.state === "live" && live.current.run?.queued === queued && idsOf(queue.current) === (queued ? "r" : ""));
+  const shows = (queued: true | undefined): Promise<void> =>
+    until(
+      () =>
+        live.current.state === "live" &&
+        live.current.run?.queued === queued &&
+        idsOf(queue.current) === (queued ? "r" : ""),
+    );
   await shows(true);
   assert.equal((await runs.get("r")).takenAt, undefined);
   const worker = server.startRun("c", "r", { attempt: "next" });
@@ -61,7 +67,10 @@ test("a retry keeps its cause, and a wait is no failure", mayHang, async (t) => 
   server.startRun("c", "r", { job: true }).end("failed", { error: "busy" });
   server.startRun("c", "r", { job: true }).end("completed");
   const { failedAttempts = [] } = await runs.get("r");
-  assert.deepEqual(failedAttempts.map(({ number, error, at }) => [number, error, +at > 0]), [[1, "busy", true]]);
+  assert.deepEqual(
+    failedAttempts.map(({ number, error, at }) => [number, error, +at > 0]),
+    [[1, "busy", true]],
+  );
 });
 
 test("only a delta takes a released run that the application queued", mayHang, async (t) => {
@@ -79,20 +88,33 @@ test("a parent's end does not wait for the history of its steps, unless onStatus
   const { server, runs, requests } = begin(t);
   const parent = server.startRun("c", "job");
   const events: unknown[] = [];
-  const followers = [runs.follow("job"), runs.follow("job", { onStatus: ({ metadata }) => events.push(metadata.run_event) })];
+  const followers = [
+    runs.follow("job"),
+    runs.follow("job", { onStatus: ({ metadata }) => events.push(metadata.run_event) }),
+  ];
   await until(() => followers.every(({ current }) => current.state === "live"));
   for (let i = 0; i < 100; i++) parent.step(`s${i}`).end("completed");
   requests.length = 0;
   parent.end("completed");
   await Promise.all(followers.map(({ closed }) => closed));
-  assert.deepEqual(followers.map(({ current: { run } }) => [run?.state, run?.children?.completed]), [["completed", 100], ["completed", 100]]);
+  assert.deepEqual(
+    followers.map(({ current: { run } }) => [run?.state, run?.children?.completed]),
+    [
+      ["completed", 100],
+      ["completed", 100],
+    ],
+  );
   assert.deepEqual([events, requests.filter(({ parts }) => parts !== false).length], [["ended"], 1]);
 });
 
 test("1,000 steps keep their parent's counts current with few requests", mayHang, async (t) => {
   const { server, runs, requests } = begin(t);
   const parent = server.startRun("c", "job");
-  const [live, jobs, steps] = [runs.follow("job"), runs.watch({ steps: false }), runs.watch({ parent: "job", states: ["running"] })];
+  const [live, jobs, steps] = [
+    runs.follow("job"),
+    runs.watch({ steps: false }),
+    runs.watch({ parent: "job", states: ["running"] }),
+  ];
   await until(() => [live, jobs, steps].every(({ current }) => current.state === "live"));
   requests.length = 0;
   const started = performance.now();
@@ -102,11 +124,22 @@ test("1,000 steps keep their parent's counts current with few requests", mayHang
   }
   const last = parent.step("last");
   const counts = { queued: 0, running: 1, waiting: 0, completed: 999, failed: 0, cancelled: 0, timedOut: 0 };
-  await until(() => [live.current.run, jobs.current.runs[0]].every((run) => run?.children?.running === 1 && run.children.completed === 999) && idsOf(steps.current) === "last");
-  assert.deepEqual([live.current.run?.children, idsOf(jobs.current), steps.current.runs[0]?.parent], [counts, "job", "job"]);
+  await until(
+    () =>
+      [live.current.run, jobs.current.runs[0]].every(
+        (run) => run?.children?.running === 1 && run.children.completed === 999,
+      ) && idsOf(steps.current) === "last",
+  );
+  assert.deepEqual(
+    [live.current.run?.children, idsOf(jobs.current), steps.current.runs[0]?.parent],
+    [counts, "job", "job"],
+  );
   const rounds = (performance.now() - started) / 500 + 2;
   assert.ok(requests.length <= 12 * rounds, `${requests.length} requests in ${rounds} rounds`); // one for each parent, and up to ten for the steps
-  assert.deepEqual(requests.filter(({ op, parts }) => op === "get" && parts !== false), []);
+  assert.deepEqual(
+    requests.filter(({ op, parts }) => op === "get" && parts !== false),
+    [],
+  );
 
   last.end("completed");
   parent.end("completed");
@@ -135,14 +168,28 @@ test("questions and the feed say who may answer", mayHang, async (t) => {
   await until(() => views.every(({ current }) => current.run?.questions.plain !== undefined));
   step.ask("q", "Import?", undefined, { approvers: ["bob"] });
   await until(() => views.every(({ current }) => current.run?.questions.q !== undefined));
-  const rights = views.map(({ current: { run } }) => [run?.canControl, run?.questions.plain?.canAnswer, run?.questions.q?.canAnswer, run?.questions.q?.approvers]);
-  assert.deepEqual(rights, [[true, true, false, ["bob"]], [false, false, true, ["bob"]]]);
-  assert.deepEqual((await client.latest()).summaries.get("c")?.runs, [{ id: "job", state: "waiting", title: "", canControl: true, queued: true, waitingStep: "s", canAnswer: false }]);
+  const rights = views.map(({ current: { run } }) => [
+    run?.canControl,
+    run?.questions.plain?.canAnswer,
+    run?.questions.q?.canAnswer,
+    run?.questions.q?.approvers,
+  ]);
+  assert.deepEqual(rights, [
+    [true, true, false, ["bob"]],
+    [false, false, true, ["bob"]],
+  ]);
+  assert.deepEqual((await client.latest()).summaries.get("c")?.runs, [
+    { id: "job", state: "waiting", title: "", canControl: true, queued: true, waitingStep: "s", canAnswer: false },
+  ]);
   await assert.rejects(runs.answer("s", "q", "yes"), { code: "not_approver" });
 
   step.withdraw("q");
   step.pointOfNoReturn();
-  await until(() => views.every(({ current: { run } }) => run?.questions.q?.state === "closed" && run.noReturnAttempt === 1 && !run.cancelable));
+  await until(() =>
+    views.every(
+      ({ current: { run } }) => run?.questions.q?.state === "closed" && run.noReturnAttempt === 1 && !run.cancelable,
+    ),
+  );
 });
 
 test("a cancel between two attempts reaches a follower that waits for the retry", mayHang, async (t) => {
@@ -167,12 +214,20 @@ test("a deleted run leaves lists, timelines and last statuses", mayHang, async (
   step.end("completed");
   const [list, latest, paused] = [runs.watch(), mount(latestOf(site, "c")), new TimelineStore(site, "c")];
   const timelines = [mount(new TimelineStore(site, "c")), mount(paused)];
-  await until(() => list.current.runs.length === 2 && latest().progress !== undefined && timelines.every((view) => view().statuses.length === 7));
+  await until(
+    () =>
+      list.current.runs.length === 2 &&
+      latest().progress !== undefined &&
+      timelines.every((view) => view().statuses.length === 7),
+  );
   paused.set({ paused: true });
 
   server.deleteRun("c", "job");
   await until(() => list.current.runs.length === 0 && timelines[1]?.().unseen === 2);
-  assert.deepEqual(timelines.map((view) => view().statuses.map(({ text }) => text)), [["kept", "Run deleted", "Run deleted"], ["kept"]]);
+  assert.deepEqual(
+    timelines.map((view) => view().statuses.map(({ text }) => text)),
+    [["kept", "Run deleted", "Run deleted"], ["kept"]],
+  );
   assert.deepEqual([Object.keys(latest().latest).toSorted(), latest().progress], [["tool", "workflow"], undefined]);
 });
 
@@ -188,27 +243,40 @@ test("a list shows a new run that has the id of a deleted one", mayHang, async (
 });
 
 for (const isOffline of [false, true]) {
-  test(`a mounted store drops an ended run that is deleted${isOffline ? " during an outage" : ""}, without presence or requests for others`, mayHang, async (t) => {
-    const { server, client, bob, site, mount, requests } = begin(t);
-    server.createConversation("other", ["alice"]);
-    server.startRun("other", "kept").end("completed");
-    server.startRun("other", "later").end("completed");
-    server.startRun("c", "done").end("completed");
-    server.startRun("c", "failed").end("failed");
-    const kept = mount(runOf(site, "other", "kept"));
-    const views = ["done", "failed"].map((id) => mount(runOf(site, "c", id)));
-    await until(() => [kept, ...views].every((view) => view().state === "ended"));
-    while (!JSON.stringify(await client.subscriptions()).includes("latest")) await settle();
-    assert.deepEqual((await bob.conversation("c").presence()).members.filter(({ user }) => user === "alice"), []);
+  test(
+    `a mounted store drops an ended run that is deleted${isOffline ? " during an outage" : ""}, without presence or requests for others`,
+    mayHang,
+    async (t) => {
+      const { server, client, bob, site, mount, requests } = begin(t);
+      server.createConversation("other", ["alice"]);
+      server.startRun("other", "kept").end("completed");
+      server.startRun("other", "later").end("completed");
+      server.startRun("c", "done").end("completed");
+      server.startRun("c", "failed").end("failed");
+      const kept = mount(runOf(site, "other", "kept"));
+      const views = ["done", "failed"].map((id) => mount(runOf(site, "c", id)));
+      await until(() => [kept, ...views].every((view) => view().state === "ended"));
+      while (!JSON.stringify(await client.subscriptions()).includes("latest")) await settle();
+      assert.deepEqual(
+        (await bob.conversation("c").presence()).members.filter(({ user }) => user === "alice"),
+        [],
+      );
 
-    if (isOffline) server.stop();
-    for (const id of ["done", "failed"]) server.deleteRun("c", id);
-    server.publish("c", "workflow", "something newer");
-    server.start();
-    await until(() => views.every((view) => view().run === undefined));
-    assert.deepEqual(views.map((view) => [view().state, view().reason?.code]), [["ended", "run_not_found"], ["ended", "run_not_found"]]);
-    assert.deepEqual([kept().run?.state, requests.filter(({ run }) => run === "kept").length], ["completed", 1]);
-  });
+      if (isOffline) server.stop();
+      for (const id of ["done", "failed"]) server.deleteRun("c", id);
+      server.publish("c", "workflow", "something newer");
+      server.start();
+      await until(() => views.every((view) => view().run === undefined));
+      assert.deepEqual(
+        views.map((view) => [view().state, view().reason?.code]),
+        [
+          ["ended", "run_not_found"],
+          ["ended", "run_not_found"],
+        ],
+      );
+      assert.deepEqual([kept().run?.state, requests.filter(({ run }) => run === "kept").length], ["completed", 1]);
+    },
+  );
 }
 
 test("an ended run that is missing without a deletion stays in its store", mayHang, async (t) => {

@@ -3,7 +3,14 @@
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { type Client, type ConversationSummary, createClient, type LatestChange, type LatestState, RequestError } from "../src/mod.ts";
+import {
+  type Client,
+  type ConversationSummary,
+  createClient,
+  type LatestChange,
+  type LatestState,
+  RequestError,
+} from "../src/mod.ts";
 import { FeedChanges } from "../src/peer/latest.ts";
 import { conversationsOf } from "../src/stores/conversations.ts";
 import { Site } from "../src/stores/site.ts";
@@ -14,7 +21,12 @@ const patience = { timeout: 20_000 };
 
 function begin(t: TestContext): { server: TestServer; client: Client } {
   const server = createTestServer();
-  for (const [id, user] of [["a", "alice"], ["b", "alice"], ["c", "bob"]] as const) server.createConversation(id, [user]);
+  for (const [id, user] of [
+    ["a", "alice"],
+    ["b", "alice"],
+    ["c", "bob"],
+  ] as const)
+    server.createConversation(id, [user]);
   server.publish("a", "tool", "tool");
   server.publish("a", "engine", "engine");
   const client = createClient(server.optionsFor("alice"));
@@ -22,7 +34,8 @@ function begin(t: TestContext): { server: TestServer; client: Client } {
   return { server, client };
 }
 
-const texts = ({ conversations }: LatestState): object => Object.fromEntries([...conversations].map(([id, status]) => [id, status?.text]));
+const texts = ({ conversations }: LatestState): object =>
+  Object.fromEntries([...conversations].map(([id, status]) => [id, status?.text]));
 
 test("a feed starts with the whole state and reports each change", patience, async (t) => {
   const { server, client } = begin(t);
@@ -35,7 +48,10 @@ test("a feed starts with the whole state and reports each change", patience, asy
   assert.deepEqual(await next(), [{ a: "engine", b: undefined }, ["a", "b"], []]);
   server.publish("b", "info", "live");
   assert.deepEqual(await next(), [{ a: "engine", b: "live" }, ["b"], []]);
-  assert.deepEqual([...feed.conversations.values()].map((status) => status?.snapshot), [true, false]);
+  assert.deepEqual(
+    [...feed.conversations.values()].map((status) => status?.snapshot),
+    [true, false],
+  );
   server.addMember("c", "alice");
   assert.deepEqual(await next(), [{ a: "engine", b: "live", c: undefined }, ["c"], []]);
   server.removeMember("a", "alice");
@@ -61,14 +77,24 @@ test("a reconnect replaces the state in one change", patience, async (t) => {
   server.publish("b", "info", "meanwhile");
   server.start();
   await until(() => changes.length > 1);
-  assert.deepEqual(changes.map((change) => [texts(change), change.removed]), [[{ a: "engine", b: undefined }, []], [{ b: "meanwhile" }, ["a"]]]);
+  assert.deepEqual(
+    changes.map((change) => [texts(change), change.removed]),
+    [
+      [{ a: "engine", b: undefined }, []],
+      [{ b: "meanwhile" }, ["a"]],
+    ],
+  );
 });
 
 test("the store lists the newest first, and empties with the reason when the feed ends", patience, async (t) => {
   const { server, client } = begin(t);
   const store = conversationsOf(new Site({ client }));
   t.after(store.subscribe(() => {}));
-  const ids = (): string => store.get().conversations.map(({ id }) => id).join();
+  const ids = (): string =>
+    store
+      .get()
+      .conversations.map(({ id }) => id)
+      .join();
   assert.equal(store.get().isLoading, true);
   await until(() => !store.get().isLoading);
   assert.equal(ids(), "a,b");
@@ -99,7 +125,14 @@ test("an entry has its title, a readable preview and the open runs, whatever the
   job.ask("q", "Send it?");
   const later = server.startRun("a", "later");
   server.publish("a", "tool", "after the question");
-  await shows({ title: "Refund", preview: "Send it?", runs: [{ ...running, state: "waiting" }, { id: "later", state: "running", title: "", canControl: true }] });
+  await shows({
+    title: "Refund",
+    preview: "Send it?",
+    runs: [
+      { ...running, state: "waiting" },
+      { id: "later", state: "running", title: "", canControl: true },
+    ],
+  });
   for (const run of [job, later]) run.end("completed");
   await shows({ title: "Refund", preview: "after the question", runs: [] });
   assert.deepEqual(updated, ["a", "b"]);
@@ -110,7 +143,11 @@ test("an entry has its title, a readable preview and the open runs, whatever the
 test("reading the state again sends a changed summary without its unchanged status", () => {
   const sent: unknown[] = [];
   const changes = new FeedChanges((payload) => sent.push(JSON.parse(payload)));
-  const [status, changed] = [{ type: "status", conversation: "a", seq: 1 }, { type: "changed", conversation: "a" }];
-  for (const event of [{ ...status, preview: "1" }, { ...changed, preview: "2" }, { ...status, preview: "2" }, status]) changes.take(JSON.stringify(event));
+  const [status, changed] = [
+    { type: "status", conversation: "a", seq: 1 },
+    { type: "changed", conversation: "a" },
+  ];
+  for (const event of [{ ...status, preview: "1" }, { ...changed, preview: "2" }, { ...status, preview: "2" }, status])
+    changes.take(JSON.stringify(event));
   assert.deepEqual(sent, [{ ...status, preview: "1" }, { ...changed, preview: "2" }, changed]);
 });

@@ -3,7 +3,9 @@ import { test } from "node:test";
 import { parse } from "../src/element/markdown-parser.ts";
 
 const shown = (text: string): string | undefined =>
-  parse(text)[1]?.children?.map(({ tag, content }) => (tag ? `<${tag}>` : content)).join("");
+  parse(text)[1]
+    ?.children?.map(({ tag, content }) => (tag ? `<${tag}>` : content))
+    .join("");
 
 test("arithmetic keeps its asterisks", () => {
   for (const text of ["2*3*4 = 24", "a*b + c*d", "(1+2)*(3+4)*5", "x**2 + y**2", "2**n + 3**n", "1.5*-2*.5"]) {

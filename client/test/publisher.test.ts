@@ -13,18 +13,30 @@ const url = "https://status.test/prefix/";
 const mayHang = { timeout: 120_000 };
 
 type Body = { id: string; text: string; append?: string; replace?: true; state?: string; error?: string };
-const refusal = (code: number, errCode: number, description: string): Response => Response.json({ error: { code, err_code: errCode, description } }, { status: code });
+const refusal = (code: number, errCode: number, description: string): Response =>
+  Response.json({ error: { code, err_code: errCode, description } }, { status: code });
 
 /** `reply` may replace the reply to a status. A long poll never returns. */
-function scripted(reply: (status: Body) => Response | undefined = () => undefined): { publisher: Publisher; sent: Body[]; ends: Body[] } {
+function scripted(reply: (status: Body) => Response | undefined = () => undefined): {
+  publisher: Publisher;
+  sent: Body[];
+  ends: Body[];
+} {
   const [sent, ends] = [[], []] as [Body[], Body[]];
   const publisher = createPublisher({
     url,
     token: `${token}\r\n`,
     async fetch(address, { method, body, signal }) {
       assert.match(address, /^https:\/\/status\.test\/prefix\/v1\/conversations\/c1\//);
-      if (method === "GET") return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("aborted"))));
-      if (method === "PUT") return Response.json({ state: "running", rev: 1, timeout: "1h0m0s", ...(JSON.parse(body as string) as { replace?: true }).replace && { replace: true } });
+      if (method === "GET")
+        return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("aborted"))));
+      if (method === "PUT")
+        return Response.json({
+          state: "running",
+          rev: 1,
+          timeout: "1h0m0s",
+          ...((JSON.parse(body as string) as { replace?: true }).replace && { replace: true }),
+        });
       assert.ok(Buffer.byteLength(body as string) <= 65_536);
       const fields = JSON.parse(body as string) as Body;
       if (address.endsWith("/end")) return Response.json({ state: fields.state, rev: ends.push(fields) + 1 });
@@ -35,12 +47,17 @@ function scripted(reply: (status: Body) => Response | undefined = () => undefine
   return { publisher, sent, ends };
 }
 
-const replying = (run: object): Publisher => createPublisher({ url, token, fetch: async () => Response.json({ rev: 2, attempt: 1, ...run }) });
+const replying = (run: object): Publisher =>
+  createPublisher({ url, token, fetch: async () => Response.json({ rev: 2, attempt: 1, ...run }) });
 
 test("an unfinished attempt in the reply of release 0.4 is an error, unless it was cancelled", mayHang, async () => {
   for (const state of ["failed", "timed_out"]) {
-    for (const attempt of [1, 2, "next"] as const) await assert.rejects(replying({ state }).startRun("c1", { attempt }), { code: "run_ended" });
-    assert.equal((await replying({ state, cancel_requested: true }).startRun("c1", { attempt: 2 })).alreadyEnded, state);
+    for (const attempt of [1, 2, "next"] as const)
+      await assert.rejects(replying({ state }).startRun("c1", { attempt }), { code: "run_ended" });
+    assert.equal(
+      (await replying({ state, cancel_requested: true }).startRun("c1", { attempt: 2 })).alreadyEnded,
+      state,
+    );
     assert.equal((await replying({ state }).startRun("c1")).alreadyEnded, state);
   }
 });
@@ -51,14 +68,21 @@ test("an error of null, as a callback passes it, does not fail the run", mayHang
 });
 
 test("writes are coalesced, stay in order with statuses, and are retried with the same id", mayHang, async () => {
-  const faults = [() => refusal(503, 20030, "unavailable"), () => new Response("<html>", { status: 502 }), () => assert.fail("connection reset")];
+  const faults = [
+    () => refusal(503, 20030, "unavailable"),
+    () => new Response("<html>", { status: 502 }),
+    () => assert.fail("connection reset"),
+  ];
   const { publisher, sent, ends } = scripted(() => faults.shift()?.());
   const run = await publisher.startRun("c1");
   for (const text of ["a", "", " ", "b"]) run.part("answer").write(text);
   void run.publish({ category: "tool", text: "status" });
   run.part("answer").write("c");
   assert.equal(await run.end({ result: 1 }), "completed");
-  assert.deepEqual(sent.map(({ text }) => text), ["a b", "a b", "a b", "a b", "status", "c"]);
+  assert.deepEqual(
+    sent.map(({ text }) => text),
+    ["a b", "a b", "a b", "a b", "status", "c"],
+  );
   assert.equal(new Set(sent.map(({ id }) => id)).size, 3);
   assert.deepEqual([await run.end({ error: "late" }), ends], ["completed", [{ state: "completed", result: 1 }]]);
   assert.throws(() => run.part("answer").write("d"), { kind: "closed" });
@@ -82,13 +106,19 @@ for (const flushMillis of [undefined, 500]) {
       run.part(part).write(written);
       t.mock.timers.tick(0);
       await settle();
-      assert.deepEqual(sent.splice(0).map(({ text }) => text), expected);
+      assert.deepEqual(
+        sent.splice(0).map(({ text }) => text),
+        expected,
+      );
     }
     await run.end();
   });
 }
 
-for (const [flushMillis, deltas] of [[undefined, 10], [40, 30]] as const) {
+for (const [flushMillis, deltas] of [
+  [undefined, 10],
+  [40, 30],
+] as const) {
   test(`at a busy server's pace, flushMillis ${flushMillis} gives ${deltas} deltas in 1.2 s`, mayHang, async (t) => {
     t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
     const { publisher, sent } = scripted(() => Response.json({ seq: 1, flush_ms: 120 }));
@@ -113,7 +143,10 @@ test("a burst from a stream is one delta, so its first token does not wait for a
   const run = await publisher.startRun("c1");
   for await (const text of ["start", " text-start", " Hello"]) run.part("a").write(text);
   await run.end();
-  assert.deepEqual(sent.map(({ text }) => text), ["start text-start Hello"]);
+  assert.deepEqual(
+    sent.map(({ text }) => text),
+    ["start text-start Hello"],
+  );
 });
 
 test("a flush, a status, a question, a half-full buffer and the end do not wait for the window", mayHang, async (t) => {
@@ -144,7 +177,10 @@ test("a write beyond the bound throws and fails the run, after the accepted text
   for (const text of ["x", ""]) assert.throws(() => run.part("a").write(text), { kind: "buffer_full" });
   await assert.rejects(ready, { kind: "buffer_full" });
   await assert.rejects(run.end({ state: "completed" }), { kind: "buffer_full" });
-  assert.deepEqual([sent.map(({ text }) => text), ends.map(({ state }) => state), run.signal.aborted], [["12345", "67890"], ["failed"], true]);
+  assert.deepEqual(
+    [sent.map(({ text }) => text), ends.map(({ state }) => state), run.signal.aborted],
+    [["12345", "67890"], ["failed"], true],
+  );
 });
 
 test("by default, one synchronous loop can write as much as any server can store", mayHang, async () => {
@@ -164,7 +200,10 @@ test("replaced text does not count towards the bound", mayHang, async () => {
   }
   run.part("log").write("123456");
   assert.equal(await run.end(), "completed");
-  assert.deepEqual(sent.slice(-3).map(({ text }) => text), ["4444", "status", "123456"]);
+  assert.deepEqual(
+    sent.slice(-3).map(({ text }) => text),
+    ["4444", "status", "123456"],
+  );
 });
 
 test("no delta splits a surrogate pair or exceeds the size of a status", mayHang, async () => {
@@ -191,10 +230,29 @@ test("a replacement supersedes unsent text, and a long one continues as appends"
   await run.part("plan").flush();
   run.replace("plan", "é".repeat(40_000));
   await run.end();
-  assert.deepEqual(sent.map(({ text, replace }) => [text.slice(0, 2), replace]), [["3+", true], ["", true], ["éé", true], ["éé", undefined]]);
-  assert.equal(sent.slice(2).map(({ text }) => text).join(""), "é".repeat(40_000));
+  assert.deepEqual(
+    sent.map(({ text, replace }) => [text.slice(0, 2), replace]),
+    [
+      ["3+", true],
+      ["", true],
+      ["éé", true],
+      ["éé", undefined],
+    ],
+  );
+  assert.equal(
+    sent
+      .slice(2)
+      .map(({ text }) => text)
+      .join(""),
+    "é".repeat(40_000),
+  );
   const plain = await publisher.startRun("c1");
-  assert.throws(() => plain.replace("plan", "x"), { kind: "bad_request", code: "bad_request", errCode: 20101, message: /replace: true/ });
+  assert.throws(() => plain.replace("plan", "x"), {
+    kind: "bad_request",
+    code: "bad_request",
+    errCode: 20101,
+    message: /replace: true/,
+  });
   assert.equal(await plain.end(), "completed");
 });
 
@@ -205,11 +263,23 @@ test("text that is written after a replacement does not overtake it", mayHang, a
   run.replace("plan", "");
   run.part("log").write("after");
   await run.end();
-  assert.deepEqual(sent.map(({ append, text }) => [append, text]), [["log", "before"], ["plan", ""], ["log", "after"]]);
+  assert.deepEqual(
+    sent.map(({ append, text }) => [append, text]),
+    [
+      ["log", "before"],
+      ["plan", ""],
+      ["log", "after"],
+    ],
+  );
 });
 
 test("a long error is cut at a character, within 4 kB of JSON", mayHang, async () => {
-  for (const [character, count] of [["a", 4_094], ["😀", 1_023], ["\n", 2_047], ["\u0001", 682]] as const) {
+  for (const [character, count] of [
+    ["a", 4_094],
+    ["😀", 1_023],
+    ["\n", 2_047],
+    ["\u0001", 682],
+  ] as const) {
     const { publisher, ends } = scripted();
     assert.equal(await (await publisher.startRun("c1")).end({ error: new Error(character.repeat(5_000)) }), "failed");
     assert.equal(ends[0]?.error, character.repeat(count));
@@ -223,7 +293,9 @@ test("text for a run that no longer exists is reported as lost", mayHang, async 
 });
 
 test("rejected text fails the run, and nothing follows the gap; a rejected status does not", mayHang, async () => {
-  const { publisher, sent, ends } = scripted(({ text }) => (text === "bad" ? refusal(400, 20308, "too much text") : undefined));
+  const { publisher, sent, ends } = scripted(({ text }) =>
+    text === "bad" ? refusal(400, 20308, "too much text") : undefined,
+  );
   const run = await publisher.startRun("c1");
   await assert.rejects(run.publish({ category: "tool", text: "bad" }), { errCode: 20308 });
   assert.equal(run.signal.aborted, false);
@@ -236,12 +308,20 @@ test("rejected text fails the run, and nothing follows the gap; a rejected statu
 test("Retry-After delays the retry, unless the body has its own delay", mayHang, async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout", "Date"] });
   const withDelay = JSON.stringify({ error: { code: 503, description: "busy", retry_after: 2 } });
-  for (const [header, body, millis] of [[new Date(7_000).toUTCString(), "<html>", 7_000], ["3", "<html>", 3_000], ["9", withDelay, 2_000], ["soon", "", 0]] as const) {
+  for (const [header, body, millis] of [
+    [new Date(7_000).toUTCString(), "<html>", 7_000],
+    ["3", "<html>", 3_000],
+    ["9", withDelay, 2_000],
+    ["soon", "", 0],
+  ] as const) {
     const faults = [new Response(body, { status: 503, headers: { "Retry-After": header } })];
     const { publisher, sent } = scripted(() => faults.shift());
     const stored = publisher.publish("c1", { category: "tool", text: "a" });
     await settle();
-    for (const [step, requests] of [[millis, 1], [50, 2]] as const) {
+    for (const [step, requests] of [
+      [millis, 1],
+      [50, 2],
+    ] as const) {
       t.mock.timers.tick(step);
       await settle();
       assert.equal(sent.length, requests, header);
@@ -252,18 +332,24 @@ test("Retry-After delays the retry, unless the body has its own delay", mayHang,
 
 test("no error contains the token", mayHang, async () => {
   const status = { category: "tool", text: "x" };
-  const failing = (fetch: () => Promise<Response>) => () => createPublisher({ url, token, retryMillis: 0, fetch }).publish("c1", status);
+  const failing = (fetch: () => Promise<Response>) => () =>
+    createPublisher({ url, token, retryMillis: 0, fetch }).publish("c1", status);
   for (const act of [
     async () => createPublisher({ url, token: `${token}\nx` }),
     async () => createPublisher({ url: `https://user:${token}@status.test`, token }),
     async () => createPublisher({ url: token, token: url }),
     failing(() => Promise.reject(new TypeError(`bad header Bearer ${token}`))),
-    failing(() => Promise.reject(new TypeError("fetch failed", { cause: Object.assign(new Error(token), { headers: token }) }))),
+    failing(() =>
+      Promise.reject(new TypeError("fetch failed", { cause: Object.assign(new Error(token), { headers: token }) })),
+    ),
     failing(async () => refusal(401, 0, `unknown token ${token}`)),
     failing(async () => new Response(token, { status: 200 })),
     failing(async () => new Response(token, { status: 302 })),
   ]) {
-    await assert.rejects(act, (error) => error instanceof StatuswireError && !inspect(error, { depth: 9 }).includes(token));
+    await assert.rejects(
+      act,
+      (error) => error instanceof StatuswireError && !inspect(error, { depth: 9 }).includes(token),
+    );
   }
 });
 
@@ -272,14 +358,20 @@ test("invalid ids and timeouts are rejected before a request", async () => {
   await assert.rejects(publisher.publish("../admin", { category: "tool", text: "x" }), { kind: "bad_conversation" });
   await assert.rejects(publisher.startRun("c1", { id: ".." }), /not a valid run id/);
   await assert.rejects(publisher.startRun("c1", { timeoutMillis: NaN }), /timeoutMillis/);
-  for (const flushMillis of [-1, NaN, Infinity]) await assert.rejects(publisher.startRun("c1", { flushMillis }), /flushMillis is/);
-  for (const bufferLength of [0, NaN, "1" as never]) await assert.rejects(publisher.startRun("c1", { bufferLength }), /bufferLength is/);
-  for (const id of ["", "a\u0000", "\ud83d", "é".repeat(129), 1.5, 2 ** 53]) await assert.rejects(publisher.startRun("c1", { id }), /not a valid run id/);
-  for (const timeout of ["7 days", "5", 5 as never]) await assert.rejects(publisher.startRun("c1", { timeout }), /timeout is/);
-  for (const attempt of [0, 1.5, "2" as never]) await assert.rejects(publisher.startRun("c1", { attempt }), /an integer from 1/);
+  for (const flushMillis of [-1, NaN, Infinity])
+    await assert.rejects(publisher.startRun("c1", { flushMillis }), /flushMillis is/);
+  for (const bufferLength of [0, NaN, "1" as never])
+    await assert.rejects(publisher.startRun("c1", { bufferLength }), /bufferLength is/);
+  for (const id of ["", "a\u0000", "\ud83d", "é".repeat(129), 1.5, 2 ** 53])
+    await assert.rejects(publisher.startRun("c1", { id }), /not a valid run id/);
+  for (const timeout of ["7 days", "5", 5 as never])
+    await assert.rejects(publisher.startRun("c1", { timeout }), /timeout is/);
+  for (const attempt of [0, 1.5, "2" as never])
+    await assert.rejects(publisher.startRun("c1", { attempt }), /an integer from 1/);
   await assert.rejects(publisher.startRun("c1", { resume: true }), /resume needs an attempt/);
   await assert.rejects(publisher.startRun("c1", { ifNewest: "r" }), /ifNewest needs exclusive/);
-  for (const user of ["", ".", "..", undefined as never]) await assert.rejects(publisher.removeMember("c1", user), { kind: "bad_request" });
+  for (const user of ["", ".", "..", undefined as never])
+    await assert.rejects(publisher.removeMember("c1", user), { kind: "bad_request" });
 });
 
 test("chunks survive the run format wherever the text is cut", () => {

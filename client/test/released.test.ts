@@ -58,8 +58,14 @@ test("the stores behind the hooks take an empty list for all categories", { time
   const site = new Site({ client: begin(t).client });
   const until = <T>(store: Store<T>, holds: (value: T) => boolean): Promise<T> =>
     new Promise((resolve) => t.after(store.subscribe(() => holds(store.get()) && resolve(store.get()))));
-  const { statuses } = await until(new TimelineStore(site, "42", { categories: [] }), (value) => value.statuses.length === 2);
-  assert.deepEqual(statuses.map(({ text }) => text), ["one", "two"]);
+  const { statuses } = await until(
+    new TimelineStore(site, "42", { categories: [] }),
+    (value) => value.statuses.length === 2,
+  );
+  assert.deepEqual(
+    statuses.map(({ text }) => text),
+    ["one", "two"],
+  );
   const { latest } = await until(latestOf(site, "42", []), (value) => Object.keys(value.latest).length === 2);
   assert.deepEqual(Object.keys(latest), ["engine", "tool"]);
 });
@@ -71,7 +77,9 @@ test("a conversation id may be a whole number", { timeout: 20_000 }, async (t) =
 test("null leaves an option out", { timeout: 20_000 }, async (t) => {
   const { client } = begin(t, { name: null, onEvent: null, waitOnFirstConnect: null });
   const conversation = client.conversation("42");
-  const subscription = await conversation.subscribe(untyped<object>({ snapshot: true, signal: null, onEnd: null, onTruncated: null }));
+  const subscription = await conversation.subscribe(
+    untyped<object>({ snapshot: true, signal: null, onEnd: null, onTruncated: null }),
+  );
   assert.deepEqual(await texts(subscription, 2), ["one", "two"]);
   assert.equal((await conversation.presence(untyped({ signal: null, onChange: null }))).conversation, "42");
   assert.equal(await begin(t, { token: null }).client.closed.then((error) => error?.kind), "no_token");
@@ -89,18 +97,28 @@ test("a token that is not valid yet is retried, not replaced, until it is valid"
     const socket = { send() {}, close() {}, onopen() {}, onmessage(_event: object) {} };
     setTimeout(() => {
       socket.onopen();
-      socket.onmessage({ data: new TextEncoder().encode("-ERR 'Authorization Violation: early [token_not_yet_valid]'\r\n").buffer });
+      socket.onmessage({
+        data: new TextEncoder().encode("-ERR 'Authorization Violation: early [token_not_yet_valid]'\r\n").buffer,
+      });
     });
     return socket;
   }
   for (const source of [token, () => (asked++, token)]) {
     attempts = 0;
     const waits: unknown[] = [];
-    const client = createClient({ ...options, token: untyped(source), WebSocket: untyped(Early), reconnect: { firstMillis: 1, lastMillis: 2 } });
+    const client = createClient({
+      ...options,
+      token: untyped(source),
+      WebSocket: untyped(Early),
+      reconnect: { firstMillis: 1, lastMillis: 2 },
+    });
     t.after(() => client.close());
     client.on((event) => event.type === "reconnecting" && waits.push([event.attempt, event.error.kind]));
     await client.connected;
-    assert.deepEqual(waits, [1, 2, 3, 4].map((attempt) => [attempt, "token_not_yet_valid"]));
+    assert.deepEqual(
+      waits,
+      [1, 2, 3, 4].map((attempt) => [attempt, "token_not_yet_valid"]),
+    );
   }
   assert.equal(asked, 1);
 });
@@ -112,5 +130,7 @@ test("conversations are listed from a hand-written feed without summaries", { ti
   };
   const store = conversationsOf(new Site({ client: untyped<Client>({ ...begin(t).client, latest }) }));
   await new Promise<void>((resolve) => t.after(store.subscribe(resolve)));
-  assert.deepEqual(store.get().conversations, [{ id: "42", status: undefined, title: undefined, preview: undefined, runs: [] }]);
+  assert.deepEqual(store.get().conversations, [
+    { id: "42", status: undefined, title: undefined, preview: undefined, runs: [] },
+  ]);
 });

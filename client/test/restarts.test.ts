@@ -70,7 +70,11 @@ for (const state of ["failed", "timed_out"] as const) {
     await until(() => early.current.state === "live");
     first.end(state);
     assert.equal(await early.closed, undefined);
-    const [late, store, open] = [runs.follow("r"), runOf(new Site({ client }), "c", "r"), runs.watch({ states: ["running"] })];
+    const [late, store, open] = [
+      runs.follow("r"),
+      runOf(new Site({ client }), "c", "r"),
+      runs.watch({ states: ["running"] }),
+    ];
     t.after(store.subscribe(() => {}));
     await until(() => late.current.state === "ended" && store.get().state === "ended" && open.current.state === "live");
     const reconnected = new Promise((resolve) => client.on(({ type }) => type === "connected" && resolve(type)));
@@ -80,14 +84,21 @@ for (const state of ["failed", "timed_out"] as const) {
     assert.equal(states.filter((one) => one === "ended").length, 1, "a reconnect does not report the end again");
 
     server.startRun("c", "r", { attempt: 2 }).append("answer", "It is Paris.");
-    await until(() => [early.current, late.current, store.get()].every((view) => view.run?.parts.answer === "It is Paris." && view.state === "live"));
+    await until(() =>
+      [early.current, late.current, store.get()].every(
+        (view) => view.run?.parts.answer === "It is Paris." && view.state === "live",
+      ),
+    );
     await until(() => open.current.runs[0]?.attempt === 2);
     assert.deepEqual([heard.history, early.current.run?.endedAt], [["The capital of", "It is Paris."], undefined]);
     assert.throws(() => first.append("answer", "late"), { code: "stale_attempt" });
   });
 }
 
-for (const [slow, shown] of [["workflow", "new"], ["engine", ""]] as const) {
+for (const [slow, shown] of [
+  ["workflow", "new"],
+  ["engine", ""],
+] as const) {
   test(`text is not mixed when the category ${slow} is late`, mayHang, async (t) => {
     const { server, runs, hold } = begin(t);
     const first = server.startRun("c", "r");
@@ -110,25 +121,29 @@ for (const [slow, shown] of [["workflow", "new"], ["engine", ""]] as const) {
   });
 }
 
-test("without onReset, onText continues while text only grows, and ends with an error otherwise", mayHang, async (t) => {
-  const { server, runs } = begin(t);
-  for (const id of ["restarted", "replaced"]) {
-    server.startRun("c", id, { replace: true }).append("a", "one");
-    const { parts, onText } = consumer();
-    const live = runs.follow(id, { onText });
-    await until(() => live.current.state === "live");
-    const resumed = server.startRun("c", id, { attempt: 2, resume: true });
-    await until(() => live.current.run?.attempt === 2);
-    resumed.replace("a", "one two");
-    await until(() => parts.a === "one two");
-    if (id === "replaced") resumed.replace("a", "something longer");
-    else server.startRun("c", id, { attempt: 3 }).append("a", "something longer");
-    assert.equal((await live.closed)?.code, "text_replaced");
-    live.current.retry();
-    await until(() => live.current.state === "ended");
-    assert.deepEqual([parts, live.current.reason?.code], [{ a: "one two" }, "text_replaced"]);
-  }
-});
+test(
+  "without onReset, onText continues while text only grows, and ends with an error otherwise",
+  mayHang,
+  async (t) => {
+    const { server, runs } = begin(t);
+    for (const id of ["restarted", "replaced"]) {
+      server.startRun("c", id, { replace: true }).append("a", "one");
+      const { parts, onText } = consumer();
+      const live = runs.follow(id, { onText });
+      await until(() => live.current.state === "live");
+      const resumed = server.startRun("c", id, { attempt: 2, resume: true });
+      await until(() => live.current.run?.attempt === 2);
+      resumed.replace("a", "one two");
+      await until(() => parts.a === "one two");
+      if (id === "replaced") resumed.replace("a", "something longer");
+      else server.startRun("c", id, { attempt: 3 }).append("a", "something longer");
+      assert.equal((await live.closed)?.code, "text_replaced");
+      live.current.retry();
+      await until(() => live.current.state === "ended");
+      assert.deepEqual([parts, live.current.reason?.code], [{ a: "one two" }, "text_replaced"]);
+    }
+  },
+);
 
 test("an answer counts only for the attempt that the user saw", mayHang, async (t) => {
   const { server, runs, client } = begin(t);
@@ -164,7 +179,14 @@ test("followers of failed runs that nobody stops do not pile up", mayHang, async
   const kept = [all[0]!, ...all.slice(3)];
   await until(() => kept.every(({ current }) => current.run?.attempt === 2));
   leaving.abort();
-  assert.deepEqual(all.slice(0, 3).map(({ current }) => [current.state, current.run?.attempt]), [["ended", 2], ["ended", 1], ["ended", 1]]);
+  assert.deepEqual(
+    all.slice(0, 3).map(({ current }) => [current.state, current.run?.attempt]),
+    [
+      ["ended", 2],
+      ["ended", 1],
+      ["ended", 1],
+    ],
+  );
 });
 
 test("the first claim's settings apply, also for a delta that overtakes their event", mayHang, async (t) => {
@@ -177,7 +199,10 @@ test("the first claim's settings apply, also for a delta that overtakes their ev
   server.startRun("c", "r", { attempt: 1, controllers: ["bob"], replace: true }).replace("a", "new");
   server.startRun("c", "r", { title: "Late", controllers: ["alice", "bob"] });
   await until(() => heard.history.length === 2);
-  assert.deepEqual([heard.history, live.current.run?.title, live.current.run?.canControl], [["old", "new"], "Queued", false]);
+  assert.deepEqual(
+    [heard.history, live.current.run?.title, live.current.run?.canControl],
+    [["old", "new"], "Queued", false],
+  );
 });
 
 test("a list selects runs by their label", mayHang, async (t) => {
@@ -188,14 +213,32 @@ test("a list selects runs by their label", mayHang, async (t) => {
   const turn = server.startRun("c", "turn/1", { exclusive: "chat", ifNewest: null });
   assert.throws(() => server.startRun("c", "turn/2", { exclusive: "chat" }), { code: "run_exclusive" });
   turn.end("completed");
-  assert.throws(() => server.startRun("c", "turn/2", { exclusive: "chat", ifNewest: null }), { code: "run_not_newest" });
+  assert.throws(() => server.startRun("c", "turn/2", { exclusive: "chat", ifNewest: null }), {
+    code: "run_not_newest",
+  });
   await until(() => list.current.runs[0]?.state === "completed");
-  assert.deepEqual(list.current.runs.map(({ id, exclusive }) => [id, exclusive]), [["turn/1", "chat"]]);
+  assert.deepEqual(
+    list.current.runs.map(({ id, exclusive }) => [id, exclusive]),
+    [["turn/1", "chat"]],
+  );
   assert.deepEqual((await runs.list({ exclusive: "chat" })).runs, list.current.runs);
 });
 
 test("any mix of restarts, replacements, failures and outages ends with the exact text", mayHang, async (t) => {
-  const step = fc.constantFrom("append", "append", "other", "replace", "clear", "restart", "resume", "fail", "cut", "expire", "tick", "tick");
+  const step = fc.constantFrom(
+    "append",
+    "append",
+    "other",
+    "replace",
+    "clear",
+    "restart",
+    "resume",
+    "fail",
+    "cut",
+    "expire",
+    "tick",
+    "tick",
+  );
   const property = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 30 }), async (steps) => {
     const { server, runs, client } = begin(t);
     let worker = server.startRun("c", "r", { replace: true });
@@ -206,7 +249,8 @@ test("any mix of restarts, replacements, failures and outages ends with the exac
     for (const [i, one] of steps.entries()) {
       if (one === "fail") worker.end("failed");
       if (one === "fail" || one === "tick") await new Promise((resolve) => setTimeout(resolve, 1));
-      if (one === "fail" || one === "restart" || one === "resume") worker = server.startRun("c", "r", { attempt: "next", resume: one === "resume" });
+      if (one === "fail" || one === "restart" || one === "resume")
+        worker = server.startRun("c", "r", { attempt: "next", resume: one === "resume" });
       if (one === "fail" || one === "restart" || one === "clear") text = "";
       if (one === "replace") text = `a${i}`;
       if (one === "replace" || one === "clear") worker.replace("a", text);
@@ -222,7 +266,10 @@ test("any mix of restarts, replacements, failures and outages ends with the exac
     const run = await runs.get("r");
     assert.deepEqual(live.current.run, run);
     assert.deepEqual([heard.parts.a ?? "", heard.parts.b], [text, run.parts.b]);
-    assert.deepEqual(heard.history.filter((one) => one.startsWith("a") && !stored.has(one)), []);
+    assert.deepEqual(
+      heard.history.filter((one) => one.startsWith("a") && !stored.has(one)),
+      [],
+    );
     await client.close();
   });
   await fc.assert(property, { seed: 55, numRuns: 25 });

@@ -30,7 +30,10 @@ function begin(t: TestContext, user = "alice"): World {
   let lost: string | undefined;
   function Tapped(url: string): object {
     const real = new options.WebSocket!(url) as WebSocket;
-    const outer = { send: (text: string) => (sent.push(text), real.send(text)), close: () => real.close() } as unknown as WebSocket;
+    const outer = {
+      send: (text: string) => (sent.push(text), real.send(text)),
+      close: () => real.close(),
+    } as unknown as WebSocket;
     Object.assign(real, {
       onopen: (event: Event) => outer.onopen?.(event),
       onclose: (event: CloseEvent) => outer.onclose?.(event),
@@ -78,7 +81,10 @@ test("a run is followed from its stored text to its end, with one get", MAY_HANG
   const { progress: storedProgress, ...stored } = await runs.get("r");
   assert.deepEqual(followed, stored);
   assert.deepEqual([progress?.metadata, storedProgress?.metadata], [{ percent: 50 }, { percent: 50 }]);
-  assert.deepEqual([stored.state, stored.cancelledBy, stored.questions.q?.answer?.user, stored.questions.late?.state], ["failed", "alice", "alice", "closed"]);
+  assert.deepEqual(
+    [stored.state, stored.cancelledBy, stored.questions.q?.answer?.user, stored.questions.late?.state],
+    ["failed", "alice", "alice", "closed"],
+  );
   assert.deepEqual(stored.error, { code: 503, description: "the model is down" });
 });
 
@@ -94,7 +100,10 @@ test("a cancel closes open and later questions, and a winning answer may be repe
   worker.ask("late", "Anything else?");
   await until(() => live.current.run?.questions.late !== undefined);
   for (const run of [live.current.run!, await runs.get("r")]) {
-    assert.deepEqual([run.state, ...Object.values(run.questions).map(({ state }) => state)], ["running", "answered", "closed", "closed"]);
+    assert.deepEqual(
+      [run.state, ...Object.values(run.questions).map(({ state }) => state)],
+      ["running", "answered", "closed", "closed"],
+    );
   }
 });
 
@@ -183,9 +192,15 @@ test("a signal, stop and closing the client end it without an error", MAY_HANG, 
   await until(() => all.every(({ current }) => current.state === "live"));
   leaving.abort();
   all[1]?.stop();
-  assert.deepEqual(all.map(({ current }) => current.state), ["ended", "ended", "live", "live"]);
+  assert.deepEqual(
+    all.map(({ current }) => current.state),
+    ["ended", "ended", "live", "live"],
+  );
   await client.close();
-  assert.deepEqual(await Promise.all([...all, runs.follow("r"), runs.watch()].map(({ closed }) => closed)), Array(6).fill(undefined));
+  assert.deepEqual(
+    await Promise.all([...all, runs.follow("r"), runs.watch()].map(({ closed }) => closed)),
+    Array(6).fill(undefined),
+  );
 });
 
 test("a list follows starts and ends, within its filter and limit, and hears no deltas", MAY_HANG, async (t) => {
@@ -221,14 +236,24 @@ test("a list follows starts and ends, within its filter and limit, and hears no 
 test("minPriority and conflateMillis let deltas and events through", MAY_HANG, async (t) => {
   const { server, client } = begin(t);
   const heard: Status[] = [];
-  await client.conversation("c").subscribe({ minPriority: "high", conflateMillis: 60_000, onStatus: (status) => heard.push(status) });
+  await client
+    .conversation("c")
+    .subscribe({ minPriority: "high", conflateMillis: 60_000, onStatus: (status) => heard.push(status) });
   const worker = server.startRun("c", "r");
   worker.append("answer", "a");
   worker.publish("engine", "skipped");
   worker.append("answer", " ");
   worker.end("completed");
   await until(() => heard.length === 4);
-  assert.deepEqual(heard.map(({ text, run, append }) => [text, run, append]), [["Run started", "r", undefined], ["a", "r", "answer"], [" ", "r", "answer"], ["Run completed", "r", undefined]]);
+  assert.deepEqual(
+    heard.map(({ text, run, append }) => [text, run, append]),
+    [
+      ["Run started", "r", undefined],
+      ["a", "r", "answer"],
+      [" ", "r", "answer"],
+      ["Run completed", "r", undefined],
+    ],
+  );
 });
 
 test("bad input gets an error that names it", MAY_HANG, async (t) => {
@@ -239,7 +264,8 @@ test("bad input gets an error that names it", MAY_HANG, async (t) => {
   assert.throws(() => runs.watch({ states: ["done" as never] }), /states is \["done"\]/);
   await assert.rejects(runs.list({ limit: 101 }), /from 1 to 100/);
   await assert.rejects(runs.answer("r", "..", 1), /not a valid question id/);
-  for (const value of [undefined, null, 1n, "x".repeat(100_000)]) await assert.rejects(runs.answer("r", "q", value), /expected a JSON value/);
+  for (const value of [undefined, null, 1n, "x".repeat(100_000)])
+    await assert.rejects(runs.answer("r", "q", value), /expected a JSON value/);
   await assert.rejects(runs.get("r"), { code: "run_not_found" });
 });
 

@@ -10,17 +10,27 @@ import type { Run } from "../src/runs/run.ts";
 import { ChunkWriter } from "../src/server/chunks.ts";
 import type { WorkerRun } from "../src/server/run.ts";
 
-const runOf = (parts: Record<string, string>): Run => ({ parts: { ...parts }, attempt: 1, state: "running" }) as unknown as Run;
+const runOf = (parts: Record<string, string>): Run =>
+  ({ parts: { ...parts }, attempt: 1, state: "running" }) as unknown as Run;
 
 /** Each subject's last version at the position of its first, and all other chunks. */
-const messageOf = (chunks: readonly Chunk[]): Chunk[] => [...new Map(chunks.map((chunk, index) => [subjectOf(chunk) ?? index, chunk])).values()];
+const messageOf = (chunks: readonly Chunk[]): Chunk[] => [
+  ...new Map(chunks.map((chunk, index) => [subjectOf(chunk) ?? index, chunk])).values(),
+];
 
 test("a reader has the latest versions whenever it reads, and they take bounded space", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const step = fc.record({ subject: fc.integer({ min: 0, max: 4 }), isLast: fc.integer({ min: 0, max: 15 }).map((n) => n === 0), reads: fc.boolean() });
+  const step = fc.record({
+    subject: fc.integer({ min: 0, max: 4 }),
+    isLast: fc.integer({ min: 0, max: 15 }).map((n) => n === 0),
+    reads: fc.boolean(),
+  });
   const property = fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
     const parts: Record<string, string> = {};
-    const run = { part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }), replace: (name: string, text: string) => (parts[name] = text) };
+    const run = {
+      part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }),
+      replace: (name: string, text: string) => (parts[name] = text),
+    };
     const writer = new ChunkWriter(run as unknown as WorkerRun, undefined, true);
     const reader = new ChunkReader();
     const [written, read, calls]: [Chunk[], Chunk[], number[]] = [[], [], [0, 0]];
@@ -32,7 +42,10 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
     for (const [index, { subject, isLast, reads }] of steps.entries()) {
       const value = `${index}`.padEnd(10_000, "x");
       const call = calls[subject];
-      const chunk = call === undefined ? { type: "data-plan", id: `${subject}`, data: value } : { type: "tool-output-available", toolCallId: `${subject} ${call}`, output: value, preliminary: !isLast };
+      const chunk =
+        call === undefined
+          ? { type: "data-plan", id: `${subject}`, data: value }
+          : { type: "tool-output-available", toolCallId: `${subject} ${call}`, output: value, preliminary: !isLast };
       if (call !== undefined && isLast) calls[subject] = call + 1;
       written.push(chunk);
       writer.write(chunk);
@@ -48,8 +61,14 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
 });
 
 test("any input or snapshot is read without an exception", () => {
-  const message = fc.record({ id: fc.jsonValue(), role: fc.constantFrom("user", "assistant", "system"), parts: fc.jsonValue() });
-  const record = fc.record({ type: fc.oneof(fc.string(), fc.jsonValue()), messages: fc.oneof(fc.array(message), fc.jsonValue()) }).map((value) => `\u001e${JSON.stringify(value)}\n`);
+  const message = fc.record({
+    id: fc.jsonValue(),
+    role: fc.constantFrom("user", "assistant", "system"),
+    parts: fc.jsonValue(),
+  });
+  const record = fc
+    .record({ type: fc.oneof(fc.string(), fc.jsonValue()), messages: fc.oneof(fc.array(message), fc.jsonValue()) })
+    .map((value) => `\u001e${JSON.stringify(value)}\n`);
   const property = fc.property(fc.oneof(record, fc.string()), (text) => {
     const run = runOf({ input: text, "snapshot-0": text });
     assert.deepEqual(new ChunkReader().read(run), []);

@@ -33,7 +33,9 @@ const older = (Base: new (url: string) => Socket) =>
       if (reply === undefined) return;
       const head = "NATS/1.0\r\nNats-Service-Error: unknown field\r\n\r\n";
       const all = head + JSON.stringify({ error: { code: 400, err_code: 20101, description: "unknown field" } });
-      const { buffer } = new TextEncoder().encode(`HMSG ${reply} ${this.#sid} ${head.length} ${all.length}\r\n${all}\r\n`);
+      const { buffer } = new TextEncoder().encode(
+        `HMSG ${reply} ${this.#sid} ${head.length} ${all.length}\r\n${all}\r\n`,
+      );
       setImmediate(() => this.onmessage({ data: buffer as ArrayBuffer }));
     }
   };
@@ -83,18 +85,36 @@ for (const isOlder of [false, true]) {
     for (const text of range(0, 1_100)) run.append("answer", text, "error");
     server.publish("demo", "tool", "after");
     const plain = [...range(0, 3), "Run started", "after"];
-    for (const [query, wanted] of [[{}, plain], [{ last: 3 }, plain.slice(-3)], [{ limit: 2 }, plain.slice(0, 2)]] as const) {
+    for (const [query, wanted] of [
+      [{}, plain],
+      [{ last: 3 }, plain.slice(-3)],
+      [{ limit: 2 }, plain.slice(0, 2)],
+    ] as const) {
       const texts = [];
       for await (const { text } of client.conversation("demo").history({ ...query, deltas: false })) texts.push(text);
       assert.deepEqual(texts, wanted);
     }
-    await assert.rejects(client.conversation("demo").history({ deltas: "no" as never }).next(), { kind: "bad_request" });
-    assert.deepEqual(textsOf((await when(new TimelineStore(site, "demo"), isLive)).statuses), [...plain.slice(0, -1), ...range(1_005, 1_100), "after"]);
+    await assert.rejects(
+      client
+        .conversation("demo")
+        .history({ deltas: "no" as never })
+        .next(),
+      { kind: "bad_request" },
+    );
+    assert.deepEqual(textsOf((await when(new TimelineStore(site, "demo"), isLive)).statuses), [
+      ...plain.slice(0, -1),
+      ...range(1_005, 1_100),
+      "after",
+    ]);
   });
 
   test(`a timeline is live with the newest statuses of ${of}, for each filter and limit`, options, async (t) => {
     const timeline = new TimelineStore(begin(t, 150, isOlder).site, "demo");
-    const cases: [TimelineOptions, string[]][] = [[{}, range(50, 150)], [{ categories: ["error"] }, range(0, 3)], [{ limit: 120 }, range(30, 150)]];
+    const cases: [TimelineOptions, string[]][] = [
+      [{}, range(50, 150)],
+      [{ categories: ["error"] }, range(0, 3)],
+      [{ limit: 120 }, range(30, 150)],
+    ];
     for (const [shown, wanted] of cases) {
       timeline.set(shown);
       const { statuses, truncated, reason } = await when(timeline, isLive);
@@ -112,23 +132,33 @@ test("stored statuses are not unseen in a timeline that starts paused", options,
   assert.deepEqual([textsOf(statuses), unseen], [range(0, 5), 1]);
 });
 
-test("a persisted timeline that was empty has what came while it was unmounted, or reports its loss", options, async (t) => {
-  const storage = new Map<string, string>();
-  Object.defineProperty(globalThis, "sessionStorage", { value: { getItem: (key: string) => storage.get(key) ?? null, setItem: storage.set.bind(storage) }, configurable: true });
-  t.after(() => Reflect.deleteProperty(globalThis, "sessionStorage"));
-  for (const isExpired of [false, true]) {
-    const { server, client, site } = begin(t);
-    const persist = `${isExpired}`;
-    await when(new TimelineStore(site, "demo", { persist }), isLive);
-    await client.close();
-    for (const text of range(0, 3)) server.publish("demo", "tool", text);
-    if (isExpired) server.expire();
-    const next = new Site(server.optionsFor("alice"));
-    t.after(() => next.client.close());
-    const { statuses, truncated } = await when(new TimelineStore(next, "demo", { persist }), isLive);
-    assert.deepEqual([textsOf(statuses), truncated?.reason], isExpired ? [[], "retention"] : [range(0, 3), undefined]);
-  }
-});
+test(
+  "a persisted timeline that was empty has what came while it was unmounted, or reports its loss",
+  options,
+  async (t) => {
+    const storage = new Map<string, string>();
+    Object.defineProperty(globalThis, "sessionStorage", {
+      value: { getItem: (key: string) => storage.get(key) ?? null, setItem: storage.set.bind(storage) },
+      configurable: true,
+    });
+    t.after(() => Reflect.deleteProperty(globalThis, "sessionStorage"));
+    for (const isExpired of [false, true]) {
+      const { server, client, site } = begin(t);
+      const persist = `${isExpired}`;
+      await when(new TimelineStore(site, "demo", { persist }), isLive);
+      await client.close();
+      for (const text of range(0, 3)) server.publish("demo", "tool", text);
+      if (isExpired) server.expire();
+      const next = new Site(server.optionsFor("alice"));
+      t.after(() => next.client.close());
+      const { statuses, truncated } = await when(new TimelineStore(next, "demo", { persist }), isLive);
+      assert.deepEqual(
+        [textsOf(statuses), truncated?.reason],
+        isExpired ? [[], "retention"] : [range(0, 3), undefined],
+      );
+    }
+  },
+);
 
 test("progress is found behind a newer status without it", options, async (t) => {
   const { server, site } = begin(t);
@@ -140,8 +170,17 @@ test("progress is found behind a newer status without it", options, async (t) =>
 
 test("every store retries a conversation that is created late", options, async (t) => {
   const { server, site } = begin(t);
-  const [timeline, latest, members, pages] = [new TimelineStore(site, "late"), latestOf(site, "late"), membersOf(site, "late"), pagesOf(site, "late")];
-  await Promise.all([timeline, latest, members, pages].map((store) => when<{ reason: { kind: string } | undefined }>(store, ({ reason }) => reason?.kind === "not_theirs")));
+  const [timeline, latest, members, pages] = [
+    new TimelineStore(site, "late"),
+    latestOf(site, "late"),
+    membersOf(site, "late"),
+    pagesOf(site, "late"),
+  ];
+  await Promise.all(
+    [timeline, latest, members, pages].map((store) =>
+      when<{ reason: { kind: string } | undefined }>(store, ({ reason }) => reason?.kind === "not_theirs"),
+    ),
+  );
   server.createConversation("late", ["alice"]);
   server.publish("late", "tool", "created");
   assert.deepEqual(textsOf((await when(timeline, isLive)).statuses), ["created"]);
@@ -151,44 +190,56 @@ test("every store retries a conversation that is created late", options, async (
 });
 
 for (const feed of ["a feed", "no feed"]) {
-  test(`with ${feed}, stores wait an hour for access with few requests, and then resume at once`, options, async (t) => {
-    mock.timers.enable({ apis: ["setTimeout"] });
-    t.after(() => mock.timers.reset());
-    let now = performance.now();
-    t.mock.method(performance, "now", () => now);
-    const server = createTestServer();
-    const base = server.optionsFor("alice");
-    let requests = 0;
-    class Socket extends (base.WebSocket as new (url: string) => { send(text: string): void }) {
-      override send(text: string): void {
-        if (text.includes("late") && !text.includes("latest")) requests++;
-        super.send(text);
+  test(
+    `with ${feed}, stores wait an hour for access with few requests, and then resume at once`,
+    options,
+    async (t) => {
+      mock.timers.enable({ apis: ["setTimeout"] });
+      t.after(() => mock.timers.reset());
+      let now = performance.now();
+      t.mock.method(performance, "now", () => now);
+      const server = createTestServer();
+      const base = server.optionsFor("alice");
+      let requests = 0;
+      class Socket extends (base.WebSocket as new (url: string) => { send(text: string): void }) {
+        override send(text: string): void {
+          if (text.includes("late") && !text.includes("latest")) requests++;
+          super.send(text);
+        }
       }
-    }
-    const client = createClient({ ...base, WebSocket: Socket as WebSocketConstructor });
-    t.after(() => client.close());
-    if (feed === "no feed") t.mock.method(client, "latest", () => Promise.reject(new RequestError("refused", "cannot list")));
-    const site = new Site({ client });
-    const [timeline, members, other] = [new TimelineStore(site, "late"), membersOf(site, "late"), new TimelineStore(site, "later")];
-    for (const store of [timeline, members, other]) store.subscribe(() => {});
-    const run = async (seconds: number, stepMillis: number): Promise<void> => {
-      for (const end = now + seconds * 1_000; now < end; now += stepMillis) {
-        await settle();
-        mock.timers.tick(stepMillis);
-      }
-    };
-    await run(10, 50);
-    requests = 0;
-    await run(3_600, 1_000);
-    assert.ok(requests <= 60 * (feed === "a feed" ? 2 : 15), `${requests} requests`);
-    assert.deepEqual([timeline.get().state, timeline.get().reason?.kind, members.get().reason?.kind], ["ended", "not_theirs", "not_theirs"]);
-    server.createConversation("late", ["alice"]);
-    await run(feed === "a feed" ? 0.5 : 9, 50);
-    assert.deepEqual([timeline.get().state, members.get().members.length, other.get().state], ["live", 1, "ended"]);
-    await client.close();
-    await run(0.5, 50);
-    assert.deepEqual([other.get().state, other.get().reason?.kind], ["ended", "closed"]);
-  });
+      const client = createClient({ ...base, WebSocket: Socket as WebSocketConstructor });
+      t.after(() => client.close());
+      if (feed === "no feed")
+        t.mock.method(client, "latest", () => Promise.reject(new RequestError("refused", "cannot list")));
+      const site = new Site({ client });
+      const [timeline, members, other] = [
+        new TimelineStore(site, "late"),
+        membersOf(site, "late"),
+        new TimelineStore(site, "later"),
+      ];
+      for (const store of [timeline, members, other]) store.subscribe(() => {});
+      const run = async (seconds: number, stepMillis: number): Promise<void> => {
+        for (const end = now + seconds * 1_000; now < end; now += stepMillis) {
+          await settle();
+          mock.timers.tick(stepMillis);
+        }
+      };
+      await run(10, 50);
+      requests = 0;
+      await run(3_600, 1_000);
+      assert.ok(requests <= 60 * (feed === "a feed" ? 2 : 15), `${requests} requests`);
+      assert.deepEqual(
+        [timeline.get().state, timeline.get().reason?.kind, members.get().reason?.kind],
+        ["ended", "not_theirs", "not_theirs"],
+      );
+      server.createConversation("late", ["alice"]);
+      await run(feed === "a feed" ? 0.5 : 9, 50);
+      assert.deepEqual([timeline.get().state, members.get().members.length, other.get().state], ["live", 1, "ended"]);
+      await client.close();
+      await run(0.5, 50);
+      assert.deepEqual([other.get().state, other.get().reason?.kind], ["ended", "closed"]);
+    },
+  );
 }
 
 test("another client, server or token string needs another site, and another token function does not", () => {

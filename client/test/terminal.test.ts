@@ -18,7 +18,11 @@ for (const [name, output, want] of [
   ["clearing the screen keeps its lines", `a${e}[2J${e}[3J${e}[Hb\n${e}[H${e}[Jc${e}[9Ad`, "a\nb\ncd"],
   ["scrolling keeps all lines", `a\n${e}[5S${e}[5Tb`, "a\nb"],
   ["a row's number is ignored after much output", `${"a\n".repeat(300)}${e}[H${e}[Jb`, `${"a\n".repeat(300)}b`],
-  ["titles, links and character sets are hidden", `${e}]0;title\u0007${e}]8;;https://example.com${e}\\link${e}]8;;${e}\\${e}(B.`, "link."],
+  [
+    "titles, links and character sets are hidden",
+    `${e}]0;title\u0007${e}]8;;https://example.com${e}\\link${e}]8;;${e}\\${e}(B.`,
+    "link.",
+  ],
   ["a title without an end hides only its line", `${e}]0;title\nnext`, "\nnext"],
   ["moving up rewrites a line", `a\nb\n${e}[2A${e}[?25lc`, "c\nb\n"],
   ["a code that has not ended is held back", `a${e}[3`, "a"],
@@ -51,7 +55,9 @@ for (const [codes, want] of [
 test("the end of an output has the colour that was set before it, wherever it is cut", () => {
   const output = `${e}[32mone\ntwo${e}[1mthree`;
   for (let from = output.indexOf("two") + 3; from <= output.indexOf("three"); from++) {
-    assert.deepEqual(spansOf(output, from), [{ text: "three", style: { color: "rgb(128,221,128)", fontWeight: "700" } }]);
+    assert.deepEqual(spansOf(output, from), [
+      { text: "three", style: { color: "rgb(128,221,128)", fontWeight: "700" } },
+    ]);
   }
 });
 
@@ -61,21 +67,58 @@ test("huge parameters add at most a short row for each code", () => {
       const terminal = new Terminal();
       terminal.write(`${e}[${"9".repeat(100)};999999999${name}x${between}`.repeat(300));
       const { rows } = terminal.screen;
-      assert.ok(rows.length <= 900 && rows.every(({ cells }) => textOf(cells).length <= 600), name + JSON.stringify(between));
+      assert.ok(
+        rows.length <= 900 && rows.every(({ cells }) => textOf(cells).length <= 600),
+        name + JSON.stringify(between),
+      );
     }
   }
 });
 
 test("any output gives the same result in any pieces, and shows no control character", () => {
-  const atom = fc.oneof(fc.constantFrom(e, `${e}[`, `${e}]`, `${e}[31m`, `${e}[K`, ..."m@ABCDGHJKLMPXsu\t", "0", "2", "38", "5", ";", ":", " ", "\\", "\r", "\n", "\b", "\u0007", "😀", "x".repeat(1_500)), fc.string({ unit: "binary", maxLength: 3 }));
-  const flat = ({ screen }: Terminal): string[] => screen.rows.flatMap((_, i) => screen.spansAt(i)).flatMap(({ text, style }) => Array.from(text, (character) => character + Object.values(style).join()));
-  fc.assert(fc.property(fc.array(atom, { maxLength: 40, size: "max" }), fc.nat(6), (atoms, step) => {
-    const [whole, divided] = [new Terminal(), new Terminal()];
-    whole.write(atoms.join(""));
-    for (const piece of atoms.flatMap((one) => (one.length > 100 ? one : (one.match(new RegExp(`.{1,${step + 1}}`, "gsu")) ?? [])))) {
-      divided.write(piece);
-    }
-    assert.deepEqual(flat(divided), flat(whole));
-    assert.ok(![...textOf(spansOf(atoms.join("")))].some((character) => character < " " && !"\n\t".includes(character)));
-  }), { seed: 1, numRuns: 500 });
+  const atom = fc.oneof(
+    fc.constantFrom(
+      e,
+      `${e}[`,
+      `${e}]`,
+      `${e}[31m`,
+      `${e}[K`,
+      ..."m@ABCDGHJKLMPXsu\t",
+      "0",
+      "2",
+      "38",
+      "5",
+      ";",
+      ":",
+      " ",
+      "\\",
+      "\r",
+      "\n",
+      "\b",
+      "\u0007",
+      "😀",
+      "x".repeat(1_500),
+    ),
+    fc.string({ unit: "binary", maxLength: 3 }),
+  );
+  const flat = ({ screen }: Terminal): string[] =>
+    screen.rows
+      .flatMap((_, i) => screen.spansAt(i))
+      .flatMap(({ text, style }) => Array.from(text, (character) => character + Object.values(style).join()));
+  fc.assert(
+    fc.property(fc.array(atom, { maxLength: 40, size: "max" }), fc.nat(6), (atoms, step) => {
+      const [whole, divided] = [new Terminal(), new Terminal()];
+      whole.write(atoms.join(""));
+      for (const piece of atoms.flatMap((one) =>
+        one.length > 100 ? one : (one.match(new RegExp(`.{1,${step + 1}}`, "gsu")) ?? []),
+      )) {
+        divided.write(piece);
+      }
+      assert.deepEqual(flat(divided), flat(whole));
+      assert.ok(
+        ![...textOf(spansOf(atoms.join("")))].some((character) => character < " " && !"\n\t".includes(character)),
+      );
+    }),
+    { seed: 1, numRuns: 500 },
+  );
 });

@@ -2,7 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { type Client, createClient, RequestError, type SubscribeOptions, type Subscription, type WebSocketConstructor } from "../src/mod.ts";
+import {
+  type Client,
+  createClient,
+  RequestError,
+  type SubscribeOptions,
+  type Subscription,
+  type WebSocketConstructor,
+} from "../src/mod.ts";
 import { createTestServer, type TestServer } from "../src/testing.ts";
 import { until } from "./until.ts";
 
@@ -25,16 +32,28 @@ function begin(t: TestContext): { server: TestServer; client: Client; histories:
   return { server, client, histories: () => histories };
 }
 
-async function follow(client: Client, options: SubscribeOptions = {}): Promise<{ texts: string[]; subscription: Subscription }> {
+async function follow(
+  client: Client,
+  options: SubscribeOptions = {},
+): Promise<{ texts: string[]; subscription: Subscription }> {
   const texts: string[] = [];
-  const subscription = await client.conversation("demo").subscribe({ onStatus: ({ text }) => texts.push(text), onTruncated: () => texts.push("gap"), ...options });
+  const subscription = await client
+    .conversation("demo")
+    .subscribe({ onStatus: ({ text }) => texts.push(text), onTruncated: () => texts.push("gap"), ...options });
   return { texts, subscription };
 }
 
 test("invalid options are rejected by name", patience, async (t) => {
   const conversation = begin(t).client.conversation("demo");
-  for (const [name, values] of Object.entries({ minPriority: ["", "HIGH", 2], conflateMillis: [-1, 60_001, NaN, "250"] })) {
-    for (const value of values) await assert.rejects(conversation.subscribe({ [name]: value }), (error) => error instanceof RequestError && error.message.startsWith(name));
+  for (const [name, values] of Object.entries({
+    minPriority: ["", "HIGH", 2],
+    conflateMillis: [-1, 60_001, NaN, "250"],
+  })) {
+    for (const value of values)
+      await assert.rejects(
+        conversation.subscribe({ [name]: value }),
+        (error) => error instanceof RequestError && error.message.startsWith(name),
+      );
   }
 });
 
@@ -69,28 +88,32 @@ for (const options of [{ minPriority: "high" }, { conflateMillis: never }] as co
   });
 }
 
-test("conflation delivers the first status at once and the newest of each category after the interval", patience, async (t) => {
-  const { server, client } = begin(t);
-  const { texts } = await follow(client, { conflateMillis: 250 });
-  const all = await follow(client);
-  t.mock.timers.enable({ apis: ["setTimeout"] });
-  const publish = async (...statuses: (readonly [string, string])[]): Promise<void> => {
-    const count = all.texts.length + statuses.length;
-    for (const [category, text] of statuses) server.publish("demo", category, text);
-    while (all.texts.length < count) await new Promise(setImmediate);
-  };
-  await publish(["engine", "e1"], ["engine", "e2"], ["tool", "t1"], ["engine", "e3"]);
-  t.mock.timers.tick(249);
-  assert.deepEqual(texts, ["e1"]);
-  t.mock.timers.tick(1);
-  await publish(["engine", "e4"]);
-  assert.deepEqual(texts, ["e1", "t1", "e3"]);
-  t.mock.timers.tick(250);
-  t.mock.timers.tick(250); // an empty interval ends conflation
-  await publish(["engine", "e5"]);
-  assert.deepEqual(texts, ["e1", "t1", "e3", "e4", "e5"]);
-  t.mock.timers.reset();
-});
+test(
+  "conflation delivers the first status at once and the newest of each category after the interval",
+  patience,
+  async (t) => {
+    const { server, client } = begin(t);
+    const { texts } = await follow(client, { conflateMillis: 250 });
+    const all = await follow(client);
+    t.mock.timers.enable({ apis: ["setTimeout"] });
+    const publish = async (...statuses: (readonly [string, string])[]): Promise<void> => {
+      const count = all.texts.length + statuses.length;
+      for (const [category, text] of statuses) server.publish("demo", category, text);
+      while (all.texts.length < count) await new Promise(setImmediate);
+    };
+    await publish(["engine", "e1"], ["engine", "e2"], ["tool", "t1"], ["engine", "e3"]);
+    t.mock.timers.tick(249);
+    assert.deepEqual(texts, ["e1"]);
+    t.mock.timers.tick(1);
+    await publish(["engine", "e4"]);
+    assert.deepEqual(texts, ["e1", "t1", "e3"]);
+    t.mock.timers.tick(250);
+    t.mock.timers.tick(250); // an empty interval ends conflation
+    await publish(["engine", "e5"]);
+    assert.deepEqual(texts, ["e1", "t1", "e3", "e4", "e5"]);
+    t.mock.timers.reset();
+  },
+);
 
 test("errors and urgent statuses are never held, and the place stays before a held status", patience, async (t) => {
   const { server, client } = begin(t);
@@ -112,7 +135,9 @@ test("a run's held progress arrives before the run's end", patience, async (t) =
   const { server, client } = begin(t);
   const run = server.startRun("demo", "r1");
   const categories: string[] = [];
-  await client.conversation("demo").subscribe({ conflateMillis: never, onStatus: ({ category }) => categories.push(category) });
+  await client
+    .conversation("demo")
+    .subscribe({ conflateMillis: never, onStatus: ({ category }) => categories.push(category) });
   server.publish("demo", "engine", "first");
   run.publish("progress", "50 %");
   run.end("completed");
@@ -131,7 +156,10 @@ test("a delta does not replace the held status of its category", patience, async
 });
 
 const endings: Record<string, readonly [(server: TestServer, client: Client) => unknown, string[]]> = {
-  "delivered before lost access ends the subscription": [(server) => server.removeMember("demo", "alice"), ["held", "end"]],
+  "delivered before lost access ends the subscription": [
+    (server) => server.removeMember("demo", "alice"),
+    ["held", "end"],
+  ],
   "delivered before a gap": [(server) => server.reset(), ["held", "gap"]],
   "dropped when the client closes": [(_, client) => client.close(), ["end"]],
 };

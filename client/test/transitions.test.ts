@@ -11,9 +11,15 @@ import { MemoryRuns } from "../src/testing/runs.ts";
 import { Stream } from "../src/testing/stream.ts";
 
 /** `run` and `parent` are suffixes of the case's id. */
-type Row = Omit<RunRequest, "op" | "run"> & { readonly op: RunRequest["op"] | "time_out" | "get"; readonly run?: string; readonly want: Metadata };
+type Row = Omit<RunRequest, "op" | "run"> & {
+  readonly op: RunRequest["op"] | "time_out" | "get";
+  readonly run?: string;
+  readonly want: Metadata;
+};
 
-const table = JSON.parse(readFileSync(new URL("../../../internal/testutil/runstest/transitions.json", import.meta.url), "utf8")) as Record<string, Row[]>;
+const table = JSON.parse(
+  readFileSync(new URL("../../../internal/testutil/runstest/transitions.json", import.meta.url), "utf8"),
+) as Record<string, Row[]>;
 
 const stored = (runs: MemoryRuns, run: string): Metadata => fieldsOf(runs.reply("c", "alice", { op: "get", run }));
 
@@ -34,18 +40,29 @@ function send(runs: MemoryRuns, run: string, { op, user, parent, want: _want, ..
 for (const [name, rows] of Object.entries(table)) {
   test(name, () => {
     const events: Metadata[] = [];
-    const runs = new MemoryRuns({ stream: new Stream(), publish: (_conversation, _category, _text, { metadata }, ofRun) => events.push({ ...metadata, ...ofRun }), updateFeeds() {} });
+    const runs = new MemoryRuns({
+      stream: new Stream(),
+      publish: (_conversation, _category, _text, { metadata }, ofRun) => events.push({ ...metadata, ...ofRun }),
+      updateFeeds() {},
+    });
     for (const [index, row] of rows.entries()) {
       const id = `r${row.run ?? ""}`;
       const before = row.op === "get" ? 0 : events.length;
       const error = send(runs, id, row);
       const run = stored(runs, id);
-      const questions = Object.fromEntries(Object.entries(fieldsOf(run.questions)).map(([key, question]) => [key, fieldsOf(question).state]));
-      const children = run.children && Object.fromEntries(Object.entries(run.children).filter(([, count]) => count !== 0));
-      const event = events.slice(before).flatMap((one) => (one.run === id ? one.run_event : [])).join(" ");
+      const questions = Object.fromEntries(
+        Object.entries(fieldsOf(run.questions)).map(([key, question]) => [key, fieldsOf(question).state]),
+      );
+      const children =
+        run.children && Object.fromEntries(Object.entries(run.children).filter(([, count]) => count !== 0));
+      const event = events
+        .slice(before)
+        .flatMap((one) => (one.run === id ? one.run_event : []))
+        .join(" ");
       const got: Metadata = { ...run, questions, children, run_error: run.error, error, event };
       const want = { error: null, ...(row.op !== "get" && { event: "" }), ...row.want };
-      for (const [field, value] of Object.entries(want)) assert.deepEqual(got[field] ?? null, value, `row ${index + 1}: ${field} in ${JSON.stringify(got)}`);
+      for (const [field, value] of Object.entries(want))
+        assert.deepEqual(got[field] ?? null, value, `row ${index + 1}: ${field} in ${JSON.stringify(got)}`);
     }
   });
 }
@@ -58,7 +75,10 @@ test("startRun of the test server follows the rules for workers", () => {
   server.startRun("c", "r", { attempt: 1 }).append("answer", "reopened");
   server.startRun("c", "r", { attempt: 1 }).end("timed_out");
   assert.throws(() => server.startRun("c", "r", { attempt: 1 }), { code: "run_ended" });
-  assert.deepEqual(["r", "new"].map((id) => server.startRun("c", id, { attempt: "next", resume: true }).resumed), [true, false]);
+  assert.deepEqual(
+    ["r", "new"].map((id) => server.startRun("c", id, { attempt: "next", resume: true }).resumed),
+    [true, false],
+  );
 });
 
 test("startRun of the test server can act as the job call", () => {

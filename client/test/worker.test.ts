@@ -8,7 +8,8 @@ import { until } from "./until.ts";
 const mayHang = { timeout: 120_000 };
 
 type Fields = Record<string, unknown>;
-const refusal = (status: number, errCode: number): Response => Response.json({ error: { code: status, err_code: errCode, description: "refused" } }, { status });
+const refusal = (status: number, errCode: number): Response =>
+  Response.json({ error: { code: status, err_code: errCode, description: "refused" } }, { status });
 const oldServer = (): Response => new Response("Method Not Allowed", { status: 405 });
 
 /** `replies` has the replies by method and path after the run's. `change` alters the run, and ends the long poll. */
@@ -37,18 +38,30 @@ function scripted(replies: Record<string, () => Response> = {}, stored: Fields =
       return replies[name]?.() ?? Response.json(name === "POST /end" ? { ...run, state: fields.state } : run);
     },
   });
-  return { publisher, sent, change, names: () => sent.map(([name]) => name), start: (options: RunOptions = {}) => publisher.startRun("c", { id: "r", ...options }) };
+  return {
+    publisher,
+    sent,
+    change,
+    names: () => sent.map(([name]) => name),
+    start: (options: RunOptions = {}) => publisher.startRun("c", { id: "r", ...options }),
+  };
 }
 
 test("the end after a cancel says what happened to the work", mayHang, async () => {
-  const mayBeCommitted = "the run was cancelled, but attempt 1 had passed its point of no return and may have committed its work";
+  const mayBeCommitted =
+    "the run was cancelled, but attempt 1 had passed its point of no return and may have committed its work";
   const retry = { attempt: 2, no_return_attempt: 1 };
   const cases: [RunOptions, Fields, (reason: Error) => Outcome, Fields][] = [
     [{}, {}, () => ({}), { state: "cancelled" }],
     [{}, {}, (error) => ({ error }), { state: "cancelled" }],
     [{}, {}, ({ message }) => ({ error: message }), { state: "cancelled" }],
     [{}, {}, () => ({ error: new DOMException("aborted", "AbortError") }), { state: "cancelled" }],
-    [{}, {}, (cause) => ({ error: new Error("the rollback failed", { cause }) }), { state: "cancelled", error: "the rollback failed" }],
+    [
+      {},
+      {},
+      (cause) => ({ error: new Error("the rollback failed", { cause }) }),
+      { state: "cancelled", error: "the rollback failed" },
+    ],
     [{}, {}, () => ({ state: "completed" }), { state: "completed" }],
     [{ stopsByThrowing: true }, {}, () => ({ result: 1 }), { state: "completed", result: 1 }],
     [{ stopsByThrowing: true }, {}, (error) => ({ error }), { state: "cancelled" }],
@@ -68,14 +81,19 @@ test("the end after a cancel says what happened to the work", mayHang, async () 
 test("the point of no return fails closed", mayHang, async () => {
   for (const reply of [oldServer, () => refusal(503, 20030), () => Response.json({ state: "running", rev: 2 })]) {
     const run = await scripted({ PATCH: reply }).start();
-    await assert.rejects(run.pointOfNoReturn(), (error: { kind: string }) => ["not_served", "unavailable"].includes(error.kind));
+    await assert.rejects(run.pointOfNoReturn(), (error: { kind: string }) =>
+      ["not_served", "unavailable"].includes(error.kind),
+    );
     assert.equal(await run.end({ error: "not committed" }), "failed");
   }
 });
 
 test("a cancel that wins against the point of no return is an ordinary cancel", mayHang, async () => {
   const run = await scripted({ PATCH: () => refusal(409, 20315) }).start();
-  await assert.rejects(run.pointOfNoReturn(), (error: Error) => error === run.signal.reason && error.name === "AbortError");
+  await assert.rejects(
+    run.pointOfNoReturn(),
+    (error: Error) => error === run.signal.reason && error.name === "AbortError",
+  );
   assert.equal(await run.end({ error: run.signal.reason }), "cancelled");
 });
 
@@ -83,7 +101,9 @@ test("only the worker that holds an attempt queues the run again", mayHang, asyn
   const holder = scripted({ "POST /release": oldServer });
   const held = await holder.start({ attempt: 1 });
   await Promise.all([held.release(), held.release()]);
-  assert.deepEqual(holder.sent.slice(1), [["POST /release", { attempt: 1, worker: holder.sent[0]?.[1].worker, keep_timeout: true }]]);
+  assert.deepEqual(holder.sent.slice(1), [
+    ["POST /release", { attempt: 1, worker: holder.sent[0]?.[1].worker, keep_timeout: true }],
+  ]);
 
   const [joiner, skipper, finisher] = [scripted(), scripted({}, { cancel_requested: true }), scripted()];
   await (await joiner.start()).release();

@@ -1,8 +1,17 @@
 // An AG-UI agent whose thread is a conversation, so that it is the same in every tab.
 
 import {
-  AbstractAgent, type AgentConfig, type AgentStateMutation, type AgentSubscriber, type ApplyEventsOptions, type BaseEvent, type Interrupt, type Message,
-  type RunAgentInput, type RunAgentParameters, type RunAgentResult,
+  AbstractAgent,
+  type AgentConfig,
+  type AgentStateMutation,
+  type AgentSubscriber,
+  type ApplyEventsOptions,
+  type BaseEvent,
+  type Interrupt,
+  type Message,
+  type RunAgentInput,
+  type RunAgentParameters,
+  type RunAgentResult,
 } from "@ag-ui/client";
 import { EMPTY, type Observable, tap } from "rxjs";
 import { check, isSequence } from "../checks.ts";
@@ -48,7 +57,12 @@ export class StatuswireAgent extends AbstractAgent {
     check("client", client ?? null, typeof client?.request === "function", "the result of createClient or connect");
     check("send", send ?? null, typeof send === "function", "a function that calls your back end");
     check("threadId", threadId ?? null, typeof threadId === "string", "the id of a conversation");
-    check("turns", turns, isSequence(turns) && turns >= 1 && turns <= maxPageSize, `an integer from 1 to ${maxPageSize}`);
+    check(
+      "turns",
+      turns,
+      isSequence(turns) && turns >= 1 && turns <= maxPageSize,
+      `an integer from 1 to ${maxPageSize}`,
+    );
     check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
     check("abortCancels", abortCancels, typeof abortCancels === "boolean", "true or false");
     super(options);
@@ -81,7 +95,9 @@ export class StatuswireAgent extends AbstractAgent {
   override async connectAgent(parameters?: RunAgentParameters, subscriber?: AgentSubscriber): Promise<RunAgentResult> {
     const thread = this.open();
     try {
-      return await this.alone(async () => (thread.isClosed ? { result: undefined, newMessages: [] } : super.connectAgent(parameters, subscriber)));
+      return await this.alone(async () =>
+        thread.isClosed ? { result: undefined, newMessages: [] } : super.connectAgent(parameters, subscriber),
+      );
     } finally {
       this.follow();
     }
@@ -130,14 +146,25 @@ export class StatuswireAgent extends AbstractAgent {
     return (this.thread ?? this.open()).connect(input.messages);
   }
 
-  protected override apply(input: RunAgentInput, events: Observable<BaseEvent>, subscribers: AgentSubscriber[], options?: ApplyEventsOptions): Observable<AgentStateMutation> {
-    const note = ({ messages, state }: AgentStateMutation): void => void (this.played = { ...this.played, ...(messages && { messages: [...messages] }), ...(state !== undefined && { state }) });
+  protected override apply(
+    input: RunAgentInput,
+    events: Observable<BaseEvent>,
+    subscribers: AgentSubscriber[],
+    options?: ApplyEventsOptions,
+  ): Observable<AgentStateMutation> {
+    const note = ({ messages, state }: AgentStateMutation): void =>
+      void (this.played = {
+        ...this.played,
+        ...(messages && { messages: [...messages] }),
+        ...(state !== undefined && { state }),
+      });
     return super.apply(input, events, [resetting, ...subscribers], options).pipe(tap(note));
   }
 
   protected override async onFinalize(input: RunAgentInput, subscribers: AgentSubscriber[]): Promise<void> {
     const { thread } = this;
-    if (thread?.isClosed === false && !thread.isBehind) this.pendingInterrupts = pendingOf(thread.turns.view) as Interrupt[];
+    if (thread?.isClosed === false && !thread.isBehind)
+      this.pendingInterrupts = pendingOf(thread.turns.view) as Interrupt[];
     await super.onFinalize(input, subscribers);
   }
 
@@ -161,10 +188,13 @@ export class StatuswireAgent extends AbstractAgent {
 
   /** A message that was written before the thread had been restored follows what is stored. Changes to the newest turn's thread stay. */
   private async prepare(thread: Thread): Promise<void> {
-    const written = this.messages.slice(this.messages.findLastIndex(({ role }) => role !== "user" && role !== "tool") + 1);
+    const written = this.messages.slice(
+      this.messages.findLastIndex(({ role }) => role !== "user" && role !== "tool") + 1,
+    );
     const { id } = thread.shown;
     const { messages, state, played } = this;
-    const isEdited = id !== undefined && played?.messages?.some((message, index) => !isSame(message, messages[index])) === true;
+    const isEdited =
+      id !== undefined && played?.messages?.some((message, index) => !isSame(message, messages[index])) === true;
     const hasOwnState = id !== undefined && played?.state !== undefined && !isSame(played.state, state);
     await thread.admit();
     const newest = (): string | undefined => thread.turns.view.turns.at(-1)?.id;
@@ -181,9 +211,17 @@ export class StatuswireAgent extends AbstractAgent {
   /** Shows what other tabs have done. The base class reports a failure to the subscribers and logs it. */
   private follow(): void {
     const { thread } = this;
-    if (thread === undefined || thread.isClosed || this.playing || this.request || thread.turns.requests.conversation !== this.threadId) return;
+    if (
+      thread === undefined ||
+      thread.isClosed ||
+      this.playing ||
+      this.request ||
+      thread.turns.requests.conversation !== this.threadId
+    )
+      return;
     const { version } = thread;
-    if (version === undefined || version === this.unplayable || !(thread.isBehind || thread.shown.hasUnsent)) return this.planResume(thread);
+    if (version === undefined || version === this.unplayable || !(thread.isBehind || thread.shown.hasUnsent))
+      return this.planResume(thread);
     this.pendingInterrupts = [];
     const fail = (): void => void (this.unplayable = version);
     void this.alone(async () => super.connectAgent().catch(fail)).then(() => this.follow());

@@ -31,7 +31,8 @@ export class Connections {
     clearTimeout(shared.timer);
     const client = await shared.client;
     const release = (): void => {
-      if (--shared.leases === 0 && this.#shared.get(user) === shared) shared.timer = setTimeout(() => void this.#close(user, shared), idleMillis);
+      if (--shared.leases === 0 && this.#shared.get(user) === shared)
+        shared.timer = setTimeout(() => void this.#close(user, shared), idleMillis);
     };
     return { client, release };
   }
@@ -45,7 +46,10 @@ export class Connections {
     const close = (): void => void this.#close(user, shared);
     this.#shared.set(user, shared);
     // After a failure or a refusal, the next request connects again.
-    shared.client.then((client) => client.on(() => (client.state === "closed" || client.state === "refused") && close()), close);
+    shared.client.then(
+      (client) => client.on(() => (client.state === "closed" || client.state === "refused") && close()),
+      close,
+    );
     return shared;
   }
 

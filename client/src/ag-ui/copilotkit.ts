@@ -19,7 +19,10 @@ import { defaultTurns, isReset, play } from "./playback.ts";
 import { isOver } from "./reader.ts";
 import { streamAgUi, type StreamAgUiOptions } from "./server.ts";
 
-export interface StatuswireRunnerOptions extends Pick<StreamAgUiOptions, "timeoutMillis" | "flushMillis" | "category" | "onError"> {
+export interface StatuswireRunnerOptions extends Pick<
+  StreamAgUiOptions,
+  "timeoutMillis" | "flushMillis" | "category" | "onError"
+> {
   readonly publisher: Publisher;
   /** Opens a new connection as the user that `identifyUser` returned, whose access then applies. The runner closes it after an idle minute. */
   readonly connectAs: (user: string) => Promise<Client>;
@@ -62,14 +65,20 @@ function isOutdated({ messages }: RunAgentInput, turn: Run | undefined): boolean
  * twice. So a snapshot with a stand-in removes them, and a second one turns the stand-in into a message that the third removes.
  */
 function withoutReasoning(snapshot: BaseEvent): BaseEvent[] {
-  const withStandIn = (role: string): BaseEvent => ({ ...snapshot, messages: [...listOf(snapshot.messages), { id: "statuswire-reset", role, content: "" }] });
+  const withStandIn = (role: string): BaseEvent => ({
+    ...snapshot,
+    messages: [...listOf(snapshot.messages), { id: "statuswire-reset", role, content: "" }],
+  });
   return [withStandIn("reasoning"), withStandIn("assistant"), snapshot];
 }
 
 function eventsOf(agent: Agent, input: RunAgentInput, signal: AbortSignal): Observable<object> {
   return new Observable((events) => {
     signal.addEventListener("abort", () => agent.abortRun());
-    agent.runAgent(input, { onEvent: ({ event }) => events.next(event) }).then(() => events.complete(), (error: unknown) => events.error(error));
+    agent.runAgent(input, { onEvent: ({ event }) => events.next(event) }).then(
+      () => events.complete(),
+      (error: unknown) => events.error(error),
+    );
   });
 }
 
@@ -93,9 +102,15 @@ export class StatuswireRunner {
   /** Starts the turn at once. It continues without a subscriber. A refusal is a `RUN_ERROR` with its code. */
   run(request: RunRequest): Observable<BaseEvent> {
     const started = new ReplaySubject<BaseEvent>();
-    const events = this.#following(request, (turns) => defer(() => this.#start(turns, request)).pipe(concatMap((own) => play(turns, { own, messages: request.input.messages }))));
+    const events = this.#following(request, (turns) =>
+      defer(() => this.#start(turns, request)).pipe(
+        concatMap((own) => play(turns, { own, messages: request.input.messages })),
+      ),
+    );
     const refused = (error: unknown): Observable<BaseEvent> =>
-      isTurnRefusal(error) ? of({ type: "RUN_ERROR", message: error.message, code: error.code } as BaseEvent) : throwError(() => error);
+      isTurnRefusal(error)
+        ? of({ type: "RUN_ERROR", message: error.message, code: error.code } as BaseEvent)
+        : throwError(() => error);
     events.pipe(catchError(refused)).subscribe(started);
     return started.asObservable();
   }
@@ -103,8 +118,11 @@ export class StatuswireRunner {
   /** The stored thread, and its open turn until that is over. Empty if the user does not see the conversation. */
   connect(request: ThreadRequest): Observable<BaseEvent> {
     return this.#following(request, (turns) => {
-      const hasReasoning = (): boolean => turns.view.turns.some(({ parts }) => parts[chatPart]?.includes('"REASONING_MESSAGE_'));
-      return play(turns, {}).pipe(concatMap((event) => (isReset(event) && hasReasoning() ? withoutReasoning(event) : [event])));
+      const hasReasoning = (): boolean =>
+        turns.view.turns.some(({ parts }) => parts[chatPart]?.includes('"REASONING_MESSAGE_'));
+      return play(turns, {}).pipe(
+        concatMap((event) => (isReset(event) && hasReasoning() ? withoutReasoning(event) : [event])),
+      );
     });
   }
 
@@ -115,7 +133,12 @@ export class StatuswireRunner {
   /** False if no turn is open, or if the user may not cancel it. */
   async stop(request: ThreadRequest & { readonly runId?: string | undefined }): Promise<boolean> {
     return this.#ask(request, async (newest, client) => {
-      if (newest === undefined || isOver(newest) || (request.runId !== undefined && request.runId !== newest.metadata.run_id)) return false;
+      if (
+        newest === undefined ||
+        isOver(newest) ||
+        (request.runId !== undefined && request.runId !== newest.metadata.run_id)
+      )
+        return false;
       const refusal = await cancelRun(client, request.threadId, newest.id);
       if (refusal !== undefined) throw refusal;
       return true;
@@ -133,9 +156,18 @@ export class StatuswireRunner {
     await turns.requests.list({ limit: 1 });
     const view = await turns.until(({ isLoading }) => !isLoading, AbortSignal.timeout(startMillis));
     if (view.state === "ended") throw view.reason ?? new Error("the client was closed");
-    if (isOutdated(given, view.turns.at(-1))) throw refusalOf(view.newest && !isOver(view.newest) ? "turn_in_progress" : "turn_outdated");
+    if (isOutdated(given, view.turns.at(-1)))
+      throw refusalOf(view.newest && !isOver(view.newest) ? "turn_in_progress" : "turn_outdated");
     const input = await answerInterrupts(turns, given);
-    const options = { input: { ...input, threadId }, runId: newRunId(), after: view.newest?.id ?? null, timeoutMillis, flushMillis, category, ...(onError && { onError }) };
+    const options = {
+      input: { ...input, threadId },
+      runId: newRunId(),
+      after: view.newest?.id ?? null,
+      timeoutMillis,
+      flushMillis,
+      category,
+      ...(onError && { onError }),
+    };
     const { id, finished } = await streamAgUi(publisher, options, ({ signal }) => eventsOf(agent, input, signal));
     waitUntil?.(finished);
     await turns.until(({ state }) => state === "ended" || turns.get(id), AbortSignal.timeout(startMillis));
@@ -148,7 +180,10 @@ export class StatuswireRunner {
   }
 
   /** False if the user does not see the conversation. */
-  async #ask(request: ThreadRequest, ask: (newest: RunSummary | undefined, client: Client) => Promise<boolean>): Promise<boolean> {
+  async #ask(
+    request: ThreadRequest,
+    ask: (newest: RunSummary | undefined, client: Client) => Promise<boolean>,
+  ): Promise<boolean> {
     const { client, release } = await this.#connect(request);
     try {
       const { runs } = await new RunRequests(client, request.threadId).list({ exclusive: turnLabel, limit: 1 });
@@ -166,12 +201,17 @@ export class StatuswireRunner {
       const follow = ({ client, release }: Lease): void => {
         viewer.add(release);
         if (viewer.closed) return;
-        const turns = new TurnFollower({ client, lingering: new Map() }, request.threadId, { format: agUiFormat, ...defaultTurns });
+        const turns = new TurnFollower({ client, lingering: new Map() }, request.threadId, {
+          format: agUiFormat,
+          ...defaultTurns,
+        });
         viewer.add(() => turns.stop());
         turns.start();
         use(turns).subscribe(viewer);
       };
-      this.#connect(request).then(follow).catch((error: unknown) => viewer.error(error));
+      this.#connect(request)
+        .then(follow)
+        .catch((error: unknown) => viewer.error(error));
     });
   }
 }

@@ -7,7 +7,10 @@ import { type AgentEvent, deltaField, isPrompt, listOf, subjectOf } from "./form
 
 /** Frameworks also keep messages in their state, in shapes of their own: LangChain's two, and Pydantic AI's. */
 const holdsPrompt = (value: Record<string, unknown>): boolean =>
-  isPrompt(value) || value.type === "system" || (Array.isArray(value.id) && value.id.at(-1) === "SystemMessage") || value.part_kind === "system-prompt";
+  isPrompt(value) ||
+  value.type === "system" ||
+  (Array.isArray(value.id) && value.id.at(-1) === "SystemMessage") ||
+  value.part_kind === "system-prompt";
 
 const promptFields = new Set(["content", "parts", "kwargs"]);
 
@@ -17,12 +20,14 @@ function clean(value: unknown, path: string, emptied: Set<string> | undefined): 
   if (!isObject(value)) return value;
   const isHidden = holdsPrompt(value);
   const fields = Object.entries(value).filter(([name]) => name !== "rawEvent" && name !== "raw_event");
-  return Object.fromEntries(fields.map(([name, field]) => {
-    const inner = `${path}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
-    if (!isHidden || !promptFields.has(name)) return [name, clean(field, inner, emptied)];
-    emptied?.add(inner);
-    return [name, Array.isArray(field) ? [] : isObject(field) ? {} : ""];
-  }));
+  return Object.fromEntries(
+    fields.map(([name, field]) => {
+      const inner = `${path}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+      if (!isHidden || !promptFields.has(name)) return [name, clean(field, inner, emptied)];
+      emptied?.add(inner);
+      return [name, Array.isArray(field) ? [] : isObject(field) ? {} : ""];
+    }),
+  );
 }
 
 const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value) ?? "null");
@@ -52,20 +57,31 @@ export class EventFilter {
   input(input: object): object {
     const { messages, state, resume } = fieldsOf(input);
     for (const { id } of listOf(messages).filter(isPrompt)) this.#prompts.add(id);
-    return { messages: storable(withoutPrompts(messages)), state: this.#document("state", plain(state ?? {})), resume: resume == null ? undefined : storable(resume) };
+    return {
+      messages: storable(withoutPrompts(messages)),
+      state: this.#document("state", plain(state ?? {})),
+      resume: resume == null ? undefined : storable(resume),
+    };
   }
 
   /** What is stored for an event, if anything. */
   event(given: unknown): AgentEvent | undefined {
     const { type, rawEvent: _raw, ...rest } = fieldsOf(given);
-    if (typeof type !== "string" || !/^[A-Z][A-Z_]*$/.test(type)) bad("the agent's stream has an item that is no AG-UI event: expected an object with a type such as RUN_STARTED");
+    if (typeof type !== "string" || !/^[A-Z][A-Z_]*$/.test(type))
+      bad("the agent's stream has an item that is no AG-UI event: expected an object with a type such as RUN_STARTED");
     if (type === "RAW" || type === "RUN_STARTED") return undefined;
     // Python writes null for an absent field, which the AG-UI client rejects.
-    const fields = Object.entries(fieldsOf(plain(rest))).filter(([name, value]) => value !== null || name === "snapshot" || name === "value");
+    const fields = Object.entries(fieldsOf(plain(rest))).filter(
+      ([name, value]) => value !== null || name === "snapshot" || name === "value",
+    );
     const event = this.#current({ type, ...Object.fromEntries(fields) });
     if (this.#isOfPrompt(event)) return undefined;
     // A time in each delta would make each a record.
-    return clean({ ...event, ...this.#changed(event), ...(deltaField(event) && { timestamp: undefined }) }, "", undefined) as AgentEvent;
+    return clean(
+      { ...event, ...this.#changed(event), ...(deltaField(event) && { timestamp: undefined }) },
+      "",
+      undefined,
+    ) as AgentEvent;
   }
 
   #current(event: AgentEvent): AgentEvent {
@@ -73,7 +89,12 @@ export class EventFilter {
     if (type === undefined) return event;
     const kind = type.includes("MESSAGE") ? "message" : "span";
     if (type.endsWith("START")) this.#thinking[kind] = randomId();
-    return { type, messageId: this.#thinking[kind], delta: event.delta, role: type === "REASONING_MESSAGE_START" ? "reasoning" : undefined };
+    return {
+      type,
+      messageId: this.#thinking[kind],
+      delta: event.delta,
+      role: type === "REASONING_MESSAGE_START" ? "reasoning" : undefined,
+    };
   }
 
   #isOfPrompt(event: AgentEvent): boolean {
@@ -115,7 +136,11 @@ export class EventFilter {
     const emptied = this.#emptied.get(subject) ?? new Set<string>();
     return listOf(operations).flatMap((operation) => {
       const path = String(operation.path);
-      if (/\/(rawEvent|raw_event)(\/|$)/.test(path) || [...emptied].some((prompt) => `${path}/`.startsWith(`${prompt}/`))) return [];
+      if (
+        /\/(rawEvent|raw_event)(\/|$)/.test(path) ||
+        [...emptied].some((prompt) => `${path}/`.startsWith(`${prompt}/`))
+      )
+        return [];
       return [{ ...operation, value: clean(operation.value, path, emptied) }];
     });
   }

@@ -20,7 +20,14 @@ export const agUiFormat = "ag-ui";
 /** The type of the records that stand for a snapshot in another part, and of the record there. */
 export const snapshotType = "snapshot";
 
-const deltaTypes = new Set(["TEXT_MESSAGE_CONTENT", "TEXT_MESSAGE_CHUNK", "TOOL_CALL_ARGS", "TOOL_CALL_CHUNK", "REASONING_MESSAGE_CONTENT", "REASONING_MESSAGE_CHUNK"]);
+const deltaTypes = new Set([
+  "TEXT_MESSAGE_CONTENT",
+  "TEXT_MESSAGE_CHUNK",
+  "TOOL_CALL_ARGS",
+  "TOOL_CALL_CHUNK",
+  "REASONING_MESSAGE_CONTENT",
+  "REASONING_MESSAGE_CHUNK",
+]);
 export const deltaField: DeltaField = ({ type }) => (deltaTypes.has(type) ? "delta" : undefined);
 
 export const listOf = (value: unknown): Record<string, unknown>[] => (Array.isArray(value) ? value.map(fieldsOf) : []);
@@ -42,10 +49,12 @@ export function interruptsOf(event: AgentEvent | undefined): Record<string, unkn
 }
 
 /** The answer to an interrupt's question. */
-export const answerOf = ({ status, payload }: Partial<ResumeEntry>): unknown => (status === "cancelled" ? "no" : (payload ?? "yes"));
+export const answerOf = ({ status, payload }: Partial<ResumeEntry>): unknown =>
+  status === "cancelled" ? "no" : (payload ?? "yes");
 
 /** Whether the agent would get the word "yes", which its `responseSchema` may not allow. */
-export const isPlainYes = ({ status, payload }: Partial<ResumeEntry>): boolean => status === "resolved" && payload === "yes";
+export const isPlainYes = ({ status, payload }: Partial<ResumeEntry>): boolean =>
+  status === "resolved" && payload === "yes";
 
 const entryField = "statuswire_resume";
 
@@ -58,6 +67,7 @@ export function exactAnswerOf(entry: Partial<ResumeEntry>): unknown {
 
 export function resumeEntryOf(interruptId: string, answer: unknown): ResumeEntry {
   const entry = fieldsOf(answer)[entryField];
-  if (Array.isArray(entry)) return { interruptId, status: entry[0] === "resolved" ? "resolved" : "cancelled", payload: entry[1] };
+  if (Array.isArray(entry))
+    return { interruptId, status: entry[0] === "resolved" ? "resolved" : "cancelled", payload: entry[1] };
   return answer === "no" ? { interruptId, status: "cancelled" } : { interruptId, status: "resolved", payload: answer };
 }

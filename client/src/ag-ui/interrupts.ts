@@ -6,13 +6,22 @@ import { hasCode } from "../runs/codes.ts";
 import { canRestart, entryOf, type Question, type Run } from "../runs/run.ts";
 import type { TurnFollower, TurnsView } from "../turns/follower.ts";
 import { approvalRunOf, inputOf, isAnswer, refusalOf } from "../turns/turn.ts";
-import { answerOf, exactAnswerOf, interruptsOf, isPlainYes, listOf, type ResumeEntry, resumeEntryOf } from "./format.ts";
+import {
+  answerOf,
+  exactAnswerOf,
+  interruptsOf,
+  isPlainYes,
+  listOf,
+  type ResumeEntry,
+  resumeEntryOf,
+} from "./format.ts";
 import { finishOf } from "./reader.ts";
 
 const maxAnswerBytes = 4_096;
 
 /** Whether a user has stopped the questions that the newest turn left. */
-export const isWithdrawn = ({ approvals }: TurnsView): boolean => approvals !== undefined && (approvals.cancelRequested || approvals.state === "cancelled");
+export const isWithdrawn = ({ approvals }: TurnsView): boolean =>
+  approvals !== undefined && (approvals.cancelRequested || approvals.state === "cancelled");
 
 /** The interrupts that the next turn must answer. A turn that answered them and failed leaves them open. */
 export function pendingOf(view: TurnsView): Record<string, unknown>[] {
@@ -20,7 +29,12 @@ export function pendingOf(view: TurnsView): Record<string, unknown>[] {
   if (isWithdrawn(view)) return [];
   // Questions outlast their turn.
   if (turns.length === 0) {
-    return Object.values(approvals?.questions ?? {}).map(({ id, text, metadata }) => ({ id, reason: metadata.reason ?? "", message: text, toolCallId: metadata.tool_call }));
+    return Object.values(approvals?.questions ?? {}).map(({ id, text, metadata }) => ({
+      id,
+      reason: metadata.reason ?? "",
+      message: text,
+      toolCallId: metadata.tool_call,
+    }));
   }
   const asking = turns.findLast((turn) => !canRestart(turn) || listOf(inputOf(turn)?.resume).length === 0);
   return asking?.state === "completed" && !asking.cancelRequested ? interruptsOf(finishOf(asking)) : [];
@@ -31,12 +45,17 @@ export function answeredOf(view: TurnsView): ResumeEntry[] | undefined {
   const { approvals } = view;
   if (!approvals?.canControl) return undefined;
   const questions = pendingOf(view).map(({ id }) => entryOf(approvals.questions, String(id)));
-  const entries = questions.flatMap((question) => (question?.answer ? [resumeEntryOf(question.id, question.answer.value)] : []));
+  const entries = questions.flatMap((question) =>
+    question?.answer ? [resumeEntryOf(question.id, question.answer.value)] : [],
+  );
   return entries.length > 0 && entries.length === questions.length ? entries : undefined;
 }
 
 /** Stores a request's answers, and returns them as the agent is to get them. Rejects with `turn_outdated` if a different one came first. */
-export async function answerInterrupts<Input extends { readonly resume?: readonly ResumeEntry[] | undefined }>({ requests, view }: TurnFollower, input: Input): Promise<Input> {
+export async function answerInterrupts<Input extends { readonly resume?: readonly ResumeEntry[] | undefined }>(
+  { requests, view }: TurnFollower,
+  input: Input,
+): Promise<Input> {
   const { resume } = input;
   // The follower may not have the questions yet.
   const id = view.approvals?.id ?? (view.newest && approvalRunOf(view.newest));
@@ -45,7 +64,8 @@ export async function answerInterrupts<Input extends { readonly resume?: readonl
     const { run } = await requests.get(id, false);
     const entries = resume.map((entry) => withPayload(entry, entryOf(run.questions, entry.interruptId)));
     // After a restore, the back end decides, or asks again.
-    if (run.state !== "failed" || !run.canControl) for (const entry of entries) await answerInterrupt(requests, run, entry);
+    if (run.state !== "failed" || !run.canControl)
+      for (const entry of entries) await answerInterrupt(requests, run, entry);
     return { ...input, resume: entries };
   } catch (error) {
     if (!hasCode(error, "run_not_found")) throw error;
@@ -57,12 +77,22 @@ export async function answerInterrupts<Input extends { readonly resume?: readonl
 function withPayload(entry: ResumeEntry, question: Question | undefined): ResumeEntry {
   if (!isPlainYes(entry) || question?.metadata.needs_payload !== true) return entry;
   if (question.metadata.yes !== undefined) return { ...entry, payload: question.metadata.yes };
-  if (question.answer === undefined) bad(`the interrupt ${JSON.stringify(entry.interruptId)} cannot be answered with "yes": give a payload that fits its responseSchema`);
+  if (question.answer === undefined)
+    bad(
+      `the interrupt ${JSON.stringify(entry.interruptId)} cannot be answered with "yes": give a payload that fits its responseSchema`,
+    );
   return entry;
 }
 
-async function answerInterrupt(requests: TurnFollower["requests"], { id, attempt, questions }: Run, entry: ResumeEntry): Promise<void> {
-  const value = entryOf(questions, entry.interruptId)?.metadata.controllers_digest === undefined ? answerOf(entry) : exactAnswerOf(entry);
+async function answerInterrupt(
+  requests: TurnFollower["requests"],
+  { id, attempt, questions }: Run,
+  entry: ResumeEntry,
+): Promise<void> {
+  const value =
+    entryOf(questions, entry.interruptId)?.metadata.controllers_digest === undefined
+      ? answerOf(entry)
+      : exactAnswerOf(entry);
   // A larger one travels only in the request, and still counts once because only one turn can follow.
   if (new TextEncoder().encode(JSON.stringify(value)).length > maxAnswerBytes) return;
   await requests.answer(id, entry.interruptId, value, attempt).catch(async (error: unknown) => {

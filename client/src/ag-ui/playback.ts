@@ -35,9 +35,16 @@ function past(turn: Run): AgentEvent[] {
 
 /** The events of the earlier turns that have something which this one's input lacks. */
 function before(turn: Run, { turns }: TurnsView): AgentEvent[] {
-  const earlier = turns.slice(0, turns.findIndex(({ id }) => id === turn.id)).filter((run) => inputOf(run) !== undefined);
+  const earlier = turns
+    .slice(
+      0,
+      turns.findIndex(({ id }) => id === turn.id),
+    )
+    .filter((run) => inputOf(run) !== undefined);
   const base = inputOf(turn) === undefined ? earlier.at(-1) : undefined;
-  return earlier.filter((run) => run === base || Object.values(run.parts).some((text) => text.includes('"ACTIVITY_SNAPSHOT"'))).flatMap(past);
+  return earlier
+    .filter((run) => run === base || Object.values(run.parts).some((text) => text.includes('"ACTIVITY_SNAPSHOT"')))
+    .flatMap(past);
 }
 
 function withReset(events: AgentEvent[]): AgentEvent[] {
@@ -69,21 +76,29 @@ class Playback {
       // A retry has made the earlier attempt void, so the thread starts over.
       const ended = playing?.reader.end(playing.turn, { isPast: true }) ?? [];
       const reader = new EventReader(turn);
-      const first = own !== undefined && playing === undefined ? reader.begin(turn) : withReset([...before(turn, view), ...reader.begin(turn)]);
+      const first =
+        own !== undefined && playing === undefined
+          ? reader.begin(turn)
+          : withReset([...before(turn, view), ...reader.begin(turn)]);
       events.push(...ended, ...first);
       this.#playing = playing = { turn, reader };
     }
     this.isDone = isOver(turn);
     onPlayed?.(turn, view);
     const read = playing.reader.read(turn);
-    return [...events, ...read, ...(this.isDone ? playing.reader.end(turn, { isWithdrawn: turn === view.newest && isWithdrawn(view) }) : [])];
+    return [
+      ...events,
+      ...read,
+      ...(this.isDone ? playing.reader.end(turn, { isWithdrawn: turn === view.newest && isWithdrawn(view) }) : []),
+    ];
   }
 }
 
 /** Unsubscribing cancels nothing. */
 export function play(turns: TurnFollower, options: PlaybackOptions): Observable<BaseEvent> {
   const prompts = options.messages?.filter(isPrompt) ?? [];
-  const withPrompts = (event: AgentEvent): AgentEvent => (event.type === "MESSAGES_SNAPSHOT" ? { ...event, messages: [...prompts, ...listOf(event.messages)] } : event);
+  const withPrompts = (event: AgentEvent): AgentEvent =>
+    event.type === "MESSAGES_SNAPSHOT" ? { ...event, messages: [...prompts, ...listOf(event.messages)] } : event;
   return new Observable<BaseEvent>((viewer) => {
     const playback = new Playback(options);
     const take = (): void => {

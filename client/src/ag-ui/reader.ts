@@ -9,9 +9,13 @@ import { compactType, expanded } from "./repeats.ts";
 import { Unfinished } from "./unfinished.ts";
 
 /** A stopped turn is over for its viewers before its worker has noticed. */
-export const isOver = ({ state, cancelRequested }: Pick<Run, "state" | "cancelRequested">): boolean => hasEnded(state) || cancelRequested;
+export const isOver = ({ state, cancelRequested }: Pick<Run, "state" | "cancelRequested">): boolean =>
+  hasEnded(state) || cancelRequested;
 
-const idsOf = ({ id, conversation, metadata }: Run) => ({ threadId: conversation, runId: typeof metadata.run_id === "string" ? metadata.run_id : id });
+const idsOf = ({ id, conversation, metadata }: Run) => ({
+  threadId: conversation,
+  runId: typeof metadata.run_id === "string" ? metadata.run_id : id,
+});
 
 /** The `RUN_FINISHED` that the agent sent, which is the last record. */
 export function finishOf({ parts }: Run): AgentEvent | undefined {
@@ -44,7 +48,15 @@ export class EventReader {
   /** The first events, which restore the thread as the user sent it. */
   begin(run: Run): AgentEvent[] {
     const input = inputOf(run);
-    const restored = input ? [{ type: "MESSAGES_SNAPSHOT", messages: listOf(input.messages) }, { type: "STATE_SNAPSHOT", snapshot: input.state ?? expanded(fieldsOf(input.state_event), input).snapshot ?? {} }] : [];
+    const restored = input
+      ? [
+          { type: "MESSAGES_SNAPSHOT", messages: listOf(input.messages) },
+          {
+            type: "STATE_SNAPSHOT",
+            snapshot: input.state ?? expanded(fieldsOf(input.state_event), input).snapshot ?? {},
+          },
+        ]
+      : [];
     return [{ type: "RUN_STARTED", ...idsOf(run) }, ...restored];
   }
 
@@ -53,9 +65,13 @@ export class EventReader {
     const text = entryOf(run.parts, chatPart) ?? "";
     const stored = [...this.#waiting, ...(this.#decoder.decode(text.slice(this.#length)) as AgentEvent[])];
     this.#length = Math.max(this.#length, text.length);
-    const blocked = isOver(run) ? -1 : stored.findIndex((event) => event.type === snapshotType && this.#resolve(run, event) === undefined);
+    const blocked = isOver(run)
+      ? -1
+      : stored.findIndex((event) => event.type === snapshotType && this.#resolve(run, event) === undefined);
     this.#waiting = blocked < 0 ? [] : stored.splice(blocked);
-    const events = stored.flatMap((event) => (event.type === snapshotType ? this.#snapshot(run, event) : this.#plain(this.#whole(run, event))));
+    const events = stored.flatMap((event) =>
+      event.type === snapshotType ? this.#snapshot(run, event) : this.#plain(this.#whole(run, event)),
+    );
     for (const event of events) this.#unfinished.take(event);
     return events;
   }
@@ -64,9 +80,12 @@ export class EventReader {
   end(run: Run, { isPast = false, isWithdrawn = false }): AgentEvent[] {
     const finished = { type: "RUN_FINISHED", ...idsOf(run) };
     const ends = this.#unfinished.ends();
-    if (run.state === "completed" && !run.cancelRequested && !isWithdrawn) return [...ends, { ...(!isPast && finishOf(run)), ...finished }];
+    if (run.state === "completed" && !run.cancelRequested && !isWithdrawn)
+      return [...ends, { ...(!isPast && finishOf(run)), ...finished }];
     const error = run.cancelRequested ? undefined : errorOf(run);
-    const last = error ? { type: "RUN_ERROR", message: error.message, code: run.state } : { ...finished, outcome: { type: "cancelled" } };
+    const last = error
+      ? { type: "RUN_ERROR", message: error.message, code: run.state }
+      : { ...finished, outcome: { type: "cancelled" } };
     return [...ends, ...this.#unfinished.results(error !== undefined), isPast ? finished : last];
   }
 

@@ -25,7 +25,9 @@ function mapLong(value: unknown, path: Path, change: (text: string, path: Path) 
   if (typeof value === "string") return value.length < minLength ? value : change(value, path);
   if (Array.isArray(value)) return value.map((item, index) => mapLong(item, [...path, index], change));
   if (typeof value !== "object" || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, mapLong(field, [...path, name], change)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, field]) => [name, mapLong(field, [...path, name], change)]),
+  );
 }
 
 /** Writes the input, and then the events, of one turn. */
@@ -65,20 +67,32 @@ export class Repeats {
   }
 
   #note(fields: object): void {
-    mapLong(fields, [], (text, path) => (this.#sources.has(bodyOf(text)) || this.#sources.set(bodyOf(text), path), text));
+    mapLong(
+      fields,
+      [],
+      (text, path) => (this.#sources.has(bodyOf(text)) || this.#sources.set(bodyOf(text), path), text),
+    );
   }
 }
 
 const valueAt = (root: unknown, path: readonly unknown[]): unknown =>
-  path.reduce((holder, key) => (typeof holder === "object" && holder !== null && Object.hasOwn(holder, String(key)) ? (holder as Record<string, unknown>)[String(key)] : undefined), root);
+  path.reduce(
+    (holder, key) =>
+      typeof holder === "object" && holder !== null && Object.hasOwn(holder, String(key))
+        ? (holder as Record<string, unknown>)[String(key)]
+        : undefined,
+    root,
+  );
 
 /** The event of a compact record. Throws if the record is invalid. */
 export function expanded({ event, repeats }: Record<string, unknown>, input: unknown): AgentEvent {
   const whole: unknown = JSON.parse(JSON.stringify(fieldsOf(event)));
   for (const { at, from } of Array.isArray(repeats) ? repeats.map(fieldsOf) : []) {
     const [header, source] = Array.isArray(at) && Array.isArray(from) ? [valueAt(whole, at), valueAt(input, from)] : [];
-    if (typeof header !== "string" || typeof source !== "string") throw new Error("the run has a compact record that does not match its input");
-    (valueAt(whole, (at as Path).slice(0, -1)) as Record<string, unknown>)[String((at as Path).at(-1))] = header + bodyOf(source);
+    if (typeof header !== "string" || typeof source !== "string")
+      throw new Error("the run has a compact record that does not match its input");
+    (valueAt(whole, (at as Path).slice(0, -1)) as Record<string, unknown>)[String((at as Path).at(-1))] =
+      header + bodyOf(source);
   }
   return whole as AgentEvent;
 }

@@ -20,9 +20,14 @@ const isBoolean = (schema: unknown): boolean => listed(fieldsOf(schema).type).in
 function payloadOf(schema: unknown): unknown {
   if (isBoolean(schema)) return true;
   const { properties, required } = fieldsOf(schema);
-  const [name, ...others] = Object.entries(fieldsOf(properties)).flatMap(([key, field]) => (consentFields.has(key) && isBoolean(field) ? [key] : []));
-  return name !== undefined && others.length === 0 && listed(required).every((key) => key === name) ? { [name]: true } : undefined;
+  const [name, ...others] = Object.entries(fieldsOf(properties)).flatMap(([key, field]) =>
+    consentFields.has(key) && isBoolean(field) ? [key] : [],
+  );
+  return name !== undefined && others.length === 0 && listed(required).every((key) => key === name)
+    ? { [name]: true }
+    : undefined;
 }
 
 /** The fields for the metadata of the interrupt's question. */
-export const rulesOf = (schema: unknown): object => (excludesYes(schema) ? { needs_payload: true, yes: payloadOf(schema) } : {});
+export const rulesOf = (schema: unknown): object =>
+  excludesYes(schema) ? { needs_payload: true, yes: payloadOf(schema) } : {};

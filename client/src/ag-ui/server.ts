@@ -9,11 +9,28 @@ import type { ChatRun } from "../server/chat.ts";
 import type { Publisher } from "../server/publisher.ts";
 import type { RunOptions, WorkerRun } from "../server/run.ts";
 import { logError, Reading, report } from "../server/source.ts";
-import { endTurn, lineOf, newestBefore, previewLength, startTurn, type TurnOptions, type TurnOutcome } from "../server/turn.ts";
+import {
+  endTurn,
+  lineOf,
+  newestBefore,
+  previewLength,
+  startTurn,
+  type TurnOptions,
+  type TurnOutcome,
+} from "../server/turn.ts";
 import { fieldsOf, isObject } from "../status.ts";
 import { inputOf, turnLabel } from "../turns/turn.ts";
 import { EventFilter, storable } from "./filter.ts";
-import { type AgentEvent, agUiFormat, answerOf, exactAnswerOf, interruptsOf, isPlainYes, listOf, type ResumeEntry } from "./format.ts";
+import {
+  type AgentEvent,
+  agUiFormat,
+  answerOf,
+  exactAnswerOf,
+  interruptsOf,
+  isPlainYes,
+  listOf,
+  type ResumeEntry,
+} from "./format.ts";
 import { Repeats } from "./repeats.ts";
 import { rulesOf } from "./schema.ts";
 import { type AgUiEvents, sourceOf } from "./sources.ts";
@@ -75,50 +92,102 @@ export async function streamAgUi(publisher: Publisher, options: StreamAgUiOption
     timeoutMillis,
     title,
   });
-  return { id: run.id, finished: isNew ? answer(publisher, run, filter, new EventWriter(run, options.category, repeats), { ...options, title }, produce) : Promise.resolve() };
+  return {
+    id: run.id,
+    finished: isNew
+      ? answer(publisher, run, filter, new EventWriter(run, options.category, repeats), { ...options, title }, produce)
+      : Promise.resolve(),
+  };
 }
 
 /** The errors do not quote the input, which may have a prompt. */
 function checkInput(input: unknown): void {
   const { threadId, runId, messages, resume } = fieldsOf(input);
-  const isMessage = ({ id, role }: Record<string, unknown>): boolean => typeof id === "string" && typeof role === "string";
-  const isEntry = ({ interruptId, status }: Record<string, unknown>): boolean => typeof interruptId === "string" && (status === "resolved" || status === "cancelled");
-  if (!isObject(input) || typeof threadId !== "string" || !isRunId(runId)) bad("input must be AG-UI's RunAgentInput, with a threadId and a runId");
-  if (!Array.isArray(messages) || !listOf(messages).every(isMessage)) bad("input.messages must be an array of messages, each with an id and a role");
-  if (resume != null && !(Array.isArray(resume) && listOf(resume).every(isEntry))) bad(`input.resume must be an array of entries, each with an interruptId and the status "resolved" or "cancelled"`);
+  const isMessage = ({ id, role }: Record<string, unknown>): boolean =>
+    typeof id === "string" && typeof role === "string";
+  const isEntry = ({ interruptId, status }: Record<string, unknown>): boolean =>
+    typeof interruptId === "string" && (status === "resolved" || status === "cancelled");
+  if (!isObject(input) || typeof threadId !== "string" || !isRunId(runId))
+    bad("input must be AG-UI's RunAgentInput, with a threadId and a runId");
+  if (!Array.isArray(messages) || !listOf(messages).every(isMessage))
+    bad("input.messages must be an array of messages, each with an id and a role");
+  if (resume != null && !(Array.isArray(resume) && listOf(resume).every(isEntry)))
+    bad(`input.resume must be an array of entries, each with an interruptId and the status "resolved" or "cancelled"`);
 }
 
 function titleOf(messages: AgUiInput["messages"]): string | undefined {
   const { content } = fieldsOf(messages.findLast(({ role }) => role === "user"));
-  return lineOf(typeof content === "string" ? content : listOf(content).map(({ text }) => text).join(" ")) || undefined;
+  return (
+    lineOf(
+      typeof content === "string"
+        ? content
+        : listOf(content)
+            .map(({ text }) => text)
+            .join(" "),
+    ) || undefined
+  );
 }
 
 /** LangGraph also resumes from `forwardedProps.command.resume`, and takes the names in other spellings. */
 function hasStrayResume(input: AgUiInput): boolean {
   const valuesOf = (holder: unknown, wanted: string): unknown[] =>
-    Object.entries(fieldsOf(holder)).flatMap(([name, value]) => (value != null && name.replaceAll("_", "").toLowerCase() === wanted ? [value] : []));
-  const strays = valuesOf(input, "forwardedprops").flatMap((props) => valuesOf(props, "command")).flatMap((command) => valuesOf(command, "resume"));
-  return strays.some((value) => !input.resume?.length || input.resume.some(({ payload }) => JSON.stringify(payload) !== JSON.stringify(value)));
+    Object.entries(fieldsOf(holder)).flatMap(([name, value]) =>
+      value != null && name.replaceAll("_", "").toLowerCase() === wanted ? [value] : [],
+    );
+  const strays = valuesOf(input, "forwardedprops")
+    .flatMap((props) => valuesOf(props, "command"))
+    .flatMap((command) => valuesOf(command, "resume"));
+  return strays.some(
+    (value) =>
+      !input.resume?.length || input.resume.some(({ payload }) => JSON.stringify(payload) !== JSON.stringify(value)),
+  );
 }
 
 /** The answers of a turn that failed were checked then. They may be repeated or taken back, but not changed. */
-async function conditionsOf(publisher: Publisher, { threadId, resume }: AgUiInput, runId: string, after: TurnOptions["after"]): Promise<Pick<TurnOptions, "after" | "decisions">> {
-  const decisions = resume?.map((entry) => ({ id: entry.interruptId, value: answerOf(entry), exactValue: exactAnswerOf(entry), isPlainYes: isPlainYes(entry) })) ?? [];
+async function conditionsOf(
+  publisher: Publisher,
+  { threadId, resume }: AgUiInput,
+  runId: string,
+  after: TurnOptions["after"],
+): Promise<Pick<TurnOptions, "after" | "decisions">> {
+  const decisions =
+    resume?.map((entry) => ({
+      id: entry.interruptId,
+      value: answerOf(entry),
+      exactValue: exactAnswerOf(entry),
+      isPlainYes: isPlainYes(entry),
+    })) ?? [];
   const newest = decisions.length === 0 ? undefined : await newestBefore(publisher, threadId, turnLabel, runId);
   if (newest === undefined || !canRestart({ ...newest, canControl: false })) return { after, decisions };
   // Its text may have been evicted.
-  const failed = await publisher.getRun(threadId, newest.id).catch((error: unknown) => (hasCode(error, "run_not_found") ? newest : Promise.reject(error)));
+  const failed = await publisher
+    .getRun(threadId, newest.id)
+    .catch((error: unknown) => (hasCode(error, "run_not_found") ? newest : Promise.reject(error)));
   const earlier = listOf(inputOf(failed)?.resume);
   const isRepeat = ({ id, exactValue }: (typeof decisions)[number]): boolean =>
-    earlier.some((entry) => entry.interruptId === id && (exactValue === "no" || JSON.stringify(exactAnswerOf(entry)) === JSON.stringify(storable(exactValue))));
-  return { after: after === undefined ? newest.id : after, decisions: decisions.filter((decision) => !isRepeat(decision)) };
+    earlier.some(
+      (entry) =>
+        entry.interruptId === id &&
+        (exactValue === "no" || JSON.stringify(exactAnswerOf(entry)) === JSON.stringify(storable(exactValue))),
+    );
+  return {
+    after: after === undefined ? newest.id : after,
+    decisions: decisions.filter((decision) => !isRepeat(decision)),
+  };
 }
 
 const isLast = (event: unknown): boolean => ["RUN_FINISHED", "RUN_ERROR"].includes(String(fieldsOf(event).type));
 
 const errorIn = ({ message, code }: AgentEvent): Error => Object.assign(new Error(String(message)), { code });
 
-async function answer(publisher: Publisher, run: WorkerRun, filter: EventFilter, writer: EventWriter, options: StreamAgUiOptions, produce: Produce): Promise<void> {
+async function answer(
+  publisher: Publisher,
+  run: WorkerRun,
+  filter: EventFilter,
+  writer: EventWriter,
+  options: StreamAgUiOptions,
+  produce: Produce,
+): Promise<void> {
   const { onError = logError } = options;
   const events = new Reading(async (closing) => sourceOf(await produce(run), closing), run.signal, isLast);
   let outcome: TurnOutcome = {};
@@ -129,7 +198,8 @@ async function answer(publisher: Publisher, run: WorkerRun, filter: EventFilter,
       const event = filter.event(given);
       if (event === undefined) continue;
       if (event.type === "RUN_ERROR") throw errorIn(event);
-      if (!interruptsOf(event).every(({ id }) => typeof id === "string")) bad("the agent reported an interrupt without an id");
+      if (!interruptsOf(event).every(({ id }) => typeof id === "string"))
+        bad("the agent reported an interrupt without an id");
       last = event.type === "SUBAGENT_ERROR" ? { ...event, message: report(onError, errorIn(event)) } : event;
       writer.write(last);
       if (text.length < 4 * previewLength && event.type.startsWith("TEXT_MESSAGE_")) text += event.delta ?? " ";

@@ -24,7 +24,8 @@ export function sourceOf(events: AgUiEvents, signal: AbortSignal): Source<unknow
   const fields = Object(events) as Record<string | symbol, unknown>;
   if (typeof fields.subscribe === "function") return streamOf(events as Subscribable);
   if (typeof fields.status === "number") return eventsOf(events as Response, signal);
-  if (typeof (fields.getReader ?? fields[Symbol.asyncIterator]) !== "function") bad("the agent's events must be an async iterable, a ReadableStream, an Observable or a Response");
+  if (typeof (fields.getReader ?? fields[Symbol.asyncIterator]) !== "function")
+    bad("the agent's events must be an async iterable, a ReadableStream, an Observable or a Response");
   return events as Source<unknown>;
 }
 
@@ -47,13 +48,20 @@ function streamOf(observable: Subscribable): AsyncIterable<unknown> {
           const value = copyOf(event);
           queue.enqueue(() => ({ value }));
         },
-        error: (error) => queue.enqueue(() => { throw error; }),
+        error: (error) =>
+          queue.enqueue(() => {
+            throw error;
+          }),
         complete: () => queue.enqueue(() => ({ done: true, value: undefined })),
       });
     },
   }).getReader();
-  const next = async (): Promise<IteratorResult<unknown>> => (await reader.read()).value?.() ?? { done: true, value: undefined };
-  const close = async (): Promise<IteratorResult<unknown>> => (subscription.unsubscribe(), { done: true, value: await reader.cancel() });
+  const next = async (): Promise<IteratorResult<unknown>> =>
+    (await reader.read()).value?.() ?? { done: true, value: undefined };
+  const close = async (): Promise<IteratorResult<unknown>> => (
+    subscription.unsubscribe(),
+    { done: true, value: await reader.cancel() }
+  );
   return { [Symbol.asyncIterator]: () => ({ next, return: close }) };
 }
 

@@ -45,7 +45,10 @@ const quietEnd = (): Error => Object.assign(new Error("the request has ended"), 
 
 /** Changes whenever a turn that was played to its end must be played again. A stopped one may still grow. */
 function versionOf(turn: Run, view: TurnsView): string {
-  const length = Object.entries(turn.parts).reduce((sum, [part, text]) => sum + (part === previewPart ? 0 : text.length), 0);
+  const length = Object.entries(turn.parts).reduce(
+    (sum, [part, text]) => sum + (part === previewPart ? 0 : text.length),
+    0,
+  );
   return JSON.stringify([turn.id, turn.attempt, isOver(turn) && [length, isWithdrawn(view)]]);
 }
 
@@ -61,7 +64,10 @@ export class Thread {
   constructor(options: ThreadOptions, conversation: string, shown: Shown) {
     this.#options = options;
     this.shown = shown;
-    this.turns = new TurnFollower({ client: options.client, lingering: new Map() }, conversation, { format: agUiFormat, ...(options.turns === undefined ? defaultTurns : { limit: options.turns }) });
+    this.turns = new TurnFollower({ client: options.client, lingering: new Map() }, conversation, {
+      format: agUiFormat,
+      ...(options.turns === undefined ? defaultTurns : { limit: options.turns }),
+    });
     this.turns.start();
   }
 
@@ -104,7 +110,9 @@ export class Thread {
       // A message that could not be stored, such as one that is too large, would fail every later turn too.
       if (turn.id === own && hasEnded(turn.state) && inputOf(turn) === undefined) this.shown.hasUnsent = true;
     };
-    return defer(() => (this.isClosed ? [] : play(this.turns, { own, messages, onPlayed }))).pipe(takeUntil(fromEvent(this.#closed.signal, "abort")));
+    return defer(() => (this.isClosed ? [] : play(this.turns, { own, messages, onPlayed }))).pipe(
+      takeUntil(fromEvent(this.#closed.signal, "abort")),
+    );
   }
 
   /** Asks for the next turn, and plays it. An `AbortError` ends the run of an AG-UI agent without an error. */
@@ -127,7 +135,8 @@ export class Thread {
     const { turns, approvals } = this.turns.view;
     const turn = turns.at(-1);
     // The follower may not have the questions yet.
-    const asked = approvals === undefined ? turn && approvalRunOf(turn) : hasEnded(approvals.state) ? undefined : approvals.id;
+    const asked =
+      approvals === undefined ? turn && approvalRunOf(turn) : hasEnded(approvals.state) ? undefined : approvals.id;
     const id = turn !== undefined && !hasEnded(turn.state) ? turn.id : asked;
     if (id === undefined) return;
     const refusal = await cancelRun(this.#options.client, this.turns.requests.conversation, id);
@@ -147,7 +156,15 @@ export class Thread {
       const after = newest?.id ?? null;
       const input = await answerInterrupts(this.turns, given);
       const start = async (): Promise<unknown> => ((own.isSent = true), send({ input, runId, after }));
-      await requestTurn(this.turns, { runId, after, hasDecisions: Boolean(input.resume?.length), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: own.left.signal, stopped: this.#stopped });
+      await requestTurn(this.turns, {
+        runId,
+        after,
+        hasDecisions: Boolean(input.resume?.length),
+        send: start,
+        startMillis: Math.min(silenceMillis, 2 ** 31 - 1),
+        signal: own.left.signal,
+        stopped: this.#stopped,
+      });
       return runId;
     } finally {
       if (this.#own === own) this.#own = undefined;

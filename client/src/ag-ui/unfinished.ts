@@ -14,7 +14,8 @@ const pairs = new Map<string, readonly [string, string]>([
 ]);
 const idFields = new Map(pairs.values());
 
-const keyOf = (type: string, event: AgentEvent): string => JSON.stringify([type, event[idFields.get(type) ?? ""], type === "STEP_FINISHED" ? event.subagentRunId : undefined]);
+const keyOf = (type: string, event: AgentEvent): string =>
+  JSON.stringify([type, event[idFields.get(type) ?? ""], type === "STEP_FINISHED" ? event.subagentRunId : undefined]);
 
 /** The tool calls in these messages that have no result. */
 export function openCallsOf(given: unknown): Set<unknown> {
@@ -37,7 +38,12 @@ export class Unfinished {
     const { type, toolCallId, subagentRunId } = event;
     const [end, field = ""] = pairs.get(type) ?? [];
     const closing = type === "SUBAGENT_ERROR" ? "SUBAGENT_FINISHED" : type;
-    if (end !== undefined) this.#ends.set(keyOf(end, event), { type: end, [field]: event[field], ...(subagentRunId !== undefined && { subagentRunId }) });
+    if (end !== undefined)
+      this.#ends.set(keyOf(end, event), {
+        type: end,
+        [field]: event[field],
+        ...(subagentRunId !== undefined && { subagentRunId }),
+      });
     else if (idFields.has(closing)) this.#ends.delete(keyOf(closing, event));
     if (event.toolCallName !== undefined && toolCallId !== undefined) this.#calls.add(toolCallId);
     const kept = type === "MESSAGES_SNAPSHOT" ? openCallsOf(event.messages) : undefined;
@@ -56,6 +62,11 @@ export class Unfinished {
   /** For a turn that nothing will continue. One that has failed leaves the calls that it inherited to the next try. */
   results(hasFailed: boolean): AgentEvent[] {
     const content = "The answer ended before this tool returned. It may or may not have run.";
-    return [...new Set([...(hasFailed ? [] : this.#inherited), ...this.#calls])].map((toolCallId) => ({ type: "TOOL_CALL_RESULT", messageId: `${String(toolCallId)}-result`, toolCallId, content }));
+    return [...new Set([...(hasFailed ? [] : this.#inherited), ...this.#calls])].map((toolCallId) => ({
+      type: "TOOL_CALL_RESULT",
+      messageId: `${String(toolCallId)}-result`,
+      toolCallId,
+      content,
+    }));
   }
 }

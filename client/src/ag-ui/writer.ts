@@ -34,7 +34,9 @@ export class EventWriter {
   }
 
   write(event: AgentEvent): void {
-    this.#run.part(chatPart, this.#options).write(this.#encoder.encode(this.#reference(event) ?? this.#repeats.event(event)));
+    this.#run
+      .part(chatPart, this.#options)
+      .write(this.#encoder.encode(this.#reference(event) ?? this.#repeats.event(event)));
   }
 
   /** Queues the waiting snapshots. Call it before the run ends. */
@@ -60,6 +62,11 @@ export class EventWriter {
     this.#parts.set(subject, part);
     this.#unsent.set(part, { type: snapshotType, version, event: this.#repeats.event(event, part) });
     this.#timer ??= setTimeout(() => this.flush(), replaceMillis);
-    return { type: snapshotType, part, version, count: Array.isArray(event.messages) ? event.messages.length : undefined };
+    return {
+      type: snapshotType,
+      part,
+      version,
+      count: Array.isArray(event.messages) ? event.messages.length : undefined,
+    };
   }
 }

@@ -15,7 +15,12 @@ export class Answer {
   readonly #reader = new ChunkReader();
   readonly #previous: Previous;
   #held: UIMessageChunk[] = []; // until it is known which message they belong to
-  #reducer: { readonly input: ReadableStreamDefaultController<UIMessageChunk>; readonly output: ReadableStreamDefaultReader<UIMessage> } | undefined;
+  #reducer:
+    | {
+        readonly input: ReadableStreamDefaultController<UIMessageChunk>;
+        readonly output: ReadableStreamDefaultReader<UIMessage>;
+      }
+    | undefined;
   #marks = 0;
   #run: Run | undefined;
   /** Undefined while there is nothing to show. */
@@ -47,11 +52,17 @@ export class Answer {
     if (!isTelling(this.#held) && !this.#held.some(({ type }) => type.startsWith("data-"))) return false;
     const sent = sentMessageOf(run);
     const beginning = inputOf(run) === undefined ? await beginningOf(run, this.#held, this.#previous) : undefined;
-    const message: UIMessage = sent?.role === "assistant" ? sent : { id: beginning?.id ?? messageIdOf(run, this.#held), role: "assistant", parts: [] };
+    const message: UIMessage =
+      sent?.role === "assistant"
+        ? sent
+        : { id: beginning?.id ?? messageIdOf(run, this.#held), role: "assistant", parts: [] };
     this.#held.unshift(...(beginning?.chunks ?? []));
     let input!: ReadableStreamDefaultController<UIMessageChunk>;
     const stream = new ReadableStream<UIMessageChunk>({ start: (controller) => void (input = controller) });
-    this.#reducer = { input, output: readUIMessageStream({ message, stream, onError: (error) => (this.error = error as Error) }).getReader() };
+    this.#reducer = {
+      input,
+      output: readUIMessageStream({ message, stream, onError: (error) => (this.error = error as Error) }).getReader(),
+    };
     return true;
   }
 

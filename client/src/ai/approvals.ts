@@ -12,17 +12,25 @@ export type ToolPart = Readonly<Record<string, unknown>>;
 /** The tool parts of an assistant's message; none for anything else. */
 export function toolPartsOf(message: unknown): ToolPart[] {
   const { role, parts } = fieldsOf(message);
-  return role === "assistant" && Array.isArray(parts) ? parts.map(fieldsOf).filter(({ toolCallId }) => typeof toolCallId === "string") : [];
+  return role === "assistant" && Array.isArray(parts)
+    ? parts.map(fieldsOf).filter(({ toolCallId }) => typeof toolCallId === "string")
+    : [];
 }
 
-const callOf = ({ type, toolName, toolCallId, input = null }: ToolPart): ToolCall => ({ id: toolCallId, tool: type === "dynamic-tool" ? toolName : String(type).slice("tool-".length), input });
+const callOf = ({ type, toolName, toolCallId, input = null }: ToolPart): ToolCall => ({
+  id: toolCallId,
+  tool: type === "dynamic-tool" ? toolName : String(type).slice("tool-".length),
+  input,
+});
 
 /** What users have decided in a message, and the back end has not acted on yet. */
 export const decisionsOf = (message: unknown): Decision[] =>
   toolPartsOf(message).flatMap((part) => {
     const { id, approved, isAutomatic } = fieldsOf(part.approval);
     // The SDK's own automatic denial was never a question.
-    return part.state === "approval-responded" && (approved === true || isAutomatic !== true) ? [{ id: String(id), value: answerOf(approved === true), call: callOf(part) }] : [];
+    return part.state === "approval-responded" && (approved === true || isAutomatic !== true)
+      ? [{ id: String(id), value: answerOf(approved === true), call: callOf(part) }]
+      : [];
   });
 
 /** Finds the approvals that are still open at the end of a message stream. */
@@ -44,7 +52,13 @@ export class OpenApprovals {
   get all(): Approval[] {
     return [...this.#open].map(([toolCallId, id]) => {
       const toolName = this.#names.get(toolCallId);
-      return { id, text: `Allow ${toolName ?? "this tool"}?`, options: ["yes", "no"], metadata: { tool_call: toolCallId, tool: toolName }, call: this.#calls.get(toolCallId) };
+      return {
+        id,
+        text: `Allow ${toolName ?? "this tool"}?`,
+        options: ["yes", "no"],
+        metadata: { tool_call: toolCallId, tool: toolName },
+        call: this.#calls.get(toolCallId),
+      };
     });
   }
 
@@ -54,6 +68,7 @@ export class OpenApprovals {
     if (toolName !== undefined) this.#names.set(toolCallId, toolName);
     if (chunk.type === "tool-approval-request") this.#open.set(toolCallId, String(approvalId));
     if (chunk.type.startsWith("tool-output-")) this.#open.delete(toolCallId);
-    if (chunk.type === "tool-approval-response") for (const [call, id] of this.#open) if (id === approvalId) this.#open.delete(call);
+    if (chunk.type === "tool-approval-response")
+      for (const [call, id] of this.#open) if (id === approvalId) this.#open.delete(call);
   }
 }

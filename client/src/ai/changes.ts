@@ -5,7 +5,8 @@ import type { UIMessage } from "ai";
 import { type ChatChanges, isChanges, isCutId, isEditId, namesMessage } from "../turns/changes.ts";
 import type { StoredRequest } from "./replay.ts";
 
-const isSame = (a: UIMessage | undefined, b: UIMessage | undefined): boolean => a === b || (a?.id === b?.id && JSON.stringify(a) === JSON.stringify(b));
+const isSame = (a: UIMessage | undefined, b: UIMessage | undefined): boolean =>
+  a === b || (a?.id === b?.id && JSON.stringify(a) === JSON.stringify(b));
 
 /** Undefined if the last message says it all, as it does for the SDK's own edits and regenerations. */
 export function changesOf(shown: readonly UIMessage[], sent: readonly UIMessage[]): ChatChanges | undefined {
@@ -16,8 +17,18 @@ export function changesOf(shown: readonly UIMessage[], sent: readonly UIMessage[
   const tail = first < 0 ? [] : earlier.slice(first);
   const removed = kept.filter(({ id }) => !earlier.some((message) => message.id === id));
   if (tail.length === 0 && removed.length === 0) return undefined;
-  const changed = tail.filter((message) => !isSame(message, kept.find(({ id }) => id === message.id)));
-  return { removed: removed.map(({ id }) => id), order: tail.map(({ id }) => id), changed: changed.map(({ id }) => id) };
+  const changed = tail.filter(
+    (message) =>
+      !isSame(
+        message,
+        kept.find(({ id }) => id === message.id),
+      ),
+  );
+  return {
+    removed: removed.map(({ id }) => id),
+    order: tail.map(({ id }) => id),
+    changed: changed.map(({ id }) => id),
+  };
 }
 
 /** The messages that were cut from the end. */
@@ -34,14 +45,22 @@ export interface EditEvidence {
 }
 
 /** The user message that the request's last one replaces under a new id, if any. */
-export function editedOf(shown: readonly UIMessage[], changes: ChatChanges | undefined, { isOneStep, own }: EditEvidence): UIMessage | undefined {
+export function editedOf(
+  shown: readonly UIMessage[],
+  changes: ChatChanges | undefined,
+  { isOneStep, own }: EditEvidence,
+): UIMessage | undefined {
   const cut = cutOf(shown, changes);
   const isOwn = cut.length < shown.length && cut.every(({ id, role }) => role !== "user" || own.has(id));
   return cut[0]?.role === "user" && (isOneStep || isOwn) ? cut[0] : undefined;
 }
 
 /** The messages that a turn's own follows. */
-export function withChanges(messages: readonly UIMessage[], runId: string, { sent, changes, earlier }: StoredRequest): UIMessage[] {
+export function withChanges(
+  messages: readonly UIMessage[],
+  runId: string,
+  { sent, changes, earlier }: StoredRequest,
+): UIMessage[] {
   if (!isChanges(changes)) {
     const cut = isCutId(runId) ? messages.findLastIndex(({ id }) => namesMessage(runId, id)) : -1;
     // An edit with a new id may do no more than one that keeps the id.
@@ -50,5 +69,8 @@ export function withChanges(messages: readonly UIMessage[], runId: string, { sen
   }
   const known = new Map([...messages, ...earlier].map((message) => [message.id, message]));
   const moved = new Set([...changes.removed, ...changes.order]);
-  return [...messages.filter(({ id }) => !moved.has(id)), ...[...new Set(changes.order)].flatMap((id) => known.get(id) ?? [])];
+  return [
+    ...messages.filter(({ id }) => !moved.has(id)),
+    ...[...new Set(changes.order)].flatMap((id) => known.get(id) ?? []),
+  ];
 }

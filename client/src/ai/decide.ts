@@ -17,7 +17,10 @@ export async function answerApprovals(client: Client, chatId: string, message: u
   const decisions = decisionsOf(message);
   if (decisions.length === 0) return undefined;
   const runs = runsOf(client, chatId);
-  const asked = await findApprovals(runs, decisions.map(({ id }) => id));
+  const asked = await findApprovals(
+    runs,
+    decisions.map(({ id }) => id),
+  );
   if (asked === undefined) return newUnansweredId();
   const isAdvisory = asked.metadata.advisory === true;
   if (asked.state === "failed" && asked.canControl && !isAdvisory) return newUnansweredId();
@@ -25,10 +28,16 @@ export async function answerApprovals(client: Client, chatId: string, message: u
     try {
       await runs.answer(asked.id, id, value, { attempt: asked.attempt });
     } catch (error) {
-      if (!hasCode(error, "question_closed") && !hasCode(error, "run_ended") && !(isAdvisory && hasCode(error, "question_not_found"))) throw error;
+      if (
+        !hasCode(error, "question_closed") &&
+        !hasCode(error, "run_ended") &&
+        !(isAdvisory && hasCode(error, "question_not_found"))
+      )
+        throw error;
       const { questions, cancelRequested } = await runs.get(asked.id, { parts: false });
       const answer = entryOf(questions, id)?.answer;
-      if (cancelRequested || (answer === undefined ? !isAdvisory : answer.value !== value)) throw refusalOf("turn_outdated");
+      if (cancelRequested || (answer === undefined ? !isAdvisory : answer.value !== value))
+        throw refusalOf("turn_outdated");
     }
   }
   return isAdvisory ? afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);
@@ -41,14 +50,20 @@ async function afterFailures(runs: Runs, id: string): Promise<string> {
   return afterFailures(runs, id.slice(0, -4) + (Number.parseInt(id.slice(-4), 16) + 0x10001).toString(16).slice(-4));
 }
 
-const hasApproval = ({ metadata, questions }: Run, id: string): boolean => entryOf(questions, id) !== undefined || approvalIdsOf(metadata).includes(id);
+const hasApproval = ({ metadata, questions }: Run, id: string): boolean =>
+  entryOf(questions, id) !== undefined || approvalIdsOf(metadata).includes(id);
 
-const find = (runs: Runs, id: string, parts: boolean): Promise<Run | undefined> => runs.get(id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
+const find = (runs: Runs, id: string, parts: boolean): Promise<Run | undefined> =>
+  runs.get(id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
 
 /** The newest approval run with one of these ids. Its metadata lists them only if they fit. */
 async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | undefined> {
   // An older server has no labels, and a narrow grant does not cover runs.
-  const page = await runs.list({ exclusive: approvalLabel }).catch((error: unknown) => (error instanceof StatuswireError && !error.retryable ? undefined : Promise.reject(error)));
+  const page = await runs
+    .list({ exclusive: approvalLabel })
+    .catch((error: unknown) =>
+      error instanceof StatuswireError && !error.retryable ? undefined : Promise.reject(error),
+    );
   for (const { id: candidate, metadata } of page?.runs ?? []) {
     if (metadata.approvals !== undefined && !ids.some((id) => approvalIdsOf(metadata).includes(id))) continue;
     const run = await find(runs, candidate, false);

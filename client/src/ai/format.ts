@@ -15,7 +15,11 @@ export const chatFormat = "ai-sdk";
 export const snapshotPrefix = "snapshot-";
 
 const plainId = "plain-text";
-const deltaFields = new Map([["text-delta", "delta"], ["reasoning-delta", "delta"], ["tool-input-delta", "inputTextDelta"]]);
+const deltaFields = new Map([
+  ["text-delta", "delta"],
+  ["reasoning-delta", "delta"],
+  ["tool-input-delta", "inputTextDelta"],
+]);
 const deltaField: DeltaField = ({ type }) => deltaFields.get(type);
 
 export class ChunkEncoder extends RecordEncoder {
@@ -39,8 +43,11 @@ export class ChunkDecoder extends RecordDecoder {
 export function subjectOf(chunk: Chunk): string | undefined {
   const { id, toolCallId, transient } = fieldsOf(chunk);
   if (chunk.type.startsWith("tool-output-")) return JSON.stringify([toolCallId]);
-  return chunk.type.startsWith("data-") && id != null ? JSON.stringify([chunk.type, id, transient === true]) : undefined;
+  return chunk.type.startsWith("data-") && id != null
+    ? JSON.stringify([chunk.type, id, transient === true])
+    : undefined;
 }
 
 /** Whether this is a tool's last output. */
-export const isFinalOutput = (chunk: Chunk): boolean => chunk.type.startsWith("tool-output-") && fieldsOf(chunk).preliminary !== true;
+export const isFinalOutput = (chunk: Chunk): boolean =>
+  chunk.type.startsWith("tool-output-") && fieldsOf(chunk).preliminary !== true;

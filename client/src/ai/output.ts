@@ -17,9 +17,12 @@ export function onAbort(signal: AbortSignal | undefined, listener: () => void): 
   else signal?.addEventListener("abort", listener, { once: true });
 }
 
-export const signalOf = (signal: AbortSignal | undefined): { signal?: AbortSignal } => (signal === undefined ? {} : { signal });
+export const signalOf = (signal: AbortSignal | undefined): { signal?: AbortSignal } =>
+  signal === undefined ? {} : { signal };
 
-const isPlainDelta = (chunk: UIMessageChunk | undefined): chunk is Extract<UIMessageChunk, { type: "text-delta" | "reasoning-delta" }> =>
+const isPlainDelta = (
+  chunk: UIMessageChunk | undefined,
+): chunk is Extract<UIMessageChunk, { type: "text-delta" | "reasoning-delta" }> =>
   (chunk?.type === "text-delta" || chunk?.type === "reasoning-delta") && chunk.providerMetadata === undefined;
 
 export class Output {
@@ -54,7 +57,8 @@ export class Output {
     if (this.ended.aborted) return;
     // The SDK copies and renders the message for each chunk, so deltas that wait are joined.
     const last = this.#queue.at(-1);
-    if (isPlainDelta(last) && isPlainDelta(chunk) && last.type === chunk.type && last.id === chunk.id) this.#queue.splice(-1, 1, { ...last, delta: last.delta + chunk.delta });
+    if (isPlainDelta(last) && isPlainDelta(chunk) && last.type === chunk.type && last.id === chunk.id)
+      this.#queue.splice(-1, 1, { ...last, delta: last.delta + chunk.delta });
     else this.#queue.push(chunk);
     this.#changed.resolve();
   }

@@ -25,18 +25,27 @@ export const responded = (part: ToolPart, approved: boolean, reason?: string): o
 /** SDK 6 has no chunk for a decision, so a replayed approval lacks it. The tool's result shows what it was. */
 export const withDecisions = <M extends UIMessage>(message: M): M =>
   withToolParts(message, ({ state, approval }) =>
-    approval !== undefined && fieldsOf(approval).approved === undefined && String(state).startsWith("output-") ? { approval: { ...fieldsOf(approval), approved: state !== "output-denied" } } : undefined,
+    approval !== undefined && fieldsOf(approval).approved === undefined && String(state).startsWith("output-")
+      ? { approval: { ...fieldsOf(approval), approved: state !== "output-denied" } }
+      : undefined,
   );
 
 /** Applies the stored answers to the approvals that a message asks for. */
-export function withAnswers<M extends UIMessage>(message: M, { questions, cancelRequested, state }: Run, reasons: ReadonlyMap<string, string>): M {
+export function withAnswers<M extends UIMessage>(
+  message: M,
+  { questions, cancelRequested, state }: Run,
+  reasons: ReadonlyMap<string, string>,
+): M {
   if (state === "failed") return message;
   const all = Object.values(questions);
-  const isWithdrawn = all.length > 0 && all.every((question) => question.state === "closed" || question.state === "expired");
+  const isWithdrawn =
+    all.length > 0 && all.every((question) => question.state === "closed" || question.state === "expired");
   if (cancelRequested || isWithdrawn) return concluded(message);
   return withToolParts(message, (part) => {
     const question = part.state === "approval-requested" ? entryOf(questions, approvalIdOf(part)) : undefined;
-    return question && question.state !== "open" ? responded(part, question.answer?.value === "yes", reasons.get(question.id)) : undefined;
+    return question && question.state !== "open"
+      ? responded(part, question.answer?.value === "yes", reasons.get(question.id))
+      : undefined;
   });
 }
 
@@ -53,13 +62,29 @@ export function concluded<M extends UIMessage>(message: M): M {
   if (known !== undefined) return known as M;
   const withTools = withToolParts(message, ({ state, approval, input, preliminary, providerExecuted }) => {
     const { approved } = fieldsOf(approval);
-    if (state === "approval-requested" || (state === "approval-responded" && !approved)) return { state: "output-denied", approval: { ...fieldsOf(approval), approved: false } };
+    if (state === "approval-requested" || (state === "approval-responded" && !approved))
+      return { state: "output-denied", approval: { ...fieldsOf(approval), approved: false } };
     // A provider may return the result of its own tool in a later turn.
-    const isOpen = state === "approval-responded" || state === "input-streaming" || (state === "input-available" && !providerExecuted) || preliminary === true;
-    return isOpen ? { state: "output-error", errorText: interrupted, input: input ?? {}, output: undefined, preliminary: undefined, rawInput: undefined } : undefined;
+    const isOpen =
+      state === "approval-responded" ||
+      state === "input-streaming" ||
+      (state === "input-available" && !providerExecuted) ||
+      preliminary === true;
+    return isOpen
+      ? {
+          state: "output-error",
+          errorText: interrupted,
+          input: input ?? {},
+          output: undefined,
+          preliminary: undefined,
+          rawInput: undefined,
+        }
+      : undefined;
   });
   const isStreaming = (part: unknown): boolean => fieldsOf(part).state === "streaming";
-  const result = withTools.parts.some(isStreaming) ? { ...withTools, parts: withTools.parts.map((part) => (isStreaming(part) ? { ...part, state: "done" } : part)) } : withTools;
+  const result = withTools.parts.some(isStreaming)
+    ? { ...withTools, parts: withTools.parts.map((part) => (isStreaming(part) ? { ...part, state: "done" } : part)) }
+    : withTools;
   conclusions.set(message, result);
   return result;
 }

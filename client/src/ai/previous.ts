@@ -17,7 +17,8 @@ export class LateStops {
   sent(chatId: string, ending: Ending, messages: readonly UIMessage[]): void {
     const before = this.#requests.get(chatId);
     // Only the same chat has the same message objects.
-    if (before?.ending.left.aborted && (before.prompt === undefined || messages.includes(before.prompt))) void before.ending.stop();
+    if (before?.ending.left.aborted && (before.prompt === undefined || messages.includes(before.prompt)))
+      void before.ending.stop();
     this.#requests.set(chatId, { ending, prompt: messages.findLast(({ role }) => role === "user") });
   }
 }
@@ -31,6 +32,10 @@ export class RejectedDecisions {
   }
 
   withdraw<M extends UIMessage>(messages: readonly M[]): M[] {
-    return messages.map((message) => (message !== messages.at(-1) && decisionsOf(message).some(({ id }) => this.#ids.has(id)) ? concluded(message) : message));
+    return messages.map((message) =>
+      message !== messages.at(-1) && decisionsOf(message).some(({ id }) => this.#ids.has(id))
+        ? concluded(message)
+        : message,
+    );
   }
 }

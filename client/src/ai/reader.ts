@@ -28,7 +28,8 @@ export class ChunkReader {
     for (const chunk of chunks) this.#note(chunk);
     // A snapshot is newer than every appended version of its subject.
     for (const [part, record] of Object.entries(run.parts)) {
-      const snapshot = part.startsWith(snapshotPrefix) && this.#snapshots.get(part) !== record ? readRecord(record) : undefined;
+      const snapshot =
+        part.startsWith(snapshotPrefix) && this.#snapshots.get(part) !== record ? readRecord(record) : undefined;
       if (snapshot === undefined || !this.#open.has(subjectOf(snapshot) ?? "")) continue;
       this.#snapshots.set(part, record);
       chunks.push(snapshot);

@@ -39,13 +39,19 @@ export function requestOf(run: Run): StoredRequest {
 export const sentMessageOf = (run: Run): UIMessage | undefined => requestOf(run).sent;
 
 /** The run's id names the message unless the back end does, so all tabs and replays agree. */
-export const messageIdOf = (run: Run, chunks: readonly UIMessageChunk[]): string => chunks.find((chunk) => chunk.type === "start")?.messageId ?? run.id;
+export const messageIdOf = (run: Run, chunks: readonly UIMessageChunk[]): string =>
+  chunks.find((chunk) => chunk.type === "start")?.messageId ?? run.id;
 
 /** Whether these first chunks of a run show if it continues a message. */
-export const isTelling = (chunks: readonly UIMessageChunk[]): boolean => chunks.some(({ type }) => type !== "start" && type !== "message-metadata" && !type.startsWith("data-"));
+export const isTelling = (chunks: readonly UIMessageChunk[]): boolean =>
+  chunks.some(({ type }) => type !== "start" && type !== "message-metadata" && !type.startsWith("data-"));
 
 /** The message that a run continues, as chunks. Without a stored input, that is inferred from the runs before. */
-export async function beginningOf(run: Run, chunks: readonly UIMessageChunk[], previous: Previous): Promise<Beginning | undefined> {
+export async function beginningOf(
+  run: Run,
+  chunks: readonly UIMessageChunk[],
+  previous: Previous,
+): Promise<Beginning | undefined> {
   if (inputOf(run) !== undefined) {
     const message = sentMessageOf(run);
     return message?.role === "assistant" ? { id: message.id, chunks: chunksOf(message) } : undefined;
@@ -61,19 +67,32 @@ export async function beginningOf(run: Run, chunks: readonly UIMessageChunk[], p
   const restored = all.flatMap((chunk): UIMessageChunk[] => {
     if (chunk.type.startsWith("data-") && fieldsOf(chunk).transient === true) return [];
     if (chunk.type !== "tool-approval-request" || !foreign.has(chunk.toolCallId)) return [chunk];
-    return [chunk, as({ type: "tool-approval-response", approvalId: chunk.approvalId, approved: !denied.has(chunk.toolCallId) })];
+    return [
+      chunk,
+      as({ type: "tool-approval-response", approvalId: chunk.approvalId, approved: !denied.has(chunk.toolCallId) }),
+    ];
   });
   return { id: named ?? earlier?.id ?? messageIdOf(before, own), chunks: restored };
 }
 
 /** Answers to other requests may lie in between. Only a tool's output shows that it is worth looking past them. */
-async function continuedRun(run: Run, named: string | undefined, foreign: ReadonlySet<unknown>, previous: Previous): Promise<Run | undefined> {
-  const isLinked = (other: Run): boolean => run.id === continuationIdOf(approvalRunOf(other) ?? "") || (named !== undefined && (named === other.id || named === fieldsOf(other.result).message));
+async function continuedRun(
+  run: Run,
+  named: string | undefined,
+  foreign: ReadonlySet<unknown>,
+  previous: Previous,
+): Promise<Run | undefined> {
+  const isLinked = (other: Run): boolean =>
+    run.id === continuationIdOf(approvalRunOf(other) ?? "") ||
+    (named !== undefined && (named === other.id || named === fieldsOf(other.result).message));
   if (foreign.size === 0) {
     const summary = await previous(run, false);
     return summary && isLinked(summary) ? previous(run, true) : undefined;
   }
-  const hasCall = (other: Run): boolean => [...(sentMessageOf(other)?.parts ?? []), ...new ChunkReader().read(other)].some((one) => foreign.has(fieldsOf(one).toolCallId));
+  const hasCall = (other: Run): boolean =>
+    [...(sentMessageOf(other)?.parts ?? []), ...new ChunkReader().read(other)].some((one) =>
+      foreign.has(fieldsOf(one).toolCallId),
+    );
   let before = await previous(run, true);
   while (before !== undefined && !isLinked(before) && !hasCall(before)) before = await previous(before, true);
   return before;
@@ -83,11 +102,21 @@ async function continuedRun(run: Run, named: string | undefined, foreign: Readon
  * A beginning as a page's chat may get it. The page has had these calls before, and at `tool-input-available`
  * the SDK would call `onToolCall` again. A call whose result only another tab knew is left out: it would stay open for ever.
  */
-export function withoutToolCallbacks(beginning: readonly UIMessageChunk[], following: readonly UIMessageChunk[]): UIMessageChunk[] {
-  const callsWith = (type: RegExp): Set<unknown> => new Set([...beginning, ...following].filter((chunk) => type.test(chunk.type)).map((chunk) => fieldsOf(chunk).toolCallId));
+export function withoutToolCallbacks(
+  beginning: readonly UIMessageChunk[],
+  following: readonly UIMessageChunk[],
+): UIMessageChunk[] {
+  const callsWith = (type: RegExp): Set<unknown> =>
+    new Set(
+      [...beginning, ...following].filter((chunk) => type.test(chunk.type)).map((chunk) => fieldsOf(chunk).toolCallId),
+    );
   const continued = callsWith(/^tool-(output-|approval-request)/);
   const succeeded = callsWith(/^tool-output-available/);
-  const ids = new Set<unknown>(beginning.flatMap((chunk) => (chunk.type === "tool-input-available" && !chunk.providerExecuted ? [chunk.toolCallId] : [])));
+  const ids = new Set<unknown>(
+    beginning.flatMap((chunk) =>
+      chunk.type === "tool-input-available" && !chunk.providerExecuted ? [chunk.toolCallId] : [],
+    ),
+  );
   return beginning.flatMap((chunk) => {
     const { toolCallId } = fieldsOf(chunk);
     if (!ids.has(toolCallId)) return [chunk];
@@ -109,13 +138,15 @@ function unreportedCall(chunk: UIMessageChunk): UIMessageChunk {
 
 /** The tool calls that get an output in these chunks without having begun in them. */
 function foreignCallsOf(chunks: readonly UIMessageChunk[]): Set<unknown> {
-  const callsOf = (prefix: string): unknown[] => chunks.filter(({ type }) => type.startsWith(prefix)).map((chunk) => fieldsOf(chunk).toolCallId);
+  const callsOf = (prefix: string): unknown[] =>
+    chunks.filter(({ type }) => type.startsWith(prefix)).map((chunk) => fieldsOf(chunk).toolCallId);
   const begun = new Set(callsOf("tool-input-"));
   return new Set(callsOf("tool-output-").filter((call) => !begun.has(call)));
 }
 
 /** Some of these chunks exist only in version 7 of the SDK. Version 6 skips them. */
-const as = (chunk: object): UIMessageChunk => Object.fromEntries(Object.entries(chunk).filter(([, value]) => value !== undefined)) as UIMessageChunk;
+const as = (chunk: object): UIMessageChunk =>
+  Object.fromEntries(Object.entries(chunk).filter(([, value]) => value !== undefined)) as UIMessageChunk;
 
 const streamedCall = ({ input, ...call }: Record<string, unknown>): UIMessageChunk[] => [
   as({ ...call, type: "tool-input-start" }),
@@ -128,19 +159,43 @@ export function chunksOf({ parts, metadata }: UIMessage): UIMessageChunk[] {
     if (part.type === "step-start") return [{ type: "start-step" }];
     if ("toolCallId" in part) return toolChunksOf(fieldsOf(part));
     if (part.type !== "text" && part.type !== "reasoning") return [as(part)];
-    return [as({ type: `${part.type}-start`, id, providerMetadata }), as({ type: `${part.type}-delta`, id, delta: text }), as({ type: `${part.type}-end`, id, citations })];
+    return [
+      as({ type: `${part.type}-start`, id, providerMetadata }),
+      as({ type: `${part.type}-delta`, id, delta: text }),
+      as({ type: `${part.type}-end`, id, citations }),
+    ];
   });
   return metadata === undefined ? chunks : [{ type: "message-metadata", messageMetadata: metadata }, ...chunks];
 }
 
 function toolChunksOf(part: Record<string, unknown>): UIMessageChunk[] {
-  const { type, state, toolCallId, input, output, errorText, preliminary, title, toolMetadata, providerExecuted } = part;
+  const { type, state, toolCallId, input, output, errorText, preliminary, title, toolMetadata, providerExecuted } =
+    part;
   const dynamic = type === "dynamic-tool" || undefined;
   const toolName = dynamic ? part.toolName : String(type).slice("tool-".length);
-  const call = { toolCallId, toolName, input, dynamic, title, toolMetadata, providerExecuted, providerMetadata: part.callProviderMetadata };
+  const call = {
+    toolCallId,
+    toolName,
+    input,
+    dynamic,
+    title,
+    toolMetadata,
+    providerExecuted,
+    providerMetadata: part.callProviderMetadata,
+  };
   const chunks = state === "input-streaming" ? streamedCall(call) : [as({ ...call, type: "tool-input-available" })];
   const { id: approvalId, approved, reason, requestReason, descriptor, ...request } = fieldsOf(part.approval);
-  if (approvalId !== undefined) chunks.push(as({ ...request, type: "tool-approval-request", toolCallId, approvalId, reason: requestReason, approvalDescriptor: descriptor }));
+  if (approvalId !== undefined)
+    chunks.push(
+      as({
+        ...request,
+        type: "tool-approval-request",
+        toolCallId,
+        approvalId,
+        reason: requestReason,
+        approvalDescriptor: descriptor,
+      }),
+    );
   if (approved !== undefined) chunks.push(as({ type: "tool-approval-response", approvalId, approved, reason }));
   const result = { toolCallId, providerMetadata: part.resultProviderMetadata };
   if (state === "output-available") chunks.push(as({ ...result, type: "tool-output-available", output, preliminary }));

@@ -17,17 +17,24 @@ export function keepResults(chatId: string, message: UIMessage | undefined): voi
   try {
     sessionStorage.removeItem(keyOf(chatId));
     if (message?.role !== "assistant") return;
-    const all = chunksOf(message).filter(isFinalOutput).map((chunk) => JSON.stringify(chunk));
+    const all = chunksOf(message)
+      .filter(isFinalOutput)
+      .map((chunk) => JSON.stringify(chunk));
     let length = 0;
     const fitting = all.toSorted((a, b) => a.length - b.length).filter((json) => (length += json.length) <= maxLength);
-    if (fitting.length > 0) sessionStorage.setItem(keyOf(chatId), `{"message":${JSON.stringify(message.id)},"results":[${fitting.join()}]}`);
+    if (fitting.length > 0)
+      sessionStorage.setItem(keyOf(chatId), `{"message":${JSON.stringify(message.id)},"results":[${fitting.join()}]}`);
   } catch {
     // The storage is full, or there is none.
   }
 }
 
 /** The beginning of a message, with the kept result after each call that has none. */
-export function withKeptResults(chatId: string, messageId: string, chunks: readonly UIMessageChunk[]): UIMessageChunk[] {
+export function withKeptResults(
+  chatId: string,
+  messageId: string,
+  chunks: readonly UIMessageChunk[],
+): UIMessageChunk[] {
   const finished = new Set(chunks.filter(isFinalOutput).map(callOf));
   const all = [...chunks];
   for (const result of keptResults(chatId, messageId)) {

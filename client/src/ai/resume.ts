@@ -20,7 +20,11 @@ const maxLast = 10_000;
 const isNotTheirs = (error: unknown): boolean => error instanceof StatuswireError && error.kind === "not_theirs";
 
 /** Null if there is none, which includes a chat whose conversation does not exist yet. */
-export async function resume(settings: Settings, chatId: string, ending: Ending): Promise<ReadableStream<UIMessageChunk> | null> {
+export async function resume(
+  settings: Settings,
+  chatId: string,
+  ending: Ending,
+): Promise<ReadableStream<UIMessageChunk> | null> {
   const { client } = settings;
   const stop = ending.left;
   let failure: unknown;
@@ -39,15 +43,25 @@ export async function resume(settings: Settings, chatId: string, ending: Ending)
     failure = error; // an older server has no runs, and a narrow grant does not cover them
   }
   const conversation = client.conversation(chatId);
-  const welcome = await conversation.join().catch((error: unknown) => (isNotTheirs(error) ? undefined : Promise.reject(error)));
+  const welcome = await conversation
+    .join()
+    .catch((error: unknown) => (isNotTheirs(error) ? undefined : Promise.reject(error)));
   if (welcome === undefined) return null;
   const stream = await resumeStatuses(settings, conversation, welcome, stop);
-  const mayHaveRun = failure instanceof StatuswireError && failure.retryable && welcome.snapshot.statuses.some(({ run }) => run !== undefined);
+  const mayHaveRun =
+    failure instanceof StatuswireError &&
+    failure.retryable &&
+    welcome.snapshot.statuses.some(({ run }) => run !== undefined);
   if (stream === null && mayHaveRun) throw failure;
   return stream;
 }
 
-async function resumeStatuses(settings: Settings, conversation: Conversation, { epoch, snapshot }: Welcome, stop: AbortSignal | undefined): Promise<ReadableStream<UIMessageChunk> | null> {
+async function resumeStatuses(
+  settings: Settings,
+  conversation: Conversation,
+  { epoch, snapshot }: Welcome,
+  stop: AbortSignal | undefined,
+): Promise<ReadableStream<UIMessageChunk> | null> {
   const { category, silenceMillis } = settings;
   const last = snapshot.statuses.find((status) => status.category === category);
   const lastChunk = chunkOf(last);
@@ -69,7 +83,10 @@ async function resumeStatuses(settings: Settings, conversation: Conversation, { 
     onTruncated: () => answer.reportGap(),
     onEnd: (error) => output.end(error),
   });
-  subscribing.then((subscription) => void (answer.isLive = () => subscription.state === "live"), (error: unknown) => output.end(error));
+  subscribing.then(
+    (subscription) => void (answer.isLive = () => subscription.state === "live"),
+    (error: unknown) => output.end(error),
+  );
   return output.stream;
 }
 
@@ -79,7 +96,12 @@ interface Stored {
 }
 
 /** The chunks of the last answer up to a sequence, unless it has finished or is too old. */
-async function storedAnswer({ category, longestRunMillis }: Settings, conversation: Conversation, upTo: number, signal: AbortSignal | undefined): Promise<{ chunks: UIMessageChunk[]; isTruncated: boolean } | undefined> {
+async function storedAnswer(
+  { category, longestRunMillis }: Settings,
+  conversation: Conversation,
+  upTo: number,
+  signal: AbortSignal | undefined,
+): Promise<{ chunks: UIMessageChunk[]; isTruncated: boolean } | undefined> {
   const selection = { categories: [category], ...signalOf(signal) };
   const maxAgeMillis = Math.min(Math.ceil(longestRunMillis), Number.MAX_SAFE_INTEGER);
   let statuses: Status[] = [];
@@ -91,11 +113,16 @@ async function storedAnswer({ category, longestRunMillis }: Settings, conversati
   const first = await firstSequence(conversation.history({ ...selection, maxAgeMillis, limit: 1 }));
   if (first === undefined) return undefined;
   // Backwards in growing steps, so that little of the earlier answers is downloaded.
-  for (let have = 0; (statuses[0]?.sequence ?? Infinity) > first && have <= maxLast; ) {
-    const last = have === maxLast ? undefined : Math.min(have < 500 ? have + 32 + Math.floor(have / 4) : have * 3, maxLast);
+  for (let have = 0; (statuses[0]?.sequence ?? Infinity) > first && have <= maxLast;) {
+    const last =
+      have === maxLast ? undefined : Math.min(have < 500 ? have + 32 + Math.floor(have / 4) : have * 3, maxLast);
     const before = statuses[0]?.sequence ?? Infinity;
     const earlier: Status[] = [];
-    for await (const status of conversation.history({ ...selection, maxAgeMillis, ...(last === undefined ? {} : { last, limit: last - have }) })) {
+    for await (const status of conversation.history({
+      ...selection,
+      maxAgeMillis,
+      ...(last === undefined ? {} : { last, limit: last - have }),
+    })) {
       if (status.sequence >= before) break;
       earlier.push(status);
     }

@@ -27,14 +27,20 @@ export function followRun(client: Client, chatId: string, id: string, output: Ou
   const take = async ({ run, state, reason }: RunView): Promise<void> => {
     if (output.ended.aborted) return;
     // The SDK cannot take back what it has shown.
-    if (run && reader.isVoid(run)) throw new RequestError("refused", "the answer was started again: resume the chat to see it", { code: "text_replaced" });
+    if (run && reader.isVoid(run))
+      throw new RequestError("refused", "the answer was started again: resume the chat to see it", {
+        code: "text_replaced",
+      });
     if (run) await write(reader.read(run), run);
     if (state !== "ended") return;
     if (run?.state === "cancelled") output.push({ type: "abort" });
     output.end(reason ?? (run && errorOf(run)));
   };
   let last = Promise.resolve();
-  runs.follow(id, { signal: output.ended, onChange: (view) => void (last = last.then(() => take(view)).catch((error: unknown) => output.end(error))) });
+  runs.follow(id, {
+    signal: output.ended,
+    onChange: (view) => void (last = last.then(() => take(view)).catch((error: unknown) => output.end(error))),
+  });
 }
 
 type Write = (chunks: UIMessageChunk[], run: Run) => Promise<void> | void;
@@ -61,9 +67,19 @@ function replayTo(output: Output, chatId: string, previous: Previous): Write {
       held.push(...chunks);
       if (held.length === 0) return;
       const beginning = await beginningOf(run, held, previous);
-      if (beginning === undefined && inputOf(run) === undefined && !isTelling(held) && !hasEnded(run.state) && (await previous(run, false))) return;
+      if (
+        beginning === undefined &&
+        inputOf(run) === undefined &&
+        !isTelling(held) &&
+        !hasEnded(run.state) &&
+        (await previous(run, false))
+      )
+        return;
       output.push({ type: "start", messageId: beginning?.id ?? messageIdOf(run, held) });
-      chunks = [...withoutToolCallbacks(beginning ? withKeptResults(chatId, beginning.id, beginning.chunks) : [], held), ...held];
+      chunks = [
+        ...withoutToolCallbacks(beginning ? withKeptResults(chatId, beginning.id, beginning.chunks) : [], held),
+        ...held,
+      ];
       held = undefined;
     }
     for (const chunk of chunks.flatMap((one) => parts.accept(withoutId(one)))) output.push(chunk);
@@ -73,8 +89,13 @@ function replayTo(output: Output, chatId: string, previous: Previous): Write {
 function previousIn(runs: Runs): Previous {
   let listing: ReturnType<Runs["list"]> | undefined;
   return async ({ id }, parts) => {
-    const all = (await (listing ??= runs.list({ limit: 20 }))).runs.filter((run) => isChatRun(run) && run.metadata.refused === undefined);
+    const all = (await (listing ??= runs.list({ limit: 20 }))).runs.filter(
+      (run) => isChatRun(run) && run.metadata.refused === undefined,
+    );
     const before = all.find((_, index) => all[index - 1]?.id === id);
-    return before && runs.get(before.id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
+    return (
+      before &&
+      runs.get(before.id, { parts }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)))
+    );
   };
 }

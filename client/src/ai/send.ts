@@ -125,7 +125,9 @@ class Exchange {
     const id = await answerApprovals(client, chatId, this.#continued);
     if (id === undefined) return false;
     this.#runId = id;
-    const run = await runsOf(client, chatId).get(id, { parts: false }).catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
+    const run = await runsOf(client, chatId)
+      .get(id, { parts: false })
+      .catch((error: unknown) => (isNotFound(error) ? undefined : Promise.reject(error)));
     return run !== undefined || this.#hasSeenStart;
   }
 
@@ -141,7 +143,9 @@ class Exchange {
     };
     // A grant may lack `workflow`, in which runs are announced.
     const both = [...new Set([category, "workflow"])];
-    this.#subscription = await this.#conversation.subscribe(both, options).catch(() => this.#conversation.subscribe([category], options));
+    this.#subscription = await this.#conversation
+      .subscribe(both, options)
+      .catch(() => this.#conversation.subscribe([category], options));
     isActive = true;
   }
 
@@ -154,10 +158,16 @@ class Exchange {
         const { epoch, snapshot } = await this.#conversation.join();
         const maxAgeMillis = Math.max(Date.now() - sentAt, 0) + 10_000; // allows for the request's own delay
         let after = snapshot.upTo;
-        for await (const { sequence } of this.#conversation.history({ maxAgeMillis, limit: 1, signal })) after = Math.min(after, sequence - 1);
+        for await (const { sequence } of this.#conversation.history({ maxAgeMillis, limit: 1, signal }))
+          after = Math.min(after, sequence - 1);
         return await this.#subscribe({ from: { epoch, after, seen: {} } });
       } catch (error) {
-        if (!(error instanceof StatuswireError) || !(error.retryable || error.kind === "not_theirs") || attempt + 1 >= joinAttempts) throw error;
+        if (
+          !(error instanceof StatuswireError) ||
+          !(error.retryable || error.kind === "not_theirs") ||
+          attempt + 1 >= joinAttempts
+        )
+          throw error;
         await pause(retryMillis(attempt, error.retryAfterMillis), signal);
       }
     }
@@ -217,7 +227,14 @@ class Exchange {
     this.#answer?.dispose();
     this.#watch.abort();
     ending.onStop(() => cancelRun(client, chatId, id));
-    if (!this.#output.ended.aborted) followRun(client, chatId, id, this.#output, this.#continued?.role === "assistant" ? "continuation" : "new message");
+    if (!this.#output.ended.aborted)
+      followRun(
+        client,
+        chatId,
+        id,
+        this.#output,
+        this.#continued?.role === "assistant" ? "continuation" : "new message",
+      );
   }
 
   #close(error: unknown): void {

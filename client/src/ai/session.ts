@@ -3,7 +3,15 @@
 // While the chat has a request of its own, the SDK writes its messages. At all other times this
 // does, along with its status and error.
 
-import type { AbstractChat, ChatInit, ChatRequestOptions, ChatStatus, ChatTransport, UIMessage, UIMessageChunk } from "ai";
+import type {
+  AbstractChat,
+  ChatInit,
+  ChatRequestOptions,
+  ChatStatus,
+  ChatTransport,
+  UIMessage,
+  UIMessageChunk,
+} from "ai";
 import { retryMillis } from "../context.ts";
 import { throwIfAborted } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
@@ -28,7 +36,11 @@ import { Transcript } from "./transcript.ts";
 type SdkRequest<M extends UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0];
 
 /** What a shared chat hands to `send`. Pass `chatId`, `runId`, `after`, `messages` and `changes` on to `streamChat`. */
-export type SharedChatRequest<M extends UIMessage = UIMessage> = SdkRequest<M> & { readonly runId: string; readonly after: string | null; readonly changes?: ChatChanges };
+export type SharedChatRequest<M extends UIMessage = UIMessage> = SdkRequest<M> & {
+  readonly runId: string;
+  readonly after: string | null;
+  readonly changes?: ChatChanges;
+};
 
 export interface SharedChatOptions<M extends UIMessage = UIMessage> extends Omit<ChatInit<M>, "id" | "transport"> {
   /** The conversation. It may be created by the first `send`. */
@@ -75,11 +87,22 @@ export class Session<M extends UIMessage> {
   readonly #stopped = new Set<string>(); // runs
   #cancelling: Promise<unknown> = Promise.resolve();
   /** What this tab knows about the last message, until the next turn stores it. */
-  readonly #local = { outputs: new Map<unknown, object>(), reasons: new Map<string, string>(), hasDecided: false, continuations: 0, options: undefined as ChatRequestOptions | undefined };
+  readonly #local = {
+    outputs: new Map<unknown, object>(),
+    reasons: new Map<string, string>(),
+    hasDecided: false,
+    continuations: 0,
+    options: undefined as ChatRequestOptions | undefined,
+  };
   #timer: ReturnType<typeof setTimeout> | undefined;
   #continuing: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(host: Host, chat: AbstractChat<M>, options: () => SharedChatOptions<M>, onChange: (view: SharedChatView<M>) => void) {
+  constructor(
+    host: Host,
+    chat: AbstractChat<M>,
+    options: () => SharedChatOptions<M>,
+    onChange: (view: SharedChatView<M>) => void,
+  ) {
     const { id, turns = 50, messages = [] } = options();
     this.#host = host;
     this.#chat = chat;
@@ -87,7 +110,10 @@ export class Session<M extends UIMessage> {
     this.#onChange = onChange;
     this.#transcript = new Transcript(messages);
     this.#turns = new TurnFollower(host, id, { format: chatFormat, limit: turns });
-    onAbort(this.#closed.signal, this.#turns.listen(() => this.#changed()));
+    onAbort(
+      this.#closed.signal,
+      this.#turns.listen(() => this.#changed()),
+    );
     this.#turns.start();
   }
 
@@ -107,8 +133,15 @@ export class Session<M extends UIMessage> {
     const isSecond = this.#requests++ > 0 && this.#own !== undefined && !this.#stopped.has(this.#own.runId);
     const changes = this.#after === undefined ? undefined : changesOf(this.#written, request.messages);
     const edited = last?.role === "user" ? editedOf(this.#written, changes, { isOneStep, own: this.#sent }) : undefined;
-    const own = { runId: edited ? newEditId(edited.id) : newRunId(), isSent: false, message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined };
-    const wasDecided = this.#isDecided(request.messages.at(-2)) && this.#local.continuations < maxContinuations && this.#turns.view.approvals?.canControl === true;
+    const own = {
+      runId: edited ? newEditId(edited.id) : newRunId(),
+      isSent: false,
+      message: last?.role === "user" && request.trigger === "submit-message" ? last : undefined,
+    };
+    const wasDecided =
+      this.#isDecided(request.messages.at(-2)) &&
+      this.#local.continuations < maxContinuations &&
+      this.#turns.view.approvals?.canControl === true;
     this.#forgetError();
     try {
       if (isSecond || (wasDecided && last?.role === "user")) throw refusalOf("turn_in_progress");
@@ -117,15 +150,30 @@ export class Session<M extends UIMessage> {
       const { send, silenceMillis = 3_600_000 } = this.#options();
       const { runId } = own;
       const after = this.#after ?? null;
-      const start = async (): Promise<unknown> => ((own.isSent = true), send({ ...request, messages, runId, after, ...(changes && { changes }) }));
-      await requestTurn(this.#turns, { runId, after, hasDecisions: this.#isDecided(last), send: start, startMillis: Math.min(silenceMillis, 2 ** 31 - 1), signal: left.signal, stopped: this.#stopped });
+      const start = async (): Promise<unknown> => (
+        (own.isSent = true),
+        send({ ...request, messages, runId, after, ...(changes && { changes }) })
+      );
+      await requestTurn(this.#turns, {
+        runId,
+        after,
+        hasDecisions: this.#isDecided(last),
+        send: start,
+        startMillis: Math.min(silenceMillis, 2 ** 31 - 1),
+        signal: left.signal,
+        stopped: this.#stopped,
+      });
       if (own.message) this.#sent.add(own.message.id);
       this.#moveTo(runId);
       this.#attempt = attemptKeyOf(this.#turns.view);
       return streamTurn(this.#turns, runId, last?.role === "assistant" ? "continuation" : "new message", left.signal);
     } catch (error) {
       // Another tab has asked for the same continuation, unless it is refused to the last.
-      if (left.signal.aborted || (isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations)) throw quietEnd();
+      if (
+        left.signal.aborted ||
+        (isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations)
+      )
+        throw quietEnd();
       this.#tell({ unsent: own.message });
       throw error;
     }
@@ -155,7 +203,9 @@ export class Session<M extends UIMessage> {
     this.#wasDisplaced = false;
     if (own !== undefined) this.#stopped.add(own.runId);
     if (own?.isSent && this.#turns.get(own.runId) === undefined) cancelOnceStarted(client, conversation, own.runId);
-    const open = [...turns, ...(approvals ? [approvals] : [])].filter(({ state, cancelRequested }) => !hasEnded(state) && !cancelRequested);
+    const open = [...turns, ...(approvals ? [approvals] : [])].filter(
+      ({ state, cancelRequested }) => !hasEnded(state) && !cancelRequested,
+    );
     const cancel = async (id: string): Promise<void> => {
       this.#stopped.add(id);
       const refusal = await cancelRun(client, conversation, id);
@@ -169,23 +219,42 @@ export class Session<M extends UIMessage> {
   }
 
   /** Stores the decision as an answer, which every tab then shows. */
-  async decide(id: string, approved: boolean, reason: string | undefined, options: ChatRequestOptions | undefined): Promise<void> {
+  async decide(
+    id: string,
+    approved: boolean,
+    reason: string | undefined,
+    options: ChatRequestOptions | undefined,
+  ): Promise<void> {
     const isAsked = ({ turns, approvals, state }: TurnsView): boolean => {
       const last = turns.at(-1);
       const asked = last && approvalRunOf(last);
-      const isHere = asked === undefined || (approvals?.id === asked && Object.keys(approvals.questions).length >= approvalIdsOf(last?.result).length) || (approvals !== undefined && hasEnded(approvals.state));
-      return state === "ended" || (approvals !== undefined && entryOf(approvals.questions, id) !== undefined) || last === undefined || (hasEnded(last.state) && isHere);
+      const isHere =
+        asked === undefined ||
+        (approvals?.id === asked && Object.keys(approvals.questions).length >= approvalIdsOf(last?.result).length) ||
+        (approvals !== undefined && hasEnded(approvals.state));
+      return (
+        state === "ended" ||
+        (approvals !== undefined && entryOf(approvals.questions, id) !== undefined) ||
+        last === undefined ||
+        (hasEnded(last.state) && isHere)
+      );
     };
     // The request is shown a moment before its question is stored.
     const { approvals } = await this.#turns.until(isAsked, this.#closed.signal).catch(() => this.#turns.view);
-    const part = toolPartsOf(this.#chat.lastMessage).find((one) => one.state === "approval-requested" && approvalIdOf(one) === id);
+    const part = toolPartsOf(this.#chat.lastMessage).find(
+      (one) => one.state === "approval-requested" && approvalIdOf(one) === id,
+    );
     if (part === undefined) return;
     if (reason !== undefined) this.#local.reasons.set(id, reason);
     this.#local.options = options ?? this.#local.options;
     const after = this.#after;
     try {
       // Without a question, the back end decides. A user who may not answer gets the server's refusal.
-      if (approvals === undefined || (approvals.canControl && (approvals.state === "failed" || !entryOf(approvals.questions, id)))) this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
+      if (
+        approvals === undefined ||
+        (approvals.canControl && (approvals.state === "failed" || !entryOf(approvals.questions, id)))
+      )
+        this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
       else await this.#turns.requests.answer(approvals.id, id, answerOf(approved), approvals.attempt);
       this.#local.hasDecided = after === this.#after;
       this.#error = undefined;
@@ -224,7 +293,8 @@ export class Session<M extends UIMessage> {
       const stored = (await this.#transcript.of(view)).messages;
       const last = given.at(-1);
       const index = stored.findIndex(({ id }) => id === last?.id);
-      this.#chat.messages = messages = last === undefined ? stored : [...(index < 0 ? stored : stored.slice(0, index)), last];
+      this.#chat.messages = messages =
+        last === undefined ? stored : [...(index < 0 ? stored : stored.slice(0, index)), last];
       this.#moveTo(view.newest?.id ?? null);
       this.#tell({ isLoading: false });
     }
@@ -249,7 +319,8 @@ export class Session<M extends UIMessage> {
 
   #tell(change: Partial<SharedChatView<M>>): void {
     const view = { ...this.#view, ...change };
-    if (view.isLoading !== this.#view.isLoading || view.unsent !== this.#view.unsent) this.#onChange((this.#view = view));
+    if (view.isLoading !== this.#view.isLoading || view.unsent !== this.#view.unsent)
+      this.#onChange((this.#view = view));
   }
 
   #changed(): void {
@@ -274,23 +345,38 @@ export class Session<M extends UIMessage> {
       own.message = undefined;
     }
     // An error ends with the next turn or attempt, unless that is why the user's request failed.
-    if (this.#attempt !== attemptKeyOf(view) && this.#view.unsent === undefined && !isTurnRefusal(this.#error)) this.#error = undefined;
+    if (this.#attempt !== attemptKeyOf(view) && this.#view.unsent === undefined && !isTurnRefusal(this.#error))
+      this.#error = undefined;
     this.#attempt = attemptKeyOf(view);
     this.#moveTo(view.newest?.id ?? null);
     const isOpen = turn !== undefined && !hasEnded(turn.state) && !turn.cancelRequested && !this.#stopped.has(turn.id);
     const last = messages.at(-1);
     if (last?.role === "assistant" && !isOpen) messages[messages.length - 1] = this.#withLocal(last, view);
     const shown = this.#chat.messages;
-    if (messages.length !== shown.length || messages.some((message, index) => message !== shown[index])) this.#chat.messages = messages;
+    if (messages.length !== shown.length || messages.some((message, index) => message !== shown[index]))
+      this.#chat.messages = messages;
     this.#written = [...this.#chat.messages];
 
     const willContinue = !isOpen && this.#isDecided(messages.at(-1)) && this.#planContinuation(view);
-    const error = this.#error ?? (view.state === "ended" ? view.reason : undefined) ?? (this.#dismissed === attemptKeyOf(view) ? undefined : turnError);
-    const status: ChatStatus = isOpen ? (last?.role === "assistant" ? "streaming" : "submitted") : willContinue ? "submitted" : error ? "error" : "ready";
+    const error =
+      this.#error ??
+      (view.state === "ended" ? view.reason : undefined) ??
+      (this.#dismissed === attemptKeyOf(view) ? undefined : turnError);
+    const status: ChatStatus = isOpen
+      ? last?.role === "assistant"
+        ? "streaming"
+        : "submitted"
+      : willContinue
+        ? "submitted"
+        : error
+          ? "error"
+          : "ready";
     setStatus(this.#chat, status, error);
     this.#tell({ isLoading: false });
     // As in the SDK, a Stop or an error leaves queued messages where they are.
-    const wasStopped = [turn, view.approvals].some((run) => run && (run.cancelRequested || run.state === "cancelled" || this.#stopped.has(run.id)));
+    const wasStopped = [turn, view.approvals].some(
+      (run) => run && (run.cancelRequested || run.state === "cancelled" || this.#stopped.has(run.id)),
+    );
     if (status !== "ready" || wasStopped || turnError !== undefined) return;
     const unpauses = this.#wasDisplaced;
     this.#wasDisplaced = false;
@@ -299,10 +385,22 @@ export class Session<M extends UIMessage> {
 
   #withLocal(message: M, { approvals }: TurnsView): M {
     const { outputs, reasons } = this.#local;
-    const answered = approvals === undefined ? message : this.#stopped.has(approvals.id) ? concluded(message) : withAnswers(message, approvals, reasons);
+    const answered =
+      approvals === undefined
+        ? message
+        : this.#stopped.has(approvals.id)
+          ? concluded(message)
+          : withAnswers(message, approvals, reasons);
     return withToolParts(answered, (part) => {
-      const local = part.state === "input-available" || part.state === "approval-requested" ? outputs.get(part.toolCallId) : undefined;
-      const isAskedAgain = fieldsOf(local).state === "approval-responded" && approvals !== undefined && !hasEnded(approvals.state) && approvals.metadata.controlled === true;
+      const local =
+        part.state === "input-available" || part.state === "approval-requested"
+          ? outputs.get(part.toolCallId)
+          : undefined;
+      const isAskedAgain =
+        fieldsOf(local).state === "approval-responded" &&
+        approvals !== undefined &&
+        !hasEnded(approvals.state) &&
+        approvals.metadata.controlled === true;
       return isAskedAgain ? undefined : local;
     });
   }
@@ -310,7 +408,8 @@ export class Session<M extends UIMessage> {
   /** Whether a message has decisions, and waits for nothing else. */
   #isDecided(message: M | undefined): boolean {
     const parts = toolPartsOf(message);
-    const isWaiting = ({ state, providerExecuted }: ToolPart): boolean => state === "approval-requested" || (state === "input-available" && !providerExecuted);
+    const isWaiting = ({ state, providerExecuted }: ToolPart): boolean =>
+      state === "approval-requested" || (state === "input-available" && !providerExecuted);
     return parts.some(({ state }) => state === "approval-responded") && !parts.some(isWaiting);
   }
 
@@ -318,7 +417,8 @@ export class Session<M extends UIMessage> {
   #planContinuation({ approvals }: TurnsView): boolean {
     const local = this.#local;
     if (local.continuations >= maxContinuations || !(local.hasDecided || approvals?.canControl)) return false;
-    const millis = local.continuations > 0 ? retryMillis(local.continuations, undefined) : local.hasDecided ? 0 : patienceMillis;
+    const millis =
+      local.continuations > 0 ? retryMillis(local.continuations, undefined) : local.hasDecided ? 0 : patienceMillis;
     this.#continuing ??= setTimeout(() => {
       this.#continuing = undefined;
       if (this.#requests > 0 || !this.#isDecided(this.#chat.lastMessage)) return;

@@ -18,11 +18,19 @@ export interface Share<M extends UIMessage, C> {
 }
 
 /** Connects to nothing yet. Callbacks are taken from the options each time they are needed. */
-export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: ChatClass<M, C>, options: () => SharedChatOptions<M>): Share<M, C> {
+export function share<M extends UIMessage, C extends AbstractChat<M>>(
+  Chat: ChatClass<M, C>,
+  options: () => SharedChatOptions<M>,
+): Share<M, C> {
   const { send, turns, silenceMillis, ...init } = options();
   check("id", init.id ?? null, typeof init.id === "string", "the id of a conversation");
   check("send", send ?? null, typeof send === "function", "a function that calls your back end");
-  check("turns", turns, Number.isInteger(turns) && Number(turns) >= 1 && Number(turns) <= 100, "an integer from 1 to 100");
+  check(
+    "turns",
+    turns,
+    Number.isInteger(turns) && Number(turns) >= 1 && Number(turns) <= 100,
+    "an integer from 1 to 100",
+  );
   check("silenceMillis", silenceMillis, Number(silenceMillis) > 0, "a positive number");
   let session: Session<M> | undefined;
   let failure: Error | undefined; // why there can be none
@@ -55,7 +63,8 @@ export function share<M extends UIMessage, C extends AbstractChat<M>>(Chat: Chat
     await session?.show(); // the SDK's queue reads the status next
   };
   chat.resumeStream = async () => session?.refresh();
-  chat.addToolApprovalResponse = async (decision) => session?.decide(decision.id, decision.approved, decision.reason, decision.options);
+  chat.addToolApprovalResponse = async (decision) =>
+    session?.decide(decision.id, decision.approved, decision.reason, decision.options);
   chat.addToolOutput = chat.addToolResult = (result) => {
     const { toolCallId, state = "output-available", output, errorText } = result;
     session?.keepOutput(toolCallId, { state, output, errorText }, result.options);

@@ -23,7 +23,11 @@ export interface SharedChat<M extends UIMessage, C> {
 /** Makes a chat of the class, such as `Chat` of `@ai-sdk/react`, and keeps it up to date until `close`. */
 export function shareChat<M extends UIMessage, C extends AbstractChat<M>>(
   Chat: ChatClass<M, C>,
-  { client, onChange, ...options }: SharedChatOptions<M> & { readonly client: Client; readonly onChange?: (view: SharedChatView<M>) => void },
+  {
+    client,
+    onChange,
+    ...options
+  }: SharedChatOptions<M> & { readonly client: Client; readonly onChange?: (view: SharedChatView<M>) => void },
 ): SharedChat<M, C> {
   check("client", client ?? null, typeof client?.request === "function", "the result of createClient or connect");
   checkCallbacks({ onChange });

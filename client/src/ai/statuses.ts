@@ -49,7 +49,9 @@ export class StatusAnswer {
 
   /** Retention has dropped chunks. The rest is shown, and then the chat fails. */
   reportGap(): void {
-    this.#gap = new UnavailableError("statuses_missing", "a part of the answer is no longer stored", { retryable: false });
+    this.#gap = new UnavailableError("statuses_missing", "a part of the answer is no longer stored", {
+      retryable: false,
+    });
     this.#parts.adopt();
   }
 
@@ -87,12 +89,16 @@ export class StatusAnswer {
     for (const one of accepted) this.#output.push(one);
     if (chunk.type === "error") return this.#output.end();
     if (isLast(chunk)) this.#phase = "finished";
-    if (this.#phase === "finished") this.#endAfter(isDoubtful && this.#hasRival ? doubtMillis : lingerMillis, () => this.#gap);
+    if (this.#phase === "finished")
+      this.#endAfter(isDoubtful && this.#hasRival ? doubtMillis : lingerMillis, () => this.#gap);
     else this.#expectMore();
   }
 
   #expectMore(): void {
-    this.#endAfter(this.#silenceMillis, () => new UnavailableError("timeout", `the back end has sent nothing for ${this.#silenceMillis} ms`));
+    this.#endAfter(
+      this.#silenceMillis,
+      () => new UnavailableError("timeout", `the back end has sent nothing for ${this.#silenceMillis} ms`),
+    );
   }
 
   #endAfter(millis: number, error: () => Error | undefined): void {

@@ -23,7 +23,8 @@ export function stopTest(method: string, onGuess: () => void): () => Promise<boo
   };
 }
 
-const warning = "Statuswire: chatTransport without stopCancels is deprecated, because stop() may leave the answer running. Pass stopCancels: false, and call transport.cancel(chatId) for Stop.";
+const warning =
+  "Statuswire: chatTransport without stopCancels is deprecated, because stop() may leave the answer running. Pass stopCancels: false, and call transport.cancel(chatId) for Stop.";
 
 export function warnOnce(): () => void {
   let hasWarned = false;
@@ -41,7 +42,10 @@ function callerOf(name: string): string {
 
 /** Safari drops the frames of tail calls, and so the wrapper's. There, the stack proves nothing. */
 function isCalledByChat(method: string): boolean {
-  const probe = { wrapper: (): boolean => probe.wrapped(), wrapped: (): boolean => callerOf("wrapped").indexOf("wrapper") >= 0 };
+  const probe = {
+    wrapper: (): boolean => probe.wrapped(),
+    wrapped: (): boolean => callerOf("wrapped").indexOf("wrapper") >= 0,
+  };
   return probe.wrapper() && /\bmakeRequest(Impl)?\b/.test(callerOf(method));
 }
 

@@ -17,23 +17,41 @@ function stepsOf(message: unknown): Part[][] {
   return steps;
 }
 
-const isPrompt = (message: unknown): boolean => fieldsOf(message).role === "user" && stepsOf(message).flat().some(({ type, text }) => type === "file" || (type === "text" && text));
+const isPrompt = (message: unknown): boolean =>
+  fieldsOf(message).role === "user" &&
+  stepsOf(message)
+    .flat()
+    .some(({ type, text }) => type === "file" || (type === "text" && text));
 
-const areDistinct = (ids: readonly unknown[]): boolean => ids.every((id) => typeof id === "string") && new Set(ids).size === ids.length;
+const areDistinct = (ids: readonly unknown[]): boolean =>
+  ids.every((id) => typeof id === "string") && new Set(ids).size === ids.length;
 
 function hasStray(step: readonly Part[], isLast: boolean): boolean {
   const calls = step.filter(({ type }) => type === "dynamic-tool" || String(type).startsWith("tool-"));
   const approved = calls.filter(({ approval }) => fieldsOf(approval).approved);
   if (approved.length === 0) return false;
-  const isDecision = ({ state, approval }: Part): boolean => isLast && state === "approval-responded" && fieldsOf(approval).approved === true;
+  const isDecision = ({ state, approval }: Part): boolean =>
+    isLast && state === "approval-responded" && fieldsOf(approval).approved === true;
   // The SDK itself denies an approved call that fails its checks.
-  const hasResult = ({ state, providerExecuted }: Part): boolean => state === "output-available" || state === "output-error" || (state === "output-denied" && !providerExecuted);
+  const hasResult = ({ state, providerExecuted }: Part): boolean =>
+    state === "output-available" || state === "output-error" || (state === "output-denied" && !providerExecuted);
   const approvalIds = calls.filter(({ approval }) => approval != null).map(({ approval }) => fieldsOf(approval).id);
-  return !approved.every((part) => isDecision(part) || hasResult(part)) || !areDistinct(calls.map(({ toolCallId }) => toolCallId)) || !areDistinct(approvalIds);
+  return (
+    !approved.every((part) => isDecision(part) || hasResult(part)) ||
+    !areDistinct(calls.map(({ toolCallId }) => toolCallId)) ||
+    !areDistinct(approvalIds)
+  );
 }
 
 export function hasStrayApproval(messages: readonly unknown[]): boolean {
   const prompt = messages.findLastIndex(isPrompt);
   // The SDK runs nothing that came before the user's last message, but it passes a provider's tools on.
-  return messages.some((message, index) => stepsOf(message).some((step) => hasStray(step.filter((part) => index > prompt || part.providerExecuted), index === messages.length - 1)));
+  return messages.some((message, index) =>
+    stepsOf(message).some((step) =>
+      hasStray(
+        step.filter((part) => index > prompt || part.providerExecuted),
+        index === messages.length - 1,
+      ),
+    ),
+  );
 }

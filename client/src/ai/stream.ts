@@ -14,16 +14,32 @@ import { type Mode, sendTo } from "./run.ts";
 export const quietEnd = (): Error => Object.assign(new Error("the request has ended"), { name: "AbortError" });
 
 /** The chunks of a turn that has started. It ends quietly at a cancel or a restart: the transcript shows what follows. */
-export function streamTurn(turns: TurnFollower, id: string, mode: Mode, signal: AbortSignal): ReadableStream<UIMessageChunk> {
+export function streamTurn(
+  turns: TurnFollower,
+  id: string,
+  mode: Mode,
+  signal: AbortSignal,
+): ReadableStream<UIMessageChunk> {
   const output = new Output(undefined);
   const reader = new ChunkReader();
   const write = sendTo(output, mode);
   const take = (): void => {
     const run = turns.get(id);
-    if (run === undefined || reader.isVoid(run) || run.cancelRequested || run.state === "cancelled" || turns.state === "ended") return output.end(quietEnd());
+    if (
+      run === undefined ||
+      reader.isVoid(run) ||
+      run.cancelRequested ||
+      run.state === "cancelled" ||
+      turns.state === "ended"
+    )
+      return output.end(quietEnd());
     try {
       const chunks = reader.read(run);
-      if (chunks.length > 0 && inputOf(run) === undefined) throw new RequestError("bad_request", "a shared chat needs its messages stored: pass `messages` and `after` to streamChat");
+      if (chunks.length > 0 && inputOf(run) === undefined)
+        throw new RequestError(
+          "bad_request",
+          "a shared chat needs its messages stored: pass `messages` and `after` to streamChat",
+        );
       write(chunks, run);
       if (hasEnded(run.state)) output.end(errorOf(run));
     } catch (error) {

@@ -43,28 +43,46 @@ export class Transcript<M extends UIMessage> {
     this.#turns = turns;
     const last = turns.at(-1);
     let messages: UIMessage[] = [...this.#history];
-    const indexOf = ({ id, role }: UIMessage): number => messages.findLastIndex((message) => message.id === id && message.role === role);
+    const indexOf = ({ id, role }: UIMessage): number =>
+      messages.findLastIndex((message) => message.id === id && message.role === role);
     for (const run of turns) {
-      const { request, answer: { message } } = await this.#update(run);
+      const {
+        request,
+        answer: { message },
+      } = await this.#update(run);
       const sent = request?.sent;
       // An edit, a regeneration and a continuation each send a message that is there already.
-      if (request && sent) messages = [...withChanges(messages.slice(0, indexOf(sent) < 0 ? undefined : indexOf(sent)), run.id, request), sent];
+      if (request && sent)
+        messages = [
+          ...withChanges(messages.slice(0, indexOf(sent) < 0 ? undefined : indexOf(sent)), run.id, request),
+          sent,
+        ];
       if (message === undefined || message.parts.every(({ type }) => type === "step-start")) continue;
       // Without an input, an old answer may be in the history under another id.
-      const isMissing = sent !== undefined || this.#history.length === 0 || (run === last && (!hasEnded(run.state) || messages.at(-1)?.role === "user"));
+      const isMissing =
+        sent !== undefined ||
+        this.#history.length === 0 ||
+        (run === last && (!hasEnded(run.state) || messages.at(-1)?.role === "user"));
       const index = indexOf(message);
       if (index >= 0 && (sent === undefined || index === messages.length - 1)) messages[index] = withDecisions(message);
       else if (isMissing) messages.push(withDecisions(message));
     }
-    const mayContinue = last === undefined || approvals !== undefined || last.state === "completed" || (!hasEnded(last.state) && !last.cancelRequested);
+    const mayContinue =
+      last === undefined ||
+      approvals !== undefined ||
+      last.state === "completed" ||
+      (!hasEnded(last.state) && !last.cancelRequested);
     return {
-      messages: messages.map((message, index) => (mayContinue && index === messages.length - 1 ? message : concluded(message))) as M[],
+      messages: messages.map((message, index) =>
+        mayContinue && index === messages.length - 1 ? message : concluded(message),
+      ) as M[],
       error: last && (errorOf(last) ?? this.#entries.get(last.id)?.answer.error),
     };
   }
 
   async #update(run: Run): Promise<Entry> {
-    const previous = async ({ id }: Run): Promise<Run | undefined> => this.#turns.find((_, index) => this.#turns[index + 1]?.id === id);
+    const previous = async ({ id }: Run): Promise<Run | undefined> =>
+      this.#turns.find((_, index) => this.#turns[index + 1]?.id === id);
     const entry = this.#entries.get(run.id) ?? { answer: new Answer(previous) };
     this.#entries.set(run.id, entry);
     if (entry.answer.isVoid(run)) entry.answer = new Answer(previous);

@@ -22,7 +22,10 @@ export class ActionList {
       return { button, guard: new Guard(button, { mayDrift: true }) };
     });
     this.#actions = actions;
-    arrange(this.element, this.#buttons.map(({ button }) => button));
+    arrange(
+      this.element,
+      this.#buttons.map(({ button }) => button),
+    );
     for (const { guard } of this.#buttons) guard.draw(true, isEnabled);
   }
 }

@@ -64,8 +64,18 @@ export class RunBody implements View {
     this.#stepList.addEventListener("advance", () => this.#drawCounts());
     // The statuses come last, so that new ones do not move the buttons of a question.
     this.element = make(
-      "div", "stack body", this.#progress.element, this.#counts.element, this.#stepList, this.#partList,
-      this.#questionList, this.#failures, this.#error, this.#outcome, this.#link, this.#statuses.element,
+      "div",
+      "stack body",
+      this.#progress.element,
+      this.#counts.element,
+      this.#stepList,
+      this.#partList,
+      this.#questionList,
+      this.#failures,
+      this.#error,
+      this.#outcome,
+      this.#link,
+      this.#statuses.element,
     );
   }
 
@@ -130,12 +140,18 @@ export class RunBody implements View {
 
   #drawParts(parts: readonly (readonly [string, string])[], run: Run): void {
     const { omitted = {} } = run;
-    this.#parts = new Map(parts.map(([name, text]) => {
-      const Kind = this.#scene.isMarkdown && !entryOf(omitted, name) && canShowMarkdown(name, text) ? MarkdownView : PartView;
-      const known = this.#parts.get(name);
-      return [name, known instanceof Kind ? known : new Kind(name, this.#scene.labels, this.#actions.loadEarlier)];
-    }));
-    arrange(this.#partList, Array.from(this.#parts.values(), ({ element }) => element));
+    this.#parts = new Map(
+      parts.map(([name, text]) => {
+        const Kind =
+          this.#scene.isMarkdown && !entryOf(omitted, name) && canShowMarkdown(name, text) ? MarkdownView : PartView;
+        const known = this.#parts.get(name);
+        return [name, known instanceof Kind ? known : new Kind(name, this.#scene.labels, this.#actions.loadEarlier)];
+      }),
+    );
+    arrange(
+      this.#partList,
+      Array.from(this.#parts.values(), ({ element }) => element),
+    );
     for (const [name, text] of parts) this.#parts.get(name)?.draw(text, parts.length > 1, run);
   }
 
@@ -146,12 +162,16 @@ export class RunBody implements View {
     for (const question of Object.values(run.questions).toSorted((a, b) => a.askedAt.getTime() - b.askedAt.getTime())) {
       // An id can be asked again, and what the user typed or focused belongs to the earlier question.
       const key = JSON.stringify([question.id, question.askedAt, question.text, question.options]);
-      const view = known.get(key) ?? new QuestionView(question, this.#scene, (value) => this.#answer(key, question, value));
+      const view =
+        known.get(key) ?? new QuestionView(question, this.#scene, (value) => this.#answer(key, question, value));
       view.draw(question, isEnabled);
       this.#questions.set(key, view);
       if (!known.has(key) && question.state === "open") added.push(question);
     }
-    arrange(this.#questionList, Array.from(this.#questions.values(), ({ element }) => element));
+    arrange(
+      this.#questionList,
+      Array.from(this.#questions.values(), ({ element }) => element),
+    );
     for (const question of added) queueMicrotask(() => this.#scene.emit("statuswire-question", { run, question }));
   }
 

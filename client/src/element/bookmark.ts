@@ -9,11 +9,16 @@ export class Bookmark {
 
   constructor(root: ShadowRoot) {
     this.#root = root;
-    root.addEventListener("scroll", ({ target }) => {
-      const box = target as Element;
-      if (box.isConnected) this.#tops.set(box, box.scrollHeight - box.scrollTop - box.clientHeight < 1 ? Infinity : box.scrollTop);
-      for (const known of this.#tops.keys()) if (!root.contains(known)) this.#tops.delete(known);
-    }, { capture: true, passive: true });
+    root.addEventListener(
+      "scroll",
+      ({ target }) => {
+        const box = target as Element;
+        if (box.isConnected)
+          this.#tops.set(box, box.scrollHeight - box.scrollTop - box.clientHeight < 1 ? Infinity : box.scrollTop);
+        for (const known of this.#tops.keys()) if (!root.contains(known)) this.#tops.delete(known);
+      },
+      { capture: true, passive: true },
+    );
     const noteFocus = (): void => {
       if (root.isConnected) this.#focused = root.activeElement;
     };

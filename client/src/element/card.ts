@@ -58,14 +58,22 @@ export class RunCard implements View {
 
   constructor(scene: Scene, id: string, placement: Placement, makeSteps: (parent: string) => Steps) {
     [this.#scene, this.#id, this.#placement, this.#makeSteps] = [scene, id, placement, makeSteps];
-    this.#title = placement === "alone" ? make("span", "title", this.#name) : makeButton("title", this.#name, () => this.#choose(this.detail !== "full"));
+    this.#title =
+      placement === "alone"
+        ? make("span", "title", this.#name)
+        : makeButton("title", this.#name, () => this.#choose(this.detail !== "full"));
     if (placement === "alone") this.#title.tabIndex = -1;
     if (placement !== "step") this.#state.setAttribute("role", "status");
     this.#problem.setAttribute("role", "alert");
     this.#cancel = makeButton("button cancel", scene.labels.cancel, () => this.#askToCancel());
     this.#cancelGuard = new Guard(this.#cancel, { mayDrift: true });
     const head = make("div", "head", this.#title, this.#state, this.#attempt, this.#actions.element, this.#cancel);
-    if (placement === "listed" && scene.runUrl !== undefined) head.append(Object.assign(make("a", "link", scene.labels.open), { href: fill(scene.runUrl, { run: encodeURIComponent(id) }) }));
+    if (placement === "listed" && scene.runUrl !== undefined)
+      head.append(
+        Object.assign(make("a", "link", scene.labels.open), {
+          href: fill(scene.runUrl, { run: encodeURIComponent(id) }),
+        }),
+      );
     this.element = make("article", placement === "step" ? "step" : "run", head, this.#times, this.#problem);
     scene.hooks.listeners.add(this.#draw);
   }
@@ -103,7 +111,11 @@ export class RunCard implements View {
   }
 
   #follow(): void {
-    const body = new RunBody(this.#scene, { makeSteps: () => this.#makeSteps(this.#id), loadEarlier: () => this.#followed?.view?.loadEarlier?.(), act: (request) => this.#send(request) });
+    const body = new RunBody(this.#scene, {
+      makeSteps: () => this.#makeSteps(this.#id),
+      loadEarlier: () => this.#followed?.view?.loadEarlier?.(),
+      act: (request) => this.#send(request),
+    });
     const stop = drawEach(tailOf(this.#scene, this.#id), (view) => {
       if (this.#followed) this.#followed.view = view;
       this.#draw();
@@ -118,7 +130,10 @@ export class RunCard implements View {
     const isWanted = (): boolean => this.#fetched === summary && !this.#isStopped;
     this.#fetched = summary;
     // Without a reply, the run is shown as queued.
-    const reply = await enqueue(site, async () => isWanted() && new RunRequests(site.client, conversation).get(this.#id, false)).catch(() => undefined);
+    const reply = await enqueue(
+      site,
+      async () => isWanted() && new RunRequests(site.client, conversation).get(this.#id, false),
+    ).catch(() => undefined);
     if (!reply || !isWanted() || reply.run.rev !== summary.rev) return;
     this.#fetched = reply.run;
     this.#draw();
@@ -149,14 +164,26 @@ export class RunCard implements View {
       if (!newest) return;
       const isEnabled = !this.#isSending && view?.state !== "offline" && view?.state !== "ended";
       this.#drawHead(newest, detail);
-      this.#cancel.hidden = !run || (this.#placement === "step" && detail !== "full") || hasEnded(newest.state) || !run.canControl || !run.cancelable || newest.cancelRequested;
+      this.#cancel.hidden =
+        !run ||
+        (this.#placement === "step" && detail !== "full") ||
+        hasEnded(newest.state) ||
+        !run.canControl ||
+        !run.cancelable ||
+        newest.cancelRequested;
       this.#cancelGuard.draw(!this.#cancel.hidden, isEnabled, `${newest.attempt} ${titleOf(newest)}`);
       if (body && !run) body.element.hidden = true;
       if (run) body?.draw(run, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });
       this.#actions.draw(this.#scene.hooks.actionsOf(newest), !this.#isSending);
       this.#advance(newest.state === "completed" ? 1 : (body?.fraction ?? 0));
-      const failure = this.#placement !== "alone" && view && (view.state === "ended" ? !run : view.reason instanceof LimitError) ? view.reason : undefined;
-      setText(this.#problem, failure ? sentence(failure.message) : this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "");
+      const failure =
+        this.#placement !== "alone" && view && (view.state === "ended" ? !run : view.reason instanceof LimitError)
+          ? view.reason
+          : undefined;
+      setText(
+        this.#problem,
+        failure ? sentence(failure.message) : this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "",
+      );
     });
   };
 
@@ -168,7 +195,9 @@ export class RunCard implements View {
 
   #drawTimes(): void {
     const run = this.#shown;
-    const text = run ? timesOf(run, Date.now(), this.#placement === "step", this.#scene.labels, this.#scene.locale) : "";
+    const text = run
+      ? timesOf(run, Date.now(), this.#placement === "step", this.#scene.labels, this.#scene.locale)
+      : "";
     setText(this.#times, text);
     clearTimeout(this.#timer);
     if (run && text && !hasEnded(run.state)) this.#timer = setTimeout(() => this.#drawTimes(), 1_000);
@@ -181,13 +210,17 @@ export class RunCard implements View {
     setText(this.#state, labels[awaitsRetry(run) ? "queuedForRetry" : state] ?? state); // a later server may know another end
     setNames(this.#state, `state ${state === "timedOut" ? "timed-out" : state}${awaitsRetry(run) ? " retrying" : ""}`);
     setText(this.#attempt, triesOf(run, labels));
-    this.element.setAttribute("aria-label", fill(this.#placement === "step" ? labels.step : labels.run, { title: titleOf(run) }));
+    this.element.setAttribute(
+      "aria-label",
+      fill(this.#placement === "step" ? labels.step : labels.run, { title: titleOf(run) }),
+    );
     if (this.#placement !== "alone") this.#title.setAttribute("aria-expanded", `${detail === "full"}`);
   }
 
   #askToCancel(): void {
     const view = this.#followed?.view;
-    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run })) this.#send((runs) => runs.cancel(this.#id));
+    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run }))
+      this.#send((runs) => runs.cancel(this.#id));
   }
 
   #send(request: RunRequest): void {

@@ -33,7 +33,17 @@ export interface Share {
 
 /** After each of these, somebody may have signed in or out: in another tab, or without a page load. */
 const windowEvents = ["focus", "pageshow", "popstate", "online"];
-const documentEvents = ["visibilitychange", "resume", "turbo:load", "turbo:render", "turbo:frame-load", "turbo:submit-end", "turbolinks:load", "htmx:afterRequest", "htmx:historyRestore"];
+const documentEvents = [
+  "visibilitychange",
+  "resume",
+  "turbo:load",
+  "turbo:render",
+  "turbo:frame-load",
+  "turbo:submit-end",
+  "turbolinks:load",
+  "htmx:afterRequest",
+  "htmx:historyRestore",
+];
 /** A page that polls with htmx has such events all the time. */
 const checkGapMillis = 1_000;
 
@@ -55,7 +65,11 @@ class SharedLogin {
   constructor(source: Source) {
     this.#source = source;
     if ("client" in source) this.#login = clientLogin(source.client);
-    else this.#login = source.tokenUrl === undefined ? cookieLogin(source.server) : new TokenLogin(source.server, source.tokenUrl, this.#replace);
+    else
+      this.#login =
+        source.tokenUrl === undefined
+          ? cookieLogin(source.server)
+          : new TokenLogin(source.server, source.tokenUrl, this.#replace);
     setTimeout(() => (this.#isNew = false));
   }
 
@@ -74,7 +88,14 @@ class SharedLogin {
       this.#listening?.abort();
       this.#listening = undefined;
     };
-    return { site, isConfirmed, check: () => this.#checkIn(0), send: (request) => this.#confirm([member], request), release, replace: this.#replace };
+    return {
+      site,
+      isConfirmed,
+      check: () => this.#checkIn(0),
+      send: (request) => this.#confirm([member], request),
+      release,
+      replace: this.#replace,
+    };
   }
 
   readonly #replace = (): void => {
@@ -86,8 +107,10 @@ class SharedLogin {
   #listen(): AbortController {
     const listening = new AbortController();
     const options = { signal: listening.signal };
-    const check = (): void => (document.hidden ? undefined : this.#checkIn(this.#checkedAt + checkGapMillis - performance.now()));
-    for (const type of windowEvents) addEventListener(type, (event) => (event as PageTransitionEvent).persisted === false || check(), options);
+    const check = (): void =>
+      document.hidden ? undefined : this.#checkIn(this.#checkedAt + checkGapMillis - performance.now());
+    for (const type of windowEvents)
+      addEventListener(type, (event) => (event as PageTransitionEvent).persisted === false || check(), options);
     for (const type of documentEvents) document.addEventListener(type, check, options);
     (globalThis as { navigation?: EventTarget }).navigation?.addEventListener("currententrychange", check, options); // a router's pushState
     return listening;

@@ -45,16 +45,20 @@ export class Content implements View {
     addEventListener("hashchange", redraw); // it may name a line
     this.#stops.push(() => removeEventListener("hashchange", redraw));
     this.#report = makeReporter(emit, run === undefined);
-    this.#notice = new NoticeView(labels.retry, () => (this.#connection.state === "refused" ? share.replace() : this.#standing.retry()));
+    this.#notice = new NoticeView(labels.retry, () =>
+      this.#connection.state === "refused" ? share.replace() : this.#standing.retry(),
+    );
     this.element = make("div", "stack", this.#notice.element);
     this.element.tabIndex = -1;
     if (settings.isMarkdown) void loadMarkdown(this.element).then(redraw);
-    this.#stops.push(drawEach(connectionOf(share.site), (connection) => {
-      this.#connection = connection;
-      this.#wasConnected ||= connection.state === "connected";
-      if (connection.state === "refused" && connection.reason instanceof AuthenticationError) this.#clear();
-      this.#drawNotice();
-    }));
+    this.#stops.push(
+      drawEach(connectionOf(share.site), (connection) => {
+        this.#connection = connection;
+        this.#wasConnected ||= connection.state === "connected";
+        if (connection.state === "refused" && connection.reason instanceof AuthenticationError) this.#clear();
+        this.#drawNotice();
+      }),
+    );
     if ("server" in settings.source) this.#watchPolicy(settings.source.server);
     if (run === undefined) this.#showList();
     else this.#showRun(run);
@@ -87,9 +91,12 @@ export class Content implements View {
     const card = makeCard(this.#scene, id, "alone");
     this.element.append(card.element);
     card.show("full");
-    this.#stops.push(() => card.stop(), drawEach(tailOf(this.#scene, id), (view) => {
-      this.#take(view, view.run ? [view.run] : [], !view.run && !view.reason, view.preview !== undefined);
-    }));
+    this.#stops.push(
+      () => card.stop(),
+      drawEach(tailOf(this.#scene, id), (view) => {
+        this.#take(view, view.run ? [view.run] : [], !view.run && !view.reason, view.preview !== undefined);
+      }),
+    );
   }
 
   #showList(): void {
@@ -100,7 +107,10 @@ export class Content implements View {
     const read = (): void => {
       const stopEarlier = stopReading;
       // It reads whole pages, to find open runs behind the newest ones.
-      const store = runListOf(site, conversation, { steps: false, limit: Math.min(maxListed, Math.ceil(limit / maxPageSize) * maxPageSize) });
+      const store = runListOf(site, conversation, {
+        steps: false,
+        limit: Math.min(maxListed, Math.ceil(limit / maxPageSize) * maxPageSize),
+      });
       stopReading = drawEach(store, (view) => {
         const isUnread = view.isLoading || (view.runs.length === 0 && view.reason !== undefined);
         if (isUnread) return this.#take(view, this.runs, true);
@@ -119,8 +129,16 @@ export class Content implements View {
     this.element.append(list.element, more);
     read();
     // The cards share this subscription. Otherwise each run would add and remove it, and the server limits such changes.
-    const shared = new Following(site, conversation, undefined, { onStatus: ignore, onTruncated: ignore, changed: ignore });
-    this.#stops.push(() => shared.stop(), () => list.stop(), () => stopReading());
+    const shared = new Following(site, conversation, undefined, {
+      onStatus: ignore,
+      onTruncated: ignore,
+      changed: ignore,
+    });
+    this.#stops.push(
+      () => shared.stop(),
+      () => list.stop(),
+      () => stopReading(),
+    );
   }
 
   #take(standing: Standing, runs: readonly RunSummary[], isLoading: boolean, hasPreview = false): void {
@@ -134,8 +152,14 @@ export class Content implements View {
   #drawNotice(): void {
     const { run, labels, source } = this.#settings;
     const [connection, standing] = [this.#connection, this.#standing];
-    const notice = noticeOf({ connection, standing, run, wasConnected: this.#wasConnected, blocked: this.#blocked, content: this.#content }, labels);
-    const canRetry = connection.state === "refused" ? "server" in source : connection.state === "connected" && standing.state === "ended" && standing.reason !== undefined;
+    const notice = noticeOf(
+      { connection, standing, run, wasConnected: this.#wasConnected, blocked: this.#blocked, content: this.#content },
+      labels,
+    );
+    const canRetry =
+      connection.state === "refused"
+        ? "server" in source
+        : connection.state === "connected" && standing.state === "ended" && standing.reason !== undefined;
     keepingFocus(this.element, this.element, () => this.#notice.draw(notice, canRetry));
     const last = this.#lastError;
     this.#lastError = notice?.error?.message ?? "";

@@ -1,7 +1,11 @@
 // The DOM operations that the element's views share. They take text, and never markup.
 
 /** `names` are the classes, and also the names for `::part()`. */
-export function make<K extends keyof HTMLElementTagNameMap>(tag: K, names: string, ...children: readonly (Node | string)[]): HTMLElementTagNameMap[K] {
+export function make<K extends keyof HTMLElementTagNameMap>(
+  tag: K,
+  names: string,
+  ...children: readonly (Node | string)[]
+): HTMLElementTagNameMap[K] {
   const element = document.createElement(tag);
   setNames(element, names);
   element.append(...children);

@@ -39,7 +39,8 @@ function watch(guard: Guard): void {
     watching?.abort();
     watching = undefined;
   }, tickMillis);
-  for (const type of ["pointermove", "visibilitychange"]) addEventListener(type, () => watched.forEach((one) => one.sample()), { capture: true, passive: true, signal });
+  for (const type of ["pointermove", "visibilitychange"])
+    addEventListener(type, () => watched.forEach((one) => one.sample()), { capture: true, passive: true, signal });
 }
 
 export class Guard {
@@ -65,18 +66,23 @@ export class Guard {
     for (const target of [button, options.field]) {
       target?.addEventListener("keydown", (event) => {
         if (event.key !== "Enter" && (event.key !== " " || target !== button)) return;
-        if (event.repeat) event.preventDefault(); // the key may have been held since an earlier button
+        if (event.repeat)
+          event.preventDefault(); // the key may have been held since an earlier button
         else this.#beginPress(true);
       });
     }
-    button.addEventListener("click", (event) => {
-      this.sample();
-      const { isKey = false, isValid = true } = this.#press ?? {};
-      this.#press = undefined;
-      if (isValid && this.#isReady(isKey)) return;
-      event.preventDefault();
-      event.stopImmediatePropagation();
-    }, { capture: true });
+    button.addEventListener(
+      "click",
+      (event) => {
+        this.sample();
+        const { isKey = false, isValid = true } = this.#press ?? {};
+        this.#press = undefined;
+        if (isValid && this.#isReady(isKey)) return;
+        event.preventDefault();
+        event.stopImmediatePropagation();
+      },
+      { capture: true },
+    );
   }
 
   /** `meaning` is anything that changes when a click would do something else. */
@@ -126,7 +132,11 @@ export class Guard {
 
   /** The focus moves with the button, so a key cannot miss. */
   #isReady(isKey: boolean): boolean {
-    return this.#isEnabled && (this.#newTicks === 0 || this.#options.field !== undefined) && (isKey || this.#movedTicks === 0);
+    return (
+      this.#isEnabled &&
+      (this.#newTicks === 0 || this.#options.field !== undefined) &&
+      (isKey || this.#movedTicks === 0)
+    );
   }
 
   #apply(): void {
@@ -150,4 +160,5 @@ function placeOf(button: HTMLElement): Place | undefined {
   return place;
 }
 
-const parentOf = (element: Element): Element | undefined => element.assignedSlot ?? element.parentElement ?? (element.parentNode as ShadowRoot | null)?.host;
+const parentOf = (element: Element): Element | undefined =>
+  element.assignedSlot ?? element.parentElement ?? (element.parentNode as ShadowRoot | null)?.host;

@@ -19,8 +19,10 @@ const wasRetried = (run: RunSummary): boolean => shownAttempt(run) > 1;
 const isWaiting = ({ state, children }: RunSummary): boolean => state === "waiting" || Boolean(children?.waiting);
 
 /** The first runs that pass a test, by the order of the tests. */
-const pick = (runs: readonly RunSummary[], ...tests: readonly ((run: RunSummary, i: number) => boolean)[]): ReadonlySet<RunSummary> =>
-  new Set([...new Set(tests.flatMap((test) => runs.filter(test)))].slice(0, maxFollowed));
+const pick = (
+  runs: readonly RunSummary[],
+  ...tests: readonly ((run: RunSummary, i: number) => boolean)[]
+): ReadonlySet<RunSummary> => new Set([...new Set(tests.flatMap((test) => runs.filter(test)))].slice(0, maxFollowed));
 
 export class CardList implements View {
   readonly element = make("div", "runs");
@@ -39,7 +41,12 @@ export class CardList implements View {
     const known = this.#cards;
     this.#cards = new Map(runs.map(({ id }) => [id, known.get(id) ?? makeCard(this.#scene, id, this.#placement)]));
     for (const [id, card] of known) if (!this.#cards.has(id)) card.stop();
-    keepingFocus(this.element, this.element, () => arrange(this.element, Array.from(this.#cards.values(), ({ element }) => element)));
+    keepingFocus(this.element, this.element, () =>
+      arrange(
+        this.element,
+        Array.from(this.#cards.values(), ({ element }) => element),
+      ),
+    );
     for (const [i, run] of runs.entries()) this.#cards.get(run.id)?.show(detailOf(run, i), run);
   }
 
@@ -56,7 +63,8 @@ export class CardList implements View {
   }
 }
 
-export const makeCard = (scene: Scene, id: string, placement: Placement): RunCard => new RunCard(scene, id, placement, (parent) => makeSteps(scene, parent));
+export const makeCard = (scene: Scene, id: string, placement: Placement): RunCard =>
+  new RunCard(scene, id, placement, (parent) => makeSteps(scene, parent));
 
 /** Draws the newest runs, and older ones that are open. Returns how many those are. A run does not collapse when it ends. */
 export function drawRuns(list: CardList, all: readonly RunSummary[], limit: number): number {
@@ -64,7 +72,9 @@ export function drawRuns(list: CardList, all: readonly RunSummary[], limit: numb
   const isCurrent = ({ state }: RunSummary, i: number): boolean => i === 0 || !hasEnded(state);
   const wasExpanded = ({ id }: RunSummary): boolean => list.isExpanded(id);
   const followed = pick(runs, isWaiting, isCurrent, wasExpanded, hasFailed);
-  list.draw(runs, (run, i) => (!followed.has(run) ? "heading" : isCurrent(run, i) || wasExpanded(run) ? "full" : "brief"));
+  list.draw(runs, (run, i) =>
+    !followed.has(run) ? "heading" : isCurrent(run, i) || wasExpanded(run) ? "full" : "brief",
+  );
   return runs.length;
 }
 

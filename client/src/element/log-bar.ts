@@ -90,10 +90,13 @@ export class LogBar {
     const labels = this.#labels;
     const note = this.#note;
     if (!this.tools) note.textContent = labels.loading;
-    Promise.all([import("./log-tools.ts"), this.#log.whole()]).then(([loaded]) => {
-      const controls = { ...this.#kit, field: this.#field, note, labels, url: this.url, select: this.#select };
-      this.tools ??= new loaded.LogTools(this.#log, controls);
-      return action(this.tools);
-    }, () => (note.textContent = labels.toolsMissing));
+    Promise.all([import("./log-tools.ts"), this.#log.whole()]).then(
+      ([loaded]) => {
+        const controls = { ...this.#kit, field: this.#field, note, labels, url: this.url, select: this.#select };
+        this.tools ??= new loaded.LogTools(this.#log, controls);
+        return action(this.tools);
+      },
+      () => (note.textContent = labels.toolsMissing),
+    );
   }
 }

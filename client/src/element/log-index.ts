@@ -5,11 +5,16 @@ import type { Span } from "./row.ts";
 import type { Screen } from "./screen.ts";
 
 /** How common compilers, test runners and loggers begin to report a failure. It matches once in a line. */
-export const errorPattern = new RegExp(`(?:${[
-  /--- FAIL|\b(?:FAIL|FAILED|FAILURE|ERROR|FATAL)\b|\bERR!|[✖✗✘✕]/,
-  /^(?:panic:|fatal:|not ok |Traceback |npm error )|^\S+\.go:\d+:\d+: |: \*\*\* /,
-  /\berror(?::|\[| [A-Z]+\d)|\b\w{0,40}(?:Error|Exception):/,
-].map(({ source }) => source).join("|")}).*`, "gm");
+export const errorPattern = new RegExp(
+  `(?:${[
+    /--- FAIL|\b(?:FAIL|FAILED|FAILURE|ERROR|FATAL)\b|\bERR!|[✖✗✘✕]/,
+    /^(?:panic:|fatal:|not ok |Traceback |npm error )|^\S+\.go:\d+:\d+: |: \*\*\* /,
+    /\berror(?::|\[| [A-Z]+\d)|\b\w{0,40}(?:Error|Exception):/,
+  ]
+    .map(({ source }) => source)
+    .join("|")}).*`,
+  "gm",
+);
 
 /** Matches a text as it is, in any letter case. */
 export const literalPattern = (text: string): RegExp => new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "giu");
@@ -33,14 +38,16 @@ export class LogIndex {
 
   constructor({ rows }: Screen) {
     let offset = 0;
-    this.text = rows.map(({ cells, isWrapped }, i) => {
-      const ending = isWrapped || i === rows.length - 1 ? "" : "\n";
-      const text = cells.map((cell) => cell.text).join("") + ending;
-      this.rowStarts.push(offset);
-      if (text !== "" && !rows[i - 1]?.isWrapped) this.lineStarts.push(offset);
-      offset += text.length;
-      return text;
-    }).join("");
+    this.text = rows
+      .map(({ cells, isWrapped }, i) => {
+        const ending = isWrapped || i === rows.length - 1 ? "" : "\n";
+        const text = cells.map((cell) => cell.text).join("") + ending;
+        this.rowStarts.push(offset);
+        if (text !== "" && !rows[i - 1]?.isWrapped) this.lineStarts.push(offset);
+        offset += text.length;
+        return text;
+      })
+      .join("");
   }
 
   /** Returns the start and the end of each match, in one list. */
@@ -56,7 +63,7 @@ export function marked(spans: Span[], offset: number, bounds: number[], styleOf:
   const pieces: Span[] = [];
   let at = offset;
   for (const { text, style } of spans) {
-    for (let rest = text; rest !== ""; ) {
+    for (let rest = text; rest !== "";) {
       const passed = countUpTo(bounds, at);
       const piece = rest.slice(0, (bounds[passed] ?? Infinity) - at);
       pieces.push({ text: piece, style: passed % 2 ? { ...style, ...styleOf(passed >> 1) } : style });

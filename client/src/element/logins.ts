@@ -25,7 +25,10 @@ export interface Login {
 }
 
 /** The application replaces its client when the user changes. */
-export const clientLogin = (client: Client): Login => ({ site: new Site({ client }), ifCurrent: (_conversations, request) => request(client) });
+export const clientLogin = (client: Client): Login => ({
+  site: new Site({ client }),
+  ifCurrent: (_conversations, request) => request(client),
+});
 
 /** A script cannot read the cookie, so only a new connection shows what it allows now. */
 export function cookieLogin(servers: string): Login {
@@ -58,7 +61,15 @@ async function rightsOf(client: Client, conversation: string): Promise<ReadonlyM
     return new Map<string, unknown>([
       ["access", "granted"],
       ...runs.map(({ id, rev, canControl }) => [`control ${rev} ${id}`, canControl] as const),
-      ...asking.map(({ run }) => [`answer ${run.rev} ${run.id}`, Object.values(run.questions).map(({ canAnswer }) => canAnswer).join()] as const),
+      ...asking.map(
+        ({ run }) =>
+          [
+            `answer ${run.rev} ${run.id}`,
+            Object.values(run.questions)
+              .map(({ canAnswer }) => canAnswer)
+              .join(),
+          ] as const,
+      ),
     ]);
   } catch (error) {
     if (error instanceof AuthenticationError && !error.retryable) return new Map([["access", "signed out"]]);
@@ -105,8 +116,12 @@ export class TokenLogin implements Login {
 
   /** Undefined if the route has another user, or no longer gives a token. */
   async #tokenOfSameUser(): Promise<string | null | undefined> {
-    const token = await fetchToken(this.#url).catch((error: unknown) => (error instanceof TokenUrlError && !error.isTemporary ? undefined : Promise.reject(error)));
-    return token === this.#token || (token && this.#token && (await this.#isSameUser(this.#token, token))) ? token : undefined;
+    const token = await fetchToken(this.#url).catch((error: unknown) =>
+      error instanceof TokenUrlError && !error.isTemporary ? undefined : Promise.reject(error),
+    );
+    return token === this.#token || (token && this.#token && (await this.#isSameUser(this.#token, token)))
+      ? token
+      : undefined;
   }
 
   /** Only the server knows which claim names the user, or whose an opaque token is. In doubt, it is another user's. */
@@ -115,7 +130,10 @@ export class TokenLogin implements Login {
     const claims = lastingClaimsOf(token);
     if (claims !== undefined && claims === lastingClaimsOf(known)) return true;
     if (this.#state !== "connected") return false;
-    return this.site.client.request("gateway.token", token).then(() => true, (error: unknown) => (error instanceof StatuswireError && error.retryable ? Promise.reject(error) : false));
+    return this.site.client.request("gateway.token", token).then(
+      () => true,
+      (error: unknown) => (error instanceof StatuswireError && error.retryable ? Promise.reject(error) : false),
+    );
   }
 }
 

@@ -19,12 +19,31 @@ export class QuestionView {
   constructor(question: Question, scene: Scene, answer: (value: string) => void) {
     const [{ text, options }, { labels }] = [question, scene];
     this.#scene = scene;
-    const details = make("dl", "details", ...detailsOf(question, scene.details).flatMap(([name, value]) => [make("dt", "", make("bdi", "", name)), make("dd", "", make("bdi", "", value))]));
-    const buttons = options.map((option, i) => makeButton(i === 0 ? "button primary" : "button", make("bdi", "", option), () => answer(option)));
+    const details = make(
+      "dl",
+      "details",
+      ...detailsOf(question, scene.details).flatMap(([name, value]) => [
+        make("dt", "", make("bdi", "", name)),
+        make("dd", "", make("bdi", "", value)),
+      ]),
+    );
+    const buttons = options.map((option, i) =>
+      makeButton(i === 0 ? "button primary" : "button", make("bdi", "", option), () => answer(option)),
+    );
     this.#controls = options.length > 0 ? make("div", "controls", ...buttons) : makeField(labels, answer);
     const field = this.#controls.querySelector("input");
-    this.#guards = Array.from(this.#controls.querySelectorAll("button"), (button) => new Guard(button, field ? { field } : {}));
-    this.element = make("div", "question", make("bdi", "question-text", text), details, this.#controls, make("div", "notes", this.#note, this.#deadline));
+    this.#guards = Array.from(
+      this.#controls.querySelectorAll("button"),
+      (button) => new Guard(button, field ? { field } : {}),
+    );
+    this.element = make(
+      "div",
+      "question",
+      make("bdi", "question-text", text),
+      details,
+      this.#controls,
+      make("div", "notes", this.#note, this.#deadline),
+    );
     this.element.setAttribute("role", "group");
     this.element.setAttribute("aria-label", shorten(text, 200));
   }
@@ -36,7 +55,10 @@ export class QuestionView {
     for (const guard of this.#guards) guard.draw(!this.#controls.hidden, isEnabled);
     const { labels, locale, hooks } = this.#scene;
     setText(this.#note, noteOf(question, labels, hooks.nameOf));
-    setText(this.#deadline, question.state === "open" ? fill(labels.deadline, { time: timeOf(question.expiresAt, locale) }) : "");
+    setText(
+      this.#deadline,
+      question.state === "open" ? fill(labels.deadline, { time: timeOf(question.expiresAt, locale) }) : "",
+    );
   }
 }
 

@@ -32,7 +32,9 @@ export class RunElement extends Base {
       Object.defineProperty(this.prototype, propertyOf(name), {
         configurable: true,
         get(this: Element) {
-          return name === "cookie" || name === "markdown" || name === "tail" ? this.hasAttribute(name) : (this.getAttribute(name) ?? undefined);
+          return name === "cookie" || name === "markdown" || name === "tail"
+            ? this.hasAttribute(name)
+            : (this.getAttribute(name) ?? undefined);
         },
         set(this: Element, value: string | number | boolean | null | undefined) {
           if ((value ?? false) === false) this.removeAttribute(name);
@@ -175,7 +177,12 @@ export class RunElement extends Base {
   }
 
   readonly #emit: Emit = (type, detail) => {
-    const event = new CustomEvent(type, { detail, bubbles: true, composed: true, cancelable: type === "statuswire-cancel" || type === "statuswire-answer" });
+    const event = new CustomEvent(type, {
+      detail,
+      bubbles: true,
+      composed: true,
+      cancelable: type === "statuswire-cancel" || type === "statuswire-answer",
+    });
     if (this.isConnected || !this.#content) return this.dispatchEvent(event);
     this.#held.push(event);
     return true;
@@ -188,7 +195,8 @@ export class RunElement extends Base {
       const { conversation, labels } = settings;
       const checked = (error?: Error): void => {
         if (this.#content) return;
-        if (error) this.#show(noticeOf({ kind: "temporary", text: `${labels.reconnecting} ${sentence(error.message)}` }));
+        if (error)
+          this.#show(noticeOf({ kind: "temporary", text: `${labels.reconnecting} ${sentence(error.message)}` }));
         else this.#orShowMistake(() => this.#showContent(settings, joined));
       };
       const joined = (this.#share = share(settings.source, { conversation, restart: this.#restart, checked }));
@@ -218,7 +226,12 @@ export class RunElement extends Base {
       this.#show(notice);
       // The page's scripts may run after this one, and add their listeners or set `client`.
       const report = (): unknown => notice.isConnected && this.#emit("statuswire-error", { error: error as Error });
-      if (performance.getEntriesByType("navigation").some((entry) => (entry as PerformanceNavigationTiming).domContentLoadedEventStart === 0)) document.addEventListener("DOMContentLoaded", report);
+      if (
+        performance
+          .getEntriesByType("navigation")
+          .some((entry) => (entry as PerformanceNavigationTiming).domContentLoadedEventStart === 0)
+      )
+        document.addEventListener("DOMContentLoaded", report);
       else report();
     }
   }

@@ -33,7 +33,11 @@ export class Screen {
   /** A row's text, with a line feed if a line ends there. */
   spansAt(index: number): Span[] {
     const { cells, isWrapped } = this.rows[index] as Row;
-    return joined(isWrapped || index === this.rows.length - 1 ? cells : [...cells, { text: "\n", style: cells.at(-1)?.style ?? plain }]);
+    return joined(
+      isWrapped || index === this.rows.length - 1
+        ? cells
+        : [...cells, { text: "\n", style: cells.at(-1)?.style ?? plain }],
+    );
   }
 
   print(characters: string, style: Style): void {
@@ -51,7 +55,12 @@ export class Screen {
         row = this.#edit();
       }
       if (columns === 1 && this.#x === row.cells.length) row.cells.push({ text, style });
-      else if (text !== "\t" || this.#x >= row.cells.length) row.splice(this.#x, columns, blanks(columns).map((_, i) => ({ text: i ? "" : text, style })));
+      else if (text !== "\t" || this.#x >= row.cells.length)
+        row.splice(
+          this.#x,
+          columns,
+          blanks(columns).map((_, i) => ({ text: i ? "" : text, style })),
+        );
       this.#x += columns;
     }
   }
@@ -120,25 +129,43 @@ export class Screen {
     this.#isHome = name === "H";
     this.#maxY++;
     switch (name) {
-      case "A": return this.#move(y - n, x);
-      case "B": return this.#move(y + n, x);
-      case "C": return this.#move(y, x + n);
-      case "D": return this.#move(y, x - n);
-      case "E": return this.#move(y + n, 0);
-      case "F": return this.#move(y - n, 0);
-      case "G": return this.#move(y, n - 1);
+      case "A":
+        return this.#move(y - n, x);
+      case "B":
+        return this.#move(y + n, x);
+      case "C":
+        return this.#move(y, x + n);
+      case "D":
+        return this.#move(y, x - n);
+      case "E":
+        return this.#move(y + n, 0);
+      case "F":
+        return this.#move(y - n, 0);
+      case "G":
+        return this.#move(y, n - 1);
       case "H":
-      case "f": return this.#move(numbered, second - 1);
-      case "d": return this.#move(numbered, x);
-      case "s": return void (this.#saved = [y, x]);
-      case "u": return this.#saved && this.#move(...this.#saved);
-      case "J": return this.#eraseRows(wasHome ? 2 : first);
-      case "K": return this.#eraseColumns(first);
-      case "L": return this.#spliceRows(0, n);
-      case "M": return this.#spliceRows(n, 0);
-      case "P": return this.#edit().splice(x, n);
-      case "X": return this.#blank(x, n);
-      case "@": return this.#insertColumns(n);
+      case "f":
+        return this.#move(numbered, second - 1);
+      case "d":
+        return this.#move(numbered, x);
+      case "s":
+        return void (this.#saved = [y, x]);
+      case "u":
+        return this.#saved && this.#move(...this.#saved);
+      case "J":
+        return this.#eraseRows(wasHome ? 2 : first);
+      case "K":
+        return this.#eraseColumns(first);
+      case "L":
+        return this.#spliceRows(0, n);
+      case "M":
+        return this.#spliceRows(n, 0);
+      case "P":
+        return this.#edit().splice(x, n);
+      case "X":
+        return this.#blank(x, n);
+      case "@":
+        return this.#insertColumns(n);
     }
   }
 
@@ -195,7 +222,11 @@ export class Screen {
 
   #spliceRows(removed: number, added: number): void {
     this.#edit();
-    this.rows.splice(this.#y, removed, ...Array.from({ length: Math.min(added, reach, this.#maxY - this.rows.length) }, () => new Row()));
+    this.rows.splice(
+      this.#y,
+      removed,
+      ...Array.from({ length: Math.min(added, reach, this.#maxY - this.rows.length) }, () => new Row()),
+    );
     this.rows.splice(this.#top + reach);
     this.#x = 0;
     this.#edit();

@@ -8,7 +8,19 @@ import type { Source } from "./connections.ts";
 import { type AllLabels, defaultLabels, fill } from "./labels.ts";
 import { webUrlOf } from "./links.ts";
 
-export const attributeNames = ["conversation", "run", "token-url", "cookie", "server", "limit", "run-url", "labels", "details", "markdown", "tail"];
+export const attributeNames = [
+  "conversation",
+  "run",
+  "token-url",
+  "cookie",
+  "server",
+  "limit",
+  "run-url",
+  "labels",
+  "details",
+  "markdown",
+  "tail",
+];
 
 export const defaults: {
   /** The script that the server serves sets its own address here. */
@@ -45,16 +57,20 @@ export const maxListed = 1_000;
 
 export function readSettings(element: Element, { client, labels }: Properties): Settings {
   // With `run-id` for `run`, it would otherwise show a list and no error.
-  const unknown = element.getAttributeNames().find((name) => /^(run|conversation|token|server|label)/.test(name) && !attributeNames.includes(name));
+  const unknown = element
+    .getAttributeNames()
+    .find((name) => /^(run|conversation|token|server|label)/.test(name) && !attributeNames.includes(name));
   if (unknown !== undefined) bad(`${shown(unknown)} is not an attribute: expected ${attributeNames.join(", ")}`);
   const read = (name: string): string | undefined => {
     const value = element.getAttribute(name) ?? undefined;
     return value?.trim() === "" ? bad(`the attribute ${name} is empty`) : value;
   };
   const conversation = read("conversation")?.trim() ?? bad("the attribute conversation is missing");
-  if (!isConversationId(conversation)) bad(`${shown(conversation)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
+  if (!isConversationId(conversation))
+    bad(`${shown(conversation)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
   const [run, runUrl, limit] = [read("run"), read("run-url"), Number(read("limit") ?? defaultLimit)];
-  if (!Number.isInteger(limit) || limit < 1 || limit > maxListed) bad(`limit is ${shown(read("limit"))}: expected an integer from 1 to ${maxListed}`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxListed)
+    bad(`limit is ${shown(read("limit"))}: expected an integer from 1 to ${maxListed}`);
   if (runUrl !== undefined) checkRunUrl(runUrl);
   return {
     source: sourceOf(client, read("server"), read("token-url"), element.hasAttribute("cookie")),
@@ -79,11 +95,23 @@ function localeOf(language: string): string | undefined {
   }
 }
 
-function sourceOf(client: Client | undefined, server: string | undefined, tokenUrl: string | undefined, hasCookie: boolean): Source {
-  if (client) return typeof client.request === "function" ? { client } : bad("the property client must be the result of createClient or connect");
-  if (tokenUrl === undefined && !hasCookie) bad("the attribute token-url is missing: it names your route that returns the user's token");
+function sourceOf(
+  client: Client | undefined,
+  server: string | undefined,
+  tokenUrl: string | undefined,
+  hasCookie: boolean,
+): Source {
+  if (client)
+    return typeof client.request === "function"
+      ? { client }
+      : bad("the property client must be the result of createClient or connect");
+  if (tokenUrl === undefined && !hasCookie)
+    bad("the attribute token-url is missing: it names your route that returns the user's token");
   return {
-    server: server?.trim() ?? defaults.server ?? bad("the attribute server is missing: it is the address of the Statuswire server"),
+    server:
+      server?.trim() ??
+      defaults.server ??
+      bad("the attribute server is missing: it is the address of the Statuswire server"),
     tokenUrl: tokenUrl === undefined ? undefined : urlOf("token-url", tokenUrl),
   };
 }
@@ -95,14 +123,16 @@ function checkRunUrl(template: string): void {
   if (one !== other) bad("run-url must have {run} in its path, query or fragment");
 }
 
-const urlOf = (name: string, text: string): string => webUrlOf(text) ?? bad(`${name} must be a path, or an address with http or https`);
+const urlOf = (name: string, text: string): string =>
+  webUrlOf(text) ?? bad(`${name} must be a path, or an address with http or https`);
 
 /** Takes an object, or its JSON. */
 function labelsOf(given: unknown): AllLabels {
   const labels = typeof given === "string" ? parseJson(given) : given;
   if (!isObject(labels)) bad(`labels must be a JSON object, such as {"cancel":"Stop"}`);
   for (const [name, text] of Object.entries(labels)) {
-    if (!Object.hasOwn(defaultLabels, name)) bad(`${shown(name)} is not a label: expected ${Object.keys(defaultLabels).join(", ")}`);
+    if (!Object.hasOwn(defaultLabels, name))
+      bad(`${shown(name)} is not a label: expected ${Object.keys(defaultLabels).join(", ")}`);
     if (typeof text !== "string") bad(`the label ${name} is ${shown(text)}: expected a string`);
   }
   return { ...defaultLabels, ...labels };

@@ -35,7 +35,13 @@ export class StatusReader extends Tracker {
   }
 
   protected onStatus(status: Status): void {
-    if (status.run === this.#run.id && !status.snapshot && status.append === undefined && categories.includes(status.category)) this.#listener.add(status);
+    if (
+      status.run === this.#run.id &&
+      !status.snapshot &&
+      status.append === undefined &&
+      categories.includes(status.category)
+    )
+      this.#listener.add(status);
   }
 
   protected onGap(): void {
@@ -52,13 +58,17 @@ export class StatusReader extends Tracker {
     let isKept = true;
     const read = async (options: HistoryOptions): Promise<Status[]> => {
       const found: Status[] = [];
-      for await (const status of this.host.client.conversation(this.conversation).history({ ...options, deltas: false, signal, onTruncated: () => (isKept = false) })) found.push(status);
+      for await (const status of this.host.client
+        .conversation(this.conversation)
+        .history({ ...options, deltas: false, signal, onTruncated: () => (isKept = false) }))
+        found.push(status);
       for (const status of found) this.onStatus(status);
       return found;
     };
     const first = await read({ categories: [...categories, "workflow"], since: startedAt, limit: searchedFirst });
     const after = first[searchedFirst - 1]?.sequence;
-    if (after === undefined || (hasEnded(state) && first.some((status) => status.run === id && revOf(status) === rev))) return isKept;
+    if (after === undefined || (hasEnded(state) && first.some((status) => status.run === id && revOf(status) === rev)))
+      return isKept;
     return (await read({ categories, after, last: searchedLast })).length < searchedLast && isKept;
   }
 }

@@ -66,8 +66,19 @@ export class StatusList implements View {
   #add({ sequence, category, text, timestamp }: Status): void {
     if (this.#rows.has(sequence)) return;
     const { labels, locale } = this.#scene;
-    const name = { engine: labels.engineStatus, tool: labels.toolStatus, error: labels.errorStatus }[category] ?? labels.infoStatus;
-    this.#rows.set(sequence, make("li", `status status-${category}`, make("bdi", "category", name), make("bdi", "", shorten(text, 1_000)), make("bdi", "status-time", timeOf(timestamp, locale, "clock"))));
+    const name =
+      { engine: labels.engineStatus, tool: labels.toolStatus, error: labels.errorStatus }[category] ??
+      labels.infoStatus;
+    this.#rows.set(
+      sequence,
+      make(
+        "li",
+        `status status-${category}`,
+        make("bdi", "category", name),
+        make("bdi", "", shorten(text, 1_000)),
+        make("bdi", "status-time", timeOf(timestamp, locale, "clock")),
+      ),
+    );
     this.#timer ??= setTimeout(() => this.#draw(), 16);
   }
 
@@ -78,6 +89,11 @@ export class StatusList implements View {
     this.#rows = new Map([...this.#rows].toSorted(([a], [b]) => a - b).slice(-maxKept));
     arrange(this.#list, [...this.#rows.values()].slice(-this.#shown));
     const { size } = this.#rows;
-    arrange(this.element, [!this.#isComplete && this.#missing, size > this.#shown && this.#earlier, size > 0 && this.#list].filter((child) => child !== false));
+    arrange(
+      this.element,
+      [!this.#isComplete && this.#missing, size > this.#shown && this.#earlier, size > 0 && this.#list].filter(
+        (child) => child !== false,
+      ),
+    );
   }
 }

@@ -3,7 +3,16 @@
 // of a summary. The element takes those fields, such as `canControl`, from a step that it follows.
 
 import { maxPageSize, RunRequests } from "../runs/requests.ts";
-import { attemptOf, hasEnded, isDeletion, parentOf, readSummary, revOf, type RunState, type RunSummary } from "../runs/run.ts";
+import {
+  attemptOf,
+  hasEnded,
+  isDeletion,
+  parentOf,
+  readSummary,
+  revOf,
+  type RunState,
+  type RunSummary,
+} from "../runs/run.ts";
 import { type Host, Tracker } from "../runs/tracker.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
@@ -20,14 +29,21 @@ const noSteps: StepsView = { steps: [], state: "offline", reason: undefined, ret
 
 export const stepsOf = (site: Site, conversation: string, parent: string): Store<StepsView> =>
   site.shared(["steps", conversation, parent], () =>
-    live(noSteps, (changed) => track(noSteps, () => new StepList(site, conversation, parent, changed), changed), site.lingering, conversation),
+    live(
+      noSteps,
+      (changed) => track(noSteps, () => new StepList(site, conversation, parent, changed), changed),
+      site.lingering,
+      conversation,
+    ),
   );
 
 /** Changes `steps` as an event of one of them says, unless they have it already. */
 export function applyEvent(steps: Map<string, RunSummary>, status: Status): void {
   const { run: id = "", metadata: event } = status;
   const rev = revOf(status) ?? 0;
-  const before = steps.get(id) ?? (event.run_event === "started" ? readSummary({ id, rev: 0, state: "running", started_at: event.at }) : undefined);
+  const before =
+    steps.get(id) ??
+    (event.run_event === "started" ? readSummary({ id, rev: 0, state: "running", started_at: event.at }) : undefined);
   if (isDeletion(status)) steps.delete(id);
   if (!before || rev <= before.rev || isDeletion(status)) return;
   const state = (event.state as RunState | undefined) ?? before.state;

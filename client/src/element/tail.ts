@@ -15,7 +15,8 @@ export interface TailView extends RunView {
 }
 
 /** The beginning of a text that has so many bytes in UTF-8. */
-export const firstBytes = (text: string, bytes = 0): string => text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+export const firstBytes = (text: string, bytes = 0): string =>
+  text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
 
 class TailFollower extends RunFollower {
   /** Whether earlier text waits for `loadEarlier`. */
@@ -43,14 +44,27 @@ class TailFollower extends RunFollower {
     if (this.#isLoadingEarlier || this.#preview) return;
     const { signal } = this.session;
     this.#isLoadingEarlier = true;
-    const whole = await this.persist(() => super.fetch(signal), signal).then(({ run }) => run, () => undefined);
+    const whole = await this.persist(() => super.fetch(signal), signal).then(
+      ({ run }) => run,
+      () => undefined,
+    );
     this.#isLoadingEarlier = false;
     if (signal.aborted || !this.view.run?.omitted) return;
     const { omitted, ...run } = this.view.run;
     if (whole?.attempt !== run.attempt || +whole.startedAt !== +run.startedAt) return this.onGap(); // the load reports an error that lasts
-    this.amend({ ...run, parts: mapValues(run.parts, (text, part) => firstBytes(entryOf(whole.parts, part) ?? "", entryOf(omitted, part)) + text) });
+    this.amend({
+      ...run,
+      parts: mapValues(
+        run.parts,
+        (text, part) => firstBytes(entryOf(whole.parts, part) ?? "", entryOf(omitted, part)) + text,
+      ),
+    });
   }
 }
 
 export const tailOf = ({ site, conversation, isTail }: Scene, id: string): Store<TailView> =>
-  site.shared(["tail", conversation, id, isTail], () => followedBy(site, conversation, (changed) => Object.assign(new TailFollower(site, conversation, id, changed), { isOnDemand: isTail })));
+  site.shared(["tail", conversation, id, isTail], () =>
+    followedBy(site, conversation, (changed) =>
+      Object.assign(new TailFollower(site, conversation, id, changed), { isOnDemand: isTail }),
+    ),
+  );

@@ -6,16 +6,25 @@ import { Screen } from "./screen.ts";
 
 const [esc, bell] = ["\u001b", "\u0007"];
 const controls = "\\0-\\x08\\n-\\x1f\\x7f";
-const token = new RegExp([
-  `([^${controls}]{1,2000})`,
-  `${esc}\\[([0-?]{0,256})[ -/]{0,8}([@-~]?)`,
-  `${esc}[\\]PX^_][^${esc}${bell}\\n]{0,4096}(${bell}?)`, // a title, a link or a device's data
-  `${esc}[ -/]{0,8}([0-~]?)`,
-  `[${controls}]`,
-].join("|"), "gu");
+const token = new RegExp(
+  [
+    `([^${controls}]{1,2000})`,
+    `${esc}\\[([0-?]{0,256})[ -/]{0,8}([@-~]?)`,
+    `${esc}[\\]PX^_][^${esc}${bell}\\n]{0,4096}(${bell}?)`, // a title, a link or a device's data
+    `${esc}[ -/]{0,8}([0-~]?)`,
+    `[${controls}]`,
+  ].join("|"),
+  "gu",
+);
 
 /** The commands that do the same as these codes. */
-const synonyms: Readonly<Record<string, string>> = { "\r": "G", "\b": "D", [`${esc}7`]: "s", [`${esc}8`]: "u", [`${esc}M`]: "A" };
+const synonyms: Readonly<Record<string, string>> = {
+  "\r": "G",
+  "\b": "D",
+  [`${esc}7`]: "s",
+  [`${esc}8`]: "u",
+  [`${esc}M`]: "A",
+};
 
 export const isTerminalOutput = (text: string): boolean => text.includes(esc) || /\r[^\n]/.test(text);
 
@@ -37,9 +46,11 @@ export class Terminal {
       const [all, text, parameters = "", command, stringEnd, final] = match;
       this.hasCodes ||= all[0] === esc;
       if (text !== undefined) this.#print(text);
-      else if ((command ?? stringEnd ?? final) === "" && match.index + all.length === output.length) this.#unfinished = all;
+      else if ((command ?? stringEnd ?? final) === "" && match.index + all.length === output.length)
+        this.#unfinished = all;
       else if (command === "m") this.#style = styleOf((this.#pen = afterCodes(this.#pen, parameters)));
-      else if (command === "y" && /^\?\d+$/.test(parameters)) this.screen.resize(+parameters.slice(1)); // from exec
+      else if (command === "y" && /^\?\d+$/.test(parameters))
+        this.screen.resize(+parameters.slice(1)); // from exec
       else this.#control(all, command ?? synonyms[all], parameters);
     }
   }

@@ -182,7 +182,8 @@ export class PartView implements Log {
   #rowBefore(end: number, characters: number): number {
     const { rows } = this.#terminal.screen;
     let first = end;
-    for (let left = characters; first > 0 && left > 0; ) left -= Math.max(shortRow, rows[--first]?.cells.reduce((sum, { text }) => sum + text.length, 0) ?? 0);
+    for (let left = characters; first > 0 && left > 0;)
+      left -= Math.max(shortRow, rows[--first]?.cells.reduce((sum, { text }) => sum + text.length, 0) ?? 0);
     return first;
   }
 
@@ -207,7 +208,10 @@ export class PartView implements Log {
       row.draw(bar?.tools?.mark(spans, index, line) ?? spans, number);
     }
     screen.firstChanged = Infinity;
-    arrange(this.#content, Array.from(this.#rows.values(), ({ element }) => element));
+    arrange(
+      this.#content,
+      Array.from(this.#rows.values(), ({ element }) => element),
+    );
     this.#earlier.hidden = this.#first + this.#omitted === 0;
   }
 

@@ -25,12 +25,19 @@ export async function fetchToken(url: string): Promise<string | null> {
     text = (await response.text()).trim();
   } catch (cause) {
     // The browser blocks a redirect to a login page on another origin.
-    if (await fetch(url, { ...init, redirect: "manual" }).then(({ type }) => type === "opaqueredirect", () => false)) return null;
+    if (
+      await fetch(url, { ...init, redirect: "manual" }).then(
+        ({ type }) => type === "opaqueredirect",
+        () => false,
+      )
+    )
+      return null;
     throw new TokenUrlError(url, "is unreachable, or the browser blocks it", true, cause);
   }
   const { status } = response;
   if (status === 401 || status === 403) return null;
-  if (!response.ok) throw new TokenUrlError(url, `replied with status ${status}`, status === 408 || status === 429 || status >= 500);
+  if (!response.ok)
+    throw new TokenUrlError(url, `replied with status ${status}`, status === 408 || status === 429 || status >= 500);
   const json = /^["{]/.test(text) ? parseJson(text) : text;
   const token = typeof json === "string" ? json : fieldsOf(json).token;
   if (typeof token === "string" && /^[^\s<]+$/.test(token)) return token;

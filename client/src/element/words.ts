@@ -18,7 +18,8 @@ export function shownStateOf({ state, queued, children, cancelRequested }: RunSu
 export const mayAwaitRetry = (run: RunSummary): boolean => shownStateOf(run) === "queued" && run.rev > 1;
 
 /** Only a followed run has its error. */
-export const awaitsRetry = (run: RunSummary & Partial<Run>): boolean => shownStateOf(run) === "queued" && run.error !== undefined;
+export const awaitsRetry = (run: RunSummary & Partial<Run>): boolean =>
+  shownStateOf(run) === "queued" && run.error !== undefined;
 
 /** After a restore, the numbers jump to 1,000 and no longer count tries. */
 export function triesOf(run: RunSummary, labels: AllLabels): string {
@@ -34,10 +35,15 @@ export const rounded = (count: number): number => Number(count < 1 ? count.toPre
 export const titleOf = ({ title, id }: RunSummary): string => title.trim() || id;
 
 /** An upper-case first letter and a full stop. */
-export const sentence = (text: string): string => text.trim().replace(/^./, (first) => first.toUpperCase()).replace(/(?<![.!?…])$/, ".");
+export const sentence = (text: string): string =>
+  text
+    .trim()
+    .replace(/^./, (first) => first.toUpperCase())
+    .replace(/(?<![.!?…])$/, ".");
 
 /** Cuts a text to `limit` UTF-16 units, with an ellipsis, and never inside a character. */
-export const shorten = (text: string, limit: number): string => (text.length <= limit ? text : `${text.slice(0, limit - 1).replace(/[\uD800-\uDBFF]$/, "")}…`);
+export const shorten = (text: string, limit: number): string =>
+  text.length <= limit ? text : `${text.slice(0, limit - 1).replace(/[\uD800-\uDBFF]$/, "")}…`;
 
 export const plain = (value: unknown): string => (typeof value === "string" ? value : (JSON.stringify(value) ?? ""));
 
@@ -48,27 +54,45 @@ export function errorOf({ error }: { readonly error?: unknown }, labels: Labels)
 
 /** A line for each attempt that a retry has followed. */
 export const failuresOf = ({ failedAttempts = [] }: Run, labels: AllLabels): string =>
-  failedAttempts.map((failure) => {
-    const error = failure.state === "timed_out" ? labels.silent : errorOf(failure, labels);
-    return fill(labels.failedAttempt, { attempt: failure.number, error });
-  }).join("\n");
+  failedAttempts
+    .map((failure) => {
+      const error = failure.state === "timed_out" ? labels.silent : errorOf(failure, labels);
+      return fill(labels.failedAttempt, { attempt: failure.number, error });
+    })
+    .join("\n");
 
-const pairsOf = (fields: object): string => Object.entries(fields).map(([name, value]) => `${name}: ${plain(value)}`).join(", ");
+const pairsOf = (fields: object): string =>
+  Object.entries(fields)
+    .map(([name, value]) => `${name}: ${plain(value)}`)
+    .join(", ");
 
 /** Without JSON's punctuation, as far as that stays clear. A list has a line for each item. */
-const readable = (value: unknown): string => [value].flat().map((item) => (isObject(item) ? pairsOf(item) : plain(item))).join("\n") || plain(value);
+const readable = (value: unknown): string =>
+  [value]
+    .flat()
+    .map((item) => (isObject(item) ? pairsOf(item) : plain(item)))
+    .join("\n") || plain(value);
 
 /** The names and values that the worker or the page has chosen for display. They are never cut, because the user approves them. */
 export function detailsOf({ metadata }: Question, chosen: readonly string[]): (readonly [string, string])[] {
-  const fields = [...Object.entries(fieldsOf(metadata.statuswire_details)), ...chosen.filter((name) => Object.hasOwn(metadata, name)).map((name) => [name, metadata[name]] as const)];
+  const fields = [
+    ...Object.entries(fieldsOf(metadata.statuswire_details)),
+    ...chosen.filter((name) => Object.hasOwn(metadata, name)).map((name) => [name, metadata[name]] as const),
+  ];
   return fields.map(([name, value]) => [name, readable(value)]);
 }
 
 /** `statuswire exec` reports `exit_code` and `output_incomplete`, and its error often has the code too. */
 function resultOf({ result, error }: Run, labels: AllLabels, hasLink: boolean): (string | false)[] {
   const { exit_code: code, output_incomplete: isIncomplete } = fieldsOf(result);
-  const known = [hasLink && "link", typeof code === "number" && "exit_code", isIncomplete === true && "output_incomplete"];
-  const rest = isObject(result) ? pairsOf(Object.fromEntries(Object.entries(result).filter(([name]) => !known.includes(name)))) : plain(result);
+  const known = [
+    hasLink && "link",
+    typeof code === "number" && "exit_code",
+    isIncomplete === true && "output_incomplete",
+  ];
+  const rest = isObject(result)
+    ? pairsOf(Object.fromEntries(Object.entries(result).filter(([name]) => !known.includes(name))))
+    : plain(result);
   return [
     typeof code === "number" && code !== 0 && error !== `exit code ${code}` && fill(labels.exitCode, { code }),
     isIncomplete === true && labels.outputIncomplete,
@@ -84,14 +108,22 @@ export function outcomeOf(run: Run, labels: AllLabels, nameOf: (user: string) =>
     state === "timed_out" && labels.silent,
     state !== "completed" && noReturnAttempt !== undefined && labels.mayHaveCommitted,
     ...resultOf(run, labels, hasLink),
-  ].filter(Boolean).join(" ");
+  ]
+    .filter(Boolean)
+    .join(" ");
 }
 
 /** Who has answered, or who may. */
-export function noteOf({ state, answer, approvers, canAnswer }: Question, labels: Labels, nameOf: (user: string) => string): string {
+export function noteOf(
+  { state, answer, approvers, canAnswer }: Question,
+  labels: Labels,
+  nameOf: (user: string) => string,
+): string {
   if (answer) return fill(labels.answered, { user: nameOf(answer.user), answer: plain(answer.value) });
   if (state !== "open") return state === "expired" ? labels.expired : labels.closed;
-  const who = approvers && (approvers.length > 0 ? fill(labels.approvers, { users: approvers.map(nameOf).join(", ") }) : labels.noApprovers);
+  const who =
+    approvers &&
+    (approvers.length > 0 ? fill(labels.approvers, { users: approvers.map(nameOf).join(", ") }) : labels.noApprovers);
   return canAnswer ? (who ?? "") : `${labels.unanswered} ${who ?? labels.notAllowed}`;
 }
 

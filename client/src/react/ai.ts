@@ -22,7 +22,9 @@ function create<M extends UIMessage>(site: Site, first: SharedChatOptions<M>) {
 }
 
 /** `stop()` cancels the current answer, whoever asked for it. Unmounting and changing `id` cancel nothing. */
-export function useSharedChat<M extends UIMessage = UIMessage>(options: SharedChatOptions<M>): UseChatHelpers<M> & SharedChatView<M> {
+export function useSharedChat<M extends UIMessage = UIMessage>(
+  options: SharedChatOptions<M>,
+): UseChatHelpers<M> & SharedChatView<M> {
   const site = useSite();
   const [kept, keep] = useState(() => create(site, options));
   const shared = kept.site === site && kept.id === options.id ? kept : create(site, options);
@@ -33,9 +35,12 @@ export function useSharedChat<M extends UIMessage = UIMessage>(options: SharedCh
   const helpers = useChat({ chat: shared.chat });
   const { setMessages: set } = helpers;
   // assistant-ui edits a message by cutting the list with a function, and sending at once.
-  const setMessages = useCallback<typeof set>((messages) => {
-    if (typeof messages === "function") shared.expectEdit();
-    set(messages);
-  }, [shared, set]);
+  const setMessages = useCallback<typeof set>(
+    (messages) => {
+      if (typeof messages === "function") shared.expectEdit();
+      set(messages);
+    },
+    [shared, set],
+  );
   return { ...helpers, setMessages, ...(told?.shared === shared ? told.view : loading) };
 }

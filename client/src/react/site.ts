@@ -7,7 +7,8 @@ import type { Store } from "../stores/store.ts";
 
 export const Context = createContext<Site | undefined>(undefined);
 
-export const useStore = <T>(store: Store<T>): T => useSyncExternalStore(store.subscribe, store.get, () => store.initial);
+export const useStore = <T>(store: Store<T>): T =>
+  useSyncExternalStore(store.subscribe, store.get, () => store.initial);
 
 export function useSite(): Site {
   const site = useContext(Context);

@@ -25,6 +25,8 @@ const codes = {
 /** The `code` of an error about a run: docs/reference/errors.md. */
 export type RunErrorCode = (typeof codes)[keyof typeof codes];
 
-export const runCodeOf = (errCode: number | undefined): RunErrorCode | undefined => codes[errCode as keyof typeof codes];
+export const runCodeOf = (errCode: number | undefined): RunErrorCode | undefined =>
+  codes[errCode as keyof typeof codes];
 
-export const hasCode = (error: unknown, code: RunErrorCode): boolean => (error as { code?: unknown } | null | undefined)?.code === code;
+export const hasCode = (error: unknown, code: RunErrorCode): boolean =>
+  (error as { code?: unknown } | null | undefined)?.code === code;

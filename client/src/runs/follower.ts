@@ -10,7 +10,18 @@ import { Coalescer } from "./coalescer.ts";
 import { checkId } from "./ids.ts";
 import { isNotFound, RunRequests, type Snapshot } from "./requests.ts";
 import { watchEndedRun } from "./restarts.ts";
-import { afterEvent, attemptOf, canRestart, entryOf, hasEnded, parentOf, revOf, type Run, withChildren, withText } from "./run.ts";
+import {
+  afterEvent,
+  attemptOf,
+  canRestart,
+  entryOf,
+  hasEnded,
+  parentOf,
+  revOf,
+  type Run,
+  withChildren,
+  withText,
+} from "./run.ts";
 import { type Host, Tracker } from "./tracker.ts";
 
 /** A run at one moment. `state` is that of the subscription; the run's own is `run.state`. */
@@ -63,7 +74,13 @@ export class RunFollower extends Tracker {
   /** Whether it stays dormant after any end, to notice changes of the run's steps and its deletion. */
   outlivesEnd = false;
 
-  constructor(host: Host, conversation: string, id: string | number, changed: () => void, callbacks: RunCallbacks = {}) {
+  constructor(
+    host: Host,
+    conversation: string,
+    id: string | number,
+    changed: () => void,
+    callbacks: RunCallbacks = {},
+  ) {
     const requests = new RunRequests(host.client, conversation);
     super(host, requests.conversation, changed);
     this.#requests = requests;
@@ -72,7 +89,14 @@ export class RunFollower extends Tracker {
   }
 
   get view(): RunView {
-    return { run: this.#run, state: this.state, reason: this.reason, retry: this.retry, cancel: this.#cancel, answer: this.#answer };
+    return {
+      run: this.#run,
+      state: this.state,
+      reason: this.reason,
+      retry: this.retry,
+      cancel: this.#cancel,
+      answer: this.#answer,
+    };
   }
 
   readonly #cancel = (): Promise<void> => this.#requests.cancel(this.#id);
@@ -164,11 +188,19 @@ export class RunFollower extends Tracker {
   }
 
   #getWithoutText(signal: AbortSignal): Promise<Run | undefined> {
-    return this.persist(() => this.#requests.get(this.#id, false, signal), signal).then(({ run }) => run, () => undefined);
+    return this.persist(() => this.#requests.get(this.#id, false, signal), signal).then(
+      ({ run }) => run,
+      () => undefined,
+    );
   }
 
   #takeCounts(stored: Run): void {
-    if (!this.#run || this.session.signal.aborted || JSON.stringify(stored.children) === JSON.stringify(this.#run.children)) return;
+    if (
+      !this.#run ||
+      this.session.signal.aborted ||
+      JSON.stringify(stored.children) === JSON.stringify(this.#run.children)
+    )
+      return;
     this.amend(withChildren(this.#run, stored));
   }
 
@@ -200,10 +232,15 @@ export class RunFollower extends Tracker {
 
   #replace({ run, place }: Snapshot): void {
     const before = this.#run;
-    const changes = Object.keys({ ...before?.parts, ...run.parts }).map((part) => [part, textOf(before, part), textOf(run, part)] as const);
+    const changes = Object.keys({ ...before?.parts, ...run.parts }).map(
+      (part) => [part, textOf(before, part), textOf(run, part)] as const,
+    );
     // After a restore or a power cut the run fails, and may have lost its last text. That mixes nothing.
     const hasLostText = run.state === "failed" && run.attempt === before?.attempt && !run.replace;
-    if (this.#endIfMixed(changes.some(([, old, text]) => !text.startsWith(old) && !(hasLostText && old.startsWith(text))))) return;
+    if (
+      this.#endIfMixed(changes.some(([, old, text]) => !text.startsWith(old) && !(hasLostText && old.startsWith(text))))
+    )
+      return;
     this.#run = run;
     this.#seen.attempt ??= run.attempt;
     if (this.#seen.attempt !== run.attempt) this.#answer = this.#answerer();
@@ -211,7 +248,11 @@ export class RunFollower extends Tracker {
     this.#place = place;
     this.#applied.clear();
     this.#appended.clear();
-    this.isDormant &&= run.rev === before?.rev && !before.omitted && run.state === before.state && run.startedAt.getTime() === before.startedAt.getTime();
+    this.isDormant &&=
+      run.rev === before?.rev &&
+      !before.omitted &&
+      run.state === before.state &&
+      run.startedAt.getTime() === before.startedAt.getTime();
     for (const change of changes) this.#tellChange(...change);
     this.#settle();
   }
@@ -238,13 +279,23 @@ export class RunFollower extends Tracker {
     if (!this.isDormant) return; // the application has stopped it
     const check = (): void => void this.#checkEnded();
     const upTo = this.#applied.get("workflow") ?? this.#place.after;
-    this.#unwatch = watchEndedRun(this.host.client, { run, upTo, isFinal: () => this.#isFinal, check, checkSoon: () => this.#refresh.request() });
+    this.#unwatch = watchEndedRun(this.host.client, {
+      run,
+      upTo,
+      isFinal: () => this.#isFinal,
+      check,
+      checkSoon: () => this.#refresh.request(),
+    });
     if (hasChanged) check();
   }
 
   #checkEnded(): Promise<void> {
     const run = this.#run as Run;
-    return this.#verify(({ rev, state, startedAt }) => rev !== run.rev || state !== run.state || startedAt.getTime() !== run.startedAt.getTime(), (stored) => this.#takeCounts(stored));
+    return this.#verify(
+      ({ rev, state, startedAt }) =>
+        rev !== run.rev || state !== run.state || startedAt.getTime() !== run.startedAt.getTime(),
+      (stored) => this.#takeCounts(stored),
+    );
   }
 
   #take(run: Run, status: Status): void {
@@ -274,10 +325,13 @@ export class RunFollower extends Tracker {
    */
   #classify(run: Run, delta: Status, fields: readonly OptInField[]): void {
     this.#held.push(delta);
-    void this.#verify(({ attempt, replace }) => attempt !== run.attempt || replace !== run.replace, () => {
-      for (const field of fields) this.#ordinary.add(field);
-      this.#settle();
-    });
+    void this.#verify(
+      ({ attempt, replace }) => attempt !== run.attempt || replace !== run.replace,
+      () => {
+        for (const field of fields) this.#ordinary.add(field);
+        this.#settle();
+      },
+    );
   }
 
   #isNew({ category, sequence }: Status): boolean {
@@ -291,7 +345,11 @@ export class RunFollower extends Tracker {
     if (append !== undefined) this.#appended.set(category, sequence);
     if (append !== undefined && status.replace && run.replace) {
       if (this.#endIfMixed(!text.startsWith(textOf(run, append)))) return;
-      this.#run = { ...run, parts: { ...run.parts, [append]: text }, ...(run.omitted && { omitted: { ...run.omitted, [append]: 0 } }) };
+      this.#run = {
+        ...run,
+        parts: { ...run.parts, [append]: text },
+        ...(run.omitted && { omitted: { ...run.omitted, [append]: 0 } }),
+      };
       this.#tellChange(append, textOf(run, append), text);
     } else if (append !== undefined) {
       this.#run = { ...run, parts: withText(run.parts, append, text) };
@@ -309,10 +367,21 @@ export class RunFollower extends Tracker {
   async #finish(ended: Status): Promise<void> {
     const { signal } = this.#beginLoading();
     let isComplete = true;
-    const after = { ...this.#place, after: this.#appended.size > 0 ? Math.min(...this.#appended.values()) : this.#place.after, seen: Object.fromEntries(this.#appended) };
-    let othersLeft = this.#callbacks.onStatus ? Infinity : Object.values((this.#run as Run).parts).reduce((sum, text) => sum + text.length / statusCharacters, otherStatuses);
+    const after = {
+      ...this.#place,
+      after: this.#appended.size > 0 ? Math.min(...this.#appended.values()) : this.#place.after,
+      seen: Object.fromEntries(this.#appended),
+    };
+    let othersLeft = this.#callbacks.onStatus
+      ? Infinity
+      : Object.values((this.#run as Run).parts).reduce(
+          (sum, text) => sum + text.length / statusCharacters,
+          otherStatuses,
+        );
     try {
-      const tail = this.host.client.conversation(this.conversation).history({ after, signal, onTruncated: () => (isComplete = false) });
+      const tail = this.host.client
+        .conversation(this.conversation)
+        .history({ after, signal, onTruncated: () => (isComplete = false) });
       for await (const status of tail) {
         if (status.run !== this.#id && --othersLeft < 0) isComplete = false;
         if (!isComplete || status.sequence >= ended.sequence) break;
@@ -335,7 +404,13 @@ export class RunFollower extends Tracker {
   /** Ends with an error if the application would be left with a mix of old and new text. */
   #endIfMixed(isVoid: boolean): boolean {
     if (!isVoid || this.#canReset) return false;
-    this.end(new RequestError("refused", `the text of run ${JSON.stringify(this.#id)} was replaced: pass onReset with onText to follow it further`, { code: "text_replaced" }));
+    this.end(
+      new RequestError(
+        "refused",
+        `the text of run ${JSON.stringify(this.#id)} was replaced: pass onReset with onText to follow it further`,
+        { code: "text_replaced" },
+      ),
+    );
     return true;
   }
 

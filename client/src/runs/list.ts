@@ -27,7 +27,8 @@ export interface RunsView extends Standing {
 /** With more changed runs than this, one list is cheaper than a get for each. */
 const maxGets = 10;
 
-const addHint = (hints: Map<string, number>, id: string, rev: number): void => void hints.set(id, Math.max(rev, hints.get(id) ?? 0));
+const addHint = (hints: Map<string, number>, id: string, rev: number): void =>
+  void hints.set(id, Math.max(rev, hints.get(id) ?? 0));
 
 export class RunList extends Tracker {
   readonly #requests: RunRequests;
@@ -55,7 +56,14 @@ export class RunList extends Tracker {
 
   get view(): RunsView {
     const { state, reason, retry } = this;
-    return { runs: this.#runs, hasMore: this.#hasMore, isLoading: this.isLoading && state !== "ended", state, reason, retry };
+    return {
+      runs: this.#runs,
+      hasMore: this.#hasMore,
+      isLoading: this.isLoading && state !== "ended",
+      state,
+      reason,
+      retry,
+    };
   }
 
   start(): void {
@@ -77,7 +85,8 @@ export class RunList extends Tracker {
     if (status.snapshot || rev === undefined || !isRunId(status.run)) return;
     const parent = parentOf(status);
     // After a deletion, a new run with the same id counts its rev from 1.
-    if (hasParent(parent, this.#filter)) addHint(parent === undefined ? this.#hints : this.#stepHints, status.run, isDeletion(status) ? Infinity : rev);
+    if (hasParent(parent, this.#filter))
+      addHint(parent === undefined ? this.#hints : this.#stepHints, status.run, isDeletion(status) ? Infinity : rev);
     if (parent === undefined) return void this.#work();
     if (isRunId(parent) && this.#filter.parent === undefined) this.#parentHints.add(parent);
     this.#stepChanges.request();
@@ -86,7 +95,8 @@ export class RunList extends Tracker {
   async #takeStepHints(): Promise<void> {
     for (const [id, rev] of this.#stepHints) addHint(this.#hints, id, rev);
     // `children` changes without the rev. A request that is under way may add a parent to the list.
-    for (const id of this.#parentHints) if (this.#working || this.#runs.some((run) => run.id === id)) addHint(this.#hints, id, Infinity);
+    for (const id of this.#parentHints)
+      if (this.#working || this.#runs.some((run) => run.id === id)) addHint(this.#hints, id, Infinity);
     this.#stepHints.clear();
     this.#parentHints.clear();
     await this.#work();
@@ -99,7 +109,8 @@ export class RunList extends Tracker {
     if (this.#working === signal) return;
     this.#working = signal;
     try {
-      while (this.#needsList || this.#hints.size > 0) await (this.#needsList ? this.#list(signal) : this.#getNext(signal));
+      while (this.#needsList || this.#hints.size > 0)
+        await (this.#needsList ? this.#list(signal) : this.#getNext(signal));
     } catch (error) {
       if (!signal.aborted) this.end(error);
     }
@@ -129,7 +140,14 @@ export class RunList extends Tracker {
     if (this.#runs.some((run) => run.id === id && run.rev >= rev)) return;
     try {
       const { run } = await this.persist(() => this.#requests.get(id, false, signal), signal);
-      const { parts: _parts, questions: _questions, progress: _progress, error: _error, result: _result, ...summary } = run;
+      const {
+        parts: _parts,
+        questions: _questions,
+        progress: _progress,
+        error: _error,
+        result: _result,
+        ...summary
+      } = run;
       this.#put(id, isSelected(summary, this.#filter) ? summary : undefined);
     } catch (error) {
       if (!isNotFound(error)) throw error;

@@ -7,7 +7,18 @@ import type { Place } from "../recovery.ts";
 import { fieldsOf } from "../status.ts";
 import { hasCode, runCodeOf } from "./codes.ts";
 import { checkId, isRunId } from "./ids.ts";
-import { invalidReply, isDeletion, readParts, readRun, readSummary, type Run, type RunState, runStates, type RunSummary, withText } from "./run.ts";
+import {
+  invalidReply,
+  isDeletion,
+  readParts,
+  readRun,
+  readSummary,
+  type Run,
+  type RunState,
+  runStates,
+  type RunSummary,
+  withText,
+} from "./run.ts";
 
 export interface RunFilter {
   /** Only runs in these states. Default all. `running` includes the queued runs. */
@@ -57,7 +68,8 @@ export function checkAttempt(attempt: unknown): void {
 export function checkAnswer(value: unknown): void {
   const json = jsonOf(value);
   // The server counts the bytes. This check keeps a huge value from closing the connection.
-  if (json === "null" || json.length > maxAnswerBytes) bad(`the answer is ${shown(value)}: expected a JSON value other than null, of at most ${maxAnswerBytes} bytes`);
+  if (json === "null" || json.length > maxAnswerBytes)
+    bad(`the answer is ${shown(value)}: expected a JSON value other than null, of at most ${maxAnswerBytes} bytes`);
 }
 
 /** Validates the options and returns the fields of a `list` request. */
@@ -65,17 +77,36 @@ export function listQueryOf(options: ListOptions): Record<string, string | numbe
   checkList(options, maxPageSize);
   const { states = [], queued, exclusive, parent, steps, limit, cursor } = options;
   const state = [...states, ...(queued ? ["queued"] : [])].join() || undefined;
-  return { state, exclusive, parent: parent === undefined ? undefined : `${parent}`, steps: steps === false ? false : undefined, limit, cursor };
+  return {
+    state,
+    exclusive,
+    parent: parent === undefined ? undefined : `${parent}`,
+    steps: steps === false ? false : undefined,
+    limit,
+    cursor,
+  };
 }
 
 /** Whether a list with this filter has the run. */
-export function isSelected(run: Pick<RunSummary, "state" | "exclusive"> & { readonly queued?: boolean | undefined; readonly parent?: string | undefined }, { states = [], queued, exclusive, parent, steps }: RunFilter): boolean {
-  const hasState = (states.length === 0 && !queued) || states.includes(run.state) || (queued === true && run.queued === true && run.state === "running");
-  return hasState && (exclusive === undefined || exclusive === run.exclusive) && hasParent(run.parent, { parent, steps });
+export function isSelected(
+  run: Pick<RunSummary, "state" | "exclusive"> & {
+    readonly queued?: boolean | undefined;
+    readonly parent?: string | undefined;
+  },
+  { states = [], queued, exclusive, parent, steps }: RunFilter,
+): boolean {
+  const hasState =
+    (states.length === 0 && !queued) ||
+    states.includes(run.state) ||
+    (queued === true && run.queued === true && run.state === "running");
+  return (
+    hasState && (exclusive === undefined || exclusive === run.exclusive) && hasParent(run.parent, { parent, steps })
+  );
 }
 
 /** Whether a list with this filter may have runs with this parent. */
-export const hasParent = (given: string | undefined, { parent, steps }: RunFilter): boolean => (parent === undefined ? steps !== false || given === undefined : `${parent}` === given);
+export const hasParent = (given: string | undefined, { parent, steps }: RunFilter): boolean =>
+  parent === undefined ? steps !== false || given === undefined : `${parent}` === given;
 
 export function checkList({ states, queued, exclusive, parent, steps, limit }: ListOptions, maxLimit: number): void {
   check("queued", queued, queued === true, "true");
@@ -83,7 +114,12 @@ export function checkList({ states, queued, exclusive, parent, steps, limit }: L
   if (parent !== undefined) checkId("run", parent);
   if (parent !== undefined && steps === false) bad("parent selects steps, and `steps: false` omits them: use only one");
   check("exclusive", exclusive, isRunId(exclusive), "the label of exclusive runs");
-  check("states", states, Array.isArray(states) && states.every((state) => runStates.includes(state)), `an array of ${runStates.join(", ")}; for queued runs, use the option queued`);
+  check(
+    "states",
+    states,
+    Array.isArray(states) && states.every((state) => runStates.includes(state)),
+    `an array of ${runStates.join(", ")}; for queued runs, use the option queued`,
+  );
   check("limit", limit, isSequence(limit) && limit >= 1 && limit <= maxLimit, `an integer from 1 to ${maxLimit}`);
 }
 
@@ -99,9 +135,15 @@ export class RunRequests {
   async get(id: string | number, withParts: boolean | "tail", signal?: AbortSignal): Promise<Snapshot> {
     const request = { op: "get", run: checkId("run", id) };
     for (let tries = 1; ; tries++) {
-      const first = await (withParts === "tail" ? this.#getTail(request, signal) : this.#send(withParts ? request : { ...request, parts: false }, signal));
+      const first = await (withParts === "tail"
+        ? this.#getTail(request, signal)
+        : this.#send(withParts ? request : { ...request, parts: false }, signal));
       const run = readRun(first);
-      const place = { epoch: typeof first.epoch === "string" ? first.epoch : undefined, after: isSequence(first.up_to_seq) ? first.up_to_seq : 0, seen: {} };
+      const place = {
+        epoch: typeof first.epoch === "string" ? first.epoch : undefined,
+        after: isSequence(first.up_to_seq) ? first.up_to_seq : 0,
+        seen: {},
+      };
       try {
         return { run: { ...run, parts: await this.#withLaterPages(request, run.parts, first.more) }, place };
       } catch (error) {
@@ -112,7 +154,9 @@ export class RunRequests {
 
   /** A server up to 0.5 rejects the field, and is asked for the whole text. */
   #getTail(request: object, signal?: AbortSignal): Promise<Record<string, unknown>> {
-    return this.#send({ ...request, tail: true }, signal).catch((error: unknown) => ((error as StatuswireError).errCode === badRequest ? this.#send(request, signal) : Promise.reject(error)));
+    return this.#send({ ...request, tail: true }, signal).catch((error: unknown) =>
+      (error as StatuswireError).errCode === badRequest ? this.#send(request, signal) : Promise.reject(error),
+    );
   }
 
   async #withLaterPages(request: object, parts: Run["parts"], cursor: unknown): Promise<Run["parts"]> {
@@ -127,7 +171,9 @@ export class RunRequests {
   /** Whether the history after a place reports the run's deletion. False if it cannot be read. */
   async wasDeleted(id: string, after: Place, signal: AbortSignal): Promise<boolean> {
     try {
-      for await (const status of this.#client.conversation(this.conversation).history({ categories: ["workflow"], after, signal })) {
+      for await (const status of this.#client
+        .conversation(this.conversation)
+        .history({ categories: ["workflow"], after, signal })) {
         if (status.run === id && isDeletion(status)) return true;
       }
     } catch {
@@ -147,7 +193,12 @@ export class RunRequests {
   }
 
   /** `attempt` is the one that the user saw. */
-  async answer(id: string | number, question: string | number, value: unknown, attempt: number | undefined): Promise<void> {
+  async answer(
+    id: string | number,
+    question: string | number,
+    value: unknown,
+    attempt: number | undefined,
+  ): Promise<void> {
     checkAnswer(value);
     checkAttempt(attempt);
     const request = { op: "answer", run: checkId("run", id), question: checkId("question", question), value };

@@ -78,7 +78,9 @@ class Restarts {
   }
 
   #poll(isBackstop: boolean): void {
-    const waiter = [...this.#waiters].find(({ run, isFinal }) => !isFinal() && (isBackstop || !this.#feed?.conversations.has(run.conversation)));
+    const waiter = [...this.#waiters].find(
+      ({ run, isFinal }) => !isFinal() && (isBackstop || !this.#feed?.conversations.has(run.conversation)),
+    );
     if (!waiter) return;
     this.#waiters.delete(waiter);
     this.#waiters.add(waiter);
@@ -91,7 +93,9 @@ class Restarts {
       this.#feed = now;
     };
     try {
-      await (await this.#client.latest(["workflow"], { signal, onChange })).closed;
+      await (
+        await this.#client.latest(["workflow"], { signal, onChange })
+      ).closed;
     } catch {
       // The directory cannot list, or the grant or an older server has no feed.
     }
@@ -100,7 +104,8 @@ class Restarts {
 
   #compare({ run, isFinal, upTo, check, checkSoon }: Waiter, before: LatestState | undefined, now: LatestState): void {
     const lastIn = (feed: LatestState | undefined): Status | undefined => feed?.conversations.get(run.conversation);
-    const isOpenIn = (feed: LatestState | undefined): boolean => feed?.summaries.get(run.conversation)?.runs.some(({ id }) => id === run.id) === true;
+    const isOpenIn = (feed: LatestState | undefined): boolean =>
+      feed?.summaries.get(run.conversation)?.runs.some(({ id }) => id === run.id) === true;
     const last = lastIn(now);
     if (last?.run === run.id && revOf(last) === run.rev) return; // its end is still the newest event
     if (isFinal() && (!last || last.sequence <= Math.max(upTo, lastIn(before)?.sequence ?? 0))) return;

@@ -12,12 +12,15 @@ export const runStates: readonly RunState[] = ["running", "waiting", "completed"
 export const hasEnded = (state: RunState): boolean => state !== "running" && state !== "waiting";
 
 /** Whether this ended run can change: a later attempt restarts it, or the worker of a job reports after its timeout. */
-export const canRestart = ({ state, cancelRequested, job }: RunSummary): boolean => (state === "timed_out" && job === true) || ((state === "failed" || state === "timed_out") && !cancelRequested);
+export const canRestart = ({ state, cancelRequested, job }: RunSummary): boolean =>
+  (state === "timed_out" && job === true) || ((state === "failed" || state === "timed_out") && !cancelRequested);
 
 /** The attempt as users see it. A job's `attempt` also grows after a wait, so only its retries count. */
-export function shownAttempt(
-  run: { job?: boolean | undefined; retries?: number | undefined; attempt?: number },
-): number {
+export function shownAttempt(run: {
+  job?: boolean | undefined;
+  retries?: number | undefined;
+  attempt?: number;
+}): number {
   return run.job ? (run.retries ?? 0) + 1 : (run.attempt ?? 1);
 }
 
@@ -130,14 +133,21 @@ export const attemptOf = (value: unknown): number => (typeof value === "number" 
 const dateOf = (value: unknown): Date => new Date(textOf(value));
 
 /** A record's own entry: `constructor` is a valid name for a part or a question. */
-export const entryOf = <T>(record: Readonly<Record<string, T>>, name: string): T | undefined => (Object.hasOwn(record, name) ? record[name] : undefined);
+export const entryOf = <T>(record: Readonly<Record<string, T>>, name: string): T | undefined =>
+  Object.hasOwn(record, name) ? record[name] : undefined;
 
-export const mapValues = <T, U>(record: Readonly<Record<string, T>>, change: (value: T, name: string) => U): Record<string, U> =>
-  Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value, name)]));
+export const mapValues = <T, U>(
+  record: Readonly<Record<string, T>>,
+  change: (value: T, name: string) => U,
+): Record<string, U> => Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value, name)]));
 
-export const withText = (parts: Run["parts"], part: string, text: string): Run["parts"] => ({ ...parts, [part]: (entryOf(parts, part) ?? "") + text });
+export const withText = (parts: Run["parts"], part: string, text: string): Run["parts"] => ({
+  ...parts,
+  [part]: (entryOf(parts, part) ?? "") + text,
+});
 
-export const invalidReply = (): UnavailableError => new UnavailableError("unavailable", "invalid run reply from the server");
+export const invalidReply = (): UnavailableError =>
+  new UnavailableError("unavailable", "invalid run reply from the server");
 
 export function readSummary(reply: unknown): RunSummary {
   const run = fieldsOf(reply);
@@ -172,7 +182,15 @@ export function readSummary(reply: unknown): RunSummary {
 
 function readCounts(counts: Metadata): StepCounts {
   const of = (state: string): number => Number(counts[state] ?? 0);
-  return { queued: of("queued"), running: of("running"), waiting: of("waiting"), completed: of("completed"), failed: of("failed"), cancelled: of("cancelled"), timedOut: of("timed_out") };
+  return {
+    queued: of("queued"),
+    running: of("running"),
+    waiting: of("waiting"),
+    completed: of("completed"),
+    failed: of("failed"),
+    cancelled: of("cancelled"),
+    timedOut: of("timed_out"),
+  };
 }
 
 export const readParts = (reply: unknown): Run["parts"] => mapValues(fieldsOf(fieldsOf(reply).parts), textOf);
@@ -187,7 +205,9 @@ export function readRun(reply: unknown): Run {
     ...(isObject(omitted) && { omitted: mapValues(omitted, Number) }),
     questions: mapValues(fieldsOf(questions), (question, id) => readQuestion(question, id, canControl)),
     // The reply lacks the sequence of this status. `upTo` orders it correctly before later ones.
-    progress: isObject(progress) ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true }) : undefined,
+    progress: isObject(progress)
+      ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true })
+      : undefined,
     error,
     result,
     ...(Array.isArray(failed) && { failedAttempts: failed.map(readFailedAttempt) }),
@@ -199,7 +219,8 @@ const readFailedAttempt = (failure: Metadata): FailedAttempt =>
 
 /** `canControl` is the run's, if a user got it. */
 export function readQuestion(question: unknown, id: string, canControl?: unknown): Question {
-  const { text, options, metadata, state, attempt, asked_at, expires_at, answer, approvers, can_answer, needs_worker } = fieldsOf(question);
+  const { text, options, metadata, state, attempt, asked_at, expires_at, answer, approvers, can_answer, needs_worker } =
+    fieldsOf(question);
   return {
     id,
     text: textOf(text),
@@ -220,37 +241,66 @@ const readAnswer = ({ user, value, at }: Metadata): Answer => ({ user: textOf(us
 
 /** The `rev` of the event that a status reports; undefined for any other status. */
 export const revOf = ({ category, run, metadata }: Status): number | undefined =>
-  category === "workflow" && run !== undefined && typeof metadata.run_event === "string" && typeof metadata.rev === "number" ? metadata.rev : undefined;
+  category === "workflow" &&
+  run !== undefined &&
+  typeof metadata.run_event === "string" &&
+  typeof metadata.rev === "number"
+    ? metadata.rev
+    : undefined;
 
 /** The parent of the step whose event a status reports. */
-export const parentOf = (status: Status): string | undefined => (revOf(status) === undefined ? undefined : textOf(status.metadata.parent) || undefined);
+export const parentOf = (status: Status): string | undefined =>
+  revOf(status) === undefined ? undefined : textOf(status.metadata.parent) || undefined;
 
 /** Whether a status reports that its run was deleted, with all earlier statuses of that run. */
-export const isDeletion = (status: Status<unknown>): boolean => revOf(status as Status) !== undefined && (status as Status).metadata.run_event === "deleted";
+export const isDeletion = (status: Status<unknown>): boolean =>
+  revOf(status as Status) !== undefined && (status as Status).metadata.run_event === "deleted";
 
 /** The run with the step counts of a later reply. */
-export const withChildren = <T extends RunSummary>({ children: _children, ...run }: T, { children }: RunSummary): T => ({ ...run, ...(children && { children }) }) as T;
+export const withChildren = <T extends RunSummary>({ children: _children, ...run }: T, { children }: RunSummary): T =>
+  ({ ...run, ...(children && { children }) }) as T;
 
-const closed = (questions: Run["questions"]): Run["questions"] => mapValues(questions, (question): Question => (question.state === "open" ? { ...question, state: "closed" } : question));
+const closed = (questions: Run["questions"]): Run["questions"] =>
+  mapValues(questions, (question): Question =>
+    question.state === "open" ? { ...question, state: "closed" } : question,
+  );
 
 /** The run after its next event, given as the metadata of the event's status. An event that needs a get, such as a restart, skips a `rev`, so it never is the next. */
 export function afterEvent(before: Run, event: Metadata): Run {
   const run = { ...before, rev: before.rev + 1, state: (event.state as RunState | undefined) ?? before.state };
   const id = textOf(event.question);
   const asked = entryOf(run.questions, id);
-  const withQuestion = (question: Question | undefined): Run => (question ? { ...run, questions: { ...run.questions, [id]: question } } : run);
+  const withQuestion = (question: Question | undefined): Run =>
+    question ? { ...run, questions: { ...run.questions, [id]: question } } : run;
   switch (event.run_event) {
     case "cancel_requested":
-      return { ...run, cancelRequested: true, cancelledBy: textOf(event.user), questions: run.state === "waiting" ? run.questions : closed(run.questions) }; // an older server keeps waiting
+      return {
+        ...run,
+        cancelRequested: true,
+        cancelledBy: textOf(event.user),
+        questions: run.state === "waiting" ? run.questions : closed(run.questions),
+      }; // an older server keeps waiting
     case "asked":
-      return withQuestion(readQuestion({ ...event, state: run.cancelRequested && run.state !== "waiting" ? "closed" : "open", asked_at: event.at }, id, run.canControl));
+      return withQuestion(
+        readQuestion(
+          { ...event, state: run.cancelRequested && run.state !== "waiting" ? "closed" : "open", asked_at: event.at },
+          id,
+          run.canControl,
+        ),
+      );
     case "answered":
       return withQuestion(asked && { ...asked, state: "answered", answer: readAnswer(event) });
     case "question_expired":
       return withQuestion(asked && { ...asked, state: "expired" });
     case "ended": {
       const { queued: _queued, retryAt: _retryAt, ...ended } = run;
-      return { ...ended, questions: closed(run.questions), endedAt: dateOf(event.at), error: event.error, result: event.result };
+      return {
+        ...ended,
+        questions: closed(run.questions),
+        endedAt: dateOf(event.at),
+        error: event.error,
+        result: event.result,
+      };
     }
     default:
       return run;

@@ -47,7 +47,10 @@ export abstract class Tracker implements Standing {
 
   /** It is reported as ended because the conversation is missing, but begins if access arrives. */
   get isOverdue(): boolean {
-    return !this.waitsForAccess && ((this.#missing.isOverdue && isNotTheirs(this.obstacle)) || this.#following?.isOverdue === true);
+    return (
+      !this.waitsForAccess &&
+      ((this.#missing.isOverdue && isNotTheirs(this.obstacle)) || this.#following?.isOverdue === true)
+    );
   }
 
   get state(): SubscriptionState {
@@ -131,12 +134,24 @@ export abstract class Tracker implements Standing {
       else this.end(reason);
     };
     const onReady = (): void => (from ? undefined : this.onGap());
-    this.#following = new Following(this.host, this.conversation, categories, { onStatus: (status) => this.onStatus(status), onTruncated: () => this.onGap(), onReady, onLimited: onReady, changed }, from);
+    this.#following = new Following(
+      this.host,
+      this.conversation,
+      categories,
+      {
+        onStatus: (status) => this.onStatus(status),
+        onTruncated: () => this.onGap(),
+        onReady,
+        onLimited: onReady,
+        changed,
+      },
+      from,
+    );
   }
 
   /** Repeats a request until it succeeds or fails for good. Rejects once the signal is aborted. */
   protected async persist<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    for (let attempt = 0; ; ) {
+    for (let attempt = 0; ;) {
       try {
         await unlessAborted(this.host.client.connected, signal);
         const reply = await request();

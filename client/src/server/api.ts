@@ -69,11 +69,13 @@ const batchHeaders = { Prefer: "wait=0" };
 export const attemptMillis = 30_000;
 export const defaultRetryMillis = 60_000;
 
-export const isTemporary = (error: unknown): error is StatuswireError => error instanceof StatuswireError && error.retryable;
+export const isTemporary = (error: unknown): error is StatuswireError =>
+  error instanceof StatuswireError && error.retryable;
 
 /** The wait before a request is repeated. `attempt` counts from 0. */
 export const retryDelayOf = (error: StatuswireError, attempt: number): number =>
-  (error.retryAfterMillis ?? 0) + backoffMillis({ firstMillis: 50, lastMillis: 1_000 }, attempt, 0.5 + Math.random() / 2);
+  (error.retryAfterMillis ?? 0) +
+  backoffMillis({ firstMillis: 50, lastMillis: 1_000 }, attempt, 0.5 + Math.random() / 2);
 
 export class Api {
   readonly #url: string;
@@ -85,7 +87,10 @@ export class Api {
   #hasReached = false;
 
   /** `retriesProxyPages` is for the 404 or the maintenance page that some proxies send while the server restarts. */
-  constructor({ url, token, retryMillis = defaultRetryMillis, fetch: custom }: PublisherOptions, { retriesProxyPages = false } = {}) {
+  constructor(
+    { url, token, retryMillis = defaultRetryMillis, fetch: custom }: PublisherOptions,
+    { retriesProxyPages = false } = {},
+  ) {
     this.#retriesProxyPages = retriesProxyPages;
     this.#url = baseOf(url);
     this.#token = typeof token === "string" ? token.trim() : "";
@@ -96,22 +101,38 @@ export class Api {
     this.#fetch = (address, init) => (custom ?? fetch)(address, init); // edge runtimes reject a fetch that has a `this`
   }
 
-  async publish(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal): Promise<Acknowledgement> {
+  async publish(
+    conversation: string,
+    status: OutgoingStatus & RunFields,
+    signal?: AbortSignal,
+  ): Promise<Acknowledgement> {
     return acknowledgementOf(await this.store(conversation, status, signal));
   }
 
   /** Returns the server's whole acknowledgement. With `batchMillis`, the status may wait so long to share a request. */
-  async store(conversation: string, status: OutgoingStatus & RunFields, signal?: AbortSignal, batchMillis?: number): Promise<Reply> {
+  async store(
+    conversation: string,
+    status: OutgoingStatus & RunFields,
+    signal?: AbortSignal,
+    batchMillis?: number,
+  ): Promise<Reply> {
     if (!isObject(status as unknown)) bad("a status must be an object with category and text");
     const path = `${conversationPath(conversation)}/statuses`;
     const json = jsonOf({ ...status, id: status.id ?? randomId() });
     const sendAlone = (): Promise<Result> => this.#attempt("POST", path, json, attemptMillis, signal);
-    const send = batchMillis === undefined ? sendAlone : () => unlessAborted(this.#batcher.send({ conversation, json, sendAlone }, batchMillis), signal);
+    const send =
+      batchMillis === undefined
+        ? sendAlone
+        : () => unlessAborted(this.#batcher.send({ conversation, json, sendAlone }, batchMillis), signal);
     return this.#retry(send, signal);
   }
 
   /** Sends an idempotent request and returns the reply. Retries temporary errors. */
-  async call(method: string, path: string, { body, signal, timeoutMillis = attemptMillis }: Call = {}): Promise<Record<string, unknown>> {
+  async call(
+    method: string,
+    path: string,
+    { body, signal, timeoutMillis = attemptMillis }: Call = {},
+  ): Promise<Record<string, unknown>> {
     const json = body === undefined ? null : jsonOf(body);
     return this.#retry(() => this.#attempt(method, path, json, timeoutMillis, signal), signal);
   }
@@ -135,18 +156,36 @@ export class Api {
     const results = Array.isArray(reply.results) ? reply.results.map(fieldsOf) : [];
     return results.map((result) => {
       if (result.alone === true) return undefined;
-      return result.error === undefined && "seq" in result ? result : this.#errorOf(Number(fieldsOf(result.error).code), result);
+      return result.error === undefined && "seq" in result
+        ? result
+        : this.#errorOf(Number(fieldsOf(result.error).code), result);
     });
   }
 
-  async #attempt(method: string, path: string, body: string | null, timeoutMillis: number, signal: AbortSignal | undefined): Promise<Result> {
+  async #attempt(
+    method: string,
+    path: string,
+    body: string | null,
+    timeoutMillis: number,
+    signal: AbortSignal | undefined,
+  ): Promise<Result> {
     const request = new AbortController();
     const abort = (): void => request.abort();
     const timer = setTimeout(abort, timeoutMillis);
     signal?.addEventListener("abort", abort);
     try {
-      const headers = { Authorization: `Bearer ${this.#token}`, "Content-Type": "application/json", ...(path === batchPath && batchHeaders) };
-      const response = await this.#fetch(this.#url + path, { method, headers, body, redirect: "manual", signal: request.signal });
+      const headers = {
+        Authorization: `Bearer ${this.#token}`,
+        "Content-Type": "application/json",
+        ...(path === batchPath && batchHeaders),
+      };
+      const response = await this.#fetch(this.#url + path, {
+        method,
+        headers,
+        body,
+        redirect: "manual",
+        signal: request.signal,
+      });
       const text = await response.text();
       const reply = parseJson(response.ok ? text : this.#redact(text));
       if (response.ok && isObject(reply)) {
@@ -157,9 +196,13 @@ export class Api {
       const error = this.#errorOf(response.status, reply, this.#retriesProxyPages && path !== batchPath);
       return Object.assign(error, { retryAfterMillis: error.retryAfterMillis ?? retryAfterOf(response) });
     } catch (error) {
-      if (request.signal.aborted) return new UnavailableError("timeout", `no reply from ${this.#url} within ${timeoutMillis} ms`);
+      if (request.signal.aborted)
+        return new UnavailableError("timeout", `no reply from ${this.#url} within ${timeoutMillis} ms`);
       // The original is not attached as a cause: it may hold the request's headers.
-      return new ConnectionError("connect_failed", `cannot reach ${this.#url}: ${this.#redact(messageOf(fieldsOf(error).cause ?? error) || messageOf(error))}`);
+      return new ConnectionError(
+        "connect_failed",
+        `cannot reach ${this.#url}: ${this.#redact(messageOf(fieldsOf(error).cause ?? error) || messageOf(error))}`,
+      );
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
@@ -172,12 +215,27 @@ export class Api {
     const isProxyPage = this.#hasReached && error?.errCode === undefined && (status === 200 || status === 404);
     const mayPass = status === 408 || status === 429 || !(status < 500) || (retriesProxyPages && isProxyPage);
     const code = runCodeOf(error?.errCode);
-    if (error && code) return new RequestError("refused", error.message, { code, errCode: error.errCode, retryAfterMillis: error.retryAfterMillis });
+    if (error && code)
+      return new RequestError("refused", error.message, {
+        code,
+        errCode: error.errCode,
+        retryAfterMillis: error.retryAfterMillis,
+      });
     if (!mayPass) {
-      return error ?? new RequestError("not_served", `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`);
+      return (
+        error ??
+        new RequestError(
+          "not_served",
+          `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`,
+        )
+      );
     }
     if (error?.retryable === true) return error;
-    return new UnavailableError("unavailable", error?.message ?? `${this.#url} replied with HTTP ${status}`, { errCode: error?.errCode, code: error?.code, retryAfterMillis: error?.retryAfterMillis });
+    return new UnavailableError("unavailable", error?.message ?? `${this.#url} replied with HTTP ${status}`, {
+      errCode: error?.errCode,
+      code: error?.code,
+      retryAfterMillis: error?.retryAfterMillis,
+    });
   }
 
   #redact(text: string): string {
@@ -187,25 +245,30 @@ export class Api {
 
 export function conversationPath(given: string | number): string {
   const id = Number.isInteger(given) ? `${given}` : given;
-  if (!isConversationId(id)) bad(`${shown(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
+  if (!isConversationId(id))
+    bad(`${shown(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
   return `/v1/conversations/${id}`;
 }
 
-export const runPath = (conversation: string | number, id: string | number): string => `${conversationPath(conversation)}/runs/${encodeURIComponent(checkId("run", id))}`;
+export const runPath = (conversation: string | number, id: string | number): string =>
+  `${conversationPath(conversation)}/runs/${encodeURIComponent(checkId("run", id))}`;
 
-export const questionPath = (run: string, id: string | number): string => `${run}/questions/${encodeURIComponent(checkId("question", id))}`;
+export const questionPath = (run: string, id: string | number): string =>
+  `${run}/questions/${encodeURIComponent(checkId("question", id))}`;
 
 /** Returns a user's id as a string. The server checks its length and characters. */
 export function checkUser(name: string, given: string | number): string {
   const user = textOfId(given);
-  if (typeof user !== "string" || user === "" || /\p{Surrogate}/u.test(user)) bad(`${name} is ${shown(given)}: expected the id of a user, as a string or an integer`);
+  if (typeof user !== "string" || user === "" || /\p{Surrogate}/u.test(user))
+    bad(`${name} is ${shown(given)}: expected the id of a user, as a string or an integer`);
   return user;
 }
 
 /** The value is not quoted in the error: it may hold a password, or be the token. */
 function baseOf(url: string | URL): string {
   const [, base] = /^(https?:\/\/[^\s/?#@]+[^\s?#]*?)\/*$/i.exec(String(url).trim()) ?? [];
-  if (base === undefined || /^https?:\/\/[^/]*@/i.test(base)) bad("url must be an http:// or https:// address without credentials or a query");
+  if (base === undefined || /^https?:\/\/[^/]*@/i.test(base))
+    bad("url must be an http:// or https:// address without credentials or a query");
   return base as string;
 }
 

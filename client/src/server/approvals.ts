@@ -46,10 +46,22 @@ export async function newestApprovals(publisher: Publisher, conversation: string
 }
 
 /** Asks the questions, and returns the id of their run. */
-export async function askApprovals(publisher: Publisher, turn: WorkerRun, approvals: readonly Approval[], options: AskingOptions): Promise<string> {
+export async function askApprovals(
+  publisher: Publisher,
+  turn: WorkerRun,
+  approvals: readonly Approval[],
+  options: AskingOptions,
+): Promise<string> {
   const { controllers, isAdvisory } = options;
-  const questions = controllers ? await Promise.all(approvals.map((approval) => withDigests(approval, controllers))) : approvals;
-  const required = { turn: turn.id, attempt: turn.attempt, ...(controllers && { controlled: true }), ...(isAdvisory && { advisory: true }) };
+  const questions = controllers
+    ? await Promise.all(approvals.map((approval) => withDigests(approval, controllers)))
+    : approvals;
+  const required = {
+    turn: turn.id,
+    attempt: turn.attempt,
+    ...(controllers && { controlled: true }),
+    ...(isAdvisory && { advisory: true }),
+  };
   const listing = { ...required, approvals: approvals.map(({ id }) => id) };
   const metadata = utf8(JSON.stringify(listing)).length <= maxMetadataBytes ? listing : required;
   for (let tries = 1; ; tries++) {
@@ -69,20 +81,47 @@ export async function askApprovals(publisher: Publisher, turn: WorkerRun, approv
 export async function askAgain(publisher: Publisher, run: StoredRun, { controllers }: AskingOptions): Promise<void> {
   const { conversation, title, metadata, questions } = run;
   const approvals = Object.values(questions);
-  if (approvals.length === 0 || approvals[0]?.metadata.controllers_digest !== (controllers && (await digestOfUsers(controllers)))) return;
+  if (
+    approvals.length === 0 ||
+    approvals[0]?.metadata.controllers_digest !== (controllers && (await digestOfUsers(controllers)))
+  )
+    return;
   await closeApprovals(publisher, run);
-  await ask(publisher, conversation, approvals, { title, controllers, metadata }).catch((error: unknown) => hasCode(error, "run_exclusive") || Promise.reject(error));
+  await ask(publisher, conversation, approvals, { title, controllers, metadata }).catch(
+    (error: unknown) => hasCode(error, "run_exclusive") || Promise.reject(error),
+  );
 }
 
-const digestOfUsers = (users: readonly (string | number)[]): Promise<string> => digestOf(Object.fromEntries(users.map((user) => [user, true])));
+const digestOfUsers = (users: readonly (string | number)[]): Promise<string> =>
+  digestOf(Object.fromEntries(users.map((user) => [user, true])));
 
 async function withDigests(approval: Approval, controllers: readonly (string | number)[]): Promise<Approval> {
   const { metadata, call } = approval;
-  return { ...approval, metadata: { ...metadata, controllers_digest: await digestOfUsers(controllers), call_digest: call && (await digestOf(call)) } };
+  return {
+    ...approval,
+    metadata: {
+      ...metadata,
+      controllers_digest: await digestOfUsers(controllers),
+      call_digest: call && (await digestOf(call)),
+    },
+  };
 }
 
-async function ask(publisher: Publisher, conversation: string, approvals: readonly Approval[], { title, controllers, metadata }: RunOptions, stop?: AbortSignal): Promise<string> {
-  const run = await publisher.startRun(conversation, { id: newApprovalRunId(), exclusive: approvalLabel, title, controllers, timeoutMillis, metadata });
+async function ask(
+  publisher: Publisher,
+  conversation: string,
+  approvals: readonly Approval[],
+  { title, controllers, metadata }: RunOptions,
+  stop?: AbortSignal,
+): Promise<string> {
+  const run = await publisher.startRun(conversation, {
+    id: newApprovalRunId(),
+    exclusive: approvalLabel,
+    title,
+    controllers,
+    timeoutMillis,
+    metadata,
+  });
   try {
     for (const { text, ...question } of approvals) await run.askWithoutWaiting(text, { ...question, timeout: "30d" });
     await (stop?.aborted ? run.end({ state: "cancelled" }) : run.release());
@@ -96,7 +135,9 @@ async function ask(publisher: Publisher, conversation: string, approvals: readon
 
 /** Ends the run, so that no further answer counts. */
 export async function closeApprovals(publisher: Publisher, run: StoredRun | undefined): Promise<void> {
-  if (run !== undefined && !hasEnded(run.state)) await (await publisher.startRun(run.conversation, { id: run.id, timeoutMillis })).end();
+  if (run !== undefined && !hasEnded(run.state))
+    await (await publisher.startRun(run.conversation, { id: run.id, timeoutMillis })).end();
 }
 
-export const hasAnswer = ({ questions, cancelRequested }: StoredRun): boolean => !cancelRequested && Object.values(questions).some(({ state }) => state === "answered");
+export const hasAnswer = ({ questions, cancelRequested }: StoredRun): boolean =>
+  !cancelRequested && Object.values(questions).some(({ state }) => state === "answered");

@@ -52,14 +52,18 @@ export class Batcher {
   }
 
   #enqueue(delta: Delta, waitMillis: number): Promise<Result> {
-    if (this.#batch.length === maxStatuses || this.#length + delta.json.length > maxLength) void this.#flush(this.#batch);
+    if (this.#batch.length === maxStatuses || this.#length + delta.json.length > maxLength)
+      void this.#flush(this.#batch);
     const { promise, resolve } = deferred<Result>();
     const batch = this.#batch;
     batch.push({ ...delta, resolve });
     this.#length += delta.json.length;
     // Each delta has its own timers: an edge runtime cancels the timers and fetches of a request that has ended.
     const due = setTimeout(() => void this.#flush(batch), waitMillis);
-    const late = setTimeout(() => resolve(new UnavailableError("timeout", `no reply within ${this.#timeoutMillis} ms`)), this.#timeoutMillis);
+    const late = setTimeout(
+      () => resolve(new UnavailableError("timeout", `no reply within ${this.#timeoutMillis} ms`)),
+      this.#timeoutMillis,
+    );
     return promise.finally(() => {
       clearTimeout(due);
       clearTimeout(late);
@@ -76,7 +80,9 @@ export class Batcher {
 
   /** Returns undefined if the route is rejected, as by an older server or a proxy that does not know it. */
   async #sendTogether(batch: readonly Delta[]): Promise<Results | undefined> {
-    const items = batch.map(({ conversation, json }) => `{"conversation":${JSON.stringify(conversation)},"status":${json}}`);
+    const items = batch.map(
+      ({ conversation, json }) => `{"conversation":${JSON.stringify(conversation)},"status":${json}}`,
+    );
     const reply = await this.#sendBatch(`[${items.join(",")}]`);
     if (!(reply instanceof StatuswireError) && reply.length === batch.length) return reply;
     if (reply instanceof StatuswireError && reply.retryable) return batch.map(() => reply);

@@ -29,7 +29,8 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
    * is a system message. Its approvals are checked against the stored answers, so pass it with `controllers`.
    * The user's last text is the default `title`.
    */
-  readonly messages?: readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
+  readonly messages?:
+    readonly { readonly id: string; readonly role: string; readonly parts: readonly unknown[] }[] | undefined;
   /** From a shared chat's request: the newest turn that the user saw. */
   readonly after?: string | null | undefined;
   /**
@@ -64,7 +65,8 @@ type Produce = (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>;
 type Started = Turn & { readonly isOldServer?: boolean };
 
 /** Whether the caller uses an option that came with turns. Programs from before expect every request to be answered. */
-const takesTurns = ({ messages, after, attempt, parallel }: StreamChatOptions): boolean => messages !== undefined || after !== undefined || attempt !== undefined || parallel === false;
+const takesTurns = ({ messages, after, attempt, parallel }: StreamChatOptions): boolean =>
+  messages !== undefined || after !== undefined || attempt !== undefined || parallel === false;
 
 const badRequest = 20101;
 const isBadRequest = (error: unknown): boolean => error instanceof StatuswireError && error.errCode === badRequest;
@@ -80,14 +82,19 @@ const isBadRequest = (error: unknown): boolean => error instanceof StatuswireErr
  */
 export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
   const { messages, after, changes, parallel, hideErrors } = options;
-  if (changes != null && !(isChanges(changes) && messages !== undefined)) bad("changes must be those of the page's request, and needs its messages");
+  if (changes != null && !(isChanges(changes) && messages !== undefined))
+    bad("changes must be those of the page's request, and needs its messages");
   check("hideErrors", hideErrors, typeof hideErrors === "boolean", "true or false");
   check("messages", messages, Array.isArray(messages), "the messages of the page's request");
-  if (parallel && (messages !== undefined || after !== undefined)) bad("a parallel answer is no turn, so it takes neither messages nor after");
+  if (parallel && (messages !== undefined || after !== undefined))
+    bad("a parallel answer is no turn, so it takes neither messages nor after");
   if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
   const titled = { ...options, title: options.title ?? titleOf(messages) };
   const started = await start(publisher, titled);
-  return { id: started.run.id, finished: started.isNew ? answer(publisher, started, titled, produce) : Promise.resolve() };
+  return {
+    id: started.run.id,
+    finished: started.isNew ? answer(publisher, started, titled, produce) : Promise.resolve(),
+  };
 }
 
 /** The user's last message, which the latest feed shows while the answer is under way. */
@@ -100,44 +107,85 @@ function titleOf(messages: StreamChatOptions["messages"]): string | undefined {
 const isShown = (message: unknown): boolean => ["user", "assistant"].includes(String(fieldsOf(message).role));
 
 async function start(publisher: Publisher, options: StreamChatOptions): Promise<Started> {
-  const { chatId, runId, messages, after, changes, parallel, category, hideErrors: _hideErrors, onError = logError, timeoutMillis = 30_000, ...rest } = options;
+  const {
+    chatId,
+    runId,
+    messages,
+    after,
+    changes,
+    parallel,
+    category,
+    hideErrors: _hideErrors,
+    onError = logError,
+    timeoutMillis = 30_000,
+    ...rest
+  } = options;
   const run = { ...rest, id: runId, timeoutMillis };
   const last: unknown = messages?.at(-1);
   const { id, parts } = fieldsOf(last);
-  if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) bad("the last of messages is no UIMessage: it needs an id and parts");
-  const changed = messages?.slice(0, -1).filter((message) => isShown(message) && changes?.changed.includes(message.id)) ?? [];
-  const input = messages && (isShown(last) ? { messages: [...changed, last], changes: changesToStore(String(runId), changes) } : { messages: [] });
+  if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts)))
+    bad("the last of messages is no UIMessage: it needs an id and parts");
+  const changed =
+    messages?.slice(0, -1).filter((message) => isShown(message) && changes?.changed.includes(message.id)) ?? [];
+  const input =
+    messages &&
+    (isShown(last)
+      ? { messages: [...changed, last], changes: changesToStore(String(runId), changes) }
+      : { messages: [] });
   const claims = { decisions: decisionsOf(last), hasStrayApproval: hasStrayApproval(messages ?? []) };
-  const asTurn = (): Promise<Turn> => startTurn(publisher, chatId, { ...run, format: chatFormat, replace: true, after, input, ...claims, awaitsStop: takesTurns(options), category });
+  const asTurn = (): Promise<Turn> =>
+    startTurn(publisher, chatId, {
+      ...run,
+      format: chatFormat,
+      replace: true,
+      after,
+      input,
+      ...claims,
+      awaitsStop: takesTurns(options),
+      category,
+    });
   if (messages !== undefined || after !== undefined) return asTurn();
 
   // The caller may have been written before turns. It expects no rejection, and its server or its own Publisher may be as old.
-  if (typeof publisher.listRuns !== "function") return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
+  if (typeof publisher.listRuns !== "function")
+    return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
   try {
     if (!parallel && run.controllers && isUnansweredId(String(runId))) {
       await newestApprovals(publisher, chatId); // an old server rejects this, and never had questions
       throw refusalOf("turn_outdated");
     }
     if (!parallel && runId !== undefined && isRequested(runId)) {
-      const turn = await asTurn().catch((error: unknown) => (isTurnRefusal(error) && !takesTurns(options) ? undefined : Promise.reject(error)));
+      const turn = await asTurn().catch((error: unknown) =>
+        isTurnRefusal(error) && !takesTurns(options) ? undefined : Promise.reject(error),
+      );
       if (turn !== undefined) return turn;
     }
     const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
-    if (started.isNew && !parallel) await newestApprovals(publisher, chatId).then((asked) => closeApprovals(publisher, asked)).catch((error: unknown) => report(onError, error));
+    if (started.isNew && !parallel)
+      await newestApprovals(publisher, chatId)
+        .then((asked) => closeApprovals(publisher, asked))
+        .catch((error: unknown) => report(onError, error));
     return started;
   } catch (error) {
     if (isBadRequest(error)) return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
     if (!isTurnRefusal(error) || (run.attempt ?? 1) !== 1) throw error;
-    const refused = await startUnlabelled(publisher, chatId, { ...run, metadata: { ...run.metadata, refused: error.code } });
+    const refused = await startUnlabelled(publisher, chatId, {
+      ...run,
+      metadata: { ...run.metadata, refused: error.code },
+    });
     if (refused.isNew) await refused.run.end({ error });
     return { run: refused.run, isNew: false };
   }
 }
 
 async function startUnlabelled(publisher: Publisher, chatId: string, options: RunOptions): Promise<Turn> {
-  if (options.attempt !== undefined && options.id !== undefined) refuseTakeover(await find(publisher, chatId, options.id), options.attempt);
+  if (options.attempt !== undefined && options.id !== undefined)
+    refuseTakeover(await find(publisher, chatId, options.id), options.attempt);
   const worker = randomId();
-  const run = await publisher.startRun(chatId, { ...options, metadata: { ...options.metadata, format: chatFormat, worker } });
+  const run = await publisher.startRun(chatId, {
+    ...options,
+    metadata: { ...options.metadata, format: chatFormat, worker },
+  });
   const isNew = !run.alreadyEnded && run.metadata.worker === worker;
   if (!isNew) await run.release();
   return { run, isNew };
@@ -145,7 +193,12 @@ async function startUnlabelled(publisher: Publisher, chatId: string, options: Ru
 
 const isLast = (chunk: unknown): boolean => ["finish", "abort"].includes(String(fieldsOf(chunk).type));
 
-async function answer(publisher: Publisher, { run, isOldServer }: Started, options: StreamChatOptions, produce: Produce): Promise<void> {
+async function answer(
+  publisher: Publisher,
+  { run, isOldServer }: Started,
+  options: StreamChatOptions,
+  produce: Produce,
+): Promise<void> {
   const { category, messages, parallel, hideErrors, onError = logError } = options;
   const isBasic = isOldServer || typeof run.replace !== "function"; // also a WorkerRun that the caller wrote
   const writer = new ChunkWriter(run, category, !isBasic);
@@ -157,11 +210,15 @@ async function answer(publisher: Publisher, { run, isOldServer }: Started, optio
   try {
     try {
       for await (const given of chunks) {
-        const chunk = hideErrors && given.type === "error" ? { type: "error", errorText: report(onError, new Error(String(fieldsOf(given).errorText))) } : given;
+        const chunk =
+          hideErrors && given.type === "error"
+            ? { type: "error", errorText: report(onError, new Error(String(fieldsOf(given).errorText))) }
+            : given;
         writer.write(chunk);
         approvals.take(chunk);
         if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
-        if (text.length < 4 * previewLength) text += chunk.type === "text-delta" ? (fieldsOf(chunk).delta ?? "") : chunk.type === "text-end" ? " " : "";
+        if (text.length < 4 * previewLength)
+          text += chunk.type === "text-delta" ? (fieldsOf(chunk).delta ?? "") : chunk.type === "text-end" ? " " : "";
         if (chunk.type === "error") error ??= String(fieldsOf(chunk).errorText);
       }
     } finally {
@@ -173,5 +230,8 @@ async function answer(publisher: Publisher, { run, isOldServer }: Started, optio
   const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
   const outcome = { error, result, text, approvals: parallel || isBasic ? [] : approvals.all };
   const onFailure = (failure: unknown): void => void report(onError, failure);
-  await chunks.close(() => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure), onFailure);
+  await chunks.close(
+    () => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure),
+    onFailure,
+  );
 }

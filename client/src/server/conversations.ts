@@ -56,7 +56,8 @@ export const conversationCalls = (api: Api): ConversationCalls => ({
     await api.call("DELETE", conversationPath(id)).catch(unlessNotFound); // also what a retry gets after a lost reply
   },
   addMember: async (conversation, user) => readConversation(await api.call("PUT", memberPath(conversation, user))),
-  removeMember: async (conversation, user) => readConversation(await api.call("DELETE", memberPath(conversation, user))),
+  removeMember: async (conversation, user) =>
+    readConversation(await api.call("DELETE", memberPath(conversation, user))),
 });
 
 function memberPath(conversation: string | number, given: string | number): string {
@@ -76,5 +77,11 @@ const stringsOf = (value: unknown): string[] => (Array.isArray(value) ? value.ma
 function readConversation(reply: Record<string, unknown>): StoredConversation {
   const { id, owner, members, title, categories } = fieldsOf(reply.conversation);
   if (typeof id !== "string") throw new UnavailableError("unavailable", "invalid conversation reply from the server");
-  return { id, owner: String(owner ?? ""), members: stringsOf(members), title: typeof title === "string" ? title : undefined, categories: stringsOf(categories) };
+  return {
+    id,
+    owner: String(owner ?? ""),
+    members: stringsOf(members),
+    title: typeof title === "string" ? title : undefined,
+    categories: stringsOf(categories),
+  };
 }

@@ -34,17 +34,25 @@ export interface Records {
   readonly asked: StoredRun | undefined;
 }
 
-export const hasClaims = ({ decisions = [], hasStrayApproval = false }: Claims): boolean => decisions.length > 0 || hasStrayApproval;
+export const hasClaims = ({ decisions = [], hasStrayApproval = false }: Claims): boolean =>
+  decisions.length > 0 || hasStrayApproval;
 
-export const isControlled = ({ controllers }: Claims, { asked }: Records): boolean => Boolean(controllers) || asked?.metadata.controlled === true;
+export const isControlled = ({ controllers }: Claims, { asked }: Records): boolean =>
+  Boolean(controllers) || asked?.metadata.controlled === true;
 
-export const currentApprovals = ({ turn, asked }: Records): StoredRun | undefined => (asked && isCurrent(asked, turn) ? asked : undefined);
+export const currentApprovals = ({ turn, asked }: Records): StoredRun | undefined =>
+  asked && isCurrent(asked, turn) ? asked : undefined;
 
-const lacksPayload = ({ isPlainYes = false }: Decision, question: Question | undefined): boolean => isPlainYes && question?.metadata.needs_payload === true;
+const lacksPayload = ({ isPlainYes = false }: Decision, question: Question | undefined): boolean =>
+  isPlainYes && question?.metadata.needs_payload === true;
 
 /** Whether a stored "yes" cannot be given to the agent. Its question must then be asked again, because only the first answer counts. */
 export const hasUnusableAnswer = ({ decisions = [] }: Claims, { questions }: StoredRun): boolean =>
-  decisions.some((decision) => lacksPayload(decision, entryOf(questions, decision.id)) && entryOf(questions, decision.id)?.answer?.value === "yes");
+  decisions.some(
+    (decision) =>
+      lacksPayload(decision, entryOf(questions, decision.id)) &&
+      entryOf(questions, decision.id)?.answer?.value === "yes",
+  );
 
 export async function areValid(claims: Claims, records: Records): Promise<boolean> {
   if (claims.hasStrayApproval && isControlled(claims, records)) return false;
@@ -60,7 +68,9 @@ async function isValid(decision: Decision, claims: Claims, records: Records): Pr
   // A restore fails the run, and its answers may have been acted on since the backup.
   const question = approvals?.state === "failed" ? undefined : approvals && entryOf(approvals.questions, id);
   if (approvals === undefined || question === undefined) {
-    const mayBeOpen = records.turn ? approvalIdsOf(records.turn.result).includes(id) : approvals === undefined || entryOf(approvals.questions, id) !== undefined;
+    const mayBeOpen = records.turn
+      ? approvalIdsOf(records.turn.result).includes(id)
+      : approvals === undefined || entryOf(approvals.questions, id) !== undefined;
     return mayBeOpen && (isDenial || !needsAnswer);
   }
   if (approvals.cancelRequested || lacksPayload(decision, question)) return false;
@@ -68,12 +78,15 @@ async function isValid(decision: Decision, claims: Claims, records: Records): Pr
   if (question.answer === undefined) return question.state === "open" ? !needsAnswer : isDenial;
   if (!isAnswer(question, question.metadata.controllers_digest === undefined ? value : exactValue)) return false;
   if (!needsAnswer || isDenial) return true;
-  const isByController = approvals.metadata.controlled === true || claims.controllers?.map(String).includes(question.answer.user) === true;
+  const isByController =
+    approvals.metadata.controlled === true || claims.controllers?.map(String).includes(question.answer.user) === true;
   return isByController && isAbout(question, decision);
 }
 
 /** An answer counts only for the call that the user saw. Questions of other writers may say less about it. */
 async function isAbout({ metadata }: Question, { call }: Decision): Promise<boolean> {
   if (call === undefined) return true;
-  return metadata.call_digest === undefined ? (metadata.tool_call ?? call.id) === call.id : metadata.call_digest === (await digestOf(call));
+  return metadata.call_digest === undefined
+    ? (metadata.tool_call ?? call.id) === call.id
+    : metadata.call_digest === (await digestOf(call));
 }

@@ -3,11 +3,16 @@
 import { isObject } from "../status.ts";
 import { utf8 } from "./hmac.ts";
 
-const hexOf = (bytes: ArrayBuffer): string => Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
+const hexOf = (bytes: ArrayBuffer): string =>
+  Array.from(new Uint8Array(bytes), (byte) => byte.toString(16).padStart(2, "0")).join("");
 
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(",")}]`;
-  if (isObject(value)) return `{${Object.keys(value).toSorted().map((name) => `${JSON.stringify(name)}:${canonical(value[name])}`).join(",")}}`;
+  if (isObject(value))
+    return `{${Object.keys(value)
+      .toSorted()
+      .map((name) => `${JSON.stringify(name)}:${canonical(value[name])}`)
+      .join(",")}}`;
   if (typeof value !== "number") return JSON.stringify(value);
   // Languages print numbers differently.
   const bits = new ArrayBuffer(8);
@@ -15,6 +20,8 @@ function canonical(value: unknown): string {
   return hexOf(bits);
 }
 
-export const sha256Of = async (text: string): Promise<string> => hexOf(await crypto.subtle.digest("SHA-256", utf8(text)));
+export const sha256Of = async (text: string): Promise<string> =>
+  hexOf(await crypto.subtle.digest("SHA-256", utf8(text)));
 
-export const digestOf = async (value: unknown): Promise<string> => sha256Of(canonical(JSON.parse(JSON.stringify(value ?? null))));
+export const digestOf = async (value: unknown): Promise<string> =>
+  sha256Of(canonical(JSON.parse(JSON.stringify(value ?? null))));

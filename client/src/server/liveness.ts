@@ -16,7 +16,10 @@ export function heartbeatsOf(run: Reply): { intervalMillis: number; timeoutMilli
 
 /** One long poll. Returns the run, which is unchanged if the poll has timed out. */
 export async function nextChange(api: Api, path: string, rev: number, signal: AbortSignal): Promise<Reply> {
-  const run = await api.call("GET", `${path}?parts=false&wait=${pollMillis}ms&rev=${rev}`, { signal, timeoutMillis: pollMillis + attemptMillis });
+  const run = await api.call("GET", `${path}?parts=false&wait=${pollMillis}ms&rev=${rev}`, {
+    signal,
+    timeoutMillis: pollMillis + attemptMillis,
+  });
   if (!(Number(run.rev) > rev)) await pause(100, signal); // a stopping server or a cache may reply at once
   return run;
 }
@@ -27,4 +30,10 @@ export const named = (name: string, message: string): Error => Object.assign(new
 export const cancelReason = (): Error => named("AbortError", "a user cancelled the run");
 
 export const takeoverReason = (attempt: number): Error =>
-  Object.assign(new RequestError("refused", `a later attempt has taken over the run from attempt ${attempt}`, { code: "stale_attempt", errCode: 20311 }), { name: "AbortError" });
+  Object.assign(
+    new RequestError("refused", `a later attempt has taken over the run from attempt ${attempt}`, {
+      code: "stale_attempt",
+      errCode: 20311,
+    }),
+    { name: "AbortError" },
+  );

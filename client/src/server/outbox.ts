@@ -24,7 +24,12 @@ export interface BufferOptions {
 }
 
 export function checkBufferOptions({ flushMillis, bufferLength }: BufferOptions): void {
-  check("flushMillis", flushMillis, typeof flushMillis === "number" && flushMillis >= 0 && flushMillis <= 60_000, "a number from 0 to 60000");
+  check(
+    "flushMillis",
+    flushMillis,
+    typeof flushMillis === "number" && flushMillis >= 0 && flushMillis <= 60_000,
+    "a number from 0 to 60000",
+  );
   check("bufferLength", bufferLength, typeof bufferLength === "number" && bufferLength >= 1, "a number from 1");
 }
 
@@ -81,7 +86,11 @@ export class Outbox {
   #closed: Error | undefined;
 
   /** `onFailure` reports a lost delta. Nothing is sent after it, so a part never has a gap. */
-  constructor(send: Send, onFailure: (error: unknown) => void, { flushMillis, bufferLength = defaultBufferLength }: BufferOptions) {
+  constructor(
+    send: Send,
+    onFailure: (error: unknown) => void,
+    { flushMillis, bufferLength = defaultBufferLength }: BufferOptions,
+  ) {
     this.#send = send;
     this.#onFailure = onFailure;
     this.#window = new MergeWindow(flushMillis);
@@ -117,7 +126,9 @@ export class Outbox {
     this.#unsent.clear();
     this.#window.end();
     const { promise, resolve, reject } = deferred<Acknowledgement>();
-    this.#last = this.#last.then(() => (this.#failure ? reject(this.#failure.error) : this.#send(status).then(acknowledgementOf).then(resolve, reject)));
+    this.#last = this.#last.then(() =>
+      this.#failure ? reject(this.#failure.error) : this.#send(status).then(acknowledgementOf).then(resolve, reject),
+    );
     return promise;
   }
 
@@ -172,7 +183,10 @@ export class Outbox {
   #ensureSpace(length: number, replacing: string | undefined): void {
     const needed = this.makeSpace(length, replacing, this.#maxLength);
     if (needed <= this.#maxLength) return;
-    this.#overflow = new RequestError("buffer_full", `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: await run.ready() between writes, or raise it`);
+    this.#overflow = new RequestError(
+      "buffer_full",
+      `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: await run.ready() between writes, or raise it`,
+    );
     this.close(this.#overflow);
     this.#onFailure(this.#overflow);
     throw this.#overflow;
@@ -229,9 +243,13 @@ export class Outbox {
         const batchMillis = this.#deltasSent === 0 ? 0 : this.#window.batchMillis;
         this.#deltasSent++;
         const id = `${this.#idPrefix}${this.#deltasSent}`;
-        const reply = await this.#send({ category, append: delta.part, text: piece, ...(replace && { replace }), id }, batchMillis);
+        const reply = await this.#send(
+          { category, append: delta.part, text: piece, ...(replace && { replace }), id },
+          batchMillis,
+        );
         this.#window.follow(reply.flush_ms);
-        if (reply.joined === false) throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
+        if (reply.joined === false)
+          throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
         this.#setText(delta, delta.text.slice(piece.length));
       }
       this.#buffered.delete(delta);

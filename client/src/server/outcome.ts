@@ -27,13 +27,18 @@ export interface Circumstances {
 /** Older servers reject a longer error instead of cutting it. */
 const maxErrorBytes = 4_096;
 
-export const isFinal = (state: unknown): state is EndState => state === "completed" || state === "failed" || state === "cancelled" || state === "timed_out";
+export const isFinal = (state: unknown): state is EndState =>
+  state === "completed" || state === "failed" || state === "cancelled" || state === "timed_out";
 
 /** Whether an error only reports that the work was stopped. */
-export const isAbort = (error: unknown, cancel: Error | undefined): boolean => fieldsOf(error).name === "AbortError" || error === cancel?.message || error === String(cancel);
+export const isAbort = (error: unknown, cancel: Error | undefined): boolean =>
+  fieldsOf(error).name === "AbortError" || error === cancel?.message || error === String(cancel);
 
 /** The fields of an `end` request. */
-export function endRequestOf({ state, error, result }: Outcome, { cancel, stopsByThrowing, noReturnAttempt }: Circumstances = {}): object {
+export function endRequestOf(
+  { state, error, result }: Outcome,
+  { cancel, stopsByThrowing, noReturnAttempt }: Circumstances = {},
+): object {
   const hasError = error !== undefined && error !== null;
   const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
   const otherError = isAbort(error, cancel) ? undefined : error;
@@ -45,4 +50,5 @@ export function endRequestOf({ state, error, result }: Outcome, { cancel, stopsB
   return { state, result, error: describe(state === "cancelled" ? otherError : error) };
 }
 
-export const describe = (error: unknown): unknown => shortened(error instanceof Error ? error.message : error, maxErrorBytes);
+export const describe = (error: unknown): unknown =>
+  shortened(error instanceof Error ? error.message : error, maxErrorBytes);

@@ -12,13 +12,22 @@ interface QueueCalls {
    * Creates a run that waits for a worker, which takes it with `job` or `startRun`. A run that exists is not queued again.
    * In a web request, pass `AbortSignal.timeout` as `signal`, and enqueue the job even after an error.
    */
-  queueRun(conversation: string | number, options?: QueueOptions, request?: { readonly signal?: AbortSignal }): Promise<StoredRun>;
+  queueRun(
+    conversation: string | number,
+    options?: QueueOptions,
+    request?: { readonly signal?: AbortSignal },
+  ): Promise<StoredRun>;
   /**
    * Does `work` as the run `id`, and reports how it ended: docs/reference/job-call.md. Resolves with the work's result,
    * with the stored result if the run was completed before, and with undefined if the run is cancelled or waits for
    * an answer. Let a rejection reach your queue: it is the work's error, or the queue's own postponement.
    */
-  job<T>(conversation: string | number, id: string | number, work: Work<T>, options?: JobOptions): Promise<T | undefined>;
+  job<T>(
+    conversation: string | number,
+    id: string | number,
+    work: Work<T>,
+    options?: JobOptions,
+  ): Promise<T | undefined>;
 }
 
 /**
@@ -27,7 +36,11 @@ interface QueueCalls {
  */
 export interface Publisher<Id = Widened, Text = Widened> extends Added<QueueCalls & RunCalls & ConversationCalls> {
   /** Resolves when the status is stored. */
-  publish(conversation: string, status: OutgoingStatus, options?: { readonly signal?: AbortSignal }): Promise<Acknowledgement>;
+  publish(
+    conversation: string,
+    status: OutgoingStatus,
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<Acknowledgement>;
   /** Starts a run, which sends heartbeats until you call `end` or `release`. */
   startRun(conversation: string, options?: RunOptions<Id>): Promise<WorkerRun<Id, Text>>;
 }

@@ -33,11 +33,22 @@ export interface Answer {
 /** The fields of an `ask` request, without the text. */
 export function askRequestOf(asking: AskOptions): object {
   const { options, metadata, approvers, needsWorker } = asking;
-  return { options, timeout: timeoutOf(asking), metadata, approvers: textOfIds(approvers), needs_worker: needsWorker || undefined };
+  return {
+    options,
+    timeout: timeoutOf(asking),
+    metadata,
+    approvers: textOfIds(approvers),
+    needs_worker: needsWorker || undefined,
+  };
 }
 
-export const answerOf = (stored: unknown): Answer => ({ user: String(fieldsOf(stored).user), value: fieldsOf(stored).value });
+export const answerOf = (stored: unknown): Answer => ({
+  user: String(fieldsOf(stored).user),
+  value: fieldsOf(stored).value,
+});
 
-export const questionExpired = (text: string): Error => new RequestError("timeout", `nobody answered the question ${shown(text)} in time`);
+export const questionExpired = (text: string): Error =>
+  new RequestError("timeout", `nobody answered the question ${shown(text)} in time`);
 
-export const questionWithdrawn = (text: string): Error => new RequestError("refused", `the question ${shown(text)} was withdrawn`, { code: "question_closed", errCode: 20305 });
+export const questionWithdrawn = (text: string): Error =>
+  new RequestError("refused", `the question ${shown(text)} was withdrawn`, { code: "question_closed", errCode: 20305 });

@@ -132,23 +132,40 @@ export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras
 
 const idOf = ({ id = randomId() }: QueueOptions): string => checkId("run", id);
 
-export async function queueRun(api: Api, conversation: string | number, options: QueueOptions, signal?: AbortSignal): Promise<StoredRun> {
+export async function queueRun(
+  api: Api,
+  conversation: string | number,
+  options: QueueOptions,
+  signal?: AbortSignal,
+): Promise<StoredRun> {
   const body = { ...startRequestOf(options), queued: true };
   const run = readStoredRun(await api.call("PUT", runPath(conversation, idOf(options)), { body, signal }));
   if (run.state === "completed" || run.state === "cancelled") {
-    warn({ conversation, id: run.id }, `it is queued again although it is ${run.state}, so its job will be skipped: give each job its own id`);
+    warn(
+      { conversation, id: run.id },
+      `it is queued again although it is ${run.state}, so its job will be skipped: give each job its own id`,
+    );
   }
   return run;
 }
 
-export async function startRun(api: Api, conversation: string, options: RunOptions<string | number>): Promise<StartedRun & RunExtras> {
+export async function startRun(
+  api: Api,
+  conversation: string,
+  options: RunOptions<string | number>,
+): Promise<StartedRun & RunExtras> {
   const id = idOf(options);
   const path = runPath(conversation, id);
   checkBufferOptions(options);
   const claim = options.attempt === undefined ? undefined : randomId();
   const started = await api.call("PUT", path, { body: { ...startRequestOf(options), worker: claim } });
   // Release 0.4 replies with the ended attempt, which is no reason to skip the job.
-  if (options.attempt !== undefined && (started.state === "failed" || started.state === "timed_out") && started.cancel_requested !== true) throw attemptEnded(id, attemptOf(started.attempt), started.state);
+  if (
+    options.attempt !== undefined &&
+    (started.state === "failed" || started.state === "timed_out") &&
+    started.cancel_requested !== true
+  )
+    throw attemptEnded(id, attemptOf(started.attempt), started.state);
   const worker = new Worker(api, conversation, id, started, claim, options);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
@@ -163,7 +180,11 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
     part: (name, { category } = {}) => partOf(name, category).writer,
     replace(name, text, { category } = {}) {
       // The server would append the text.
-      if (started.replace !== true) throw new RequestError("bad_request", "the run does not allow replacing: start it with `replace: true`", { code: "bad_request", errCode: 20101 });
+      if (started.replace !== true)
+        throw new RequestError("bad_request", "the run does not allow replacing: start it with `replace: true`", {
+          code: "bad_request",
+          errCode: 20101,
+        });
       partOf(name, category).replace(text);
     },
     ready: () => worker.outbox.ready(),
@@ -183,14 +204,24 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
 }
 
 export const attemptEnded = (id: string, attempt: number, state: EndState): Error =>
-  new RequestError("refused", `attempt ${attempt} of run ${JSON.stringify(id)} has ended as ${state}: start a higher attempt`, { code: "run_ended", errCode: 20302 });
+  new RequestError(
+    "refused",
+    `attempt ${attempt} of run ${JSON.stringify(id)} has ended as ${state}: start a higher attempt`,
+    { code: "run_ended", errCode: 20302 },
+  );
 
 /** Options that are not in use are left out, because older servers reject them. */
 export function startRequestOf(options: RunOptions<string | number>): object {
   const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace, parent } = options;
-  check("attempt", attempt, attempt === "next" || (isSequence(attempt) && attempt >= 1), `an integer from 1, or "next"`);
+  check(
+    "attempt",
+    attempt,
+    attempt === "next" || (isSequence(attempt) && attempt >= 1),
+    `an integer from 1, or "next"`,
+  );
   if (resume && attempt === undefined) bad(`resume needs an attempt: add \`attempt: "next"\``);
-  if (ifNewest !== undefined && exclusive === undefined) bad("ifNewest needs exclusive: it compares runs with that label");
+  if (ifNewest !== undefined && exclusive === undefined)
+    bad("ifNewest needs exclusive: it compares runs with that label");
   return {
     title: shortened(title, maxTextBytes),
     timeout: timeoutOf(options),
@@ -201,9 +232,13 @@ export function startRequestOf(options: RunOptions<string | number>): object {
     resume: resume || undefined,
     if_exists: options.ifExists || undefined,
     exclusive: exclusive === undefined ? undefined : checkId("label", exclusive),
-    if_newest: ifNewest === undefined ? undefined : ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest),
+    if_newest:
+      ifNewest === undefined ? undefined : ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest),
     replace: replace || undefined,
     parent: parent === undefined ? undefined : checkId("run", parent),
-    queue_timeout: timeoutOf({ timeout: options.queueTimeout, timeoutMillis: options.queueTimeoutMillis }, "queueTimeout"),
+    queue_timeout: timeoutOf(
+      { timeout: options.queueTimeout, timeoutMillis: options.queueTimeoutMillis },
+      "queueTimeout",
+    ),
   };
 }

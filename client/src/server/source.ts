@@ -57,7 +57,9 @@ export class Reading<T> {
   /** Closes the source, and calls `endTurn` once that is done or takes long. `onError` gets what the source throws meanwhile. */
   async close(endTurn: () => Promise<void>, onError: (error: unknown) => void): Promise<void> {
     const closed = atMost(closeMillis, this.#finish())
-      .catch((error: unknown) => error === this.#signal.reason || fieldsOf(error).name === "AbortError" || onError(error))
+      .catch(
+        (error: unknown) => error === this.#signal.reason || fieldsOf(error).name === "AbortError" || onError(error),
+      )
       .finally(() => void this.#drop().catch(() => {}));
     await atMost(settleMillis, closed);
     await endTurn();
@@ -71,7 +73,8 @@ export class Reading<T> {
     // Any other source would go on with its work if it were read further.
     if (this.#hasLast || (next && next.done !== true && this.#isLast(next.value))) {
       // A source that never waits would keep a timer from firing.
-      for (const deadline = Date.now() + closeMillis; Date.now() < deadline; ) if ((await iterator.next()).done === true) break;
+      for (const deadline = Date.now() + closeMillis; Date.now() < deadline;)
+        if ((await iterator.next()).done === true) break;
     }
     await Promise.all([this.#drop(), this.#interrupted]);
   }
@@ -85,7 +88,10 @@ export class Reading<T> {
 function iteratorOf<T>(source: Source<T>): AsyncIterator<T, unknown> {
   if (!("getReader" in source)) return source[Symbol.asyncIterator]();
   const reader = source.getReader();
-  return { next: () => reader.read() as Promise<IteratorResult<T, unknown>>, return: async () => ({ done: true, value: await reader.cancel() }) };
+  return {
+    next: () => reader.read() as Promise<IteratorResult<T, unknown>>,
+    return: async () => ({ done: true, value: await reader.cancel() }),
+  };
 }
 
 const hidden = "An error occurred.";

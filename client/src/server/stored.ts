@@ -20,7 +20,11 @@ export interface StoredRunPage {
 
 export interface RunCalls {
   /** The run with its questions and its whole text, or with `parts: false` without the text. */
-  getRun(conversation: string | number, id: string | number, options?: { readonly parts?: boolean }): Promise<StoredRun>;
+  getRun(
+    conversation: string | number,
+    id: string | number,
+    options?: { readonly parts?: boolean },
+  ): Promise<StoredRun>;
   /** One page of runs. */
   listRuns(conversation: string | number, options?: ListOptions): Promise<StoredRunPage>;
   /**
@@ -31,15 +35,29 @@ export interface RunCalls {
   answerRun(
     conversation: string | number,
     id: string | number,
-    answer: { readonly question: string | number; readonly value: unknown; readonly user: string | number; readonly attempt?: number | undefined; readonly askedAt?: Date | string | undefined },
+    answer: {
+      readonly question: string | number;
+      readonly value: unknown;
+      readonly user: string | number;
+      readonly attempt?: number | undefined;
+      readonly askedAt?: Date | string | undefined;
+    },
   ): Promise<void>;
   /** Asks for a user, whose access applies, that the run be cancelled. Needs a key that may act for users. */
-  cancelRun(conversation: string | number, id: string | number, options: { readonly user: string | number }): Promise<void>;
+  cancelRun(
+    conversation: string | number,
+    id: string | number,
+    options: { readonly user: string | number },
+  ): Promise<void>;
   /**
    * Ends a run without holding it, such as a queued parent. The default state is `failed` with an `error`, and otherwise
    * `completed`. After a restart, pass the run's `attempt`. Resolves with the final state, which is the earlier one if it had ended.
    */
-  endRun(conversation: string | number, id: string | number, outcome?: Outcome & { readonly attempt?: number | undefined }): Promise<EndState>;
+  endRun(
+    conversation: string | number,
+    id: string | number,
+    outcome?: Outcome & { readonly attempt?: number | undefined },
+  ): Promise<EndState>;
   /**
    * Deletes an ended run with its steps and their statuses. A missing run is no error. Rejects with the code `run_open`
    * while it or a step is open. Needs a key that may manage conversations.
@@ -51,13 +69,19 @@ const forBackEnd = <T extends RunSummary>({ canControl: _canControl, ...run }: T
 
 export const readStoredRun = (reply: unknown): StoredRun => forBackEnd(readRun(reply));
 
-const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> => readStoredRun(await api.call("GET", withParts ? path : `${path}?parts=false`));
+const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> =>
+  readStoredRun(await api.call("GET", withParts ? path : `${path}?parts=false`));
 
 export const runCalls = (api: Api): RunCalls => ({
   getRun: async (conversation, id, { parts = true } = {}) => getRun(api, runPath(conversation, id), parts),
   async listRuns(conversation, options = {}) {
-    const query = Object.entries(listQueryOf(options)).flatMap(([name, value]) => (value === undefined ? [] : [[name, `${value}`]]));
-    const { runs, next } = await api.call("GET", `${conversationPath(conversation)}/runs?${new URLSearchParams(query)}`);
+    const query = Object.entries(listQueryOf(options)).flatMap(([name, value]) =>
+      value === undefined ? [] : [[name, `${value}`]],
+    );
+    const { runs, next } = await api.call(
+      "GET",
+      `${conversationPath(conversation)}/runs?${new URLSearchParams(query)}`,
+    );
     if (!Array.isArray(runs)) throw invalidReply();
     return { runs: runs.map((run) => forBackEnd(readSummary(run))), next: typeof next === "string" ? next : undefined };
   },
@@ -66,8 +90,15 @@ export const runCalls = (api: Api): RunCalls => ({
     checkAnswer(value);
     checkAttempt(attempt);
     // An invalid Date would be sent as null, which the server takes for no condition.
-    check("askedAt", askedAt, typeof askedAt === "string" || Number.isFinite(askedAt?.getTime?.()), "the askedAt of the question");
-    await api.call("POST", `${questionPath(runPath(conversation, id), question)}/answer`, { body: { value, user: checkUser("user", user), attempt, asked_at: askedAt } });
+    check(
+      "askedAt",
+      askedAt,
+      typeof askedAt === "string" || Number.isFinite(askedAt?.getTime?.()),
+      "the askedAt of the question",
+    );
+    await api.call("POST", `${questionPath(runPath(conversation, id), question)}/answer`, {
+      body: { value, user: checkUser("user", user), attempt, asked_at: askedAt },
+    });
   },
   async cancelRun(conversation, id, options) {
     await api.call("POST", `${runPath(conversation, id)}/cancel`, { body: { user: checkUser("user", options?.user) } });
@@ -76,7 +107,8 @@ export const runCalls = (api: Api): RunCalls => ({
     const path = runPath(conversation, id);
     checkAttempt(outcome.attempt);
     try {
-      return (await api.call("POST", `${path}/end`, { body: { ...endRequestOf(outcome), attempt: outcome.attempt } })).state as EndState;
+      return (await api.call("POST", `${path}/end`, { body: { ...endRequestOf(outcome), attempt: outcome.attempt } }))
+        .state as EndState;
     } catch (error) {
       const stored = hasCode(error, "run_ended") ? await getRun(api, path, false) : undefined;
       if (!isFinal(stored?.state)) throw error;
@@ -85,6 +117,8 @@ export const runCalls = (api: Api): RunCalls => ({
   },
   async deleteRun(conversation, id) {
     // A retry after a lost reply finds no run either.
-    await api.call("DELETE", runPath(conversation, id)).catch((error: unknown) => hasCode(error, "run_not_found") || Promise.reject(error));
+    await api
+      .call("DELETE", runPath(conversation, id))
+      .catch((error: unknown) => hasCode(error, "run_not_found") || Promise.reject(error));
   },
 });

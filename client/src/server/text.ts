@@ -26,7 +26,8 @@ function jsonBytesOf(character: string): number {
 }
 
 /** Cuts a string; returns any other value as it is. */
-export const shortened = (value: unknown, maxBytes: number): unknown => (typeof value === "string" ? prefixWithin(wellFormed(value.slice(0, maxBytes)), maxBytes) : value);
+export const shortened = (value: unknown, maxBytes: number): unknown =>
+  typeof value === "string" ? prefixWithin(wellFormed(value.slice(0, maxBytes)), maxBytes) : value;
 
 /** What the server keeps of a question, in bytes of UTF-8. */
 const maxQuestionBytes = 4_096;
@@ -36,5 +37,7 @@ export async function shortenedQuestion(value: unknown): Promise<unknown> {
   if (typeof value !== "string") return value;
   const text = wellFormed(value);
   if (prefixWithin(text, maxTextBytes) === text) return text;
-  return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxQuestionBytes)).read) + (await sha256Of(text));
+  return (
+    text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(maxQuestionBytes)).read) + (await sha256Of(text))
+  );
 }

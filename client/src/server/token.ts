@@ -22,11 +22,14 @@ const minSecretBytes = 32;
 export async function signToken(options: TokenOptions): Promise<string> {
   const { secret, user, expiresIn = "1h", issuer, audience } = { ...options };
   const key = utf8(typeof secret === "string" ? secret.replace(/^[ \t\r\n\ufeff]+|[ \t\r\n]+$/g, "") : "");
-  if (key.length < minSecretBytes) bad(`secret must be the server's token secret: a string of at least ${minSecretBytes} bytes`);
+  if (key.length < minSecretBytes)
+    bad(`secret must be the server's token secret: a string of at least ${minSecretBytes} bytes`);
   const seconds = Math.floor(millisOf(expiresIn) / 1_000);
   check("expiresIn", expiresIn, seconds >= 1, `a duration of at least a second, such as "15m" or "7d"`);
   const now = Math.floor(Date.now() / 1_000);
   const claims = { sub: checkUser("user", user), iat: now, exp: now + seconds, iss: issuer, aud: audience };
-  const content = [{ alg: "HS256", typ: "JWT" }, claims].map((part) => toBase64Url(utf8(JSON.stringify(part)))).join(".");
+  const content = [{ alg: "HS256", typ: "JWT" }, claims]
+    .map((part) => toBase64Url(utf8(JSON.stringify(part))))
+    .join(".");
   return `${content}.${toBase64Url(await sign(key, utf8(content)))}`;
 }

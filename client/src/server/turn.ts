@@ -9,7 +9,16 @@ import { checkId } from "../runs/ids.ts";
 import { hasEnded } from "../runs/run.ts";
 import { recordOf } from "../turns/records.ts";
 import { approvalLabel, inputPart, isTurnRefusal, newRunId, previewPart, refusalOf, turnLabel } from "../turns/turn.ts";
-import { type Approval, askAgain, askApprovals, type AskingOptions, closeApprovals, hasAnswer, newestApprovals, notStored } from "./approvals.ts";
+import {
+  type Approval,
+  askAgain,
+  askApprovals,
+  type AskingOptions,
+  closeApprovals,
+  hasAnswer,
+  newestApprovals,
+  notStored,
+} from "./approvals.ts";
 import { areValid, type Claims, currentApprovals, hasClaims, hasUnusableAnswer, isControlled } from "./decisions.ts";
 import type { Publisher } from "./publisher.ts";
 import { attemptEnded, type RunOptions, type WorkerRun } from "./run.ts";
@@ -47,8 +56,15 @@ export const previewLength = 160;
 
 /** The beginning of a text as one line, for a title or a preview. */
 export function lineOf(text: string): string {
-  const characters = [...text.slice(0, 4 * previewLength).replace(/\s+/g, " ").trim()];
-  return characters.length > previewLength ? `${characters.slice(0, previewLength - 1).join("")}…` : characters.join("");
+  const characters = [
+    ...text
+      .slice(0, 4 * previewLength)
+      .replace(/\s+/g, " ")
+      .trim(),
+  ];
+  return characters.length > previewLength
+    ? `${characters.slice(0, previewLength - 1).join("")}…`
+    : characters.join("");
 }
 
 /** A Stop and the next message travel separately, and the stopped worker needs a moment to end its turn. */
@@ -57,16 +73,38 @@ const pollMillis = 100;
 
 /** Rejects with the code `turn_in_progress` or `turn_outdated`. Resolves once the input is stored. */
 export async function startTurn(publisher: Publisher, conversation: string, options: TurnOptions): Promise<Turn> {
-  const { format, after, input, decisions: _decisions, hasStrayApproval: _stray, awaitsStop: _awaitsStop, category, metadata, ...rest } = options;
+  const {
+    format,
+    after,
+    input,
+    decisions: _decisions,
+    hasStrayApproval: _stray,
+    awaitsStop: _awaitsStop,
+    category,
+    metadata,
+    ...rest
+  } = options;
   check("after", after, after === null || typeof after === "string", "the id of a run, or null");
   if ("resume" in options && options.resume) bad("a turn cannot resume: each attempt writes the whole answer");
   const id = checkId("run", options.id ?? newRunId());
   const record = input && recordOf({ ...input, type: "input" });
   const worker = randomId();
   const start = (ifNewest: string | null): Promise<WorkerRun> =>
-    publisher.startRun(conversation, { ...rest, id, exclusive: turnLabel, ifNewest, metadata: { ...metadata, format, worker } }).catch((error: unknown) => {
-      throw hasCode(error, "run_exclusive") ? refusalOf("turn_in_progress") : hasCode(error, "run_not_newest") ? refusalOf("turn_outdated") : error;
-    });
+    publisher
+      .startRun(conversation, {
+        ...rest,
+        id,
+        exclusive: turnLabel,
+        ifNewest,
+        metadata: { ...metadata, format, worker },
+      })
+      .catch((error: unknown) => {
+        throw hasCode(error, "run_exclusive")
+          ? refusalOf("turn_in_progress")
+          : hasCode(error, "run_not_newest")
+            ? refusalOf("turn_outdated")
+            : error;
+      });
   /** Undefined if the run does not exist. */
   const startAgain = async (): Promise<WorkerRun | undefined> => {
     const known = await find(publisher, conversation, id);
@@ -75,11 +113,13 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
     return start(id);
   };
   const startFirst = (): Promise<WorkerRun> =>
-    admit(publisher, conversation, options).then(start).catch(async (error: unknown) => {
-      const repeated = isTurnRefusal(error) ? await startAgain() : undefined;
-      if (repeated === undefined) throw error;
-      return repeated;
-    });
+    admit(publisher, conversation, options)
+      .then(start)
+      .catch(async (error: unknown) => {
+        const repeated = isTurnRefusal(error) ? await startAgain() : undefined;
+        if (repeated === undefined) throw error;
+        return repeated;
+      });
   const run = (options.attempt === undefined ? undefined : await startAgain()) ?? (await startFirst());
   if (run.alreadyEnded || run.metadata.worker !== worker) {
     await run.release();
@@ -87,7 +127,10 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
   }
   try {
     if (record) run.part(inputPart, { category }).write(record);
-    await Promise.all([run.part(inputPart, { category }).flush(), newestApprovals(publisher, conversation).then((asked) => closeApprovals(publisher, asked))]);
+    await Promise.all([
+      run.part(inputPart, { category }).flush(),
+      newestApprovals(publisher, conversation).then((asked) => closeApprovals(publisher, asked)),
+    ]);
   } catch (error) {
     await run.end({ error: "The message could not be stored." }).catch(() => {});
     throw error;
@@ -114,23 +157,37 @@ export async function endTurn(
   }
   let asked = {};
   if (approvals.length > 0 && error === undefined && !run.signal.aborted) {
-    const id = await run.get({ parts: false }).then(() => askApprovals(publisher, run, approvals, options)).catch(onError);
+    const id = await run
+      .get({ parts: false })
+      .then(() => askApprovals(publisher, run, approvals, options))
+      .catch(onError);
     if (id === undefined && options.controllers && !options.isAdvisory) error = notStored;
     else asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
   }
   const all = { ...result, ...asked };
-  await run.end({ error, result: Object.keys(all).length > 0 ? all : undefined }).catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
+  await run
+    .end({ error, result: Object.keys(all).length > 0 ? all : undefined })
+    .catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
 }
 
 /** A browser chooses the id, and a start with an attempt sets the run's controllers. It must not name a run that holds other questions. */
 export function refuseTakeover(run: StoredRun | undefined, attempt: RunOptions["attempt"]): void {
-  if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined)) throw refusalOf("turn_outdated");
+  if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined))
+    throw refusalOf("turn_outdated");
   // If the dead worker named no attempt, the server would reopen its turn with the text, and two answers would mix.
-  if (run?.state === "timed_out" && !run.cancelRequested && run.attempt === attempt && run.metadata.worker !== undefined) throw attemptEnded(run.id, run.attempt, run.state);
+  if (
+    run?.state === "timed_out" &&
+    !run.cancelRequested &&
+    run.attempt === attempt &&
+    run.metadata.worker !== undefined
+  )
+    throw attemptEnded(run.id, run.attempt, run.state);
 }
 
 export async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
-  return publisher.getRun(conversation, id, { parts: false }).catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
+  return publisher
+    .getRun(conversation, id, { parts: false })
+    .catch((error: unknown) => (hasCode(error, "run_not_found") ? undefined : Promise.reject(error)));
 }
 
 /** Returns the turn to follow, or throws a refusal. The start checks again that it is the newest and has ended. */
@@ -138,21 +195,28 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
   const { id, after, decisions = [], awaitsStop = true } = options;
   const [listed] = (await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 1 })).runs;
   if (listed !== undefined && listed.id === id) throw refusalOf("turn_outdated"); // as a new turn; it may still start again
-  if (listed !== undefined && after !== undefined && listed.id !== after) throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
+  if (listed !== undefined && after !== undefined && listed.id !== after)
+    throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
   if (listed !== undefined && !awaitsStop && !hasEnded(listed.state)) throw refusalOf("turn_in_progress");
   const newest = listed && (await ended(publisher, conversation, listed.id));
   if (!hasClaims(options) && after === undefined) return newest?.id ?? null;
   const records = { turn: newest, asked: await newestApprovals(publisher, conversation) };
   const approvals = currentApprovals(records);
   if (!(await areValid(options, records))) {
-    const mayAskAgain = approvals !== undefined && !approvals.cancelRequested && (newest === undefined || newest.state === "completed");
-    if (mayAskAgain && (approvals.state === "failed" ? isControlled(options, records) : hasUnusableAnswer(options, approvals))) await askAgain(publisher, approvals, options);
+    const mayAskAgain =
+      approvals !== undefined && !approvals.cancelRequested && (newest === undefined || newest.state === "completed");
+    if (
+      mayAskAgain &&
+      (approvals.state === "failed" ? isControlled(options, records) : hasUnusableAnswer(options, approvals))
+    )
+      await askAgain(publisher, approvals, options);
     throw refusalOf("turn_outdated");
   }
   if (decisions.length === 0 && after !== undefined && approvals !== undefined && !hasEnded(approvals.state)) {
     // A new message withdraws the questions, unless an answer comes first: that one must be acted on.
     if (!hasAnswer(approvals)) await closeApprovals(publisher, approvals);
-    if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false }))) throw refusalOf("turn_in_progress");
+    if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false })))
+      throw refusalOf("turn_in_progress");
   }
   return newest?.id ?? null;
 }
@@ -161,13 +225,28 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
 async function admitAgain(publisher: Publisher, known: StoredRun, options: TurnOptions): Promise<void> {
   const { conversation, id, state, cancelRequested } = known;
   refuseTakeover(known, options.attempt);
-  if (options.attempt === undefined || state === "completed" || state === "cancelled" || cancelRequested || !hasClaims(options)) return;
-  const [turn, asked] = await Promise.all([turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)));
-  if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked }))) throw refusalOf("turn_outdated");
+  if (
+    options.attempt === undefined ||
+    state === "completed" ||
+    state === "cancelled" ||
+    cancelRequested ||
+    !hasClaims(options)
+  )
+    return;
+  const [turn, asked] = await Promise.all(
+    [turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)),
+  );
+  if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked })))
+    throw refusalOf("turn_outdated");
 }
 
 /** The newest run with the label that is neither this turn nor one of its approval runs. */
-export async function newestBefore(publisher: Publisher, conversation: string, label: string, turn: string): Promise<StoredRun | undefined> {
+export async function newestBefore(
+  publisher: Publisher,
+  conversation: string,
+  label: string,
+  turn: string,
+): Promise<StoredRun | undefined> {
   const { runs } = await publisher.listRuns(conversation, { exclusive: label, limit: 10 });
   const before = runs.find(({ id, metadata }) => (label === approvalLabel ? metadata.turn : id) !== turn);
   return before && find(publisher, conversation, before.id);

@@ -13,7 +13,14 @@ import { type Api, isTemporary, questionPath, type Reply, runPath } from "./api.
 import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "./liveness.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
 import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
-import { type Answer, answerOf, type AskOptions, askRequestOf, questionExpired, questionWithdrawn } from "./questions.ts";
+import {
+  type Answer,
+  answerOf,
+  type AskOptions,
+  askRequestOf,
+  questionExpired,
+  questionWithdrawn,
+} from "./questions.ts";
 import { shortenedQuestion } from "./text.ts";
 
 export interface WorkerOptions extends BufferOptions {
@@ -46,7 +53,14 @@ export class Worker {
   #superseded: Error | undefined;
   #cancel: Error | undefined;
 
-  constructor(api: Api, conversation: string, id: string, started: Reply, claim: string | undefined, options: WorkerOptions) {
+  constructor(
+    api: Api,
+    conversation: string,
+    id: string,
+    started: Reply,
+    claim: string | undefined,
+    options: WorkerOptions,
+  ) {
     const hasAttempt = claim !== undefined;
     const path = runPath(conversation, id);
     this.#api = api;
@@ -56,13 +70,20 @@ export class Worker {
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
-      (status, batchMillis) => this.#write(() => api.store(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis)),
+      (status, batchMillis) =>
+        this.#write(() =>
+          api.store(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis),
+        ),
       (error) => void this.#lose(error),
       options,
     );
     this.#update(started);
     // A cancelled run is not restarted: it still belongs to the earlier attempt.
-    this.alreadyEnded = isFinal(started.state) ? started.state : hasAttempt && started.cancel_requested === true ? "cancelled" : undefined;
+    this.alreadyEnded = isFinal(started.state)
+      ? started.state
+      : hasAttempt && started.cancel_requested === true
+        ? "cancelled"
+        : undefined;
     if (this.alreadyEnded) {
       this.#ending = Promise.resolve(this.alreadyEnded);
       this.#stop(reasonOf(this.aborted.signal));
@@ -71,7 +92,9 @@ export class Worker {
     const { signal } = this.#stopped;
     void this.#repeat(async () => {
       await pause(intervalMillis, signal);
-      return this.#write(() => api.call("POST", `${path}/heartbeat`, { signal, timeoutMillis, ...(hasAttempt && { body: this.#fence }) }));
+      return this.#write(() =>
+        api.call("POST", `${path}/heartbeat`, { signal, timeoutMillis, ...(hasAttempt && { body: this.#fence }) }),
+      );
     });
     void this.#repeat(() => nextChange(api, path, Number(this.#run.rev), signal));
   }
@@ -91,7 +114,12 @@ export class Worker {
     checkSignal(signal);
     await this.outbox.flush();
     throwIfAborted(signal);
-    const run = await this.#write(async () => this.#api.call("PUT", questionPath(this.#path, id), { body: { text: await shortenedQuestion(text), ...body }, signal: this.aborted.signal }));
+    const run = await this.#write(async () =>
+      this.#api.call("PUT", questionPath(this.#path, id), {
+        body: { text: await shortenedQuestion(text), ...body },
+        signal: this.aborted.signal,
+      }),
+    );
     this.#update(run);
     throwIfAborted(this.aborted.signal);
     return readQuestion(fieldsOf(run.questions)[id], id);
@@ -100,7 +128,7 @@ export class Worker {
   async ask(text: string, options: AskOptions): Promise<Answer> {
     const { signal } = this.aborted;
     const { id } = await this.openQuestion(text, options);
-    for (let hasWithdrawn = false; ; ) {
+    for (let hasWithdrawn = false; ;) {
       throwIfAborted(signal);
       const { state, answer } = fieldsOf(fieldsOf(this.#run.questions)[id]);
       if (state === "answered") return answerOf(answer);
@@ -131,13 +159,18 @@ export class Worker {
     throwIfAborted(signal);
     if (this.#ending || this.#releasing) throw new ClosedError("the run has ended or was released");
     try {
-      this.#update(await this.#write(() => this.#api.call("PATCH", this.#path, { body: { cancelable: false, ...this.#fence }, signal })));
+      this.#update(
+        await this.#write(() =>
+          this.#api.call("PATCH", this.#path, { body: { cancelable: false, ...this.#fence }, signal }),
+        ),
+      );
     } catch (error) {
       if (!hasCode(error, "run_cancelled")) throw error;
       this.#noteCancel();
     }
     throwIfAborted(signal);
-    if (this.#run.no_return_attempt !== this.attempt) throw new RequestError("not_served", "the server did not confirm the point of no return: do not commit the work");
+    if (this.#run.no_return_attempt !== this.attempt)
+      throw new RequestError("not_served", "the server did not confirm the point of no return: do not commit the work");
   }
 
   end(outcome: Outcome): Promise<EndState> {
@@ -158,14 +191,23 @@ export class Worker {
       this.#stop();
     }
     // After an error the run is another worker's, or it times out, as it does on a server without this route.
-    if (holdsRun) await this.#api.call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim, keep_timeout: true } }).catch(() => {});
+    if (holdsRun)
+      await this.#api
+        .call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim, keep_timeout: true } })
+        .catch(() => {});
   }
 
   async #end(outcome: Outcome): Promise<EndState> {
     this.outbox.close(new ClosedError("the run has ended"));
     try {
       await this.outbox.flush();
-      return await this.#sendEnd(endRequestOf(outcome, { cancel: this.#cancel, stopsByThrowing: this.#stopsByThrowing, noReturnAttempt: this.#run.no_return_attempt }));
+      return await this.#sendEnd(
+        endRequestOf(outcome, {
+          cancel: this.#cancel,
+          stopsByThrowing: this.#stopsByThrowing,
+          noReturnAttempt: this.#run.no_return_attempt,
+        }),
+      );
     } catch (failure) {
       if (hasCode(failure, "run_ended") && !this.#superseded) return this.#finalState();
       if (this.#superseded) throw this.#superseded;
@@ -177,7 +219,8 @@ export class Worker {
 
   async #sendEnd(body: object): Promise<EndState> {
     if (isFinal(this.#run.state)) return this.#run.state;
-    return (await this.#write(() => this.#api.call("POST", `${this.#path}/end`, { body: { ...body, ...this.#fence } }))).state as EndState;
+    return (await this.#write(() => this.#api.call("POST", `${this.#path}/end`, { body: { ...body, ...this.#fence } })))
+      .state as EndState;
   }
 
   async #finalState(): Promise<EndState> {
@@ -234,7 +277,8 @@ export class Worker {
     this.#run = run;
     if (run.state === "timed_out") this.#stop(named("TimeoutError", "the run timed out"));
     else if (run.cancel_requested === true) this.#noteCancel();
-    if (isFinal(run.state)) this.#stop(this.#ending ? undefined : named("AbortError", `the run has ended as ${run.state}`));
+    if (isFinal(run.state))
+      this.#stop(this.#ending ? undefined : named("AbortError", `the run has ended as ${run.state}`));
     this.#changed.resolve();
     this.#changed = deferred();
   }

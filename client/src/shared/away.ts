@@ -19,7 +19,8 @@ export class Away {
   report(socket: string, conversations: readonly string[]): void {
     const others = [...this.#bySocket].filter(([other]) => other !== socket);
     this.#bySocket.clear();
-    for (const [one, left] of [[socket, conversations] as const, ...others]) if (left.length > 0) this.#bySocket.set(one, left);
+    for (const [one, left] of [[socket, conversations] as const, ...others])
+      if (left.length > 0) this.#bySocket.set(one, left);
   }
 
   /**
@@ -27,13 +28,21 @@ export class Away {
    * it is undefined if nothing has changed. The last reporter's conversations come first, because
    * the server advises to end the first ones, and only that socket gets the advice.
    */
-  publication(feeds: ReadonlyMap<string, { readonly sockets: ReadonlySet<string> }>, reply?: string): string | undefined {
+  publication(
+    feeds: ReadonlyMap<string, { readonly sockets: ReadonlySet<string> }>,
+    reply?: string,
+  ): string | undefined {
     const left = new Set([...this.#bySocket.values()].flat());
     for (const [subject, { sockets }] of feeds) {
       const [, conversation = ""] = subject.split(".");
       if ([...sockets].some((socket) => !this.#bySocket.get(socket)?.includes(conversation))) left.delete(conversation);
     }
-    if (reply === undefined && left.size === this.#sent.length && this.#sent.every((conversation) => left.has(conversation))) return undefined;
+    if (
+      reply === undefined &&
+      left.size === this.#sent.length &&
+      this.#sent.every((conversation) => left.has(conversation))
+    )
+      return undefined;
     this.#sent = [...left];
     const payload = JSON.stringify({ away: this.#sent }); // ids are ASCII
     return `PUB ${awaySubject} ${reply === undefined ? "" : `${reply} `}${payload.length}\r\n${payload}`;
@@ -42,6 +51,10 @@ export class Away {
   /** A socket has subscribed in a conversation, so it is back there. */
   returned(socket: string, subject: string): void {
     const left = this.#bySocket.get(socket);
-    if (left) this.#bySocket.set(socket, left.filter((conversation) => conversation !== subject.split(".")[1]));
+    if (left)
+      this.#bySocket.set(
+        socket,
+        left.filter((conversation) => conversation !== subject.split(".")[1]),
+      );
   }
 }

@@ -91,7 +91,8 @@ class Access {
   update(owner: object, state: Listed | undefined): void {
     const before = this.#feeds.get(owner);
     this.#feeds.set(owner, state);
-    for (const conversation of this.#waiting.keys()) if (state?.conversations.has(conversation) && !before?.conversations.has(conversation)) this.wake(conversation);
+    for (const conversation of this.#waiting.keys())
+      if (state?.conversations.has(conversation) && !before?.conversations.has(conversation)) this.wake(conversation);
   }
 
   remove(owner: object): void {
@@ -124,13 +125,16 @@ class Access {
 
   /** Whether a feed will announce each conversation that is waited for. */
   get #isAnnounced(): boolean {
-    return [...this.#feeds.values()].some((state) => state?.truncated === false) && ![...this.#waiting.keys()].some((conversation) => this.#lists(conversation));
+    return (
+      [...this.#feeds.values()].some((state) => state?.truncated === false) &&
+      ![...this.#waiting.keys()].some((conversation) => this.#lists(conversation))
+    );
   }
 
   /** Runs while somebody waits, and until the own feed has lingered. */
   async #poll(): Promise<void> {
     this.#isPolling = true;
-    for (let quietMillis = 0; !this.#isClosed && (this.#waiting.size > 0 || this.#ownFeed); ) {
+    for (let quietMillis = 0; !this.#isClosed && (this.#waiting.size > 0 || this.#ownFeed);) {
       const { signal } = (this.#pause = new AbortController());
       const millis = this.#waiting.size === 0 ? feedLingerMillis : (quickMillis[this.#step] ?? pollMillis);
       await pause(millis, signal);
@@ -151,12 +155,16 @@ class Access {
     this.#waiting.delete(conversation);
     this.#waiting.set(conversation, waiters);
     if (this.#client.state !== "connected") return;
-    if ((await this.#askAbout(conversation)) && this.#canList && this.#feeds.size === 0 && this.#waiting.size > 0) void this.#follow();
+    if ((await this.#askAbout(conversation)) && this.#canList && this.#feeds.size === 0 && this.#waiting.size > 0)
+      void this.#follow();
   }
 
   /** Resolves with true if the waiters must go on waiting, and wakes them otherwise. Their own requests report any other error. */
   async #askAbout(conversation: string): Promise<boolean> {
-    const isMissing = await this.#client.request(`edge.${conversation}.join`, "").then(() => false, (error: StatuswireError) => isNotTheirs(error) || error.retryable);
+    const isMissing = await this.#client.request(`edge.${conversation}.join`, "").then(
+      () => false,
+      (error: StatuswireError) => isNotTheirs(error) || error.retryable,
+    );
     if (!isMissing) this.wake(conversation);
     return isMissing;
   }
@@ -166,7 +174,9 @@ class Access {
     this.update(own, undefined);
     try {
       // Only the ids matter, so it names a quiet category.
-      await (await this.#client.latest(["error"], { signal: own.signal, onChange: (state) => this.update(own, state) })).closed;
+      await (
+        await this.#client.latest(["error"], { signal: own.signal, onChange: (state) => this.update(own, state) })
+      ).closed;
     } catch {
       // The directory cannot list, or the grant or an older server has no feed.
     }

@@ -14,11 +14,20 @@ import type { Site } from "./site.ts";
 export async function readNewest<M>(
   site: Site,
   conversation: string,
-  { categories, last, deltas = true }: { readonly categories: readonly string[] | undefined; readonly last: number; readonly deltas?: boolean },
+  {
+    categories,
+    last,
+    deltas = true,
+  }: { readonly categories: readonly string[] | undefined; readonly last: number; readonly deltas?: boolean },
   signal: AbortSignal,
   onWait?: (error: StatuswireError) => void,
 ): Promise<Status<M>[]> {
-  const options = { signal, ...(categories === undefined ? {} : { categories }), ...(last === Infinity ? {} : { last }), ...(deltas ? {} : { deltas }) };
+  const options = {
+    signal,
+    ...(categories === undefined ? {} : { categories }),
+    ...(last === Infinity ? {} : { last }),
+    ...(deltas ? {} : { deltas }),
+  };
   for (let attempt = 0; ; attempt++) {
     try {
       const statuses: Status<M>[] = [];
@@ -96,7 +105,9 @@ export class Backfill<M> {
       if (abort.signal.aborted) return;
       // Deltas must not displace all other statuses.
       const isShort = statuses.length === last && statuses.some(isDelta);
-      const earlier = isShort ? await readNewest<M>(this.#site, this.#conversation, { categories, last, deltas: false }, abort.signal, report) : [];
+      const earlier = isShort
+        ? await readNewest<M>(this.#site, this.#conversation, { categories, last, deltas: false }, abort.signal, report)
+        : [];
       if (abort.signal.aborted) return;
       this.#loaded.add(filter === all && statuses.length < last ? everything : filter);
       this.#take([...earlier, ...statuses]);

@@ -25,7 +25,13 @@ export interface Conversations<M> {
   retry(): void;
 }
 
-const loading: Conversations<never> = { conversations: [], truncated: false, isLoading: true, reason: undefined, retry: () => {} };
+const loading: Conversations<never> = {
+  conversations: [],
+  truncated: false,
+  isLoading: true,
+  reason: undefined,
+  retry: () => {},
+};
 
 export const conversationsOf = <M>(site: Site, categories?: readonly string[]): Store<Conversations<M>> =>
   site.shared(["conversations", categories], () =>
@@ -61,7 +67,13 @@ export const conversationsOf = <M>(site: Site, categories?: readonly string[]): 
       };
       void follow();
       return {
-        value: () => ({ conversations: newestFirst(state), truncated: state?.truncated ?? false, isLoading: state === undefined && !isEnded, reason, retry }),
+        value: () => ({
+          conversations: newestFirst(state),
+          truncated: state?.truncated ?? false,
+          isLoading: state === undefined && !isEnded,
+          reason,
+          retry,
+        }),
         stop: () => leaving.abort(),
       };
     }),
@@ -69,7 +81,14 @@ export const conversationsOf = <M>(site: Site, categories?: readonly string[]): 
 
 function newestFirst<M>(state: LatestState<M> | undefined): Conversations<M>["conversations"] {
   // The feed of a hand-written Client may lack summaries.
-  const list = Array.from(state?.conversations ?? [], ([id, status]) => ({ id, status, title: undefined, preview: undefined, runs: [], ...state?.summaries?.get(id) }));
+  const list = Array.from(state?.conversations ?? [], ([id, status]) => ({
+    id,
+    status,
+    title: undefined,
+    preview: undefined,
+    runs: [],
+    ...state?.summaries?.get(id),
+  }));
   // oxlint-disable-next-line unicorn/no-array-sort -- the array is new, and React Native lacks toSorted
   return list.sort((a, b) => (b.status?.sequence ?? 0) - (a.status?.sequence ?? 0) || (a.id < b.id ? -1 : 1));
 }

@@ -9,27 +9,54 @@ import type { Site } from "./site.ts";
 import { idle, live, type Running, type Store } from "./store.ts";
 
 const standing: Standing = { state: "offline", reason: undefined, retry: () => {} };
-const refuse = (): Promise<never> => Promise.reject(new RequestError("bad_request", "no run is loaded: wait until `run` is defined"));
+const refuse = (): Promise<never> =>
+  Promise.reject(new RequestError("bad_request", "no run is loaded: wait until `run` is defined"));
 const noRun: RunView = { ...standing, run: undefined, cancel: refuse, answer: refuse };
 const noRuns: RunsView = { ...standing, runs: [], hasMore: false, isLoading: false };
 const loadingRuns: RunsView = { ...noRuns, isLoading: true };
 
 export const runOf = (site: Site, conversation: string | undefined, id: string | number | undefined): Store<RunView> =>
-  conversation === undefined || id === undefined ? idle(noRun) : site.shared(["run", conversation, id], () => followedBy(site, conversation, (changed) => new RunFollower(site, conversation, id, changed)));
+  conversation === undefined || id === undefined
+    ? idle(noRun)
+    : site.shared(["run", conversation, id], () =>
+        followedBy(site, conversation, (changed) => new RunFollower(site, conversation, id, changed)),
+      );
 
-export const followedBy = (site: Site, conversation: string, make: (changed: () => void) => RunFollower): Store<RunView> =>
-  live(noRun, (changed) => track(noRun, () => Object.assign(make(changed), { outlivesEnd: true }), changed), site.lingering, conversation);
+export const followedBy = (
+  site: Site,
+  conversation: string,
+  make: (changed: () => void) => RunFollower,
+): Store<RunView> =>
+  live(
+    noRun,
+    (changed) => track(noRun, () => Object.assign(make(changed), { outlivesEnd: true }), changed),
+    site.lingering,
+    conversation,
+  );
 
-export function runListOf(site: Site, conversation: string | undefined, { states, queued, exclusive, parent, steps, limit }: RunsOptions = {}): Store<RunsView> {
+export function runListOf(
+  site: Site,
+  conversation: string | undefined,
+  { states, queued, exclusive, parent, steps, limit }: RunsOptions = {},
+): Store<RunsView> {
   if (conversation === undefined) return idle(noRuns);
   const options = { states: Array.isArray(states) ? [...states] : states, queued, exclusive, parent, steps, limit }; // the caller may change its array later
   return site.shared(["runs", conversation, options], () =>
-    live(loadingRuns, (changed) => track(noRuns, () => new RunList(site, conversation, options, changed), changed), site.lingering, conversation),
+    live(
+      loadingRuns,
+      (changed) => track(noRuns, () => new RunList(site, conversation, options, changed), changed),
+      site.lingering,
+      conversation,
+    ),
   );
 }
 
 /** An invalid id or option becomes the `reason`, as in the other stores. */
-export function track<View extends Standing>(empty: View, make: () => Tracker & { readonly view: View }, changed: () => void): Running<View> {
+export function track<View extends Standing>(
+  empty: View,
+  make: () => Tracker & { readonly view: View },
+  changed: () => void,
+): Running<View> {
   changed();
   try {
     const tracker = make();

@@ -9,7 +9,9 @@ export type { Question, Run, RunState, RunSummary } from "../runs/run.ts";
 export type { RunsOptions, RunsView, RunView };
 
 /** One run, kept up to date, with `cancel` and `answer`. Does nothing while an id is undefined. */
-export const useRun = (conversation: string | undefined, id: string | number | undefined): Readable<RunView> => useStore((site) => runOf(site, conversation, id));
+export const useRun = (conversation: string | undefined, id: string | number | undefined): Readable<RunView> =>
+  useStore((site) => runOf(site, conversation, id));
 
 /** The newest runs of a conversation, kept up to date, without their text. */
-export const useRuns = (conversation: string | undefined, options?: RunsOptions): Readable<RunsView> => useStore((site) => runListOf(site, conversation, options));
+export const useRuns = (conversation: string | undefined, options?: RunsOptions): Readable<RunsView> =>
+  useStore((site) => runListOf(site, conversation, options));

@@ -2,7 +2,8 @@
 
 const jetStreamRoots = ["$JS", "$KV", "$O"];
 const knownRoots = ["status", "presence", "latest", "edge", "_INBOX", "$SYS", "$SRV"];
-const noJetStream = "there is no JetStream API here, so subscribe to status.<conversation>.* and request edge.<conversation>.history for stored statuses";
+const noJetStream =
+  "there is no JetStream API here, so subscribe to status.<conversation>.* and request edge.<conversation>.history for stored statuses";
 
 const isWildcard = (token: string): boolean => token === "*" || token === ">";
 

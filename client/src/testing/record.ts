@@ -78,7 +78,14 @@ export interface RunRecord {
   readonly isFromQueue?: boolean | undefined;
   readonly takenAt?: Date | undefined;
   /** What the worker said at its release, until a start takes the run. */
-  readonly release?: { readonly error: unknown; readonly retryAt: Date | undefined; readonly resume: boolean | undefined; readonly withParent: boolean | undefined } | undefined;
+  readonly release?:
+    | {
+        readonly error: unknown;
+        readonly retryAt: Date | undefined;
+        readonly resume: boolean | undefined;
+        readonly withParent: boolean | undefined;
+      }
+    | undefined;
   readonly job?: true | undefined;
   readonly retries?: number | undefined;
   readonly noReturnAttempt?: number;
@@ -87,7 +94,11 @@ export interface RunRecord {
   /** Whether the server ended the open run after a cancel. */
   readonly endedWithoutWorker?: boolean;
   /** `user` is undefined if it comes from a parent that was ended as cancelled. `neededNoWorker`: it found the run waiting. */
-  readonly cancel?: { readonly user: string | undefined; readonly neededNoWorker: boolean; readonly cameAfterEnd: boolean };
+  readonly cancel?: {
+    readonly user: string | undefined;
+    readonly neededNoWorker: boolean;
+    readonly cameAfterEnd: boolean;
+  };
   readonly outcome?: { readonly ended_at: Date; readonly error: unknown; readonly result: unknown } | undefined;
 }
 
@@ -143,33 +154,64 @@ export const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) ===
 export const isCancelled = ({ cancel, state }: RunRecord): boolean => cancel !== undefined || state === "cancelled";
 
 /** It stays true in the retries of a job, which repeat the commit. */
-export const isPastNoReturn = ({ noReturnAttempt, attempt, job }: RunRecord): boolean => (job ? noReturnAttempt !== undefined : noReturnAttempt === attempt);
+export const isPastNoReturn = ({ noReturnAttempt, attempt, job }: RunRecord): boolean =>
+  job ? noReturnAttempt !== undefined : noReturnAttempt === attempt;
 
 /** Whether the run is a job whose worker has been silent, and may still report. */
-export const acceptsLateReport = ({ job, state, worker }: RunRecord): boolean => job === true && state === "timed_out" && worker !== undefined;
+export const acceptsLateReport = ({ job, state, worker }: RunRecord): boolean =>
+  job === true && state === "timed_out" && worker !== undefined;
 
 /** The setting stays for later attempts. */
-export const isCancelable = (record: RunRecord): boolean => record.settings.cancelable === true && !isPastNoReturn(record);
+export const isCancelable = (record: RunRecord): boolean =>
+  record.settings.cancelable === true && !isPastNoReturn(record);
 
 /** A step follows its parent, unless its own start says otherwise. */
 export const isCancelableIn = (record: RunRecord, parent: RunRecord | undefined): boolean =>
   isCancelable(record) && (!parent || isCancelable(parent) || record.isExplicitlyCancelable === true);
 
 /** Whether a write, and not a start, has taken the released run. */
-export const isRejoined = ({ vacancy, queued, outcome }: RunRecord): boolean => vacancy === "released" && !queued && !outcome;
+export const isRejoined = ({ vacancy, queued, outcome }: RunRecord): boolean =>
+  vacancy === "released" && !queued && !outcome;
 
 /** Whether a higher attempt would restart the run. */
 export const isRestartable = (record: RunRecord): boolean => record.state !== "completed" && !isCancelled(record);
 
-export const isUntouched = ({ questions }: RunRecord, { hasOutput }: Facts): boolean => !hasOutput && questions.size === 0;
+export const isUntouched = ({ questions }: RunRecord, { hasOutput }: Facts): boolean =>
+  !hasOutput && questions.size === 0;
 
 export function announceSettings(kind: string, record: RunRecord, { parent }: Facts, fields: object = {}): Change {
   const { title, exclusive, replace } = record.settings;
   const text = kind === "started" && record.queued ? "Run queued" : `Run ${kind}`;
-  return { record, event: [kind, text, { title, cancelable: isCancelableIn(record, parent), exclusive, replace, job: record.job, retries: record.retries, ...fields }], skipsRev: kind !== "started" };
+  return {
+    record,
+    event: [
+      kind,
+      text,
+      {
+        title,
+        cancelable: isCancelableIn(record, parent),
+        exclusive,
+        replace,
+        job: record.job,
+        retries: record.retries,
+        ...fields,
+      },
+    ],
+    skipsRev: kind !== "started",
+  };
 }
 
-export function ended(record: RunRecord, state: RunState, now: Date, error?: unknown, result?: unknown, fields: object = {}): Change {
+export function ended(
+  record: RunRecord,
+  state: RunState,
+  now: Date,
+  error?: unknown,
+  result?: unknown,
+  fields: object = {},
+): Change {
   const outcome = { ended_at: record.outcome?.ended_at ?? now, error, result };
-  return { record: { ...record, state, outcome, queued: undefined }, event: ["ended", `Run ${state.replace("_", " ")}`, { error, result, ...fields }] };
+  return {
+    record: { ...record, state, outcome, queued: undefined },
+    event: ["ended", `Run ${state.replace("_", " ")}`, { error, result, ...fields }],
+  };
 }

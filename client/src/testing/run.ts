@@ -64,9 +64,16 @@ export class MemoryRun {
 
   write(part: string, text: string, category: string, replace: boolean): void {
     const { id, settings } = this.record;
-    if (replace && !settings.replace) throw new Error(`run ${JSON.stringify(id)} does not allow replacing: start it with \`replace: true\``);
+    if (replace && !settings.replace)
+      throw new Error(`run ${JSON.stringify(id)} does not allow replacing: start it with \`replace: true\``);
     if (text === "" && !replace) return;
-    const sequence = this.#publisher.publish(this.conversation, category, text, {}, { run: id, append: part, replace: replace || undefined, ...laterAttemptOf(this.record) });
+    const sequence = this.#publisher.publish(
+      this.conversation,
+      category,
+      text,
+      {},
+      { run: id, append: part, replace: replace || undefined, ...laterAttemptOf(this.record) },
+    );
     const whole = (replace ? "" : (this.#parts.get(part) ?? "")) + text;
     this.#parts.set(part, whole);
     if (isReadable(whole)) this.#written = { part, sequence };
@@ -74,7 +81,10 @@ export class MemoryRun {
   }
 
   publish(category: string, text: string, options: PublishOptions = {}): void {
-    this.#publisher.publish(this.conversation, category, text, options, { run: this.record.id, ...laterAttemptOf(this.record) });
+    this.#publisher.publish(this.conversation, category, text, options, {
+      run: this.record.id,
+      ...laterAttemptOf(this.record),
+    });
     if (category === "progress") this.#progress = this.#publisher.stream.newest(this.conversation, category)?.body;
   }
 
@@ -83,36 +93,107 @@ export class MemoryRun {
   }
 
   #countSteps(): object {
-    const states = [...[...this.steps].map(({ record }) => (record.queued && record.state === "running" ? "queued" : record.state)), ...this.deletedSteps.values()];
-    return Object.fromEntries(["queued", ...runStates].map((state) => [state, states.filter((one) => one === state).length]));
+    const states = [
+      ...[...this.steps].map(({ record }) => (record.queued && record.state === "running" ? "queued" : record.state)),
+      ...this.deletedSteps.values(),
+    ];
+    return Object.fromEntries(
+      ["queued", ...runStates].map((state) => [state, states.filter((one) => one === state).length]),
+    );
   }
 
   summary(user: string): object {
-    const { id, state, rev, attempt, resumed, startedAt, outcome, cancel, queued, parent, noReturnAttempt, settings: { controllers: _controllers, queue_timeout: queueTimeout, ...settings } } = this.record;
-    const control = { cancelable: isCancelableIn(this.record, this.parent?.record), cancel_requested: cancel !== undefined, cancelled_by: cancel?.user, can_control: this.#isControlledBy(user), no_return_attempt: noReturnAttempt };
-    const job = { queued, queue_timeout: queueTimeout && durationOf(queueTimeout), parent, children: this.hasSteps ? this.#countSteps() : undefined };
-    const retry = { job: this.record.job, retries: this.record.retries, retry_at: queued && this.record.release?.retryAt };
-    return { id, conversation: this.conversation, state, rev, attempt, resumed, ...settings, started_at: startedAt, taken_at: this.record.takenAt, ended_at: outcome?.ended_at, ...control, ...job, ...retry };
+    const {
+      id,
+      state,
+      rev,
+      attempt,
+      resumed,
+      startedAt,
+      outcome,
+      cancel,
+      queued,
+      parent,
+      noReturnAttempt,
+      settings: { controllers: _controllers, queue_timeout: queueTimeout, ...settings },
+    } = this.record;
+    const control = {
+      cancelable: isCancelableIn(this.record, this.parent?.record),
+      cancel_requested: cancel !== undefined,
+      cancelled_by: cancel?.user,
+      can_control: this.#isControlledBy(user),
+      no_return_attempt: noReturnAttempt,
+    };
+    const job = {
+      queued,
+      queue_timeout: queueTimeout && durationOf(queueTimeout),
+      parent,
+      children: this.hasSteps ? this.#countSteps() : undefined,
+    };
+    const retry = {
+      job: this.record.job,
+      retries: this.record.retries,
+      retry_at: queued && this.record.release?.retryAt,
+    };
+    return {
+      id,
+      conversation: this.conversation,
+      state,
+      rev,
+      attempt,
+      resumed,
+      ...settings,
+      started_at: startedAt,
+      taken_at: this.record.takenAt,
+      ended_at: outcome?.ended_at,
+      ...control,
+      ...job,
+      ...retry,
+    };
   }
 
   /** Describes the job of this run and its steps. After the parent's end, an open step stands for it. */
   outline(user: string): Outline {
     const { id, state, settings, queued } = this.record;
     const steps = this.openSteps;
-    const standIn = hasEnded(state) ? (steps.find(({ record }) => record.state === "waiting") ?? steps.at(-1)) : undefined;
+    const standIn = hasEnded(state)
+      ? (steps.find(({ record }) => record.state === "waiting") ?? steps.at(-1))
+      : undefined;
     if (standIn) return standIn.outline(user);
-    const open = [this, ...steps].flatMap((run) => [...run.record.questions.values()].flatMap((question) => (question.state === "open" ? [{ run, question }] : [])));
+    const open = [this, ...steps].flatMap((run) =>
+      [...run.record.questions.values()].flatMap((question) => (question.state === "open" ? [{ run, question }] : [])),
+    );
     const newest = open.toSorted((a, b) => a.question.asked_at.getTime() - b.question.asked_at.getTime()).at(-1);
     const step = newest?.run === this ? undefined : newest?.run.record;
-    const asked = { waiting_step: step?.id, can_answer: (newest?.question.approvers ?? step?.settings.controllers)?.includes(user) };
-    const run = { id, state: newest ? "waiting" : state, title: settings.title ?? "", can_control: this.#isControlledBy(user), queued, ...asked };
-    return { run, question: newest?.question.text, text: this.#written && this.#parts.get(this.#written.part), sequence: this.#written?.sequence ?? 0 };
+    const asked = {
+      waiting_step: step?.id,
+      can_answer: (newest?.question.approvers ?? step?.settings.controllers)?.includes(user),
+    };
+    const run = {
+      id,
+      state: newest ? "waiting" : state,
+      title: settings.title ?? "",
+      can_control: this.#isControlledBy(user),
+      queued,
+      ...asked,
+    };
+    return {
+      run,
+      question: newest?.question.text,
+      text: this.#written && this.#parts.get(this.#written.part),
+      sequence: this.#written?.sequence ?? 0,
+    };
   }
 
   snapshot(user: string, withParts: boolean): object {
     const { last, epoch } = this.#publisher.stream;
     const parts = withParts ? Object.fromEntries(this.#parts) : undefined;
-    const questions = Object.fromEntries([...this.record.questions].map(([id, question]) => [id, { ...question, can_answer: question.approvers?.includes(user) }]));
+    const questions = Object.fromEntries(
+      [...this.record.questions].map(([id, question]) => [
+        id,
+        { ...question, can_answer: question.approvers?.includes(user) },
+      ]),
+    );
     const outcome = { failed_attempts: this.#failures, error: this.record.release?.error, ...this.record.outcome };
     return { ...this.summary(user), ...outcome, questions, parts, progress: this.#progress, up_to_seq: last, epoch };
   }
@@ -122,5 +203,7 @@ export class MemoryRun {
 function durationOf(given: string): string {
   const millis = millisOf(given);
   const [hours, minutes] = [Math.floor(millis / 3_600_000), Math.floor(millis / 60_000) % 60];
-  return millis < 1_000 ? `${millis}ms` : `${hours > 0 ? `${hours}h` : ""}${hours + minutes > 0 ? `${minutes}m` : ""}${(millis % 60_000) / 1_000}s`;
+  return millis < 1_000
+    ? `${millis}ms`
+    : `${hours > 0 ? `${hours}h` : ""}${hours + minutes > 0 ? `${minutes}m` : ""}${(millis % 60_000) / 1_000}s`;
 }

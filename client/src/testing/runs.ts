@@ -7,7 +7,16 @@ import { isSelected, type RunFilter } from "../runs/requests.ts";
 import { hasEnded, type RunState } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import type { PublishOptions } from "./options.ts";
-import { acceptsLateReport, checkCurrent, checkOpen, type Facts, refuse, refuseMissing, type RunRecord, type RunRequest } from "./record.ts";
+import {
+  acceptsLateReport,
+  checkCurrent,
+  checkOpen,
+  type Facts,
+  refuse,
+  refuseMissing,
+  type RunRecord,
+  type RunRequest,
+} from "./record.ts";
 import { decide, deletion, followUp } from "./rules.ts";
 import { MemoryRun, type Publisher } from "./run.ts";
 import type { Outline } from "./summary.ts";
@@ -71,16 +80,30 @@ export interface TestRun extends Added<TestRunExtras> {
   replace(part: string, text: string, category?: string): void;
   /** Publishes a status that belongs to the run. */
   publish(category: string, text: string, options?: PublishOptions): void;
-  ask(question: string, text: string, options?: readonly string[], more?: { readonly approvers?: readonly string[] }): void;
+  ask(
+    question: string,
+    text: string,
+    options?: readonly string[],
+    more?: { readonly approvers?: readonly string[] },
+  ): void;
   /** The winning answer; undefined while there is none. */
   answerTo(question: string): { readonly user: string; readonly value: unknown } | undefined;
-  end(state: Exclude<RunState, "running" | "waiting">, outcome?: { readonly error?: unknown; readonly result?: unknown }): void;
+  end(
+    state: Exclude<RunState, "running" | "waiting">,
+    outcome?: { readonly error?: unknown; readonly result?: unknown },
+  ): void;
 }
 
 /** The HTTP status of the refusals that are no conflict, by err_code. */
 const statusCodes: Readonly<Record<number, number>> = { 20102: 404, 20301: 404, 20304: 404, 20307: 400, 20316: 403 };
 
-const startOf = (run: string, { ifExists, ifNewest, ...options }: TestRunOptions): RunRequest => ({ ...options, op: "start", run, if_exists: ifExists, if_newest: ifNewest });
+const startOf = (run: string, { ifExists, ifNewest, ...options }: TestRunOptions): RunRequest => ({
+  ...options,
+  op: "start",
+  run,
+  if_exists: ifExists,
+  if_newest: ifNewest,
+});
 
 export class MemoryRuns {
   readonly #publisher: Publisher;
@@ -107,7 +130,14 @@ export class MemoryRuns {
   }
 
   end(conversation: string, id: string, ...[state, outcome]: Parameters<TestRun["end"]>): void {
-    this.execute(conversation, { op: "end", run: id, attempt: this.#find(conversation, id)?.record.attempt, state, error: outcome?.error, result: outcome?.result });
+    this.execute(conversation, {
+      op: "end",
+      run: id,
+      attempt: this.#find(conversation, id)?.record.attempt,
+      state,
+      error: outcome?.error,
+      result: outcome?.result,
+    });
   }
 
   delete(conversation: string, id: string): void {
@@ -126,7 +156,8 @@ export class MemoryRuns {
     const parent = known ? known.parent : this.#find(conversation, request.parent);
     const decision = decide(known?.record, request, this.#factsOf(known, parent));
     const { record, event } = decision;
-    if (event?.metadata.run_event === "restarted" || record.settings.exclusive !== known?.record.settings.exclusive) this.#checkExclusive(conversation, record, request.if_newest);
+    if (event?.metadata.run_event === "restarted" || record.settings.exclusive !== known?.record.settings.exclusive)
+      this.#checkExclusive(conversation, record, request.if_newest);
     const run = known ?? new MemoryRun(this.#publisher, conversation, record, parent);
     run.commit(decision);
     if (!known) this.#runs.unshift(run);
@@ -138,11 +169,18 @@ export class MemoryRuns {
   }
 
   #followUp(run: MemoryRun): void {
-    for (let next; (next = followUp(run.record, this.#factsOf(run))); ) run.commit(next);
+    for (let next; (next = followUp(run.record, this.#factsOf(run)));) run.commit(next);
   }
 
   #factsOf(run: MemoryRun | undefined, parent = run?.parent): Facts {
-    return { now: new Date(), hasOutput: run?.hasOutput === true, parent: parent?.record, siblings: parent?.steps.size ?? 0, hasSteps: run?.hasSteps === true, hasOpenSteps: Boolean(run?.openSteps.length) };
+    return {
+      now: new Date(),
+      hasOutput: run?.hasOutput === true,
+      parent: parent?.record,
+      siblings: parent?.steps.size ?? 0,
+      hasSteps: run?.hasSteps === true,
+      hasOpenSteps: Boolean(run?.openSteps.length),
+    };
   }
 
   /** The jobs of a conversation for a user's latest feed, newest first. */
@@ -150,13 +188,20 @@ export class MemoryRuns {
     return this.#runs.filter((run) => run.conversation === conversation && !run.parent).map((run) => run.outline(user));
   }
 
-  #checkExclusive(conversation: string, { id, settings: { exclusive: label } }: RunRecord, ifNewest: string | null | undefined): void {
+  #checkExclusive(
+    conversation: string,
+    { id, settings: { exclusive: label } }: RunRecord,
+    ifNewest: string | null | undefined,
+  ): void {
     if (label === undefined) return;
-    const labelled = this.#runs.filter((run) => run.conversation === conversation && run.record.settings.exclusive === label).map(({ record }) => record);
+    const labelled = this.#runs
+      .filter((run) => run.conversation === conversation && run.record.settings.exclusive === label)
+      .map(({ record }) => record);
     const open = labelled.find((run) => run.id !== id && !hasEnded(run.state));
     if (open) refuse(20313, `run ${JSON.stringify(open.id)} is open with the label ${JSON.stringify(label)}`);
     const newest = labelled[0]?.id ?? id;
-    if (ifNewest !== undefined && newest !== id && newest !== ifNewest) refuse(20314, `run ${JSON.stringify(newest)} is the newest with the label ${JSON.stringify(label)}`);
+    if (ifNewest !== undefined && newest !== id && newest !== ifNewest)
+      refuse(20314, `run ${JSON.stringify(newest)} is the newest with the label ${JSON.stringify(label)}`);
   }
 
   /** The reply to a request on `edge.<conversation>.run`. */
@@ -166,20 +211,37 @@ export class MemoryRuns {
     if (op === "list") return this.#list(conversation, user, fields);
     try {
       if (op === "get") return (this.#find(conversation, id) ?? refuseMissing(id)).snapshot(user, parts !== false);
-      return this.execute(conversation, { ...fields, op: op === "cancel" ? op : "answer", run: String(id), user }).summary(user);
+      return this.execute(conversation, {
+        ...fields,
+        op: op === "cancel" ? op : "answer",
+        run: String(id),
+        user,
+      }).summary(user);
     } catch (error) {
       if (!(error instanceof RequestError) || error.errCode === undefined) throw error;
-      return { error: { code: statusCodes[error.errCode] ?? 409, err_code: error.errCode, description: error.message } };
+      return {
+        error: { code: statusCodes[error.errCode] ?? 409, err_code: error.errCode, description: error.message },
+      };
     }
   }
 
-  #list(conversation: string, user: string, { state, exclusive, parent, steps, limit = 50, cursor = Infinity }: Metadata): object {
+  #list(
+    conversation: string,
+    user: string,
+    { state, exclusive, parent, steps, limit = 50, cursor = Infinity }: Metadata,
+  ): object {
     const states = typeof state === "string" ? state.split(",") : [];
     const filter = { states, queued: states.includes("queued") || undefined, exclusive, parent, steps } as RunFilter;
-    const isWanted = ({ record }: MemoryRun): boolean => isSelected({ ...record, exclusive: record.settings.exclusive }, filter);
-    const found = this.#runs.filter((run) => run.conversation === conversation && run.position < Number(cursor) && isWanted(run));
+    const isWanted = ({ record }: MemoryRun): boolean =>
+      isSelected({ ...record, exclusive: record.settings.exclusive }, filter);
+    const found = this.#runs.filter(
+      (run) => run.conversation === conversation && run.position < Number(cursor) && isWanted(run),
+    );
     const page = found.slice(0, Number(limit));
-    return { runs: page.map((run) => run.summary(user)), next: found.length > page.length ? `${page.at(-1)?.position}` : undefined };
+    return {
+      runs: page.map((run) => run.summary(user)),
+      next: found.length > page.length ? `${page.at(-1)?.position}` : undefined,
+    };
   }
 
   #find(conversation: string, id: unknown): MemoryRun | undefined {
@@ -194,8 +256,16 @@ export class MemoryRuns {
       checkOpen(run.record);
       return run;
     };
-    const held = (): MemoryRun => (run.record.queued && run.openSteps.length === 0 ? this.execute(writable().conversation, { op: "heartbeat", run: id, attempt }) : writable());
-    const send = (request: Omit<RunRequest, "run">): void => void this.execute((acceptsLateReport(run.record) ? run : writable()).conversation, { ...request, run: id, attempt });
+    const held = (): MemoryRun =>
+      run.record.queued && run.openSteps.length === 0
+        ? this.execute(writable().conversation, { op: "heartbeat", run: id, attempt })
+        : writable();
+    const send = (request: Omit<RunRequest, "run">): void =>
+      void this.execute((acceptsLateReport(run.record) ? run : writable()).conversation, {
+        ...request,
+        run: id,
+        attempt,
+      });
     return {
       attempt,
       resumed,
@@ -211,11 +281,13 @@ export class MemoryRuns {
       ask(question, text, options, more) {
         const { rev } = run.record;
         send({ op: "ask", question, text, options, approvers: more?.approvers });
-        if (run.record.rev === rev) throw new Error(`run ${JSON.stringify(id)} already has the question ${JSON.stringify(question)}`);
+        if (run.record.rev === rev)
+          throw new Error(`run ${JSON.stringify(id)} already has the question ${JSON.stringify(question)}`);
       },
       withdraw: (question) => send({ op: "withdraw", question }),
       pointOfNoReturn: () => send({ op: "update", cancelable: false }),
-      release: (retry) => send({ op: "release", worker, keep_timeout: true, error: retry?.error, retry_in: retry?.retryIn }),
+      release: (retry) =>
+        send({ op: "release", worker, keep_timeout: true, error: retry?.error, retry_in: retry?.retryIn }),
       step: (step, options) => this.start(run.conversation, step, { ...options, parent: id }),
       answerTo: (question) => run.record.questions.get(question)?.answer,
       end: (state, outcome) => send({ op: "end", state, error: outcome?.error, result: outcome?.result }),

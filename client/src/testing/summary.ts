@@ -21,7 +21,11 @@ const previewLength = 160;
 export const isReadable = (text: string): boolean => !/^($|[{\p{Cc}]|\[\s*([[\]{"]|$)|data: ?[[{])/u.test(text.trim());
 
 /** Keeps of each line what follows its last carriage return, as a progress bar means it. */
-const withoutOverwritten = (text: string): string => text.split("\n").map((line) => line.split("\r").filter(Boolean).at(-1) ?? "").join("\n");
+const withoutOverwritten = (text: string): string =>
+  text
+    .split("\n")
+    .map((line) => line.split("\r").filter(Boolean).at(-1) ?? "")
+    .join("\n");
 
 const lettersOf = (text: string): string[] => [...withoutOverwritten(text).trim().replace(/\s+/g, " ")];
 
@@ -35,15 +39,26 @@ function endOf(text: string): string {
   return letters.length > previewLength ? `…${letters.slice(-previewLength).join("")}` : letters.join("");
 }
 
-const isPlain = ({ body }: Stored): boolean => body.append === undefined && fieldsOf(body.metadata).run_event === undefined && isReadable(`${body.text}`);
+const isPlain = ({ body }: Stored): boolean =>
+  body.append === undefined && fieldsOf(body.metadata).run_event === undefined && isReadable(`${body.text}`);
 
 /** The fields of a feed event. `statuses` are oldest first, `outlines` newest first. */
-export function summaryOf(statuses: readonly Stored[], outlines: readonly Outline[]): { preview: string | undefined; runs: Outline["run"][] | undefined } {
-  const runs = ["waiting", "running"].flatMap((state) => outlines.flatMap(({ run }) => (run.state === state ? [run] : [])));
+export function summaryOf(
+  statuses: readonly Stored[],
+  outlines: readonly Outline[],
+): { preview: string | undefined; runs: Outline["run"][] | undefined } {
+  const runs = ["waiting", "running"].flatMap((state) =>
+    outlines.flatMap(({ run }) => (run.state === state ? [run] : [])),
+  );
   const plain = statuses.filter(isPlain).at(-1);
   const current = outlines.filter(({ run }, i) => i === 0 || !hasEnded(run.state));
-  const writer = current.find(({ sequence }) => sequence > (plain?.sequence ?? 0) && current.every((other) => other.sequence <= sequence));
+  const writer = current.find(
+    ({ sequence }) => sequence > (plain?.sequence ?? 0) && current.every((other) => other.sequence <= sequence),
+  );
   const question = current.find((outline) => outline.question !== undefined)?.question;
-  const preview = beginningOf(question ?? "") || endOf(writer?.text ?? "") || beginningOf(`${plain?.body.text ?? current[0]?.run.title ?? ""}`);
+  const preview =
+    beginningOf(question ?? "") ||
+    endOf(writer?.text ?? "") ||
+    beginningOf(`${plain?.body.text ?? current[0]?.run.title ?? ""}`);
   return { preview: preview || undefined, runs: runs.length > 0 ? runs : undefined };
 }

@@ -11,12 +11,21 @@ import { hasCode } from "../runs/codes.ts";
 export const lateStartMillis = 60_000;
 
 /** Retries through an outage. Resolves with the refusal, if there is one other than that the run has ended. */
-export async function cancelRun(client: Client, conversation: string, id: string): Promise<StatuswireError | undefined> {
+export async function cancelRun(
+  client: Client,
+  conversation: string,
+  id: string,
+): Promise<StatuswireError | undefined> {
   const closing = new AbortController();
   const leave = client.on(({ type }) => type === "closed" && closing.abort());
   let error: StatuswireError | undefined;
   for (let attempt = 0; !closing.signal.aborted; attempt++) {
-    error = await runsOf(client, conversation).cancel(id).then(() => undefined, (failure: StatuswireError) => failure);
+    error = await runsOf(client, conversation)
+      .cancel(id)
+      .then(
+        () => undefined,
+        (failure: StatuswireError) => failure,
+      );
     if (!error || againOf(error) !== "always" || client.state === "refused") break;
     await pause(retryMillis(attempt, error.retryAfterMillis), closing.signal);
   }

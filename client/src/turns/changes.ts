@@ -12,9 +12,11 @@ export interface ChatChanges {
   readonly changed: readonly string[];
 }
 
-const isIds = (value: unknown): value is string[] => Array.isArray(value) && value.every((id) => typeof id === "string");
+const isIds = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((id) => typeof id === "string");
 
-export const isChanges = (value: unknown): value is ChatChanges => ["removed", "order", "changed"].every((name) => isIds(fieldsOf(value)[name]));
+export const isChanges = (value: unknown): value is ChatChanges =>
+  ["removed", "order", "changed"].every((name) => isIds(fieldsOf(value)[name]));
 
 const cutPrefix = "chat-ed17ed00";
 /** Follows the hash. Pages of release 0.5 write ids without it, for any cut. */
@@ -36,7 +38,8 @@ export function newEditId(message: string): string {
 
 export const isCutId = (runId: string): boolean => runId.startsWith(cutPrefix);
 
-export const isEditId = (runId: string): boolean => isCutId(runId) && runId.startsWith(editMark, cutPrefix.length + hashLength);
+export const isEditId = (runId: string): boolean =>
+  isCutId(runId) && runId.startsWith(editMark, cutPrefix.length + hashLength);
 
 export const namesMessage = (runId: string, message: string): boolean => runId.startsWith(markOf(message));
 

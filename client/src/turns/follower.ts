@@ -38,7 +38,14 @@ const cachedConversations = 20;
 /** The runs of the conversations that a client followed last, so that going back costs one list. */
 const caches = new WeakMap<Client, Map<string, Map<string, Run>>>();
 
-const withoutText = (summary: RunSummary): Run => ({ parts: {}, questions: {}, progress: undefined, error: undefined, result: undefined, ...summary });
+const withoutText = (summary: RunSummary): Run => ({
+  parts: {},
+  questions: {},
+  progress: undefined,
+  error: undefined,
+  result: undefined,
+  ...summary,
+});
 const oldestFirst = (a: RunSummary, b: RunSummary): number => a.startedAt.getTime() - b.startedAt.getTime();
 // oxlint-disable-next-line unicorn/no-array-sort -- the array is new, and React Native lacks toSorted
 const inOrder = <T extends RunSummary>(runs: Iterable<T>): T[] => [...runs].sort(oldestFirst);
@@ -72,7 +79,15 @@ export class TurnFollower extends Tracker {
     const asked = runs.findLast(({ exclusive }) => exclusive === approvalLabel);
     const approvals = asked && isCurrent(asked, newest) && isCurrent(asked, turns.at(-1)) ? asked : undefined;
     this.#hasLoaded ||= !this.isLoading && [...this.#followers.values()].every(({ view }) => view.run !== undefined);
-    return { turns, newest, approvals, isLoading: !this.#hasLoaded && state !== "ended" && reason?.kind !== "not_theirs", state, reason, retry };
+    return {
+      turns,
+      newest,
+      approvals,
+      isLoading: !this.#hasLoaded && state !== "ended" && reason?.kind !== "not_theirs",
+      state,
+      reason,
+      retry,
+    };
   }
 
   /** Any run of the chat that is known, by its id. */
@@ -112,7 +127,11 @@ export class TurnFollower extends Tracker {
       this.obstacle = undefined;
       this.start();
     } else this.onGap();
-    await this.until(({ state }) => this.#working === undefined || this.obstacle !== undefined || state === "ended" || state === "offline", signal);
+    await this.until(
+      ({ state }) =>
+        this.#working === undefined || this.obstacle !== undefined || state === "ended" || state === "offline",
+      signal,
+    );
   }
 
   override stop(): void {
@@ -154,7 +173,8 @@ export class TurnFollower extends Tracker {
     if (this.#working === signal || signal.aborted) return;
     this.#working = signal;
     try {
-      for (let hint = this.#nextHint; this.#needsList || hint; hint = this.#nextHint) await (this.#needsList || !hint ? this.#list(signal) : this.#check(...hint, signal));
+      for (let hint = this.#nextHint; this.#needsList || hint; hint = this.#nextHint)
+        await (this.#needsList || !hint ? this.#list(signal) : this.#check(...hint, signal));
     } catch (error) {
       if (!signal.aborted) this.end(error);
     }
@@ -166,7 +186,8 @@ export class TurnFollower extends Tracker {
   async #list(signal: AbortSignal): Promise<void> {
     this.#needsList = false;
     const { limit } = this.#options;
-    const list = (exclusive: string | undefined, count: number) => this.persist(() => this.requests.list({ exclusive, limit: count }, signal), signal);
+    const list = (exclusive: string | undefined, count: number) =>
+      this.persist(() => this.requests.list({ exclusive, limit: count }, signal), signal);
     const page = await list(undefined, maxPageSize);
     // Other runs, such as background jobs, may have pushed the chat off that page.
     const further = page.next === undefined ? [] : await Promise.all([list(turnLabel, limit), list(approvalLabel, 1)]);
@@ -178,11 +199,13 @@ export class TurnFollower extends Tracker {
       ...all.filter(({ id }) => this.#runs.has(id)),
     ]);
     const loaded: Run[] = [];
-    for (const queue = [...wanted]; queue.length > 0; ) loaded.push(...(await Promise.all(queue.splice(0, concurrentGets).map((run) => this.#load(run, signal)))));
+    for (const queue = [...wanted]; queue.length > 0;)
+      loaded.push(...(await Promise.all(queue.splice(0, concurrentGets).map((run) => this.#load(run, signal)))));
     throwIfAborted(signal);
     // An old run that is missing has expired, and stays on the page. A newer one was lost in a restore.
     const oldest = page.runs.at(-1);
-    for (const run of this.#runs.values()) if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
+    for (const run of this.#runs.values())
+      if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
     for (const run of loaded) this.#put(run);
     this.isLoading = false;
     this.changed();
@@ -214,7 +237,9 @@ export class TurnFollower extends Tracker {
   async #load(summary: RunSummary, signal: AbortSignal): Promise<Run> {
     const known = this.#runs.get(summary.id);
     if (!hasEnded(summary.state)) return known && !hasEnded(known.state) ? known : withoutText(summary);
-    const kept = [known, this.#cache.get(summary.id)].find((run) => run?.rev === summary.rev && oldestFirst(run, summary) === 0);
+    const kept = [known, this.#cache.get(summary.id)].find(
+      (run) => run?.rev === summary.rev && oldestFirst(run, summary) === 0,
+    );
     // When storage is short, an ended run loses its text first.
     return kept ?? (await this.#get(summary.id, true, signal)) ?? withoutText(summary);
   }
@@ -236,8 +261,10 @@ export class TurnFollower extends Tracker {
     }
     const known = this.#runs.get(id);
     // A follower may have got further since this was loaded. After a restart, the old text stays until the new one is there.
-    if (known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev)) this.#set(run);
-    if (hasEnded(run.state) || this.session.signal.aborted || (known && hasEnded(known.state) && known.rev > run.rev)) return;
+    if (known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev))
+      this.#set(run);
+    if (hasEnded(run.state) || this.session.signal.aborted || (known && hasEnded(known.state) && known.rev > run.rev))
+      return;
     const follower = new RunFollower(this.host, this.conversation, id, () => this.#onChange(id, follower));
     this.#followers.set(id, follower);
     follower.start();
@@ -251,7 +278,8 @@ export class TurnFollower extends Tracker {
       follower.stop();
       this.#followers.delete(id);
       if (isNotFound(reason)) this.#runs.delete(id);
-      else if (reason !== undefined || run === undefined || !hasEnded(run.state)) return this.end(reason ?? new ClosedError("the client was closed"));
+      else if (reason !== undefined || run === undefined || !hasEnded(run.state))
+        return this.end(reason ?? new ClosedError("the client was closed"));
       void this.#work();
     }
     this.changed();

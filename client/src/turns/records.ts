@@ -70,7 +70,9 @@ export class RecordDecoder {
       const isRecord = text[at] === separator;
       const end = text.indexOf(isRecord ? "\n" : separator, at);
       if (isRecord && end < 0) break;
-      events.push(...(isRecord ? this.#record(text.slice(at, end + 1)) : this.#text(text.slice(at, end < 0 ? undefined : end))));
+      events.push(
+        ...(isRecord ? this.#record(text.slice(at, end + 1)) : this.#text(text.slice(at, end < 0 ? undefined : end))),
+      );
       at = end < 0 ? text.length : isRecord ? end + 1 : end;
     }
     this.#incomplete = text.slice(at);

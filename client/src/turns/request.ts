@@ -25,7 +25,10 @@ export interface TurnRequest {
  * Resolves when the follower has the turn, even if `send` failed after reaching the back end.
  * Rejects with a turn refusal if another turn came first or the approvals are asked again, whatever the back end replied.
  */
-export async function requestTurn(turns: TurnFollower, { runId, after, hasDecisions, send, startMillis, stopped, signal }: TurnRequest): Promise<void> {
+export async function requestTurn(
+  turns: TurnFollower,
+  { runId, after, hasDecisions, send, startMillis, stopped, signal }: TurnRequest,
+): Promise<void> {
   const before = turns.view.approvals;
   const isDecided = (): boolean => {
     const { newest, approvals } = turns.view;
@@ -34,17 +37,28 @@ export async function requestTurn(turns: TurnFollower, { runId, after, hasDecisi
   };
   const done = new AbortController();
   const fail = async (): Promise<void> => {
-    const failure = await send().then(() => undefined, (error: unknown) => ({ error }));
+    const failure = await send().then(
+      () => undefined,
+      (error: unknown) => ({ error }),
+    );
     // The back end may have created the conversation, or refused because of a turn that is not here yet.
     if (!done.signal.aborted && (failure || turns.view.state !== "live")) await turns.refresh(done.signal);
     if (failure) throw failure.error;
     await Promise.race([pause(startMillis, done.signal), turns.until(({ state }) => state === "ended", done.signal)]);
-    throw turns.view.reason ?? new UnavailableError("timeout", `the back end has not started the run ${runId} within ${startMillis} ms`);
+    throw (
+      turns.view.reason ??
+      new UnavailableError("timeout", `the back end has not started the run ${runId} within ${startMillis} ms`)
+    );
   };
   throwIfAborted(signal);
   const { newest } = turns.view;
-  if (!isDecided() && (newest === undefined || hasEnded(newest.state) || newest.cancelRequested || stopped?.has(newest.id))) {
-    await unlessAborted(Promise.race([turns.until(isDecided, done.signal), fail()]), signal).finally(() => done.abort());
+  if (
+    !isDecided() &&
+    (newest === undefined || hasEnded(newest.state) || newest.cancelRequested || stopped?.has(newest.id))
+  ) {
+    await unlessAborted(Promise.race([turns.until(isDecided, done.signal), fail()]), signal).finally(() =>
+      done.abort(),
+    );
   }
   if (turns.get(runId) !== undefined) return;
   const other = turns.view.newest;

@@ -37,7 +37,8 @@ export const newUnansweredId = (): string => unansweredPrefix + newRunId().slice
 export const isUnansweredId = (id: string): boolean => id.startsWith(unansweredPrefix);
 
 /** Undefined if the turn has none, or none yet. */
-export const inputOf = ({ parts }: Pick<Run, "parts">): Record<string, unknown> | undefined => readRecord(entryOf(parts, inputPart));
+export const inputOf = ({ parts }: Pick<Run, "parts">): Record<string, unknown> | undefined =>
+  readRecord(entryOf(parts, inputPart));
 
 /** The id of the run that holds the approvals which a turn asked for. */
 export function approvalRunOf({ result }: Pick<Run, "result">): string | undefined {
@@ -53,13 +54,17 @@ export function approvalIdsOf(holder: unknown): readonly unknown[] {
 
 /** Whether a question has this answer. A stored "yes" also stands for the payload that the question gives for it. */
 export const isAnswer = ({ answer, metadata }: Question, value: unknown): boolean =>
-  answer !== undefined && [answer.value, ...(answer.value === "yes" && metadata.yes !== undefined ? [metadata.yes] : [])].some((one) => JSON.stringify(one) === JSON.stringify(value));
+  answer !== undefined &&
+  [answer.value, ...(answer.value === "yes" && metadata.yes !== undefined ? [metadata.yes] : [])].some(
+    (one) => JSON.stringify(one) === JSON.stringify(value),
+  );
 
 type Started = Pick<RunSummary, "id" | "attempt" | "startedAt" | "metadata">;
 
 /** Whether neither a later turn nor a later attempt has superseded an approval run. */
 export const isCurrent = ({ metadata, startedAt }: Started, newest: Started | undefined): boolean =>
-  newest === undefined || (metadata.turn === newest.id ? metadata.attempt === newest.attempt : startedAt > newest.startedAt);
+  newest === undefined ||
+  (metadata.turn === newest.id ? metadata.attempt === newest.attempt : startedAt > newest.startedAt);
 
 const refusals = {
   turn_in_progress: "Another answer is in progress in this chat. Wait for it or stop it, then send again.",
@@ -74,11 +79,13 @@ export const refusalOf = (code: TurnRefusal): RequestError => new RequestError("
 const isRefusalCode = (code: unknown): code is TurnRefusal => typeof code === "string" && Object.hasOwn(refusals, code);
 
 /** Whether a turn was refused because another one came first. */
-export const isTurnRefusal = (error: unknown): error is RequestError & { readonly code: TurnRefusal } => isRefusalCode(fieldsOf(error).code);
+export const isTurnRefusal = (error: unknown): error is RequestError & { readonly code: TurnRefusal } =>
+  isRefusalCode(fieldsOf(error).code);
 
 /** Why a turn has failed or timed out. A stopped turn times out if its worker is gone, which is no error to its users. */
 export function errorOf({ state, error, metadata, cancelRequested }: Run): Error | undefined {
-  if (state === "timed_out" && !cancelRequested) return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");
+  if (state === "timed_out" && !cancelRequested)
+    return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");
   if (state !== "failed") return undefined;
   if (isRefusalCode(metadata.refused)) return refusalOf(metadata.refused);
   return new Error(typeof error === "string" ? error : (JSON.stringify(error) ?? "the run failed"));

@@ -10,13 +10,19 @@ export type { Question, Run, RunState, RunSummary } from "../runs/run.ts";
 export type { RunsOptions, RunsView, RunView };
 
 /** One run, kept up to date, with `cancel` and `answer`. Does nothing while an id is undefined. */
-export function useRun(conversation: MaybeRefOrGetter<string | undefined>, id: MaybeRefOrGetter<string | number | undefined>): Readonly<ShallowRef<RunView>> {
+export function useRun(
+  conversation: MaybeRefOrGetter<string | undefined>,
+  id: MaybeRefOrGetter<string | number | undefined>,
+): Readonly<ShallowRef<RunView>> {
   const site = useSite();
   return useStore(() => runOf(site.value, toValue(conversation), toValue(id)));
 }
 
 /** The newest runs of a conversation, kept up to date, without their text. */
-export function useRuns(conversation: MaybeRefOrGetter<string | undefined>, options?: MaybeRefOrGetter<RunsOptions>): Readonly<ShallowRef<RunsView>> {
+export function useRuns(
+  conversation: MaybeRefOrGetter<string | undefined>,
+  options?: MaybeRefOrGetter<RunsOptions>,
+): Readonly<ShallowRef<RunsView>> {
   const site = useSite();
   return useStore(() => runListOf(site.value, toValue(conversation), toValue(options)));
 }

@@ -59,12 +59,23 @@ export class Attempt {
   #isDetached = false;
 
   /** `onStop` is called for a cancel and for a loss. */
-  constructor(requests: Requests, conversation: string, id: string, options: JobOptions, parent: Attempt | undefined, onStop: (reason: unknown) => void) {
+  constructor(
+    requests: Requests,
+    conversation: string,
+    id: string,
+    options: JobOptions,
+    parent: Attempt | undefined,
+    onStop: (reason: unknown) => void,
+  ) {
     this.conversation = conversation;
     this.id = id;
     this.path = runPath(conversation, id);
     this.#requests = requests;
-    this.#settings = { ...startRequestOf({ ...options, attempt: "next", resume: options.keepText }), job: true, worker: this.#worker };
+    this.#settings = {
+      ...startRequestOf({ ...options, attempt: "next", resume: options.keepText }),
+      job: true,
+      worker: this.#worker,
+    };
     this.#onStop = onStop;
     this.started = this.#start(parent);
   }
@@ -95,7 +106,12 @@ export class Attempt {
 
   /** A write whose reply is the run. */
   async change(method: string, route: string, body: object, options: WriteOptions): Promise<void> {
-    await this.#observe(await this.write((api) => api.call(method, this.path + route, { body: { ...body, attempt: this.number } }), options));
+    await this.#observe(
+      await this.write(
+        (api) => api.call(method, this.path + route, { body: { ...body, attempt: this.number } }),
+        options,
+      ),
+    );
   }
 
   /** The last write. */
@@ -106,7 +122,12 @@ export class Attempt {
       await this.#rejoining;
     };
     const claim = route === "release" && { worker: this.#worker };
-    this.#store(await this.write((api) => api.call("POST", `${this.path}/${route}`, { body: { ...body, ...claim, attempt: this.number } }), { prepare }));
+    this.#store(
+      await this.write(
+        (api) => api.call("POST", `${this.path}/${route}`, { body: { ...body, ...claim, attempt: this.number } }),
+        { prepare },
+      ),
+    );
   }
 
   /** Nobody waits for the report any more, so a held run can no longer be left to the queue. */
@@ -174,7 +195,9 @@ export class Attempt {
 
   async #startAgain(): Promise<void> {
     try {
-      const run = await this.#persist((api) => api.call("PUT", this.path, { body: { ...this.#settings, attempt: this.number, if_exists: true } }));
+      const run = await this.#persist((api) =>
+        api.call("PUT", this.path, { body: { ...this.#settings, attempt: this.number, if_exists: true } }),
+      );
       this.rejoins++;
       this.#store(run);
       if (!isFinal(run.state) && run.queued !== true) this.number = attemptOf(run.attempt);
@@ -187,7 +210,8 @@ export class Attempt {
 
   /** Work that has begun stops if another worker has its run, the run has ended, or another run has its label. */
   #onRefusedStart(error: unknown): void {
-    if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) this.lose("replaced", takeoverReason(this.number || 1));
+    if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken"))
+      this.lose("replaced", takeoverReason(this.number || 1));
     else this.lose(hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported", error);
   }
 
@@ -195,13 +219,15 @@ export class Attempt {
     const { signal } = this.#quiet;
     const { api } = this.#requests.link;
     const { intervalMillis, timeoutMillis } = heartbeatsOf(this.run);
-    void this.#repeat(intervalMillis, intervalMillis, () => api.call("POST", `${this.path}/heartbeat`, { body: { attempt: this.number }, signal, timeoutMillis }));
+    void this.#repeat(intervalMillis, intervalMillis, () =>
+      api.call("POST", `${this.path}/heartbeat`, { body: { attempt: this.number }, signal, timeoutMillis }),
+    );
     void this.#repeat(watchDelayMillis, 0, () => nextChange(api, this.path, Number(this.run.rev), signal));
   }
 
   async #repeat(firstMillis: number, intervalMillis: number, request: () => Promise<Reply>): Promise<void> {
     const { signal } = this.#quiet;
-    for (let millis = firstMillis; ; ) {
+    for (let millis = firstMillis; ;) {
       await pause(millis, signal);
       if (signal.aborted) return;
       millis = intervalMillis;
@@ -218,7 +244,8 @@ export class Attempt {
 
   async #observe(run: Reply): Promise<void> {
     if (this.#quiet.signal.aborted || !(Number(run.rev) > Number(this.run.rev))) return;
-    if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number) await this.#rejoin();
+    if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number)
+      await this.#rejoin();
     else this.#store(run);
   }
 

@@ -21,7 +21,13 @@ const replacedMillis = 5_000;
 /** Gives a worker that shuts down the time to stop fetching jobs. */
 const interruptedMillis = 1_000;
 
-export async function runJob<T>(link: Link, conversation: string | number, id: string | number, work: Work<T>, options: JobOptions): Promise<T | undefined> {
+export async function runJob<T>(
+  link: Link,
+  conversation: string | number,
+  id: string | number,
+  work: Work<T>,
+  options: JobOptions,
+): Promise<T | undefined> {
   const { queue, onOutcome } = options;
   const path = runPath(conversation, id);
   checkOptions(options);
@@ -30,7 +36,13 @@ export async function runJob<T>(link: Link, conversation: string | number, id: s
   if (look?.isWaiting) onOutcome?.("waiting");
   if (look) throw await queue?.postpone?.(look.againInMillis);
 
-  const target = { requests: new Requests(link), conversation: `${conversation}`, id: checkId("run", id), options, hasWaited };
+  const target = {
+    requests: new Requests(link),
+    conversation: `${conversation}`,
+    id: checkId("run", id),
+    options,
+    hasWaited,
+  };
   const verdict = await deliver(target, work);
   const outcome = outcomeOf(verdict);
   if (outcome) onOutcome?.(outcome);
@@ -48,7 +60,11 @@ function checkOptions({ queue, signal, onOutcome }: JobOptions): void {
 }
 
 /** Returns the queue's own error for a job that has not finished, if it has one. */
-async function tellQueue(queue: JobQueue | undefined, kind: Verdict["kind"], error: unknown): Promise<Error | undefined> {
+async function tellQueue(
+  queue: JobQueue | undefined,
+  kind: Verdict["kind"],
+  error: unknown,
+): Promise<Error | undefined> {
   switch (kind) {
     case "cancelled":
       return queue?.successors?.drop();
@@ -65,7 +81,12 @@ async function tellQueue(queue: JobQueue | undefined, kind: Verdict["kind"], err
   }
 }
 
-async function runStep<T>(parent: Delivery, name: string | number, work: Work<T>, given: StepOptions & ResultCodec<T>): Promise<T> {
+async function runStep<T>(
+  parent: Delivery,
+  name: string | number,
+  work: Work<T>,
+  given: StepOptions & ResultCodec<T>,
+): Promise<T> {
   const { encode, decode, ...settings } = given;
   checkWork(work);
   check("decode", decode, typeof decode === "function", "a function");
@@ -89,7 +110,8 @@ async function runStep<T>(parent: Delivery, name: string | number, work: Work<T>
 function reserveStep({ target, stepIds, stepOwners }: Delivery, name: string | number): string {
   const id = checkId("run", `${target.id}.${checkId("step", name)}`);
   const owner = stepOwners.get(id) ?? target.id;
-  if (stepIds.has(id) || owner !== target.id) bad(`the job already has a step ${JSON.stringify(name)}: give each step its own name`);
+  if (stepIds.has(id) || owner !== target.id)
+    bad(`the job already has a step ${JSON.stringify(name)}: give each step its own name`);
   stepIds.add(id);
   stepOwners.set(id, owner);
   return id;
@@ -154,7 +176,9 @@ function jobOf(delivery: Delivery): Job {
     publish: (status) => output.publish(status),
     async get({ parts = true } = {}) {
       const path = parts ? attempt.path : `${attempt.path}?parts=false`;
-      const run = await delivery.need((signal) => attempt.write((api) => api.call("GET", path), { prepare: () => output.flush(), signal }));
+      const run = await delivery.need((signal) =>
+        attempt.write((api) => api.call("GET", path), { prepare: () => output.flush(), signal }),
+      );
       if (run.cancel_requested === true) attempt.noteCancel();
       return readStoredRun(run);
     },

@@ -7,7 +7,8 @@ import { describe, isAbort } from "../outcome.ts";
 import type { Loss } from "./attempt.ts";
 import type { JobOutcome, Retry } from "./types.ts";
 
-export type Exit = { readonly kind: "returned"; readonly result: unknown } | { readonly kind: "threw"; readonly error: unknown };
+export type Exit =
+  { readonly kind: "returned"; readonly result: unknown } | { readonly kind: "threw"; readonly error: unknown };
 
 /** A signal that the job has raised in its work. It counts even if the work catches it. */
 export interface Unwinding {
@@ -48,20 +49,34 @@ const maxRetryMillis = 30 * 86_400_000;
 export function decide(facts: Facts): Decision {
   const { exit, unwinding, cancel, retry } = facts;
   if (isPause(exit)) return { route: "release", body: { resume: true }, verdict: exit, isBinding: true };
-  if (fieldsOf(retry).postponed === true) return { route: "release", body: { retry_in: retryInOf(retry) }, verdict: exit, isBinding: true };
+  if (fieldsOf(retry).postponed === true)
+    return { route: "release", body: { retry_in: retryInOf(retry) }, verdict: exit, isBinding: true };
   if (unwinding?.kind === "waiting") return { route: "release", body: {}, verdict: unwinding };
   if (unwinding) return cancelled(exit, unwinding.error as Error);
-  if (exit.kind === "returned") return { route: "end", body: { state: "completed", result: exit.result }, verdict: exit };
-  if (facts.isShutdown && retry !== false) return { route: "release", body: { keep_timeout: retry === undefined || undefined }, verdict: exit, isBinding: true };
+  if (exit.kind === "returned")
+    return { route: "end", body: { state: "completed", result: exit.result }, verdict: exit };
+  if (facts.isShutdown && retry !== false)
+    return {
+      route: "release",
+      body: { keep_timeout: retry === undefined || undefined },
+      verdict: exit,
+      isBinding: true,
+    };
   if (cancel) return cancelled(exit, cancel);
-  if (facts.isShutdown && facts.canPostpone) return { route: "release", body: {}, verdict: { kind: "interrupted", error: exit.error } };
+  if (facts.isShutdown && facts.canPostpone)
+    return { route: "release", body: {}, verdict: { kind: "interrupted", error: exit.error } };
   if (facts.isOrphan) return { route: "release", body: {}, verdict: exit };
   const error = textOf(exit.error);
-  return retry ? { route: "release", body: { error, retry_in: retryInOf(retry) }, verdict: exit } : { route: "end", body: { state: "failed", error }, verdict: exit };
+  return retry
+    ? { route: "release", body: { error, retry_in: retryInOf(retry) }, verdict: exit }
+    : { route: "end", body: { state: "failed", error }, verdict: exit };
 }
 
 /** The verdict after the report, which may have shown a cancel or another worker. */
-export function revise({ verdict, isBinding }: Decision, { loss, cancel, run }: { loss: Loss | undefined; cancel: Error | undefined; run: Record<string, unknown> }): Verdict {
+export function revise(
+  { verdict, isBinding }: Decision,
+  { loss, cancel, run }: { loss: Loss | undefined; cancel: Error | undefined; run: Record<string, unknown> },
+): Verdict {
   if (isBinding || (verdict.kind === "returned" && loss?.kind === "completed")) return verdict;
   if (loss && loss.kind !== "unreported") return verdictOf(loss, run);
   if (cancel && verdict.kind !== "returned") return { kind: "cancelled", error: cancel };
@@ -82,11 +97,16 @@ export function outcomeOf(verdict: Verdict): JobOutcome | undefined {
 }
 
 /** Whether the caller's signal has aborted for a shutdown. Its deadline would pass again in every delivery. */
-export const isShutdown = (signal: AbortSignal | undefined): boolean => signal?.aborted === true && fieldsOf(signal.reason).name !== "TimeoutError";
+export const isShutdown = (signal: AbortSignal | undefined): boolean =>
+  signal?.aborted === true && fieldsOf(signal.reason).name !== "TimeoutError";
 
 function cancelled(exit: Exit, cancel: Error): Decision {
   const hasError = exit.kind === "threw" && !isAbort(exit.error, cancel) && fieldsOf(exit.error).cause !== cancel;
-  return { route: "end", body: { state: "cancelled", error: hasError ? textOf(exit.error) : undefined }, verdict: { kind: "cancelled", error: cancel } };
+  return {
+    route: "end",
+    body: { state: "cancelled", error: hasError ? textOf(exit.error) : undefined },
+    verdict: { kind: "cancelled", error: cancel },
+  };
 }
 
 /** LangGraph's `interrupt()` throws inside a node, and shows in the result of the graph. */

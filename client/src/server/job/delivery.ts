@@ -4,7 +4,16 @@ import { reasonOf, throwIfAborted, unlessAborted } from "../../deferred.ts";
 import { ClosedError } from "../../errors.ts";
 import { warn } from "../warn.ts";
 import { Attempt } from "./attempt.ts";
-import { decide, type Decision, type Exit, isShutdown, revise, type Unwinding, type Verdict, verdictOf } from "./decide.ts";
+import {
+  decide,
+  type Decision,
+  type Exit,
+  isShutdown,
+  revise,
+  type Unwinding,
+  type Verdict,
+  verdictOf,
+} from "./decide.ts";
 import { Output } from "./output.ts";
 import { report } from "./report.ts";
 import { graceMillis, type Requests } from "./requests.ts";
@@ -74,7 +83,8 @@ export class Delivery {
       if (!(await this.#awaitStart())) return { kind: "held", error: reasonOf(this.signal) };
       const { loss, run } = this.attempt;
       // The step of a job that is no longer reported goes on, as its job does.
-      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported")) return this.#logged(verdictOf(loss, run));
+      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported"))
+        return this.#logged(verdictOf(loss, run));
       const decision = await this.#decide(await this.#work(work));
       await this.#report(decision);
       const verdict = revise(decision, this.attempt);
@@ -116,7 +126,11 @@ export class Delivery {
     const { requests } = this.target;
     const abandoned = new AbortController();
     try {
-      return await requests.unlessDown(unlessAborted(request(abandoned.signal), interrupt), requests.link.retryMillis, Date.now());
+      return await requests.unlessDown(
+        unlessAborted(request(abandoned.signal), interrupt),
+        requests.link.retryMillis,
+        Date.now(),
+      );
     } finally {
       abandoned.abort();
     }
@@ -126,7 +140,11 @@ export class Delivery {
   async #awaitStart(): Promise<boolean> {
     const { requests, hasWaited } = this.target;
     const { started } = this.attempt;
-    if (!hasWaited) return requests.unlessDown(started, graceMillis).then(() => true, () => true);
+    if (!hasWaited)
+      return requests.unlessDown(started, graceMillis).then(
+        () => true,
+        () => true,
+      );
     await requests.unlessDown(unlessAborted(started, this.signal), Infinity).catch(() => {});
     if (this.attempt.number !== 0 || this.attempt.loss) return true;
     this.#drop();
@@ -158,7 +176,8 @@ export class Delivery {
 
   async #decide(exit: Exit): Promise<Decision> {
     const { options, parent } = this.target;
-    const retry = exit.kind === "threw" && exit.error !== this.unwinding?.error ? await this.#retryOf(exit.error) : undefined;
+    const retry =
+      exit.kind === "threw" && exit.error !== this.unwinding?.error ? await this.#retryOf(exit.error) : undefined;
     return decide({
       exit,
       retry,
@@ -182,15 +201,25 @@ export class Delivery {
 
   async #report({ route, body }: Decision): Promise<void> {
     const { requests, parent } = this.target;
-    const flush = async (): Promise<void> => void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
+    const flush = async (): Promise<void> =>
+      void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
     if (body.state === "completed" && this.signal.aborted && !this.attempt.loss) {
-      this.attempt.warn("the work returned after its signal had aborted, so it counts as completed: if it was cut short, throw or use job.stream");
+      this.attempt.warn(
+        "the work returned after its signal had aborted, so it counts as completed: if it was cut short, throw or use job.stream",
+      );
     }
-    const fields = { ...body, ...storedFormOf(body.result, resultOwnerOf(this.target)), ...(parent && route === "release" && { with_parent: true }) };
+    const fields = {
+      ...body,
+      ...storedFormOf(body.result, resultOwnerOf(this.target)),
+      ...(parent && route === "release" && { with_parent: true }),
+    };
     this.#reported = report(this.attempt, route, fields, flush).then(flush);
     try {
       // A step leaves the longer wait to its job, so that an outage does not hold up the work.
-      await requests.unlessDown(this.#reported, parent ? Math.min(graceMillis, requests.link.retryMillis) : requests.link.retryMillis);
+      await requests.unlessDown(
+        this.#reported,
+        parent ? Math.min(graceMillis, requests.link.retryMillis) : requests.link.retryMillis,
+      );
     } catch {
       this.attempt.detach();
       if (route === "release" && this.attempt.number === 0) this.#drop();

@@ -28,7 +28,7 @@ export class Guards {
     const { attempt } = delivery;
     const id = checkId("question", options.id ?? (await this.#idOf(text, options)));
     const body = { ...askRequestOf(options), text: await shortenedQuestion(text) };
-    for (let rejoins = -1; ; ) {
+    for (let rejoins = -1; ;) {
       // A timeout or a restore may have closed the question.
       while (rejoins !== attempt.rejoins) {
         rejoins = attempt.rejoins;
@@ -38,7 +38,11 @@ export class Guards {
       const { state, answer } = fieldsOf(fieldsOf(attempt.run.questions)[id]);
       if (state === "answered") return answerOf(answer);
       if (state !== "open") throw state === "expired" ? questionExpired(text) : questionWithdrawn(text);
-      if (releases) delivery.unwinding = { kind: "waiting", error: named("AbortError", "the job waits for an answer: let this error pass") };
+      if (releases)
+        delivery.unwinding = {
+          kind: "waiting",
+          error: named("AbortError", "the job waits for an answer: let this error pass"),
+        };
       else await unlessAborted(attempt.changed, delivery.signal).catch(() => {});
     }
   }
@@ -67,14 +71,18 @@ export class Guards {
     }
     await this.#change("PATCH", "", { cancelable: false });
     this.#check();
-    if (this.#delivery.attempt.run.no_return_attempt === undefined) throw new RequestError("not_served", "the server did not confirm the point of no return");
+    if (this.#delivery.attempt.run.no_return_attempt === undefined)
+      throw new RequestError("not_served", "the server did not confirm the point of no return");
   }
 
   async #change(method: string, route: string, body: object, prepare = async (): Promise<void> => {}): Promise<void> {
     const delivery = this.#delivery;
     this.#check();
     try {
-      await delivery.need((signal) => delivery.attempt.change(method, route, body, { prepare, signal }), delivery.signal);
+      await delivery.need(
+        (signal) => delivery.attempt.change(method, route, body, { prepare, signal }),
+        delivery.signal,
+      );
     } catch (error) {
       if (hasCode(error, "run_cancelled")) delivery.attempt.noteCancel();
       this.#check();
@@ -90,7 +98,8 @@ export class Guards {
 
   /** The id depends on the order of the approvers, so a stored question with another order keeps its own. */
   async #idOf(text: string, { options, metadata, approvers }: QuestionOptions): Promise<string> {
-    const digestWith = async (order: unknown): Promise<string> => (await digestOf({ text, options, metadata, approvers: order })).slice(0, 32);
+    const digestWith = async (order: unknown): Promise<string> =>
+      (await digestOf({ text, options, metadata, approvers: order })).slice(0, 32);
     const given = textOfIds(approvers);
     const content = await digestWith(sorted(given));
     const count = (this.#asked.get(content) ?? 0) + 1;

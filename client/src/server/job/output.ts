@@ -31,13 +31,18 @@ export class Output {
   #statusesLength = 0;
   #isClosed = false;
 
-  constructor(attempt: Attempt, retryMillis: number, { category = "engine", flushMillis, bufferLength = defaultBufferLength }: JobOptions) {
+  constructor(
+    attempt: Attempt,
+    retryMillis: number,
+    { category = "engine", flushMillis, bufferLength = defaultBufferLength }: JobOptions,
+  ) {
     this.#sender = new Sender(attempt, retryMillis);
     this.#category = category;
     this.#maxLength = bufferLength;
     // The outbox would give up at an error or an overflow, so it gets to see neither.
     this.#outbox = new Outbox(
-      (status, batchMillis) => this.#sender.send(status, batchMillis).then(() => ({ flush_ms: this.#sender.flushMillis })),
+      (status, batchMillis) =>
+        this.#sender.send(status, batchMillis).then(() => ({ flush_ms: this.#sender.flushMillis })),
       () => {},
       { flushMillis, bufferLength: Infinity },
     );
@@ -61,7 +66,11 @@ export class Output {
 
   progress(text: string, step?: number, total?: number): void {
     this.#accept(() => {
-      this.#progress = { category: "progress", text: shortened(text, maxProgressBytes) as string, metadata: { step, total_steps: total } };
+      this.#progress = {
+        category: "progress",
+        text: shortened(text, maxProgressBytes) as string,
+        metadata: { step, total_steps: total },
+      };
       if (!this.#isSendingProgress) void this.#paceProgress();
     });
   }
@@ -69,7 +78,8 @@ export class Output {
   publish(status: OutgoingStatus): void {
     this.#accept(() => {
       const json = JSON.stringify({ ...status }); // the caller may change its object before it is sent
-      if (this.#statusesLength + json.length > maxStatusesLength) bad("too many statuses wait for the server", "buffer_full");
+      if (this.#statusesLength + json.length > maxStatusesLength)
+        bad("too many statuses wait for the server", "buffer_full");
       this.#statusesLength += json.length;
       void this.#outbox.publish(JSON.parse(json) as OutgoingStatus).then(() => (this.#statusesLength -= json.length));
     });
@@ -102,7 +112,8 @@ export class Output {
     const part = this.#outbox.part(name, this.#category);
     const put = replace ? part.replace : part.writer.write;
     this.#gaps.delete(name);
-    if (this.#outbox.makeSpace(text.length, replace ? name : undefined, this.#maxLength) <= this.#maxLength) return put(text);
+    if (this.#outbox.makeSpace(text.length, replace ? name : undefined, this.#maxLength) <= this.#maxLength)
+      return put(text);
     put(`${text.slice(0, Math.max(this.#maxLength - this.#outbox.length, 0))}\n${gapNotice}`);
     this.#gaps.add(name);
     this.#sender.warn("more text waits for the server than bufferLength allows");

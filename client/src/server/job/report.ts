@@ -5,11 +5,17 @@ import type { Decision } from "./decide.ts";
 import { isOmitted, notRestored, notStored, omitted } from "./result.ts";
 
 /** `flush` stores all that must precede the report. Never rejects. */
-export async function report(attempt: Attempt, route: Decision["route"], body: Decision["body"], flush: () => Promise<void>): Promise<void> {
+export async function report(
+  attempt: Attempt,
+  route: Decision["route"],
+  body: Decision["body"],
+  flush: () => Promise<void>,
+): Promise<void> {
   try {
     await attempt.report(route, body, flush);
     // In a cluster, a node of release 0.6 drops the field.
-    if (body.typed_result !== undefined && attempt.run.typed_result === undefined) attempt.warn(notRestored, "the server has not stored its types");
+    if (body.typed_result !== undefined && attempt.run.typed_result === undefined)
+      attempt.warn(notRestored, "the server has not stored its types");
   } catch (error) {
     if (attempt.loss) return;
     if (body.typed_result !== undefined) {

@@ -54,11 +54,14 @@ export class Requests {
     const down = deferred<never>();
     const timer = setInterval(() => {
       // Only a request of this job shows that an earlier outage still lasts.
-      const stuck = [...this.#pending].find(({ sentAt, error }) => error !== undefined || Date.now() - sentAt >= silenceMillis);
+      const stuck = [...this.#pending].find(
+        ({ sentAt, error }) => error !== undefined || Date.now() - sentAt >= silenceMillis,
+      );
       if (!stuck) return;
       if (!stuck.error) this.link.downSince ??= stuck.sentAt;
       const since = Math.max(from, Math.min(stuck.failedAt ?? stuck.sentAt, this.link.downSince ?? Infinity));
-      if (Date.now() - since >= millis) down.reject(stuck.error ?? new UnavailableError("timeout", "no reply from the server"));
+      if (Date.now() - since >= millis)
+        down.reject(stuck.error ?? new UnavailableError("timeout", "no reply from the server"));
     }, checkMillis);
     try {
       return await Promise.race([promise, down.promise]);

@@ -41,7 +41,10 @@ export class Sender {
     if (isStored) return void this.#cut.delete(part);
     this.#cut.add(part);
     if (wasCut || (await this.#store({ category, append: part, text: cutNotice }))) return;
-    await this.#store({ category: "info", text: `The text of ${JSON.stringify(part)} is incomplete, because the server did not accept all of it.` });
+    await this.#store({
+      category: "info",
+      text: `The text of ${JSON.stringify(part)} is incomplete, because the server did not accept all of it.`,
+    });
   }
 
   /** A rejoin that got a higher attempt has emptied the text. */
@@ -69,10 +72,16 @@ export class Sender {
     const overwrites = attempt.repeatsText && part !== undefined && part !== logPart && !this.#written.has(part);
     const fields: Outgoing = { ...status, id, run: attempt.id, ...(overwrites && { replace: true }) };
     try {
-      const reply = await attempt.write((api) => this.#try(api, { ...fields, attempt: attempt.number }, batchMillis), { prepare });
+      const reply = await attempt.write((api) => this.#try(api, { ...fields, attempt: attempt.number }, batchMillis), {
+        prepare,
+      });
       this.flushMillis = reply.flush_ms;
       if (reply.cancel_requested === true) attempt.noteCancel();
-      if (reply.joined === false) attempt.lose("unreported", new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 }));
+      if (reply.joined === false)
+        attempt.lose(
+          "unreported",
+          new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 }),
+        );
       if (part !== undefined) this.#written.set(part, status.category);
       return true;
     } catch (error) {

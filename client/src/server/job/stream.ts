@@ -7,7 +7,11 @@ import { fieldsOf } from "../../status.ts";
 import type { Delivery } from "./delivery.ts";
 import type { StreamOptions, TextSource } from "./types.ts";
 
-export async function writeStream<T>(delivery: Delivery, source: TextSource<T> | PromiseLike<TextSource<T>>, options: StreamOptions<T>): Promise<string> {
+export async function writeStream<T>(
+  delivery: Delivery,
+  source: TextSource<T> | PromiseLike<TextSource<T>>,
+  options: StreamOptions<T>,
+): Promise<string> {
   const pieces = piecesOf(source, options.text);
   let whole = "";
   try {
@@ -23,7 +27,10 @@ export async function writeStream<T>(delivery: Delivery, source: TextSource<T> |
   }
 }
 
-async function* piecesOf<T>(given: TextSource<T> | PromiseLike<TextSource<T>>, textOf: StreamOptions<T>["text"]): AsyncGenerator<string, void> {
+async function* piecesOf<T>(
+  given: TextSource<T> | PromiseLike<TextSource<T>>,
+  textOf: StreamOptions<T>["text"],
+): AsyncGenerator<string, void> {
   const source = await given;
   const { fullStream } = fieldsOf(source);
   const read = textOf ?? (fullStream ? textOfPart : textOfChunk);

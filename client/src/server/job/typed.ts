@@ -12,31 +12,121 @@ interface Codec {
   create(contents: never): unknown;
 }
 
-const codec = <T, Contents extends Items>(contentsOf: (value: T) => Contents, create: (contents: Contents) => unknown): Codec => ({ contentsOf, create });
+const codec = <T, Contents extends Items>(
+  contentsOf: (value: T) => Contents,
+  create: (contents: Contents) => unknown,
+): Codec => ({ contentsOf, create });
 
-const toBase64 = (bytes: Uint8Array): [string] => [btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(""))];
-const fromBase64 = ([text]: [string]): Uint8Array => Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
+const toBase64 = (bytes: Uint8Array): [string] => [
+  btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join("")),
+];
+const fromBase64 = ([text]: [string]): Uint8Array =>
+  Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 
-const numberArrays = [Int8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array, Float32Array, Float64Array];
+const numberArrays = [
+  Int8Array,
+  Uint8ClampedArray,
+  Int16Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float32Array,
+  Float64Array,
+];
 
 /** The global class of this name, such as Node's Buffer. */
 const globalClass = (name: string): { from(items: unknown): unknown } => Reflect.get(globalThis, name);
 
 const codecs = new Map<string, Codec>([
-  ["undefined", codec(() => [], () => undefined)],
-  ["number", codec((value: number) => [Object.is(value, -0) ? "-0" : `${value}`], ([text]) => Number(text))],
-  ["bigint", codec((value: bigint): [string] => [`${value}`], ([text]) => BigInt(text))],
-  ["Array", codec((value: Items) => [...value], (items) => items)],
-  ["Set", codec((value: Set<unknown>) => [...value], (items) => new Set(items))],
-  ["Map", codec((value: Map<unknown, unknown>) => [...value], (entries) => new Map(entries))],
-  ["dictionary", codec((value: object) => [{ ...value }], ([fields]) => Object.setPrototypeOf(fields, null))],
-  ["Date", codec((value: Date): [number] => [value.getTime()], ([millis]) => new Date(millis))],
-  ["RegExp", codec((value: RegExp): [string, string] => [value.source, value.flags], (contents) => new RegExp(...contents))],
-  ["URL", codec((value: URL): [string] => [value.href], ([href]) => new URL(href))],
+  [
+    "undefined",
+    codec(
+      () => [],
+      () => undefined,
+    ),
+  ],
+  [
+    "number",
+    codec(
+      (value: number) => [Object.is(value, -0) ? "-0" : `${value}`],
+      ([text]) => Number(text),
+    ),
+  ],
+  [
+    "bigint",
+    codec(
+      (value: bigint): [string] => [`${value}`],
+      ([text]) => BigInt(text),
+    ),
+  ],
+  [
+    "Array",
+    codec(
+      (value: Items) => [...value],
+      (items) => items,
+    ),
+  ],
+  [
+    "Set",
+    codec(
+      (value: Set<unknown>) => [...value],
+      (items) => new Set(items),
+    ),
+  ],
+  [
+    "Map",
+    codec(
+      (value: Map<unknown, unknown>) => [...value],
+      (entries) => new Map(entries),
+    ),
+  ],
+  [
+    "dictionary",
+    codec(
+      (value: object) => [{ ...value }],
+      ([fields]) => Object.setPrototypeOf(fields, null),
+    ),
+  ],
+  [
+    "Date",
+    codec(
+      (value: Date): [number] => [value.getTime()],
+      ([millis]) => new Date(millis),
+    ),
+  ],
+  [
+    "RegExp",
+    codec(
+      (value: RegExp): [string, string] => [value.source, value.flags],
+      (contents) => new RegExp(...contents),
+    ),
+  ],
+  [
+    "URL",
+    codec(
+      (value: URL): [string] => [value.href],
+      ([href]) => new URL(href),
+    ),
+  ],
   ["Uint8Array", codec(toBase64, fromBase64)],
   ["Buffer", codec(toBase64, (contents) => globalClass("Buffer").from(fromBase64(contents)))],
-  ["ArrayBuffer", codec((value: ArrayBuffer) => toBase64(new Uint8Array(value)), (contents) => fromBase64(contents).buffer)],
-  ...numberArrays.map(({ name }) => [name, codec((value: Iterable<number>) => [...value], (items) => globalClass(name).from(items))] as const),
+  [
+    "ArrayBuffer",
+    codec(
+      (value: ArrayBuffer) => toBase64(new Uint8Array(value)),
+      (contents) => fromBase64(contents).buffer,
+    ),
+  ],
+  ...numberArrays.map(
+    ({ name }) =>
+      [
+        name,
+        codec(
+          (value: Iterable<number>) => [...value],
+          (items) => globalClass(name).from(items),
+        ),
+      ] as const,
+  ),
 ]);
 
 /** Goes by the name of the class, because a test runner's sandbox has its own Object and Array. */
@@ -77,7 +167,12 @@ export function toTyped(root: unknown, maxLength: number): unknown {
     if (standsForItself(value)) return value;
     const type = typeOf(value);
     if (type === "Object") return mapFields(value as object, convert);
-    return [type, ...codecOf(type).contentsOf(value as never).map(convert)];
+    return [
+      type,
+      ...codecOf(type)
+        .contentsOf(value as never)
+        .map(convert),
+    ];
   }
   return convert(root);
 }

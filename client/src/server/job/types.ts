@@ -47,7 +47,8 @@ export interface ResultCodec<T> {
 }
 
 /** A stream, or the result of the AI SDK's `streamText`. */
-export type TextSource<T> = AsyncIterable<T> | Iterable<T> | ReadableStream<T> | { readonly fullStream: AsyncIterable<T> };
+export type TextSource<T> =
+  AsyncIterable<T> | Iterable<T> | ReadableStream<T> | { readonly fullStream: AsyncIterable<T> };
 
 export interface StreamOptions<T> {
   /** Default `answer`. */
@@ -64,7 +65,10 @@ interface OutputCalls {
 }
 
 /** Settings that you omit stay as the run was queued. */
-export interface JobOptions extends Omit<RunOptions<string | number>, "id" | "attempt" | "resume" | "replace" | "ifNewest" | "stopsByThrowing" | "bufferLength"> {
+export interface JobOptions extends Omit<
+  RunOptions<string | number>,
+  "id" | "attempt" | "resume" | "replace" | "ifNewest" | "stopsByThrowing" | "bufferLength"
+> {
   /** Without it, an error fails the run. */
   readonly queue?: JobQueue | undefined;
   /** Abort it when the worker shuts down. That aborts `job.signal`, and if the work then throws, the run is queued again without an error. A `TimeoutError` as its reason is a failure instead. */

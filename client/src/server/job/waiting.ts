@@ -28,5 +28,8 @@ export async function lookAt(api: Api, path: string): Promise<Look | undefined> 
   }
   if (run.queued !== true || run.cancel_requested === true || !awaitsAnswer(run)) return undefined;
   const ageMillis = Date.now() - Date.parse(String(run.started_at));
-  return { againInMillis: Math.min(Math.max(Math.round(ageMillis / 10), minLookMillis), maxLookMillis), isWaiting: true };
+  return {
+    againInMillis: Math.min(Math.max(Math.round(ageMillis / 10), minLookMillis), maxLookMillis),
+    isWaiting: true,
+  };
 }
