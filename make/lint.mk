@@ -7,12 +7,16 @@ ALL_TAGS  := $(PORTABLE_TAGS),compat,dist
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 
 .PHONY: lint-js
-lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client $(STAMP)/assistant-client ## run oxlint and the TypeScript compiler
+lint-js: $(STAMP)/test-lint $(STAMP)/web $(STAMP)/console $(STAMP)/client $(STAMP)/assistant-client ## run oxlint, Prettier and the TypeScript compiler
 	test/lint/run.sh
 	cd web && npm run --silent check
 	cd console && npm run --silent check
 	cd client && npm run --silent check
 	cd examples/assistant && npm run --silent check
+
+.PHONY: format-js
+format-js: $(STAMP)/test-lint ## format the linted files of client/ with Prettier
+	test/lint/run.sh format
 
 .PHONY: lint-go
 lint-go: $(TOOLS)/staticcheck ## run gofmt, go vet and staticcheck

@@ -1,6 +1,10 @@
 #!/usr/bin/env bash
 # Runs oxlint on every JavaScript, TypeScript, Vue and Svelte file that git does not ignore,
-# untracked files included, except built files and those in exempt.txt. Arguments go to oxlint (--fix).
+# untracked files included, except built files and those in exempt.txt.
+# Then checks the format of those in client/ with Prettier.
+#
+#   run.sh [ARGUMENT...]   check; the arguments go to oxlint (--fix)
+#   run.sh format          only apply the format
 #
 # exempt.txt lists the files that existed in release 3b1b47a. It may only shrink: an entry
 # must name a file of that release which still exists, and a removed entry cannot return.
@@ -34,7 +38,25 @@ reject "these files are newer than ${release:0:7} and cannot be exempt" "$(comm 
 reject "these files no longer exist; remove them from the list" "$(comm -23 <(echo "$exempt") <(echo "$sources"))"
 reject "these files were removed from the list and cannot be exempt again" "$(comm -12 <(echo "$exempt") <(echo "$removed"))"
 
-files=()
-while IFS= read -r file; do files+=("./$file"); done < <(comm -13 <(echo "$exempt") <(echo "$sources"))
-exec test/lint/node_modules/.bin/oxlint --config test/lint/oxlintrc.json --disable-nested-config \
-	--deny-warnings --report-unused-disable-directives "$@" "${files[@]}"
+linted=()
+formatted=()
+while IFS= read -r file; do
+	linted+=("./$file")
+	[[ $file != client/* ]] || formatted+=("$file")
+done < <(comm -13 <(echo "$exempt") <(echo "$sources"))
+
+prettier() {
+	test/lint/node_modules/.bin/prettier --config test/lint/prettierrc.json --log-level warn "$@" "${formatted[@]}"
+}
+
+if [[ ${1-} == format ]]; then
+	prettier --write
+	exit
+fi
+
+test/lint/node_modules/.bin/oxlint --config test/lint/oxlintrc.json --disable-nested-config \
+	--deny-warnings --report-unused-disable-directives "$@" "${linted[@]}"
+if ! prettier --check; then
+	echo "not formatted: run \`make format-js\`" >&2
+	exit 1
+fi
