@@ -38,8 +38,9 @@ export function bullmq(job: BullJob, token: string | undefined = job?.token): Jo
     async retry(error) {
       const { name, message } = fieldsOf(error);
       if (name === "DelayedError") return { postponed: true, afterMillis: job.delay };
-      if (name === "WaitingChildrenError" || name === "WaitingError" || message === "bullmq:rateLimitExceeded")
+      if (name === "WaitingChildrenError" || name === "WaitingError" || message === "bullmq:rateLimitExceeded") {
         return { postponed: true };
+      }
       return (await plannedRetry(job, error)) || isRedelivered(job, token);
     },
     async postpone(millis) {
@@ -68,8 +69,9 @@ async function plannedRetry(job: BullJob, error: unknown): Promise<Retry> {
   const { maxStartedAttempts, settings } = workerOf(job);
   const { attempts = 1, backoff = 0 } = job.opts;
   const made = job.attemptsMade + 1;
-  if (made >= attempts || fieldsOf(error).name === "UnrecoverableError" || fieldsOf(job).discarded === true)
+  if (made >= attempts || fieldsOf(error).name === "UnrecoverableError" || fieldsOf(job).discarded === true) {
     return false;
+  }
   if (maxStartedAttempts && (job.attemptsStarted ?? 0) >= maxStartedAttempts) return false;
   const { type, delay = 0 } = typeof backoff === "number" ? { type: "fixed", delay: backoff } : backoff;
   if (type === "fixed") return { afterMillis: delay };
@@ -105,8 +107,9 @@ export function endDroppedRuns<J>(
       const address = runOf(job);
       if (address) await endDroppedRun(publisher, address, job);
     } catch (error) {
-      if (!hasCode(error, "run_not_found"))
+      if (!hasCode(error, "run_not_found")) {
         console.warn("statuswire: cannot end the run of a job that BullMQ has dropped:", error);
+      }
     }
   };
 }

@@ -10,8 +10,9 @@ export type { Labels } from "./element/labels.ts";
 export { RunElement };
 
 // A page may load both the server's script and this package.
-if (globalThis.customElements && !customElements.get("statuswire-run"))
+if (globalThis.customElements && !customElements.get("statuswire-run")) {
   customElements.define("statuswire-run", RunElement);
+}
 
 declare global {
   interface HTMLElementTagNameMap {

@@ -126,8 +126,9 @@ export class LatestWatch extends Watcher<LatestChange, LatestState> {
       preview,
       runs = [],
     } = fieldsOf(parseJson(message.string())) as unknown as FeedEvent;
-    if (type === "status")
+    if (type === "status") {
       this.#received.set(id, readStatus(subject, seq, status, {}, { snapshot: this.#truncated === undefined }));
+    }
     if (type === "empty") this.#received.set(id, undefined);
     if (type === "status" || type === "empty" || type === "changed") {
       const open = runs.map(

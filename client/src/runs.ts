@@ -141,8 +141,9 @@ function liveOf<View extends Standing>(
     if (isAwaited && tracker.isOverdue) tracker.giveUp();
     current = tracker.view;
     if (current.state === "ended" && !tracker.isOverdue) closed.resolve(current.reason);
-    if (current.state === "ended" && current.reason === undefined && !tracker.isDormant)
+    if (current.state === "ended" && current.reason === undefined && !tracker.isDormant) {
       signal?.removeEventListener("abort", stop);
+    }
   };
   const stop = (): void => {
     tracker.stop();

@@ -23,8 +23,9 @@ test("the state that is shown", () => {
     ["running", { cancel_requested: true }, "cancelling"],
     ["completed", { cancel_requested: true }, "completed"],
     ["timed_out", { cancel_requested: true }, "timedOut"],
-  ] as const)
+  ] as const) {
     assert.equal(shownStateOf(run("r", state, more)), want, JSON.stringify([state, more]));
+  }
 });
 
 test("a duration has its two largest units", () => {

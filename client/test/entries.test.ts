@@ -16,7 +16,8 @@ function packagesOf(file: URL, seen = new Set<string>()): string[] {
 const packagesOfEntry = (entry: string): string[] => packagesOf(new URL(`../../src/${entry}.ts`, import.meta.url));
 
 test("an application without the optional peers can type-check the entries that need none", () => {
-  for (const entry of ["mod", "runs", "element", "http", "shared", "server", "bullmq", "ag-ui/server"])
+  for (const entry of ["mod", "runs", "element", "http", "shared", "server", "bullmq", "ag-ui/server"]) {
     assert.deepEqual(packagesOfEntry(entry), [], entry);
+  }
   assert.ok(packagesOfEntry("ai").includes("ai"));
 });

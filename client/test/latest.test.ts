@@ -25,8 +25,9 @@ function begin(t: TestContext): { server: TestServer; client: Client } {
     ["a", "alice"],
     ["b", "alice"],
     ["c", "bob"],
-  ] as const)
+  ] as const) {
     server.createConversation(id, [user]);
+  }
   server.publish("a", "tool", "tool");
   server.publish("a", "engine", "engine");
   const client = createClient(server.optionsFor("alice"));
@@ -147,7 +148,13 @@ test("reading the state again sends a changed summary without its unchanged stat
     { type: "status", conversation: "a", seq: 1 },
     { type: "changed", conversation: "a" },
   ];
-  for (const event of [{ ...status, preview: "1" }, { ...changed, preview: "2" }, { ...status, preview: "2" }, status])
+  for (const event of [
+    { ...status, preview: "1" },
+    { ...changed, preview: "2" },
+    { ...status, preview: "2" },
+    status,
+  ]) {
     changes.take(JSON.stringify(event));
+  }
   assert.deepEqual(sent, [{ ...status, preview: "1" }, { ...changed, preview: "2" }, changed]);
 });

@@ -28,15 +28,17 @@ function scripted(reply: (status: Body) => Response | undefined = () => undefine
     token: `${token}\r\n`,
     async fetch(address, { method, body, signal }) {
       assert.match(address, /^https:\/\/status\.test\/prefix\/v1\/conversations\/c1\//);
-      if (method === "GET")
+      if (method === "GET") {
         return new Promise((_, reject) => signal?.addEventListener("abort", () => reject(new Error("aborted"))));
-      if (method === "PUT")
+      }
+      if (method === "PUT") {
         return Response.json({
           state: "running",
           rev: 1,
           timeout: "1h0m0s",
           ...((JSON.parse(body as string) as { replace?: true }).replace && { replace: true }),
         });
+      }
       assert.ok(Buffer.byteLength(body as string) <= 65_536);
       const fields = JSON.parse(body as string) as Body;
       if (address.endsWith("/end")) return Response.json({ state: fields.state, rev: ends.push(fields) + 1 });
@@ -52,8 +54,9 @@ const replying = (run: object): Publisher =>
 
 test("an unfinished attempt in the reply of release 0.4 is an error, unless it was cancelled", mayHang, async () => {
   for (const state of ["failed", "timed_out"]) {
-    for (const attempt of [1, 2, "next"] as const)
+    for (const attempt of [1, 2, "next"] as const) {
       await assert.rejects(replying({ state }).startRun("c1", { attempt }), { code: "run_ended" });
+    }
     assert.equal(
       (await replying({ state, cancel_requested: true }).startRun("c1", { attempt: 2 })).alreadyEnded,
       state,
@@ -358,20 +361,26 @@ test("invalid ids and timeouts are rejected before a request", async () => {
   await assert.rejects(publisher.publish("../admin", { category: "tool", text: "x" }), { kind: "bad_conversation" });
   await assert.rejects(publisher.startRun("c1", { id: ".." }), /not a valid run id/);
   await assert.rejects(publisher.startRun("c1", { timeoutMillis: NaN }), /timeoutMillis/);
-  for (const flushMillis of [-1, NaN, Infinity])
+  for (const flushMillis of [-1, NaN, Infinity]) {
     await assert.rejects(publisher.startRun("c1", { flushMillis }), /flushMillis is/);
-  for (const bufferLength of [0, NaN, "1" as never])
+  }
+  for (const bufferLength of [0, NaN, "1" as never]) {
     await assert.rejects(publisher.startRun("c1", { bufferLength }), /bufferLength is/);
-  for (const id of ["", "a\u0000", "\ud83d", "é".repeat(129), 1.5, 2 ** 53])
+  }
+  for (const id of ["", "a\u0000", "\ud83d", "é".repeat(129), 1.5, 2 ** 53]) {
     await assert.rejects(publisher.startRun("c1", { id }), /not a valid run id/);
-  for (const timeout of ["7 days", "5", 5 as never])
+  }
+  for (const timeout of ["7 days", "5", 5 as never]) {
     await assert.rejects(publisher.startRun("c1", { timeout }), /timeout is/);
-  for (const attempt of [0, 1.5, "2" as never])
+  }
+  for (const attempt of [0, 1.5, "2" as never]) {
     await assert.rejects(publisher.startRun("c1", { attempt }), /an integer from 1/);
+  }
   await assert.rejects(publisher.startRun("c1", { resume: true }), /resume needs an attempt/);
   await assert.rejects(publisher.startRun("c1", { ifNewest: "r" }), /ifNewest needs exclusive/);
-  for (const user of ["", ".", "..", undefined as never])
+  for (const user of ["", ".", "..", undefined as never]) {
     await assert.rejects(publisher.removeMember("c1", user), { kind: "bad_request" });
+  }
 });
 
 test("chunks survive the run format wherever the text is cut", () => {

@@ -249,8 +249,9 @@ test("any mix of restarts, replacements, failures and outages ends with the exac
     for (const [i, one] of steps.entries()) {
       if (one === "fail") worker.end("failed");
       if (one === "fail" || one === "tick") await new Promise((resolve) => setTimeout(resolve, 1));
-      if (one === "fail" || one === "restart" || one === "resume")
+      if (one === "fail" || one === "restart" || one === "resume") {
         worker = server.startRun("c", "r", { attempt: "next", resume: one === "resume" });
+      }
       if (one === "fail" || one === "restart" || one === "clear") text = "";
       if (one === "replace") text = `a${i}`;
       if (one === "replace" || one === "clear") worker.replace("a", text);

@@ -264,8 +264,9 @@ test("bad input gets an error that names it", MAY_HANG, async (t) => {
   assert.throws(() => runs.watch({ states: ["done" as never] }), /states is \["done"\]/);
   await assert.rejects(runs.list({ limit: 101 }), /from 1 to 100/);
   await assert.rejects(runs.answer("r", "..", 1), /not a valid question id/);
-  for (const value of [undefined, null, 1n, "x".repeat(100_000)])
+  for (const value of [undefined, null, 1n, "x".repeat(100_000)]) {
     await assert.rejects(runs.answer("r", "q", value), /expected a JSON value/);
+  }
   await assert.rejects(runs.get("r"), { code: "run_not_found" });
 });
 

@@ -209,8 +209,9 @@ for (const feed of ["a feed", "no feed"]) {
       }
       const client = createClient({ ...base, WebSocket: Socket as WebSocketConstructor });
       t.after(() => client.close());
-      if (feed === "no feed")
+      if (feed === "no feed") {
         t.mock.method(client, "latest", () => Promise.reject(new RequestError("refused", "cannot list")));
+      }
       const site = new Site({ client });
       const [timeline, members, other] = [
         new TimelineStore(site, "late"),

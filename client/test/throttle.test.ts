@@ -49,11 +49,12 @@ test("invalid options are rejected by name", patience, async (t) => {
     minPriority: ["", "HIGH", 2],
     conflateMillis: [-1, 60_001, NaN, "250"],
   })) {
-    for (const value of values)
+    for (const value of values) {
       await assert.rejects(
         conversation.subscribe({ [name]: value }),
         (error) => error instanceof RequestError && error.message.startsWith(name),
       );
+    }
   }
 });
 

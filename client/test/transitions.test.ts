@@ -61,8 +61,9 @@ for (const [name, rows] of Object.entries(table)) {
         .join(" ");
       const got: Metadata = { ...run, questions, children, run_error: run.error, error, event };
       const want = { error: null, ...(row.op !== "get" && { event: "" }), ...row.want };
-      for (const [field, value] of Object.entries(want))
+      for (const [field, value] of Object.entries(want)) {
         assert.deepEqual(got[field] ?? null, value, `row ${index + 1}: ${field} in ${JSON.stringify(got)}`);
+      }
     }
   });
 }

@@ -31,11 +31,12 @@ function ownLines(output: string, size: number): string[] {
   for (let at = 0; at < output.length; at += size) {
     terminal.write(output.slice(at, at + size));
     drawn.length = screen.rows.length;
-    for (let i = screen.firstChanged; i < drawn.length; i++)
+    for (let i = screen.firstChanged; i < drawn.length; i++) {
       drawn[i] = screen
         .spansAt(i)
         .map(({ text }) => text)
         .join("");
+    }
     screen.firstChanged = Infinity;
   }
   return trimmed(drawn.join("").split("\n"));

@@ -163,8 +163,9 @@ export class StatuswireAgent extends AbstractAgent {
 
   protected override async onFinalize(input: RunAgentInput, subscribers: AgentSubscriber[]): Promise<void> {
     const { thread } = this;
-    if (thread?.isClosed === false && !thread.isBehind)
+    if (thread?.isClosed === false && !thread.isBehind) {
       this.pendingInterrupts = pendingOf(thread.turns.view) as Interrupt[];
+    }
     await super.onFinalize(input, subscribers);
   }
 
@@ -217,11 +218,13 @@ export class StatuswireAgent extends AbstractAgent {
       this.playing ||
       this.request ||
       thread.turns.requests.conversation !== this.threadId
-    )
+    ) {
       return;
+    }
     const { version } = thread;
-    if (version === undefined || version === this.unplayable || !(thread.isBehind || thread.shown.hasUnsent))
+    if (version === undefined || version === this.unplayable || !(thread.isBehind || thread.shown.hasUnsent)) {
       return this.planResume(thread);
+    }
     this.pendingInterrupts = [];
     const fail = (): void => void (this.unplayable = version);
     void this.alone(async () => super.connectAgent().catch(fail)).then(() => this.follow());

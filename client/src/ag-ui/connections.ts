@@ -31,8 +31,9 @@ export class Connections {
     clearTimeout(shared.timer);
     const client = await shared.client;
     const release = (): void => {
-      if (--shared.leases === 0 && this.#shared.get(user) === shared)
+      if (--shared.leases === 0 && this.#shared.get(user) === shared) {
         shared.timer = setTimeout(() => void this.#close(user, shared), idleMillis);
+      }
     };
     return { client, release };
   }

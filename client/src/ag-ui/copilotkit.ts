@@ -137,8 +137,9 @@ export class StatuswireRunner {
         newest === undefined ||
         isOver(newest) ||
         (request.runId !== undefined && request.runId !== newest.metadata.run_id)
-      )
+      ) {
         return false;
+      }
       const refusal = await cancelRun(client, request.threadId, newest.id);
       if (refusal !== undefined) throw refusal;
       return true;
@@ -156,8 +157,9 @@ export class StatuswireRunner {
     await turns.requests.list({ limit: 1 });
     const view = await turns.until(({ isLoading }) => !isLoading, AbortSignal.timeout(startMillis));
     if (view.state === "ended") throw view.reason ?? new Error("the client was closed");
-    if (isOutdated(given, view.turns.at(-1)))
+    if (isOutdated(given, view.turns.at(-1))) {
       throw refusalOf(view.newest && !isOver(view.newest) ? "turn_in_progress" : "turn_outdated");
+    }
     const input = await answerInterrupts(turns, given);
     const options = {
       input: { ...input, threadId },

@@ -67,8 +67,9 @@ export class EventFilter {
   /** What is stored for an event, if anything. */
   event(given: unknown): AgentEvent | undefined {
     const { type, rawEvent: _raw, ...rest } = fieldsOf(given);
-    if (typeof type !== "string" || !/^[A-Z][A-Z_]*$/.test(type))
+    if (typeof type !== "string" || !/^[A-Z][A-Z_]*$/.test(type)) {
       bad("the agent's stream has an item that is no AG-UI event: expected an object with a type such as RUN_STARTED");
+    }
     if (type === "RAW" || type === "RUN_STARTED") return undefined;
     // Python writes null for an absent field, which the AG-UI client rejects.
     const fields = Object.entries(fieldsOf(plain(rest))).filter(
@@ -139,8 +140,9 @@ export class EventFilter {
       if (
         /\/(rawEvent|raw_event)(\/|$)/.test(path) ||
         [...emptied].some((prompt) => `${path}/`.startsWith(`${prompt}/`))
-      )
+      ) {
         return [];
+      }
       return [{ ...operation, value: clean(operation.value, path, emptied) }];
     });
   }

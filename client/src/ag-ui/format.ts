@@ -67,7 +67,8 @@ export function exactAnswerOf(entry: Partial<ResumeEntry>): unknown {
 
 export function resumeEntryOf(interruptId: string, answer: unknown): ResumeEntry {
   const entry = fieldsOf(answer)[entryField];
-  if (Array.isArray(entry))
+  if (Array.isArray(entry)) {
     return { interruptId, status: entry[0] === "resolved" ? "resolved" : "cancelled", payload: entry[1] };
+  }
   return answer === "no" ? { interruptId, status: "cancelled" } : { interruptId, status: "resolved", payload: answer };
 }

@@ -64,8 +64,9 @@ export async function answerInterrupts<Input extends { readonly resume?: readonl
     const { run } = await requests.get(id, false);
     const entries = resume.map((entry) => withPayload(entry, entryOf(run.questions, entry.interruptId)));
     // After a restore, the back end decides, or asks again.
-    if (run.state !== "failed" || !run.canControl)
+    if (run.state !== "failed" || !run.canControl) {
       for (const entry of entries) await answerInterrupt(requests, run, entry);
+    }
     return { ...input, resume: entries };
   } catch (error) {
     if (!hasCode(error, "run_not_found")) throw error;
@@ -77,10 +78,11 @@ export async function answerInterrupts<Input extends { readonly resume?: readonl
 function withPayload(entry: ResumeEntry, question: Question | undefined): ResumeEntry {
   if (!isPlainYes(entry) || question?.metadata.needs_payload !== true) return entry;
   if (question.metadata.yes !== undefined) return { ...entry, payload: question.metadata.yes };
-  if (question.answer === undefined)
+  if (question.answer === undefined) {
     bad(
       `the interrupt ${JSON.stringify(entry.interruptId)} cannot be answered with "yes": give a payload that fits its responseSchema`,
     );
+  }
   return entry;
 }
 

@@ -80,8 +80,9 @@ export class EventReader {
   end(run: Run, { isPast = false, isWithdrawn = false }): AgentEvent[] {
     const finished = { type: "RUN_FINISHED", ...idsOf(run) };
     const ends = this.#unfinished.ends();
-    if (run.state === "completed" && !run.cancelRequested && !isWithdrawn)
+    if (run.state === "completed" && !run.cancelRequested && !isWithdrawn) {
       return [...ends, { ...(!isPast && finishOf(run)), ...finished }];
+    }
     const error = run.cancelRequested ? undefined : errorOf(run);
     const last = error
       ? { type: "RUN_ERROR", message: error.message, code: run.state }

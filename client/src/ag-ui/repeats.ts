@@ -89,8 +89,9 @@ export function expanded({ event, repeats }: Record<string, unknown>, input: unk
   const whole: unknown = JSON.parse(JSON.stringify(fieldsOf(event)));
   for (const { at, from } of Array.isArray(repeats) ? repeats.map(fieldsOf) : []) {
     const [header, source] = Array.isArray(at) && Array.isArray(from) ? [valueAt(whole, at), valueAt(input, from)] : [];
-    if (typeof header !== "string" || typeof source !== "string")
+    if (typeof header !== "string" || typeof source !== "string") {
       throw new Error("the run has a compact record that does not match its input");
+    }
     (valueAt(whole, (at as Path).slice(0, -1)) as Record<string, unknown>)[String((at as Path).at(-1))] =
       header + bodyOf(source);
   }

@@ -107,12 +107,15 @@ function checkInput(input: unknown): void {
     typeof id === "string" && typeof role === "string";
   const isEntry = ({ interruptId, status }: Record<string, unknown>): boolean =>
     typeof interruptId === "string" && (status === "resolved" || status === "cancelled");
-  if (!isObject(input) || typeof threadId !== "string" || !isRunId(runId))
+  if (!isObject(input) || typeof threadId !== "string" || !isRunId(runId)) {
     bad("input must be AG-UI's RunAgentInput, with a threadId and a runId");
-  if (!Array.isArray(messages) || !listOf(messages).every(isMessage))
+  }
+  if (!Array.isArray(messages) || !listOf(messages).every(isMessage)) {
     bad("input.messages must be an array of messages, each with an id and a role");
-  if (resume != null && !(Array.isArray(resume) && listOf(resume).every(isEntry)))
+  }
+  if (resume != null && !(Array.isArray(resume) && listOf(resume).every(isEntry))) {
     bad(`input.resume must be an array of entries, each with an interruptId and the status "resolved" or "cancelled"`);
+  }
 }
 
 function titleOf(messages: AgUiInput["messages"]): string | undefined {
@@ -198,8 +201,9 @@ async function answer(
       const event = filter.event(given);
       if (event === undefined) continue;
       if (event.type === "RUN_ERROR") throw errorIn(event);
-      if (!interruptsOf(event).every(({ id }) => typeof id === "string"))
+      if (!interruptsOf(event).every(({ id }) => typeof id === "string")) {
         bad("the agent reported an interrupt without an id");
+      }
       last = event.type === "SUBAGENT_ERROR" ? { ...event, message: report(onError, errorIn(event)) } : event;
       writer.write(last);
       if (text.length < 4 * previewLength && event.type.startsWith("TEXT_MESSAGE_")) text += event.delta ?? " ";

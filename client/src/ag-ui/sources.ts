@@ -24,8 +24,9 @@ export function sourceOf(events: AgUiEvents, signal: AbortSignal): Source<unknow
   const fields = Object(events) as Record<string | symbol, unknown>;
   if (typeof fields.subscribe === "function") return streamOf(events as Subscribable);
   if (typeof fields.status === "number") return eventsOf(events as Response, signal);
-  if (typeof (fields.getReader ?? fields[Symbol.asyncIterator]) !== "function")
+  if (typeof (fields.getReader ?? fields[Symbol.asyncIterator]) !== "function") {
     bad("the agent's events must be an async iterable, a ReadableStream, an Observable or a Response");
+  }
   return events as Source<unknown>;
 }
 

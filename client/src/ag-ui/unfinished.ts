@@ -38,13 +38,13 @@ export class Unfinished {
     const { type, toolCallId, subagentRunId } = event;
     const [end, field = ""] = pairs.get(type) ?? [];
     const closing = type === "SUBAGENT_ERROR" ? "SUBAGENT_FINISHED" : type;
-    if (end !== undefined)
+    if (end !== undefined) {
       this.#ends.set(keyOf(end, event), {
         type: end,
         [field]: event[field],
         ...(subagentRunId !== undefined && { subagentRunId }),
       });
-    else if (idFields.has(closing)) this.#ends.delete(keyOf(closing, event));
+    } else if (idFields.has(closing)) this.#ends.delete(keyOf(closing, event));
     if (event.toolCallName !== undefined && toolCallId !== undefined) this.#calls.add(toolCallId);
     const kept = type === "MESSAGES_SNAPSHOT" ? openCallsOf(event.messages) : undefined;
     for (const calls of [this.#calls, this.#inherited]) {

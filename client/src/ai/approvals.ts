@@ -68,7 +68,8 @@ export class OpenApprovals {
     if (toolName !== undefined) this.#names.set(toolCallId, toolName);
     if (chunk.type === "tool-approval-request") this.#open.set(toolCallId, String(approvalId));
     if (chunk.type.startsWith("tool-output-")) this.#open.delete(toolCallId);
-    if (chunk.type === "tool-approval-response")
+    if (chunk.type === "tool-approval-response") {
       for (const [call, id] of this.#open) if (id === approvalId) this.#open.delete(call);
+    }
   }
 }

@@ -32,12 +32,14 @@ export async function answerApprovals(client: Client, chatId: string, message: u
         !hasCode(error, "question_closed") &&
         !hasCode(error, "run_ended") &&
         !(isAdvisory && hasCode(error, "question_not_found"))
-      )
+      ) {
         throw error;
+      }
       const { questions, cancelRequested } = await runs.get(asked.id, { parts: false });
       const answer = entryOf(questions, id)?.answer;
-      if (cancelRequested || (answer === undefined ? !isAdvisory : answer.value !== value))
+      if (cancelRequested || (answer === undefined ? !isAdvisory : answer.value !== value)) {
         throw refusalOf("turn_outdated");
+      }
     }
   }
   return isAdvisory ? afterFailures(runs, continuationIdOf(asked.id)) : continuationIdOf(asked.id);

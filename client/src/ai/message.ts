@@ -17,8 +17,9 @@ export class Parts {
 
   /** An answer may continue the tool calls of an earlier message. */
   constructor(messages: readonly UIMessage[] = []) {
-    for (const { parts = [] } of messages)
+    for (const { parts = [] } of messages) {
       for (const part of parts) if ("toolCallId" in part) this.#begun.add(`tool ${part.toolCallId}`);
+    }
   }
 
   /** The message is in the middle of a text, or has no content yet. */
@@ -38,8 +39,9 @@ export class Parts {
     if (type === "finish-step") this.#open.clear();
     if (type.startsWith("tool-") && toolCallId !== undefined) {
       if (type === "tool-input-start") this.#begun.add(`input ${toolCallId}`);
-      if (type === "tool-input-start" || type === "tool-input-available" || type === "tool-input-error")
+      if (type === "tool-input-start" || type === "tool-input-available" || type === "tool-input-error") {
         this.#begun.add(`tool ${toolCallId}`);
+      }
       return this.#begun.has(`${type === "tool-input-delta" ? "input" : "tool"} ${toolCallId}`) ? [chunk] : [];
     }
     const [, kind, step] = /^(text|reasoning)-(start|delta|end)$/.exec(type) ?? [];

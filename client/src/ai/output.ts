@@ -57,9 +57,9 @@ export class Output {
     if (this.ended.aborted) return;
     // The SDK copies and renders the message for each chunk, so deltas that wait are joined.
     const last = this.#queue.at(-1);
-    if (isPlainDelta(last) && isPlainDelta(chunk) && last.type === chunk.type && last.id === chunk.id)
+    if (isPlainDelta(last) && isPlainDelta(chunk) && last.type === chunk.type && last.id === chunk.id) {
       this.#queue.splice(-1, 1, { ...last, delta: last.delta + chunk.delta });
-    else this.#queue.push(chunk);
+    } else this.#queue.push(chunk);
     this.#changed.resolve();
   }
 

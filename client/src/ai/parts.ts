@@ -62,8 +62,9 @@ export function concluded<M extends UIMessage>(message: M): M {
   if (known !== undefined) return known as M;
   const withTools = withToolParts(message, ({ state, approval, input, preliminary, providerExecuted }) => {
     const { approved } = fieldsOf(approval);
-    if (state === "approval-requested" || (state === "approval-responded" && !approved))
+    if (state === "approval-requested" || (state === "approval-responded" && !approved)) {
       return { state: "output-denied", approval: { ...fieldsOf(approval), approved: false } };
+    }
     // A provider may return the result of its own tool in a later turn.
     const isOpen =
       state === "approval-responded" ||

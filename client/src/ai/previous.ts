@@ -17,8 +17,9 @@ export class LateStops {
   sent(chatId: string, ending: Ending, messages: readonly UIMessage[]): void {
     const before = this.#requests.get(chatId);
     // Only the same chat has the same message objects.
-    if (before?.ending.left.aborted && (before.prompt === undefined || messages.includes(before.prompt)))
+    if (before?.ending.left.aborted && (before.prompt === undefined || messages.includes(before.prompt))) {
       void before.ending.stop();
+    }
     this.#requests.set(chatId, { ending, prompt: messages.findLast(({ role }) => role === "user") });
   }
 }

@@ -185,7 +185,7 @@ function toolChunksOf(part: Record<string, unknown>): UIMessageChunk[] {
   };
   const chunks = state === "input-streaming" ? streamedCall(call) : [as({ ...call, type: "tool-input-available" })];
   const { id: approvalId, approved, reason, requestReason, descriptor, ...request } = fieldsOf(part.approval);
-  if (approvalId !== undefined)
+  if (approvalId !== undefined) {
     chunks.push(
       as({
         ...request,
@@ -196,6 +196,7 @@ function toolChunksOf(part: Record<string, unknown>): UIMessageChunk[] {
         approvalDescriptor: descriptor,
       }),
     );
+  }
   if (approved !== undefined) chunks.push(as({ type: "tool-approval-response", approvalId, approved, reason }));
   const result = { toolCallId, providerMetadata: part.resultProviderMetadata };
   if (state === "output-available") chunks.push(as({ ...result, type: "tool-output-available", output, preliminary }));

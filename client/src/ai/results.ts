@@ -22,8 +22,9 @@ export function keepResults(chatId: string, message: UIMessage | undefined): voi
       .map((chunk) => JSON.stringify(chunk));
     let length = 0;
     const fitting = all.toSorted((a, b) => a.length - b.length).filter((json) => (length += json.length) <= maxLength);
-    if (fitting.length > 0)
+    if (fitting.length > 0) {
       sessionStorage.setItem(keyOf(chatId), `{"message":${JSON.stringify(message.id)},"results":[${fitting.join()}]}`);
+    }
   } catch {
     // The storage is full, or there is none.
   }

@@ -27,10 +27,11 @@ export function followRun(client: Client, chatId: string, id: string, output: Ou
   const take = async ({ run, state, reason }: RunView): Promise<void> => {
     if (output.ended.aborted) return;
     // The SDK cannot take back what it has shown.
-    if (run && reader.isVoid(run))
+    if (run && reader.isVoid(run)) {
       throw new RequestError("refused", "the answer was started again: resume the chat to see it", {
         code: "text_replaced",
       });
+    }
     if (run) await write(reader.read(run), run);
     if (state !== "ended") return;
     if (run?.state === "cancelled") output.push({ type: "abort" });
@@ -73,8 +74,9 @@ function replayTo(output: Output, chatId: string, previous: Previous): Write {
         !isTelling(held) &&
         !hasEnded(run.state) &&
         (await previous(run, false))
-      )
+      ) {
         return;
+      }
       output.push({ type: "start", messageId: beginning?.id ?? messageIdOf(run, held) });
       chunks = [
         ...withoutToolCallbacks(beginning ? withKeptResults(chatId, beginning.id, beginning.chunks) : [], held),

@@ -158,16 +158,18 @@ class Exchange {
         const { epoch, snapshot } = await this.#conversation.join();
         const maxAgeMillis = Math.max(Date.now() - sentAt, 0) + 10_000; // allows for the request's own delay
         let after = snapshot.upTo;
-        for await (const { sequence } of this.#conversation.history({ maxAgeMillis, limit: 1, signal }))
+        for await (const { sequence } of this.#conversation.history({ maxAgeMillis, limit: 1, signal })) {
           after = Math.min(after, sequence - 1);
+        }
         return await this.#subscribe({ from: { epoch, after, seen: {} } });
       } catch (error) {
         if (
           !(error instanceof StatuswireError) ||
           !(error.retryable || error.kind === "not_theirs") ||
           attempt + 1 >= joinAttempts
-        )
+        ) {
           throw error;
+        }
         await pause(retryMillis(attempt, error.retryAfterMillis), signal);
       }
     }
@@ -227,7 +229,7 @@ class Exchange {
     this.#answer?.dispose();
     this.#watch.abort();
     ending.onStop(() => cancelRun(client, chatId, id));
-    if (!this.#output.ended.aborted)
+    if (!this.#output.ended.aborted) {
       followRun(
         client,
         chatId,
@@ -235,6 +237,7 @@ class Exchange {
         this.#output,
         this.#continued?.role === "assistant" ? "continuation" : "new message",
       );
+    }
   }
 
   #close(error: unknown): void {

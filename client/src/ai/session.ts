@@ -172,8 +172,9 @@ export class Session<M extends UIMessage> {
       if (
         left.signal.aborted ||
         (isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations)
-      )
+      ) {
         throw quietEnd();
+      }
       this.#tell({ unsent: own.message });
       throw error;
     }
@@ -253,9 +254,9 @@ export class Session<M extends UIMessage> {
       if (
         approvals === undefined ||
         (approvals.canControl && (approvals.state === "failed" || !entryOf(approvals.questions, id)))
-      )
+      ) {
         this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
-      else await this.#turns.requests.answer(approvals.id, id, answerOf(approved), approvals.attempt);
+      } else await this.#turns.requests.answer(approvals.id, id, answerOf(approved), approvals.attempt);
       this.#local.hasDecided = after === this.#after;
       this.#error = undefined;
       this.#cancelContinuation();
@@ -319,8 +320,9 @@ export class Session<M extends UIMessage> {
 
   #tell(change: Partial<SharedChatView<M>>): void {
     const view = { ...this.#view, ...change };
-    if (view.isLoading !== this.#view.isLoading || view.unsent !== this.#view.unsent)
+    if (view.isLoading !== this.#view.isLoading || view.unsent !== this.#view.unsent) {
       this.#onChange((this.#view = view));
+    }
   }
 
   #changed(): void {
@@ -345,16 +347,18 @@ export class Session<M extends UIMessage> {
       own.message = undefined;
     }
     // An error ends with the next turn or attempt, unless that is why the user's request failed.
-    if (this.#attempt !== attemptKeyOf(view) && this.#view.unsent === undefined && !isTurnRefusal(this.#error))
+    if (this.#attempt !== attemptKeyOf(view) && this.#view.unsent === undefined && !isTurnRefusal(this.#error)) {
       this.#error = undefined;
+    }
     this.#attempt = attemptKeyOf(view);
     this.#moveTo(view.newest?.id ?? null);
     const isOpen = turn !== undefined && !hasEnded(turn.state) && !turn.cancelRequested && !this.#stopped.has(turn.id);
     const last = messages.at(-1);
     if (last?.role === "assistant" && !isOpen) messages[messages.length - 1] = this.#withLocal(last, view);
     const shown = this.#chat.messages;
-    if (messages.length !== shown.length || messages.some((message, index) => message !== shown[index]))
+    if (messages.length !== shown.length || messages.some((message, index) => message !== shown[index])) {
       this.#chat.messages = messages;
+    }
     this.#written = [...this.#chat.messages];
 
     const willContinue = !isOpen && this.#isDecided(messages.at(-1)) && this.#planContinuation(view);

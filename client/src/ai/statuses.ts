@@ -89,9 +89,9 @@ export class StatusAnswer {
     for (const one of accepted) this.#output.push(one);
     if (chunk.type === "error") return this.#output.end();
     if (isLast(chunk)) this.#phase = "finished";
-    if (this.#phase === "finished")
+    if (this.#phase === "finished") {
       this.#endAfter(isDoubtful && this.#hasRival ? doubtMillis : lingerMillis, () => this.#gap);
-    else this.#expectMore();
+    } else this.#expectMore();
   }
 
   #expectMore(): void {

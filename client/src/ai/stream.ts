@@ -31,15 +31,17 @@ export function streamTurn(
       run.cancelRequested ||
       run.state === "cancelled" ||
       turns.state === "ended"
-    )
+    ) {
       return output.end(quietEnd());
+    }
     try {
       const chunks = reader.read(run);
-      if (chunks.length > 0 && inputOf(run) === undefined)
+      if (chunks.length > 0 && inputOf(run) === undefined) {
         throw new RequestError(
           "bad_request",
           "a shared chat needs its messages stored: pass `messages` and `after` to streamChat",
         );
+      }
       write(chunks, run);
       if (hasEnded(run.state)) output.end(errorOf(run));
     } catch (error) {

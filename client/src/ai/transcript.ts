@@ -52,11 +52,12 @@ export class Transcript<M extends UIMessage> {
       } = await this.#update(run);
       const sent = request?.sent;
       // An edit, a regeneration and a continuation each send a message that is there already.
-      if (request && sent)
+      if (request && sent) {
         messages = [
           ...withChanges(messages.slice(0, indexOf(sent) < 0 ? undefined : indexOf(sent)), run.id, request),
           sent,
         ];
+      }
       if (message === undefined || message.parts.every(({ type }) => type === "step-start")) continue;
       // Without an input, an old answer may be in the history under another id.
       const isMissing =

@@ -13,8 +13,9 @@ export class Bookmark {
       "scroll",
       ({ target }) => {
         const box = target as Element;
-        if (box.isConnected)
+        if (box.isConnected) {
           this.#tops.set(box, box.scrollHeight - box.scrollTop - box.clientHeight < 1 ? Infinity : box.scrollTop);
+        }
         for (const known of this.#tops.keys()) if (!root.contains(known)) this.#tops.delete(known);
       },
       { capture: true, passive: true },

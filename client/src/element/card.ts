@@ -68,12 +68,13 @@ export class RunCard implements View {
     this.#cancel = makeButton("button cancel", scene.labels.cancel, () => this.#askToCancel());
     this.#cancelGuard = new Guard(this.#cancel, { mayDrift: true });
     const head = make("div", "head", this.#title, this.#state, this.#attempt, this.#actions.element, this.#cancel);
-    if (placement === "listed" && scene.runUrl !== undefined)
+    if (placement === "listed" && scene.runUrl !== undefined) {
       head.append(
         Object.assign(make("a", "link", scene.labels.open), {
           href: fill(scene.runUrl, { run: encodeURIComponent(id) }),
         }),
       );
+    }
     this.element = make("article", placement === "step" ? "step" : "run", head, this.#times, this.#problem);
     scene.hooks.listeners.add(this.#draw);
   }
@@ -219,8 +220,9 @@ export class RunCard implements View {
 
   #askToCancel(): void {
     const view = this.#followed?.view;
-    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run }))
+    if (view?.run && this.#scene.emit("statuswire-cancel", { run: view.run })) {
       this.#send((runs) => runs.cancel(this.#id));
+    }
   }
 
   #send(request: RunRequest): void {

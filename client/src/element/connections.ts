@@ -65,11 +65,12 @@ class SharedLogin {
   constructor(source: Source) {
     this.#source = source;
     if ("client" in source) this.#login = clientLogin(source.client);
-    else
+    else {
       this.#login =
         source.tokenUrl === undefined
           ? cookieLogin(source.server)
           : new TokenLogin(source.server, source.tokenUrl, this.#replace);
+    }
     setTimeout(() => (this.#isNew = false));
   }
 
@@ -109,8 +110,9 @@ class SharedLogin {
     const options = { signal: listening.signal };
     const check = (): void =>
       document.hidden ? undefined : this.#checkIn(this.#checkedAt + checkGapMillis - performance.now());
-    for (const type of windowEvents)
+    for (const type of windowEvents) {
       addEventListener(type, (event) => (event as PageTransitionEvent).persisted === false || check(), options);
+    }
     for (const type of documentEvents) document.addEventListener(type, check, options);
     (globalThis as { navigation?: EventTarget }).navigation?.addEventListener("currententrychange", check, options); // a router's pushState
     return listening;

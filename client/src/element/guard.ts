@@ -39,8 +39,9 @@ function watch(guard: Guard): void {
     watching?.abort();
     watching = undefined;
   }, tickMillis);
-  for (const type of ["pointermove", "visibilitychange"])
+  for (const type of ["pointermove", "visibilitychange"]) {
     addEventListener(type, () => watched.forEach((one) => one.sample()), { capture: true, passive: true, signal });
+  }
 }
 
 export class Guard {
@@ -66,8 +67,9 @@ export class Guard {
     for (const target of [button, options.field]) {
       target?.addEventListener("keydown", (event) => {
         if (event.key !== "Enter" && (event.key !== " " || target !== button)) return;
-        if (event.repeat)
-          event.preventDefault(); // the key may have been held since an earlier button
+        if (event.repeat) {
+          event.preventDefault();
+        } // the key may have been held since an earlier button
         else this.#beginPress(true);
       });
     }

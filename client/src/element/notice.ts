@@ -31,23 +31,26 @@ export function noticeOf(situation: Situation, labels: Labels): Notice | undefin
   const error = connection.reason;
   // A user needs no details of an interruption, but a developer needs those of a first failure.
   const interrupted: Notice = { kind: "temporary", text: labels.reconnecting };
-  if (connection.state === "refused" || connection.state === "closed")
+  if (connection.state === "refused" || connection.state === "closed") {
     return { kind: "problem", text: error ? causeOf(error, labels) : labels.disconnected, error };
+  }
   if (connection.state !== "connected" && (error || wasConnected)) {
-    if (blocked !== undefined && !wasConnected)
+    if (blocked !== undefined && !wasConnected) {
       return {
         kind: "problem",
         text: `This page's Content-Security-Policy blocks ${blocked}: add it to connect-src.`,
         error,
       };
+    }
     if (!error || (wasConnected && isInterruption(error))) return interrupted;
     return { kind: "temporary", text: `${labels.reconnecting} ${causeOf(error, labels)}`, error };
   }
   const { state, reason } = standing;
   if (isNotFound(reason)) return { kind: "missing", text: fill(labels.notFound, { run: run ?? "" }) };
   if (content === "shown" && state !== "ended" && isInterruption(reason)) return interrupted;
-  if (reason)
+  if (reason) {
     return { kind: state === "ended" ? "problem" : "temporary", text: sentence(reason.message), error: reason };
+  }
   if (content === "shown") return undefined;
   return content === "empty" ? { kind: "missing", text: labels.noRuns } : { kind: "loading", text: labels.loading };
 }
@@ -56,8 +59,9 @@ const isInterruption = (error: unknown): boolean =>
   error instanceof ConnectionError || error instanceof UnavailableError;
 
 function causeOf({ kind, message }: StatuswireError, labels: Labels): string {
-  if (kind === "origin_not_allowed")
+  if (kind === "origin_not_allowed") {
     return `The Statuswire server does not allow this origin: add "${location.origin}" to its allowed_origins.`;
+  }
   return kind === "logged_out" ? labels.signedOut : sentence(message);
 }
 

@@ -30,8 +30,9 @@ const switches: Readonly<Record<number, Pen>> = {
 /** One of xterm's 256 colours: 8 dark, 8 bright, a cube of 216, and 24 greys. */
 function paletteColour(index: number): Rgb {
   if (index < 16) return [1, 2, 4].map((bit) => (index & bit ? (index < 8 ? 187 : 255) : index < 8 ? 0 : 85));
-  if (index < 232)
+  if (index < 232) {
     return [36, 6, 1].map((unit) => Math.floor((index - 16) / unit) % 6).map((level) => level && 55 + 40 * level);
+  }
   return [0, 0, 0].fill(8 + 10 * (index - 232));
 }
 
@@ -56,13 +57,14 @@ export function afterCodes(before: Pen, parameters: string): Pen {
     if (code === 0) pen = {};
     else if (code === 38) pen = { ...pen, text: takeColour(values) };
     else if (code === 48) pen = { ...pen, background: takeColour(values) };
-    else if (code === 58)
-      takeColour(values); // of the underline
-    else if (index < 8 && (group === 3 || group === 9))
+    else if (code === 58) {
+      takeColour(values);
+    } // of the underline
+    else if (index < 8 && (group === 3 || group === 9)) {
       pen = { ...pen, text: paletteColour(group === 3 ? index : index + 8) };
-    else if (index < 8 && (group === 4 || group === 10))
+    } else if (index < 8 && (group === 4 || group === 10)) {
       pen = { ...pen, background: paletteColour(group === 4 ? index : index + 8) };
-    else pen = { ...pen, ...switches[code] };
+    } else pen = { ...pen, ...switches[code] };
   }
   return pen;
 }

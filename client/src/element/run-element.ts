@@ -195,9 +195,9 @@ export class RunElement extends Base {
       const { conversation, labels } = settings;
       const checked = (error?: Error): void => {
         if (this.#content) return;
-        if (error)
+        if (error) {
           this.#show(noticeOf({ kind: "temporary", text: `${labels.reconnecting} ${sentence(error.message)}` }));
-        else this.#orShowMistake(() => this.#showContent(settings, joined));
+        } else this.#orShowMistake(() => this.#showContent(settings, joined));
       };
       const joined = (this.#share = share(settings.source, { conversation, restart: this.#restart, checked }));
       if (joined.isConfirmed) this.#showContent(settings, joined);
@@ -230,9 +230,9 @@ export class RunElement extends Base {
         performance
           .getEntriesByType("navigation")
           .some((entry) => (entry as PerformanceNavigationTiming).domContentLoadedEventStart === 0)
-      )
+      ) {
         document.addEventListener("DOMContentLoaded", report);
-      else report();
+      } else report();
     }
   }
 

@@ -55,12 +55,13 @@ export class Screen {
         row = this.#edit();
       }
       if (columns === 1 && this.#x === row.cells.length) row.cells.push({ text, style });
-      else if (text !== "\t" || this.#x >= row.cells.length)
+      else if (text !== "\t" || this.#x >= row.cells.length) {
         row.splice(
           this.#x,
           columns,
           blanks(columns).map((_, i) => ({ text: i ? "" : text, style })),
         );
+      }
       this.#x += columns;
     }
   }

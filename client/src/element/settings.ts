@@ -66,11 +66,13 @@ export function readSettings(element: Element, { client, labels }: Properties): 
     return value?.trim() === "" ? bad(`the attribute ${name} is empty`) : value;
   };
   const conversation = read("conversation")?.trim() ?? bad("the attribute conversation is missing");
-  if (!isConversationId(conversation))
+  if (!isConversationId(conversation)) {
     bad(`${shown(conversation)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
+  }
   const [run, runUrl, limit] = [read("run"), read("run-url"), Number(read("limit") ?? defaultLimit)];
-  if (!Number.isInteger(limit) || limit < 1 || limit > maxListed)
+  if (!Number.isInteger(limit) || limit < 1 || limit > maxListed) {
     bad(`limit is ${shown(read("limit"))}: expected an integer from 1 to ${maxListed}`);
+  }
   if (runUrl !== undefined) checkRunUrl(runUrl);
   return {
     source: sourceOf(client, read("server"), read("token-url"), element.hasAttribute("cookie")),
@@ -101,12 +103,14 @@ function sourceOf(
   tokenUrl: string | undefined,
   hasCookie: boolean,
 ): Source {
-  if (client)
+  if (client) {
     return typeof client.request === "function"
       ? { client }
       : bad("the property client must be the result of createClient or connect");
-  if (tokenUrl === undefined && !hasCookie)
+  }
+  if (tokenUrl === undefined && !hasCookie) {
     bad("the attribute token-url is missing: it names your route that returns the user's token");
+  }
   return {
     server:
       server?.trim() ??
@@ -131,8 +135,9 @@ function labelsOf(given: unknown): AllLabels {
   const labels = typeof given === "string" ? parseJson(given) : given;
   if (!isObject(labels)) bad(`labels must be a JSON object, such as {"cancel":"Stop"}`);
   for (const [name, text] of Object.entries(labels)) {
-    if (!Object.hasOwn(defaultLabels, name))
+    if (!Object.hasOwn(defaultLabels, name)) {
       bad(`${shown(name)} is not a label: expected ${Object.keys(defaultLabels).join(", ")}`);
+    }
     if (typeof text !== "string") bad(`the label ${name} is ${shown(text)}: expected a string`);
   }
   return { ...defaultLabels, ...labels };

@@ -40,8 +40,9 @@ export class StatusReader extends Tracker {
       !status.snapshot &&
       status.append === undefined &&
       categories.includes(status.category)
-    )
+    ) {
       this.#listener.add(status);
+    }
   }
 
   protected onGap(): void {
@@ -60,15 +61,20 @@ export class StatusReader extends Tracker {
       const found: Status[] = [];
       for await (const status of this.host.client
         .conversation(this.conversation)
-        .history({ ...options, deltas: false, signal, onTruncated: () => (isKept = false) }))
+        .history({ ...options, deltas: false, signal, onTruncated: () => (isKept = false) })) {
         found.push(status);
+      }
       for (const status of found) this.onStatus(status);
       return found;
     };
     const first = await read({ categories: [...categories, "workflow"], since: startedAt, limit: searchedFirst });
     const after = first[searchedFirst - 1]?.sequence;
-    if (after === undefined || (hasEnded(state) && first.some((status) => status.run === id && revOf(status) === rev)))
+    if (
+      after === undefined ||
+      (hasEnded(state) && first.some((status) => status.run === id && revOf(status) === rev))
+    ) {
       return isKept;
+    }
     return (await read({ categories, after, last: searchedLast })).length < searchedLast && isKept;
   }
 }

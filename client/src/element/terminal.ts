@@ -46,11 +46,12 @@ export class Terminal {
       const [all, text, parameters = "", command, stringEnd, final] = match;
       this.hasCodes ||= all[0] === esc;
       if (text !== undefined) this.#print(text);
-      else if ((command ?? stringEnd ?? final) === "" && match.index + all.length === output.length)
+      else if ((command ?? stringEnd ?? final) === "" && match.index + all.length === output.length) {
         this.#unfinished = all;
-      else if (command === "m") this.#style = styleOf((this.#pen = afterCodes(this.#pen, parameters)));
-      else if (command === "y" && /^\?\d+$/.test(parameters))
-        this.screen.resize(+parameters.slice(1)); // from exec
+      } else if (command === "m") this.#style = styleOf((this.#pen = afterCodes(this.#pen, parameters)));
+      else if (command === "y" && /^\?\d+$/.test(parameters)) {
+        this.screen.resize(+parameters.slice(1));
+      } // from exec
       else this.#control(all, command ?? synonyms[all], parameters);
     }
   }

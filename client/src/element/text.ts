@@ -182,8 +182,9 @@ export class PartView implements Log {
   #rowBefore(end: number, characters: number): number {
     const { rows } = this.#terminal.screen;
     let first = end;
-    for (let left = characters; first > 0 && left > 0;)
+    for (let left = characters; first > 0 && left > 0;) {
       left -= Math.max(shortRow, rows[--first]?.cells.reduce((sum, { text }) => sum + text.length, 0) ?? 0);
+    }
     return first;
   }
 

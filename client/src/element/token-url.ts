@@ -30,14 +30,16 @@ export async function fetchToken(url: string): Promise<string | null> {
         ({ type }) => type === "opaqueredirect",
         () => false,
       )
-    )
+    ) {
       return null;
+    }
     throw new TokenUrlError(url, "is unreachable, or the browser blocks it", true, cause);
   }
   const { status } = response;
   if (status === 401 || status === 403) return null;
-  if (!response.ok)
+  if (!response.ok) {
     throw new TokenUrlError(url, `replied with status ${status}`, status === 408 || status === 429 || status >= 500);
+  }
   const json = /^["{]/.test(text) ? parseJson(text) : text;
   const token = typeof json === "string" ? json : fieldsOf(json).token;
   if (typeof token === "string" && /^[^\s<]+$/.test(token)) return token;

@@ -65,9 +65,9 @@ export class HttpFeed {
     if (signal.aborted) return;
     if (outcome === "lost") this.#takers.lost();
     // A stream keeps the login of its request, and the token may have been renewed since.
-    else if (outcome === "complete" || (outcome.errCode === grantExpired && token !== this.#requests.token))
+    else if (outcome === "complete" || (outcome.errCode === grantExpired && token !== this.#requests.token)) {
       void this.#open();
-    else this.#takers.refused(outcome);
+    } else this.#takers.refused(outcome);
   }
 
   #poll(): void {

@@ -13,11 +13,12 @@ export function runRouteOf(payload: string): RunRoute {
   const { op, run, question, value, ...others } = fieldsOf(parseJson(payload));
   const path = `runs/${encodeURIComponent(`${run}`)}`;
   if (op === "cancel") return { path: `${path}/cancel`, body: "{}" };
-  if (op === "answer")
+  if (op === "answer") {
     return {
       path: `${path}/questions/${encodeURIComponent(`${question}`)}/answer`,
       body: JSON.stringify({ value, ...others }),
     };
+  }
   const query = new URLSearchParams(Object.entries(others).map(([name, given]) => [name, `${given}`]));
   // In pages, because the whole text may take longer than one request is allowed to.
   if (op === "get" && !query.has("cursor")) query.set("cursor", "first");

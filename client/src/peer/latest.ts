@@ -37,8 +37,9 @@ export class FeedChanges {
     const { title, preview, runs, ...event } = JSON.parse(payload) as FeedEvent;
     const { type, conversation = null } = event;
     this.#unconfirmed.delete(conversation);
-    if (type === "ready")
+    if (type === "ready") {
       for (const gone of this.#unconfirmed) this.take(JSON.stringify({ type: "removed", conversation: gone }));
+    }
     const before = this.#sent.get(conversation);
     const status = type === "changed" ? before?.status : JSON.stringify(event);
     const summary = JSON.stringify({ type: "changed", conversation, title, preview, runs });

@@ -199,8 +199,9 @@ export class RunFollower extends Tracker {
       !this.#run ||
       this.session.signal.aborted ||
       JSON.stringify(stored.children) === JSON.stringify(this.#run.children)
-    )
+    ) {
       return;
+    }
     this.amend(withChildren(this.#run, stored));
   }
 
@@ -239,8 +240,9 @@ export class RunFollower extends Tracker {
     const hasLostText = run.state === "failed" && run.attempt === before?.attempt && !run.replace;
     if (
       this.#endIfMixed(changes.some(([, old, text]) => !text.startsWith(old) && !(hasLostText && old.startsWith(text))))
-    )
+    ) {
       return;
+    }
     this.#run = run;
     this.#seen.attempt ??= run.attempt;
     if (this.#seen.attempt !== run.attempt) this.#answer = this.#answerer();

@@ -21,9 +21,10 @@ export const textOfIds = (given: unknown): unknown => (Array.isArray(given) ? gi
 /** Returns the id as a string, or throws a RequestError. */
 export function checkId(what: string, given: string | number): string {
   const id = textOfId(given);
-  if (!isRunId(id))
+  if (!isRunId(id)) {
     bad(
       `${shown(id)} is not a valid ${what} id: use an integer, or 1 to ${maxBytes} bytes of text without control characters, other than "." and ".."`,
     );
+  }
   return id;
 }

@@ -85,8 +85,9 @@ export class RunList extends Tracker {
     if (status.snapshot || rev === undefined || !isRunId(status.run)) return;
     const parent = parentOf(status);
     // After a deletion, a new run with the same id counts its rev from 1.
-    if (hasParent(parent, this.#filter))
+    if (hasParent(parent, this.#filter)) {
       addHint(parent === undefined ? this.#hints : this.#stepHints, status.run, isDeletion(status) ? Infinity : rev);
+    }
     if (parent === undefined) return void this.#work();
     if (isRunId(parent) && this.#filter.parent === undefined) this.#parentHints.add(parent);
     this.#stepChanges.request();
@@ -95,8 +96,9 @@ export class RunList extends Tracker {
   async #takeStepHints(): Promise<void> {
     for (const [id, rev] of this.#stepHints) addHint(this.#hints, id, rev);
     // `children` changes without the rev. A request that is under way may add a parent to the list.
-    for (const id of this.#parentHints)
+    for (const id of this.#parentHints) {
       if (this.#working || this.#runs.some((run) => run.id === id)) addHint(this.#hints, id, Infinity);
+    }
     this.#stepHints.clear();
     this.#parentHints.clear();
     await this.#work();
@@ -109,8 +111,9 @@ export class RunList extends Tracker {
     if (this.#working === signal) return;
     this.#working = signal;
     try {
-      while (this.#needsList || this.#hints.size > 0)
+      while (this.#needsList || this.#hints.size > 0) {
         await (this.#needsList ? this.#list(signal) : this.#getNext(signal));
+      }
     } catch (error) {
       if (!signal.aborted) this.end(error);
     }

@@ -68,8 +68,9 @@ export function checkAttempt(attempt: unknown): void {
 export function checkAnswer(value: unknown): void {
   const json = jsonOf(value);
   // The server counts the bytes. This check keeps a huge value from closing the connection.
-  if (json === "null" || json.length > maxAnswerBytes)
+  if (json === "null" || json.length > maxAnswerBytes) {
     bad(`the answer is ${shown(value)}: expected a JSON value other than null, of at most ${maxAnswerBytes} bytes`);
+  }
 }
 
 /** Validates the options and returns the fields of a `list` request. */

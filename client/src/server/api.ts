@@ -196,8 +196,9 @@ export class Api {
       const error = this.#errorOf(response.status, reply, this.#retriesProxyPages && path !== batchPath);
       return Object.assign(error, { retryAfterMillis: error.retryAfterMillis ?? retryAfterOf(response) });
     } catch (error) {
-      if (request.signal.aborted)
+      if (request.signal.aborted) {
         return new UnavailableError("timeout", `no reply from ${this.#url} within ${timeoutMillis} ms`);
+      }
       // The original is not attached as a cause: it may hold the request's headers.
       return new ConnectionError(
         "connect_failed",
@@ -215,12 +216,13 @@ export class Api {
     const isProxyPage = this.#hasReached && error?.errCode === undefined && (status === 200 || status === 404);
     const mayPass = status === 408 || status === 429 || !(status < 500) || (retriesProxyPages && isProxyPage);
     const code = runCodeOf(error?.errCode);
-    if (error && code)
+    if (error && code) {
       return new RequestError("refused", error.message, {
         code,
         errCode: error.errCode,
         retryAfterMillis: error.retryAfterMillis,
       });
+    }
     if (!mayPass) {
       return (
         error ??
@@ -245,8 +247,9 @@ export class Api {
 
 export function conversationPath(given: string | number): string {
   const id = Number.isInteger(given) ? `${given}` : given;
-  if (!isConversationId(id))
+  if (!isConversationId(id)) {
     bad(`${shown(id)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`, "bad_conversation");
+  }
   return `/v1/conversations/${id}`;
 }
 
@@ -259,16 +262,18 @@ export const questionPath = (run: string, id: string | number): string =>
 /** Returns a user's id as a string. The server checks its length and characters. */
 export function checkUser(name: string, given: string | number): string {
   const user = textOfId(given);
-  if (typeof user !== "string" || user === "" || /\p{Surrogate}/u.test(user))
+  if (typeof user !== "string" || user === "" || /\p{Surrogate}/u.test(user)) {
     bad(`${name} is ${shown(given)}: expected the id of a user, as a string or an integer`);
+  }
   return user;
 }
 
 /** The value is not quoted in the error: it may hold a password, or be the token. */
 function baseOf(url: string | URL): string {
   const [, base] = /^(https?:\/\/[^\s/?#@]+[^\s?#]*?)\/*$/i.exec(String(url).trim()) ?? [];
-  if (base === undefined || /^https?:\/\/[^/]*@/i.test(base))
+  if (base === undefined || /^https?:\/\/[^/]*@/i.test(base)) {
     bad("url must be an http:// or https:// address without credentials or a query");
+  }
   return base as string;
 }
 

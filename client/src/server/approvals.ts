@@ -84,8 +84,9 @@ export async function askAgain(publisher: Publisher, run: StoredRun, { controlle
   if (
     approvals.length === 0 ||
     approvals[0]?.metadata.controllers_digest !== (controllers && (await digestOfUsers(controllers)))
-  )
+  ) {
     return;
+  }
   await closeApprovals(publisher, run);
   await ask(publisher, conversation, approvals, { title, controllers, metadata }).catch(
     (error: unknown) => hasCode(error, "run_exclusive") || Promise.reject(error),
@@ -135,8 +136,9 @@ async function ask(
 
 /** Ends the run, so that no further answer counts. */
 export async function closeApprovals(publisher: Publisher, run: StoredRun | undefined): Promise<void> {
-  if (run !== undefined && !hasEnded(run.state))
+  if (run !== undefined && !hasEnded(run.state)) {
     await (await publisher.startRun(run.conversation, { id: run.id, timeoutMillis })).end();
+  }
 }
 
 export const hasAnswer = ({ questions, cancelRequested }: StoredRun): boolean =>

@@ -52,8 +52,9 @@ export class Batcher {
   }
 
   #enqueue(delta: Delta, waitMillis: number): Promise<Result> {
-    if (this.#batch.length === maxStatuses || this.#length + delta.json.length > maxLength)
+    if (this.#batch.length === maxStatuses || this.#length + delta.json.length > maxLength) {
       void this.#flush(this.#batch);
+    }
     const { promise, resolve } = deferred<Result>();
     const batch = this.#batch;
     batch.push({ ...delta, resolve });

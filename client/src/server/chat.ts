@@ -82,12 +82,14 @@ const isBadRequest = (error: unknown): boolean => error instanceof StatuswireErr
  */
 export async function streamChat(publisher: Publisher, options: StreamChatOptions, produce: Produce): Promise<ChatRun> {
   const { messages, after, changes, parallel, hideErrors } = options;
-  if (changes != null && !(isChanges(changes) && messages !== undefined))
+  if (changes != null && !(isChanges(changes) && messages !== undefined)) {
     bad("changes must be those of the page's request, and needs its messages");
+  }
   check("hideErrors", hideErrors, typeof hideErrors === "boolean", "true or false");
   check("messages", messages, Array.isArray(messages), "the messages of the page's request");
-  if (parallel && (messages !== undefined || after !== undefined))
+  if (parallel && (messages !== undefined || after !== undefined)) {
     bad("a parallel answer is no turn, so it takes neither messages nor after");
+  }
   if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
   const titled = { ...options, title: options.title ?? titleOf(messages) };
   const started = await start(publisher, titled);
@@ -123,8 +125,9 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   const run = { ...rest, id: runId, timeoutMillis };
   const last: unknown = messages?.at(-1);
   const { id, parts } = fieldsOf(last);
-  if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts)))
+  if (last !== undefined && (typeof id !== "string" || !Array.isArray(parts))) {
     bad("the last of messages is no UIMessage: it needs an id and parts");
+  }
   const changed =
     messages?.slice(0, -1).filter((message) => isShown(message) && changes?.changed.includes(message.id)) ?? [];
   const input =
@@ -147,8 +150,9 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   if (messages !== undefined || after !== undefined) return asTurn();
 
   // The caller may have been written before turns. It expects no rejection, and its server or its own Publisher may be as old.
-  if (typeof publisher.listRuns !== "function")
+  if (typeof publisher.listRuns !== "function") {
     return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
+  }
   try {
     if (!parallel && run.controllers && isUnansweredId(String(runId))) {
       await newestApprovals(publisher, chatId); // an old server rejects this, and never had questions
@@ -161,10 +165,11 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
       if (turn !== undefined) return turn;
     }
     const started = await startUnlabelled(publisher, chatId, { ...run, replace: true });
-    if (started.isNew && !parallel)
+    if (started.isNew && !parallel) {
       await newestApprovals(publisher, chatId)
         .then((asked) => closeApprovals(publisher, asked))
         .catch((error: unknown) => report(onError, error));
+    }
     return started;
   } catch (error) {
     if (isBadRequest(error)) return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
@@ -179,8 +184,9 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
 }
 
 async function startUnlabelled(publisher: Publisher, chatId: string, options: RunOptions): Promise<Turn> {
-  if (options.attempt !== undefined && options.id !== undefined)
+  if (options.attempt !== undefined && options.id !== undefined) {
     refuseTakeover(await find(publisher, chatId, options.id), options.attempt);
+  }
   const worker = randomId();
   const run = await publisher.startRun(chatId, {
     ...options,
@@ -217,8 +223,9 @@ async function answer(
         writer.write(chunk);
         approvals.take(chunk);
         if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
-        if (text.length < 4 * previewLength)
+        if (text.length < 4 * previewLength) {
           text += chunk.type === "text-delta" ? (fieldsOf(chunk).delta ?? "") : chunk.type === "text-end" ? " " : "";
+        }
         if (chunk.type === "error") error ??= String(fieldsOf(chunk).errorText);
       }
     } finally {

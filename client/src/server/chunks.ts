@@ -48,8 +48,9 @@ export class ChunkWriter {
     if (isFinalOutput(chunk)) {
       this.#seen.delete(subject);
       this.#release(subject);
-    } else if (!this.#seen.has(subject))
-      this.#seen.add(subject); // the first version fixes the position in the message
+    } else if (!this.#seen.has(subject)) {
+      this.#seen.add(subject);
+    } // the first version fixes the position in the message
     else if (this.#replace(subject, recordOf(chunk))) return;
     this.#append(chunk);
   }

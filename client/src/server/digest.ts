@@ -8,11 +8,12 @@ const hexOf = (bytes: ArrayBuffer): string =>
 
 function canonical(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(canonical).join(",")}]`;
-  if (isObject(value))
+  if (isObject(value)) {
     return `{${Object.keys(value)
       .toSorted()
       .map((name) => `${JSON.stringify(name)}:${canonical(value[name])}`)
       .join(",")}}`;
+  }
   if (typeof value !== "number") return JSON.stringify(value);
   // Languages print numbers differently.
   const bits = new ArrayBuffer(8);

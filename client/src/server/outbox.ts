@@ -248,8 +248,9 @@ export class Outbox {
           batchMillis,
         );
         this.#window.follow(reply.flush_ms);
-        if (reply.joined === false)
+        if (reply.joined === false) {
           throw new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 });
+        }
         this.#setText(delta, delta.text.slice(piece.length));
       }
       this.#buffered.delete(delta);

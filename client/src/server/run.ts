@@ -164,8 +164,9 @@ export async function startRun(
     options.attempt !== undefined &&
     (started.state === "failed" || started.state === "timed_out") &&
     started.cancel_requested !== true
-  )
+  ) {
     throw attemptEnded(id, attemptOf(started.attempt), started.state);
+  }
   const worker = new Worker(api, conversation, id, started, claim, options);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
@@ -180,11 +181,12 @@ export async function startRun(
     part: (name, { category } = {}) => partOf(name, category).writer,
     replace(name, text, { category } = {}) {
       // The server would append the text.
-      if (started.replace !== true)
+      if (started.replace !== true) {
         throw new RequestError("bad_request", "the run does not allow replacing: start it with `replace: true`", {
           code: "bad_request",
           errCode: 20101,
         });
+      }
       partOf(name, category).replace(text);
     },
     ready: () => worker.outbox.ready(),
@@ -220,8 +222,9 @@ export function startRequestOf(options: RunOptions<string | number>): object {
     `an integer from 1, or "next"`,
   );
   if (resume && attempt === undefined) bad(`resume needs an attempt: add \`attempt: "next"\``);
-  if (ifNewest !== undefined && exclusive === undefined)
+  if (ifNewest !== undefined && exclusive === undefined) {
     bad("ifNewest needs exclusive: it compares runs with that label");
+  }
   return {
     title: shortened(title, maxTextBytes),
     timeout: timeoutOf(options),

@@ -73,8 +73,9 @@ export class Reading<T> {
     // Any other source would go on with its work if it were read further.
     if (this.#hasLast || (next && next.done !== true && this.#isLast(next.value))) {
       // A source that never waits would keep a timer from firing.
-      for (const deadline = Date.now() + closeMillis; Date.now() < deadline;)
+      for (const deadline = Date.now() + closeMillis; Date.now() < deadline;) {
         if ((await iterator.next()).done === true) break;
+      }
     }
     await Promise.all([this.#drop(), this.#interrupted]);
   }

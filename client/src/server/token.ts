@@ -22,8 +22,9 @@ const minSecretBytes = 32;
 export async function signToken(options: TokenOptions): Promise<string> {
   const { secret, user, expiresIn = "1h", issuer, audience } = { ...options };
   const key = utf8(typeof secret === "string" ? secret.replace(/^[ \t\r\n\ufeff]+|[ \t\r\n]+$/g, "") : "");
-  if (key.length < minSecretBytes)
+  if (key.length < minSecretBytes) {
     bad(`secret must be the server's token secret: a string of at least ${minSecretBytes} bytes`);
+  }
   const seconds = Math.floor(millisOf(expiresIn) / 1_000);
   check("expiresIn", expiresIn, seconds >= 1, `a duration of at least a second, such as "15m" or "7d"`);
   const now = Math.floor(Date.now() / 1_000);

@@ -172,16 +172,18 @@ export async function endTurn(
 
 /** A browser chooses the id, and a start with an attempt sets the run's controllers. It must not name a run that holds other questions. */
 export function refuseTakeover(run: StoredRun | undefined, attempt: RunOptions["attempt"]): void {
-  if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined))
+  if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined)) {
     throw refusalOf("turn_outdated");
+  }
   // If the dead worker named no attempt, the server would reopen its turn with the text, and two answers would mix.
   if (
     run?.state === "timed_out" &&
     !run.cancelRequested &&
     run.attempt === attempt &&
     run.metadata.worker !== undefined
-  )
+  ) {
     throw attemptEnded(run.id, run.attempt, run.state);
+  }
 }
 
 export async function find(publisher: Publisher, conversation: string, id: string): Promise<StoredRun | undefined> {
@@ -195,8 +197,9 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
   const { id, after, decisions = [], awaitsStop = true } = options;
   const [listed] = (await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 1 })).runs;
   if (listed !== undefined && listed.id === id) throw refusalOf("turn_outdated"); // as a new turn; it may still start again
-  if (listed !== undefined && after !== undefined && listed.id !== after)
+  if (listed !== undefined && after !== undefined && listed.id !== after) {
     throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
+  }
   if (listed !== undefined && !awaitsStop && !hasEnded(listed.state)) throw refusalOf("turn_in_progress");
   const newest = listed && (await ended(publisher, conversation, listed.id));
   if (!hasClaims(options) && after === undefined) return newest?.id ?? null;
@@ -208,15 +211,17 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
     if (
       mayAskAgain &&
       (approvals.state === "failed" ? isControlled(options, records) : hasUnusableAnswer(options, approvals))
-    )
+    ) {
       await askAgain(publisher, approvals, options);
+    }
     throw refusalOf("turn_outdated");
   }
   if (decisions.length === 0 && after !== undefined && approvals !== undefined && !hasEnded(approvals.state)) {
     // A new message withdraws the questions, unless an answer comes first: that one must be acted on.
     if (!hasAnswer(approvals)) await closeApprovals(publisher, approvals);
-    if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false })))
+    if (hasAnswer(await publisher.getRun(conversation, approvals.id, { parts: false }))) {
       throw refusalOf("turn_in_progress");
+    }
   }
   return newest?.id ?? null;
 }
@@ -231,13 +236,15 @@ async function admitAgain(publisher: Publisher, known: StoredRun, options: TurnO
     state === "cancelled" ||
     cancelRequested ||
     !hasClaims(options)
-  )
+  ) {
     return;
+  }
   const [turn, asked] = await Promise.all(
     [turnLabel, approvalLabel].map((label) => newestBefore(publisher, conversation, label, id)),
   );
-  if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked })))
+  if (isControlled(options, { turn, asked }) && !(await areValid(options, { turn, asked }))) {
     throw refusalOf("turn_outdated");
+  }
 }
 
 /** The newest run with the label that is neither this turn nor one of its approval runs. */

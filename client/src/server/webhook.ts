@@ -61,15 +61,18 @@ export async function verifyWebhook(request: WebhookRequest): Promise<WebhookEve
   const content = new Uint8Array(prefix.length + payload.length);
   content.set(prefix);
   content.set(payload, prefix.length);
-  if (!(await isSigned(content, signatures, keys)))
+  if (!(await isSigned(content, signatures, keys))) {
     throw refusal(
       "the webhook's signature does not match: check the secret, and pass the body exactly as it was received",
     );
-  if (!(Math.abs(Date.now() / 1_000 - Number(seconds)) <= toleranceSeconds))
+  }
+  if (!(Math.abs(Date.now() / 1_000 - Number(seconds)) <= toleranceSeconds)) {
     throw refusal("the webhook was not signed within five minutes of now: it is a replay, or a clock is wrong");
+  }
   const { type, timestamp, data } = fieldsOf(parseJson(new TextDecoder().decode(payload)));
-  if (typeof type !== "string" || typeof timestamp !== "string")
+  if (typeof type !== "string" || typeof timestamp !== "string") {
     bad("the webhook is signed, but is not a Statuswire event");
+  }
   return { id, type, timestamp: new Date(timestamp), data: fieldsOf(data) } as unknown as WebhookEvent;
 }
 
@@ -83,16 +86,18 @@ function keyOf(secret: string): Bytes | undefined {
 
 function keysOf(secret: WebhookRequest["secret"]): Bytes[] {
   const keys = [secret].flat().map((one) => (typeof one === "string" ? keyOf(one.trim()) : undefined));
-  if (keys.length === 0 || keys.some((key) => !key?.length))
+  if (keys.length === 0 || keys.some((key) => !key?.length)) {
     bad(`secret must be the webhook's secret: whsec_ followed by base64, or text of at least ${minSecretBytes} bytes`);
+  }
   return keys as Bytes[];
 }
 
 function bytesOf(body: WebhookRequest["body"]): Uint8Array {
   if (typeof body === "string") return utf8(body);
   if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
-  if (Object.prototype.toString.call(body) !== "[object ArrayBuffer]")
+  if (Object.prototype.toString.call(body) !== "[object ArrayBuffer]") {
     bad("body must be the request's text or bytes, before any JSON parser");
+  }
   return new Uint8Array(body);
 }
 

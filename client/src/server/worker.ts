@@ -169,8 +169,9 @@ export class Worker {
       this.#noteCancel();
     }
     throwIfAborted(signal);
-    if (this.#run.no_return_attempt !== this.attempt)
+    if (this.#run.no_return_attempt !== this.attempt) {
       throw new RequestError("not_served", "the server did not confirm the point of no return: do not commit the work");
+    }
   }
 
   end(outcome: Outcome): Promise<EndState> {
@@ -191,10 +192,11 @@ export class Worker {
       this.#stop();
     }
     // After an error the run is another worker's, or it times out, as it does on a server without this route.
-    if (holdsRun)
+    if (holdsRun) {
       await this.#api
         .call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim, keep_timeout: true } })
         .catch(() => {});
+    }
   }
 
   async #end(outcome: Outcome): Promise<EndState> {
@@ -277,8 +279,9 @@ export class Worker {
     this.#run = run;
     if (run.state === "timed_out") this.#stop(named("TimeoutError", "the run timed out"));
     else if (run.cancel_requested === true) this.#noteCancel();
-    if (isFinal(run.state))
+    if (isFinal(run.state)) {
       this.#stop(this.#ending ? undefined : named("AbortError", `the run has ended as ${run.state}`));
+    }
     this.#changed.resolve();
     this.#changed = deferred();
   }

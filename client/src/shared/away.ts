@@ -19,8 +19,9 @@ export class Away {
   report(socket: string, conversations: readonly string[]): void {
     const others = [...this.#bySocket].filter(([other]) => other !== socket);
     this.#bySocket.clear();
-    for (const [one, left] of [[socket, conversations] as const, ...others])
+    for (const [one, left] of [[socket, conversations] as const, ...others]) {
       if (left.length > 0) this.#bySocket.set(one, left);
+    }
   }
 
   /**
@@ -41,8 +42,9 @@ export class Away {
       reply === undefined &&
       left.size === this.#sent.length &&
       this.#sent.every((conversation) => left.has(conversation))
-    )
+    ) {
       return undefined;
+    }
     this.#sent = [...left];
     const payload = JSON.stringify({ away: this.#sent }); // ids are ASCII
     return `PUB ${awaySubject} ${reply === undefined ? "" : `${reply} `}${payload.length}\r\n${payload}`;
@@ -51,10 +53,11 @@ export class Away {
   /** A socket has subscribed in a conversation, so it is back there. */
   returned(socket: string, subject: string): void {
     const left = this.#bySocket.get(socket);
-    if (left)
+    if (left) {
       this.#bySocket.set(
         socket,
         left.filter((conversation) => conversation !== subject.split(".")[1]),
       );
+    }
   }
 }

@@ -91,8 +91,9 @@ class Access {
   update(owner: object, state: Listed | undefined): void {
     const before = this.#feeds.get(owner);
     this.#feeds.set(owner, state);
-    for (const conversation of this.#waiting.keys())
+    for (const conversation of this.#waiting.keys()) {
       if (state?.conversations.has(conversation) && !before?.conversations.has(conversation)) this.wake(conversation);
+    }
   }
 
   remove(owner: object): void {
@@ -155,8 +156,9 @@ class Access {
     this.#waiting.delete(conversation);
     this.#waiting.set(conversation, waiters);
     if (this.#client.state !== "connected") return;
-    if ((await this.#askAbout(conversation)) && this.#canList && this.#feeds.size === 0 && this.#waiting.size > 0)
+    if ((await this.#askAbout(conversation)) && this.#canList && this.#feeds.size === 0 && this.#waiting.size > 0) {
       void this.#follow();
+    }
   }
 
   /** Resolves with true if the waiters must go on waiting, and wakes them otherwise. Their own requests report any other error. */

@@ -62,11 +62,12 @@ export const leftAfterCancel = (record: RunRecord, facts: Facts): Change =>
   );
 
 export function passNoReturn(record: RunRecord, facts: Facts): Change {
-  if (isCancelled(record))
+  if (isCancelled(record)) {
     refuse(
       20315,
       `run ${JSON.stringify(record.id)} was cancelled before its point of no return: do not commit the work`,
     );
+  }
   checkOpen(record);
   return isPastNoReturn(record)
     ? { record }
@@ -97,7 +98,8 @@ function accept(
       cameAfterEnd: before.outcome !== undefined,
     },
   };
-  if (!record.outcome || record.noReturnAttempt !== undefined || hasSteps)
+  if (!record.outcome || record.noReturnAttempt !== undefined || hasSteps) {
     return { record, event: ["cancel_requested", "Cancellation requested", by] };
+  }
   return ended(record, "cancelled", now, record.outcome.error, record.outcome.result, by);
 }

@@ -20,8 +20,9 @@ import { isVacant, restart, skip, startAgain } from "./starts.ts";
 export function startJob(record: RunRecord, request: RunRequest, facts: Facts): Change {
   const { id, attempt, worker, cancel, resumed } = record;
   if (request.worker === worker) {
-    if (acceptsLateReport(record) && !cancel?.cameAfterEnd)
+    if (acceptsLateReport(record) && !cancel?.cameAfterEnd) {
       return restart(record, { op: "start", run: id, job: true, attempt, worker, resume: resumed }, "all", facts);
+    }
     if (!record.outcome || !isRestartable(record)) return { record };
   }
   if (hasLiveWorker(record, facts)) refuse(20319, `another worker holds run ${JSON.stringify(id)}`);
@@ -29,8 +30,9 @@ export function startJob(record: RunRecord, request: RunRequest, facts: Facts): 
   if (!isRestartable(record)) return skip(record, request, facts);
   if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
   if (request.worker === worker) checkOpen(record);
-  if (request.attempt !== "next")
+  if (request.attempt !== "next") {
     refuse(20311, `this worker does not hold attempt ${request.attempt} of run ${JSON.stringify(id)}`);
+  }
   return nextAttempt(record, request, facts);
 }
 

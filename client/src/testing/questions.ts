@@ -34,8 +34,9 @@ export function ask(
   if (isRepeat && !reopens) return { record };
   checkOpen(record);
   const replaced = isRepeat ? undefined : known; // only a later attempt of a job may do that
-  if (replaced && !(record.job && replaced.attempt < record.attempt))
+  if (replaced && !(record.job && replaced.attempt < record.attempt)) {
     refuse(20306, `run ${JSON.stringify(record.id)} already has the question ${JSON.stringify(id)}`);
+  }
   const dropped = replaced ? [...record.dropped, [id, replaced] as const] : record.dropped;
   return {
     record: withQuestion({ ...record, dropped }, id, question),
@@ -58,12 +59,14 @@ export function withdraw(record: RunRecord, { question: id = "" }: RunRequest): 
 export function answer(record: RunRecord, request: RunRequest, user: string, now: Date): Change {
   const { question: id = "", value } = request;
   const question = questionOf(record, id);
-  if (!wasSeen(record, question, request))
+  if (!wasSeen(record, question, request)) {
     refuse(20305, `question ${JSON.stringify(id)} is not the one that the user saw`);
+  }
   if (question.answer?.user === user && isSame(question.answer.value, value)) return { record };
   if (question.state !== "open") refuse(20305, `question ${JSON.stringify(id)} is ${question.state}`);
-  if (value === undefined || (question.options?.length && !question.options.includes(value as string)))
+  if (value === undefined || (question.options?.length && !question.options.includes(value as string))) {
     refuse(20307, "value is missing, or not one of the question's options");
+  }
   return {
     record: withQuestion(record, id, { ...question, state: "answered", answer: { user, value, at: now } }),
     event: ["answered", "Question answered", { question: id, user, value }],

@@ -45,8 +45,9 @@ export function followUp(record: RunRecord, facts: Facts): Decision | undefined 
 
 /** The event that reports the deletion of an ended run. */
 export function deletion(record: RunRecord, facts: Facts): Decision {
-  if (!record.outcome || facts.hasOpenSteps)
+  if (!record.outcome || facts.hasOpenSteps) {
     refuse(20318, `run ${JSON.stringify(record.id)} or one of its steps is open: end it before you delete it`);
+  }
   return complete(record, { record, event: ["deleted", "Run deleted", {}], skipsRev: true }, facts);
 }
 
@@ -78,8 +79,9 @@ function complete(before: RunRecord | undefined, { record, event, skipsRev }: Ch
 function settled(record: RunRecord): RunRecord {
   const isOver = record.outcome !== undefined || record.cancel !== undefined;
   const questions = new Map(record.questions);
-  for (const [id, question] of questions)
+  for (const [id, question] of questions) {
     if (isOver && question.state === "open") questions.set(id, { ...question, state: "closed" });
+  }
   if (record.outcome) return { ...record, questions };
   return {
     ...record,
@@ -100,27 +102,33 @@ function checkValues({
   cancelable,
   queue_timeout: queueTimeout,
 }: RunRequest): void {
-  if (queued && (attempt !== undefined || resume))
+  if (queued && (attempt !== undefined || resume)) {
     refuse(20101, "a start with queued has no worker: leave attempt and resume to the start that takes the run");
-  if (job && (attempt === undefined || worker === undefined))
+  }
+  if (job && (attempt === undefined || worker === undefined)) {
     refuse(20101, "a start with job needs attempt and worker");
-  if (queueTimeout !== undefined && (millisOf(queueTimeout) < 100 || millisOf(queueTimeout) > millisOf("30d")))
+  }
+  if (queueTimeout !== undefined && (millisOf(queueTimeout) < 100 || millisOf(queueTimeout) > millisOf("30d"))) {
     refuse(20101, `queue_timeout must be a duration from "100ms" to "30d"`);
+  }
   if (op === "update" && cancelable !== false) refuse(20101, `an update must have "cancelable":false`);
   if (parent === run) refuse(20317, `run ${JSON.stringify(run)} cannot be its own parent`);
 }
 
 function change(record: RunRecord, request: RunRequest, facts: Facts): Change {
   const { op, user } = request;
-  if (request.parent !== undefined && request.parent !== record.parent)
+  if (request.parent !== undefined && request.parent !== record.parent) {
     refuse(20317, `run ${JSON.stringify(record.id)} exists and is not a step of ${JSON.stringify(request.parent)}`);
+  }
   if (op === "start") return (request.job ? startJob : startAgain)(record, request, facts);
   if (user !== undefined) {
     const approvers = op === "answer" ? record.questions.get(request.question ?? "")?.approvers : undefined;
-    if (approvers?.includes(user) === false)
+    if (approvers?.includes(user) === false) {
       refuse(20316, `only the approvers of question ${JSON.stringify(request.question)} may answer it`);
-    if (!approvers && !isControlledBy(record, facts.parent, user))
+    }
+    if (!approvers && !isControlledBy(record, facts.parent, user)) {
       refuse(20102, `only the controllers of run ${JSON.stringify(record.id)} may cancel it or answer its questions`);
+    }
     return op === "cancel" ? cancel(record, user, facts) : answer(record, request, user, facts.now);
   }
   checkCurrent(record, request.attempt);
@@ -155,10 +163,12 @@ function end(record: RunRecord, { state: requested = "completed", error, result 
       ? { record }
       : announceSettings("updated", { ...record, outcome: reported }, facts);
   }
-  if (acceptsLateReport(record))
+  if (acceptsLateReport(record)) {
     return { ...ended({ ...record, outcome: undefined }, state, facts.now, error, result), skipsRev: true };
+  }
   checkOpen(record);
-  if (state === "timed_out" && record.cancel?.neededNoWorker && !facts.hasOpenSteps)
+  if (state === "timed_out" && record.cancel?.neededNoWorker && !facts.hasOpenSteps) {
     return endWithoutWorker(record, facts);
+  }
   return ended(record, state, facts.now, state === "timed_out" ? (error ?? record.release?.error) : error, result);
 }

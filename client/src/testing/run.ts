@@ -64,8 +64,9 @@ export class MemoryRun {
 
   write(part: string, text: string, category: string, replace: boolean): void {
     const { id, settings } = this.record;
-    if (replace && !settings.replace)
+    if (replace && !settings.replace) {
       throw new Error(`run ${JSON.stringify(id)} does not allow replacing: start it with \`replace: true\``);
+    }
     if (text === "" && !replace) return;
     const sequence = this.#publisher.publish(
       this.conversation,

@@ -156,8 +156,9 @@ export class MemoryRuns {
     const parent = known ? known.parent : this.#find(conversation, request.parent);
     const decision = decide(known?.record, request, this.#factsOf(known, parent));
     const { record, event } = decision;
-    if (event?.metadata.run_event === "restarted" || record.settings.exclusive !== known?.record.settings.exclusive)
+    if (event?.metadata.run_event === "restarted" || record.settings.exclusive !== known?.record.settings.exclusive) {
       this.#checkExclusive(conversation, record, request.if_newest);
+    }
     const run = known ?? new MemoryRun(this.#publisher, conversation, record, parent);
     run.commit(decision);
     if (!known) this.#runs.unshift(run);
@@ -200,8 +201,9 @@ export class MemoryRuns {
     const open = labelled.find((run) => run.id !== id && !hasEnded(run.state));
     if (open) refuse(20313, `run ${JSON.stringify(open.id)} is open with the label ${JSON.stringify(label)}`);
     const newest = labelled[0]?.id ?? id;
-    if (ifNewest !== undefined && newest !== id && newest !== ifNewest)
+    if (ifNewest !== undefined && newest !== id && newest !== ifNewest) {
       refuse(20314, `run ${JSON.stringify(newest)} is the newest with the label ${JSON.stringify(label)}`);
+    }
   }
 
   /** The reply to a request on `edge.<conversation>.run`. */
@@ -281,8 +283,9 @@ export class MemoryRuns {
       ask(question, text, options, more) {
         const { rev } = run.record;
         send({ op: "ask", question, text, options, approvers: more?.approvers });
-        if (run.record.rev === rev)
+        if (run.record.rev === rev) {
           throw new Error(`run ${JSON.stringify(id)} already has the question ${JSON.stringify(question)}`);
+        }
       },
       withdraw: (question) => send({ op: "withdraw", question }),
       pointOfNoReturn: () => send({ op: "update", cancelable: false }),

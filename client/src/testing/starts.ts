@@ -53,21 +53,24 @@ function checkNewStep(id: string, { parent, siblings }: Facts): void {
 }
 
 export function startAgain(record: RunRecord, request: RunRequest, facts: Facts): Change {
-  if (request.queued)
+  if (request.queued) {
     return record.outcome && !isRestartable(record) && !facts.hasSteps
       ? { record }
       : join({ ...record, isFromQueue: true }, request, facts);
+  }
   if (!isRestartable(record)) return skip(record, request, facts);
   if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
   const isRetry = request.worker !== undefined && request.worker === record.worker;
   const isFirstWorker = isVacant(record) && record.vacancy === "new";
   const attempt =
     request.attempt === "next" ? record.attempt + (isRetry || isFirstWorker ? 0 : 1) : (request.attempt ?? 1);
-  if (attempt > record.attempt)
+  if (attempt > record.attempt) {
     return restart({ ...record, attempt }, request, request.resume ? "all" : "nothing", facts);
+  }
   checkCurrent(record, attempt);
-  if (record.queued || isRejoined(record))
+  if (record.queued || isRejoined(record)) {
     return announceSettings("updated", held(withSettings(record, keepingMetadata(record, request)), facts), facts);
+  }
   if (record.outcome) return reopen(record, request, facts);
   return isRetry ? { record } : join(record, request, facts);
 }
@@ -129,8 +132,9 @@ export const isVacant = ({ vacancy, queued, state }: RunRecord): boolean =>
 /** If this is the first worker of a cancelled run that was started when its job was enqueued, nobody else will end the run. */
 export function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts): Change {
   const claims = record.usesAttempts ? worker !== undefined && attempt === record.attempt : attempt !== undefined;
-  if (record.worker !== undefined || !claims || record.queued || isRejoined(record) || facts.hasOpenSteps)
+  if (record.worker !== undefined || !claims || record.queued || isRejoined(record) || facts.hasOpenSteps) {
     return { record };
+  }
   const timedOutUnclaimed =
     record.state === "timed_out" && !record.usesAttempts && record.noReturnAttempt === undefined;
   return !record.outcome || timedOutUnclaimed ? endWithoutWorker(record, facts) : { record };
@@ -143,13 +147,15 @@ function reopen(record: RunRecord, request: RunRequest, facts: Facts): Change {
     (record.worker === undefined &&
       request.attempt !== undefined &&
       (isClaim(record, request) || isUntouched(record, facts)));
-  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker)
+  if (record.state === "timed_out" && record.vacancy !== "released" && isFirstWorker) {
     return restart(record, keepingMetadata(record, request), "all", facts);
-  if (request.attempt !== undefined)
+  }
+  if (request.attempt !== undefined) {
     refuse(
       20302,
       `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: start a higher attempt`,
     );
+  }
   return join(record, request, facts);
 }
 

@@ -173,8 +173,9 @@ export class TurnFollower extends Tracker {
     if (this.#working === signal || signal.aborted) return;
     this.#working = signal;
     try {
-      for (let hint = this.#nextHint; this.#needsList || hint; hint = this.#nextHint)
+      for (let hint = this.#nextHint; this.#needsList || hint; hint = this.#nextHint) {
         await (this.#needsList || !hint ? this.#list(signal) : this.#check(...hint, signal));
+      }
     } catch (error) {
       if (!signal.aborted) this.end(error);
     }
@@ -199,13 +200,15 @@ export class TurnFollower extends Tracker {
       ...all.filter(({ id }) => this.#runs.has(id)),
     ]);
     const loaded: Run[] = [];
-    for (const queue = [...wanted]; queue.length > 0;)
+    for (const queue = [...wanted]; queue.length > 0;) {
       loaded.push(...(await Promise.all(queue.splice(0, concurrentGets).map((run) => this.#load(run, signal)))));
+    }
     throwIfAborted(signal);
     // An old run that is missing has expired, and stays on the page. A newer one was lost in a restore.
     const oldest = page.runs.at(-1);
-    for (const run of this.#runs.values())
+    for (const run of this.#runs.values()) {
       if (oldest && !listed.has(run.id) && run.startedAt > oldest.startedAt) this.#runs.delete(run.id);
+    }
     for (const run of loaded) this.#put(run);
     this.isLoading = false;
     this.changed();
@@ -261,10 +264,12 @@ export class TurnFollower extends Tracker {
     }
     const known = this.#runs.get(id);
     // A follower may have got further since this was loaded. After a restart, the old text stays until the new one is there.
-    if (known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev))
+    if (known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev)) {
       this.#set(run);
-    if (hasEnded(run.state) || this.session.signal.aborted || (known && hasEnded(known.state) && known.rev > run.rev))
+    }
+    if (hasEnded(run.state) || this.session.signal.aborted || (known && hasEnded(known.state) && known.rev > run.rev)) {
       return;
+    }
     const follower = new RunFollower(this.host, this.conversation, id, () => this.#onChange(id, follower));
     this.#followers.set(id, follower);
     follower.start();
@@ -278,8 +283,9 @@ export class TurnFollower extends Tracker {
       follower.stop();
       this.#followers.delete(id);
       if (isNotFound(reason)) this.#runs.delete(id);
-      else if (reason !== undefined || run === undefined || !hasEnded(run.state))
+      else if (reason !== undefined || run === undefined || !hasEnded(run.state)) {
         return this.end(reason ?? new ClosedError("the client was closed"));
+      }
       void this.#work();
     }
     this.changed();

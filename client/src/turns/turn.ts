@@ -84,8 +84,9 @@ export const isTurnRefusal = (error: unknown): error is RequestError & { readonl
 
 /** Why a turn has failed or timed out. A stopped turn times out if its worker is gone, which is no error to its users. */
 export function errorOf({ state, error, metadata, cancelRequested }: Run): Error | undefined {
-  if (state === "timed_out" && !cancelRequested)
+  if (state === "timed_out" && !cancelRequested) {
     return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");
+  }
   if (state !== "failed") return undefined;
   if (isRefusalCode(metadata.refused)) return refusalOf(metadata.refused);
   return new Error(typeof error === "string" ? error : (JSON.stringify(error) ?? "the run failed"));

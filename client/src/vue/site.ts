@@ -26,7 +26,8 @@ export function useStore<T>(current: () => Store<T>): Readonly<ShallowRef<T>> {
 
 export function useSite(): ShallowRef<Site> {
   const site = inject(key, undefined);
-  if (site === undefined)
+  if (site === undefined) {
     throw new Error("the Statuswire plugin is not installed: call app.use(createStatuswire({ servers, token }))");
+  }
   return site;
 }

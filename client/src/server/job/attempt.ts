@@ -210,9 +210,9 @@ export class Attempt {
 
   /** Work that has begun stops if another worker has its run, the run has ended, or another run has its label. */
   #onRefusedStart(error: unknown): void {
-    if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken"))
+    if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) {
       this.lose("replaced", takeoverReason(this.number || 1));
-    else this.lose(hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported", error);
+    } else this.lose(hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported", error);
   }
 
   #keepInTouch(): void {
@@ -244,9 +244,9 @@ export class Attempt {
 
   async #observe(run: Reply): Promise<void> {
     if (this.#quiet.signal.aborted || !(Number(run.rev) > Number(this.run.rev))) return;
-    if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number)
+    if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number) {
       await this.#rejoin();
-    else this.#store(run);
+    } else this.#store(run);
   }
 
   #store(run: Reply): void {

@@ -110,8 +110,9 @@ async function runStep<T>(
 function reserveStep({ target, stepIds, stepOwners }: Delivery, name: string | number): string {
   const id = checkId("run", `${target.id}.${checkId("step", name)}`);
   const owner = stepOwners.get(id) ?? target.id;
-  if (stepIds.has(id) || owner !== target.id)
+  if (stepIds.has(id) || owner !== target.id) {
     bad(`the job already has a step ${JSON.stringify(name)}: give each step its own name`);
+  }
   stepIds.add(id);
   stepOwners.set(id, owner);
   return id;

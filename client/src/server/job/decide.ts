@@ -49,22 +49,26 @@ const maxRetryMillis = 30 * 86_400_000;
 export function decide(facts: Facts): Decision {
   const { exit, unwinding, cancel, retry } = facts;
   if (isPause(exit)) return { route: "release", body: { resume: true }, verdict: exit, isBinding: true };
-  if (fieldsOf(retry).postponed === true)
+  if (fieldsOf(retry).postponed === true) {
     return { route: "release", body: { retry_in: retryInOf(retry) }, verdict: exit, isBinding: true };
+  }
   if (unwinding?.kind === "waiting") return { route: "release", body: {}, verdict: unwinding };
   if (unwinding) return cancelled(exit, unwinding.error as Error);
-  if (exit.kind === "returned")
+  if (exit.kind === "returned") {
     return { route: "end", body: { state: "completed", result: exit.result }, verdict: exit };
-  if (facts.isShutdown && retry !== false)
+  }
+  if (facts.isShutdown && retry !== false) {
     return {
       route: "release",
       body: { keep_timeout: retry === undefined || undefined },
       verdict: exit,
       isBinding: true,
     };
+  }
   if (cancel) return cancelled(exit, cancel);
-  if (facts.isShutdown && facts.canPostpone)
+  if (facts.isShutdown && facts.canPostpone) {
     return { route: "release", body: {}, verdict: { kind: "interrupted", error: exit.error } };
+  }
   if (facts.isOrphan) return { route: "release", body: {}, verdict: exit };
   const error = textOf(exit.error);
   return retry

@@ -83,8 +83,9 @@ export class Delivery {
       if (!(await this.#awaitStart())) return { kind: "held", error: reasonOf(this.signal) };
       const { loss, run } = this.attempt;
       // The step of a job that is no longer reported goes on, as its job does.
-      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported"))
+      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported")) {
         return this.#logged(verdictOf(loss, run));
+      }
       const decision = await this.#decide(await this.#work(work));
       await this.#report(decision);
       const verdict = revise(decision, this.attempt);
@@ -140,11 +141,12 @@ export class Delivery {
   async #awaitStart(): Promise<boolean> {
     const { requests, hasWaited } = this.target;
     const { started } = this.attempt;
-    if (!hasWaited)
+    if (!hasWaited) {
       return requests.unlessDown(started, graceMillis).then(
         () => true,
         () => true,
       );
+    }
     await requests.unlessDown(unlessAborted(started, this.signal), Infinity).catch(() => {});
     if (this.attempt.number !== 0 || this.attempt.loss) return true;
     this.#drop();

@@ -38,12 +38,12 @@ export class Guards {
       const { state, answer } = fieldsOf(fieldsOf(attempt.run.questions)[id]);
       if (state === "answered") return answerOf(answer);
       if (state !== "open") throw state === "expired" ? questionExpired(text) : questionWithdrawn(text);
-      if (releases)
+      if (releases) {
         delivery.unwinding = {
           kind: "waiting",
           error: named("AbortError", "the job waits for an answer: let this error pass"),
         };
-      else await unlessAborted(attempt.changed, delivery.signal).catch(() => {});
+      } else await unlessAborted(attempt.changed, delivery.signal).catch(() => {});
     }
   }
 
@@ -71,8 +71,9 @@ export class Guards {
     }
     await this.#change("PATCH", "", { cancelable: false });
     this.#check();
-    if (this.#delivery.attempt.run.no_return_attempt === undefined)
+    if (this.#delivery.attempt.run.no_return_attempt === undefined) {
       throw new RequestError("not_served", "the server did not confirm the point of no return");
+    }
   }
 
   async #change(method: string, route: string, body: object, prepare = async (): Promise<void> => {}): Promise<void> {

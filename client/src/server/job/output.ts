@@ -78,8 +78,9 @@ export class Output {
   publish(status: OutgoingStatus): void {
     this.#accept(() => {
       const json = JSON.stringify({ ...status }); // the caller may change its object before it is sent
-      if (this.#statusesLength + json.length > maxStatusesLength)
+      if (this.#statusesLength + json.length > maxStatusesLength) {
         bad("too many statuses wait for the server", "buffer_full");
+      }
       this.#statusesLength += json.length;
       void this.#outbox.publish(JSON.parse(json) as OutgoingStatus).then(() => (this.#statusesLength -= json.length));
     });
@@ -112,8 +113,9 @@ export class Output {
     const part = this.#outbox.part(name, this.#category);
     const put = replace ? part.replace : part.writer.write;
     this.#gaps.delete(name);
-    if (this.#outbox.makeSpace(text.length, replace ? name : undefined, this.#maxLength) <= this.#maxLength)
+    if (this.#outbox.makeSpace(text.length, replace ? name : undefined, this.#maxLength) <= this.#maxLength) {
       return put(text);
+    }
     put(`${text.slice(0, Math.max(this.#maxLength - this.#outbox.length, 0))}\n${gapNotice}`);
     this.#gaps.add(name);
     this.#sender.warn("more text waits for the server than bufferLength allows");

@@ -14,8 +14,9 @@ export async function report(
   try {
     await attempt.report(route, body, flush);
     // In a cluster, a node of release 0.6 drops the field.
-    if (body.typed_result !== undefined && attempt.run.typed_result === undefined)
+    if (body.typed_result !== undefined && attempt.run.typed_result === undefined) {
       attempt.warn(notRestored, "the server has not stored its types");
+    }
   } catch (error) {
     if (attempt.loss) return;
     if (body.typed_result !== undefined) {

@@ -60,8 +60,9 @@ export class Requests {
       if (!stuck) return;
       if (!stuck.error) this.link.downSince ??= stuck.sentAt;
       const since = Math.max(from, Math.min(stuck.failedAt ?? stuck.sentAt, this.link.downSince ?? Infinity));
-      if (Date.now() - since >= millis)
+      if (Date.now() - since >= millis) {
         down.reject(stuck.error ?? new UnavailableError("timeout", "no reply from the server"));
+      }
     }, checkMillis);
     try {
       return await Promise.race([promise, down.promise]);

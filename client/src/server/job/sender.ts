@@ -77,11 +77,12 @@ export class Sender {
       });
       this.flushMillis = reply.flush_ms;
       if (reply.cancel_requested === true) attempt.noteCancel();
-      if (reply.joined === false)
+      if (reply.joined === false) {
         attempt.lose(
           "unreported",
           new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 }),
         );
+      }
       if (part !== undefined) this.#written.set(part, status.category);
       return true;
     } catch (error) {
