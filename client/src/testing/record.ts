@@ -114,13 +114,13 @@ export interface Facts {
   readonly hasOpenSteps: boolean;
 }
 
-export interface Decision {
+export interface Transition {
   readonly record: RunRecord;
   /** The `workflow` status to publish. A repeated request has none. */
   readonly event?: { readonly text: string; readonly metadata: Metadata };
 }
 
-/** A decision before its state and rev are derived. */
+/** A transition before its state and rev are derived. */
 export interface Change {
   readonly record: RunRecord;
   readonly event?: readonly [kind: string, text: string, fields: object];

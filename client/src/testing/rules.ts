@@ -11,7 +11,7 @@ import {
   type Change,
   checkCurrent,
   checkOpen,
-  type Decision,
+  type Transition,
   ended,
   type Facts,
   isControlledBy,
@@ -24,13 +24,13 @@ import {
 import { create, rejoin, release, startAgain } from "./starts.ts";
 
 /** Throws a RequestError for a refusal. The caller checks exclusive labels, and applies `followUp`. */
-export function decide(before: RunRecord | undefined, request: RunRequest, facts: Facts): Decision {
+export function decide(before: RunRecord | undefined, request: RunRequest, facts: Facts): Transition {
   checkValues(request);
   return complete(before, before ? change(before, request, facts) : create(request, facts), facts);
 }
 
 /** What a run needs without a request: the cancel of its parent, or its end after a cancel that found no worker or after its parent's end. */
-export function followUp(record: RunRecord, facts: Facts): Decision | undefined {
+export function followUp(record: RunRecord, facts: Facts): Transition | undefined {
   if (record.outcome) {
     const last = endAfterSteps(record, facts);
     return last && complete(record, last, facts);
@@ -44,14 +44,14 @@ export function followUp(record: RunRecord, facts: Facts): Decision | undefined 
 }
 
 /** The event that reports the deletion of an ended run. */
-export function deletion(record: RunRecord, facts: Facts): Decision {
+export function deletion(record: RunRecord, facts: Facts): Transition {
   if (!record.outcome || facts.hasOpenSteps) {
     refuse(20318, `run ${JSON.stringify(record.id)} or one of its steps is open: end it before you delete it`);
   }
   return complete(record, { record, event: ["deleted", "Run deleted", {}], skipsRev: true }, facts);
 }
 
-function complete(before: RunRecord | undefined, { record, event, skipsRev }: Change, { now }: Facts): Decision {
+function complete(before: RunRecord | undefined, { record, event, skipsRev }: Change, { now }: Facts): Transition {
   if (!event) return { record };
   const [kind, text, fields] = event;
   const rev = record.rev + (skipsRev ? 2 : 1);

@@ -4,7 +4,7 @@ import { type FailedAttempt, hasEnded, type RunState, runStates } from "../runs/
 import { millisOf } from "../server/durations.ts";
 import type { PublishOptions } from "./options.ts";
 import { failuresAfter } from "./failures.ts";
-import { type Decision, isCancelableIn, isControlledBy, laterAttemptOf, type RunRecord } from "./record.ts";
+import { type Transition, isCancelableIn, isControlledBy, laterAttemptOf, type RunRecord } from "./record.ts";
 import type { Stream } from "./stream.ts";
 import { isReadable, type Outline } from "./summary.ts";
 
@@ -50,7 +50,7 @@ export class MemoryRun {
     return [...this.steps].filter(({ record }) => !hasEnded(record.state));
   }
 
-  commit({ record, event }: Decision): void {
+  commit({ record, event }: Transition): void {
     this.#failures = failuresAfter(this.#failures, this.record, record);
     this.record = record;
     if (!event) return;

@@ -154,13 +154,13 @@ export class MemoryRuns {
   execute(conversation: string, request: RunRequest): MemoryRun {
     const known = this.#find(conversation, request.run);
     const parent = known ? known.parent : this.#find(conversation, request.parent);
-    const decision = decide(known?.record, request, this.#factsOf(known, parent));
-    const { record, event } = decision;
+    const transition = decide(known?.record, request, this.#factsOf(known, parent));
+    const { record, event } = transition;
     if (event?.metadata.run_event === "restarted" || record.settings.exclusive !== known?.record.settings.exclusive) {
       this.#checkExclusive(conversation, record, request.if_newest);
     }
     const run = known ?? new MemoryRun(this.#publisher, conversation, record, parent);
-    run.commit(decision);
+    run.commit(transition);
     if (!known) this.#runs.unshift(run);
     parent?.steps.add(run);
     parent?.deletedSteps.delete(record.id);

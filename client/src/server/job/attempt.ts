@@ -15,7 +15,7 @@ import type { Requests } from "./requests.ts";
 import type { JobOptions } from "./types.ts";
 
 /** Why an attempt can write no more. Only after `unreported` does the work go on. */
-export interface Loss {
+export interface Dismissal {
   readonly kind: "completed" | "cancelled" | "failed" | "held" | "replaced" | "unreported";
   readonly error: unknown;
 }
@@ -38,7 +38,7 @@ export class Attempt {
   readonly conversation: string;
   readonly id: string;
   readonly path: string;
-  /** Resolves when the attempt has started or is lost. */
+  /** Resolves when the attempt has started or is dismissed. */
   readonly started: Promise<void>;
   /** The newest record of the run. */
   run: Reply = { rev: 0 };
@@ -48,7 +48,7 @@ export class Attempt {
   /** Whether the run may have text that the work writes again. */
   repeatsText = false;
   cancel: Error | undefined;
-  loss: Loss | undefined;
+  dismissal: Dismissal | undefined;
   readonly #requests: Requests;
   readonly #settings: Reply;
   readonly #onStop: (reason: unknown) => void;
@@ -58,7 +58,7 @@ export class Attempt {
   #rejoining: Promise<void> | undefined;
   #isDetached = false;
 
-  /** `onStop` is called for a cancel and for a loss. */
+  /** `onStop` is called for a cancel and for a dismissal. */
   constructor(
     requests: Requests,
     conversation: string,
@@ -80,7 +80,7 @@ export class Attempt {
     this.started = this.#start(parent);
   }
 
-  /** Resolves at the next change of `run` or `loss`. */
+  /** Resolves at the next change of `run` or `dismissal`. */
   get changed(): Promise<void> {
     return this.#changed.promise;
   }
@@ -96,8 +96,8 @@ export class Attempt {
         const reply = await this.#persist(async (api) => (this.number === number ? request(api) : undefined), signal);
         if (reply) return reply;
       } catch (error) {
-        if (hasCode(error, "run_not_found")) this.lose("unreported", error);
-        if (this.loss || !needsRejoin(error)) throw error;
+        if (hasCode(error, "run_not_found")) this.dismiss("unreported", error);
+        if (this.dismissal || !needsRejoin(error)) throw error;
         if (count > 0) await idle(Math.min(100 * count, 1_000));
         await this.#rejoin();
       }
@@ -140,9 +140,9 @@ export class Attempt {
     this.#onStop((this.cancel ??= cancelReason()));
   }
 
-  lose(kind: Loss["kind"], error: unknown): void {
-    if (this.loss) return;
-    this.loss = { kind, error };
+  dismiss(kind: Dismissal["kind"], error: unknown): void {
+    if (this.dismissal) return;
+    this.dismissal = { kind, error };
     this.#quiet.abort();
     this.#changed.resolve();
     this.#onStop(error);
@@ -153,37 +153,38 @@ export class Attempt {
   }
 
   #persist<T>(request: (api: Api) => Promise<T>, signal?: AbortSignal): Promise<T> {
-    if (this.loss) return Promise.reject(this.loss.error);
+    if (this.dismissal) return Promise.reject(this.dismissal.error);
     return this.#requests.persist(() => {
       throwIfAborted(signal);
-      if (this.loss) throw this.loss.error;
+      if (this.dismissal) throw this.dismissal.error;
       return request(this.#requests.link.api);
     });
   }
 
   async #start(parent: Attempt | undefined): Promise<void> {
     await parent?.started;
-    if (parent?.loss) return this.lose(parent.loss.kind === "unreported" ? "unreported" : "failed", parent.loss.error);
+    if (parent?.dismissal)
+      return this.dismiss(parent.dismissal.kind === "unreported" ? "unreported" : "failed", parent.dismissal.error);
     this.#settings.timeout ??= parent?.run.timeout;
     const run = await this.#claim();
     if (!run) return;
     this.#store(run);
     // An open run that is not queued is this worker's: the reply to its first request was lost.
-    if (this.cancel && (isFinal(run.state) || run.queued === true)) this.lose("cancelled", this.cancel);
-    if (this.loss) return;
+    if (this.cancel && (isFinal(run.state) || run.queued === true)) this.dismiss("cancelled", this.cancel);
+    if (this.dismissal) return;
     this.number = attemptOf(run.attempt);
     this.repeatsText = this.number > 1 && run.resumed !== true;
     this.#keepInTouch();
   }
 
   async #claim(): Promise<Reply | undefined> {
-    while (!this.loss) {
+    while (!this.dismissal) {
       try {
         return await this.#persist((api) => api.call("PUT", this.path, { body: this.#settings }));
       } catch (error) {
         if (!hasCode(error, "run_held")) this.#onRefusedStart(error);
         else if (this.#isDetached) await idle(heldMillisOf(error));
-        else this.lose("held", error);
+        else this.dismiss("held", error);
       }
     }
     return undefined;
@@ -201,8 +202,8 @@ export class Attempt {
       this.rejoins++;
       this.#store(run);
       if (!isFinal(run.state) && run.queued !== true) this.number = attemptOf(run.attempt);
-      else if (this.cancel) this.lose("cancelled", this.cancel);
-      else this.lose("failed", attemptEnded(this.id, this.number, "failed"));
+      else if (this.cancel) this.dismiss("cancelled", this.cancel);
+      else this.dismiss("failed", attemptEnded(this.id, this.number, "failed"));
     } catch (error) {
       this.#onRefusedStart(error);
     }
@@ -211,8 +212,9 @@ export class Attempt {
   /** Work that has begun stops if another worker has its run, the run has ended, or another run has its label. */
   #onRefusedStart(error: unknown): void {
     if (hasCode(error, "stale_attempt") || hasCode(error, "run_held") || hasCode(error, "attempt_taken")) {
-      this.lose("replaced", takeoverReason(this.number || 1));
-    } else this.lose(hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported", error);
+      this.dismiss("replaced", takeoverReason(this.number || 1));
+    } else
+      this.dismiss(hasCode(error, "run_ended") || hasCode(error, "run_exclusive") ? "failed" : "unreported", error);
   }
 
   #keepInTouch(): void {
@@ -237,7 +239,7 @@ export class Attempt {
         if (signal.aborted) return;
         if (isTemporary(error)) millis = Math.min(intervalMillis || Infinity, 1_000);
         else if (needsRejoin(error)) await this.#rejoin();
-        else this.lose("unreported", error);
+        else this.dismiss("unreported", error);
       }
     }
   }
@@ -251,9 +253,9 @@ export class Attempt {
 
   #store(run: Reply): void {
     this.run = run;
-    if (run.state === "completed") this.lose("completed", named("AbortError", "the run is completed"));
+    if (run.state === "completed") this.dismiss("completed", named("AbortError", "the run is completed"));
     else if (run.state === "cancelled" || run.cancel_requested === true) this.noteCancel();
-    if (run.state === "cancelled") this.lose("cancelled", this.cancel);
+    if (run.state === "cancelled") this.dismiss("cancelled", this.cancel);
     this.#changed.resolve();
     this.#changed = deferred();
   }

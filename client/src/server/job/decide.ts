@@ -4,7 +4,7 @@ import { shown } from "../../checks.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Reply } from "../api.ts";
 import { describe, isAbort } from "../outcome.ts";
-import type { Loss } from "./attempt.ts";
+import type { Dismissal } from "./attempt.ts";
 import type { JobOutcome, Retry } from "./types.ts";
 
 export type Exit =
@@ -31,11 +31,12 @@ export interface Facts {
   readonly retry: Retry | undefined;
   readonly canPostpone: boolean;
   readonly isShutdown: boolean;
-  /** It is a step whose job has lost its run. */
+  /** It is a step whose job was dismissed. */
   readonly isOrphan: boolean;
 }
 
-export interface Decision {
+/** How an attempt ends: the request that tells the server, and what the call does. */
+export interface Conclusion {
   readonly route: "end" | "release";
   readonly body: Readonly<Record<string, unknown>>;
   readonly verdict: Verdict;
@@ -46,7 +47,7 @@ export interface Decision {
 /** The longest `retry_in` that the server accepts. */
 const maxRetryMillis = 30 * 86_400_000;
 
-export function decide(facts: Facts): Decision {
+export function decide(facts: Facts): Conclusion {
   const { exit, unwinding, cancel, retry } = facts;
   if (isPause(exit)) return { route: "release", body: { resume: true }, verdict: exit, isBinding: true };
   if (fieldsOf(retry).postponed === true) {
@@ -78,17 +79,21 @@ export function decide(facts: Facts): Decision {
 
 /** The verdict after the report, which may have shown a cancel or another worker. */
 export function revise(
-  { verdict, isBinding }: Decision,
-  { loss, cancel, run }: { loss: Loss | undefined; cancel: Error | undefined; run: Record<string, unknown> },
+  { verdict, isBinding }: Conclusion,
+  {
+    dismissal,
+    cancel,
+    run,
+  }: { dismissal: Dismissal | undefined; cancel: Error | undefined; run: Record<string, unknown> },
 ): Verdict {
-  if (isBinding || (verdict.kind === "returned" && loss?.kind === "completed")) return verdict;
-  if (loss && loss.kind !== "unreported") return verdictOf(loss, run);
+  if (isBinding || (verdict.kind === "returned" && dismissal?.kind === "completed")) return verdict;
+  if (dismissal && dismissal.kind !== "unreported") return verdictOf(dismissal, run);
   if (cancel && verdict.kind !== "returned") return { kind: "cancelled", error: cancel };
   // A step was cancelled after the job's point of no return.
   return verdict.kind === "cancelled" && run.state === "failed" ? { kind: "threw", error: verdict.error } : verdict;
 }
 
-export function verdictOf({ kind, error }: Loss, run: Reply): Verdict {
+export function verdictOf({ kind, error }: Dismissal, run: Reply): Verdict {
   if (kind === "completed") return { kind: "stored", run };
   return { kind: kind === "failed" || kind === "unreported" ? "threw" : kind, error };
 }
@@ -104,7 +109,7 @@ export function outcomeOf(verdict: Verdict): JobOutcome | undefined {
 export const isShutdown = (signal: AbortSignal | undefined): boolean =>
   signal?.aborted === true && fieldsOf(signal.reason).name !== "TimeoutError";
 
-function cancelled(exit: Exit, cancel: Error): Decision {
+function cancelled(exit: Exit, cancel: Error): Conclusion {
   const hasError = exit.kind === "threw" && !isAbort(exit.error, cancel) && fieldsOf(exit.error).cause !== cancel;
   return {
     route: "end",

@@ -6,7 +6,7 @@ import { warn } from "../warn.ts";
 import { Attempt } from "./attempt.ts";
 import {
   decide,
-  type Decision,
+  type Conclusion,
   type Exit,
   isShutdown,
   revise,
@@ -81,14 +81,14 @@ export class Delivery {
     signal?.addEventListener("abort", shutDown);
     try {
       if (!(await this.#awaitStart())) return { kind: "held", error: reasonOf(this.signal) };
-      const { loss, run } = this.attempt;
+      const { dismissal, run } = this.attempt;
       // The step of a job that is no longer reported goes on, as its job does.
-      if (loss && !(loss.kind === "unreported" && parent?.attempt.loss?.kind === "unreported")) {
-        return this.#logged(verdictOf(loss, run));
+      if (dismissal && !(dismissal.kind === "unreported" && parent?.attempt.dismissal?.kind === "unreported")) {
+        return this.#logged(verdictOf(dismissal, run));
       }
-      const decision = await this.#decide(await this.#work(work));
-      await this.#report(decision);
-      const verdict = revise(decision, this.attempt);
+      const conclusion = await this.#decide(await this.#work(work));
+      await this.#report(conclusion);
+      const verdict = revise(conclusion, this.attempt);
       return this.attempt.number === 0 ? this.#logged(verdict) : verdict;
     } finally {
       signal?.removeEventListener("abort", shutDown);
@@ -100,7 +100,7 @@ export class Delivery {
   check(ignoresCancel = false): void {
     const { cancel } = this.attempt;
     if (this.#phase === "reporting") throw new ClosedError("the job's work has ended: await every call of the job");
-    if (ignoresCancel && cancel && !this.attempt.loss) return;
+    if (ignoresCancel && cancel && !this.attempt.dismissal) return;
     if (cancel) this.unwinding ??= { kind: "cancelled", error: cancel };
     if (this.unwinding) throw this.unwinding.error;
     throwIfAborted(this.signal);
@@ -148,7 +148,7 @@ export class Delivery {
       );
     }
     await requests.unlessDown(unlessAborted(started, this.signal), Infinity).catch(() => {});
-    if (this.attempt.number !== 0 || this.attempt.loss) return true;
+    if (this.attempt.number !== 0 || this.attempt.dismissal) return true;
     this.#drop();
     return false;
   }
@@ -176,7 +176,7 @@ export class Delivery {
     return exit.kind === "returned" ? (this.refusal ?? exit) : exit;
   }
 
-  async #decide(exit: Exit): Promise<Decision> {
+  async #decide(exit: Exit): Promise<Conclusion> {
     const { options, parent } = this.target;
     const retry =
       exit.kind === "threw" && exit.error !== this.unwinding?.error ? await this.#retryOf(exit.error) : undefined;
@@ -187,7 +187,7 @@ export class Delivery {
       cancel: this.attempt.cancel,
       canPostpone: options.queue?.postpone !== undefined,
       isShutdown: isShutdown(options.signal),
-      isOrphan: parent?.attempt.loss !== undefined,
+      isOrphan: parent?.attempt.dismissal !== undefined,
     });
   }
 
@@ -201,11 +201,11 @@ export class Delivery {
     }
   }
 
-  async #report({ route, body }: Decision): Promise<void> {
+  async #report({ route, body }: Conclusion): Promise<void> {
     const { requests, parent } = this.target;
     const flush = async (): Promise<void> =>
       void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
-    if (body.state === "completed" && this.signal.aborted && !this.attempt.loss) {
+    if (body.state === "completed" && this.signal.aborted && !this.attempt.dismissal) {
       this.attempt.warn(
         "the work returned after its signal had aborted, so it counts as completed: if it was cut short, throw or use job.stream",
       );
@@ -241,18 +241,18 @@ export class Delivery {
 
   #drop(): void {
     this.#isQuiet = true;
-    this.attempt.lose("unreported", new ClosedError("the server is unreachable"));
+    this.attempt.dismiss("unreported", new ClosedError("the server is unreachable"));
     for (const step of this.#steps) step.#drop();
   }
 
   #onStop(reason: unknown): void {
-    const { loss } = this.attempt;
-    if (loss?.kind === "unreported") {
+    const { dismissal } = this.attempt;
+    if (dismissal?.kind === "unreported") {
       if (this.#phase !== "starting" && !this.#isQuiet) this.attempt.warn("it is no longer reported", reason);
       this.#isQuiet = true;
     } else if (this.#phase !== "reporting") {
       this.#aborted.abort(reason);
-      if (loss) this.#stopSteps(reason);
+      if (dismissal) this.#stopSteps(reason);
       else this.#cancelInnerSteps();
     }
   }

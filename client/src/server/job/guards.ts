@@ -92,9 +92,9 @@ export class Guards {
   }
 
   #check(): void {
-    const { loss } = this.#delivery.attempt;
+    const { dismissal } = this.#delivery.attempt;
     this.#delivery.check();
-    if (loss) throw loss.error;
+    if (dismissal) throw dismissal.error;
   }
 
   /** The id depends on the order of the approvers, so a stored question with another order keeps its own. */

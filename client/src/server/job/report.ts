@@ -1,14 +1,14 @@
 // Sends a job's end or release. A result that the server rejects does not keep the run from completing.
 
 import type { Attempt } from "./attempt.ts";
-import type { Decision } from "./decide.ts";
+import type { Conclusion } from "./decide.ts";
 import { isOmitted, notRestored, notStored, omitted } from "./result.ts";
 
 /** `flush` stores all that must precede the report. Never rejects. */
 export async function report(
   attempt: Attempt,
-  route: Decision["route"],
-  body: Decision["body"],
+  route: Conclusion["route"],
+  body: Conclusion["body"],
   flush: () => Promise<void>,
 ): Promise<void> {
   try {
@@ -18,12 +18,12 @@ export async function report(
       attempt.warn(notRestored, "the server has not stored its types");
     }
   } catch (error) {
-    if (attempt.loss) return;
+    if (attempt.dismissal) return;
     if (body.typed_result !== undefined) {
       attempt.warn(isOmitted(body.result) ? notStored : notRestored, error); // a server of release 0.6 lacks the field
       return report(attempt, route, { ...body, typed_result: undefined }, flush);
     }
-    if (body.result === undefined || isOmitted(body.result)) return attempt.lose("unreported", error);
+    if (body.result === undefined || isOmitted(body.result)) return attempt.dismiss("unreported", error);
     attempt.warn(notStored, error);
     await report(attempt, route, { ...body, result: omitted }, flush);
   }

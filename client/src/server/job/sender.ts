@@ -78,7 +78,7 @@ export class Sender {
       this.flushMillis = reply.flush_ms;
       if (reply.cancel_requested === true) attempt.noteCancel();
       if (reply.joined === false) {
-        attempt.lose(
+        attempt.dismiss(
           "unreported",
           new RequestError("refused", "the run no longer exists", { code: "run_not_found", errCode: 20301 }),
         );
@@ -86,7 +86,7 @@ export class Sender {
       if (part !== undefined) this.#written.set(part, status.category);
       return true;
     } catch (error) {
-      if (!attempt.loss) this.warn(error);
+      if (!attempt.dismissal) this.warn(error);
       return false;
     }
   }
