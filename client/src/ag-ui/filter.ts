@@ -14,6 +14,11 @@ const holdsPrompt = (value: Record<string, unknown>): boolean =>
 
 const promptFields = new Set(["content", "parts", "kwargs"]);
 
+function emptyLike(value: unknown): unknown {
+  if (Array.isArray(value)) return [];
+  return isObject(value) ? {} : "";
+}
+
 /** A prompt is emptied and not removed, so that the indexes in later patches stay valid. `emptied` gets its JSON Pointer. */
 function clean(value: unknown, path: string, emptied: Set<string> | undefined): unknown {
   if (Array.isArray(value)) return value.map((item, index) => clean(item, `${path}/${index}`, emptied));
@@ -25,7 +30,7 @@ function clean(value: unknown, path: string, emptied: Set<string> | undefined): 
       const inner = `${path}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
       if (!isHidden || !promptFields.has(name)) return [name, clean(field, inner, emptied)];
       emptied?.add(inner);
-      return [name, Array.isArray(field) ? [] : isObject(field) ? {} : ""];
+      return [name, emptyLike(field)];
     }),
   );
 }

@@ -5,7 +5,10 @@ import { fieldsOf } from "../status.ts";
 /** Any other boolean may mean the opposite, as `rejected` does. */
 const consentFields = new Set(["approved", "approve", "accepted", "accept", "confirmed", "confirm"]);
 
-const listed = (value: unknown): unknown[] => (Array.isArray(value) ? value : value === undefined ? [] : [value]);
+function listed(value: unknown): unknown[] {
+  if (value === undefined) return [];
+  return Array.isArray(value) ? value : [value];
+}
 
 /** False in doubt, so that a valid answer is never refused. */
 function excludesYes(schema: unknown): boolean {

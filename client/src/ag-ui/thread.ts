@@ -132,12 +132,7 @@ export class Thread {
 
   async #cancelOpen(): Promise<void> {
     if (this.turns.view.isLoading) await this.turns.until(({ isLoading }) => !isLoading, this.#closed.signal);
-    const { turns, approvals } = this.turns.view;
-    const turn = turns.at(-1);
-    // The follower may not have the questions yet.
-    const asked =
-      approvals === undefined ? turn && approvalRunOf(turn) : hasEnded(approvals.state) ? undefined : approvals.id;
-    const id = turn !== undefined && !hasEnded(turn.state) ? turn.id : asked;
+    const id = openRunOf(this.turns.view);
     if (id === undefined) return;
     const refusal = await cancelRun(this.#options.client, this.turns.requests.conversation, id);
     if (refusal !== undefined) throw refusal;
@@ -170,4 +165,13 @@ export class Thread {
       if (this.#own === own) this.#own = undefined;
     }
   }
+}
+
+/** The id of the last turn while it is open, and after that of the run with its open questions. */
+function openRunOf({ turns, approvals }: TurnsView): string | undefined {
+  const turn = turns.at(-1);
+  if (turn !== undefined && !hasEnded(turn.state)) return turn.id;
+  // The follower may not have the questions yet.
+  if (approvals === undefined) return turn && approvalRunOf(turn);
+  return hasEnded(approvals.state) ? undefined : approvals.id;
 }

@@ -42,7 +42,8 @@ export class Parts {
       if (type === "tool-input-start" || type === "tool-input-available" || type === "tool-input-error") {
         this.#begun.add(`tool ${toolCallId}`);
       }
-      return this.#begun.has(`${type === "tool-input-delta" ? "input" : "tool"} ${toolCallId}`) ? [chunk] : [];
+      const needed = type === "tool-input-delta" ? "input" : "tool";
+      return this.#begun.has(`${needed} ${toolCallId}`) ? [chunk] : [];
     }
     const [, kind, step] = /^(text|reasoning)-(start|delta|end)$/.exec(type) ?? [];
     if (kind === undefined) return [chunk];

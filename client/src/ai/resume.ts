@@ -114,8 +114,8 @@ async function storedAnswer(
   if (first === undefined) return undefined;
   // Backwards in growing steps, so that little of the earlier answers is downloaded.
   for (let have = 0; (statuses[0]?.sequence ?? Infinity) > first && have <= maxLast;) {
-    const last =
-      have === maxLast ? undefined : Math.min(have < 500 ? have + 32 + Math.floor(have / 4) : have * 3, maxLast);
+    const wanted = have < 500 ? have + 32 + Math.floor(have / 4) : have * 3;
+    const last = have === maxLast ? undefined : Math.min(wanted, maxLast);
     const before = statuses[0]?.sequence ?? Infinity;
     const earlier: Status[] = [];
     for await (const status of conversation.history({

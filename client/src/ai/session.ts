@@ -294,8 +294,9 @@ export class Session<M extends UIMessage> {
       const stored = (await this.#transcript.of(view)).messages;
       const last = given.at(-1);
       const index = stored.findIndex(({ id }) => id === last?.id);
-      this.#chat.messages = messages =
-        last === undefined ? stored : [...(index < 0 ? stored : stored.slice(0, index)), last];
+      const earlier = index < 0 ? stored : stored.slice(0, index);
+      messages = last === undefined ? stored : [...earlier, last];
+      this.#chat.messages = messages;
       this.#moveTo(view.newest?.id ?? null);
       this.#tell({ isLoading: false });
     }
@@ -366,15 +367,10 @@ export class Session<M extends UIMessage> {
       this.#error ??
       (view.state === "ended" ? view.reason : undefined) ??
       (this.#dismissed === attemptKeyOf(view) ? undefined : turnError);
-    const status: ChatStatus = isOpen
-      ? last?.role === "assistant"
-        ? "streaming"
-        : "submitted"
-      : willContinue
-        ? "submitted"
-        : error
-          ? "error"
-          : "ready";
+    let status: ChatStatus = "ready";
+    if (isOpen && last?.role === "assistant") status = "streaming";
+    else if (isOpen || willContinue) status = "submitted";
+    else if (error) status = "error";
     setStatus(this.#chat, status, error);
     this.#tell({ isLoading: false });
     // As in the SDK, a Stop or an error leaves queued messages where they are.
@@ -389,12 +385,10 @@ export class Session<M extends UIMessage> {
 
   #withLocal(message: M, { approvals }: TurnsView): M {
     const { outputs, reasons } = this.#local;
-    const answered =
-      approvals === undefined
-        ? message
-        : this.#stopped.has(approvals.id)
-          ? concluded(message)
-          : withAnswers(message, approvals, reasons);
+    let answered = message;
+    if (approvals !== undefined) {
+      answered = this.#stopped.has(approvals.id) ? concluded(message) : withAnswers(message, approvals, reasons);
+    }
     return withToolParts(answered, (part) => {
       const local =
         part.state === "input-available" || part.state === "approval-requested"
@@ -421,8 +415,8 @@ export class Session<M extends UIMessage> {
   #planContinuation({ approvals }: TurnsView): boolean {
     const local = this.#local;
     if (local.continuations >= maxContinuations || !(local.hasDecided || approvals?.canControl)) return false;
-    const millis =
-      local.continuations > 0 ? retryMillis(local.continuations, undefined) : local.hasDecided ? 0 : patienceMillis;
+    const firstMillis = local.hasDecided ? 0 : patienceMillis;
+    const millis = local.continuations > 0 ? retryMillis(local.continuations, undefined) : firstMillis;
     this.#continuing ??= setTimeout(() => {
       this.#continuing = undefined;
       if (this.#requests > 0 || !this.#isDecided(this.#chat.lastMessage)) return;

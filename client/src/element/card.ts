@@ -102,8 +102,9 @@ export class RunCard implements View {
 
   get detail(): Detail {
     if (this.#isExpanded === undefined) return this.#suggested;
+    if (this.#isExpanded) return "full";
     // A collapsed run still shows a question.
-    return this.#isExpanded ? "full" : this.#suggested === "heading" ? "heading" : "brief";
+    return this.#suggested === "heading" ? "heading" : "brief";
   }
 
   #choose(isExpanded: boolean): void {
@@ -177,14 +178,10 @@ export class RunCard implements View {
       if (run) body?.draw(run, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });
       this.#actions.draw(this.#scene.hooks.actionsOf(newest), !this.#isSending);
       this.#advance(newest.state === "completed" ? 1 : (body?.fraction ?? 0));
-      const failure =
-        this.#placement !== "alone" && view && (view.state === "ended" ? !run : view.reason instanceof LimitError)
-          ? view.reason
-          : undefined;
-      setText(
-        this.#problem,
-        failure ? sentence(failure.message) : this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "",
-      );
+      const cannotFollow = view?.state === "ended" ? !run : view?.reason instanceof LimitError;
+      const failure = this.#placement !== "alone" && cannotFollow ? view?.reason : undefined;
+      const refusal = this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "";
+      setText(this.#problem, failure ? sentence(failure.message) : refusal);
     });
   };
 

@@ -144,7 +144,8 @@ export class Content implements View {
   #take(standing: Standing, runs: readonly RunSummary[], isLoading: boolean, hasPreview = false): void {
     this.#standing = standing;
     this.runs = runs;
-    this.#content = runs.length > 0 || hasPreview ? "shown" : isLoading ? "loading" : "empty";
+    if (runs.length > 0 || hasPreview) this.#content = "shown";
+    else this.#content = isLoading ? "loading" : "empty";
     this.#drawNotice();
     if (!isLoading) this.#report(runs);
   }

@@ -22,5 +22,6 @@ export function linkOf(result: unknown): { readonly href: string; readonly text:
   const { link } = fieldsOf(result);
   const { url = link, text } = fieldsOf(link);
   const href = webUrlOf(url);
-  return href === undefined ? undefined : { href, text: typeof text === "string" ? text.trim() : "" };
+  if (href === undefined) return undefined;
+  return { href, text: typeof text === "string" ? text.trim() : "" };
 }

@@ -72,9 +72,10 @@ export function drawRuns(list: CardList, all: readonly RunSummary[], limit: numb
   const isCurrent = ({ state }: RunSummary, i: number): boolean => i === 0 || !hasEnded(state);
   const wasExpanded = ({ id }: RunSummary): boolean => list.isExpanded(id);
   const followed = pick(runs, isWaiting, isCurrent, wasExpanded, hasFailed);
-  list.draw(runs, (run, i) =>
-    !followed.has(run) ? "heading" : isCurrent(run, i) || wasExpanded(run) ? "full" : "brief",
-  );
+  list.draw(runs, (run, i) => {
+    if (!followed.has(run)) return "heading";
+    return isCurrent(run, i) || wasExpanded(run) ? "full" : "brief";
+  });
   return runs.length;
 }
 

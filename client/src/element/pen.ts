@@ -29,7 +29,8 @@ const switches: Readonly<Record<number, Pen>> = {
 
 /** One of xterm's 256 colours: 8 dark, 8 bright, a cube of 216, and 24 greys. */
 function paletteColour(index: number): Rgb {
-  if (index < 16) return [1, 2, 4].map((bit) => (index & bit ? (index < 8 ? 187 : 255) : index < 8 ? 0 : 85));
+  if (index < 8) return [1, 2, 4].map((bit) => (index & bit ? 187 : 0));
+  if (index < 16) return [1, 2, 4].map((bit) => (index & bit ? 255 : 85));
   if (index < 232) {
     return [36, 6, 1].map((unit) => Math.floor((index - 16) / unit) % 6).map((level) => level && 55 + 40 * level);
   }

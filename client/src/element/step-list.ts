@@ -49,10 +49,12 @@ export function applyEvent(steps: Map<string, RunSummary>, status: Status): void
   const state = (event.state as RunState | undefined) ?? before.state;
   const at = new Date(event.at as string);
   const { retryAt: _retryAt, ...lasting } = before;
+  const isFirstTake = before.queued && before.rev === 1 && event.queued !== true && !hasEnded(state);
+  const endedAt = event.run_event === "ended" ? at : before.endedAt;
   steps.set(id, {
     ...lasting,
-    ...(before.queued && before.rev === 1 && event.queued !== true && !hasEnded(state) && { takenAt: at }),
-    endedAt: hasEnded(state) ? (event.run_event === "ended" ? at : before.endedAt) : undefined,
+    ...(isFirstTake && { takenAt: at }),
+    endedAt: hasEnded(state) ? endedAt : undefined,
     rev,
     state,
     attempt: attemptOf(event.attempt),

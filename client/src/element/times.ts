@@ -70,9 +70,10 @@ export function timesOf(
   if (isShort) return isQueued ? next : duration;
   if (isQueued && run.rev === 1) return fill(labels.inQueue, { duration });
   const wait = takenAt.getTime() - startedAt.getTime();
+  const durationLabel = endedAt ? labels.took : labels.elapsed;
   return [
     fill(labels.started, { time: timeOf(takenAt, locale) }),
-    isQueued ? next : fill(endedAt ? labels.took : labels.elapsed, { duration }),
+    isQueued ? next : fill(durationLabel, { duration }),
     wait >= 1_000 && fill(labels.inQueue, { duration: durationOf(wait, locale) }),
   ]
     .filter(Boolean)

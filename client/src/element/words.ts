@@ -48,8 +48,9 @@ export const shorten = (text: string, limit: number): string =>
 export const plain = (value: unknown): string => (typeof value === "string" ? value : (JSON.stringify(value) ?? ""));
 
 export function errorOf({ error }: { readonly error?: unknown }, labels: Labels): string {
+  if (error === undefined) return "";
   const { message } = fieldsOf(error);
-  return error === undefined ? "" : fill(labels.error, { error: typeof message === "string" ? message : plain(error) });
+  return fill(labels.error, { error: typeof message === "string" ? message : plain(error) });
 }
 
 /** A line for each attempt that a retry has followed. */

@@ -136,9 +136,7 @@ export class RunRequests {
   async get(id: string | number, withParts: boolean | "tail", signal?: AbortSignal): Promise<Snapshot> {
     const request = { op: "get", run: checkId("run", id) };
     for (let tries = 1; ; tries++) {
-      const first = await (withParts === "tail"
-        ? this.#getTail(request, signal)
-        : this.#send(withParts ? request : { ...request, parts: false }, signal));
+      const first = await this.#getFirstPage(request, withParts, signal);
       const run = readRun(first);
       const place = {
         epoch: typeof first.epoch === "string" ? first.epoch : undefined,
@@ -151,6 +149,11 @@ export class RunRequests {
         if ((error as StatuswireError).kind !== "unavailable" || tries === maxGetTries) throw error;
       }
     }
+  }
+
+  #getFirstPage(request: object, withParts: boolean | "tail", signal?: AbortSignal): Promise<Record<string, unknown>> {
+    if (withParts === "tail") return this.#getTail(request, signal);
+    return this.#send(withParts ? request : { ...request, parts: false }, signal);
   }
 
   /** A server up to 0.5 rejects the field, and is asked for the whole text. */

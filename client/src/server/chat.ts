@@ -224,7 +224,8 @@ async function answer(
         approvals.take(chunk);
         if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
         if (text.length < 4 * previewLength) {
-          text += chunk.type === "text-delta" ? (fieldsOf(chunk).delta ?? "") : chunk.type === "text-end" ? " " : "";
+          if (chunk.type === "text-delta") text += fieldsOf(chunk).delta ?? "";
+          if (chunk.type === "text-end") text += " ";
         }
         if (chunk.type === "error") error ??= String(fieldsOf(chunk).errorText);
       }

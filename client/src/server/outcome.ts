@@ -46,7 +46,8 @@ export function endRequestOf(
     const reason = `the run was cancelled, but attempt ${noReturnAttempt} had passed its point of no return and may have committed its work`;
     return { state: "failed", result, error: describe(otherError ?? reason) };
   }
-  state ??= wasStopped ? "cancelled" : hasError ? "failed" : "completed";
+  if (wasStopped) state ??= "cancelled";
+  else state ??= hasError ? "failed" : "completed";
   return { state, result, error: describe(state === "cancelled" ? otherError : error) };
 }
 

@@ -212,6 +212,12 @@ export const attemptEnded = (id: string, attempt: number, state: EndState): Erro
     { code: "run_ended", errCode: 20302 },
   );
 
+/** The empty string tells the server that no run is expected. */
+function expectedNewestOf(ifNewest: string | number | null | undefined): string | undefined {
+  if (ifNewest === undefined) return undefined;
+  return ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest);
+}
+
 /** Options that are not in use are left out, because older servers reject them. */
 export function startRequestOf(options: RunOptions<string | number>): object {
   const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace, parent } = options;
@@ -235,8 +241,7 @@ export function startRequestOf(options: RunOptions<string | number>): object {
     resume: resume || undefined,
     if_exists: options.ifExists || undefined,
     exclusive: exclusive === undefined ? undefined : checkId("label", exclusive),
-    if_newest:
-      ifNewest === undefined ? undefined : ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest),
+    if_newest: expectedNewestOf(ifNewest),
     replace: replace || undefined,
     parent: parent === undefined ? undefined : checkId("run", parent),
     queue_timeout: timeoutOf(

@@ -22,7 +22,9 @@ export function prefixWithin(text: string, maxBytes: number): string {
 function jsonBytesOf(character: string): number {
   const code = character.codePointAt(0) ?? 0;
   if (code < 0x20 || character === '"' || character === "\\") return JSON.stringify(character).length - 2;
-  return code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+  if (code < 0x80) return 1;
+  if (code < 0x800) return 2;
+  return code < 0x10000 ? 3 : 4;
 }
 
 /** Cuts a string; returns any other value as it is. */

@@ -99,11 +99,9 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
         metadata: { ...metadata, format, worker },
       })
       .catch((error: unknown) => {
-        throw hasCode(error, "run_exclusive")
-          ? refusalOf("turn_in_progress")
-          : hasCode(error, "run_not_newest")
-            ? refusalOf("turn_outdated")
-            : error;
+        if (hasCode(error, "run_exclusive")) throw refusalOf("turn_in_progress");
+        if (hasCode(error, "run_not_newest")) throw refusalOf("turn_outdated");
+        throw error;
       });
   /** Undefined if the run does not exist. */
   const startAgain = async (): Promise<WorkerRun | undefined> => {

@@ -78,12 +78,7 @@ export class Worker {
       options,
     );
     this.#update(started);
-    // A cancelled run is not restarted: it still belongs to the earlier attempt.
-    this.alreadyEnded = isFinal(started.state)
-      ? started.state
-      : hasAttempt && started.cancel_requested === true
-        ? "cancelled"
-        : undefined;
+    this.alreadyEnded = endStateAtStart(started, hasAttempt);
     if (this.alreadyEnded) {
       this.#ending = Promise.resolve(this.alreadyEnded);
       this.#stop(reasonOf(this.aborted.signal));
@@ -297,4 +292,11 @@ export class Worker {
     if (reason !== undefined) this.aborted.abort(reason);
     this.#changed.resolve();
   }
+}
+
+/** Undefined if the start has found work to do. */
+function endStateAtStart(started: Reply, hasAttempt: boolean): EndState | undefined {
+  if (isFinal(started.state)) return started.state;
+  // A cancelled run is not restarted: it still belongs to the earlier attempt.
+  return hasAttempt && started.cancel_requested === true ? "cancelled" : undefined;
 }

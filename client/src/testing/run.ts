@@ -203,8 +203,10 @@ export class MemoryRun {
 /** A duration as the server writes it, such as `24h0m0s`. */
 function durationOf(given: string): string {
   const millis = millisOf(given);
-  const [hours, minutes] = [Math.floor(millis / 3_600_000), Math.floor(millis / 60_000) % 60];
-  return millis < 1_000
-    ? `${millis}ms`
-    : `${hours > 0 ? `${hours}h` : ""}${hours + minutes > 0 ? `${minutes}m` : ""}${(millis % 60_000) / 1_000}s`;
+  if (millis < 1_000) return `${millis}ms`;
+  const hours = Math.floor(millis / 3_600_000);
+  const minutes = Math.floor(millis / 60_000) % 60;
+  const seconds = (millis % 60_000) / 1_000;
+  if (hours > 0) return `${hours}h${minutes}m${seconds}s`;
+  return minutes > 0 ? `${minutes}m${seconds}s` : `${seconds}s`;
 }

@@ -62,8 +62,8 @@ export function startAgain(record: RunRecord, request: RunRequest, facts: Facts)
   if (isReachedBy(record, facts)) return inheritedCancel(record, facts);
   const isRetry = request.worker !== undefined && request.worker === record.worker;
   const isFirstWorker = isVacant(record) && record.vacancy === "new";
-  const attempt =
-    request.attempt === "next" ? record.attempt + (isRetry || isFirstWorker ? 0 : 1) : (request.attempt ?? 1);
+  const next = isRetry || isFirstWorker ? record.attempt : record.attempt + 1;
+  const attempt = request.attempt === "next" ? next : (request.attempt ?? 1);
   if (attempt > record.attempt) {
     return restart({ ...record, attempt }, request, request.resume ? "all" : "nothing", facts);
   }
@@ -114,16 +114,11 @@ const inQueue = (record: RunRecord): RunRecord => ({
 });
 
 /** The worker skips a step that its parent's cancel reaches, so that one stays in the queue, where it is ended. */
-const held = (record: RunRecord, facts: Facts): RunRecord =>
-  isReachedBy(record, facts)
-    ? inQueue(record)
-    : {
-        ...record,
-        queued: undefined,
-        vacancy: undefined,
-        release: undefined,
-        takenAt: record.takenAt ?? (record.vacancy === "new" ? facts.now : undefined),
-      };
+function held(record: RunRecord, facts: Facts): RunRecord {
+  if (isReachedBy(record, facts)) return inQueue(record);
+  const takenAt = record.takenAt ?? (record.vacancy === "new" ? facts.now : undefined);
+  return { ...record, queued: undefined, vacancy: undefined, release: undefined, takenAt };
+}
 
 /** Whether the attempt waits for a worker, or has timed out doing so. */
 export const isVacant = ({ vacancy, queued, state }: RunRecord): boolean =>

@@ -67,13 +67,17 @@ export class RecordDecoder {
     const events: StoredEvent[] = [];
     let at = 0;
     while (at < text.length) {
-      const isRecord = text[at] === separator;
-      const end = text.indexOf(isRecord ? "\n" : separator, at);
-      if (isRecord && end < 0) break;
-      events.push(
-        ...(isRecord ? this.#record(text.slice(at, end + 1)) : this.#text(text.slice(at, end < 0 ? undefined : end))),
-      );
-      at = end < 0 ? text.length : isRecord ? end + 1 : end;
+      if (text[at] === separator) {
+        const newline = text.indexOf("\n", at);
+        if (newline < 0) break;
+        events.push(...this.#record(text.slice(at, newline + 1)));
+        at = newline + 1;
+      } else {
+        const nextRecord = text.indexOf(separator, at);
+        const end = nextRecord < 0 ? text.length : nextRecord;
+        events.push(...this.#text(text.slice(at, end)));
+        at = end;
+      }
     }
     this.#incomplete = text.slice(at);
     return events;
