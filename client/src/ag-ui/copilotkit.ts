@@ -133,13 +133,9 @@ export class StatuswireRunner {
   /** False if no turn is open, or if the user may not cancel it. */
   async stop(request: ThreadRequest & { readonly runId?: string | undefined }): Promise<boolean> {
     return this.#ask(request, async (newest, client) => {
-      if (
-        newest === undefined ||
-        isOver(newest) ||
-        (request.runId !== undefined && request.runId !== newest.metadata.run_id)
-      ) {
-        return false;
-      }
+      if (newest === undefined || isOver(newest)) return false;
+      const namesOtherRun = request.runId !== undefined && request.runId !== newest.metadata.run_id;
+      if (namesOtherRun) return false;
       const refusal = await cancelRun(client, request.threadId, newest.id);
       if (refusal !== undefined) throw refusal;
       return true;

@@ -13,8 +13,10 @@ function listed(value: unknown): unknown[] {
 /** False in doubt, so that a valid answer is never refused. */
 function excludesYes(schema: unknown): boolean {
   const { type, properties, enum: values, const: only, anyOf, oneOf } = fieldsOf(schema);
-  if (type === undefined ? properties !== undefined : !listed(type).includes("string")) return true;
-  if ((Array.isArray(values) && !values.includes("yes")) || (only !== undefined && only !== "yes")) return true;
+  const excludesStrings = type === undefined ? properties !== undefined : !listed(type).includes("string");
+  if (excludesStrings) return true;
+  if (Array.isArray(values) && !values.includes("yes")) return true;
+  if (only !== undefined && only !== "yes") return true;
   return [anyOf, oneOf].some((choices) => Array.isArray(choices) && choices.every(excludesYes));
 }
 

@@ -169,12 +169,9 @@ export class Session<M extends UIMessage> {
       return streamTurn(this.#turns, runId, last?.role === "assistant" ? "continuation" : "new message", left.signal);
     } catch (error) {
       // Another tab has asked for the same continuation, unless it is refused to the last.
-      if (
-        left.signal.aborted ||
-        (isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations)
-      ) {
-        throw quietEnd();
-      }
+      const isContinuedElsewhere =
+        isTurnRefusal(error) && last?.role === "assistant" && this.#local.continuations < maxContinuations;
+      if (left.signal.aborted || isContinuedElsewhere) throw quietEnd();
       this.#tell({ unsent: own.message });
       throw error;
     }
@@ -233,12 +230,9 @@ export class Session<M extends UIMessage> {
         asked === undefined ||
         (approvals?.id === asked && Object.keys(approvals.questions).length >= approvalIdsOf(last?.result).length) ||
         (approvals !== undefined && hasEnded(approvals.state));
-      return (
-        state === "ended" ||
-        (approvals !== undefined && entryOf(approvals.questions, id) !== undefined) ||
-        last === undefined ||
-        (hasEnded(last.state) && isHere)
-      );
+      const hasQuestion = approvals !== undefined && entryOf(approvals.questions, id) !== undefined;
+      const expectsNoMore = last === undefined || (hasEnded(last.state) && isHere);
+      return state === "ended" || hasQuestion || expectsNoMore;
     };
     // The request is shown a moment before its question is stored.
     const { approvals } = await this.#turns.until(isAsked, this.#closed.signal).catch(() => this.#turns.view);
@@ -251,10 +245,10 @@ export class Session<M extends UIMessage> {
     const after = this.#after;
     try {
       // Without a question, the back end decides. A user who may not answer gets the server's refusal.
-      if (
+      const backEndDecides =
         approvals === undefined ||
-        (approvals.canControl && (approvals.state === "failed" || !entryOf(approvals.questions, id)))
-      ) {
+        (approvals.canControl && (approvals.state === "failed" || !entryOf(approvals.questions, id)));
+      if (backEndDecides) {
         this.#local.outputs.set(part.toolCallId, responded(part, approved, reason));
       } else await this.#turns.requests.answer(approvals.id, id, answerOf(approved), approvals.attempt);
       this.#local.hasDecided = after === this.#after;

@@ -166,13 +166,9 @@ export class RunCard implements View {
       if (!newest) return;
       const isEnabled = !this.#isSending && view?.state !== "offline" && view?.state !== "ended";
       this.#drawHead(newest, detail);
-      this.#cancel.hidden =
-        !run ||
-        (this.#placement === "step" && detail !== "full") ||
-        hasEnded(newest.state) ||
-        !run.canControl ||
-        !run.cancelable ||
-        newest.cancelRequested;
+      const isCollapsedStep = this.#placement === "step" && detail !== "full";
+      const canCancel = run?.canControl && run.cancelable && !hasEnded(newest.state) && !newest.cancelRequested;
+      this.#cancel.hidden = isCollapsedStep || !canCancel;
       this.#cancelGuard.draw(!this.#cancel.hidden, isEnabled, `${newest.attempt} ${titleOf(newest)}`);
       if (body && !run) body.element.hidden = true;
       if (run) body?.draw(run, { isExpanded: detail === "full", isEnabled, isStale: newest.attempt > run.attempt });

@@ -152,7 +152,8 @@ export class Content implements View {
 
   #drawNotice(): void {
     const { run, labels, source } = this.#settings;
-    const [connection, standing] = [this.#connection, this.#standing];
+    const connection = this.#connection;
+    const standing = this.#standing;
     const notice = noticeOf(
       { connection, standing, run, wasConnected: this.#wasConnected, blocked: this.#blocked, content: this.#content },
       labels,

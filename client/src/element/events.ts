@@ -34,7 +34,8 @@ export function makeReporter(emit: Emit, isList: boolean): (runs: readonly RunSu
     before = runs;
     emit("statuswire-change", { runs });
     if (isList && !known) return;
-    const [ends, ids] = [new Set(known?.map(endOf)), new Set(known?.map(({ id }) => id))];
+    const ends = new Set(known?.map(endOf));
+    const ids = new Set(known?.map(({ id }) => id));
     // Older runs enter a list at its end, when it grows or a run is deleted.
     const lastKnown = runs.findLastIndex(({ id }) => ids.has(id));
     for (const run of lastKnown < 0 ? runs : runs.slice(0, lastKnown + 1)) {

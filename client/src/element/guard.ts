@@ -106,7 +106,8 @@ export class Guard {
   }
 
   sample(): void {
-    const [before, place] = [this.#place, placeOf(this.#button)];
+    const before = this.#place;
+    const place = placeOf(this.#button);
     this.#place = place;
     if (!before || !place) this.#newTicks = delayTicks;
     else this.#compare(before, place);
@@ -114,7 +115,8 @@ export class Guard {
   }
 
   #compare(before: Place, { rect, scrollLeft, scrollTop, scrollHeight }: Place): void {
-    const [x, y] = [rect.x - before.rect.x, rect.y - before.rect.y];
+    const x = rect.x - before.rect.x;
+    const y = rect.y - before.rect.y;
     const isScrolled = Math.hypot(x + scrollLeft - before.scrollLeft, y + scrollTop - before.scrollTop) < 1;
     // The user's own scrolling is no surprise. A page that follows its growing content is.
     if (isScrolled && scrollHeight === before.scrollHeight) return;
@@ -134,15 +136,14 @@ export class Guard {
 
   /** The focus moves with the button, so a key cannot miss. */
   #isReady(isKey: boolean): boolean {
-    return (
-      this.#isEnabled &&
-      (this.#newTicks === 0 || this.#options.field !== undefined) &&
-      (isKey || this.#movedTicks === 0)
-    );
+    const isTooNew = this.#newTicks !== 0 && this.#options.field === undefined;
+    const mayMiss = !isKey && this.#movedTicks !== 0;
+    return this.#isEnabled && !isTooNew && !mayMiss;
   }
 
   #apply(): void {
-    const [button, press] = [this.#button, this.#press];
+    const button = this.#button;
+    const press = this.#press;
     if (press) press.isValid &&= this.#isReady(press.isKey);
     const disabled = `${!this.#isReady(true)}`;
     if (button.getAttribute("aria-disabled") !== disabled) button.setAttribute("aria-disabled", disabled);

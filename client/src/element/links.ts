@@ -6,9 +6,9 @@ import { fieldsOf } from "../status.ts";
 export function webUrlOf(text: unknown): string | undefined {
   if (typeof text !== "string" || text.trim() === "" || !URL.canParse(text, document.baseURI)) return undefined;
   const { href, protocol, host } = new URL(text, document.baseURI);
-  return /^https?:/.test(href) || (host !== "" && host === location.host && protocol === location.protocol)
-    ? href
-    : undefined;
+  if (/^https?:/.test(href)) return href;
+  const isOwnOrigin = host !== "" && host === location.host && protocol === location.protocol;
+  return isOwnOrigin ? href : undefined;
 }
 
 /** Another origin opens in a new tab, and does not learn the page's address. */

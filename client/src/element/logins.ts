@@ -119,9 +119,9 @@ export class TokenLogin implements Login {
     const token = await fetchToken(this.#url).catch((error: unknown) =>
       error instanceof TokenUrlError && !error.isTemporary ? undefined : Promise.reject(error),
     );
-    return token === this.#token || (token && this.#token && (await this.#isSameUser(this.#token, token)))
-      ? token
-      : undefined;
+    if (token === this.#token) return token;
+    const isSameUser = token && this.#token && (await this.#isSameUser(this.#token, token));
+    return isSameUser ? token : undefined;
   }
 
   /** Only the server knows which claim names the user, or whose an opaque token is. In doubt, it is another user's. */

@@ -54,7 +54,8 @@ export function afterCodes(before: Pen, parameters: string): Pen {
   const values = flat.split(/[;:]/).map(Number);
   let pen = before;
   for (let code = values.shift(); code !== undefined && !Number.isNaN(code); code = values.shift()) {
-    const [group, index] = [Math.floor(code / 10), code % 10];
+    const group = Math.floor(code / 10);
+    const index = code % 10;
     if (code === 0) pen = {};
     else if (code === 38) pen = { ...pen, text: takeColour(values) };
     else if (code === 48) pen = { ...pen, background: takeColour(values) };

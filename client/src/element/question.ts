@@ -17,7 +17,8 @@ export class QuestionView {
   readonly #deadline = make("bdi", "note deadline");
 
   constructor(question: Question, scene: Scene, answer: (value: string) => void) {
-    const [{ text, options }, { labels }] = [question, scene];
+    const { text, options } = question;
+    const { labels } = scene;
     this.#scene = scene;
     const details = make(
       "dl",

@@ -69,7 +69,9 @@ export function readSettings(element: Element, { client, labels }: Properties): 
   if (!isConversationId(conversation)) {
     bad(`${shown(conversation)} is not a valid conversation id: use 1 to 128 of A-Z, a-z, 0-9, _ and -`);
   }
-  const [run, runUrl, limit] = [read("run"), read("run-url"), Number(read("limit") ?? defaultLimit)];
+  const run = read("run");
+  const runUrl = read("run-url");
+  const limit = Number(read("limit") ?? defaultLimit);
   if (!Number.isInteger(limit) || limit < 1 || limit > maxListed) {
     bad(`limit is ${shown(read("limit"))}: expected an integer from 1 to ${maxListed}`);
   }

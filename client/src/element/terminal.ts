@@ -4,7 +4,8 @@ import { afterCodes, type Pen, styleOf } from "./pen.ts";
 import { joined, plain, type Span } from "./row.ts";
 import { Screen } from "./screen.ts";
 
-const [esc, bell] = ["\u001b", "\u0007"];
+const esc = "\u001b";
+const bell = "\u0007";
 const controls = "\\0-\\x08\\n-\\x1f\\x7f";
 const token = new RegExp(
   [

@@ -100,9 +100,8 @@ export function isSelected(
     (states.length === 0 && !queued) ||
     states.includes(run.state) ||
     (queued === true && run.queued === true && run.state === "running");
-  return (
-    hasState && (exclusive === undefined || exclusive === run.exclusive) && hasParent(run.parent, { parent, steps })
-  );
+  const hasLabel = exclusive === undefined || exclusive === run.exclusive;
+  return hasState && hasLabel && hasParent(run.parent, { parent, steps });
 }
 
 /** Whether a list with this filter may have runs with this parent. */

@@ -111,8 +111,10 @@ class Restarts {
     if (isFinal() && (!last || last.sequence <= Math.max(upTo, lastIn(before)?.sequence ?? 0))) return;
     // Only a live status that follows a known one proves that no event was missed.
     const mayConcernRun = !lastIn(before) || !last || last.snapshot || last.run === run.id;
-    if ((last !== lastIn(before) && mayConcernRun) || (isOpenIn(now) && !isOpenIn(before))) check();
+    const isNew = last !== lastIn(before);
+    const hasReopened = isOpenIn(now) && !isOpenIn(before);
+    if ((isNew && mayConcernRun) || hasReopened) check();
     // The server may skip one deletion for the next.
-    else if (last && last !== lastIn(before) && (parentOf(last) === run.id || isDeletion(last))) checkSoon();
+    else if (last && isNew && (parentOf(last) === run.id || isDeletion(last))) checkSoon();
   }
 }

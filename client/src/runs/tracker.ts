@@ -47,10 +47,9 @@ export abstract class Tracker implements Standing {
 
   /** It is reported as ended because the conversation is missing, but begins if access arrives. */
   get isOverdue(): boolean {
-    return (
-      !this.waitsForAccess &&
-      ((this.#missing.isOverdue && isNotTheirs(this.obstacle)) || this.#following?.isOverdue === true)
-    );
+    if (this.waitsForAccess) return false;
+    const isStillMissing = this.#missing.isOverdue && isNotTheirs(this.obstacle);
+    return isStillMissing || this.#following?.isOverdue === true;
   }
 
   get state(): SubscriptionState {

@@ -70,8 +70,9 @@ export class Reading<T> {
     if (this.#hasFailed) return;
     const iterator = await this.#opening;
     const next = this.#interrupted && (await atMost(lastItemMillis, this.#interrupted));
+    const hasLast = this.#hasLast || (next && next.done !== true && this.#isLast(next.value));
     // Any other source would go on with its work if it were read further.
-    if (this.#hasLast || (next && next.done !== true && this.#isLast(next.value))) {
+    if (hasLast) {
       // A source that never waits would keep a timer from firing.
       for (const deadline = Date.now() + closeMillis; Date.now() < deadline;) {
         if ((await iterator.next()).done === true) break;

@@ -13,7 +13,8 @@ export const notGranted = (advice?: string): string =>
 export function subscribeAdvice(subject: string): string | undefined {
   const [root = "", conversation = ""] = subject.split(".");
   if (jetStreamRoots.includes(root)) return noJetStream;
-  if (isWildcard(root) || ((root === "status" || root === "presence") && isWildcard(conversation))) {
+  const spansConversations = (root === "status" || root === "presence") && isWildcard(conversation);
+  if (isWildcard(root) || spansConversations) {
     return "name one conversation, as in status.<conversation>.*, or subscribe to latest.<user> for all of them";
   }
   if (knownRoots.includes(root)) return undefined;

@@ -264,12 +264,11 @@ export class TurnFollower extends Tracker {
     }
     const known = this.#runs.get(id);
     // A follower may have got further since this was loaded. After a restart, the old text stays until the new one is there.
-    if (known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev)) {
-      this.#set(run);
-    }
-    if (hasEnded(run.state) || this.session.signal.aborted || (known && hasEnded(known.state) && known.rev > run.rev)) {
-      return;
-    }
+    const replacesKnown =
+      known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev);
+    if (replacesKnown) this.#set(run);
+    const hasEndedSince = known && hasEnded(known.state) && known.rev > run.rev;
+    if (hasEnded(run.state) || this.session.signal.aborted || hasEndedSince) return;
     const follower = new RunFollower(this.host, this.conversation, id, () => this.#onChange(id, follower));
     this.#followers.set(id, follower);
     follower.start();

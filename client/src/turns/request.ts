@@ -33,7 +33,8 @@ export async function requestTurn(
   const isDecided = (): boolean => {
     const { newest, approvals } = turns.view;
     const isAskedAgain = hasDecisions && before !== undefined && approvals !== undefined && approvals.id !== before.id;
-    return turns.get(runId) !== undefined || isAskedAgain || (newest !== undefined && newest.id !== after);
+    const hasNewerTurn = newest !== undefined && newest.id !== after;
+    return turns.get(runId) !== undefined || isAskedAgain || hasNewerTurn;
   };
   const done = new AbortController();
   const fail = async (): Promise<void> => {
@@ -52,10 +53,8 @@ export async function requestTurn(
   };
   throwIfAborted(signal);
   const { newest } = turns.view;
-  if (
-    !isDecided() &&
-    (newest === undefined || hasEnded(newest.state) || newest.cancelRequested || stopped?.has(newest.id))
-  ) {
+  const isIdle = newest === undefined || hasEnded(newest.state) || newest.cancelRequested || stopped?.has(newest.id);
+  if (!isDecided() && isIdle) {
     await unlessAborted(Promise.race([turns.until(isDecided, done.signal), fail()]), signal).finally(() =>
       done.abort(),
     );

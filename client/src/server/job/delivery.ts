@@ -83,7 +83,8 @@ export class Delivery {
       if (!(await this.#awaitStart())) return { kind: "held", error: reasonOf(this.signal) };
       const { dismissal, run } = this.attempt;
       // The step of a job that is no longer reported goes on, as its job does.
-      if (dismissal && !(dismissal.kind === "unreported" && parent?.attempt.dismissal?.kind === "unreported")) {
+      const continuesUnreported = dismissal?.kind === "unreported" && parent?.attempt.dismissal?.kind === "unreported";
+      if (dismissal && !continuesUnreported) {
         return this.#logged(verdictOf(dismissal, run));
       }
       const conclusion = await this.#decide(await this.#work(work));

@@ -109,7 +109,8 @@ export class Output {
 
   #buffer(name: string, text: string, replace: boolean): void {
     // After a gap, a part waits for plenty of space, so that it does not alternate between text and notices.
-    if (!replace && (text === "" || (this.#gaps.has(name) && this.#outbox.length > this.#maxLength / 2))) return;
+    const waitsForSpace = this.#gaps.has(name) && this.#outbox.length > this.#maxLength / 2;
+    if (!replace && (text === "" || waitsForSpace)) return;
     const part = this.#outbox.part(name, this.#category);
     const put = replace ? part.replace : part.writer.write;
     this.#gaps.delete(name);
