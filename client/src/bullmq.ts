@@ -94,7 +94,8 @@ interface RunAddress {
 
 /**
  * Returns a listener for a worker's event `failed`. It fails the queued run of a job that BullMQ has given up outside
- * the job call, as for `failParentOnFailure`. `runOf` returns a job's run, or undefined if it has none. It never rejects.
+ * the job call, as for `failParentOnFailure`. `runOf` returns a job's run, or undefined if it has none.
+ * It never rejects.
  */
 export function endDroppedRuns<J>(
   publisher: Publisher,

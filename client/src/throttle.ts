@@ -10,7 +10,8 @@ export interface ThrottleOptions {
   readonly minPriority?: Priority | undefined;
   /**
    * Deliver only the newest status of each category per interval, 0 to 60000. The first and the last
-   * always arrive; category `error`, priority `urgent`, and the deltas and events of runs are never held back. Default 0: off.
+   * always arrive; category `error`, priority `urgent`, and the deltas and events of runs are never held back.
+   * Default 0: off.
    */
   readonly conflateMillis?: number | undefined;
 }
@@ -37,7 +38,8 @@ export class Throttle {
   /** Delivers, holds or skips a status. Returns whether one was skipped: this one, or the one that it replaces. */
   take(status: Status): boolean {
     const { category, priority } = status;
-    const isOfRun = status.run && (status.append || status.metadata.run_event); // a delta or an event: a run is wrong without it
+    // A delta or an event: a run is wrong without it.
+    const isOfRun = status.run && (status.append || status.metadata.run_event);
     if (!isOfRun && priorities.indexOf(priority) < this.#minimum) {
       if (!this.#held.has(category)) this.#handover.skipped(status);
       return true;

@@ -135,7 +135,8 @@ test("1,000 steps keep their parent's counts current with few requests", mayHang
     [counts, "job", "job"],
   );
   const rounds = (performance.now() - started) / 500 + 2;
-  assert.ok(requests.length <= 12 * rounds, `${requests.length} requests in ${rounds} rounds`); // one for each parent, and up to ten for the steps
+  // One for each parent, and up to ten for the steps.
+  assert.ok(requests.length <= 12 * rounds, `${requests.length} requests in ${rounds} rounds`);
   assert.deepEqual(
     requests.filter(({ op, parts }) => op === "get" && parts !== false),
     [],

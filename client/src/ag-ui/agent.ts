@@ -24,7 +24,10 @@ import { Thread, type ThreadOptions } from "./thread.ts";
 export interface StatuswireAgentOptions extends AgentConfig, ThreadOptions {
   /** The conversation. It may be created by the first `send`. */
   readonly threadId: string;
-  /** Whether `abortRun` cancels the turn. Default true. Set it to false for a front end that also calls it on leaving, and call `cancel` for Stop. */
+  /**
+   * Whether `abortRun` cancels the turn. Default true.
+   * Set it to false for a front end that also calls it on leaving, and call `cancel` for Stop.
+   */
   readonly abortCancels?: boolean | undefined;
 }
 
@@ -69,7 +72,9 @@ export class StatuswireAgent extends AbstractAgent {
     this.options = options;
   }
 
-  /** Rejects with an error that `isTurnRefusal` recognizes if another turn came first. The messages then show that turn. */
+  /**
+   * Rejects with an error that `isTurnRefusal` recognizes if another turn came first. The messages then show that turn.
+   */
   override async runAgent(parameters?: RunAgentParameters, subscriber?: AgentSubscriber): Promise<RunAgentResult> {
     const thread = this.open();
     const request = {};
@@ -187,7 +192,10 @@ export class StatuswireAgent extends AbstractAgent {
     });
   }
 
-  /** A message that was written before the thread had been restored follows what is stored. Changes to the newest turn's thread stay. */
+  /**
+   * A message that was written before the thread had been restored follows what is stored.
+   * Changes to the newest turn's thread stay.
+   */
   private async prepare(thread: Thread): Promise<void> {
     const written = this.messages.slice(
       this.messages.findLastIndex(({ role }) => role !== "user" && role !== "tool") + 1,
@@ -230,7 +238,10 @@ export class StatuswireAgent extends AbstractAgent {
     void this.alone(async () => super.connectAgent().catch(fail)).then(() => this.follow());
   }
 
-  /** An answer may come from a tab that has closed since, or from outside any page. So every tab that may decide would resume. */
+  /**
+   * An answer may come from a tab that has closed since, or from outside any page.
+   * So every tab that may decide would resume.
+   */
   private planResume({ turns }: Thread): void {
     const { view } = turns;
     const run = view.approvals?.id;

@@ -24,7 +24,10 @@ export interface StatuswireRunnerOptions extends Pick<
   "timeoutMillis" | "flushMillis" | "category" | "onError"
 > {
   readonly publisher: Publisher;
-  /** Opens a new connection as the user that `identifyUser` returned, whose access then applies. The runner closes it after an idle minute. */
+  /**
+   * Opens a new connection as the user that `identifyUser` returned, whose access then applies.
+   * The runner closes it after an idle minute.
+   */
   readonly connectAs: (user: string) => Promise<Client>;
   /** Receives each turn's `finished`. In a serverless function, pass `waitUntil`. */
   readonly waitUntil?: ((finished: Promise<void>) => void) | undefined;
@@ -62,7 +65,8 @@ function isOutdated({ messages }: RunAgentInput, turn: Run | undefined): boolean
 
 /**
  * A page that connects again keeps its reasoning messages through a snapshot that has none, and would get their text
- * twice. So a snapshot with a stand-in removes them, and a second one turns the stand-in into a message that the third removes.
+ * twice. So a snapshot with a stand-in removes them, and a second one turns the stand-in into a message that the
+ * third removes.
  */
 function withoutReasoning(snapshot: BaseEvent): BaseEvent[] {
   const withStandIn = (role: string): BaseEvent => ({

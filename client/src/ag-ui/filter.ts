@@ -19,7 +19,10 @@ function emptyLike(value: unknown): unknown {
   return isObject(value) ? {} : "";
 }
 
-/** A prompt is emptied and not removed, so that the indexes in later patches stay valid. `emptied` gets its JSON Pointer. */
+/**
+ * A prompt is emptied and not removed, so that the indexes in later patches stay valid.
+ * `emptied` gets its JSON Pointer.
+ */
 function clean(value: unknown, path: string, emptied: Set<string> | undefined): unknown {
   if (Array.isArray(value)) return value.map((item, index) => clean(item, `${path}/${index}`, emptied));
   if (!isObject(value)) return value;

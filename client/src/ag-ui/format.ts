@@ -58,7 +58,10 @@ export const isPlainYes = ({ status, payload }: Partial<ResumeEntry>): boolean =
 
 const entryField = "statuswire_resume";
 
-/** The answer in a chat with `controllers`. There, `"no"` must not also stand for an entry that an agent could take for consent. */
+/**
+ * The answer in a chat with `controllers`.
+ * There, `"no"` must not also stand for an entry that an agent could take for consent.
+ */
 export function exactAnswerOf(entry: Partial<ResumeEntry>): unknown {
   const { status, payload } = entry;
   const isAmbiguous = status === "cancelled" ? payload != null : payload === "no" || entryField in fieldsOf(payload);

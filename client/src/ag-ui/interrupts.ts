@@ -51,7 +51,10 @@ export function answeredOf(view: TurnsView): ResumeEntry[] | undefined {
   return entries.length > 0 && entries.length === questions.length ? entries : undefined;
 }
 
-/** Stores a request's answers, and returns them as the agent is to get them. Rejects with `turn_outdated` if a different one came first. */
+/**
+ * Stores a request's answers, and returns them as the agent is to get them.
+ * Rejects with `turn_outdated` if a different one came first.
+ */
 export async function answerInterrupts<Input extends { readonly resume?: readonly ResumeEntry[] | undefined }>(
   { requests, view }: TurnFollower,
   input: Input,
@@ -80,7 +83,8 @@ function withPayload(entry: ResumeEntry, question: Question | undefined): Resume
   if (question.metadata.yes !== undefined) return { ...entry, payload: question.metadata.yes };
   if (question.answer === undefined) {
     bad(
-      `the interrupt ${JSON.stringify(entry.interruptId)} cannot be answered with "yes": give a payload that fits its responseSchema`,
+      `the interrupt ${JSON.stringify(entry.interruptId)} cannot be answered with "yes": ` +
+        `give a payload that fits its responseSchema`,
     );
   }
   return entry;

@@ -10,7 +10,10 @@ import { type AgentEvent, isPrompt, listOf } from "./format.ts";
 import { isWithdrawn } from "./interrupts.ts";
 import { EventReader, isOver } from "./reader.ts";
 
-/** How many turns are loaded. The newest has the whole thread, except for activity messages, which pages do not send back. */
+/**
+ * How many turns are loaded.
+ * The newest has the whole thread, except for activity messages, which pages do not send back.
+ */
 export const defaultTurns = { limit: 10, maxLength: 4 * 2 ** 20 };
 
 export interface PlaybackOptions {

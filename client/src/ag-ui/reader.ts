@@ -76,7 +76,10 @@ export class EventReader {
     return events;
   }
 
-  /** The last events of a turn that is over. `isPast`: a later turn follows, so its error and its interrupts no longer count. */
+  /**
+   * The last events of a turn that is over.
+   * `isPast`: a later turn follows, so its error and its interrupts no longer count.
+   */
   end(run: Run, { isPast = false, isWithdrawn = false }): AgentEvent[] {
     const finished = { type: "RUN_FINISHED", ...idsOf(run) };
     const ends = this.#unfinished.ends();

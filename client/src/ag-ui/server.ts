@@ -60,7 +60,10 @@ export interface StreamAgUiOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly timeoutMillis?: number | undefined;
   /** Of the deltas. Default `engine`. */
   readonly category?: string | undefined;
-  /** Receives what the agent throws or reports in `RUN_ERROR` or `SUBAGENT_ERROR`, and returns the text for users. By default the error is logged and hidden from them. */
+  /**
+   * Receives what the agent throws or reports in `RUN_ERROR` or `SUBAGENT_ERROR`, and returns the text for users.
+   * By default the error is logged and hidden from them.
+   */
   readonly onError?: (error: unknown) => string;
 }
 

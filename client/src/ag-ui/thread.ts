@@ -25,9 +25,15 @@ export interface AgUiRequest {
 
 export interface ThreadOptions {
   readonly client: Client;
-  /** Asks the application's back end for the next turn, and returns when it has agreed. `runAgent` rejects with what it throws. */
+  /**
+   * Asks the application's back end for the next turn, and returns when it has agreed.
+   * `runAgent` rejects with what it throws.
+   */
   readonly send: (request: AgUiRequest) => Promise<unknown>;
-  /** How many stored turns to load, 1 to 100. Default 10, or fewer if they exceed 4 MB. Only activity messages need more than the newest. */
+  /**
+   * How many stored turns to load, 1 to 100. Default 10, or fewer if they exceed 4 MB.
+   * Only activity messages need more than the newest.
+   */
   readonly turns?: number | undefined;
   /** `runAgent` rejects when the run does not start for so long after `send`. Default an hour. */
   readonly silenceMillis?: number | undefined;
@@ -58,7 +64,8 @@ export class Thread {
   readonly #options: ThreadOptions;
   readonly #closed = new AbortController();
   readonly #stopped = new Set<string>(); // runs
-  #own: { readonly runId: string; readonly left: AbortController; isSent: boolean } | undefined; // until its turn has started
+  /** Set until its turn has started. */
+  #own: { readonly runId: string; readonly left: AbortController; isSent: boolean } | undefined;
   #cancelling: Promise<unknown> = Promise.resolve();
 
   constructor(options: ThreadOptions, conversation: string, shown: Shown) {

@@ -7,7 +7,8 @@ import type { Ending } from "./stop.ts";
 
 /** Finds the Stops that could not be told from leaving: a chat that sends again has not been left. */
 export class LateStops {
-  readonly #requests = new Map<string, { readonly ending: Ending; readonly prompt: UIMessage | undefined }>(); // by chat, the newest
+  /** The newest request of each chat. */
+  readonly #requests = new Map<string, { readonly ending: Ending; readonly prompt: UIMessage | undefined }>();
 
   /** A page that comes back resumes, so an abort before this was leaving. */
   resumed(chatId: string, ending: Ending): void {
@@ -24,7 +25,10 @@ export class LateStops {
   }
 }
 
-/** The SDK keeps a decision in its message even if the request failed. Once the chat has moved on, it must not be claimed again. */
+/**
+ * The SDK keeps a decision in its message even if the request failed.
+ * Once the chat has moved on, it must not be claimed again.
+ */
 export class RejectedDecisions {
   readonly #ids = new Set<string>();
 

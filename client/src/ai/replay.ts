@@ -100,7 +100,8 @@ async function continuedRun(
 
 /**
  * A beginning as a page's chat may get it. The page has had these calls before, and at `tool-input-available`
- * the SDK would call `onToolCall` again. A call whose result only another tab knew is left out: it would stay open for ever.
+ * the SDK would call `onToolCall` again.
+ * A call whose result only another tab knew is left out: it would stay open for ever.
  */
 export function withoutToolCallbacks(
   beginning: readonly UIMessageChunk[],
@@ -128,7 +129,8 @@ export function withoutToolCallbacks(
 
 /**
  * Streamed input stays in the message as `rawInput` unless the tool succeeds, and no chunk removes it. SDK 6 and 7
- * read `providerExecuted` once for the message, and then again to skip `onToolCall`. before-turns.mjs tests this with both.
+ * read `providerExecuted` once for the message, and then again to skip `onToolCall`. before-turns.mjs
+ * tests this with both.
  */
 function unreportedCall(chunk: UIMessageChunk): UIMessageChunk {
   const { providerExecuted } = fieldsOf(chunk);

@@ -144,7 +144,10 @@ async function storedAnswer(
   return { chunks: chunks.slice(begin), isTruncated: begin === 0 };
 }
 
-/** The index of the last `start`, or of the data before it that is nearer in time to it than to the answer before; -1 without one. */
+/**
+ * The index of the last `start`, or of the data before it that is nearer in time to it than to the answer
+ * before; -1 without one.
+ */
 function beginningOf(all: readonly Stored[]): number {
   let index = all.findLastIndex(({ chunk }) => chunk.type === "start");
   if (index < 0) return index;

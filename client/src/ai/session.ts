@@ -45,7 +45,10 @@ export type SharedChatRequest<M extends UIMessage = UIMessage> = SdkRequest<M> &
 export interface SharedChatOptions<M extends UIMessage = UIMessage> extends Omit<ChatInit<M>, "id" | "transport"> {
   /** The conversation. It may be created by the first `send`. */
   readonly id: string;
-  /** Asks the application's back end for the next turn, and returns when it has agreed. What it throws is the chat's error. */
+  /**
+   * Asks the application's back end for the next turn, and returns when it has agreed.
+   * What it throws is the chat's error.
+   */
   readonly send: (request: SharedChatRequest<M>) => Promise<unknown>;
   /** How many stored turns to load, 1 to 100. Default 50. Earlier messages must come from `messages`. */
   readonly turns?: number;
@@ -405,7 +408,10 @@ export class Session<M extends UIMessage> {
     return parts.some(({ state }) => state === "approval-responded") && !parts.some(isWaiting);
   }
 
-  /** An answer may come from a tab that has closed since, or from outside any page. So every tab that may decide would ask. */
+  /**
+   * An answer may come from a tab that has closed since, or from outside any page.
+   * So every tab that may decide would ask.
+   */
   #planContinuation({ approvals }: TurnsView): boolean {
     const local = this.#local;
     if (local.continuations >= maxContinuations || !(local.hasDecided || approvals?.canControl)) return false;

@@ -15,7 +15,10 @@ interface Queue {
   settleQueue?(): Promise<void>;
 }
 
-/** Sends the next message of `experimental_queue`, which the SDK does only after its own requests. It pauses the queue at every abort. */
+/**
+ * Sends the next message of `experimental_queue`, which the SDK does only after its own requests.
+ * It pauses the queue at every abort.
+ */
 export function sendQueued(chat: object, unpauses: boolean): void {
   const queue = chat as Queue;
   if (unpauses && queue.isQueuePaused) queue.isQueuePaused = false;

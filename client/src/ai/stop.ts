@@ -24,7 +24,8 @@ export function stopTest(method: string, onGuess: () => void): () => Promise<boo
 }
 
 const warning =
-  "Statuswire: chatTransport without stopCancels is deprecated, because stop() may leave the answer running. Pass stopCancels: false, and call transport.cancel(chatId) for Stop.";
+  "Statuswire: chatTransport without stopCancels is deprecated, because stop() may leave the answer running. " +
+  "Pass stopCancels: false, and call transport.cancel(chatId) for Stop.";
 
 export function warnOnce(): () => void {
   let hasWarned = false;

@@ -13,7 +13,9 @@ import { type Mode, sendTo } from "./run.ts";
 /** At this error the SDK ends a request without an error, and sends nothing automatically. */
 export const quietEnd = (): Error => Object.assign(new Error("the request has ended"), { name: "AbortError" });
 
-/** The chunks of a turn that has started. It ends quietly at a cancel or a restart: the transcript shows what follows. */
+/**
+ * The chunks of a turn that has started. It ends quietly at a cancel or a restart: the transcript shows what follows.
+ */
 export function streamTurn(
   turns: TurnFollower,
   id: string,

@@ -14,7 +14,10 @@ import { tailOf, type TailView } from "./tail.ts";
 import { timesOf } from "./times.ts";
 import { awaitsRetry, mayAwaitRetry, sentence, shownStateOf, titleOf, triesOf } from "./words.ts";
 
-/** `heading` needs only a list's entry. `brief` adds progress, questions and the outcome, and `full` the text and the steps. */
+/**
+ * `heading` needs only a list's entry.
+ * `brief` adds progress, questions and the outcome, and `full` the text and the steps.
+ */
 export type Detail = "heading" | "brief" | "full";
 
 /** A run that the element shows alone, a run in a list, or a step. */
@@ -201,7 +204,8 @@ export class RunCard implements View {
     const { labels } = this.#scene;
     const state = shownStateOf(run);
     setText(this.#name, titleOf(run));
-    setText(this.#state, labels[awaitsRetry(run) ? "queuedForRetry" : state] ?? state); // a later server may know another end
+    // A later server may know another end.
+    setText(this.#state, labels[awaitsRetry(run) ? "queuedForRetry" : state] ?? state);
     setNames(this.#state, `state ${state === "timedOut" ? "timed-out" : state}${awaitsRetry(run) ? " retrying" : ""}`);
     setText(this.#attempt, triesOf(run, labels));
     this.element.setAttribute(

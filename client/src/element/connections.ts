@@ -114,7 +114,8 @@ class SharedLogin {
       addEventListener(type, (event) => (event as PageTransitionEvent).persisted === false || check(), options);
     }
     for (const type of documentEvents) document.addEventListener(type, check, options);
-    (globalThis as { navigation?: EventTarget }).navigation?.addEventListener("currententrychange", check, options); // a router's pushState
+    // This event reports a router's pushState.
+    (globalThis as { navigation?: EventTarget }).navigation?.addEventListener("currententrychange", check, options);
     return listening;
   }
 

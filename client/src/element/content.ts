@@ -128,7 +128,8 @@ export class Content implements View {
     more.hidden = true;
     this.element.append(list.element, more);
     read();
-    // The cards share this subscription. Otherwise each run would add and remove it, and the server limits such changes.
+    // The cards share this subscription.
+    // Otherwise each run would add and remove it, and the server limits such changes.
     const shared = new Following(site, conversation, undefined, {
       onStatus: ignore,
       onTruncated: ignore,

@@ -2,7 +2,10 @@
 
 import { fieldsOf } from "../status.ts";
 
-/** The absolute address, if it has http or https, or the page's own origin, as in a packaged app. A path is relative to the page. */
+/**
+ * The absolute address, if it has http or https, or the page's own origin, as in a packaged app.
+ * A path is relative to the page.
+ */
 export function webUrlOf(text: unknown): string | undefined {
   if (typeof text !== "string" || text.trim() === "" || !URL.canParse(text, document.baseURI)) return undefined;
   const { href, protocol, host } = new URL(text, document.baseURI);

@@ -66,7 +66,10 @@ export class CardList implements View {
 export const makeCard = (scene: Scene, id: string, placement: Placement): RunCard =>
   new RunCard(scene, id, placement, (parent) => makeSteps(scene, parent));
 
-/** Draws the newest runs, and older ones that are open. Returns how many those are. A run does not collapse when it ends. */
+/**
+ * Draws the newest runs, and older ones that are open. Returns how many those are.
+ * A run does not collapse when it ends.
+ */
 export function drawRuns(list: CardList, all: readonly RunSummary[], limit: number): number {
   const runs = all.filter(({ id, state }, i) => i < limit || !hasEnded(state) || isLinked(id));
   const isCurrent = ({ state }: RunSummary, i: number): boolean => i === 0 || !hasEnded(state);

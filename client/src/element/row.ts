@@ -26,7 +26,10 @@ export function joined(pieces: readonly Span[]): Span[] {
 }
 
 export class Row {
-  /** One for each column, until the row leaves the screen. The further columns of a tab or a wide character have no text. */
+  /**
+   * One for each column, until the row leaves the screen.
+   * The further columns of a tab or a wide character have no text.
+   */
   cells: Span[] = [];
   /** Whether its line continues in the next row. */
   isWrapped = false;

@@ -66,7 +66,10 @@ export class RunElement extends Base {
   #labels: Partial<Labels> | string | undefined;
   #share: Share | undefined;
   #content: Content | undefined;
-  /** Says that a click was not sent. It is set after the restart for the new user, and stays until the next click or restart. */
+  /**
+   * Says that a click was not sent.
+   * It is set after the restart for the new user, and stays until the next click or restart.
+   */
   #unsent: HTMLElement | undefined;
   #isScheduled = false;
   #isOutdated = true;
@@ -99,7 +102,8 @@ export class RunElement extends Base {
   }
 
   set labels(labels: Partial<Labels> | string | undefined) {
-    if (JSON.stringify(labels) === JSON.stringify(this.#labels)) return; // a framework sets a new object with each render
+    // A framework sets a new object with each render.
+    if (JSON.stringify(labels) === JSON.stringify(this.#labels)) return;
     this.#labels = labels;
     this.#restart();
   }
@@ -129,7 +133,10 @@ export class RunElement extends Base {
     return this.#content?.runs ?? [];
   }
 
-  /** Gets a new token and connects again, for all elements that share the connection. Call it when the user changes and no event of the page tells. */
+  /**
+   * Gets a new token and connects again, for all elements that share the connection.
+   * Call it when the user changes and no event of the page tells.
+   */
   reconnect(): void {
     this.#share?.replace();
   }

@@ -51,7 +51,8 @@ class TailFollower extends RunFollower {
     this.#isLoadingEarlier = false;
     if (signal.aborted || !this.view.run?.omitted) return;
     const { omitted, ...run } = this.view.run;
-    if (whole?.attempt !== run.attempt || +whole.startedAt !== +run.startedAt) return this.onGap(); // the load reports an error that lasts
+    // The load reports an error that lasts.
+    if (whole?.attempt !== run.attempt || +whole.startedAt !== +run.startedAt) return this.onGap();
     this.amend({
       ...run,
       parts: mapValues(

@@ -74,7 +74,10 @@ const readable = (value: unknown): string =>
     .map((item) => (isObject(item) ? pairsOf(item) : plain(item)))
     .join("\n") || plain(value);
 
-/** The names and values that the worker or the page has chosen for display. They are never cut, because the user approves them. */
+/**
+ * The names and values that the worker or the page has chosen for display.
+ * They are never cut, because the user approves them.
+ */
 export function detailsOf({ metadata }: Question, chosen: readonly string[]): (readonly [string, string])[] {
   const fields = [
     ...Object.entries(fieldsOf(metadata.statuswire_details)),

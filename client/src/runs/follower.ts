@@ -26,11 +26,17 @@ import { type Host, Tracker } from "./tracker.ts";
 
 /** A run at one moment. `state` is that of the subscription; the run's own is `run.state`. */
 export interface RunView extends Standing {
-  /** Undefined until it is loaded, and after its deletion. A run that has not started is waited for. In both cases, `reason.code` is `run_not_found`. */
+  /**
+   * Undefined until it is loaded, and after its deletion. A run that has not started is waited for.
+   * In both cases, `reason.code` is `run_not_found`.
+   */
   readonly run: Run | undefined;
   /** Asks the worker to cancel the run. */
   cancel(): Promise<void>;
-  /** Answers a question of the attempt that this view shows. Rejects with the code `question_closed` if another answer came first, or a later attempt has asked again. */
+  /**
+   * Answers a question of the attempt that this view shows.
+   * Rejects with the code `question_closed` if another answer came first, or a later attempt has asked again.
+   */
   answer(question: string | number, value: unknown): Promise<void>;
 }
 
@@ -51,7 +57,10 @@ const textOf = (run: Run | undefined, part: string): string => (run && entryOf(r
 /** The fields of a delta that have a meaning only if a start of the run had them too. */
 type OptInField = "attempt" | "replace";
 
-/** Before an end, at most so many statuses of others are read, plus one for each `statusCharacters` of text that a get would download. */
+/**
+ * Before an end, at most so many statuses of others are read, plus one for each `statusCharacters` of
+ * text that a get would download.
+ */
 const otherStatuses = 50;
 const statusCharacters = 200;
 
@@ -184,7 +193,8 @@ export class RunFollower extends Tracker {
     if (!this.#run) return;
     const place = this.#place;
     const stored = await this.#getWithoutText(this.session.signal); // an error that lasts ends the subscription too
-    if (stored && place === this.#place && this.#run && !hasEnded(this.#run.state)) this.#takeCounts(stored); // else a later reply has them
+    // If the counts are not taken here, a later reply has them.
+    if (stored && place === this.#place && this.#run && !hasEnded(this.#run.state)) this.#takeCounts(stored);
   }
 
   #getWithoutText(signal: AbortSignal): Promise<Run | undefined> {

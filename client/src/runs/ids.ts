@@ -23,7 +23,8 @@ export function checkId(what: string, given: string | number): string {
   const id = textOfId(given);
   if (!isRunId(id)) {
     bad(
-      `${shown(id)} is not a valid ${what} id: use an integer, or 1 to ${maxBytes} bytes of text without control characters, other than "." and ".."`,
+      `${shown(id)} is not a valid ${what} id: ` +
+        `use an integer, or 1 to ${maxBytes} bytes of text without control characters, other than "." and ".."`,
     );
   }
   return id;

@@ -23,7 +23,10 @@ import {
 export interface RunFilter {
   /** Only runs in these states. Default all. `running` includes the queued runs. */
   readonly states?: readonly RunState[] | undefined;
-  /** True adds the state `queued` to `states`: the runs that are `running` and have no worker. Alone, it selects only those. */
+  /**
+   * True adds the state `queued` to `states`: the runs that are `running` and have no worker.
+   * Alone, it selects only those.
+   */
   readonly queued?: true | undefined;
   /** Only runs with this label. */
   readonly exclusive?: string | undefined;

@@ -3,7 +3,10 @@
 import { UnavailableError } from "../errors.ts";
 import { fieldsOf, isObject, type Metadata, readStatus, type Status } from "../status.ts";
 
-/** `waiting`: for the answer to a question. The last four are ends; a later attempt can restart a `failed` or `timed_out` run. */
+/**
+ * `waiting`: for the answer to a question.
+ * The last four are ends; a later attempt can restart a `failed` or `timed_out` run.
+ */
 export type RunState = "running" | "waiting" | "completed" | "failed" | "cancelled" | "timed_out";
 
 export const runStates: readonly RunState[] = ["running", "waiting", "completed", "failed", "cancelled", "timed_out"];
@@ -66,7 +69,10 @@ export interface RunSummary {
   readonly parent?: string;
   /** Present if the run has steps. It changes without `rev`. */
   readonly children?: StepCounts;
-  /** The last attempt that passed the point of no return. During that attempt, and a job's later ones, `cancelable` is false. */
+  /**
+   * The last attempt that passed the point of no return.
+   * During that attempt, and a job's later ones, `cancelable` is false.
+   */
   readonly noReturnAttempt?: number;
   /** True once the job call has taken the run. Show `retries` for it, because `attempt` also grows after a wait. */
   readonly job?: boolean;
@@ -81,7 +87,9 @@ export interface RunSummary {
 export interface Run extends RunSummary {
   /** The text so far, by the name of the part. */
   readonly parts: Readonly<Record<string, string>>;
-  /** Only from an element with the attribute `tail`: how many earlier bytes are not loaded, for each part that is cut. */
+  /**
+   * Only from an element with the attribute `tail`: how many earlier bytes are not loaded, for each part that is cut.
+   */
   readonly omitted?: Readonly<Record<string, number>>;
   readonly questions: Readonly<Record<string, Question>>;
   /** The run's last status in the category `progress`. */
@@ -265,7 +273,10 @@ const closed = (questions: Run["questions"]): Run["questions"] =>
     question.state === "open" ? { ...question, state: "closed" } : question,
   );
 
-/** The run after its next event, given as the metadata of the event's status. An event that needs a get, such as a restart, skips a `rev`, so it never is the next. */
+/**
+ * The run after its next event, given as the metadata of the event's status.
+ * An event that needs a get, such as a restart, skips a `rev`, so it never is the next.
+ */
 export function afterEvent(before: Run, event: Metadata): Run {
   const run = { ...before, rev: before.rev + 1, state: (event.state as RunState | undefined) ?? before.state };
   const id = textOf(event.question);

@@ -27,7 +27,9 @@ export interface ToolCall {
 }
 
 export interface AskingOptions extends Pick<RunOptions, "title" | "controllers"> {
-  /** The back end takes requests in any order and does not see their decisions, so a later message withdraws nothing. */
+  /**
+   * The back end takes requests in any order and does not see their decisions, so a later message withdraws nothing.
+   */
   readonly isAdvisory?: boolean | undefined;
 }
 

@@ -39,23 +39,33 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
    */
   readonly changes?: ChatChanges | null | undefined;
   /**
-   * `true`: this answer is no turn, so nothing is refused and approvals do not show as waiting. `false`: it is refused while
-   * a turn is open, as it is with `messages`, `after` or `attempt`. Without any of these, it then runs beside that turn.
+   * `true`: this answer is no turn, so nothing is refused and approvals do not show as waiting.
+   * `false`: it is refused while a turn is open, as it is with `messages`, `after` or `attempt`.
+   * Without any of these, it then runs beside that turn.
    */
   readonly parallel?: boolean | undefined;
   /** The chat shows an error when the worker is silent for so long. Default 30 s. */
   readonly timeoutMillis?: number | undefined;
   /** Of the deltas. Default `engine`. */
   readonly category?: string;
-  /** Receives what `produce` or its stream throws, and returns the text for users. By default the error is logged and hidden from them. */
+  /**
+   * Receives what `produce` or its stream throws, and returns the text for users.
+   * By default the error is logged and hidden from them.
+   */
   readonly onError?: (error: unknown) => string;
-  /** Treats the text of an `error` chunk like a thrown error: it goes to `onError`, and is not stored. By default every member sees it. */
+  /**
+   * Treats the text of an `error` chunk like a thrown error: it goes to `onError`, and is not stored.
+   * By default every member sees it.
+   */
   readonly hideErrors?: boolean | undefined;
 }
 
 export interface ChatRun {
   readonly id: string;
-  /** Resolves when this worker is done and the stream has ended, and never rejects. In a serverless function, pass it to `waitUntil`. */
+  /**
+   * Resolves when this worker is done and the stream has ended, and never rejects.
+   * In a serverless function, pass it to `waitUntil`.
+   */
   readonly finished: Promise<void>;
 }
 
@@ -149,7 +159,8 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
     });
   if (messages !== undefined || after !== undefined) return asTurn();
 
-  // The caller may have been written before turns. It expects no rejection, and its server or its own Publisher may be as old.
+  // The caller may have been written before turns.
+  // It expects no rejection, and its server or its own Publisher may be as old.
   if (typeof publisher.listRuns !== "function") {
     return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
   }

@@ -46,7 +46,10 @@ export const currentApprovals = ({ turn, asked }: Records): StoredRun | undefine
 const lacksPayload = ({ isPlainYes = false }: Decision, question: Question | undefined): boolean =>
   isPlainYes && question?.metadata.needs_payload === true;
 
-/** Whether a stored "yes" cannot be given to the agent. Its question must then be asked again, because only the first answer counts. */
+/**
+ * Whether a stored "yes" cannot be given to the agent.
+ * Its question must then be asked again, because only the first answer counts.
+ */
 export const hasUnusableAnswer = ({ decisions = [] }: Claims, { questions }: StoredRun): boolean =>
   decisions.some(
     (decision) =>

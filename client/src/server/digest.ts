@@ -1,4 +1,5 @@
-// The digest of a JSON value, which stays the same on its way through pages and other languages: docs/reference/chat-approvals.md.
+// The digest of a JSON value, which stays the same on its way through pages and other languages:
+// docs/reference/chat-approvals.md.
 
 import { isObject } from "../status.ts";
 import { utf8 } from "./hmac.ts";

@@ -34,7 +34,10 @@ export function checkBufferOptions({ flushMillis, bufferLength }: BufferOptions)
 }
 
 export interface PartWriter<Text = Widened> {
-  /** Queues text; empty or missing text is skipped. Throws if the run has ended, an earlier write has failed or `bufferLength` is exceeded. */
+  /**
+   * Queues text; empty or missing text is skipped.
+   * Throws if the run has ended, an earlier write has failed or `bufferLength` is exceeded.
+   */
   write(text: Text): void;
   /** Resolves when everything written to the run so far is stored. */
   flush(): Promise<void>;
@@ -185,7 +188,8 @@ export class Outbox {
     if (needed <= this.#maxLength) return;
     this.#overflow = new RequestError(
       "buffer_full",
-      `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: await run.ready() between writes, or raise it`,
+      `the run's buffer would hold ${needed} characters, but bufferLength is ${this.#maxLength}: ` +
+        `await run.ready() between writes, or raise it`,
     );
     this.close(this.#overflow);
     this.#onFailure(this.#overflow);

@@ -7,12 +7,14 @@ export type EndState = "completed" | "failed" | "cancelled" | "timed_out";
 
 export interface Outcome {
   /**
-   * Default: `cancelled` after a user's cancel, `failed` with an `error`, and otherwise `completed`. Pass `completed` for work
-   * that finished despite a cancel, or see the option `stopsByThrowing`. If an attempt has passed the point of no return,
-   * the default is `failed` instead of `cancelled`.
+   * Default: `cancelled` after a user's cancel, `failed` with an `error`, and otherwise `completed`.
+   * Pass `completed` for work that finished despite a cancel, or see the option `stopsByThrowing`.
+   * If an attempt has passed the point of no return, the default is `failed` instead of `cancelled`.
    */
   readonly state?: Exclude<EndState, "timed_out">;
-  /** Users see it. Of an Error, only the message is sent. A cancelled run keeps it too, unless it is the abort itself. */
+  /**
+   * Users see it. Of an Error, only the message is sent. A cancelled run keeps it too, unless it is the abort itself.
+   */
   readonly error?: unknown;
   readonly result?: unknown;
 }
@@ -43,7 +45,9 @@ export function endRequestOf(
   const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
   const otherError = isAbort(error, cancel) ? undefined : error;
   if (state === undefined && wasStopped && noReturnAttempt !== undefined) {
-    const reason = `the run was cancelled, but attempt ${noReturnAttempt} had passed its point of no return and may have committed its work`;
+    const reason =
+      `the run was cancelled, but attempt ${noReturnAttempt} had passed its point of no return ` +
+      `and may have committed its work`;
     return { state: "failed", result, error: describe(otherError ?? reason) };
   }
   if (wasStopped) state ??= "cancelled";

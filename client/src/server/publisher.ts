@@ -9,7 +9,8 @@ import { type RunCalls, runCalls, type StoredRun } from "./stored.ts";
 
 interface QueueCalls {
   /**
-   * Creates a run that waits for a worker, which takes it with `job` or `startRun`. A run that exists is not queued again.
+   * Creates a run that waits for a worker, which takes it with `job` or `startRun`.
+   * A run that exists is not queued again.
    * In a web request, pass `AbortSignal.timeout` as `signal`, and enqueue the job even after an error.
    */
   queueRun(

@@ -35,8 +35,9 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
   readonly metadata?: Metadata | undefined;
   /**
    * The queue's count of tries, from 1, or `"next"`. A higher attempt restarts a run that is open, `failed` or
-   * `timed_out`. A lower one rejects with the code `stale_attempt`, and one that another worker has with `attempt_taken`.
-   * One that has failed or timed out rejects with `run_ended`, unless the run timed out before its first worker arrived.
+   * `timed_out`. A lower one rejects with the code `stale_attempt`, and one that another worker has with
+   * `attempt_taken`. One that has failed or timed out rejects with `run_ended`, unless the run timed out before its
+   * first worker arrived.
    */
   readonly attempt?: number | "next" | undefined;
   /** A restart keeps the text, questions and answers. Needs `attempt`. */
@@ -45,13 +46,18 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
   readonly ifExists?: boolean | undefined;
   /** A label. Rejects with the code `run_exclusive` while another run with it is open in the conversation. */
   readonly exclusive?: string | undefined;
-  /** Rejects with the code `run_not_newest` unless this run is the newest with the label. `null`: unless there is none. */
+  /**
+   * Rejects with the code `run_not_newest` unless this run is the newest with the label. `null`: unless there is none.
+   */
   readonly ifNewest?: string | number | null | undefined;
   /** Allows `replace`. */
   readonly replace?: boolean | undefined;
   /** Makes it a step of that run, which must exist in the conversation and not be a step itself. */
   readonly parent?: Id | undefined;
-  /** The run times out when it is queued for so long, also after `release`. At most 30 days. Default a day after `queueRun`, and otherwise `timeout`. */
+  /**
+   * The run times out when it is queued for so long, also after `release`. At most 30 days.
+   * Default a day after `queueRun`, and otherwise `timeout`.
+   */
   readonly queueTimeoutMillis?: number | undefined;
   /** The same as text, such as `"2h"`. It takes precedence. */
   readonly queueTimeout?: string | undefined;
@@ -78,7 +84,10 @@ interface RunExtras {
    * slow a fast source down. Rejects if the run takes no more text.
    */
   ready(): Promise<void>;
-  /** Resolves once the question is stored, with its answer if it has one by now. To wait without a worker, call `release` next. */
+  /**
+   * Resolves once the question is stored, with its answer if it has one by now.
+   * To wait without a worker, call `release` next.
+   */
   askWithoutWaiting(text: string, options?: AskOptions<string | number>): Promise<Question>;
   /** The stored run, after the text written so far. After a resume it has the kept text, questions and answers. */
   get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
@@ -100,7 +109,10 @@ type StartedRun = WorkerRun<string | number, string | null | undefined>;
 export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras> {
   readonly id: string;
   readonly conversation: string;
-  /** Whether the start had `resume` and found the run. If it had to create the run, earlier answers and `controllers` are gone. */
+  /**
+   * Whether the start had `resume` and found the run.
+   * If it had to create the run, earlier answers and `controllers` are gone.
+   */
   readonly resumed?: boolean;
   /** As stored by the first start of this id, or by the last restart that gave any. */
   readonly metadata: Metadata;
@@ -113,7 +125,9 @@ export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras
   part(name: Id, options?: { readonly category?: string | undefined }): PartWriter<Text>;
   /** Publishes a status of the run, after the text written so far. */
   publish(status: OutgoingStatus): Promise<Acknowledgement>;
-  /** Resolves with the first answer. Rejects with the signal's reason, or with kind `timeout` when the question expires. */
+  /**
+   * Resolves with the first answer. Rejects with the signal's reason, or with kind `timeout` when the question expires.
+   */
   ask(text: string, options?: AskOptions<Id>): Promise<Answer>;
   /**
    * Sends the remaining text and ends the run. Resolves with its final state, which is the
@@ -173,7 +187,8 @@ export async function startRun(
     id,
     conversation,
     attempt: worker.attempt,
-    resumed: Boolean(options.resume && (started.resumed ?? Number(started.rev) > 1)), // release 0.4 does not say, but a new run has rev 1
+    // Release 0.4 does not say, but a new run has rev 1.
+    resumed: Boolean(options.resume && (started.resumed ?? Number(started.rev) > 1)),
     alreadyEnded: worker.alreadyEnded,
     noReturnAttempt: isSequence(started.no_return_attempt) ? started.no_return_attempt : undefined,
     metadata: fieldsOf(started.metadata),

@@ -54,7 +54,10 @@ export class Reading<T> {
     }
   }
 
-  /** Closes the source, and calls `endTurn` once that is done or takes long. `onError` gets what the source throws meanwhile. */
+  /**
+   * Closes the source, and calls `endTurn` once that is done or takes long.
+   * `onError` gets what the source throws meanwhile.
+   */
   async close(endTurn: () => Promise<void>, onError: (error: unknown) => void): Promise<void> {
     const closed = atMost(closeMillis, this.#finish())
       .catch(

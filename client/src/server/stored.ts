@@ -50,8 +50,9 @@ export interface RunCalls {
     options: { readonly user: string | number },
   ): Promise<void>;
   /**
-   * Ends a run without holding it, such as a queued parent. The default state is `failed` with an `error`, and otherwise
-   * `completed`. After a restart, pass the run's `attempt`. Resolves with the final state, which is the earlier one if it had ended.
+   * Ends a run without holding it, such as a queued parent.
+   * The default state is `failed` with an `error`, and otherwise `completed`.
+   * After a restart, pass the run's `attempt`. Resolves with the final state, which is the earlier one if it had ended.
    */
   endRun(
     conversation: string | number,

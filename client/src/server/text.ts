@@ -34,7 +34,10 @@ export const shortened = (value: unknown, maxBytes: number): unknown =>
 /** What the server keeps of a question, in bytes of UTF-8. */
 const maxQuestionBytes = 4_096;
 
-/** Cuts a question as the server does: its beginning and the digest of all, so that questions with the same beginning stay different. */
+/**
+ * Cuts a question as the server does: its beginning and the digest of all, so that questions with the
+ * same beginning stay different.
+ */
 export async function shortenedQuestion(value: unknown): Promise<unknown> {
   if (typeof value !== "string") return value;
   const text = wellFormed(value);

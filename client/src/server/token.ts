@@ -6,7 +6,10 @@ import { millisOf } from "./durations.ts";
 import { sign, toBase64Url, utf8 } from "./hmac.ts";
 
 export interface TokenOptions {
-  /** The server's `token.secret`, at least 32 bytes. Spaces and line breaks around it are ignored, as in the server's secret file. */
+  /**
+   * The server's `token.secret`, at least 32 bytes.
+   * Spaces and line breaks around it are ignored, as in the server's secret file.
+   */
   readonly secret: string;
   readonly user: string | number;
   /** Such as `"15m"` or `"7d"`. Default an hour. */

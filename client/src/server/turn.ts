@@ -27,7 +27,9 @@ import type { StoredRun } from "./stored.ts";
 export interface TurnOptions extends Omit<RunOptions, "exclusive" | "ifNewest" | "resume">, Claims {
   /** Stored as `metadata.format`. */
   readonly format: string;
-  /** The newest turn that the user saw; null if there was none. Without it, the turn follows whichever is the newest. */
+  /**
+   * The newest turn that the user saw; null if there was none. Without it, the turn follows whichever is the newest.
+   */
   readonly after?: string | null | undefined;
   /** The fields of the record in the part `input`. Every member of the conversation can read them. */
   readonly input?: object | undefined;
@@ -168,7 +170,10 @@ export async function endTurn(
     .catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
 }
 
-/** A browser chooses the id, and a start with an attempt sets the run's controllers. It must not name a run that holds other questions. */
+/**
+ * A browser chooses the id, and a start with an attempt sets the run's controllers.
+ * It must not name a run that holds other questions.
+ */
 export function refuseTakeover(run: StoredRun | undefined, attempt: RunOptions["attempt"]): void {
   if (run?.exclusive === approvalLabel || (run?.state === "waiting" && run.metadata.format === undefined)) {
     throw refusalOf("turn_outdated");
@@ -194,7 +199,8 @@ export async function find(publisher: Publisher, conversation: string, id: strin
 async function admit(publisher: Publisher, conversation: string, options: TurnOptions): Promise<string | null> {
   const { id, after, decisions = [], awaitsStop = true } = options;
   const [listed] = (await publisher.listRuns(conversation, { exclusive: turnLabel, limit: 1 })).runs;
-  if (listed !== undefined && listed.id === id) throw refusalOf("turn_outdated"); // as a new turn; it may still start again
+  // It is outdated as a new turn, but may still start again.
+  if (listed !== undefined && listed.id === id) throw refusalOf("turn_outdated");
   if (listed !== undefined && after !== undefined && listed.id !== after) {
     throw refusalOf(hasEnded(listed.state) ? "turn_outdated" : "turn_in_progress");
   }
@@ -224,7 +230,9 @@ async function admit(publisher: Publisher, conversation: string, options: TurnOp
   return newest?.id ?? null;
 }
 
-/** A browser chooses the id, so a restart may have other decisions than the first attempt. They face the same records. */
+/**
+ * A browser chooses the id, so a restart may have other decisions than the first attempt. They face the same records.
+ */
 async function admitAgain(publisher: Publisher, known: StoredRun, options: TurnOptions): Promise<void> {
   const { conversation, id, state, cancelRequested } = known;
   refuseTakeover(known, options.attempt);

@@ -25,8 +25,9 @@ import { shortenedQuestion } from "./text.ts";
 
 export interface WorkerOptions extends BufferOptions {
   /**
-   * Declares that the work stops early only by throwing, and that you pass the error to `end`. Then `end` without an error
-   * reports `completed` also after a cancel, because the work has finished. Default false: it reports `cancelled`.
+   * Declares that the work stops early only by throwing, and that you pass the error to `end`.
+   * Then `end` without an error reports `completed` also after a cancel, because the work has finished.
+   * Default false: it reports `cancelled`.
    */
   readonly stopsByThrowing?: boolean | undefined;
 }

@@ -161,7 +161,10 @@ class Access {
     }
   }
 
-  /** Resolves with true if the waiters must go on waiting, and wakes them otherwise. Their own requests report any other error. */
+  /**
+   * Resolves with true if the waiters must go on waiting, and wakes them otherwise.
+   * Their own requests report any other error.
+   */
   async #askAbout(conversation: string): Promise<boolean> {
     const isMissing = await this.#client.request(`edge.${conversation}.join`, "").then(
       () => false,

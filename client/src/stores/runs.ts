@@ -40,7 +40,8 @@ export function runListOf(
   { states, queued, exclusive, parent, steps, limit }: RunsOptions = {},
 ): Store<RunsView> {
   if (conversation === undefined) return idle(noRuns);
-  const options = { states: Array.isArray(states) ? [...states] : states, queued, exclusive, parent, steps, limit }; // the caller may change its array later
+  // The caller may change its array later.
+  const options = { states: Array.isArray(states) ? [...states] : states, queued, exclusive, parent, steps, limit };
   return site.shared(["runs", conversation, options], () =>
     live(
       loadingRuns,

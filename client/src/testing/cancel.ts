@@ -1,4 +1,5 @@
-// The rules of cancels and the point of no return for the server in memory. They repeat internal/runs/state/cancel.go. Pure.
+// The rules of cancels and the point of no return for the server in memory. They repeat internal/runs/state/cancel.go.
+// Pure.
 
 import {
   announceSettings,
@@ -38,7 +39,8 @@ export function endWithoutWorker(before: RunRecord, { now }: Facts): Change {
     record,
     "failed",
     now,
-    `the run was cancelled, but attempt ${record.noReturnAttempt} had passed its point of no return and may have committed its work`,
+    `the run was cancelled, but attempt ${record.noReturnAttempt} had passed its point of no return ` +
+      `and may have committed its work`,
   );
 }
 
@@ -53,7 +55,9 @@ export function endAfterSteps(record: RunRecord, { now, hasOpenSteps }: Facts): 
   return isDue ? ended(record, "cancelled", now, record.outcome?.error, record.outcome?.result) : undefined;
 }
 
-/** No worker will end this run, which has timed out after a cancel. The cancel now counts as one between two attempts. */
+/**
+ * No worker will end this run, which has timed out after a cancel. The cancel now counts as one between two attempts.
+ */
 export const leftAfterCancel = (record: RunRecord, facts: Facts): Change =>
   announceSettings(
     "updated",

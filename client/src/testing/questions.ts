@@ -30,7 +30,8 @@ export function ask(
     known !== undefined &&
     hasSameContent(known, question) &&
     isSame(known.approvers?.toSorted(), approvers?.toSorted());
-  const reopens = known?.state === "closed" && !record.outcome && !record.cancel; // it was withdrawn, or an earlier attempt ended
+  // It was withdrawn, or an earlier attempt ended.
+  const reopens = known?.state === "closed" && !record.outcome && !record.cancel;
   if (isRepeat && !reopens) return { record };
   checkOpen(record);
   const replaced = isRepeat ? undefined : known; // only a later attempt of a job may do that

@@ -93,7 +93,10 @@ export interface RunRecord {
   readonly isExplicitlyCancelable?: boolean | undefined;
   /** Whether the server ended the open run after a cancel. */
   readonly endedWithoutWorker?: boolean;
-  /** `user` is undefined if it comes from a parent that was ended as cancelled. `neededNoWorker`: it found the run waiting. */
+  /**
+   * `user` is undefined if it comes from a parent that was ended as cancelled.
+   * `neededNoWorker`: it found the run waiting.
+   */
   readonly cancel?: {
     readonly user: string | undefined;
     readonly neededNoWorker: boolean;

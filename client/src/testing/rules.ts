@@ -29,7 +29,10 @@ export function decide(before: RunRecord | undefined, request: RunRequest, facts
   return complete(before, before ? change(before, request, facts) : create(request, facts), facts);
 }
 
-/** What a run needs without a request: the cancel of its parent, or its end after a cancel that found no worker or after its parent's end. */
+/**
+ * What a run needs without a request: the cancel of its parent, or its end after a cancel that found no
+ * worker or after its parent's end.
+ */
 export function followUp(record: RunRecord, facts: Facts): Transition | undefined {
   if (record.outcome) {
     const last = endAfterSteps(record, facts);

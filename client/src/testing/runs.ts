@@ -28,7 +28,10 @@ export interface TestRunOptions {
   /** The users who may cancel and answer. Default all members. */
   readonly controllers?: readonly string[];
   readonly metadata?: Metadata;
-  /** A higher attempt restarts a run that is open, `failed` or `timed_out`. The first start with an attempt applies its settings to a run that was started without. Default 1. */
+  /**
+   * A higher attempt restarts a run that is open, `failed` or `timed_out`.
+   * The first start with an attempt applies its settings to a run that was started without. Default 1.
+   */
   readonly attempt?: number | "next";
   /** A restart keeps the text, questions and answers. */
   readonly resume?: boolean;
@@ -40,7 +43,10 @@ export interface TestRunOptions {
   readonly ifNewest?: string | null;
   /** Allows `replace`. */
   readonly replace?: boolean;
-  /** Starts the next attempt as `publisher.job` does. It throws with the code `run_held` while another worker has the run. */
+  /**
+   * Starts the next attempt as `publisher.job` does.
+   * It throws with the code `run_held` while another worker has the run.
+   */
   readonly job?: boolean;
   /** Makes it a step of that run. */
   readonly parent?: string;
@@ -54,7 +60,9 @@ interface TestRunExtras {
   pointOfNoReturn(): void;
   /** Closes an open question. */
   withdraw(question: string): void;
-  /** Queues the run again. With an `error`, it waits for a retry, which is expected after `retryIn`, such as `"60s"`. */
+  /**
+   * Queues the run again. With an `error`, it waits for a retry, which is expected after `retryIn`, such as `"60s"`.
+   */
   release(retry?: { readonly error?: unknown; readonly retryIn?: string }): void;
 }
 
@@ -250,7 +258,10 @@ export class MemoryRuns {
     return this.#runs.find((run) => run.conversation === conversation && run.record.id === id);
   }
 
-  /** The worker of the run's current attempt. It never loses a reply, so a repeated question or end is a mistake and throws. */
+  /**
+   * The worker of the run's current attempt.
+   * It never loses a reply, so a repeated question or end is a mistake and throws.
+   */
   #workerOf(run: MemoryRun): TestRun {
     const { id, attempt, resumed = false, worker } = run.record;
     const writable = (): MemoryRun => {

@@ -1,4 +1,5 @@
-// Who holds a run in the server in memory: starts, the queue and releases. They repeat start.go and queue.go in internal/runs/state. Pure.
+// Who holds a run in the server in memory: starts, the queue and releases.
+// They repeat start.go and queue.go in internal/runs/state. Pure.
 
 import { millisOf } from "../server/durations.ts";
 import { endWithoutWorker, inheritedCancel, isReachedBy, leftAfterCancel } from "./cancel.ts";
@@ -124,7 +125,10 @@ function held(record: RunRecord, facts: Facts): RunRecord {
 export const isVacant = ({ vacancy, queued, state }: RunRecord): boolean =>
   vacancy !== undefined && (queued === true || state === "timed_out");
 
-/** If this is the first worker of a cancelled run that was started when its job was enqueued, nobody else will end the run. */
+/**
+ * If this is the first worker of a cancelled run that was started when its job was enqueued, nobody else
+ * will end the run.
+ */
 export function skip(record: RunRecord, { attempt, worker }: RunRequest, facts: Facts): Change {
   const claims = record.usesAttempts ? worker !== undefined && attempt === record.attempt : attempt !== undefined;
   if (record.worker !== undefined || !claims || record.queued || isRejoined(record) || facts.hasOpenSteps) {
@@ -148,7 +152,8 @@ function reopen(record: RunRecord, request: RunRequest, facts: Facts): Change {
   if (request.attempt !== undefined) {
     refuse(
       20302,
-      `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: start a higher attempt`,
+      `attempt ${record.attempt} of run ${JSON.stringify(record.id)} has ended as ${record.state}: ` +
+        `start a higher attempt`,
     );
   }
   return join(record, request, facts);

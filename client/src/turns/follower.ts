@@ -113,7 +113,9 @@ export class TurnFollower extends Tracker {
     return unlessAborted(promise, signal).finally(leave);
   }
 
-  /** All categories, so that following a turn is no further change of subscriptions. Stored text does not wait for it. */
+  /**
+   * All categories, so that following a turn is no further change of subscriptions. Stored text does not wait for it.
+   */
   start(): void {
     this.subscribe(undefined);
     this.onGap();
@@ -214,7 +216,10 @@ export class TurnFollower extends Tracker {
     this.changed();
   }
 
-  /** The newest completed turn shows how long the earlier ones are. The server limits the bytes that a user reads in a second. */
+  /**
+   * The newest completed turn shows how long the earlier ones are.
+   * The server limits the bytes that a user reads in a second.
+   */
   async #affordable(turns: readonly RunSummary[], signal: AbortSignal): Promise<readonly RunSummary[]> {
     const { maxLength } = this.#options;
     const index = turns.findLastIndex(({ state }) => state === "completed");
@@ -263,7 +268,8 @@ export class TurnFollower extends Tracker {
       return;
     }
     const known = this.#runs.get(id);
-    // A follower may have got further since this was loaded. After a restart, the old text stays until the new one is there.
+    // A follower may have got further since this was loaded.
+    // After a restart, the old text stays until the new one is there.
     const replacesKnown =
       known === undefined || oldestFirst(known, run) !== 0 || (hasEnded(run.state) && run.rev >= known.rev);
     if (replacesKnown) this.#set(run);

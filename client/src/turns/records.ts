@@ -50,7 +50,10 @@ export class RecordDecoder {
   #current: StoredEvent | undefined;
   #incomplete = ""; // a record whose end has not arrived
 
-  /** `openText` gives the events that text needs if it follows no delta. The last is that delta, and is not emitted itself. */
+  /**
+   * `openText` gives the events that text needs if it follows no delta.
+   * The last is that delta, and is not emitted itself.
+   */
   constructor(deltaField: DeltaField, openText: () => readonly StoredEvent[]) {
     this.#deltaField = deltaField;
     this.#openText = openText;

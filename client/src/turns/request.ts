@@ -23,7 +23,8 @@ export interface TurnRequest {
 
 /**
  * Resolves when the follower has the turn, even if `send` failed after reaching the back end.
- * Rejects with a turn refusal if another turn came first or the approvals are asked again, whatever the back end replied.
+ * Rejects with a turn refusal if another turn came first or the approvals are asked again, whatever the
+ * back end replied.
  */
 export async function requestTurn(
   turns: TurnFollower,

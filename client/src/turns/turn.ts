@@ -31,7 +31,10 @@ export const continuationIdOf = (approvalRun: string): string => approvalRun.rep
 
 const unansweredPrefix = "chat-dec1ded0";
 
-/** The id for a request with decisions that the page could not store. It is all that a back end without `messages` learns of them. */
+/**
+ * The id for a request with decisions that the page could not store.
+ * It is all that a back end without `messages` learns of them.
+ */
 export const newUnansweredId = (): string => unansweredPrefix + newRunId().slice(unansweredPrefix.length);
 
 export const isUnansweredId = (id: string): boolean => id.startsWith(unansweredPrefix);
@@ -82,7 +85,9 @@ const isRefusalCode = (code: unknown): code is TurnRefusal => typeof code === "s
 export const isTurnRefusal = (error: unknown): error is RequestError & { readonly code: TurnRefusal } =>
   isRefusalCode(fieldsOf(error).code);
 
-/** Why a turn has failed or timed out. A stopped turn times out if its worker is gone, which is no error to its users. */
+/**
+ * Why a turn has failed or timed out. A stopped turn times out if its worker is gone, which is no error to its users.
+ */
 export function errorOf({ state, error, metadata, cancelRequested }: Run): Error | undefined {
   if (state === "timed_out" && !cancelRequested) {
     return new UnavailableError("timeout", "the run timed out: its worker has stopped responding");

@@ -123,7 +123,9 @@ export class Delivery {
     return call.finally(() => this.#calls.delete(call));
   }
 
-  /** Waits for a request whose reply the work needs, for at most the retry window. `request` must give up at its signal. */
+  /**
+   * Waits for a request whose reply the work needs, for at most the retry window. `request` must give up at its signal.
+   */
   async need<T>(request: (signal: AbortSignal) => Promise<T>, interrupt?: AbortSignal): Promise<T> {
     const { requests } = this.target;
     const abandoned = new AbortController();
@@ -208,7 +210,8 @@ export class Delivery {
       void (await Promise.all([this.output.flush(), ...[...this.#steps].map((step) => step.#reported)]));
     if (body.state === "completed" && this.signal.aborted && !this.attempt.dismissal) {
       this.attempt.warn(
-        "the work returned after its signal had aborted, so it counts as completed: if it was cut short, throw or use job.stream",
+        "the work returned after its signal had aborted, so it counts as completed: " +
+          "if it was cut short, throw or use job.stream",
       );
     }
     const fields = {

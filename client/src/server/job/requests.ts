@@ -49,7 +49,10 @@ export class Requests {
     }
   }
 
-  /** The promise's outcome, or a temporary error once the server has been down for `millis`. Time before `from` does not count. */
+  /**
+   * The promise's outcome, or a temporary error once the server has been down for `millis`.
+   * Time before `from` does not count.
+   */
   async unlessDown<T>(promise: Promise<T>, millis: number, from = 0): Promise<T> {
     const down = deferred<never>();
     const timer = setInterval(() => {

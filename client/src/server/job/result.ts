@@ -14,7 +14,8 @@ export const omitted = { result_omitted: true };
 export const isOmitted = (result: unknown): boolean => fieldsOf(result).result_omitted === true;
 
 export const notStored =
-  "the result is not stored, so a later attempt cannot get it (a step's options encode and decode can store a reference)";
+  "the result is not stored, so a later attempt cannot get it " +
+  "(a step's options encode and decode can store a reference)";
 export const notRestored = "a later attempt gets the result as JSON (a step's option decode can convert that)";
 
 /** The run whose result it is. */
@@ -45,7 +46,8 @@ export function restoredResultOf(run: Reply, { isStep, decode, warn }: ResultOwn
   }
   if (isStep && isOmitted(run.result)) {
     bad(
-      `step ${JSON.stringify(run.id)} is completed, but its result was not stored: return at most 32 KiB of JSON from a step`,
+      `step ${JSON.stringify(run.id)} is completed, but its result was not stored: ` +
+        `return at most 32 KiB of JSON from a step`,
     );
   }
   return decode ? decode(run.result ?? null) : run.result;

@@ -21,7 +21,10 @@ export type Retry =
 export interface JobQueue {
   /** What follows an error of the work. A function is called for a failed step, and again for its job. */
   readonly retry: Retry | ((error: unknown) => Retry | Promise<Retry>);
-  /** Puts this delivery off without using up a retry, and returns the error that the call then throws. Without it, a second delivery waits in place. */
+  /**
+   * Puts this delivery off without using up a retry, and returns the error that the call then throws.
+   * Without it, a second delivery waits in place.
+   */
   readonly postpone?: ((millis: number) => Error | Promise<Error>) | undefined;
   /** Set if the queue starts other jobs when this one returns. It needs `postpone`. */
   readonly successors?: Successors | undefined;
@@ -58,9 +61,15 @@ export interface StreamOptions<T> {
 }
 
 interface OutputCalls {
-  /** Writes a whole stream to a part, and resolves with its text. Rejects if the job was told to stop, even if the stream has simply ended. */
+  /**
+   * Writes a whole stream to a part, and resolves with its text.
+   * Rejects if the job was told to stop, even if the stream has simply ended.
+   */
   stream<T>(source: TextSource<T> | PromiseLike<TextSource<T>>, options?: StreamOptions<T>): Promise<string>;
-  /** Resolves when the text and progress so far are stored, or the server is down. Await it before work that blocks the event loop. */
+  /**
+   * Resolves when the text and progress so far are stored, or the server is down.
+   * Await it before work that blocks the event loop.
+   */
   flush(): Promise<void>;
 }
 
@@ -71,7 +80,11 @@ export interface JobOptions extends Omit<
 > {
   /** Without it, an error fails the run. */
   readonly queue?: JobQueue | undefined;
-  /** Abort it when the worker shuts down. That aborts `job.signal`, and if the work then throws, the run is queued again without an error. A `TimeoutError` as its reason is a failure instead. */
+  /**
+   * Abort it when the worker shuts down.
+   * That aborts `job.signal`, and if the work then throws, the run is queued again without an error.
+   * A `TimeoutError` as its reason is a failure instead.
+   */
   readonly signal?: AbortSignal | undefined;
   /** Called before the call settles, unless the work has failed or was postponed. */
   readonly onOutcome?: ((outcome: JobOutcome) => void) | undefined;
@@ -79,7 +92,9 @@ export interface JobOptions extends Omit<
   readonly keepText?: boolean | undefined;
   /** The category of the text and the log. Default `engine`. */
   readonly category?: string | undefined;
-  /** The most text, as string length, that may wait to be stored. More is dropped, and the part says so. Default 16 Mi. */
+  /**
+   * The most text, as string length, that may wait to be stored. More is dropped, and the part says so. Default 16 Mi.
+   */
   readonly bufferLength?: number | undefined;
 }
 
@@ -101,7 +116,10 @@ export interface Job extends Added<OutputCalls> {
   readonly attempt: number;
   /** How many attempts have followed a failure. */
   readonly retries: number;
-  /** Aborted when the work should stop: after a cancel, at a shutdown, or if another worker has the run. Stop by throwing, because a return means that the work finished. */
+  /**
+   * Aborted when the work should stop: after a cancel, at a shutdown, or if another worker has the run.
+   * Stop by throwing, because a return means that the work finished.
+   */
   readonly signal: AbortSignal;
   part(name: string | number): { write(text: string | null | undefined): void };
   replace(part: string | number, text: string): void;
@@ -113,12 +131,25 @@ export interface Job extends Added<OutputCalls> {
   publish(status: OutgoingStatus): void;
   /** The stored run, after the text written so far. */
   get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
-  /** Waits for the answer, and holds the worker meanwhile. Rejects with the signal's reason, or with the kind `timeout` when the question expires. */
+  /**
+   * Waits for the answer, and holds the worker meanwhile.
+   * Rejects with the signal's reason, or with the kind `timeout` when the question expires.
+   */
   ask(text: string, options?: QuestionOptions): Promise<Answer>;
-  /** Like `ask` if the question has an answer. Otherwise it rejects to unwind the work, and the call queues the run and returns. Enqueue the job again after the answer. */
+  /**
+   * Like `ask` if the question has an answer.
+   * Otherwise it rejects to unwind the work, and the call queues the run and returns.
+   * Enqueue the job again after the answer.
+   */
   askAndRelease(text: string, options?: Omit<QuestionOptions, "needsWorker">): Promise<Answer>;
-  /** Passes the point of no return and calls `action`, unless a cancel came first. A retry calls `action` again, so make it idempotent. */
+  /**
+   * Passes the point of no return and calls `action`, unless a cancel came first.
+   * A retry calls `action` again, so make it idempotent.
+   */
   commit<T>(action: () => T | Promise<T>): Promise<T>;
-  /** Does `work` as the step `<id>.<name>`. A completed step is skipped, and gives the result that it had. Rejects if the step is cancelled or waits. */
+  /**
+   * Does `work` as the step `<id>.<name>`. A completed step is skipped, and gives the result that it had.
+   * Rejects if the step is cancelled or waits.
+   */
   step<T>(name: string | number, work: Work<T>, options?: StepOptions & ResultCodec<T>): Promise<T>;
 }
