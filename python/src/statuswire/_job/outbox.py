@@ -1,25 +1,32 @@
 """The outbox of a job, which outlasts outages and timeouts."""
 
 from collections.abc import Awaitable, Callable, Iterator
-from typing import TYPE_CHECKING, TypeVar
+from typing import Protocol, TypeVar
 
+from .._errors import StatuswireError
 from .._json import encode
 from .._outbox import Outbox
-
-if TYPE_CHECKING:
-    from .worker import JobWorker
+from .._session import Session
 
 T = TypeVar("T")
 
 LOG_PART = "log"
 
 
+class Retrier(Protocol):
+    """Repeats a request until the server decides."""
+
+    async def __call__(self, send: Callable[[], Awaitable[T]]) -> T: ...
+
+
 class JobOutbox(Outbox):
-    def __init__(self, worker: "JobWorker") -> None:
-        super().__init__(worker.session, worker.run.conversation, worker.stop_reporting)
+    def __init__(
+        self, session: Session, conversation: str, on_loss: Callable[[StatuswireError], None], retry: Retrier
+    ) -> None:
+        super().__init__(session, conversation, on_loss)
         self.starts_over = False
         """The parts may have an earlier attempt's text, which this attempt writes again."""
-        self._worker = worker
+        self._retry = retry
         self._categories: dict[str, str] = {}  # of the parts that were sent
 
     def loss_notices(self) -> Iterator[bytes]:
@@ -34,4 +41,4 @@ class JobOutbox(Outbox):
         return is_first and self.starts_over and part != LOG_PART
 
     async def _deliver(self, send: Callable[[], Awaitable[T]]) -> T:
-        return await self._worker.deliver(send)
+        return await self._retry(send)

@@ -69,7 +69,7 @@ class JobWorker(Worker):
                 parent.committing.add(self)
 
     def _open_outbox(self) -> JobOutbox:
-        return JobOutbox(self)
+        return JobOutbox(self.session, self.run.conversation, on_loss=self.stop_reporting, retry=self.deliver)
 
     async def start(self, has_waited: bool) -> None:
         """Returns when the work may begin. A delivery that has waited needs the server's reply for that."""
