@@ -15,11 +15,29 @@ const compactScript = {
   },
 };
 
+/** The imports that statuswire.js provides. */
+const inScript = /^@statuswire\/client(\/element|\/runs)?$|^\.\.?\/script\.ts$/;
+
+/**
+ * The pages import the client and the element from statuswire.js, which web.go also serves in assets/.
+ * A file that they import from client/src by its path is copied, so it must hold no state.
+ */
+const useScript = {
+  name: "use-script",
+  apply: "build",
+  enforce: "pre",
+  applyToEnvironment: ({ name }) => name === "client",
+  resolveId: (id) => (inScript.test(id) ? { id: "./statuswire.js", external: true } : undefined),
+  transformIndexHtml: () => [
+    { tag: "link", attrs: { rel: "modulepreload", crossorigin: true, href: "./assets/statuswire.js" }, injectTo: "head" },
+  ],
+};
+
 // The page is embedded into the server (web.go), which serves it under a strict
 // Content-Security-Policy: nothing inline, nothing from elsewhere.
 export default defineConfig({
   base: "./",
-  plugins: [compactStyles, compactScript],
+  plugins: [compactStyles, compactScript, useScript],
   resolve: { tsconfigPaths: true }, // @statuswire/client is the one beside it, from its sources
   build: {
     outDir: "dist", // public/.gitkeep goes with it, so that the folder stays

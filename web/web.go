@@ -70,7 +70,7 @@ func Built() bool {
 }
 
 // Handler serves the page at /, the page of a read-only link at /share, their files, and
-// /statuswire.js for other pages. Files under /assets/ have a hash in their name and are cached
+// /statuswire.js for other pages. Files with a hash in their name are cached
 // for a year; all others are revalidated on each request. It accepts only GET and HEAD, and is
 // safe for concurrent use.
 func Handler() http.Handler {
@@ -93,8 +93,12 @@ func newHandler(page fs.FS) http.Handler {
 			panic(err)
 		}
 	}
-	site.Publish(scriptPath)
-	for _, module := range onDemandPaths {
+	for _, module := range append([]string{scriptPath}, onDemandPaths...) {
+		// The pages load the modules from /assets/, because a proxy may pass only /share and /assets/.
+		// They are revalidated there too.
+		if file, ok := site[module]; ok {
+			site["/assets"+module] = file
+		}
 		site.Publish(module)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -213,3 +213,18 @@ func TestScriptIsSmallAndOpenToOtherOrigins(t *testing.T) {
 		t.Errorf("the page allows the origin %q", got)
 	}
 }
+
+func TestPagesGetTheScriptsModulesUnderAssets(t *testing.T) {
+	h := web.Handler()
+	for _, module := range []string{"/statuswire.js", "/statuswire-markdown-parser.js", "/statuswire-log-bar.js", "/statuswire-log-tools.js"} {
+		want := get(t, h, http.MethodGet, module, nil).Header.Get("ETag")
+		res := get(t, h, http.MethodGet, "/assets"+module, nil)
+		if got := res.Header.Get("ETag"); res.StatusCode != http.StatusOK || got != want {
+			t.Errorf("%s: status %d, ETag %s; want 200 and %s", module, res.StatusCode, got, want)
+		}
+		// The name has no hash, so a cached copy would outlast an upgrade.
+		if got := res.Header.Get("Cache-Control"); got != "no-cache" {
+			t.Errorf("%s: Cache-Control is %q, want no-cache", module, got)
+		}
+	}
+}

@@ -1,6 +1,9 @@
 // /statuswire.js: the element and the client in one module, for pages without a build.
+// The built-in pages load it too.
 
+import { RunElement } from "@statuswire/client/element";
 import { defaults } from "../../client/src/element/settings.ts";
+import { attachDefaults } from "./element-defaults.ts";
 
 export * from "@statuswire/client";
 export * from "@statuswire/client/element";
@@ -10,3 +13,4 @@ export * from "@statuswire/client/runs";
 export const server = import.meta.url.replace(/[?#].*/, "").replace(/[^/]*$/, "ws");
 
 defaults.server = server;
+attachDefaults(RunElement, defaults);

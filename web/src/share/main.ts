@@ -1,15 +1,14 @@
 // The page of a read-only link: /share#conversation=C&run=R&token=T. The token leaves the fragment
 // only in the connection's login.
 
-import { createClient, type StatuswireError } from "@statuswire/client";
-import { RunElement } from "@statuswire/client/element";
 import { make } from "../../../client/src/element/dom.ts";
 import { defaultLabels } from "../../../client/src/element/labels.ts";
-import { defaults } from "../../../client/src/element/settings.ts";
 import { shownStateOf, titleOf } from "../../../client/src/element/words.ts";
 import { isConversationId } from "../../../client/src/status.ts";
 import { expiryOf } from "../../../client/src/token.ts";
 import { webSocketUrl } from "../address.ts";
+import { defaultsOf } from "../element-defaults.ts";
+import { createClient, RunElement, type StatuswireError } from "../script.ts";
 import { fitText } from "./fit.ts";
 import { offerPlainText } from "./plain-text.ts";
 import { incomplete, type Problem, problemOf } from "./problems.ts";
@@ -49,7 +48,7 @@ function showLink(conversation: string, run: string | undefined, token: string, 
   element.addEventListener("statuswire-change", ({ detail: { runs: [shown] } }) => {
     document.title = shown ? `${defaultLabels[shownStateOf(shown)]}: ${titleOf(shown)}` : "Statuswire";
   });
-  defaults.eagerBytes = 1 << 20; // most logs get their line numbers without a click
+  defaultsOf(RunElement).eagerBytes = 1 << 20; // most logs get their line numbers without a click
   fitText(element);
 }
 

@@ -1,8 +1,7 @@
 // Says how long a link is valid, and when its runs may be deleted if that is earlier.
 
 import type { Client } from "@statuswire/client";
-import { RunRequests } from "../../../client/src/runs/requests.ts";
-import type { RunSummary } from "../../../client/src/runs/run.ts";
+import { runsOf, type RunSummary } from "@statuswire/client/runs";
 
 const dateOf = (time: number): string =>
   new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
@@ -28,8 +27,8 @@ export function showTerms(
     const isOutdated = first.keptUntil === undefined || (shown !== "" && keptUntilOf(first) < expiry);
     shown = `${first.state} ${first.id}`;
     if (!isOutdated) return show(keptUntilOf(first));
-    new RunRequests(client, first.conversation).get(first.id, false).then(
-      ({ run }) => show(keptUntilOf(run)),
+    runsOf(client, first.conversation).get(first.id, { parts: false }).then(
+      (run) => show(keptUntilOf(run)),
       () => {}, // the element explains what is wrong
     );
   };
