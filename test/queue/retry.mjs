@@ -1,4 +1,4 @@
-// docs/how-to/retry-and-wait.md as it is printed, with BullMQ on Redis and the page in Chromium.
+// docs/how-to/use-javascript.md as it is printed, with BullMQ on Redis and the page in Chromium.
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -20,7 +20,7 @@ import { startRedis } from "./redis.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const slow = { timeout: 3 * MAY_HANG.timeout };
-const howTo = await readFile(join(root, "docs", "how-to", "retry-and-wait.md"), "utf8");
+const howTo = await readFile(join(root, "docs", "how-to", "use-javascript.md"), "utf8");
 const printed = Object.fromEntries([...howTo.matchAll(/<!-- file: (\S+) -->\n```\w*\n([^]*?)```/g)].map(([, name, text]) => [name, text]));
 const redis = await startRedis();
 const { connection } = redis;

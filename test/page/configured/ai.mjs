@@ -297,7 +297,8 @@ for (const [guide, request] of Object.entries(routeRequests)) {
 }
 
 test("the how-to has streaming, approval and cancel in at most 40 lines", slow, async (t) => {
-  const howTo = await readFile(join(root, "docs", "how-to", "run-an-agent.md"), "utf8");
+  const guide = await readFile(join(root, "docs", "how-to", "use-javascript.md"), "utf8");
+  const howTo = guide.split(/^## /m).find((section) => section.startsWith("Report a job"));
   const files = Object.fromEntries([...howTo.matchAll(/<!-- file: (\S+) -->\n```\w+\n([^]*?)```/g)].map(([, name, text]) => [name, text]));
   const lines = [...howTo.matchAll(/^```\w+\n([^]*?)^```/gm)].flatMap(([, text]) => text.trimEnd().split("\n")).length;
   t.diagnostic(`${lines} lines, with blank lines and shell commands`);
@@ -326,7 +327,7 @@ test("the how-to has streaming, approval and cancel in at most 40 lines", slow, 
 
 test("the React how-to shows statuses and a run, and answers its question", slow, async (t) => {
   const [, app] = /```jsx\n([^]*?)```/.exec(await readFile(join(root, "docs", "how-to", "use-react.md"), "utf8"));
-  const [agent] = await snippetsOf("docs", "how-to", "run-an-agent.md");
+  const [agent] = await snippetsOf("docs", "how-to", "use-javascript.md");
   await server.run("conversation", "create", "demo", "--owner", "alice");
   const { folder, url } = await project(t, {
     ...siteFiles(await freePort()),
