@@ -62,14 +62,14 @@ func newPageRun(t *testing.T, s *statuswire) *docstest.PageRun {
 	return docstest.NewPageRun(t, root, nats, docstest.Server{Bin: s.Bin, DataDir: s.DataDir, HTTP: s.HTTP, Admin: s.Admin, NATS: s.NATS, Metrics: s.Metrics})
 }
 
-// offlineGo returns the variables with which the go command takes modules from the proxy, if any,
-// and from this machine's module cache. The checksums of those were verified for this module.
-func offlineGo(t *testing.T, proxy ...string) []string {
+// offlineGo returns the variables with which the go command takes modules from this machine's
+// module cache. The checksums of those were verified for this module.
+func offlineGo(t *testing.T) []string {
 	t.Helper()
 	cache, err := exec.Command("go", "env", "GOMODCACHE").Output()
 	testkit.Must(t, err)
-	proxies := "file://" + strings.Join(append(proxy, filepath.Join(strings.TrimSpace(string(cache)), "cache", "download")), ",file://")
-	return []string{"GOPROXY=" + proxies, "GONOSUMDB=*", "GOWORK=off"}
+	proxy := "file://" + filepath.Join(strings.TrimSpace(string(cache)), "cache", "download")
+	return []string{"GOPROXY=" + proxy, "GONOSUMDB=*", "GOWORK=off"}
 }
 
 // ownNATSGuide starts its own servers, unlike the other pages.
