@@ -101,9 +101,15 @@ func isMissing(from Sources, c status.ConversationID) bool {
 	return errors.Is(err, status.ErrConversationNotFound)
 }
 
+// isRefusedAsNotTheirs reports whether the current decision is that the conversation does not
+// exist, or that the user is not a member.
+func (d *Diagnosis) isRefusedAsNotTheirs() bool {
+	return strings.Contains(d.Access.Answer, string(codeNotTheirs))
+}
+
 func (d *Diagnosis) causeOfDecision(from Sources) Cause {
 	switch {
-	case !strings.Contains(d.Access.Answer, string(codeNotTheirs)):
+	case !d.isRefusedAsNotTheirs():
 		return Cause{Code: "refused", Problem: d.Summary, Fix: "See the code in brackets in the error reference."}
 	case isMissing(from, d.Conversation):
 		return Cause{

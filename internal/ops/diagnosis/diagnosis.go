@@ -139,7 +139,7 @@ func (d *Diagnosis) conclude() (finding, summary string) {
 // without access, so in that case the membership step says more.
 func (d *Diagnosis) whyRefused() string {
 	i := slices.IndexFunc(d.Access.Steps, func(s session.Step) bool { return s.Name == "membership" })
-	if i >= 0 && strings.Contains(d.Access.Answer, "not_theirs") {
+	if i >= 0 && d.isRefusedAsNotTheirs() {
 		return d.Access.Steps[i].Found
 	}
 	return d.Access.Answer
