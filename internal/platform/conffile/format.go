@@ -118,7 +118,10 @@ func quote(s string) string {
 // isBareKey reports whether the key is an ASCII identifier, which needs no quotes.
 func isBareKey(key string) bool {
 	for i, c := range key {
-		if !(c == '_' || 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || i > 0 && '0' <= c && c <= '9') {
+		switch {
+		case c == '_', 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z':
+		case i > 0 && '0' <= c && c <= '9':
+		default:
 			return false
 		}
 	}

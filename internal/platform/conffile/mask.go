@@ -29,7 +29,10 @@ func Mask(root *Node) *Node { return mask(root, "", false) }
 
 func mask(n *Node, key string, secret bool) *Node {
 	// The token block in statuswire.conf is not itself a secret.
-	secret = secret || secretKey.MatchString(key) && (n.Block() == nil || !strings.EqualFold(key, "token"))
+	isTokenBlock := n.Block() != nil && strings.EqualFold(key, "token")
+	if secretKey.MatchString(key) && !isTokenBlock {
+		secret = true
+	}
 	switch data := n.Data.(type) {
 	case Block:
 		block := Block{}
@@ -46,7 +49,8 @@ func mask(n *Node, key string, secret bool) *Node {
 		}
 		return n.With(list)
 	case string:
-		if data != "" && (secret || (n.Env != "" || n.Referenced) && !publicKey.MatchString(key)) {
+		mayBeSecret := (n.Env != "" || n.Referenced) && !publicKey.MatchString(key)
+		if data != "" && (secret || mayBeSecret) {
 			return n.With(Masked)
 		}
 		return n.With(maskText(data, urlKey.MatchString(key)))

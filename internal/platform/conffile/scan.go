@@ -92,7 +92,8 @@ func isSeparator(r rune) bool { return r == '=' || r == ':' }
 
 // endsValue reports whether r ends an unquoted value.
 func endsValue(r rune) bool {
-	return isLineEnd(r) || isBlank(r) || r == ';' || r == ',' || r == '}'
+	isDelimiter := r == ';' || r == ',' || r == '}'
+	return isLineEnd(r) || isBlank(r) || isDelimiter
 }
 
 // blockContext says what encloses a block.
@@ -206,7 +207,10 @@ func (s *scanner) entry(in blockContext) {
 	if isSeparator(s.peek()) {
 		s.next()
 		// Outside of a block other spaces, such as a form feed, begin the value.
-		s.skip(func(r rune) bool { return isBlank(r) || isLineEnd(r) || in == inValue && unicode.IsSpace(r) })
+		s.skip(func(r rune) bool {
+			isSpaceInBlock := in == inValue && unicode.IsSpace(r)
+			return isBlank(r) || isLineEnd(r) || isSpaceInBlock
+		})
 	}
 	switch {
 	case in == inValue && s.peek() == '}':
@@ -247,8 +251,14 @@ func (s *scanner) includePath(start int) {
 		s.visitor.Include(path, line, start, s.pos)
 		return
 	}
-	path := s.until(func(r rune) bool { return isLineEnd(r) || isBlank(r) || r == ';' || r == '}' || r == '\'' })
+	path := s.until(endsIncludePath)
 	s.visitor.Include(path, line, start, s.pos)
+}
+
+// endsIncludePath reports whether r ends an unquoted path.
+func endsIncludePath(r rune) bool {
+	isDelimiter := r == ';' || r == '}' || r == '\''
+	return isLineEnd(r) || isBlank(r) || isDelimiter
 }
 
 // value scans a key's value or a list element.

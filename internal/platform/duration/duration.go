@@ -30,7 +30,9 @@ func Parse(text string) (time.Duration, error) {
 			}
 		}
 		d, err := time.ParseDuration(number)
-		if err != nil || d > (math.MaxInt64-total)/scale || number != text && strings.ContainsAny(number, "+-") {
+		overflows := d > (math.MaxInt64-total)/scale
+		hasSignedPart := number != text && strings.ContainsAny(number, "+-")
+		if err != nil || overflows || hasSignedPart {
 			return 0, fmt.Errorf(`%.40q is not a duration such as "30s", "12h" or "7d"`, text)
 		}
 		total += d * scale

@@ -11,7 +11,7 @@ import (
 func ParseBase(address, what string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+	case err != nil || !HasWebScheme(u) || u.Hostname() == "":
 		return nil, errors.New("use the http:// or https:// URL of " + what)
 	case u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
 		return nil, errors.New("the URL must not have credentials, a query or a fragment")
@@ -19,4 +19,9 @@ func ParseBase(address, what string) (*url.URL, error) {
 	u.Path = strings.TrimRight(u.Path, "/")
 	u.RawPath = ""
 	return u, nil
+}
+
+// HasWebScheme reports whether the scheme of u is http or https.
+func HasWebScheme(u *url.URL) bool {
+	return u.Scheme == "http" || u.Scheme == "https"
 }

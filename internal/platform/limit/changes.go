@@ -88,7 +88,8 @@ func (c *Changes) AddRemote(now time.Time, name string, n int, rule Rule) {
 		if u.idle != nil {
 			c.idle.Remove(u.idle)
 		}
-		u.idleAt, u.idle = now, c.idle.PushBack(u)
+		u.idleAt = now
+		u.idle = c.idle.PushBack(u)
 		c.pruneLocked(now)
 	}
 	c.mu.Unlock()

@@ -81,14 +81,15 @@ type pacer struct {
 func (p *pacer) percent(now heapStats) int {
 	scanned := max(now.live+now.roots, 1) // what GOGC is a percentage of
 	if now.allocated-p.last.allocated >= scanned/2 && now.live <= p.last.live+scanned/8 {
-		p.busy = p.busy + 1
+		p.busy++
 		p.calm = 0
 	} else {
 		p.busy = 0
-		p.calm = p.calm + 1
+		p.calm++
 	}
 	p.last = now
-	p.hasHeadroom = p.busy >= busySamples || p.hasHeadroom && p.calm < calmSamples
+	keepsHeadroom := p.hasHeadroom && p.calm < calmSamples
+	p.hasHeadroom = p.busy >= busySamples || keepsHeadroom
 	if !p.hasHeadroom {
 		return defaultGCPercent
 	}

@@ -17,14 +17,23 @@ func Fill[T any](o, defaults T) T {
 // FillNonPositive is like Fill, but also replaces negative numbers that have a default.
 func FillNonPositive[T any](o, defaults T) T {
 	fill(reflect.ValueOf(&o).Elem(), reflect.ValueOf(defaults), func(v reflect.Value) bool {
-		return v.IsZero() || v.CanInt() && v.Int() < 0 || v.CanFloat() && v.Float() < 0
+		return v.IsZero() || isNegative(v)
 	})
 	return o
 }
 
+func isNegative(v reflect.Value) bool {
+	if v.CanInt() {
+		return v.Int() < 0
+	}
+	return v.CanFloat() && v.Float() < 0
+}
+
 func fill(o, defaults reflect.Value, unset func(reflect.Value) bool) {
 	for i := range o.NumField() {
-		switch field, d := o.Field(i), defaults.Field(i); {
+		field := o.Field(i)
+		d := defaults.Field(i)
+		switch {
 		case !field.CanSet() || d.IsZero():
 		case isPlainStruct(field.Type()):
 			fill(field, d, unset)

@@ -41,7 +41,9 @@ func (s *Secrets) addEmbedded(variable, text string) {
 	}
 	for _, login := range logins {
 		for _, found := range login.FindAllStringSubmatch(text, -1) {
-			switch user, password := found[1], found[2]; {
+			user := found[1]
+			password := found[2]
+			switch {
 			case isTrivial(user + ":" + password):
 				s.add(variable, user+":"+password+"@")
 			case isTrivial(password), password == user: // such as postgres:postgres

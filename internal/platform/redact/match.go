@@ -42,7 +42,8 @@ func (m *match) merge(other match) {
 // match follows all spellings at once, because one can be the beginning of another.
 func (s *secret) match(text []byte) (m match) {
 	var first, second [4]int
-	ends, next := first[:1], second[:0] // the offsets at which the characters so far can end
+	ends := first[:1] // the offsets at which the characters so far can end
+	next := second[:0]
 	for i, c := range s.characters {
 		for _, at := range ends {
 			for _, spelling := range c.spellings {
@@ -58,7 +59,8 @@ func (s *secret) match(text []byte) (m match) {
 		if len(next) == 0 {
 			return m
 		}
-		ends, next = next, ends[:0]
+		ends, next = next, ends
+		next = next[:0]
 	}
 	m.length = slices.Max(ends)
 	return m

@@ -66,7 +66,8 @@ func eachByte(format, text string) (escaped string) {
 }
 
 func isAlphanumeric(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+	isLetter := ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z')
+	return isLetter || ('0' <= c && c <= '9')
 }
 
 // base64LineLength is where the base64 command wraps.

@@ -54,5 +54,7 @@ func isLocation(name, value string) bool {
 		}
 	}
 	isOnlyKey := !secretName.MatchString(keyWord.ReplaceAllString(name, "_")) && !keyPurpose.MatchString(name)
-	return isOnlyKey && objectName.MatchString(value) || loginAddressName.MatchString(name) && plainAddress.MatchString(value)
+	isObject := isOnlyKey && objectName.MatchString(value)
+	isService := loginAddressName.MatchString(name) && plainAddress.MatchString(value)
+	return isObject || isService
 }

@@ -35,7 +35,8 @@ func (g *group) start(path string, args []string, attr *os.ProcAttr) (err error)
 
 // wait has no grace period, because Windows has no SIGTERM.
 func (g *group) wait(stop <-chan struct{}, _ time.Duration, _ func(error)) Exit {
-	pid, exited := g.process.Pid, make(chan Exit, 1)
+	pid := g.process.Pid
+	exited := make(chan Exit, 1)
 	go func() {
 		state, err := g.process.Wait()
 		exited <- Exit{Code: state.ExitCode(), Err: err}
@@ -44,12 +45,17 @@ func (g *group) wait(stop <-chan struct{}, _ time.Duration, _ func(error)) Exit 
 	for stopped := false; ; {
 		select {
 		case exit := <-exited:
-			exit.Stopped, exit.Survivors = stopped, survivors
+			exit.Stopped = stopped
+			exit.Survivors = survivors
 			return exit
 		case <-g.interrupts:
 		case <-stop:
-			stop, stopped = nil, true
-			if exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(pid)).Run() != nil && g.process.Kill() == nil {
+			stop = nil
+			stopped = true
+			if err := exec.Command("taskkill", "/T", "/F", "/PID", strconv.Itoa(pid)).Run(); err == nil {
+				continue
+			}
+			if err := g.process.Kill(); err == nil {
 				survivors = errors.New("the command may go on: taskkill could not end its descendants")
 			}
 		}

@@ -67,8 +67,10 @@ func (p *pipe) drain() bool {
 	if err != nil {
 		return false
 	}
-	for total, n := 0, 0; total < maxPipeBytes && !p.broken; total += n {
-		if raw.Control(func(fd uintptr) { n, err = syscall.Read(int(fd), p.buffer) }) != nil || n <= 0 {
+	var n int
+	for total := 0; total < maxPipeBytes && !p.broken; total += n {
+		controlErr := raw.Control(func(fd uintptr) { n, err = syscall.Read(int(fd), p.buffer) })
+		if controlErr != nil || n <= 0 {
 			return errors.Is(err, syscall.EAGAIN)
 		}
 		p.forward(n)

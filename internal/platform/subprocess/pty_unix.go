@@ -123,7 +123,10 @@ func (p *pseudoTerminal) copyModes() {
 }
 
 func (p *pseudoTerminal) setRealModes(modes unix.Termios) {
-	if modes == p.copied || p.job != nil && !p.job.inForeground() {
+	if modes == p.copied {
+		return
+	}
+	if p.job != nil && !p.job.inForeground() {
 		return
 	}
 	p.copied = modes

@@ -67,11 +67,15 @@ func (t *tree) kill(reap func()) (fatal bool, survivors error) {
 		dying := slices.ContainsFunc(c.unknown, func(p process) bool { return p.zombie })
 		for _, p := range c.members {
 			reached := kill(p.pid, 0)
-			fatal = fatal || reached && !p.zombie
+			if reached && !p.zombie {
+				fatal = true
+			}
 		}
 		for _, target := range c.targets {
 			// Only a lack of permission is final. A process that has just gone may have left a child.
-			dying = syscall.Kill(target, syscall.SIGKILL) != syscall.EPERM || dying
+			if err := syscall.Kill(target, syscall.SIGKILL); err != syscall.EPERM {
+				dying = true
+			}
 		}
 		if !dying || time.Now().After(deadline) {
 			return fatal, c.survivors()

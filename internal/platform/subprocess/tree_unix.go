@@ -100,7 +100,9 @@ func (t *tree) count() (c census) {
 	}
 	shared := map[int]bool{0: true, 1: true, syscall.Getpgrp(): true}
 	for _, p := range all {
-		shared[p.group] = shared[p.group] || !t.members[p.identity] && !t.isHelper(p) && !p.zombie
+		if !shared[p.group] {
+			shared[p.group] = !t.members[p.identity] && !t.isHelper(p) && !p.zombie
+		}
 	}
 	for _, p := range c.members {
 		target := -p.group
@@ -123,9 +125,15 @@ func (t *tree) isHelper(p process) bool {
 func (t *tree) isRoot(p process) bool {
 	known := p.group == t.group || t.members[p.identity]
 	if !t.adopts {
-		return known || p.session == t.session && hasMark(p.pid, t.mark)
+		if known {
+			return true
+		}
+		return p.session == t.session && hasMark(p.pid, t.mark)
 	}
-	return p.parent == os.Getpid() && (t.earlier == nil || known || p.pid == t.group || hasMark(p.pid, t.mark))
+	if p.parent != os.Getpid() {
+		return false
+	}
+	return t.earlier == nil || known || p.pid == t.group || hasMark(p.pid, t.mark)
 }
 
 // isForeign reports whether a process, or its group, is older than the command.
