@@ -65,7 +65,8 @@ type batch struct {
 func (b *batch) sendPending(ctx context.Context) {
 	inFlight := map[int]bool{}
 	sentAt := make([]time.Time, len(b.pending))
-	oldest, next := 0, 0 // pending[:oldest] has outcomes, pending[next:] is unsent
+	oldest := 0 // pending[:oldest] has outcomes
+	next := 0   // pending[next:] is unsent
 	timer := time.NewTimer(b.tryTimeout)
 	defer timer.Stop()
 	for {

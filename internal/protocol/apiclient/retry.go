@@ -147,7 +147,8 @@ func retryAfter(err error) time.Duration {
 // Unreachable reports whether a request failed before there was a connection.
 func Unreachable(err error) bool {
 	operation, ok := errors.AsType[*net.OpError](err)
-	return ok && operation.Op == "dial" || errors.As(err, new(locateError))
+	dialFailed := ok && operation.Op == "dial"
+	return dialFailed || errors.As(err, new(locateError))
 }
 
 // locateError means that the server's address is unknown.

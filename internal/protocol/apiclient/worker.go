@@ -40,8 +40,9 @@ func (w Worker) PassNoReturn(ctx context.Context) (status.Run, error) {
 
 // RunIsGone reports whether no later request about the run can succeed.
 func RunIsGone(err error) bool {
-	return errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation) || errors.Is(err, ErrStopped) ||
-		errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, status.ErrUnauthorized) // the last two follow a revoked key
+	notFound := errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation)
+	lostAccess := errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, status.ErrUnauthorized) // both follow a revoked key
+	return notFound || lostAccess || errors.Is(err, ErrStopped)
 }
 
 // SendHeartbeats keeps a run with the timeout alive until stop is closed, and passes each outcome to

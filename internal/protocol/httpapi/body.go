@@ -143,7 +143,9 @@ func (r *Request) discardBody() {
 		defer r.stopWatching()
 		body = r
 	}
-	for end, err := time.Now().Add(total), r.control.Flush(); err == nil && time.Now().Before(end); {
+	end := time.Now().Add(total)
+	err := r.control.Flush()
+	for err == nil && time.Now().Before(end) {
 		r.SetReadTimeout(min(pause, time.Until(end)))
 		_, err = io.CopyN(io.Discard, body, 64<<10)
 	}

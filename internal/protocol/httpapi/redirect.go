@@ -46,7 +46,8 @@ func RelativeRedirects(mux *http.ServeMux, subtrees ...string) http.Handler {
 		requested := r.URL.EscapedPath()
 		clean := path.Clean(cmp.Or(requested, "/"))
 		isSubtree := slices.ContainsFunc(subtrees, func(s string) bool { return clean == strings.TrimSuffix(s, "/") })
-		if isSubtree || clean != "/" && strings.HasSuffix(requested, "/") {
+		lostSlash := clean != "/" && strings.HasSuffix(requested, "/")
+		if isSubtree || lostSlash {
 			clean += "/"
 		}
 		if clean != requested {

@@ -81,7 +81,8 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (rt route) matches(segments []string) bool {
 	return slices.EqualFunc(rt.segments, segments, func(pattern, segment string) bool {
-		return pattern == segment || strings.HasPrefix(pattern, "{") && segment != ""
+		fillsWildcard := strings.HasPrefix(pattern, "{") && segment != ""
+		return pattern == segment || fillsWildcard
 	})
 }
 

@@ -11,7 +11,8 @@ func Matches(pattern, subject string) bool {
 			return subject != ""
 		}
 		s, sRest, sMore := strings.Cut(subject, ".")
-		if s == "" || p != "*" && p != s || pMore != sMore {
+		tokenMatches := s != "" && (p == "*" || p == s)
+		if !tokenMatches || pMore != sMore {
 			return false
 		}
 		if !pMore {
@@ -44,7 +45,8 @@ func IsPattern(subject string) bool {
 	}
 	for {
 		token, rest, more := strings.Cut(subject, ".")
-		if token == "" || token == ">" && more {
+		misplacedWildcard := token == ">" && more
+		if token == "" || misplacedWildcard {
 			return false
 		}
 		if !more {

@@ -75,7 +75,8 @@ func value(raw json.RawMessage, maxBytes int) json.RawMessage {
 		data, _ := strictjson.Encode(limited(decoded, stringBytes)) // decoded JSON always encodes
 		return data
 	}
-	if !ok || raw[0] != '"' && len(encode(minStringBytes)) > maxBytes {
+	keepsShape := ok && (raw[0] == '"' || len(encode(minStringBytes)) <= maxBytes)
+	if !keepsShape {
 		decoded = string(raw[:min(len(raw), maxBytes+1)])
 	}
 	return encode(sort.Search(maxBytes, func(n int) bool { return len(encode(n+1)) > maxBytes }))

@@ -86,7 +86,8 @@ func Entries(raw json.RawMessage) iter.Seq2[json.RawMessage, json.RawMessage] {
 			var name json.RawMessage
 			if raw[0] == '{' {
 				n := valueLen(rest)
-				name, rest = rest[:n:n], skipSpace(skipSpace(rest[n:])[1:]) // skip the colon
+				name = rest[:n:n]
+				rest = skipSpace(skipSpace(rest[n:])[1:]) // skip the colon
 			}
 			n := valueLen(rest)
 			if !yield(name, rest[:n:n]) {
