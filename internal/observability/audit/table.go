@@ -126,7 +126,8 @@ func (t *table) cost(r Record) int {
 func (t *table) addOverflow(now time.Time, e Event) (due time.Time) {
 	o := &t.overflow
 	if o.window == 0 {
-		o.window, o.due = t.window, now.Add(t.window)
+		o.window = t.window
+		o.due = now.Add(t.window)
 	}
 	o.addOverflow(Event{Time: e.Time, Kind: e.Kind, Count: e.Count}, t.name)
 	return o.due

@@ -92,5 +92,8 @@ func redact(s string) string {
 
 // mayHoldCredential is a fast check that avoids the regular expression for most strings.
 func mayHoldCredential(s string) bool {
-	return len(s) > 10 && (strings.Contains(s, "eyJ") || strings.Contains(s, "swk_")) || len(s) > 40 && strings.ContainsRune(s, 'S')
+	if len(s) > 10 && (strings.Contains(s, "eyJ") || strings.Contains(s, "swk_")) {
+		return true
+	}
+	return len(s) > 40 && strings.ContainsRune(s, 'S')
 }

@@ -84,7 +84,8 @@ func (t *Tracer) endDelivery(id trace.SpanID) {
 	}
 	delete(all.open, id)
 	if all.ended == nil || len(all.ended) >= maxDeliveries {
-		all.ended, all.prevEnded = map[trace.SpanID]struct{}{}, all.ended
+		all.prevEnded = all.ended
+		all.ended = map[trace.SpanID]struct{}{}
 	}
 	all.ended[id] = struct{}{}
 	d.timer.Stop()

@@ -49,8 +49,11 @@ func parseTraceparent(s string) traceparent {
 	var p traceparent
 	var version, flags [1]byte
 	ok := decodeHex(version[:], s) && decodeHex(p.trace[:], s[3:]) && decodeHex(p.span[:], s[36:]) && decodeHex(flags[:], s[53:])
+	if !ok || !p.valid() || version[0] == 0xff {
+		return traceparent{}
+	}
 	// Later versions may append fields.
-	if !ok || !p.valid() || version[0] == 0xff || len(s) > length && (version[0] == 0 || s[length] != '-') {
+	if len(s) > length && (version[0] == 0 || s[length] != '-') {
 		return traceparent{}
 	}
 	p.flags = trace.TraceFlags(flags[0])

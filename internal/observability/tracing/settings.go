@@ -15,6 +15,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
+
+	"github.com/statuswire/statuswire/internal/platform/httpclient"
 )
 
 const (
@@ -133,7 +135,7 @@ func (s *Settings) readEndpoint(name string, insecure bool) {
 		s.set(name, endpoint)
 	}
 	switch u, err := url.Parse(endpoint); {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+	case err != nil || !httpclient.HasWebScheme(u) || u.Hostname() == "":
 		s.ignore(name, "it must be a URL that begins with http:// or https://, such as http://collector:4318")
 	case u.User != nil || u.RawQuery != "":
 		s.ignore(name, "it must have no user, password or query: put credentials in "+otlpPrefix+"HEADERS")
@@ -200,7 +202,9 @@ func (s *Settings) checkCertificates(prefix string) {
 			s.ignore(prefix+"CERTIFICATE", "it must name a readable file with PEM certificates")
 		}
 	}
-	if cert, key := prefix+"CLIENT_CERTIFICATE", prefix+"CLIENT_KEY"; s.get(cert) != "" || s.get(key) != "" {
+	cert := prefix + "CLIENT_CERTIFICATE"
+	key := prefix + "CLIENT_KEY"
+	if s.get(cert) != "" || s.get(key) != "" {
 		if _, err := tls.LoadX509KeyPair(s.get(cert), s.get(key)); err != nil {
 			s.ignore(cert, "it and "+key+" must name readable PEM files with a certificate and its key")
 			s.set(key, "")
