@@ -49,11 +49,15 @@ func RetryDuringElection[T any](ctx context.Context, attemptTimeout time.Duratio
 // IsTransient reports whether a retry may succeed, because the stream has no leader or has just
 // lost it.
 func IsTransient(err error) bool {
+	if IsNoReply(err) {
+		return true
+	}
 	var api *jetstream.APIError
+	if errors.As(err, &api) && api.Code == http.StatusServiceUnavailable {
+		return true
+	}
 	var statusErr *status.Error
-	return IsNoReply(err) ||
-		errors.As(err, &api) && api.Code == http.StatusServiceUnavailable ||
-		errors.As(err, &statusErr) && statusErr.Code == http.StatusServiceUnavailable
+	return errors.As(err, &statusErr) && statusErr.Code == http.StatusServiceUnavailable
 }
 
 // IsNoReply reports whether err means that a request got no reply.

@@ -38,7 +38,8 @@ func (v *voter) promise(c claim) bool {
 	defer v.mu.Unlock()
 	now := time.Now()
 	ownSuccessor := c.Node == v.promised.Node && c.Term >= v.promised.Term
-	if v.returned[c.Node] == c.Term || now.Before(v.until) && !ownSuccessor {
+	promisedToOther := now.Before(v.until) && !ownSuccessor
+	if v.returned[c.Node] == c.Term || promisedToOther {
 		return false
 	}
 	v.promised = c

@@ -15,7 +15,11 @@ func Running(p *Peers, node string) bool {
 	defer p.mu.Unlock()
 	m := p.others[node]
 	now := time.Now()
-	return node == p.self.Name || m != nil && !p.silentLocked(m, now) || p.reportedLocked(now)[node]
+	if node == p.self.Name {
+		return true
+	}
+	inContact := m != nil && !p.silentLocked(m, now)
+	return inContact || p.reportedLocked(now)[node]
 }
 
 // Forget makes all reachable nodes drop a lost node without waiting for SilentRetention, and

@@ -73,7 +73,8 @@ func (m *member) inheritFrom(last *member) {
 		m.duplicateName = last.duplicateName
 		m.clock = last.clock
 	default:
-		m.previousStart, m.duplicateName = last.Since, last.duplicateName || m.Since.Equal(last.previousStart)
+		m.duplicateName = last.duplicateName || m.Since.Equal(last.previousStart)
+		m.previousStart = last.Since
 	}
 }
 
