@@ -95,7 +95,8 @@ func (s *Streams) collect(ctx context.Context, stream string, count *syncVotes, 
 				return !done
 			})
 		}
-		if done || mixed && err == nil && len(pending) == 0 {
+		allCapableReplied := err == nil && len(pending) == 0
+		if done || (mixed && allCapableReplied) {
 			return nil
 		}
 		if !backoff.Wait(ctx.Done()) {

@@ -70,7 +70,9 @@ func (f storeDir) watchLoad() (*loadWatch, error) {
 			return nil, accessError(f.Dir, err)
 		}
 		w.keys = append(w.keys, keys...)
-		if s.account == f.Status && s.name == StreamStatus || s.account == f.State && slices.Contains(f.StateStreams, s.name) {
+		isStatusStream := s.account == f.Status && s.name == StreamStatus
+		isStateStream := s.account == f.State && slices.Contains(f.StateStreams, s.name)
+		if isStatusStream || isStateStream {
 			w.expected = append(w.expected, s)
 		}
 	}

@@ -108,7 +108,8 @@ func (l *serverLog) log(level slog.Level, format string, args []any) {
 	if level >= slog.LevelWarn {
 		l.load.onWarning(text)
 	}
-	if level >= slog.LevelError || level >= slog.LevelWarn && l.load.err() != nil {
+	countsAsError := level >= slog.LevelError || (level >= slog.LevelWarn && l.load.err() != nil)
+	if countsAsError {
 		pause.Wake(l.errorLogged)
 	}
 	l.logger.Log(loglimit.Context(classifyLine(format, text)), level, text)

@@ -110,7 +110,8 @@ func (p *replicaProgress) add(s replicaSample, now time.Time) {
 	if !s.LeaderReplied { // an election says nothing about the replica; package quorum reports a long one
 		return
 	}
-	if s.Surplus || s.Fault == "" && s.LocalSeq >= s.LeaderSeq {
+	caughtUp := s.Fault == "" && s.LocalSeq >= s.LeaderSeq
+	if s.Surplus || caughtUp {
 		*p = replicaProgress{currentAt: now}
 		return
 	}
@@ -135,7 +136,8 @@ func (p *replicaProgress) add(s replicaSample, now time.Time) {
 	default:
 		p.misses++
 	}
-	if p.problem != "" || p.misses > 0 && now.Sub(p.currentAt) > lagTolerance {
+	lagsTooLong := p.misses > 0 && now.Sub(p.currentAt) > lagTolerance
+	if p.problem != "" || lagsTooLong {
 		p.problem = problem
 	}
 }

@@ -81,7 +81,8 @@ func (f storeDir) checkIdentity(stored datadir.Identity) error {
 	peers := f.peers()
 	// A version that writes no marker may have refilled the directory under another node name.
 	outdated := len(peers) > 0 && !slices.Contains(peers, peerID(stored.ServerName))
-	if stored.ServerName == "" || outdated && stored.ServerName != configured.ServerName {
+	mayBeRefilled := outdated && stored.ServerName != configured.ServerName
+	if stored.ServerName == "" || mayBeRefilled {
 		return f.checkRaftIdentity(peers)
 	}
 	switch {

@@ -186,8 +186,11 @@ func (f storeDir) ApplyKey(stores []fileStore) error {
 
 func (f storeDir) planKeyChanges(s fileStore, changes *keyChanges) error {
 	meta, err := f.readKey(s, filepath.Join(s.dir, server.JetStreamMetaFileKey), "")
-	if err != nil || meta.size > 0 && !meta.decryptable {
-		return err // nats-server reports such a store and leaves it alone
+	if err != nil {
+		return err
+	}
+	if meta.size > 0 && !meta.decryptable {
+		return nil // nats-server reports such a store and leaves it alone
 	}
 	blocks, err := s.blocks(".blk")
 	if err != nil {

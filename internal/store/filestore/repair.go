@@ -122,7 +122,8 @@ func (b *block) check() (end uint64, faulty map[string]*server.SimpleState) {
 	for end >= first && b.deleted.Exists(end) {
 		end--
 	}
-	if end < first || last == b.checkedLast && end == b.checkedEnd {
+	alreadyChecked := last == b.checkedLast && end == b.checkedEnd
+	if end < first || alreadyChecked {
 		return end, nil
 	}
 	(*b.subjects).IterFast(func(name []byte, entry *server.SimpleState) bool {

@@ -43,11 +43,13 @@ func canSetBlockSize(store reflect.Type) bool {
 }
 
 func canRepair(store reflect.Type) bool {
-	return hasBlocks(store) &&
-		has[sync.RWMutex](store, "blks.mu") &&
-		has[uint64](store, "blks.first.seq") &&
+	if !hasBlocks(store) || !has[sync.RWMutex](store, "blks.mu") {
+		return false
+	}
+	hasSequences := has[uint64](store, "blks.first.seq") &&
 		has[uint64](store, "blks.last.seq") &&
-		has[avl.SequenceSet](store, "blks.dmap") &&
+		has[avl.SequenceSet](store, "blks.dmap")
+	return hasSequences &&
 		has[*stree.SubjectTree[server.SimpleState]](store, "blks.fss") &&
 		has[bool](reflect.TypeFor[server.SimpleState](), "lastNeedsUpdate")
 }

@@ -59,7 +59,12 @@ func (f filter) selects(subject string) bool {
 // matches reports whether a message of the conversation passes the filter, ignoring its
 // position.
 func (f filter) matches(m Message) bool {
-	if f.categories != nil && !f.categories[m.Subject] || m.Time.Before(f.since) || f.withoutDeltas && isDelta(m) {
+	switch {
+	case f.categories != nil && !f.categories[m.Subject]:
+		return false
+	case m.Time.Before(f.since):
+		return false
+	case f.withoutDeltas && isDelta(m):
 		return false
 	}
 	return f.priority == "" || status.MustDeliver(m.Header) || status.Priority(m.Header.Get(status.HeaderPriority)).AtLeast(f.priority)

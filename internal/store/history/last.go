@@ -48,7 +48,8 @@ func (p *Replay) beginSearch(ctx context.Context) error {
 	if p.epochFixed && p.epoch != state.epoch {
 		return ErrEpochMismatch
 	}
-	p.epoch, p.epochFixed = state.epoch, true // the search result is valid only in this epoch
+	p.epoch = state.epoch
+	p.epochFixed = true // the search result is valid only in this epoch
 	if err := p.beginPass(ctx); err != nil {
 		return err
 	}

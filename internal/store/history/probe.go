@@ -32,7 +32,8 @@ type probe struct {
 func (r *Reader) lastOfEachWithSequence(ctx context.Context, subjects []string, from uint64) (Snapshot, error) {
 	if p := r.probe.Load(); p != nil && time.Since(p.foundAt) < probeTTL {
 		s, ok, err := r.lastWithProbe(ctx, subjects, from, p)
-		if ok || err != nil && !errors.Is(err, ErrTooManySubjects) && !errors.Is(err, ErrUnavailable) {
+		canFallBack := err == nil || errors.Is(err, ErrTooManySubjects) || errors.Is(err, ErrUnavailable)
+		if ok || !canFallBack {
 			return s, err
 		}
 		r.probe.CompareAndSwap(p, nil)

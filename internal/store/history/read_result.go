@@ -29,7 +29,10 @@ func (read *readResult) lastSequence() uint64 { return read.chunks[len(read.chun
 // not worthwhile, or the segments do not cover the next sequence.
 func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, error) {
 	ps := p.pass
-	if p.r.wasPurged != nil && p.r.wasPurged(p.filter.conversation) || !p.r.segments.shouldShare(ps.next, ps.target, ps.upTo) {
+	if p.r.wasPurged != nil && p.r.wasPurged(p.filter.conversation) {
+		return readResult{}, false, nil
+	}
+	if share := p.r.segments.recordInterest(ps.next, ps.target, ps.upTo); !share {
 		return readResult{}, false, nil
 	}
 	read := readResult{upTo: p.after}
@@ -39,7 +42,8 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 		if err != nil {
 			return readResult{}, false, err
 		}
-		if pc == nil || len(read.chunks) > 0 && pc.epoch != read.epoch {
+		continuesRead := pc != nil && (len(read.chunks) == 0 || pc.epoch == read.epoch)
+		if !continuesRead {
 			return read, len(read.chunks) > 0, nil
 		}
 		read.epoch = pc.epoch

@@ -229,7 +229,8 @@ func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, 
 	}
 	if ok {
 		state, err := p.stateAfter(ctx, read)
-		if err != nil || state.epoch == read.epoch && state.last >= read.lastSequence() {
+		stale := err == nil && (state.epoch != read.epoch || state.last < read.lastSequence())
+		if !stale {
 			p.emptyReads = 0 // progress was made
 			return read, state, err
 		}

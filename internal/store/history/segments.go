@@ -134,14 +134,14 @@ func (s *segments) dropLocked(index uint64, g *segment) {
 	delete(s.byIndex, index)
 }
 
-// shouldShare records a replay's interest in the range [from, to], and reports whether it
+// recordInterest records a replay's interest in the range [from, to], and reports whether it
 // should read that range from segments. end is the stream's last sequence.
 //
 // This is the ski rental rule: missing segments are fetched once recent filtered scans of them
 // have cost as much as fetching would. The total cost is thus at most twice the optimum, and
 // replays that are few or far apart use a filter. Segments that are already cached cost
 // nothing, and save this replay's scan.
-func (s *segments) shouldShare(from, to, end uint64) bool {
+func (s *segments) recordInterest(from, to, end uint64) (share bool) {
 	begin := indexOf(from)
 	last := indexOf(to)
 	if last-begin >= maxSegments {

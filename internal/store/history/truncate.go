@@ -96,7 +96,10 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 
 // older returns the message with the lower sequence, ignoring a zero Message.
 func older(a, b Message) Message {
-	if a.Sequence == 0 || b.Sequence != 0 && b.Sequence < a.Sequence {
+	if a.Sequence == 0 {
+		return b
+	}
+	if b.Sequence != 0 && b.Sequence < a.Sequence {
 		return b
 	}
 	return a

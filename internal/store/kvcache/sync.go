@@ -17,7 +17,8 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 	next, err := b.edit(ctx, key, func(e *Entry[T]) (Decision[T], error) {
 		decision, err := decide(e)
 		// A repeated deletion fails with "not found", and must be synced too.
-		needed = !decision.SkipSync && (err == nil || e.State == Absent && e.Revision > 0)
+		deletedBefore := e.State == Absent && e.Revision > 0
+		needed = !decision.SkipSync && (err == nil || deletedBefore)
 		return decision, err
 	})
 	if needed && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrConflict) {

@@ -207,7 +207,9 @@ func (v *view[T]) replace(t *table[T]) []string {
 	var changed, vanished []string
 	for key, e := range t.entries {
 		before := old.entries[key]
-		if before == nil && e.State == Absent || before != nil && v.codec.equalEntries(before, e) && !old.unannounced[key] {
+		stillAbsent := before == nil && e.State == Absent
+		alreadyAnnounced := before != nil && v.codec.equalEntries(before, e) && !old.unannounced[key]
+		if stillAbsent || alreadyAnnounced {
 			continue
 		}
 		changed = append(changed, key)

@@ -154,8 +154,11 @@ func (b *Bucket[T]) revisionOf(ctx context.Context, msg *nats.Msg) uint64 {
 // isTransient reports whether retrying a write may succeed: the stream has no leader, has just
 // lost it, or is still storing the first attempt.
 func isTransient(err error) bool {
+	if leader.IsTransient(err) {
+		return true
+	}
 	var api *jetstream.APIError
-	return leader.IsTransient(err) || errors.As(err, &api) && api.ErrorCode == errCodeDuplicateInFlight
+	return errors.As(err, &api) && api.ErrorCode == errCodeDuplicateInFlight
 }
 
 // expectedRevision returns the revision for a write's compare-and-swap. A delete marker may

@@ -52,9 +52,11 @@ func withoutActSubjects(account *server.Account, p *server.Permissions) (_ *serv
 		publish = *all.Publish
 	}
 	// Without an allow list everything is allowed, unless the user may only send responses.
-	allowed := len(publish.Allow) == 0 && all.Response == nil ||
+	unrestricted := len(publish.Allow) == 0 && all.Response == nil
+	allowed := unrestricted ||
 		slices.ContainsFunc(publish.Allow, func(subject string) bool { return server.SubjectsCollide(subject, runop.AllActSubjects) })
-	if !allowed || account == nil || account.Name != AccountStatus && account.Name != AccountLimited {
+	hasActSubjects := account != nil && (account.Name == AccountStatus || account.Name == AccountLimited)
+	if !allowed || !hasActSubjects {
 		return p, false
 	}
 	publish.Deny = append(slices.Clip(publish.Deny), runop.AllActSubjects)

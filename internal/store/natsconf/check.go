@@ -219,7 +219,10 @@ func (c *checker) checkComponent(p Component) {
 }
 
 func hasAllowLists(p *server.Permissions) bool {
-	return p != nil && p.Publish != nil && p.Publish.Allow != nil && p.Subscribe != nil && p.Subscribe.Allow != nil
+	if p == nil || p.Publish == nil || p.Subscribe == nil {
+		return false
+	}
+	return p.Publish.Allow != nil && p.Subscribe.Allow != nil
 }
 
 func (c *checker) user(variable string) *server.NkeyUser {
@@ -326,7 +329,9 @@ func lookUp(n *conffile.Node, path ...string) (any, conffile.Location) {
 // TLS.
 func (c *checker) warnAboutPlaintextPort() {
 	host := c.server.Host
-	if ip := net.ParseIP(host); c.server.TLSConfig != nil || host == "localhost" || ip != nil && ip.IsLoopback() {
+	ip := net.ParseIP(host)
+	isLoopbackIP := ip != nil && ip.IsLoopback()
+	if c.server.TLSConfig != nil || host == "localhost" || isLoopbackIP {
 		return
 	}
 	c.opts.Logger.Warn("the NATS port is reachable from other hosts without TLS; listen on a loopback address, or add this to nats.conf",

@@ -84,12 +84,20 @@ func (c *checker) checkSubmissions(user string, account *server.Account, p *serv
 	}
 	for _, subject := range p.Publish.Allow {
 		tokens := strings.Split(subject, ".")
-		if tokens[0] != "submit" || len(tokens) != 3 && !(len(tokens) == 4 && tokens[3] == ">") || tokens[1] == ">" || tokens[2] == ">" {
+		if !lacksNodeToken(tokens) {
 			continue
 		}
 		c.errorf(keyPath("accounts", account.Name, "users"), "the user %s may publish %q, which lacks the token for the receiving node: use %q", user, subject,
 			fmt.Sprintf("submit.*.%s", strings.Join(tokens[1:], ".")))
 	}
+}
+
+// lacksNodeToken reports whether a subject has the form "submit.A.B" or "submit.A.B.>".
+func lacksNodeToken(tokens []string) bool {
+	if len(tokens) == 4 && tokens[3] == ">" {
+		tokens = tokens[:3]
+	}
+	return len(tokens) == 3 && tokens[0] == "submit" && tokens[1] != ">" && tokens[2] != ">"
 }
 
 // nameOf returns a public key's variable name in nats.conf, or the key itself if it has none.

@@ -34,7 +34,9 @@ func merge(key string, base, original, file *conffile.Node) *conffile.Node {
 
 // isNested reports whether both are blocks, or both are lists.
 func isNested(a, b *conffile.Node) bool {
-	return a.Block() != nil && b.Block() != nil || a.List() != nil && b.List() != nil
+	bothBlocks := a.Block() != nil && b.Block() != nil
+	bothLists := a.List() != nil && b.List() != nil
+	return bothBlocks || bothLists
 }
 
 func mergeBlocks(base, original, file *conffile.Node) *conffile.Node {

@@ -30,11 +30,15 @@ func (c *Config) CheckOwnRoute(ctx context.Context) error {
 		host := r.Hostname()
 		port := r.Port()
 		label, _, _ := strings.Cut(host, ".")
-		if slices.Contains(own, strings.ToLower(host)) || net.ParseIP(host) == nil && slices.Contains(own, strings.ToLower(label)) {
+		hasOwnLabel := net.ParseIP(host) == nil && slices.Contains(own, strings.ToLower(label))
+		if slices.Contains(own, strings.ToLower(host)) || hasOwnLabel {
 			return nil
 		}
 		addresses, err := net.DefaultResolver.LookupHost(ctx, host)
-		if err != nil || c.listensOn(port) && slices.ContainsFunc(addresses, isLocal) {
+		if err != nil {
+			return nil // the name may be this server's
+		}
+		if c.listensOn(port) && slices.ContainsFunc(addresses, isLocal) {
 			return nil
 		}
 		hosts = append(hosts, r.Host)

@@ -63,7 +63,8 @@ func (c *checker) checkRoleTemplates() {
 			continue
 		}
 		for _, subject := range u.Permissions.Publish.Allow {
-			if subject == ">" || strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, "."+role) {
+			allowsOtherCaller := strings.HasPrefix(subject, "admin.") && !strings.HasSuffix(subject, "."+role)
+			if subject == ">" || allowsOtherCaller {
 				c.errorf(keyPath("accounts"), "the user $%s may publish %q and could impersonate any key: end the subject with the caller, as in admin.conversation.*.%s", variable, subject, role)
 			}
 		}

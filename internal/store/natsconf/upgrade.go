@@ -148,7 +148,8 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 	if !slices.ContainsFunc(subjects, needsOperators) {
 		return account
 	}
-	if publish == nil && user.Get("permissions", "publish", "deny") == nil || subscribe == nil || slices.ContainsFunc(subjects, needsStatus) {
+	publishesAnything := publish == nil && user.Get("permissions", "publish", "deny") == nil
+	if publishesAnything || subscribe == nil || slices.ContainsFunc(subjects, needsStatus) {
 		u.warn(user, "administration and the audit are now in account OPS, and this user stays in STATUS: add a second user to OPS for them")
 		return account
 	}
@@ -159,7 +160,13 @@ func (u *upgrader) newAccount(account string, user *conffile.Node) string {
 // needsOperators reports whether a subject is no longer available in the account STATUS.
 func needsOperators(subject string) bool {
 	tokens := strings.Split(subject, ".")
-	return tokens[0] == "admin" || tokens[0] == "audit" || tokens[0] == "$JS" && (slices.Contains(tokens, "AUDIT") || slices.Contains(tokens, "KV_directory"))
+	switch tokens[0] {
+	case "admin", "audit":
+		return true
+	case "$JS":
+		return slices.Contains(tokens, "AUDIT") || slices.Contains(tokens, "KV_directory")
+	}
+	return false
 }
 
 // needsStatus reports whether a subject is unavailable in the account OPS.

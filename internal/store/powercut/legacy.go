@@ -68,10 +68,14 @@ func readBlockTimes(streamDir string) blockTimes {
 		return blockTimes{}
 	}
 	data, err := os.ReadFile(filepath.Join(streamDir, block))
-	if err != nil || len(data) >= tombstoneBytes && binary.LittleEndian.Uint32(data[len(data)-tombstoneBytes:]) == tombstoneBytes {
+	if err != nil || endsWithTombstone(data) {
 		return blockTimes{}
 	}
 	return blockTimes{at, modTimeOf("obs")}
+}
+
+func endsWithTombstone(block []byte) bool {
+	return len(block) >= tombstoneBytes && binary.LittleEndian.Uint32(block[len(block)-tombstoneBytes:]) == tombstoneBytes
 }
 
 // isAheadOf reports whether the last block was modified after the last status that it still

@@ -31,7 +31,9 @@ func (g *Guard) NotifyWrite() {
 func (g *Guard) Run(ctx context.Context) {
 	tick := time.NewTicker(sampleInterval)
 	defer tick.Stop()
-	for writing, samples := g.writing, 0; ; {
+	writing := g.writing
+	samples := 0
+	for {
 		select {
 		case <-ctx.Done():
 			return

@@ -47,7 +47,7 @@ func (b *restartBackoff) probeBytes() int64 {
 // for GiveUpAfter.
 func (b *restartBackoff) recordRestart(now time.Time, succeeded bool) (giveUp bool) {
 	switch {
-	case b.lastRestart.IsZero() || succeeded && now.Sub(b.lastRestart) >= b.opts.Calm:
+	case b.lastRestart.IsZero(), succeeded && now.Sub(b.lastRestart) >= b.opts.Calm:
 		b.recurrences = 0
 	default:
 		b.recurrences++

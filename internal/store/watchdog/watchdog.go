@@ -267,8 +267,12 @@ func (w *Watchdog) wantsRestart(faults []Fault) bool {
 	failed := false
 	missing := false
 	for _, f := range faults {
-		failed = failed || f.Stays && !f.Gone
-		missing = missing || f.Stays && f.Gone
+		switch {
+		case f.Stays && f.Gone:
+			missing = true
+		case f.Stays:
+			failed = true
+		}
 	}
 	switch {
 	case !missing:
