@@ -271,10 +271,15 @@ func (c *Credential) ensure(ctx context.Context, b Client, login session.Login, 
 }
 
 func (r requirement) satisfiedBy(g *session.Grant) bool {
-	return g != nil && !g.Expired(time.Now()) &&
-		(r.user == "" || r.user == g.User) &&
-		(r.join == "" || g.Covers(r.join)) &&
-		!slices.ContainsFunc(r.conversations, func(id status.ConversationID) bool { return !g.Covers(id) })
+	switch {
+	case g == nil || g.Expired(time.Now()):
+		return false
+	case r.user != "" && r.user != g.User:
+		return false
+	case r.join != "" && !g.Covers(r.join):
+		return false
+	}
+	return !slices.ContainsFunc(r.conversations, func(id status.ConversationID) bool { return !g.Covers(id) })
 }
 
 // setGrant replaces the grant and applies it to all attached clients.

@@ -35,7 +35,9 @@ func Subscribe(g *session.Grant, subject, queue string, extend ExtendFunc) clien
 		}
 		return clienterr.Refusal{}
 	}
-	if _, ok := status.ConversationOf(subject); !ok && !isInbox(subject) || IsRequest(subject) {
+	_, inConversation := status.ConversationOf(subject)
+	served := (inConversation || isInbox(subject)) && !IsRequest(subject)
+	if !served {
 		return clienterr.Refusal{Metric: metrics.RefusalPermission, Reason: clienterr.ReasonNotServed}
 	}
 	return clienterr.Refusal{}

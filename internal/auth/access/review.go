@@ -281,7 +281,10 @@ func (c *Credential) setCategories(id status.ConversationID, categories []string
 // requests a new grant. If that fails transiently, the reduced grant stays in effect.
 func (c *Credential) review(covered []status.ConversationID) {
 	lost, failed := c.removeLostAccess(covered)
-	if !lost && len(failed) == 0 || c.access.dropIfIdle(c) {
+	if !lost && len(failed) == 0 {
+		return
+	}
+	if dropped := c.access.dropIfIdle(c); dropped {
 		return
 	}
 	c.access.reviews.scheduleRetry(failed)

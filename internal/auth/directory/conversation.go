@@ -51,7 +51,8 @@ func (c Conversation) HasCategory(cat status.Category) bool {
 
 // Equal compares everything but Created.
 func (c Conversation) Equal(d Conversation) bool {
-	return c.ID == d.ID && c.Title == d.Title && c.Owner == d.Owner && slices.Equal(c.Members, d.Members) && slices.Equal(c.Categories, d.Categories)
+	sameAccess := c.Owner == d.Owner && slices.Equal(c.Members, d.Members) && slices.Equal(c.Categories, d.Categories)
+	return c.ID == d.ID && c.Title == d.Title && sameAccess
 }
 
 // Normalized returns a copy in canonical form: Title cut to its limit, members in ascending

@@ -20,7 +20,12 @@ func (s Search) Matcher() func(Conversation) bool {
 	has := func(in string) bool { return strings.Contains(strings.ToLower(in), text) }
 	userHas := func(u status.UserID) bool { return has(string(u)) }
 	return func(c Conversation) bool {
-		return (s.Owner == "" || c.Owner == s.Owner) && (s.Member == "" || c.Admits(s.Member)) &&
-			(has(string(c.ID)) || has(c.Title) || userHas(c.Owner) || slices.ContainsFunc(c.Members, userHas))
+		if s.Owner != "" && c.Owner != s.Owner {
+			return false
+		}
+		if s.Member != "" && !c.Admits(s.Member) {
+			return false
+		}
+		return has(string(c.ID)) || has(c.Title) || userHas(c.Owner) || slices.ContainsFunc(c.Members, userHas)
 	}
 }

@@ -41,7 +41,11 @@ func parseJWS(token string) (jws, *TokenError) {
 }
 
 func isCompact(r rune) bool {
-	return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '-' || r == '_' || r == '.'
+	switch {
+	case 'a' <= r && r <= 'z', 'A' <= r && r <= 'Z', '0' <= r && r <= '9':
+		return true
+	}
+	return r == '-' || r == '_' || r == '.'
 }
 
 func (t *jws) readHeader(segment string) *TokenError {

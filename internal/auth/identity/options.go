@@ -289,7 +289,7 @@ func (is Issuer) Validate() error {
 func (j JWKS) checkURL(name, address, example string) (*url.URL, error) {
 	u, err := url.Parse(address)
 	switch {
-	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Host == "" || !httpclient.HasWebScheme(u):
 		return nil, fmt.Errorf("%s is not a URL like %q", name, example) // err would quote the URL
 	case u.User != nil:
 		return nil, fmt.Errorf("%s contains a user or a password: remove them, a key set is public", name)

@@ -114,7 +114,8 @@ func (f fields) material() (any, error) {
 // restrict applies the key's use, key_ops and alg members.
 func (f fields) restrict(k *Key) error {
 	use, err := f.optionalString("use")
-	if err != nil || use != "" && use != "sig" {
+	hasOtherUse := use != "" && use != "sig"
+	if err != nil || hasOtherUse {
 		return errors.New("its use is not sig")
 	}
 	if raw, present := f["key_ops"]; present {

@@ -49,7 +49,9 @@ func (c *connection) sample() {
 	}
 	c.closed = c.closing
 	c.closing = !c.client.Open()
-	if n := c.client.Published(); n != c.published || c.closed && !c.client.ClosedByClient() {
+	n := c.client.Published()
+	mayHavePublished := n != c.published || (c.closed && !c.client.ClosedByClient())
+	if mayHavePublished {
 		c.published = n
 		c.end = ongoing
 	}
@@ -171,7 +173,8 @@ func (p *publisher) spans(counted map[*connection]bool) []span {
 	all := slices.Clone(p.past)
 	for _, c := range p.connections {
 		s := c.span
-		if c.client.Published() != c.published || !counted[c] && !c.client.ClosedByClient() {
+		mayHavePublished := c.client.Published() != c.published || (!counted[c] && !c.client.ClosedByClient())
+		if mayHavePublished {
 			s.end = ongoing
 		}
 		all = append(all, s)

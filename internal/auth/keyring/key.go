@@ -219,9 +219,10 @@ func (k Key) validateCategories() error {
 
 // Equal compares everything but Created.
 func (k Key) Equal(l Key) bool {
-	return k.Name == l.Name && k.Role == l.Role && k.Public == l.Public && k.TokenHash == l.TokenHash && k.Generation == l.Generation &&
-		k.ActForUsers == l.ActForUsers && k.ManageConversations == l.ManageConversations &&
-		slices.Equal(k.Categories, l.Categories) && slices.Equal(k.Conversations, l.Conversations)
+	sameCredential := k.Public == l.Public && k.TokenHash == l.TokenHash && k.Generation == l.Generation
+	sameRights := k.Role == l.Role && k.ActForUsers == l.ActForUsers && k.ManageConversations == l.ManageConversations
+	sameScope := slices.Equal(k.Categories, l.Categories) && slices.Equal(k.Conversations, l.Conversations)
+	return k.Name == l.Name && sameCredential && sameRights && sameScope
 }
 
 // normalized returns the key in its stored form.
@@ -252,7 +253,9 @@ func decode(name string, data []byte) (Key, error) {
 	}
 	// An unrestricted key omits the field. An empty list is ambiguous: it could mean all or
 	// none.
-	if k.Categories != nil && len(k.Categories) == 0 || k.Conversations != nil && len(k.Conversations) == 0 {
+	emptyCategories := k.Categories != nil && len(k.Categories) == 0
+	emptyConversations := k.Conversations != nil && len(k.Conversations) == 0
+	if emptyCategories || emptyConversations {
 		return Key{}, errors.New("value has an empty list of categories or conversations")
 	}
 	return k.normalized(), nil

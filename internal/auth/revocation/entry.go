@@ -107,8 +107,9 @@ func (e Entry) validateStored() error {
 
 // equal compares all fields except Created.
 func (e Entry) equal(f Entry) bool {
-	return e.User == f.User && e.TokenID == f.TokenID && e.Reason == f.Reason && e.By == f.By &&
-		e.Before.Equal(f.Before) && e.Until.Equal(f.Until)
+	sameTarget := e.User == f.User && e.TokenID == f.TokenID
+	sameTimes := e.Before.Equal(f.Before) && e.Until.Equal(f.Until)
+	return sameTarget && sameTimes && e.Reason == f.Reason && e.By == f.By
 }
 
 // normalized returns the entry in its stored form, with times rounded up to whole milliseconds.

@@ -43,7 +43,8 @@ func (id ID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
 func (id *ID) UnmarshalText(text []byte) (err error) {
 	node, number, named := strings.Cut(string(text), "/")
 	if !named {
-		node, number = "", node
+		number = node
+		node = ""
 	}
 	id.Node = node
 	if id.Number, err = strconv.ParseUint(number, 10, 64); err != nil {

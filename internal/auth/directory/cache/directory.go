@@ -72,7 +72,9 @@ func (d *Directory) Changed(c directory.Change) {
 	d.mu.Lock()
 	d.replies.invalidate(c)
 	for q, f := range d.flights {
-		if c.Everything() || c.Conversation != "" && changed.conversation == f.keys.conversation || c.User != "" && changed.user == f.keys.user {
+		sameConversation := c.Conversation != "" && changed.conversation == f.keys.conversation
+		sameUser := c.User != "" && changed.user == f.keys.user
+		if c.Everything() || sameConversation || sameUser {
 			delete(d.flights, q) // its reply may predate the change
 		}
 	}

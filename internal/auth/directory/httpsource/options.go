@@ -45,7 +45,7 @@ func (o Options) Validate() error {
 	switch {
 	case o.URL == "":
 		return errors.New("the backend url is missing")
-	case err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Host == "" || !httpclient.HasWebScheme(u):
 		return errors.New(`the url is invalid: use the form "https://app.example.com/statuswire"`) // err would quote the URL
 	case u.User != nil:
 		return errors.New("the url contains a user or a password: remove them, requests are authenticated by their signature")

@@ -40,7 +40,8 @@ func (s *Source) evaluate(ctx context.Context, sql string, args [][]byte) (o out
 
 func isFalsy(value string) bool {
 	n, err := strconv.ParseFloat(value, 64)
-	return err == nil && n == 0 || slices.Contains([]string{"", "f", "false", "n", "no", "off", "null", "none", "deny", "denied", "{}", "[]"}, value)
+	isZero := err == nil && n == 0
+	return isZero || slices.Contains([]string{"", "f", "false", "n", "no", "off", "null", "none", "deny", "denied", "{}", "[]"}, value)
 }
 
 func isTruthy(value string) bool {

@@ -100,8 +100,11 @@ func (s *Source) begin() []statement {
 // failure.
 func statementError(err error) *pgconn.PgError {
 	var e *pgconn.PgError
-	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) ||
-		e.SeverityUnlocalized == "FATAL" || strings.HasPrefix(e.Code, "57P") || strings.HasPrefix(e.Code, "08") {
+	if !errors.As(err, &e) || errors.As(err, new(*pgconn.ConnectError)) {
+		return nil
+	}
+	connectionLost := e.SeverityUnlocalized == "FATAL" || strings.HasPrefix(e.Code, "57P") || strings.HasPrefix(e.Code, "08")
+	if connectionLost {
 		return nil
 	}
 	return e

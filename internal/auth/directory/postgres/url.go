@@ -135,7 +135,9 @@ func libpqURL(rest string) (string, error) {
 	kept := url.Values{}
 	implied := url.Values{}
 	for name, values := range given {
-		switch lower, value := strings.ToLower(name), values[0]; {
+		lower := strings.ToLower(name)
+		value := values[0]
+		switch {
 		case lower == "schema":
 			implied.Set("search_path", pgx.Identifier{value}.Sanitize()+", public")
 		case lower == "currentschema", lower == "schema_search_path":

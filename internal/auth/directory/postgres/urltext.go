@@ -50,7 +50,8 @@ func findURL(text string, preferred []string) (string, error) {
 		if before, twice := found[""]; twice && name == "" && value != before && postgresScheme.MatchString(value) {
 			return "", errors.New("there is more than one URL: keep one")
 		}
-		if postgresScheme.MatchString(value) || slices.Contains(preferred, name) && value != "" {
+		setsPreferred := slices.Contains(preferred, name) && value != ""
+		if postgresScheme.MatchString(value) || setsPreferred {
 			found[name] = value
 		}
 	}
