@@ -11,8 +11,10 @@ import (
 // isSubscriptionRejection reports whether a connection error means that the server rejected a
 // subscription.
 func isSubscriptionRejection(err error) bool {
-	return errors.Is(err, nats.ErrMaxSubscriptionsExceeded) ||
-		errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "Subscription to ")
+	if errors.Is(err, nats.ErrMaxSubscriptionsExceeded) {
+		return true
+	}
+	return errors.Is(err, nats.ErrPermissionViolation) && strings.Contains(err.Error(), "Subscription to ")
 }
 
 // rejectionOf returns the server's permission error for f, if it is the connection's last error

@@ -77,7 +77,8 @@ func (b *Backlog[T]) Push(conversation string, e *Entry[T]) {
 	b.count(q, e, 1)
 	if e.Light && !q.light && q.length <= quantum {
 		b.heavy.Remove(q.element)
-		q.light, q.element = true, b.light.PushBack(q)
+		q.light = true
+		q.element = b.light.PushBack(q)
 	}
 }
 
@@ -108,7 +109,8 @@ func (b *Backlog[T]) Take(visit func(*Entry[T])) {
 		if q.first == nil {
 			delete(b.queues, q.conversation)
 		} else {
-			q.light, q.element = false, b.heavy.PushBack(q)
+			q.light = false
+			q.element = b.heavy.PushBack(q)
 		}
 	}
 	if b.length == 0 {
@@ -136,7 +138,8 @@ func (b *Backlog[T]) Remove(conversation string, arrivedBy time.Time) (removed [
 // nextQueue removes a queue from its list. The lists alternate, so that neither starves.
 func (b *Backlog[T]) nextQueue() *conversationQueue[T] {
 	from := &b.light
-	if b.light.Len() == 0 || b.heavyIsNext && b.heavy.Len() > 0 {
+	heavyIsDue := b.heavyIsNext && b.heavy.Len() > 0
+	if b.light.Len() == 0 || heavyIsDue {
 		from = &b.heavy
 	}
 	b.heavyIsNext = from == &b.light

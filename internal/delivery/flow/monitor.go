@@ -61,7 +61,8 @@ func (m *Monitor) Discarded(replied bool, conversation, reason string) {
 func (m *Monitor) extendLocked(busiest func() string) {
 	m.last = time.Now()
 	if m.timer == nil {
-		m.first, m.timer = m.last, time.AfterFunc(calmTime, m.check)
+		m.first = m.last
+		m.timer = time.AfterFunc(calmTime, m.check)
 		m.log.Warn("overloaded: statuses arrive faster than they can be stored and delivered; delaying or rejecting the heaviest publishers", "busiest_conversation", busiest())
 	}
 }

@@ -66,7 +66,8 @@ func (f *Feed) takeDetailsLocked(e *entry) (fields string, changed bool) {
 		v.Title = title(e.id)
 	}
 	if e.plain != nil {
-		e.plain, e.plainLine = nil, cmp.Or(e.plain.preview(), e.plainLine)
+		e.plainLine = cmp.Or(e.plain.preview(), e.plainLine)
+		e.plain = nil
 	}
 	v.Preview = e.plainLine
 	viewer, isViewer := f.sink.(RunViewer)

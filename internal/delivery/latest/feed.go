@@ -135,7 +135,9 @@ func (f *Feed) hold(e *entry) {
 
 func (e *entry) requestCheck(hold bool) {
 	e.changes++
-	e.unchecked, e.held, e.outdated = true, e.held || hold, true // the title or the grant may have changed
+	e.unchecked = true
+	e.held = e.held || hold
+	e.outdated = true // the title or the grant may have changed
 }
 
 func (f *Feed) relistSoon() {
@@ -154,7 +156,8 @@ func (f *Feed) reset() {
 		f.hub.requestSummary(e.id, true)
 	}
 	for _, a := range f.activity {
-		*a, f.relist = activity{waiting: a.waiting}, true // its time may be that of a lost status
+		*a = activity{waiting: a.waiting} // its time may be that of a lost status
+		f.relist = true
 	}
 	f.signal()
 }
@@ -190,7 +193,8 @@ func (f *Feed) selects(u *update) bool {
 // offer queues a live status and sends it if it is due. One of another category can only change
 // the preview.
 func (f *Feed) offer(e *entry, u *update) {
-	if !f.selects(u) && !u.isPlain() || !f.sink.MayReceive(u.subject) {
+	relevant := f.selects(u) || u.isPlain()
+	if !relevant || !f.sink.MayReceive(u.subject) {
 		return
 	}
 	f.mu.Lock()
@@ -255,7 +259,8 @@ func (f *Feed) sendLocked(e *entry) {
 		f.announceLocked(e, u.event(details))
 	}
 	switch {
-	case !e.loaded || e.announced && !e.outdated:
+	case !e.loaded:
+	case e.announced && !e.outdated:
 	case !e.announced:
 		details, _ := f.takeDetailsLocked(e)
 		f.announceLocked(e, conversationEvent(TypeEmpty, e.id, details))

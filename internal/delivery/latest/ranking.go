@@ -75,7 +75,9 @@ func (f *Feed) rank(ids []status.ConversationID, changed []time.Time) ([]status.
 	}
 	f.mu.Unlock()
 	slices.SortStableFunc(ids, func(x, y status.ConversationID) int {
-		switch a, b := ranks[x], ranks[y]; {
+		a := ranks[x]
+		b := ranks[y]
+		switch {
 		case a.waiting == b.waiting:
 			return cmp.Compare(b.at, a.at)
 		case a.waiting:
@@ -100,7 +102,9 @@ func (f *Feed) watch(all []status.ConversationID, changed []time.Time) {
 	f.mu.Lock()
 	for i, c := range all {
 		a := cmp.Or(f.activity[c], &activity{})
-		a.at, activities[c], watched[c] = max(a.at, changed[i].UnixNano()), a, true
+		a.at = max(a.at, changed[i].UnixNano())
+		activities[c] = a
+		watched[c] = true
 	}
 	f.activity = activities
 	f.mu.Unlock()

@@ -224,7 +224,9 @@ func (f *Feed) checkOne(e *entry) error {
 	if !admitted || !f.admittedByCache(e.id) {
 		f.mu.Lock()
 		f.removeLocked(e)
-		f.relist = f.relist || e.announced && f.truncated // another conversation can take its slot
+		if e.announced && f.truncated {
+			f.relist = true // another conversation can take its slot
+		}
 		f.mu.Unlock()
 		f.hub.unlink(e)
 		return nil

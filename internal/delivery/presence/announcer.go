@@ -81,7 +81,8 @@ func pickAnnouncer(nodes []string, c status.ConversationID) (best string) {
 		h = (h ^ h>>16) * 0x85ebca6b // mix, because FNV leaves the last bytes in the low bits
 		h = (h ^ h>>13) * 0xc2b2ae35
 		h ^= h >> 16
-		if best == "" || h > top || h == top && n < best {
+		winsTie := h == top && n < best
+		if best == "" || h > top || winsTie {
 			best = n
 			top = h
 		}
@@ -279,7 +280,10 @@ func (a *announcer) next() (t time.Time) {
 
 // earlier returns the earlier of two times, where zero means never.
 func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || !b.IsZero() && b.Before(a) {
+	if a.IsZero() {
+		return b
+	}
+	if !b.IsZero() && b.Before(a) {
 		return b
 	}
 	return a

@@ -153,7 +153,8 @@ func (m message) check() error {
 		return fmt.Errorf("presence: incarnation %d or sequence %d is out of range", m.Incarnation, m.Seq)
 	case m.From < 0 || m.To > numBuckets || m.From > m.To:
 		return fmt.Errorf("presence: buckets %d to %d are out of range", m.From, m.To)
-	case m.verb != verbSnapshot && m.To != 0 || m.verb == verbBye && len(m.Entries) > 0:
+	case m.verb != verbSnapshot && m.To != 0,
+		m.verb == verbBye && len(m.Entries) > 0:
 		return fmt.Errorf("presence: unexpected field in %s message", m.verb)
 	}
 	if len(m.Lost) > maxLost {

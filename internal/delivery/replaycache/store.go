@@ -92,7 +92,9 @@ func (s *Store) newNodeLocked(st Status, t *Cache) *node {
 func (s *Store) recycleLocked(n *node) {
 	*n = node{}
 	if s.spares < maxSpares {
-		n.next, s.spare, s.spares = s.spare, n, s.spares+1
+		n.next = s.spare
+		s.spare = n
+		s.spares++
 	}
 }
 

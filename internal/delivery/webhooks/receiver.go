@@ -69,7 +69,7 @@ func (r Receiver) Validate() error {
 	switch {
 	case r.URL == "":
 		return errors.New(`url is missing: set it like "https://app.example.com/hooks/statuswire"`)
-	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || u.Hostname() == "" || !httpclient.HasWebScheme(u):
 		return errors.New(`the url is invalid: use the form "https://app.example.com/hooks/statuswire"`) // err would quote the URL
 	case u.User != nil:
 		return errors.New("the url contains a user or a password: remove them, requests are authenticated by their signature")

@@ -16,7 +16,10 @@ const maxRetryDelay = 700 * time.Millisecond
 // ShouldGiveUp reports whether an operation that has been failing since failingSince should no
 // longer be retried.
 func (s *Shared) ShouldGiveUp(failingSince time.Time, failures int) bool {
-	return s.Context.Err() != nil || failures >= s.RepairAttempts && time.Since(failingSince) >= s.RetryWindow
+	if s.Context.Err() != nil {
+		return true
+	}
+	return failures >= s.RepairAttempts && time.Since(failingSince) >= s.RetryWindow
 }
 
 // Backoff sleeps for a time that grows with failures, or until done is closed.
