@@ -46,11 +46,16 @@ func (s *Session) SetAway(left []status.ConversationID, now time.Time) (keep []s
 	usage := s.meter.Usage(now)
 	spare := changes.Limit/spareChanges - changes.Used
 	room := usage.CategoriesPerConversation.Limit
-	for len(away) > 0 && (changes.Limit < 0 || spare > 0 || len(away) > maxKept || isCrowded(usage.Subscriptions, room) || isCrowded(usage.Categories, room)) {
+	for len(away) > 0 {
+		hasSpareChange := changes.Limit < 0 || spare > 0
+		needsRoom := len(away) > maxKept || isCrowded(usage.Subscriptions, room) || isCrowded(usage.Categories, room)
+		if !hasSpareChange && !needsRoom {
+			break
+		}
 		usage.Subscriptions.Used -= s.subsByConversation[away[0]]
 		usage.Categories.Used -= s.meter.CategoriesIn(string(away[0]))
 		away = away[1:]
-		spare = spare - 1
+		spare--
 	}
 	return append([]status.ConversationID{}, away...)
 }

@@ -30,7 +30,9 @@ func (h *Hub) Sessions(f session.Filter) []session.Info {
 		if gone == 0 || f.Limit == 0 {
 			return list
 		}
-		f.After, f.Limit = page[len(page)-1].id, gone // refill, because a short page signals the end
+		// Refill, because a short page signals the end.
+		f.After = page[len(page)-1].id
+		f.Limit = gone
 	}
 }
 
@@ -42,7 +44,8 @@ func (h *Hub) selectSessions(f session.Filter) (list []*Session) {
 	trim := func() {
 		slices.SortFunc(list, func(a, b *Session) int { return cmp.Compare(a.id, b.id) })
 		if f.Limit > 0 && len(list) > f.Limit {
-			list, highest = list[:f.Limit], list[f.Limit-1].id
+			list = list[:f.Limit]
+			highest = list[f.Limit-1].id
 		}
 	}
 	for _, b := range h.allSessions() {
@@ -50,11 +53,18 @@ func (h *Hub) selectSessions(f session.Filter) (list []*Session) {
 			continue
 		}
 		user, ok := b.user()
-		if !ok || f.User != "" && user != f.User || text != "" && !strings.Contains(strings.ToLower(string(user)), text) ||
-			f.Conversation != "" && !b.hasSubscriptionIn(f.Conversation) {
+		switch {
+		case !ok:
+			continue
+		case f.User != "" && user != f.User:
+			continue
+		case text != "" && !strings.Contains(strings.ToLower(string(user)), text):
+			continue
+		case f.Conversation != "" && !b.hasSubscriptionIn(f.Conversation):
 			continue
 		}
-		if list = append(list, b); len(list) == 2*f.Limit {
+		list = append(list, b)
+		if len(list) == 2*f.Limit {
 			trim()
 		}
 	}

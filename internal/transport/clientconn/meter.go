@@ -103,7 +103,8 @@ func (s *Session) refundLimits(subs ...*Subscription) {
 // per request.
 func countsAsChange(subject string) bool {
 	_, ok := status.ConversationOf(subject)
-	return ok && !access.IsRequest(subject) || session.IsLatest(subject)
+	isStatusOrPresence := ok && !access.IsRequest(subject)
+	return isStatusOrPresence || session.IsLatest(subject)
 }
 
 // countUnsub counts an UNSUB as a new change, or as part of a very recent one.

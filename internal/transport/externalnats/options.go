@@ -91,8 +91,9 @@ func parseURL(address string) (*url.URL, error) {
 // Validate returns an error if the options contradict each other or a file cannot be used.
 func (o Options) Validate() error {
 	logins := slices.DeleteFunc([]string{o.CredentialsFile, o.PasswordFile, o.TokenFile}, func(file string) bool { return file == "" })
+	hasSettings := len(logins) > 0 || o.User != "" || o.usesTLS() || o.Stream != ""
 	switch {
-	case !o.Enabled() && (len(logins) > 0 || o.User != "" || o.usesTLS() || o.Stream != ""):
+	case !o.Enabled() && hasSettings:
 		return errors.New("urls is empty: list the other system's servers, or remove the block")
 	case len(logins) > 1:
 		return errors.New("use only one of credentials_file, password_file and token_file")

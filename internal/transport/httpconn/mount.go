@@ -125,7 +125,10 @@ func refuse(w http.ResponseWriter, r *http.Request, kind *status.Error, reason *
 // taken too. The caller must call endRequest in any case.
 func (c *Counter) admitRequest(r *http.Request) (*Conn, limit.Result) {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	exempt := err != nil || c.opts.Exempt(from.Addr()) || c.authenticated != nil && c.authenticated(r)
+	exempt := err != nil || c.opts.Exempt(from.Addr())
+	if !exempt && c.authenticated != nil {
+		exempt = c.authenticated(r)
+	}
 	conn := &Conn{counter: c, served: true}
 	var idle *Conn
 

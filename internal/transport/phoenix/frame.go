@@ -82,7 +82,8 @@ func parseRef(raw json.RawMessage) (ref, bool) {
 		return noRef, true
 	}
 	c := raw[0]
-	return ref(raw), len(raw) <= maxNameBytes && (c == '"' || c == 'n' || c == '-' || c >= '0' && c <= '9')
+	isNumber := c == '-' || (c >= '0' && c <= '9')
+	return ref(raw), len(raw) <= maxNameBytes && (c == '"' || c == 'n' || isNumber)
 }
 
 // parseBinary reads the header of a binary push, so that it can get an error reply: a zero

@@ -121,7 +121,8 @@ func (ch *channel) join(f frame) *failure {
 func (ch *channel) start(op subscribeOp, previous checkpoint.Channel, known []status.Category) (failed *failure) {
 	for _, c := range wantedCategories(previous, ch.params.categories) {
 		// A retired category stays subscribed, as it does without a disconnect.
-		if ch.denies(c) || !slices.Contains(known, c) && !slices.Contains(previous.Categories, c) {
+		available := slices.Contains(known, c) || slices.Contains(previous.Categories, c)
+		if ch.denies(c) || !available {
 			op.ignored = append(op.ignored, c)
 		} else {
 			op.categories = append(op.categories, c)

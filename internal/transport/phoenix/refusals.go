@@ -39,7 +39,8 @@ func (all *refusalCache) record(topic string, now time.Time, version uint64, f *
 		return
 	}
 	r, known := (*all)[topic]
-	if f.Reason != reasonUnauthorized || !known && len(*all) >= maxChannels {
+	wouldOverflow := !known && len(*all) >= maxChannels
+	if f.Reason != reasonUnauthorized || wouldOverflow {
 		return
 	}
 	if *all == nil {

@@ -165,7 +165,8 @@ func advance(p *streampos.Position, subject, epoch string, seq uint64) {
 	}
 	seen := make(map[string]uint64, len(p.Seen)+1)
 	maps.Copy(seen, p.Seen)
-	seen[subject], p.Seen = seq, seen
+	seen[subject] = seq
+	p.Seen = seen
 }
 
 // awaitRejoin keeps a channel that has ended with phx_error.

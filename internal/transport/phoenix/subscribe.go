@@ -94,7 +94,8 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	// A client whose rejoin has timed out leaves and tries again, and still needs its categories.
-	if ch.ended || a.isRejoin && s.requests.isWaiting(ch.topic, "phx_leave") {
+	abandoned := ch.ended || (a.isRejoin && s.requests.isWaiting(ch.topic, "phx_leave"))
+	if abandoned {
 		s.ReleaseAdmitted(subs...)
 		return unavailable()
 	}

@@ -109,7 +109,8 @@ func (a *API) Stop() { a.stop(errStopping) }
 // Authenticated reports whether r is a publish with a valid token of a service key. It has no
 // side effects and does not block.
 func (a *API) Authenticated(r *http.Request) bool {
-	isRoute := r.URL.Path == batchPath || strings.HasPrefix(r.URL.Path, "/v1/conversations/") && strings.HasSuffix(r.URL.Path, "/statuses")
+	isStatusesPath := strings.HasPrefix(r.URL.Path, "/v1/conversations/") && strings.HasSuffix(r.URL.Path, "/statuses")
+	isRoute := r.URL.Path == batchPath || isStatusesPath
 	if r.Method != http.MethodPost || !isRoute {
 		return false
 	}

@@ -104,11 +104,17 @@ func (p *publication) findProgress() (progress, *status.Error) {
 	}
 	// The full search is expensive and most requests are not retries, so sample first.
 	err := p.api.history.Sample(ctx, p.conversation, visit)
-	if err == nil && (len(found.sequences) > 0 || anyStored && time.Since(p.api.started) < dedupRecoveryWindow) {
-		err = p.api.history.Newest(ctx, p.conversation, searchDepth, visit)
-	}
 	if err != nil {
 		return progress{}, asStatusError(err)
+	}
+	mayBeRetry := len(found.sequences) > 0
+	if !mayBeRetry && anyStored {
+		mayBeRetry = time.Since(p.api.started) < dedupRecoveryWindow
+	}
+	if mayBeRetry {
+		if err := p.api.history.Newest(ctx, p.conversation, searchDepth, visit); err != nil {
+			return progress{}, asStatusError(err)
+		}
 	}
 	for found.sequences[found.stored] != 0 {
 		found.stored++
@@ -122,7 +128,10 @@ func (p *publication) skip(earlier progress, runSum string) *status.Error {
 		return p.lookupErr
 	}
 	if stored := earlier.sums[p.stored]; stored != "" && stored != runSum {
-		p.stored, p.duplicates, p.sequence = 0, 0, 0 // any earlier status may differ
+		// Any earlier status may differ.
+		p.stored = 0
+		p.duplicates = 0
+		p.sequence = 0
 		return errContentMismatch
 	}
 	p.sequence = earlier.sequences[p.stored]

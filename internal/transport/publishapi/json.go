@@ -102,7 +102,8 @@ func (p *publication) readArray(r *bufio.Reader, deadline time.Time) *failure {
 // the element's index, or noPosition.
 func splitArray(r *bufio.Reader, add func(element []byte, index int) *status.Error) (int, *status.Error) {
 	_, _ = r.Discard(1)
-	for index, closed := 0, false; !closed; index++ {
+	closed := false
+	for index := 0; !closed; index++ {
 		next, err := peekToken(r)
 		if index == 0 && next == ']' {
 			_, _ = r.Discard(1)

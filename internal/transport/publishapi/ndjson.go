@@ -95,12 +95,16 @@ func (p *publication) addLine(text []byte, line int, earlier *progress) *status.
 // improveError replaces the error for a payload that holds several statuses with one that names
 // the likely cause.
 func (p *publication) improveError(refusal *status.Error, payload []byte) *status.Error {
-	if refusal == nil || !refusal.Is(status.ErrNotJSON) && refusal != errStatusTooLarge {
+	mayHoldSeveral := refusal != nil && (refusal.Is(status.ErrNotJSON) || refusal == errStatusTooLarge)
+	if !mayHoldSeveral {
 		return refusal
 	}
 	var first json.RawMessage
 	values := json.NewDecoder(bytes.NewReader(payload))
-	if values.Decode(&first) != nil || first[0] != '{' || !bytes.HasPrefix(httpapi.TrimJSON(payload[values.InputOffset():]), []byte("{")) {
+	if err := values.Decode(&first); err != nil {
+		return refusal
+	}
+	if first[0] != '{' || !bytes.HasPrefix(httpapi.TrimJSON(payload[values.InputOffset():]), []byte("{")) {
 		return refusal
 	}
 	if p.format == formatStream {

@@ -16,7 +16,8 @@ import (
 // FilterJoinReply removes the statuses that the grant does not allow from the snapshot in an
 // edge.<c>.join reply. A reply that cannot be parsed is replaced by an error.
 func FilterJoinReply(g *session.Grant, c status.ConversationID, header nats.Header, body []byte) (nats.Header, []byte) {
-	if g.CanSubscribe(status.ConversationSubjects(c), "") && !g.Filters() || ReplyError(header, body) != nil {
+	allowsAll := g.CanSubscribe(status.ConversationSubjects(c), "") && !g.Filters()
+	if allowsAll || ReplyError(header, body) != nil {
 		return header, body
 	}
 	filtered, err := filterSnapshot(body, c, func(subject string) bool { return g.CanSubscribe(subject, "") })

@@ -71,7 +71,9 @@ func (a *API) Mount(router *httpapi.Router) {
 // It has no side effects and does not block.
 func (a *API) Authenticated(r *http.Request) bool {
 	rest, ok := strings.CutPrefix(r.URL.Path, "/v1/conversations/")
-	if _, rest, _ = strings.Cut(rest, "/"); !ok || rest != "runs" && !strings.HasPrefix(rest, "runs/") {
+	_, rest, _ = strings.Cut(rest, "/")
+	isRoute := ok && (rest == "runs" || strings.HasPrefix(rest, "runs/"))
+	if !isRoute {
 		return false
 	}
 	key, ok := a.deps.Auth.Peek(r)

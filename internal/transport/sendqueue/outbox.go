@@ -190,7 +190,8 @@ func (o *Outbox) deliver(t *Tally, b []byte, low, borrowed bool) (last bool) {
 // so that another member can take it.
 func (o *Outbox) Offer(t *Tally, b []byte, low bool) (taken, last bool) {
 	o.mu.Lock()
-	if t.ended || o.closed || low && o.isCongestedLocked() {
+	declined := t.ended || o.closed || (low && o.isCongestedLocked())
+	if declined {
 		o.mu.Unlock()
 		return false, false
 	}
