@@ -111,7 +111,8 @@ func (c *call) historyRead() (*historyRead, error) {
 	if q.Last, err = c.query.Count("last", 0, maxLast); err != nil {
 		return nil, err
 	}
-	if q.Last > 0 && (w.newest || !w.until.IsZero() || h.run != "" || h.text != "") {
+	conflictsWithLast := w.newest || !w.until.IsZero() || h.run != "" || h.text != ""
+	if q.Last > 0 && conflictsWithLast {
 		return nil, status.ErrBadRequest.Withf("parameter last cannot be combined with order=newest, until, run or q: use order=newest with limit")
 	}
 	return h, nil
@@ -155,7 +156,9 @@ func (h *historyRead) matches(category status.Category, m message) bool {
 func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosition) (next uint64, err error) {
 	q := h.query
 	if from.Seq > 0 {
-		q.Place.Epoch, q.Place.After, q.Last = from.Epoch, from.Seq, 0 // "last" applies only to the first page
+		q.Place.Epoch = from.Epoch
+		q.Place.After = from.Seq
+		q.Last = 0 // "last" applies only to the first page
 	}
 	upTo := q.Place.After
 	scanned := 0

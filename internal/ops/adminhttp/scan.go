@@ -52,7 +52,8 @@ func (p period) endsBefore(t time.Time) bool  { return !p.until.IsZero() && t.Af
 // s.maxMessages ended the scan. last is the sequence of the last accepted message, or after if
 // there was none.
 func (s scan) forward(ctx context.Context, after uint64, visit func(message) bool) (last uint64, more bool, err error) {
-	for scanned, pending := 0, true; pending; {
+	scanned := 0
+	for pending := true; pending; {
 		q := s.batch(after + 1)
 		if after == 0 && !s.since.IsZero() {
 			q.Seq = 0
@@ -67,8 +68,13 @@ func (s scan) forward(ctx context.Context, after uint64, visit func(message) boo
 				return after, false, nil
 			}
 			scanned++
-			if scanned > s.maxMessages || !s.startsAfter(m.time) && !visit(m) {
+			if scanned > s.maxMessages {
 				return after, true, nil
+			}
+			if !s.startsAfter(m.time) {
+				if accepted := visit(m); !accepted {
+					return after, true, nil
+				}
 			}
 			after = m.seq
 		}
@@ -88,7 +94,8 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 			return 0, err
 		}
 	}
-	for width, scanned := uint64(scanBatch), 0; end > 0; {
+	scanned := 0
+	for width := uint64(scanBatch); end > 0; {
 		width = min(width, end)
 		q := s.batch(end - width + 1)
 		q.Batch = int(min(width, scanBatch))
@@ -106,8 +113,13 @@ func (s scan) backward(ctx context.Context, before uint64, visit func(message) b
 				return 0, nil
 			}
 			scanned++
-			if scanned > s.maxMessages || !s.endsBefore(m.time) && !visit(m) {
+			if scanned > s.maxMessages {
 				return m.seq + 1, nil
+			}
+			if !s.endsBefore(m.time) {
+				if accepted := visit(m); !accepted {
+					return m.seq + 1, nil
+				}
 			}
 		}
 		end -= width

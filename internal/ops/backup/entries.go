@@ -129,8 +129,11 @@ func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
 		}
 	}
 	for subject, current := range b.current {
+		if _, ok := saved[subject]; ok {
+			continue
+		}
 		// With an external directory, the cutoff of a later deletion would hide restored statuses.
-		if _, ok := saved[subject]; ok || current.deleted() && current.cutoff() == "" {
+		if current.deleted() && current.cutoff() == "" {
 			continue
 		}
 		if err := b.write(ctx, subject, entry{header: []byte(operationHeader)}); err != nil {

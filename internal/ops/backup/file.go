@@ -33,7 +33,8 @@ type writer struct {
 }
 
 func newWriter(w io.Writer, m Manifest) *writer {
-	m.Format, m.DataFormat = format, datadir.Format
+	m.Format = format
+	m.DataFormat = datadir.Format
 	return &writer{zip.NewWriter(w), m}
 }
 

@@ -22,7 +22,8 @@ func Save(ctx context.Context, path string, write func(io.Writer) error, fallbac
 	if err == nil && info.Mode()&os.ModeNamedPipe != 0 {
 		return saveToPipe(ctx, path, write, fallbackDirs)
 	}
-	if path == "-" || err == nil && !info.Mode().IsRegular() {
+	isIrregular := err == nil && !info.Mode().IsRegular()
+	if path == "-" || isIrregular {
 		return m, fmt.Errorf("%q is not a file: name a file or a pipe to write the backup to", path)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // mode 0600

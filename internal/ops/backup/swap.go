@@ -190,8 +190,12 @@ func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 			return s.finalize(ctx, config)
 		}
 		unsent := errors.Is(err, snapshot.ErrExists) || errors.Is(err, snapshot.ErrNotStarted)
-		retry := unsent && attempt < putAttempts || errors.Is(err, snapshot.ErrNotCreated) && attempt < sendAttempts
-		if !retry || !pause.For(ctx.Done(), putRetryDelay) {
+		retryPut := unsent && attempt < putAttempts
+		retrySend := errors.Is(err, snapshot.ErrNotCreated) && attempt < sendAttempts
+		if !retryPut && !retrySend {
+			return err
+		}
+		if !pause.For(ctx.Done(), putRetryDelay) {
 			return err
 		}
 	}
@@ -220,8 +224,11 @@ func (s *swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) er
 	}
 	for {
 		info, err := snapshot.StreamInfo(ctx, s.nc, config.Name)
-		if err != nil || info.Cluster != nil && info.Cluster.RaftGroup != "" {
+		if err != nil {
 			return err
+		}
+		if info.Cluster != nil && info.Cluster.RaftGroup != "" {
+			return nil
 		}
 		if !pause.For(ctx.Done(), pollInterval) {
 			return ctx.Err()

@@ -59,7 +59,10 @@ func (f *Fleet) failures(q FailureQuery) Failures {
 	own := f.local.Failures()
 	excluded := func(e failures.Entry) bool { return q.Conversation != "" && e.Conversation != q.Conversation }
 	own.Webhooks = slices.DeleteFunc(own.Webhooks, excluded)
-	own.Publishes = slices.DeleteFunc(own.Publishes, func(e failures.Entry) bool { return excluded(e) || q.Key != "" && e.Key != q.Key })
+	own.Publishes = slices.DeleteFunc(own.Publishes, func(e failures.Entry) bool {
+		otherKey := q.Key != "" && e.Key != q.Key
+		return excluded(e) || otherKey
+	})
 	own.limit(q.Bytes)
 	return own
 }
@@ -75,7 +78,8 @@ func (f *Failures) add(node Failures) {
 			continue
 		}
 		sum := &f.Receivers[i]
-		sum.Backlog, sum.Dropped = max(sum.Backlog, r.Backlog), sum.Dropped+r.Dropped // the nodes share one backlog
+		sum.Backlog = max(sum.Backlog, r.Backlog) // the nodes share one backlog
+		sum.Dropped += r.Dropped
 		if r.LastDelivered.After(sum.LastDelivered) {
 			sum.LastDelivered = r.LastDelivered
 		}

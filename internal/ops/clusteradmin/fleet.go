@@ -122,7 +122,8 @@ func (f *Fleet) sessions(q Page) (page Sessions, err error) {
 			return page, err
 		}
 		q.Bytes -= len(data) + 1
-		if n := len(page.Sessions); n == q.Limit || n > 0 && q.Bytes < 0 {
+		tooLarge := len(page.Sessions) > 0 && q.Bytes < 0
+		if len(page.Sessions) == q.Limit || tooLarge {
 			page.More = true
 			break
 		}

@@ -60,7 +60,9 @@ func (s *Service) createForViewer(ctx context.Context, tail string, data []byte)
 		return nil, err
 	}
 	exists := existing != nil
-	if idle := r.Config.InactiveThreshold; idle > maxViewerIdle || idle <= 0 && r.Config.Durable != "" {
+	idle := r.Config.InactiveThreshold
+	neverExpires := idle <= 0 && r.Config.Durable != ""
+	if idle > maxViewerIdle || neverExpires {
 		return nil, status.ErrBadRequest.Withf("a viewer's consumer must be temporary: set an inactive threshold of at most %v, or use an operator key", maxViewerIdle)
 	}
 	if r.Config.Metadata == nil {

@@ -36,7 +36,8 @@ func (r Record) code() clienterr.Code { return clienterr.CodeOf(r.reason()) }
 // isUnattributedLogin excludes the failures of keys and webhooks, whose reasons have no code.
 func (r Record) isUnattributedLogin() bool {
 	isRefusal := r.Kind == audit.KindDenied || r.Kind == audit.KindLimited
-	return isRefusal && r.User == "" && r.Actor == "" && !r.DryRun && r.code() != ""
+	isAnonymous := r.User == "" && r.Actor == ""
+	return isRefusal && isAnonymous && !r.DryRun && r.code() != ""
 }
 
 // refusalKind is what the repetitions of a refusal share.

@@ -39,7 +39,8 @@ type message struct {
 
 func parseMessage(data []byte) message {
 	m := message{fields: parseFields(data)}
-	m.metadata, m.run = parseFields(m.fields["metadata"]), m.text("run")
+	m.metadata = parseFields(m.fields["metadata"])
+	m.run = m.text("run")
 	if m.run != "" && m.text("category") == "workflow" {
 		m.event = m.metadata.text("run_event")
 	}
@@ -48,7 +49,10 @@ func parseMessage(data []byte) message {
 
 // beginsText reports whether the run has no text at this status.
 func (m message) beginsText() bool {
-	return m.event == "started" || m.event == "restarted" && m.metadata.text("resume") != "true"
+	if m.event == "restarted" {
+		return m.metadata.text("resume") != "true"
+	}
+	return m.event == "started"
 }
 
 // mayReplace reports whether this delta replaces its part, provided that the run allows it.
@@ -72,7 +76,9 @@ func (m message) describe() string {
 	}
 	switch m.event {
 	case "":
-		if step, total := m.metadata.text("step"), m.metadata.text("total_steps"); step != "" && total != "" {
+		step := m.metadata.text("step")
+		total := m.metadata.text("total_steps")
+		if step != "" && total != "" {
 			text += fmt.Sprintf(" (%s/%s)", step, total)
 		}
 	case "asked":

@@ -56,11 +56,17 @@ func (s *NATSSource) connect() (err error) {
 func (s *NATSSource) live(ctx context.Context, f *follower) error {
 	for {
 		more, err := f.readPage(ctx)
-		// The history is rate-limited, so leave it as soon as it has reached the subscription.
-		if err == nil && (!more || s.receive(ctx, minReadInterval) && headerNumber(s.held, status.HeaderSequence) <= f.after) {
-			err = s.printSubscribed(ctx, f)
-		}
 		if err != nil {
+			return err
+		}
+		// The history is rate-limited, so leave it as soon as it has reached the subscription.
+		if more {
+			received := s.receive(ctx, minReadInterval)
+			if !received || headerNumber(s.held, status.HeaderSequence) > f.after {
+				continue
+			}
+		}
+		if err := s.printSubscribed(ctx, f); err != nil {
 			return err
 		}
 	}

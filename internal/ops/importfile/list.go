@@ -73,7 +73,9 @@ func splitPostgresArray(cell string, add func(string)) error {
 		if m == nil {
 			return errBadList
 		}
-		switch quoted, bare := m[1], m[2]; {
+		quoted := m[1]
+		bare := m[2]
+		switch {
 		case quoted != "":
 			add(escapedByte.ReplaceAllString(quoted, "$1"))
 		case bare != "" && !strings.EqualFold(bare, "null"):

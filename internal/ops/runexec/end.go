@@ -41,14 +41,22 @@ func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt statu
 // the command exit, before watch does. Then settle stops what the command has left behind.
 func (r *reporter) settle(ctx context.Context, run status.Run) (status.RunState, error) {
 	exit := r.exit
-	refused := r.currentState().refused || run.CancelRequested && (r.questions.closedByCancel(run) || hasCancelledStep(run))
+	refused := r.currentState().refused
+	if !refused && run.CancelRequested {
+		refused = r.questions.closedByCancel(run) || hasCancelledStep(run)
+	}
 	// A program that handles SIGTERM often stops early with 0. The signal of an enclosing Exec can also
 	// end a step before the server has passed the job's cancel on to it.
-	mayHaveStopped := exit.Code == 0 || run.Parent != "" && run.Cancelable
-	signalled := exit.Signalled || mayHaveStopped && r.process.WasToldToEnd() && (run.CancelRequested || isEnclosingCancelled(ctx))
+	isCancelableStep := run.Parent != "" && run.Cancelable
+	mayHaveStopped := exit.Code == 0 || isCancelableStep
+	signalled := exit.Signalled
+	if !signalled && mayHaveStopped && r.process.WasToldToEnd() {
+		signalled = run.CancelRequested || isEnclosingCancelled(ctx)
+	}
+	cutShort := signalled || exit.Interrupted || refused
 	failure := cmp.Or(exit.Err, fmt.Errorf("exit code %d", exit.Code))
 	switch {
-	case exit.Code == 0 && !signalled && !exit.Interrupted && !refused && exit.Survivors == nil:
+	case exit.Code == 0 && !cutShort && exit.Survivors == nil:
 		return status.RunCompleted, nil
 	case exit.Stopped:
 	case run.CancelRequested, refused, signalled:

@@ -67,7 +67,8 @@ func (r *reporter) sendOutput(ctx context.Context, attempt status.Attempt) error
 // sendUpdate waits for each delta before it sends the next, because an election can reorder the
 // statuses of one request.
 func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Attempt) (encodedBytes int, err error) {
-	for rest, replace := u.text, u.replace; rest != ""; replace = false {
+	replace := u.replace
+	for rest := u.text; rest != ""; replace = false {
 		text := firstDelta(rest)
 		delta, err := apiclient.Prepare(r.client.Conversation, apiclient.Status{
 			Message: status.Message{Category: r.job.Category, Text: text},

@@ -227,8 +227,10 @@ func (r *reporter) watchUnreported(ctx context.Context) {
 		run, err := r.client.Try(ctx, apiclient.GetState(r.job.Start.Run))
 		if isCancelled(run) {
 			r.stop()
+			return
 		}
-		if isCancelled(run) || run.State == status.RunCompleted || err != nil && !apiclient.Temporary(err) {
+		failedPermanently := err != nil && !apiclient.Temporary(err)
+		if run.State == status.RunCompleted || failedPermanently {
 			return
 		}
 	}

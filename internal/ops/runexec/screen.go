@@ -25,7 +25,9 @@ func (s *screenStream) Write(p []byte) (int, error) {
 
 func (s *screenStream) filter(control []byte) string {
 	var keep bool
-	switch code, final := string(control), rune(control[len(control)-1]); {
+	code := string(control)
+	final := rune(control[len(control)-1])
+	switch {
 	case final == 'm':
 		keep = s.keepsColors
 	case code == "K", code == "0K": // grep and compilers send it after each colour, where it erases nothing

@@ -40,7 +40,9 @@ func (r *reporter) sync(ctx context.Context, forQuestion bool) (status.Attempt, 
 		s := r.state
 		changed := r.changed
 		r.mu.Unlock()
-		if s.err != nil || s.attempt != 0 && (s.sent >= target || s.outputEnded || s.cut && !forQuestion) {
+		rateLimited := s.cut && !forQuestion
+		synced := s.attempt != 0 && (s.sent >= target || s.outputEnded || rateLimited)
+		if s.err != nil || synced {
 			return s.attempt, s.err
 		}
 		pause.Wake(r.sendNow)

@@ -53,7 +53,8 @@ func (w *window) next(final bool) (update, bool) {
 		total := w.output.end()
 		behind := total-w.end > size
 		tooShort := final && total-w.start < min(size, total)/2
-		replace := w.mustReplace || w.isCut() && (behind || tooShort)
+		mustMove := w.isCut() && (behind || tooShort)
+		replace := w.mustReplace || mustMove
 		from := w.end
 		if replace {
 			from = max(total-size, 0)

@@ -77,7 +77,11 @@ func (u *update) read(name string) (content []byte, obstacle string, err error) 
 		if err != nil {
 			return nil, "", err
 		}
-		if obstacle == name && !info.Mode().IsRegular() || obstacle != name && !info.IsDir() {
+		hasExpectedType := info.IsDir()
+		if obstacle == name {
+			hasExpectedType = info.Mode().IsRegular()
+		}
+		if !hasExpectedType {
 			return nil, obstacle, errInTheWay
 		}
 	}

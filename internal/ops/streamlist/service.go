@@ -76,7 +76,8 @@ func (s *Service) Stop(context.Context) error {
 
 func (s *Service) receive(m *nats.Msg) {
 	verb := strings.TrimPrefix(m.Subject, subjectRoot)
-	if verb != "NAMES" && verb != "LIST" || !status.CanReply(m.Reply, status.ReplyImport) {
+	knownVerb := verb == "NAMES" || verb == "LIST"
+	if !knownVerb || !status.CanReply(m.Reply, status.ReplyImport) {
 		return
 	}
 	select {
