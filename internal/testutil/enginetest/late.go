@@ -25,7 +25,8 @@ func NewLateReplies(prefix string) *LateReplies {
 
 // Use is a nats.Option for engine.Engine.Connect.
 func (c *LateReplies) Use(o *nats.Options) error {
-	c.server, o.InProcessServer = o.InProcessServer, c
+	c.server = o.InProcessServer
+	o.InProcessServer = c
 	return nil
 }
 

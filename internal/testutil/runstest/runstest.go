@@ -147,6 +147,8 @@ func fieldsOf(run status.Run, err error) (map[string]any, error) {
 	if counts, ok := fields["children"].(map[string]any); ok {
 		maps.DeleteFunc(counts, func(_ string, n any) bool { return n == 0.0 })
 	}
-	fields["questions"], fields["run_error"], fields["error"] = questions, fields["error"], nil
+	fields["questions"] = questions
+	fields["run_error"] = fields["error"]
+	fields["error"] = nil
 	return fields, err
 }

@@ -79,8 +79,7 @@ func excerpt(output string) string {
 	showUntil := excerptLines
 	omitted := 0
 	for i, line := range lines {
-		if goTestFailed.MatchString(line) || goPackageFailed.MatchString(line) || nodeTestFailed.MatchString(line) ||
-			strings.HasPrefix(line, "panic: ") || line == "WARNING: DATA RACE" {
+		if beginsFailure(line) {
 			showUntil = i + excerptLines
 		}
 		if i >= showUntil && i < len(lines)-excerptLines {
@@ -94,4 +93,9 @@ func excerpt(output string) string {
 		text.WriteString(line + "\n")
 	}
 	return text.String()
+}
+
+func beginsFailure(line string) bool {
+	testFailed := goTestFailed.MatchString(line) || goPackageFailed.MatchString(line) || nodeTestFailed.MatchString(line)
+	return testFailed || strings.HasPrefix(line, "panic: ") || line == "WARNING: DATA RACE"
 }
