@@ -173,7 +173,10 @@ func checkHeaderName(name []byte) *Error {
 }
 
 func isReserved(name []byte) bool {
-	return hasPrefixFold(name, "nats-") || hasPrefixFold(name, "status-") || len(name) == len("status") && hasPrefixFold(name, "status")
+	if hasPrefixFold(name, "nats-") || hasPrefixFold(name, "status-") {
+		return true
+	}
+	return len(name) == len("status") && hasPrefixFold(name, "status")
 }
 
 // hasPrefixFold reports whether s starts with the short ASCII prefix, ignoring case.
@@ -183,7 +186,7 @@ func hasPrefixFold(s []byte, prefix string) bool {
 
 func isHeaderValue(v []byte) bool {
 	for _, c := range v {
-		if c < ' ' && c != '\t' || c == 0x7f {
+		if (c < ' ' && c != '\t') || c == 0x7f {
 			return false
 		}
 	}

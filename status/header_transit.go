@@ -34,7 +34,9 @@ func routeOf(published []HeaderField) route {
 			stream = true
 			ownStream = ownStream || string(f.Value) == streamName
 		case "Nats-Subject":
-			ownSubject = ownSubject || bytes.HasPrefix(f.Value, []byte(subjectRoot+".")) && bytes.Count(f.Value, []byte(".")) == 2
+			if bytes.HasPrefix(f.Value, []byte(subjectRoot+".")) && bytes.Count(f.Value, []byte(".")) == 2 {
+				ownSubject = true
+			}
 		case "Nats-Sequence":
 			sequence = true
 		case "Nats-Stream-Source", "Nats-Scheduler":
@@ -43,7 +45,9 @@ func routeOf(published []HeaderField) route {
 			r.traced = true
 		}
 	}
-	r.stored = r.stored || stream && sequence
+	if stream && sequence {
+		r.stored = true
+	}
 	r.returned = ownStream && ownSubject
 	return r
 }
@@ -60,7 +64,10 @@ func (r route) added(f HeaderField) bool {
 	}
 	// The reserved headers of a stored message, such as Nats-Expected-Stream and Nats-TTL, were
 	// meant for its own stream.
-	return r.stored && isReserved(f.Name) || r.traced && hasPrefixFold(f.Name, "nats-trace-")
+	if r.stored && isReserved(f.Name) {
+		return true
+	}
+	return r.traced && hasPrefixFold(f.Name, "nats-trace-")
 }
 
 // appendOwnHeaders appends the headers that the publisher meant for the status. It leaves out

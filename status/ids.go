@@ -58,7 +58,8 @@ func ParseCategory(s string) (Category, error) {
 	for i := range len(s) {
 		c := s[i]
 		lower := c >= 'a' && c <= 'z'
-		if !lower && (i == 0 || (c != '_' && (c < '0' || c > '9'))) {
+		allowedAfterFirst := c == '_' || isDigit(c)
+		if !lower && (i == 0 || !allowedAfterFirst) {
 			return "", fmt.Errorf("%w %q: it must start with a-z and contain only a-z 0-9 _", ErrBadCategory, s)
 		}
 	}
@@ -138,5 +139,6 @@ func UserIDFromToken(token string) (UserID, error) {
 }
 
 func isTokenByte(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c == '-'
+	isLetter := (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
+	return isLetter || isDigit(c) || c == '_' || c == '-'
 }

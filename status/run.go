@@ -288,8 +288,10 @@ func (a Answer) Decode(v any) error { return json.Unmarshal(a.Value, v) }
 // UTF-8 without control characters. URLs cannot carry "." and "..", and U+FFFD may stand for any
 // invalid byte, so those are invalid too.
 func ValidRunID(s string) bool {
-	return s != "" && s != "." && s != ".." && len(s) <= maxRunIDBytes &&
-		!strings.ContainsFunc(s, func(r rune) bool { return r == utf8.RuneError || unicode.IsControl(r) })
+	if s == "" || s == "." || s == ".." || len(s) > maxRunIDBytes {
+		return false
+	}
+	return !strings.ContainsFunc(s, func(r rune) bool { return r == utf8.RuneError || unicode.IsControl(r) })
 }
 
 const maxRunIDBytes = 256

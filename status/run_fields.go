@@ -26,7 +26,8 @@ func RunFieldsOf(data []byte) (f RunFields) {
 	forEachMember(data, func(name, value []byte) {
 		switch string(name) {
 		case "run":
-			f.run, f.ambiguous = value, f.ambiguous || f.run != nil
+			f.ambiguous = f.ambiguous || f.run != nil
+			f.run = value
 		case "append":
 			f.part = value
 		case "text":

@@ -251,7 +251,8 @@ func (s *scanner) tooDeep() *Error {
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 func isHex(c byte) bool {
-	return isDigit(c) || c >= 'a' && c <= 'f' || c >= 'A' && c <= 'F'
+	isHexLetter := (c >= 'a' && c <= 'f') || (c >= 'A' && c <= 'F')
+	return isDigit(c) || isHexLetter
 }
 
 // describeType names the JSON type of a valid value, for an error message.

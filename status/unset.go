@@ -27,7 +27,9 @@ func parsePublished(payload []byte) ([]byte, envelope, *Error) {
 	payload = bytes.TrimPrefix(payload, []byte(byteOrderMark))
 	env, statusErr := parseEnvelope(payload)
 	for f := fieldCategory; statusErr == nil && f < numFields; f++ {
-		if raw := env.value(payload, f); isUnset(f, raw) || f == fieldID && isInteger(raw) {
+		raw := env.value(payload, f)
+		isNumericID := f == fieldID && isInteger(raw)
+		if isUnset(f, raw) || isNumericID {
 			payload = canonical(payload, env)
 			env, statusErr = parseEnvelope(payload)
 			break
