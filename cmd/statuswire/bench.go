@@ -42,7 +42,8 @@ func (c *benchCommand) Run(ctx context.Context, std streams) error {
 	if err := opts.Validate(); err != nil {
 		return &usageError{err.Error()}
 	}
-	if c.Server != "" && (c.WS == "" || c.NATSURL == "" || c.ServiceKey == "" || c.UserTokens == "") {
+	lacksServerFlags := c.WS == "" || c.NATSURL == "" || c.ServiceKey == "" || c.UserTokens == ""
+	if c.Server != "" && lacksServerFlags {
 		return &usageError{"--server needs --ws, --nats-url, --service-key and --user-tokens"}
 	}
 	signal.Ignore(syscall.SIGPIPE) // Ctrl-C also kills a pipe's reader, and cleanup must continue

@@ -36,7 +36,10 @@ func envApplies(ctx *kong.Context, name string) bool {
 	}
 	switch name {
 	case "STATUSWIRE_SERVER", "STATUSWIRE_TOKEN_FILE", "STATUSWIRE_CA_FILE":
-		return given("server") || getenv("STATUSWIRE_SERVER") != "" && !given("data")
+		if given("server") {
+			return true
+		}
+		return getenv("STATUSWIRE_SERVER") != "" && !given("data")
 	}
 	return true
 }

@@ -80,7 +80,9 @@ func (c *healthCommand) target() (healthTarget, error) {
 	address := getenv("STATUSWIRE_HTTP")
 	held, err := datalock.IsLocked(c.Data)
 	neverUsed := errors.Is(err, fs.ErrNotExist)
-	if !held && err == nil || neverUsed && c.Data != app.DefaultDataDir && address == "" && c.Config == "" {
+	stopped := !held && err == nil
+	onlyDataGiven := c.Data != app.DefaultDataDir && address == "" && c.Config == ""
+	if stopped || (neverUsed && onlyDataGiven) {
 		return healthTarget{}, fmt.Errorf("no server is running with data directory %s", c.Data)
 	}
 	if e, err := readEndpoints(c.Data); err == nil && !neverUsed {

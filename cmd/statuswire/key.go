@@ -223,7 +223,9 @@ func (c *keyListCommand) Run(ctx context.Context, std streams) error {
 			categoryText := "all"
 			prefixText := "all"
 			if k.Role != string(keyring.RoleService) {
-				categoryText, prefixText = "-", "-" // these roles do not publish
+				// These roles do not publish.
+				categoryText = "-"
+				prefixText = "-"
 			}
 			if len(k.Categories) > 0 {
 				categoryText = formatList(k.Categories)

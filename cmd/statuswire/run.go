@@ -169,8 +169,8 @@ func checkUTF8(args []string) error {
 // isRemovedMember reports whether args[i] is the --member of `conversation remove`. It names
 // a stored user, whose id need not be UTF-8: see storedUserID.
 func isRemovedMember(args []string, i int) bool {
-	return i >= 2 && args[0] == "conversation" && args[1] == "remove" &&
-		(args[i-1] == "--member" || strings.HasPrefix(args[i], "--member="))
+	followsRemove := i >= 2 && args[0] == "conversation" && args[1] == "remove"
+	return followsRemove && (args[i-1] == "--member" || strings.HasPrefix(args[i], "--member="))
 }
 
 // failJSON logs the error as one record.

@@ -50,7 +50,9 @@ func defaultDataDir() string { return cmp.Or(getenv("STATUSWIRE_DATA"), app.Defa
 // servesAt reports whether the server of a data directory is running, and listens at the URL.
 func servesAt(dataDir, address string) bool {
 	endpoints, err := readEndpoints(dataDir)
-	if held, lockErr := datalock.IsLocked(dataDir); err != nil || lockErr == nil && !held {
+	held, lockErr := datalock.IsLocked(dataDir)
+	stopped := lockErr == nil && !held
+	if err != nil || stopped {
 		return false
 	}
 	address = strings.TrimSuffix(strings.ToLower(address), "/")

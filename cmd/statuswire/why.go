@@ -27,7 +27,7 @@ type whyCommand struct {
 
 func (c *whyCommand) checkFlags() error {
 	switch hasToken := c.Token != "" || c.TokenFile != ""; {
-	case hasToken && (c.User != "" || c.Token != "" && c.TokenFile != ""):
+	case hasToken && c.User != "", c.Token != "" && c.TokenFile != "":
 		return errors.New("use only one of --user, --token and --token-file")
 	case hasToken:
 	case c.User == "" && c.Subject == "":
