@@ -79,7 +79,8 @@ type capacityTrial struct {
 // search doubles or halves the answers until it has a trial on each side of the limit, and then
 // bisects until they differ by at most a tenth.
 func (r *capacityRow) search(o CapacityOptions, try func(answers int) (capacityTrial, error)) error {
-	for answers, start := o.First, time.Now(); ; {
+	start := time.Now()
+	for answers := o.First; ; {
 		trial, err := try(answers)
 		if err != nil {
 			return fmt.Errorf("%d answers: %w", answers, err)
@@ -95,7 +96,8 @@ func (r *capacityRow) search(o CapacityOptions, try func(answers int) (capacityT
 		if high == 0 {
 			answers = min(2*low, o.Max)
 		}
-		if answers == low || high != 0 && high-low <= low/10 || time.Since(start) >= o.Budget {
+		converged := high != 0 && high-low <= low/10
+		if answers == low || converged || time.Since(start) >= o.Budget {
 			return nil
 		}
 	}

@@ -161,7 +161,8 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 		return target.deliver(trialCtx, load, warmUp+measured)
 	})
 	if errors.Is(context.Cause(trialCtx), errTooSlow) {
-		t, err = capacityTrial{}, readers.clients.failure.Err() // only its latency is known
+		t = capacityTrial{} // only its latency is known
+		err = readers.clients.failure.Err()
 	} else {
 		t.perMessage = float64(answers*(warmUp+measured)) / float64(readers.messages.Load())
 	}

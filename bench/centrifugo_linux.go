@@ -70,7 +70,8 @@ func (e *env) startCentrifugo(name string, opts Options) (_ server, err error) {
 		return nil, err
 	}
 	// With few subjects, concurrent requests would reorder the statuses of a subject.
-	if row.Rate >= batchRate || row.Subjects < poolSize && row.Sockets > row.Subjects {
+	fewSubjects := row.Subjects < poolSize && row.Sockets > row.Subjects
+	if row.Rate >= batchRate || fewSubjects {
 		return &batchPublisher{centrifugoPublisher: s}, s.dial(s.address)
 	}
 	return s, s.dial(s.address)

@@ -53,7 +53,9 @@ func RunCosts(ctx context.Context, opts CostsOptions) (report CostsReport, err e
 			if r.server == Before && r.binary == "" {
 				continue
 			}
-			r.name, r.opts, rows = name, opts, append(rows, r)
+			r.name = name
+			r.opts = opts
+			rows = append(rows, r)
 			if name == "webhooks" { // it waits for timeouts, and needs no CPU meanwhile
 				background.Go(func() error { return r.run(ctx) })
 			}

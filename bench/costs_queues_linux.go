@@ -52,7 +52,8 @@ func oneDay() time.Duration { return 24 * time.Hour }
 
 // awaitNoOpenRuns returns when the first conversations have no open run, or after the row's patience.
 func (r *costRow) awaitNoOpenRuns(ctx context.Context, s *statuswireServer, conversations int) error {
-	for c, end := 0, time.Now().Add(r.opts.Patience); c < conversations && time.Now().Before(end); {
+	end := time.Now().Add(r.opts.Patience)
+	for c := 0; c < conversations && time.Now().Before(end); {
 		subject := status.Subject(status.ConversationID(conversationOf(c)), status.RunRequests)
 		reply, err := requestReply(ctx, s.nc, subject, []byte(`{"op":"list","state":"running","limit":1}`))
 		if err == nil && bytes.Contains(reply, []byte(`"runs":[]`)) {

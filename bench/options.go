@@ -157,11 +157,12 @@ func (o Options) validate(supported ...string) error {
 	}
 	hasBaseline := slices.Contains(servers, Floor) || slices.Contains(servers, RawNATS) || slices.Contains(servers, JetStream)
 	hasRedis := slices.Contains(servers, CentrifugoRedis)
+	hasCentrifugo := hasRedis || slices.Contains(servers, Centrifugo)
 	return cmp.Or(
 		o.Row.Validate(),
 		require(!o.TLS || !hasBaseline, "only statuswire and centrifugo are measured over TLS"),
 		requireStatuswire(o.Statuswire != ""),
-		requireCentrifugo(o.Centrifugo != "" || !hasRedis && !slices.Contains(servers, Centrifugo)),
+		requireCentrifugo(o.Centrifugo != "" || !hasCentrifugo),
 		require(o.Redis != "" || !hasRedis, "no redis-server: install it with `make redis`"),
 		require(o.Self != "" || !hasBaseline, "no executable for the baseline servers (Self is empty)"),
 		checkDuration("duration", o.Duration, 100*time.Millisecond),

@@ -99,8 +99,11 @@ func untilAccepted(ctx context.Context, timeout time.Duration, request func(cont
 	ctx, cancel := context.WithTimeout(ctx, failoverTimeout)
 	defer cancel()
 	retryable := func(err error) bool {
+		if leader.IsNoReply(err) {
+			return true
+		}
 		rejection, ok := errors.AsType[*status.Error](err)
-		return leader.IsNoReply(err) || ok && rejection.Retryable()
+		return ok && rejection.Retryable()
 	}
 	_, err := leader.Retry(ctx, leader.Policy{Timeout: timeout, Delay: failoverProbe, Retryable: retryable},
 		func(ctx context.Context) (struct{}, error) { return struct{}{}, request(ctx) })

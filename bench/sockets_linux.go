@@ -186,7 +186,8 @@ func (s *socket) message(_, body []byte) error {
 	if err != nil {
 		return err
 	}
-	if number < s.next || number > s.next && !s.set.allowGaps {
+	unexpectedGap := number > s.next && !s.set.allowGaps
+	if number < s.next || unexpectedGap {
 		return fmt.Errorf("received message %d, expected %d", number, s.next)
 	}
 	s.next = number + s.set.subjects

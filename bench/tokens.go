@@ -78,7 +78,8 @@ func (r TokensReport) Print(w io.Writer) error {
 			spreadOf(row.rounds, cpu).format(1),
 			medianOf(row.rounds, func(m tokensRound) float64 { return 100 * m.others }))
 	}
-	if err := t.Flush(); err != nil || o.Before == "" && o.Centrifugo == "" {
+	nothingToCompare := o.Before == "" && o.Centrifugo == ""
+	if err := t.Flush(); err != nil || nothingToCompare {
 		return err
 	}
 	fmt.Fprintln(w)
