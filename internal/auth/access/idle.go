@@ -67,7 +67,7 @@ func (l *idleGrants) add(c *Credential, u status.UserID, bytes int) (evicted []*
 		l.users[u] = user
 	}
 	user.grants = append(user.grants, g)
-	user.bytes = user.bytes + g.bytes
+	user.bytes += g.bytes
 	for len(user.grants) > l.limits.PerUser || user.bytes > l.limits.BytesPerUser {
 		evicted = append(evicted, l.drop(user.grants[0]))
 	}

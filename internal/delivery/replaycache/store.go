@@ -82,7 +82,7 @@ func (s *Store) newNodeLocked(st Status, t *Cache) *node {
 	}
 	n := s.spare
 	s.spare = n.next
-	s.spares = s.spares - 1
+	s.spares--
 	*n = node{Status: st, cache: t}
 	return n
 }

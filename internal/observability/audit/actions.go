@@ -65,7 +65,7 @@ func (a *actionQueue) record(e Event) {
 		a.dropLocked("the queue for the stream AUDIT_ADMIN is full", action{e.Kind, data})
 	default:
 		a.pending = append(a.pending, action{e.Kind, data})
-		a.bytes = a.bytes + len(data)
+		a.bytes += len(data)
 		pause.Wake(a.wake)
 	}
 }

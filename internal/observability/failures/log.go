@@ -92,7 +92,7 @@ func (l *Log) Record(kind Kind, c status.ConversationID, reason string) {
 		e.Count = 0
 		e.First = now
 	}
-	e.Count = e.Count + 1
+	e.Count++
 	e.Last = now
 	e.Reason = reason
 }

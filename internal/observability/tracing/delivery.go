@@ -50,7 +50,7 @@ func (t *Tracer) Delivered(p span.Parent, outcome span.Outcome, stored time.Time
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if d := all.open[id]; d != nil {
-		d.receivers = d.receivers + receivers
+		d.receivers += receivers
 		d.last = now
 		return
 	}

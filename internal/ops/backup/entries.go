@@ -167,7 +167,7 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 		return fmt.Errorf("write to the bucket %s: %w", b.stream, err)
 	}
 	b.pending = append(b.pending, ack)
-	b.written = b.written + 1
+	b.written++
 	return nil
 }
 

@@ -134,8 +134,8 @@ func (s *swap) appendNewer(since time.Time, state snapshot.State, write func(*sn
 			state.First = state.Last + 1
 			state.FirstTime = m.Time
 		}
-		state.Messages = state.Messages + 1
-		state.Last = state.Last + 1
+		state.Messages++
+		state.Last++
 		state.LastTime = m.Time
 		return nil
 	})

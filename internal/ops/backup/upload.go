@@ -68,7 +68,7 @@ func (u *upload) handle(m *nats.Msg) (*nats.Msg, bool) {
 		return errorReply(u.job.service.toStatusError(err)), true
 	}
 	u.lastChunk = number
-	u.received = u.received + int64(len(m.Data))
+	u.received += int64(len(m.Data))
 	return jsonReply(progress{}), false
 }
 

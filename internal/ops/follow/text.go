@@ -137,7 +137,7 @@ func (p *TextPrinter) appendText(run *runView, name, text string) {
 		run.parts[name] = &partView{}
 	}
 	part := run.parts[name]
-	part.length = part.length + len(text)
+	part.length += len(text)
 	part.checksum = crc32.Update(part.checksum, crc32.IEEETable, []byte(text))
 	p.screen.stream(run.label(name), part.filter.Next(text))
 }

@@ -54,8 +54,8 @@ func findHeader(head []byte) (header, bool) {
 				return h, true
 			}
 		}
-		h.line = h.line + 1
-		h.offset = h.offset + len(line)
+		h.line++
+		h.offset += len(line)
 	}
 	return header{}, false
 }

@@ -117,7 +117,7 @@ func splitDocument(data []byte, visit func(line int, value []byte) error) error 
 			return err
 		}
 		start := int(d.InputOffset()) - int(length)
-		line = line + bytes.Count(data[counted:start], []byte("\n"))
+		line += bytes.Count(data[counted:start], []byte("\n"))
 		counted = start
 		visitErr = visit(line, data[start:d.InputOffset()])
 		return visitErr

@@ -51,7 +51,7 @@ func (q *queue) add(l line) {
 		q.mu.Lock()
 	}
 	q.lines = append(q.lines, l)
-	q.bytes = q.bytes + l.size
+	q.bytes += l.size
 	pause.Wake(q.added)
 }
 
@@ -59,7 +59,7 @@ func (q *queue) pop() line {
 	l := q.lines[0]
 	q.lines[0] = line{}
 	q.lines = q.lines[1:]
-	q.bytes = q.bytes - l.size
+	q.bytes -= l.size
 	return l
 }
 

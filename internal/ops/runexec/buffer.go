@@ -29,7 +29,7 @@ func (b *buffer) write(p []byte) {
 	for len(p) > 0 {
 		n := copy(b.ring[b.size%int64(len(b.ring)):], p)
 		p = p[n:]
-		b.size = b.size + int64(n)
+		b.size += int64(n)
 	}
 	pause.Wake(b.written)
 }

@@ -82,7 +82,7 @@ func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Atte
 		}
 		pause.Wake(r.progressed)
 		rest = rest[len(text):]
-		encodedBytes = encodedBytes + len(delta.Data) + len(delta.ID)
+		encodedBytes += len(delta.Data) + len(delta.ID)
 	}
 	return encodedBytes, nil
 }

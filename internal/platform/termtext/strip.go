@@ -66,7 +66,7 @@ func (s *Stripper) Replace(piece string, with func(control []byte) string) strin
 func (s *Stripper) consume(b byte) bool {
 	state := s.state
 	s.state = inText
-	s.length = s.length + 1
+	s.length++
 	switch {
 	case b == escape: // also the first half of a string's terminator
 		s.state = afterEscape

@@ -44,9 +44,9 @@ func (c *conn) Read(p []byte) (n int, err error) {
 		rest := c.buf[c.start:]
 		if c.passthrough > 0 && len(rest) > 0 {
 			copied := copy(p[n:], rest[:min(c.passthrough, len(rest))])
-			n = n + copied
-			c.start = c.start + copied
-			c.passthrough = c.passthrough - copied
+			n += copied
+			c.start += copied
+			c.passthrough -= copied
 			continue
 		}
 		if n > 0 && !c.tap.isFast {

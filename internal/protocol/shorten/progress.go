@@ -50,7 +50,7 @@ func smallestFields(fields map[string]json.RawMessage, maxBytes int, preferred .
 		quoted, _ := strictjson.Encode(name) // decoded JSON always encodes
 		if size := len(quoted) + len(field) + len(":,"); size <= free {
 			kept[name] = field
-			free = free - size
+			free -= size
 		}
 	}
 	data, _ := strictjson.Encode(kept)

@@ -52,7 +52,7 @@ func (s *Shape) Scan(piece []byte) {
 		case c == ',':
 			s.fresh = true
 		case c == ']' || c == '}':
-			s.depth = s.depth - 1
+			s.depth--
 			s.fresh = false
 		default:
 			s.scanValue(c)

@@ -51,7 +51,7 @@ func (p *Replay) readBySubject(ctx context.Context, from uint64, limit int) (all
 			return page{}, err
 		}
 		all.messages = append(all.messages, pg.messages...)
-		all.pending = all.pending + pg.pending
+		all.pending += pg.pending
 		all.took = max(all.took, pg.took)
 		reached := from - 1
 		if n := len(pg.messages); n > 0 {

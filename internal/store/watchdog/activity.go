@@ -37,7 +37,7 @@ func SampleActivity() Activity {
 			syscalls = 0
 			continue
 		}
-		quiet = quiet + 1
+		quiet++
 		syscalls = max(syscalls, a.Syscalls)
 		if quiet == agreeingReads {
 			a.Syscalls = syscalls

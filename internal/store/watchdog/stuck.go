@@ -85,7 +85,7 @@ func (w *Watchdog) observe(r *round) {
 	if r.samples == 0 {
 		r.firstCPU = a.CPU
 	}
-	r.samples = r.samples + 1
+	r.samples++
 	r.lastCPU = a.CPU
 	if a.Syscalls <= slices.Min(d.restingSyscalls) {
 		r.withoutSyscalls++

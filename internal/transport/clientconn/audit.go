@@ -91,7 +91,7 @@ func (s *Session) recordRevoked(lost []*Subscription) {
 		e.Reason = clienterr.ReasonLostAccess(conversation)
 		for len(lost) > 0 && lost[0].conversation == conversation {
 			e.Subject = strings.TrimSpace(e.Subject + " " + lost[0].subject)
-			e.Count = e.Count + 1
+			e.Count++
 			lost = lost[1:]
 		}
 		s.hub.deps.Audit.Record(e)

@@ -50,7 +50,7 @@ func (q *topicQueue) add(f frame, handle func(frame)) bool {
 		return false
 	}
 	q.waiting = append(q.waiting, f)
-	q.bytes = q.bytes + f.size()
+	q.bytes += f.size()
 	return true
 }
 
@@ -70,7 +70,7 @@ func (q *topicQueue) next(done string) (frame, bool) {
 		q.waiting = nil
 	}
 	q.running = append(q.running, f.topic)
-	q.bytes = q.bytes - f.size()
+	q.bytes -= f.size()
 	return f, true
 }
 

@@ -99,7 +99,7 @@ func (o *Outbox) reserve(sender any, bytes int) (<-chan struct{}, time.Duration,
 	for other, r := range o.pacer.reservations {
 		if left := r.expires.Sub(now); left > 0 {
 			wait = min(wait, left)
-			used = used + r.bytes
+			used += r.bytes
 		} else {
 			delete(o.pacer.reservations, other)
 		}
