@@ -10,7 +10,7 @@ type apiException struct {
 
 // apiExceptions are the accepted changes since each release. There are two valid reasons:
 // no outside program could use what changed, or two releases conflict and the later one
-// wins, which docs/how-to/upgrade-from-0.1.md then says. An exception that matches no change
+// wins, which docs/how-to/upgrade-from-older-releases.md then says. An exception that matches no change
 // fails the test.
 var apiExceptions = map[string][]apiException{
 	"db59649": {
