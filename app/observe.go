@@ -56,7 +56,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			Gateway:           func() metrics.GatewayStats { return figures.Gateway(a.gateway, a.calloutConns) },
 			Fanout:            func() metrics.FanoutStats { return figures.Fanout(a.fanout) },
 			Callout:           func() metrics.CalloutStats { return figures.Callout(a.calloutStats()) },
-			Broadcaster:       func() metrics.BroadcasterStats { return metrics.BroadcasterStats(a.intake.Stats()) },
+			Intake:            func() metrics.IntakeStats { return metrics.IntakeStats(a.intake.Stats()) },
 			Edge:              func() map[string]metrics.EndpointStats { return figures.Edge(a.edge) },
 			Audit:             func() metrics.AuditStats { return figures.Audit(a.audit) },
 			Checkpoints:       func() metrics.CheckpointStats { return figures.Marks(a.checkpoints, a.checkpointKeeper) },

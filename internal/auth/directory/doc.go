@@ -3,6 +3,6 @@
 //
 // The implementations are in subpackages: kv is built in, and httpsource, natssource and
 // postgres query external systems. They run the suites in internal/testutil/directorytest.
-// Callers declare the interfaces they need: authcallout, broadcaster and edge look up
+// Callers declare the interfaces they need: authcallout, intake and edge look up
 // conversations, admin writes them, and the gateway listens for changes.
 package directory

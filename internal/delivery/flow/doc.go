@@ -1,4 +1,4 @@
-// Package flow makes intake follow what storage and delivery can do. The broadcaster uses it;
+// Package flow makes intake follow what storage and delivery can do. Package intake uses it;
 // ADR 0037 gives the reasons.
 //
 //	status ─▶ Window open, or light sender (Meter) ─▶ stream ─▶ fan-out

@@ -51,8 +51,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Callout != nil {
 		to.callout(s.Callout())
 	}
-	if s.Broadcaster != nil {
-		to.broadcaster(s.Broadcaster())
+	if s.Intake != nil {
+		to.intake(s.Intake())
 	}
 	if s.Edge != nil {
 		to.edge(s.Edge())

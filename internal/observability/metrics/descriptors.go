@@ -67,9 +67,9 @@ func (to emitter) callout(s CalloutStats) {
 	to.gauge("statuswire_callout_queued", "Login requests waiting for a worker.").set(float64(s.Queued))
 }
 
-// broadcaster also emits results that have not occurred yet, because rate() needs an initial
+// intake also emits results that have not occurred yet, because rate() needs an initial
 // zero to see the first increment.
-func (to emitter) broadcaster(s BroadcasterStats) {
+func (to emitter) intake(s IntakeStats) {
 	to.counter("statuswire_submissions_total", "Statuses published by services, accepted or not.").set(float64(s.Received))
 	publishes := to.counter("statuswire_publishes_total", "Statuses published by services, by result.", "result")
 	publishes.set(float64(s.Forwarded), "forwarded")

@@ -32,8 +32,8 @@ func allSources() metrics.Sources {
 		Callout: func() metrics.CalloutStats {
 			return metrics.CalloutStats{Granted: 10, Denied: map[string]uint64{"token": 11}, Foreign: 12, Queued: 13}
 		},
-		Broadcaster: func() metrics.BroadcasterStats {
-			return metrics.BroadcasterStats{
+		Intake: func() metrics.IntakeStats {
+			return metrics.IntakeStats{
 				Received: 14, Forwarded: 15, Dropped: 16, Unanswered: 17,
 				Refused: map[string]uint64{"unknown_category": 18, "internal": 19, "no such name": 20},
 			}

@@ -14,7 +14,7 @@ type Sources struct {
 	Gateway     func() GatewayStats
 	Fanout      func() FanoutStats
 	Callout     func() CalloutStats
-	Broadcaster func() BroadcasterStats
+	Intake      func() IntakeStats
 	Edge        func() map[string]EndpointStats // by endpoint name
 	Audit       func() AuditStats
 	Checkpoints func() CheckpointStats
@@ -83,8 +83,8 @@ type CalloutStats struct {
 	Queued  int               // requests waiting for a worker
 }
 
-// BroadcasterStats mirrors intake.Stats.
-type BroadcasterStats struct {
+// IntakeStats mirrors intake.Stats.
+type IntakeStats struct {
 	Received   uint64
 	Forwarded  uint64
 	Refused    map[string]uint64 // by error name, as in status.Errors

@@ -6,5 +6,5 @@
 //	statuswire.validate ─▶ statuswire.store ─▶ statuswire.deliver (one on each node)
 //
 // The node that receives the status decides on sampling. The other spans follow span.Header.
-// Only app imports this package; the broadcaster uses it through package span.
+// Only app imports this package; the intake uses it through package span.
 package tracing

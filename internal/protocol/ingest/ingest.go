@@ -1,5 +1,5 @@
 // Package ingest defines how a transport in the same process hands statuses to the
-// broadcaster, which validates and stores them like those published over NATS.
+// intake, which validates and stores them like those published over NATS.
 package ingest
 
 import (
@@ -44,7 +44,7 @@ type Ack struct {
 	FlushMillis int
 }
 
-// Reply is JetStream's reply to a publish, or a rejection by the broadcaster.
+// Reply is JetStream's reply to a publish, or a rejection by the intake.
 type Reply struct {
 	Error     *status.Error `json:"error"`
 	Stream    string        `json:"stream"`

@@ -1,5 +1,5 @@
 // Package inproc receives and publishes messages on an in-process NATS connection without
-// allocating. The broadcaster and the fan-out use it for statuses.
+// allocating. The intake and the fan-out use it for statuses.
 //
 // A Tap sits between nats.go and the server's pipe:
 //

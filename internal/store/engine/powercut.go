@@ -105,7 +105,7 @@ func (g guardedStream) manage(do func(jetstream.JetStream) error) error {
 	})
 }
 
-// ingestPipes dials the broadcaster's connections, whose writes are reported to the power-cut
+// ingestPipes dials the intake's connections, whose writes are reported to the power-cut
 // guard.
 type ingestPipes struct{ currentServer }
 

@@ -14,11 +14,11 @@ type Message struct {
 	Sequence uint64
 	// Time is when the stream stored it.
 	Time time.Time
-	// Header holds the headers set by the publisher and the broadcaster, or is nil. The headers
+	// Header holds the headers set by the publisher and the intake, or is nil. The headers
 	// that direct get adds, such as Nats-Sequence, are removed. In particular, its
 	// Nats-Last-Sequence refers to the previous message in the reply rather than on the
 	// subject, and must not be confused with the live header.
 	Header nats.Header
-	// Data is the message as the broadcaster stored it.
+	// Data is the message as the intake stored it.
 	Data []byte
 }

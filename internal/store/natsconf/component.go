@@ -12,7 +12,7 @@ const (
 	// In STATUS.
 	ComponentGateway         Component = "gateway"
 	ComponentFanout          Component = "fanout"
-	ComponentBroadcaster     Component = "broadcaster"
+	ComponentBroadcaster     Component = "broadcaster" // the released name of the intake
 	ComponentEdge            Component = "edge"
 	ComponentAdmin           Component = "admin"
 	ComponentPresence        Component = "presence"

@@ -15,7 +15,7 @@ import (
 const publishedSubjects = "status.*.*"
 
 // Variables of nats.conf that hold the mapping destinations for a published status. Both route
-// it to the broadcaster on the service's own node, which keeps one service's statuses in order.
+// it to the intake on the service's own node, which keeps one service's statuses in order.
 // A queue group would not prefer the local node (nats-server 2.15.2).
 //
 // The second also appends the conversation ID with one token per character, so that a
@@ -35,7 +35,7 @@ func submitMappings(node string) map[string]string {
 	}
 }
 
-// checkIngestion checks the mappings and permissions that take a status to the broadcaster.
+// checkIngestion checks the mappings and permissions that take a status to the intake.
 func (c *checker) checkIngestion() {
 	c.checkMapping(AccountStatus, submitVariable)
 	c.checkMapping(AccountLimited, submitLettersVariable)

@@ -120,7 +120,7 @@ func (f format) gap(c status.ConversationID, first string) pushBody {
 }
 
 // status returns a status_update. It skips a payload that is not a JSON object, which
-// would make the client throw or disconnect. The broadcaster never stores such payloads.
+// would make the client throw or disconnect. The intake never stores such payloads.
 func (f format) status(st cursor.Stored) pushBody {
 	c, category, err := status.ParseSubject(st.Subject)
 	if err != nil {

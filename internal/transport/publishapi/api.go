@@ -5,7 +5,7 @@
 //
 //	body ─▶ split ─▶ key's rights ─▶ Sink.Check ─▶ burst ─▶ Sink.Store ─▶ reply
 //
-// The sink is the broadcaster, so validation and metrics are those of a NATS publish. A burst
+// The sink is the intake, so validation and metrics are those of a NATS publish. A burst
 // is sent only after the previous one is acknowledged. That keeps the order, bounds memory and
 // slows a sender down to the speed of the stream.
 package publishapi

@@ -129,7 +129,7 @@ func (h *historyWriter) OnPart(header nats.Header, data []byte) {
 	if g := s.Grant(); g.Filters() && !g.CanReceive(subject, "") {
 		return
 	}
-	if !status.WellFormed(data) { // it was written to the stream without the broadcaster
+	if !status.WellFormed(data) { // it was written to the stream without the intake
 		s.logger.Error("stored status is not valid JSON", "subject", subject)
 		return
 	}
