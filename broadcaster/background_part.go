@@ -156,7 +156,7 @@ func (p *backgroundPart) cutPending() {
 		p.tail = slices.Concat(p.pending[max(len(p.pending)-p.tailBytes, 0):], p.tail)
 	}
 	p.isCut = true
-	p.cutBytes = p.cutBytes + len(p.pending)
+	p.cutBytes += len(p.pending)
 	p.pending = nil
 }
 
@@ -199,13 +199,13 @@ func (p *backgroundPart) sendPending(ctx context.Context) {
 			continue
 		}
 		p.notice = ""
-		due = due - len(delta)
+		due -= len(delta)
 		if err != nil {
 			p.notice = jobclaim.GapNotice
 		}
 		p.settle(func() {
 			p.pending = p.pending[len(delta):]
-			p.headLeft = p.headLeft - len(delta)
+			p.headLeft -= len(delta)
 		})
 	}
 }

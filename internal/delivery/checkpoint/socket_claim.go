@@ -106,7 +106,7 @@ func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Channels {
 			continue
 		}
 		state := e.socketState
-		state.claims = state.claims + 1
+		state.claims++
 		state.spent = settled
 		state.closedAt = e.endedAt()
 		s.changeSocketLocked(e, state, true)
