@@ -60,7 +60,7 @@ func (s Site) Publish(urlPath string) {
 }
 
 // Serve replies to a GET or HEAD request with the file at urlPath, or with 404 and the text
-// notFound. Files under /assets/ have a hash in their name and are cached for a year; all
+// notFound. Files that were built into /assets/ have a hash in their name and are cached for a year; all
 // others are revalidated each time. The policy is the Content-Security-Policy.
 func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, notFound string) {
 	setSecurityHeaders(w.Header(), policy)
