@@ -124,7 +124,8 @@ func (a *Checker) authorizeKeyForUser(ctx context.Context, c status.Conversation
 // ActsForUsers reports whether a key may cancel and answer for users.
 func (a *Checker) ActsForUsers(key *credential.Key) bool {
 	k, _ := a.Keyring.Get(keyring.Name(key.Name))
-	return k.ActForUsers || key.TokenHash != "" && *key == a.Embedded
+	isEmbedded := key.TokenHash != "" && *key == a.Embedded
+	return k.ActForUsers || isEmbedded
 }
 
 func (a *Checker) hasAccessNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {

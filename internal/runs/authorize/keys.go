@@ -22,7 +22,8 @@ func (a *Checker) MayPublish(name string, c status.ConversationID, used, other s
 	may := func(k keyring.Key, cat status.Category) bool {
 		return k.MayPublish(c, cat) && (cat == text.AnyCategory || a.Permits(k, c, cat))
 	}
-	switch builtIn := (keyring.Key{Role: keyring.RoleService}); name {
+	builtIn := keyring.Key{Role: keyring.RoleService}
+	switch name {
 	case builtInService:
 		return may(builtIn, other)
 	case "":

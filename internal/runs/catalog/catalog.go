@@ -113,7 +113,8 @@ func (x *Catalog) FinishLoading() (overLimit bool) {
 	for _, list := range [][]*Entry{x.ended, x.recent, x.inRetryWindow} {
 		slices.SortFunc(list, func(a, b *Entry) int { return cmp.Compare(a.ended, b.ended) })
 	}
-	if overLimit = x.bytes > x.limit && len(x.ended) > 0; overLimit {
+	overLimit = x.bytes > x.limit && len(x.ended) > 0
+	if overLimit {
 		x.limit = x.bytes * 100 / rejectAbovePercent
 	}
 	return overLimit
@@ -179,13 +180,18 @@ func (x *Catalog) Unarchive(e *Entry) { x.recent = append(x.recent, e) }
 // Archive calls drop for the ended runs that need not stay in memory any longer. If drop returns
 // false, the next call continues with that run.
 func (x *Catalog) Archive(now time.Time, drop func(*Entry) bool) {
-	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && !x.recent[0].IsHeld() && drop(x.recent[0]) {
-		x.recent[0], x.recent = nil, x.recent[1:]
+	for len(x.recent) > 0 && x.recent[0].age(now) > ArchiveAfter && !x.recent[0].IsHeld() {
+		if !drop(x.recent[0]) {
+			break
+		}
+		x.recent[0] = nil
+		x.recent = x.recent[1:]
 		x.opts.Yield()
 	}
 	for len(x.inRetryWindow) > 0 && x.inRetryWindow[0].age(now) > retryWindow {
 		x.setPastRetryWindow(x.inRetryWindow[0], true)
-		x.inRetryWindow[0], x.inRetryWindow = nil, x.inRetryWindow[1:]
+		x.inRetryWindow[0] = nil
+		x.inRetryWindow = x.inRetryWindow[1:]
 		x.opts.Yield()
 	}
 }

@@ -33,20 +33,10 @@ func (h *candidateHeap) Pop() any {
 // Victims returns the ended runs to evict: each is the oldest of the conversation that holds the
 // most at that point. Users may still be reading a run that has just ended, so it comes after all
 // older ones, and a run that is referred to comes last. Neither applies while its conversation
-// exceeds its share.
+// exceeds its share. It also drops the runs that earlier evictions have deleted from the list for expiry.
 func (x *Catalog) Victims(now time.Time) []*Entry {
 	excess := x.bytes - x.percent(evictTargetPercent)
-	var spareBelow int64 // conversations below this size are skipped
-	if x.bytes-x.pinned < x.percent(minEvictablePercent) && x.limit-x.bytes > minShare {
-		spareBelow = x.mean()
-	}
-	var h candidateHeap
-	for _, in := range x.conversations {
-		if in.bytes > in.pinned && in.bytes >= spareBelow {
-			h = append(h, evictionCandidate{in, in.bytes, 0})
-		}
-		x.opts.Yield()
-	}
+	h := x.evictionCandidates()
 	heap.Init(&h)
 	var chosen, recent, referenced []*Entry
 	deleted := map[*Entry]bool{} // the chosen parents that take their steps with them
@@ -81,8 +71,24 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 	for rest := append(recent, referenced...); len(rest) > 0 && excess > 0; rest = rest[1:] {
 		choose(rest[0])
 	}
-	x.ended = slices.DeleteFunc(x.ended, func(e *Entry) bool { return e.Deleted }) // deleted by earlier evictions
+	x.ended = slices.DeleteFunc(x.ended, func(e *Entry) bool { return e.Deleted })
 	return chosen
+}
+
+// evictionCandidates returns the conversations in which an eviction may free storage.
+func (x *Catalog) evictionCandidates() candidateHeap {
+	var spareBelow int64 // conversations below this size are skipped
+	if x.bytes-x.pinned < x.percent(minEvictablePercent) && x.limit-x.bytes > minShare {
+		spareBelow = x.mean()
+	}
+	var h candidateHeap
+	for _, in := range x.conversations {
+		if in.bytes > in.pinned && in.bytes >= spareBelow {
+			h = append(h, evictionCandidate{in: in, bytes: in.bytes})
+		}
+		x.opts.Yield()
+	}
+	return h
 }
 
 // evictable returns the storage that an eviction of the run frees.

@@ -12,10 +12,12 @@ func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 	if x.limit > x.opts.StorageBytes && x.bytes < x.opts.StorageBytes*evictAbovePercent/100 {
 		x.limit = x.opts.StorageBytes
 	}
-	if due = x.takeExpired(now); due != nil || x.bytes <= x.percent(evictAbovePercent) || !now.After(x.nextEviction) {
+	due = x.takeExpired(now)
+	if due != nil || x.bytes <= x.percent(evictAbovePercent) || !now.After(x.nextEviction) {
 		return due, false
 	}
-	if due = x.Victims(now); due == nil {
+	due = x.Victims(now)
+	if due == nil {
 		x.nextEviction = now.Add(time.Second)
 	}
 	return due, true
@@ -31,7 +33,11 @@ func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
 		}
 		return false
 	}
-	return !e.Deleted && e.State.Ended() && (evicting || e.age(now) > x.keep(e) || !slices.Contains(x.ended, e))
+	if e.Deleted || !e.State.Ended() {
+		return false
+	}
+	// A run that has restarted and ended again is back on the list.
+	return evicting || e.age(now) > x.keep(e) || !slices.Contains(x.ended, e)
 }
 
 // keep returns how long a run is kept after its end. A new runs.max_age never shortens that time
@@ -43,11 +49,14 @@ func (x *Catalog) keep(e *Entry) time.Duration {
 // isNeededByJob reports whether a step of the run is open or has not been kept long enough, or a
 // worker may still come that a cancel must stop. That worker may be as late as without the cancel.
 func (x *Catalog) isNeededByJob(e *Entry, now time.Time) bool {
+	if e.HasOpenSteps() {
+		return true
+	}
 	last := e.expected
 	if e.steps != nil {
 		last = max(last, e.steps.lastEnd)
 	}
-	return e.HasOpenSteps() || last != 0 && now.Sub(time.Unix(0, last)) <= x.keep(e)
+	return last != 0 && now.Sub(time.Unix(0, last)) <= x.keep(e)
 }
 
 // passExpectationOn keeps a parent for the worker of its step, because the two are deleted together.
@@ -73,7 +82,8 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	}
 	clear(x.ended[:len(due)])
 	x.ended = x.ended[len(due):]
-	if copy(x.ended, kept) > 0 {
+	copy(x.ended, kept)
+	if len(kept) > 0 {
 		x.nextExpiry = now.Add(time.Second + time.Duration(len(kept))*100*time.Microsecond) // keeps the rescans cheap
 	}
 	return due

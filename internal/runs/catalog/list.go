@@ -94,7 +94,13 @@ func foldCase(s string) string {
 
 // Wants reports whether the query selects runs in a state.
 func (q *Query) Wants(s status.RunState, queued bool) bool {
-	return s != "" && (q.states == nil || slices.Contains(q.states, s) || queued && s == status.RunRunning && slices.Contains(q.states, stateQueued))
+	if s == "" {
+		return false
+	}
+	if q.states == nil || slices.Contains(q.states, s) {
+		return true
+	}
+	return queued && s == status.RunRunning && slices.Contains(q.states, stateQueued)
 }
 
 // List returns a page of the runs of c, or of all conversations, by default newest first, and the
@@ -122,7 +128,8 @@ func (x *Catalog) merge(found []*Entry, q Query, c status.ConversationID, in *co
 	}
 	n := q.limit + 1
 	for rest := q.candidates(in); len(rest) > 0; {
-		if x.opts.Yield() {
+		mayHaveChanged := x.opts.Yield()
+		if mayHaveChanged {
 			rest = q.candidates(in)
 			continue
 		}
@@ -132,9 +139,10 @@ func (x *Catalog) merge(found []*Entry, q Query, c status.ConversationID, in *co
 		if len(found) == n && e.Started < found[n-1].Started {
 			break
 		}
-		if q.selects(e) && (e.parent == nil || !q.omitSteps && !(q.nested && q.selects(e.parent))) {
+		if q.selects(e) && !q.omitsAsStep(e) {
 			i, _ := slices.BinarySearchFunc(found, e, newestFirst)
-			found = slices.Insert(found, i, e)[:min(len(found)+1, n)]
+			found = slices.Insert(found, i, e)
+			found = found[:min(len(found), n)]
 		}
 	}
 	return found
@@ -160,11 +168,29 @@ func (q *Query) candidates(in *conversation) []*Entry {
 
 // selects applies the filters that depend on the run alone.
 func (q *Query) selects(e *Entry) bool {
-	return q.Wants(e.State, e.queued) && !e.Evicted &&
-		(q.exclusive == "" || q.exclusive == e.exclusive) &&
-		(q.endedSince == 0 || e.State.Ended() && e.ended >= q.endedSince) &&
-		(q.isSilent == nil || !e.State.Ended() && q.isSilent(e)) &&
-		(q.search == "" || strings.Contains(e.foldedID, q.search) || strings.Contains(e.foldedTitle, q.search))
+	switch {
+	case !q.Wants(e.State, e.queued), e.Evicted:
+		return false
+	case q.exclusive != "" && q.exclusive != e.exclusive:
+		return false
+	case q.endedSince != 0 && (!e.State.Ended() || e.ended < q.endedSince):
+		return false
+	case q.isSilent != nil && (e.State.Ended() || !q.isSilent(e)):
+		return false
+	}
+	return q.search == "" || strings.Contains(e.foldedID, q.search) || strings.Contains(e.foldedTitle, q.search)
+}
+
+// omitsAsStep reports whether the run is a step that the list leaves out. A nested list leaves out the
+// steps whose parent it shows.
+func (q *Query) omitsAsStep(e *Entry) bool {
+	if e.parent == nil {
+		return false
+	}
+	if q.omitSteps {
+		return true
+	}
+	return q.nested && q.selects(e.parent)
 }
 
 // startedBefore returns the runs that started before a time.
@@ -177,7 +203,8 @@ func newestFirst(a, b *Entry) int { return cmp.Compare(b.Started, a.Started) }
 
 // OldestOpenQuestion returns what a run is waiting for, short enough for a page of runs.
 func OldestOpenQuestion(all map[string]status.Question) map[string]status.Question {
-	open := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(id string) bool { return all[id].State != status.QuestionOpen })
+	ids := slices.Sorted(maps.Keys(all))
+	open := slices.DeleteFunc(ids, func(id string) bool { return all[id].State != status.QuestionOpen })
 	if len(open) == 0 {
 		return nil
 	}

@@ -87,7 +87,7 @@ func (x *Catalog) WantsDeliveries(now time.Time) bool {
 
 // RecordDeliveries records that no webhook from before upTo awaits its delivery now.
 func (x *Catalog) RecordDeliveries(upTo, now time.Time) {
-	x.deliveries = deliveries{upTo, now, x.deliveries.latest}
+	x.deliveries = deliveries{latest: upTo, readAt: now, settled: x.deliveries.latest}
 }
 
 // isReferenced reports whether an ended run must be kept, whatever its age.

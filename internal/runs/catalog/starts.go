@@ -31,7 +31,8 @@ func (x *Catalog) CheckExclusive(c status.ConversationID, label string, req stat
 	}
 	var newest *Entry
 	for _, e := range slices.Backward(in.order) {
-		if e.ID != req.Run && (e.ReservedLabel == label || e.exclusive == label && !e.State.Ended()) {
+		isOpenWithLabel := e.exclusive == label && !e.State.Ended()
+		if e.ID != req.Run && (e.ReservedLabel == label || isOpenWithLabel) {
 			return status.ErrRunExclusive.Withf("run %q is open with the label %q: wait for its end", e.ID, label)
 		}
 		if newest == nil && e.exclusive == label {

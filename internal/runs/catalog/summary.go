@@ -89,7 +89,8 @@ func (x *Catalog) NoteOutput(e *Entry, seq uint64) {
 }
 
 func (in *conversation) dropActive(job *Entry) {
-	job.outputSeq, in.active = 0, deleteAt(in.active, slices.Index(in.active, job))
+	job.outputSeq = 0
+	in.active = deleteAt(in.active, slices.Index(in.active, job))
 }
 
 // Summarize describes the open runs and the one that ended last. It also returns those whose

@@ -25,7 +25,10 @@ func ParseAck(data []byte) (a Ack) {
 			return Ack{Seq: seq}
 		}
 	}
-	if json.Unmarshal(data, &a) != nil || a.Error == nil && a.Seq == 0 {
+	if err := json.Unmarshal(data, &a); err != nil {
+		return Ack{Error: ErrUnavailable}
+	}
+	if a.Error == nil && a.Seq == 0 {
 		return Ack{Error: ErrUnavailable}
 	}
 	return a

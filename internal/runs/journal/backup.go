@@ -62,10 +62,12 @@ func splitSubject(subject string) (run, kind string) {
 
 func markRestored(data []byte, keepOpen bool, chunkBytes map[string]int) ([]byte, error) {
 	rec, ok := state.Decode(data)
-	if ok {
-		rec, ok = rec.FromBackup(chunkBytes[keyOf(&rec).subject(textKind(rec.Generation))], keepOpen, time.Now())
-	}
 	if !ok {
+		return data, nil
+	}
+	textSubject := keyOf(&rec).subject(textKind(rec.Generation))
+	rec, changed := rec.FromBackup(chunkBytes[textSubject], keepOpen, time.Now())
+	if !changed {
 		return data, nil
 	}
 	return strictjson.Encode(rec)

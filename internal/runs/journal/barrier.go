@@ -55,7 +55,8 @@ func (s *Store) Probe(ctx context.Context, interval time.Duration, onProgress fu
 		return err
 	}
 	defer replies.Unsubscribe()
-	var end, previous uint64 = math.MaxUint64, math.MaxUint64
+	end := uint64(math.MaxUint64) // unknown until a barrier has a reply
+	previous := uint64(math.MaxUint64)
 	for {
 		info, err := s.StatusInfo(ctx)
 		if err != nil || info.LastSeq >= end {
@@ -66,8 +67,11 @@ func (s *Store) Probe(ctx context.Context, interval time.Duration, onProgress fu
 		}
 		previous = info.LastSeq
 		// A barrier can be lost too, so each round sends one.
-		if err := s.ingest.PublishMsg(m); err != nil || !pause.For(ctx.Done(), interval) {
+		if err := s.ingest.PublishMsg(m); err != nil {
 			return err
+		}
+		if !pause.For(ctx.Done(), interval) {
+			return nil
 		}
 		if reply, err := replies.NextMsg(0); err == nil {
 			if seq, err := parseBarrier(reply.Data); err == nil {
@@ -101,7 +105,8 @@ func barrier(ctx context.Context, nc *nats.Conn, subject string) (uint64, error)
 }
 
 func barrierMessage(subject string) *nats.Msg {
-	return &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(1<<62, 10)}}}
+	unreachable := strconv.FormatUint(1<<62, 10)
+	return &nats.Msg{Subject: subject, Header: nats.Header{jetstream.ExpectedLastSeqHeader: {unreachable}}}
 }
 
 func parseBarrier(reply []byte) (seq uint64, err error) {

@@ -43,9 +43,11 @@ func byAfter(a, b *Selection) int { return cmp.Compare(a.After, b.After) }
 
 // FindLast sets Last for each selection. It may stay 0 for an empty one.
 func (b BulkReader) FindLast(ctx context.Context, all []*Selection) error {
-	groups := slices.Chunk(slices.SortedStableFunc(slices.Values(all), byAfter), filtersPerLookup)
+	sorted := slices.SortedStableFunc(slices.Values(all), byAfter)
+	groups := slices.Chunk(sorted, filtersPerLookup)
 	return InParallel(slices.Collect(groups), func(group []*Selection) error {
-		if b.askReplica(ctx, group) {
+		complete := b.askReplica(ctx, group)
+		if complete {
 			return nil
 		}
 		for _, s := range group {

@@ -83,11 +83,13 @@ func (s *Store) LastChunks(ctx context.Context, k Key, generation string, minByt
 	}
 	from := last
 	for distance := uint64(1); len(last.Data) < minBytes && from.Seq == last.Seq && distance < 2*last.Seq; distance *= 2 {
-		if from, err = s.fetchRuns(ctx, query{Seq: last.Seq - min(distance, last.Seq-1), Next: subject}); err != nil || from.Seq == 0 {
+		from, err = s.fetchRuns(ctx, query{Seq: last.Seq - min(distance, last.Seq-1), Next: subject})
+		if err != nil || from.Seq == 0 {
 			return err
 		}
 	}
-	if !f(s.decodeChunk(k, from.Seq, from.Data).Chunk) || from.Seq == last.Seq {
+	wantsMore := f(s.decodeChunk(k, from.Seq, from.Data).Chunk)
+	if !wantsMore || from.Seq == last.Seq {
 		return nil
 	}
 	return s.scanRuns(ctx, subject, from.Seq, func(seq uint64, _ nats.Header, data []byte) bool {

@@ -35,7 +35,9 @@ const EntryOverhead = 300
 
 // NewEntry returns the entry of a delta that was appended to its run's text.
 func NewEntry(k Key, started int64, attempt status.Attempt, d *text.Delta) Entry {
-	return Entry{k.Conversation, k.Run, started, d.Offset, d.Category, d.Part, d.Text, d.Seq, d.ID, d.Sum, attempt, d.Replace, d.Half}
+	return Entry{
+		Conversation: k.Conversation, Run: k.Run, Started: started, Offset: d.Offset, Category: d.Category, Part: d.Part, Text: d.Text, Seq: d.Seq, ID: d.ID, Sum: d.Sum, Attempt: attempt, Replace: d.Replace, Half: d.Half,
+	}
 }
 
 // Delta returns the entry's delta. Its size is an upper bound: an escape takes at most six bytes.

@@ -61,7 +61,10 @@ func (s *Store) FindLeftovers(ctx context.Context, c status.ConversationID, runs
 
 func reportsDeletion(h nats.Header, data []byte) bool {
 	var event struct{ Metadata state.Event }
-	return h.Get(status.HeaderRun) == status.RunHeaderEvent && json.Unmarshal(data, &event) == nil && event.Metadata.Kind == state.EventDeleted
+	if h.Get(status.HeaderRun) != status.RunHeaderEvent {
+		return false
+	}
+	return json.Unmarshal(data, &event) == nil && event.Metadata.Kind == state.EventDeleted
 }
 
 // MarkTruncated stores marks, by subject, in the metadata of STATUS. Calls must not overlap.

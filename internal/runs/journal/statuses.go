@@ -126,7 +126,8 @@ func (s *Store) FindCategories(ctx context.Context, k Key, upTo uint64, p text.P
 	if !p.HasUnknown() {
 		return nil
 	}
-	return scan(ctx, s.reads, streamStatus, status.ConversationSubjects(k.Conversation), 0, func(seq uint64, h nats.Header, data []byte) bool {
+	filter := status.ConversationSubjects(k.Conversation)
+	return scan(ctx, s.reads, streamStatus, filter, 0, func(seq uint64, h nats.Header, data []byte) bool {
 		if h.Get(status.HeaderRun) != status.RunHeaderDelta {
 			return seq < upTo
 		}

@@ -22,6 +22,11 @@ type watermark struct {
 	WritesLostAt time.Time `json:"writes_lost_at,omitzero"`
 }
 
+// belongsTo reports whether the watermark's sequence still means the same status in STATUS.
+func (w watermark) belongsTo(current StatusInfo) bool {
+	return w.Seq <= current.LastSeq && w.Epoch == current.Epoch && w.WritesLostAt.Equal(current.WritesLostAt)
+}
+
 // Watermark returns the sequence of the watermark, or 0. It deletes one that does not belong to
 // the given state of STATUS, whose sequences would otherwise grow into it.
 func (s *Store) Watermark(ctx context.Context, current StatusInfo) (uint64, error) {
@@ -30,7 +35,7 @@ func (s *Store) Watermark(ctx context.Context, current StatusInfo) (uint64, erro
 		return 0, err
 	}
 	var w watermark
-	if json.Unmarshal(m.Data, &w) != nil || w.Seq > current.LastSeq || w.Epoch != current.Epoch || !w.WritesLostAt.Equal(current.WritesLostAt) {
+	if json.Unmarshal(m.Data, &w) != nil || !w.belongsTo(current) {
 		return 0, s.PurgeWatermark(ctx)
 	}
 	return w.Seq, nil

@@ -39,7 +39,10 @@ func WorkerOf(c status.ConversationID, cat status.Category, payload []byte) (Wor
 		return Worker{}, false
 	}
 	fields := status.RunFieldsOf(payload)
-	if fields.Run == "" || cat == status.RunRequests && !isHeartbeat(payload) {
+	if fields.Run == "" {
+		return Worker{}, false
+	}
+	if cat == status.RunRequests && !isHeartbeat(payload) {
 		return Worker{}, false
 	}
 	var attempt status.Attempt
@@ -105,7 +108,9 @@ func (t *Tracker) Hold(c status.ConversationID, cat status.Category, payload []b
 func (t *Tracker) count(w Worker, n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, w.Attempt = range [...]status.Attempt{w.Attempt, 0} {
+	// The run may not use attempts, in which case the owner asks about attempt 0.
+	for _, attempt := range [...]status.Attempt{w.Attempt, 0} {
+		w.Attempt = attempt
 		t.waiting[w] += n
 		if t.waiting[w] > 0 {
 			continue

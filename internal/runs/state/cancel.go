@@ -15,7 +15,10 @@ func (r Record) isCancelled() bool { return r.CancelRequested || r.State == stat
 
 // isPastNoReturn stays true in the retries of a job, which repeat the commit.
 func (r Record) isPastNoReturn() bool {
-	return r.NoReturnAttempt == r.CurrentAttempt() || r.Job && r.NoReturnAttempt != 0
+	if r.Job {
+		return r.NoReturnAttempt != 0
+	}
+	return r.NoReturnAttempt == r.CurrentAttempt()
 }
 
 // isCancelable applies the point of no return to Cancelable, which stays the setting for later attempts.
@@ -37,7 +40,8 @@ func (r Record) mayHaveCommitted(facts Facts) bool {
 // was started without queued when its job was enqueued, and has timed out there.
 func (r Record) awaitsRetry() bool {
 	usesAttempts := r.Attempt != 0 || r.QueueTimeout != ""
-	return r.Restartable() && (usesAttempts || r.State == status.RunTimedOut && r.isUntouched())
+	timedOutUntouched := r.State == status.RunTimedOut && r.isUntouched()
+	return r.Restartable() && (usesAttempts || timedOutUntouched)
 }
 
 // WorkerExpectedUntil returns until when a worker may come that the cancel of this ended run must
@@ -59,10 +63,11 @@ func (r Record) WorkerExpectedUntil() time.Time {
 }
 
 func decideCancel(rec Record, user status.UserID, facts Facts) (*Event, error) {
+	hasStepsToStop := rec.Restartable() && facts.OpenSteps > 0
 	switch {
 	case rec.CancelRequested && rec.CancelledBy == user:
 		return nil, nil
-	case rec.State.Ended() && !rec.awaitsRetry() && !(rec.Restartable() && facts.OpenSteps > 0):
+	case rec.State.Ended() && !rec.awaitsRetry() && !hasStepsToStop:
 		return nil, EndedError(rec.ID)
 	case rec.isPastNoReturn():
 		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled: it has passed its point of no return", rec.ID)
@@ -112,13 +117,18 @@ func (r Record) endWithoutWorker() Event {
 // AwaitsSteps reports whether the run was cancelled between two attempts, and becomes cancelled once
 // none of its steps is open. powerCut is as in Facts.
 func (r Record) AwaitsSteps(powerCut time.Time) bool {
-	return !r.CancelledAt.IsZero() && r.State != status.RunCancelled && r.State != status.RunCompleted && !r.mayHaveCommitted(Facts{PowerCut: powerCut})
+	if r.CancelledAt.IsZero() || r.State == status.RunCancelled || r.State == status.RunCompleted {
+		return false
+	}
+	return !r.mayHaveCommitted(Facts{PowerCut: powerCut})
 }
 
-// FollowUp returns the event that a run needs without a request, for Record.After, or nil: the cancel
-// of its parent, its end after a cancel that found no worker or after its parent's end, or the effect
-// of Facts.Written. Apply all of them before and after each Decide, and after a change of the run's
-// parent or steps.
+// FollowUp returns the event that a run needs without a request, for Record.After, or nil. It is one of:
+//   - the cancel of its parent;
+//   - its end, after a cancel that found no worker or after its parent's end;
+//   - the effect of Facts.Written.
+//
+// Apply all of them before and after each Decide, and after a change of the run's parent or steps.
 func (r Record) FollowUp(facts Facts) *Event {
 	switch {
 	case facts.OpenSteps == 0 && r.AwaitsSteps(facts.PowerCut):
@@ -139,11 +149,14 @@ func (r Record) FollowUp(facts Facts) *Event {
 // skipped returns the record after a start that must skip its job. If that start is the first
 // worker of a run that was started when its job was enqueued, nobody else will end the run.
 func (r Record) skipped(req status.RunRequest, facts Facts) Record {
-	claims := r.Attempt == 0 && req.Attempt != 0 || req.Worker != "" && req.Attempt == r.Attempt
-	open := !r.State.Ended()
+	givesFirstAttempt := r.Attempt == 0 && req.Attempt != 0
+	claimsCurrentAttempt := req.Worker != "" && req.Attempt == r.Attempt
+	isFirstWorker := r.Worker == "" && (givesFirstAttempt || claimsCurrentAttempt)
+	if !isFirstWorker || r.Queued || r.isRejoined() || facts.OpenSteps > 0 {
+		return r
+	}
 	switch {
-	case r.Worker != "" || !claims || r.Queued || r.isRejoined() || facts.OpenSteps > 0:
-	case open:
+	case !r.State.Ended():
 		return r.After(r.endWithoutWorker(), facts.Now)
 	case r.State == status.RunTimedOut && r.Attempt == 0 && !r.mayHaveCommitted(facts):
 		return r.After(Event{Kind: EventEnded, State: status.RunCancelled}, facts.Now)

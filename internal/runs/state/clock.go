@@ -118,7 +118,8 @@ func (c *Clock) Due(r *Record, t Timer, f Family) (e *Event, left time.Duration)
 	if e == nil {
 		return nil, Never
 	}
-	if left = c.afterStall(left); left+c.lag >= 0 || c.Unconfirmed(r, t) {
+	left = c.afterStall(left)
+	if left+c.lag >= 0 || c.Unconfirmed(r, t) {
 		return nil, left
 	}
 	return e, left

@@ -33,7 +33,8 @@ func (r Record) endedBy(req status.RunRequest, revGap uint64, facts Facts) Recor
 // hasEndedWith reports whether the request repeats the attempt's end. A cancel may have turned a
 // failure into cancelled since.
 func (r Record) hasEndedWith(req status.RunRequest) bool {
-	sameState := req.State == r.State || req.State == status.RunFailed && r.State == status.RunCancelled && !r.CancelledAt.IsZero()
+	cancelledAfterFailure := req.State == status.RunFailed && r.State == status.RunCancelled && !r.CancelledAt.IsZero()
+	sameState := req.State == r.State || cancelledAfterFailure
 	return sameState && sameJSON(req.Error, r.Error) && sameJSON(req.Result, r.Result)
 }
 
@@ -41,8 +42,8 @@ func (r Record) hasEndedWith(req status.RunRequest) bool {
 // Programs of release 0.4 end every cancelled run themselves. Those that use the queue, steps or the
 // point of no return rely on an error to learn that their job is not completed.
 func (r Record) acceptsLateEnd(requested status.RunState) bool {
-	isJob := r.QueueTimeout != "" || r.Parent != "" || r.NoReturnAttempt != 0
-	return r.EndedWithoutWorker && !(isJob && requested == status.RunCompleted)
+	reliesOnError := r.QueueTimeout != "" || r.Parent != "" || r.NoReturnAttempt != 0
+	return r.EndedWithoutWorker && !(reliesOnError && requested == status.RunCompleted)
 }
 
 // withLateReport adds the error and the result that the record lacks. The state stays, because

@@ -76,7 +76,8 @@ func (e Event) Replayable() bool {
 
 // IsCancel reports whether the event accepts a cancel. Between two attempts, it is also the end.
 func (e Event) IsCancel() bool {
-	return e.Kind == EventCancel || e.Kind == EventEnded && (e.User != "" || e.Inherited)
+	endsByCancel := e.Kind == EventEnded && (e.User != "" || e.Inherited)
+	return e.Kind == EventCancel || endsByCancel
 }
 
 // After returns the record after an event that happens now. Its Pending is the event, with the
@@ -122,20 +123,7 @@ func (r Record) Apply(e Event) Record {
 	if !before.Ended() || e.BeginsAttempt() {
 		r.State = status.RunRunning
 	}
-	q := questions[e.Question]
-	switch e.Kind {
-	case EventAsked:
-		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt}
-		q.Approvers = e.Approvers
-		q.NeedsWorker = e.NeedsWorker
-	case EventAnswered:
-		q.State = status.QuestionAnswered
-		q.Answer = &status.Answer{User: e.User, Value: e.Value, At: e.At}
-	case EventExpired:
-		q.State = status.QuestionExpired
-	case EventWithdrawn:
-		q.State = status.QuestionClosed
-	case EventEnded:
+	if e.Kind == EventEnded {
 		r.State = e.State
 		r.Error = e.Error
 		r.Result = e.Result
@@ -150,7 +138,7 @@ func (r Record) Apply(e Event) Record {
 		r.QueuedAt = time.Time{}
 	}
 	if e.Question != "" {
-		questions[e.Question] = q
+		questions[e.Question] = e.applyToQuestion(questions[e.Question])
 	}
 	for id, q := range questions {
 		switch {
@@ -162,10 +150,27 @@ func (r Record) Apply(e Event) Record {
 			r.State = status.RunWaiting
 		}
 	}
-	if r.Queued && (e.setsQueued || before == status.RunWaiting && r.State == status.RunRunning) {
+	stoppedWaiting := before == status.RunWaiting && r.State == status.RunRunning
+	if r.Queued && (e.setsQueued || stoppedWaiting) {
 		r.QueuedAt = e.At
 	}
 	return r
+}
+
+// applyToQuestion returns the question that the event names, as it is after the event.
+func (e Event) applyToQuestion(q status.Question) status.Question {
+	switch e.Kind {
+	case EventAsked:
+		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt, Approvers: e.Approvers, NeedsWorker: e.NeedsWorker}
+	case EventAnswered:
+		q.State = status.QuestionAnswered
+		q.Answer = &status.Answer{User: e.User, Value: e.Value, At: e.At}
+	case EventExpired:
+		q.State = status.QuestionExpired
+	case EventWithdrawn:
+		q.State = status.QuestionClosed
+	}
+	return q
 }
 
 // Status returns the payload of the workflow status that reports the event.

@@ -106,8 +106,10 @@ func (r Record) FromBackup(chunkBytes int, keepOpen bool, now time.Time) (Record
 	if r.State.Ended() && !r.Restartable() {
 		return r, false
 	}
-	if r.State.Ended() && chunkBytes < r.ChunkBytes {
-		r.Evicted, r.ChunkBytes, r.Restored = true, 0, true // a restart purged its text during the backup
+	if r.State.Ended() && chunkBytes < r.ChunkBytes { // a restart purged its text during the backup
+		r.Evicted = true
+		r.ChunkBytes = 0
+		r.Restored = true
 	}
 	r.Restored = r.Restored || !keepOpen
 	if !r.Restored {

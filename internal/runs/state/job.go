@@ -60,17 +60,22 @@ func workerHash(token string) uint32 { return crc32.ChecksumIEEE([]byte(token)) 
 // hasLiveWorker reports whether a worker holds the run, and was heard within the timeout. An
 // application may also have started the run without queued, when it enqueued the job.
 func (r Record) hasLiveWorker(facts Facts) bool {
+	if r.State.Ended() || r.Queued {
+		return false
+	}
 	isTaken := r.Attempt != 0 || r.QueueTimeout != "" || facts.HasOutput || !r.isUntouched()
-	return isTaken && !r.State.Ended() && !r.Queued && (r.needsWorker() || facts.TimeoutIn >= 0)
+	return isTaken && (r.needsWorker() || facts.TimeoutIn >= 0)
 }
 
 // nextJobAttempt gives the run to a new delivery, with as much of the earlier attempts as is of use.
 func (r Record) nextJobAttempt(req status.RunRequest, facts Facts) (Record, error) {
-	if r.isVacant() && !r.Released && r.isResumable(facts) {
+	if r.awaitsFirstWorker() && r.isResumable(facts) {
 		return r.startAttempt(req, facts)
 	}
 	r = r.withUnusedAttempt(facts)
-	hasFailed := r.Attempt != 0 && r.QueuedAt.IsZero() || r.Error != nil && !r.Interrupted
+	leftWithoutRelease := r.Attempt != 0 && r.QueuedAt.IsZero()
+	reportedError := r.Error != nil && !r.Interrupted
+	hasFailed := leftWithoutRelease || reportedError
 	if hasFailed && req.Attempt == status.NextAttempt {
 		r.Retries++
 	}

@@ -42,16 +42,15 @@ func (r Record) ask(req Request, facts Facts) (Record, error) {
 // only for the question that the user saw.
 func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
 	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
-	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires}
-	e.Approvers = req.Approvers
-	e.NeedsWorker = req.NeedsWorker
+	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires, Approvers: req.Approvers, NeedsWorker: req.NeedsWorker}
 	if e.Approvers != nil {
 		e.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
 	}
 	q, asked := rec.Questions[req.Question]
-	sameText := q.Text == req.Text && cmp.Or(rec.Digests[req.Question], digest) == digest
-	switch same := asked && sameText && sameUsers(q.Approvers, req.Approvers) && slices.Equal(q.Options, req.Options) && sameJSON(q.Metadata, req.Metadata); {
-	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested: // it was withdrawn, or an earlier attempt ended
+	same := asked && rec.hasSameQuestion(req, digest)
+	switch {
+	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested:
+		// It was withdrawn, or an earlier attempt ended.
 		return e, nil
 	case same:
 		return nil, nil
@@ -68,6 +67,16 @@ func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*
 		return nil, status.ErrRunLimit.Withf("run %q has %d questions and no room for another (runs.questions)", rec.ID, n)
 	}
 	return e, nil
+}
+
+// hasSameQuestion reports whether an ask request has the content of the stored question with its id.
+func (r Record) hasSameQuestion(req status.RunRequest, digest string) bool {
+	q := r.Questions[req.Question]
+	sameText := q.Text == req.Text && cmp.Or(r.Digests[req.Question], digest) == digest
+	return sameText &&
+		sameUsers(q.Approvers, req.Approvers) &&
+		slices.Equal(q.Options, req.Options) &&
+		sameJSON(q.Metadata, req.Metadata)
 }
 
 // sameUsers ignores the order, which can differ in a retry if the users come from a set.
@@ -93,7 +102,6 @@ func decideWithdraw(rec Record, id string) (*Event, error) {
 
 func decideAnswer(rec Record, req status.RunRequest, user status.UserID) (*Event, error) {
 	q, asked := rec.Questions[req.Question]
-	choice, isText := strictjson.Text(req.Value)
 	if !asked {
 		return nil, questionNotFoundError(rec, req.Question)
 	}
@@ -105,15 +113,25 @@ func decideAnswer(rec Record, req status.RunRequest, user status.UserID) (*Event
 		return nil, nil
 	case q.State != status.QuestionOpen:
 		return nil, status.ErrQuestionClosed.Withf("question %q is %s", req.Question, q.State)
-	case req.Value == nil || len(q.Options) > 0 && (!isText || !slices.Contains(q.Options, choice)):
+	case req.Value == nil || !fitsOptions(req.Value, q.Options):
 		return nil, status.ErrBadAnswer.Withf("value is missing, or not one of the question's options")
 	}
 	return &Event{Kind: EventAnswered, Question: req.Question, User: user, Value: req.Value}, nil
 }
 
+// fitsOptions reports whether a value is one of the options. Without options, any value fits.
+func fitsOptions(value []byte, options []string) bool {
+	if len(options) == 0 {
+		return true
+	}
+	choice, isText := strictjson.Text(value)
+	return isText && slices.Contains(options, choice)
+}
+
 // checkSeen returns an error if an answer may be meant for an earlier question with the same id.
 func (r Record) checkSeen(req status.RunRequest) *status.Error {
-	id, seen := req.Question, req.Attempt // 0 if the client does not say
+	id := req.Question
+	seen := req.Attempt // 0 if the client does not say
 	q := r.Questions[id]
 	key, sum := r.questionHashes(id)
 	switch earlier, reused := r.Dropped[key]; {
@@ -149,7 +167,9 @@ func (r Record) questionsFor(user status.UserID) map[string]status.Question {
 func (r Record) needsWorker() bool {
 	needed := r.State == status.RunRunning
 	for _, q := range r.Questions {
-		needed = needed || q.State == status.QuestionOpen && q.NeedsWorker
+		if q.State == status.QuestionOpen && q.NeedsWorker {
+			needed = true
+		}
 	}
 	return needed && !r.Queued
 }

@@ -63,6 +63,9 @@ func (r Record) isVacant() bool {
 	return !r.QueuedAt.IsZero() && (r.Queued || r.State == status.RunTimedOut)
 }
 
+// awaitsFirstWorker reports whether the current attempt is vacant, and no worker has held it.
+func (r Record) awaitsFirstWorker() bool { return r.isVacant() && !r.Released }
+
 // take gives the current attempt of a queued run to a start.
 func (r Record) take(req status.RunRequest, facts Facts) Record {
 	r = r.withSettings(r.keepingMetadata(req)).held(facts)

@@ -101,12 +101,21 @@ func Decode(data []byte) (rec Record, ok bool) {
 
 // MayChange reports whether a request or a timeout may still replace the record.
 func (r Record) MayChange() bool {
-	return r.State != status.RunCompleted && r.State != status.RunCancelled || r.EndedWithoutWorker || r.Pending != nil
+	isFinal := r.State == status.RunCompleted || r.State == status.RunCancelled
+	return !isFinal || r.EndedWithoutWorker || r.Pending != nil
 }
 
 // MayChangeAfterEnd reports whether an operation other than a start can change this ended run.
 func (r Record) MayChangeAfterEnd(op string) bool {
-	return op == runop.Cancel || op == runop.End && r.EndedWithoutWorker || (op == runop.End || op == runop.Release) && r.isTimedOutJob()
+	switch op {
+	case runop.Cancel:
+		return true
+	case runop.End:
+		return r.EndedWithoutWorker || r.isTimedOutJob()
+	case runop.Release:
+		return r.isTimedOutJob()
+	}
+	return false
 }
 
 // View returns the run as a caller may see it, without its text.
@@ -126,12 +135,15 @@ func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 		v.TypedResult = nil
 	}
 	if role == RoleUser {
-		v.Controllers, v.CanControl, v.Questions = nil, new(Controls(v.Controllers, user)), r.questionsFor(user)
+		v.CanControl = new(Controls(v.Controllers, user))
+		v.Controllers = nil
+		v.Questions = r.questionsFor(user)
 	}
 	return v
 }
 
-// Controls reports whether a list of controllers or approvers allows a user. None allows a link.
+// Controls reports whether a list of controllers or approvers allows a user. A nil list allows all
+// users. The user of a read-only link is never allowed.
 func Controls(controllers []status.UserID, u status.UserID) bool {
 	return !credential.IsLink(u) && (controllers == nil || slices.Contains(controllers, u))
 }

@@ -24,7 +24,7 @@ const (
 	maxWaitingTimeout = 30 * 24 * time.Hour // of a question or a queue
 	maxWait           = time.Minute
 	maxAnswerBytes    = 4 << 10
-	// maxDecodedEntries is the length of a list that is refused without being decoded. checkValues
+	// maxDecodedEntries is the length of a list that is refused without being decoded. checkSizes
 	// has the lower limit of each field.
 	maxDecodedEntries = 1000
 )
@@ -67,27 +67,49 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunReques
 			return r, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), r.Op, strings.Join(op.Fields, ", "))
 		}
 	}
-	for name, id := range map[string]string{"run": r.Run, "question": r.Question, "worker": r.Worker, "exclusive": r.Exclusive, "parent": r.Parent} {
+	if statusErr := checkIDs(op, r); statusErr != nil {
+		return r, statusErr
+	}
+	if statusErr := compactRawFields(&r); statusErr != nil {
+		return r, statusErr
+	}
+	lowerState := strings.ToLower(string(r.State))
+	r.State = status.RunState(strings.ReplaceAll(lowerState, "canceled", "cancelled"))
+	shorten.Request(&r)
+	if statusErr := checkSizes(r, len(fields["options"])); statusErr != nil {
+		return r, statusErr
+	}
+	return r, checkValues(r)
+}
+
+// checkIDs returns an error if an id is invalid, or one that the operation needs is missing.
+func checkIDs(op runop.Operation, r status.RunRequest) *status.Error {
+	ids := map[string]string{"run": r.Run, "question": r.Question, "worker": r.Worker, "exclusive": r.Exclusive, "parent": r.Parent}
+	for name, id := range ids {
 		required := strings.Contains(op.Path, "{"+name+"}")
 		if (required || id != "") && !status.ValidRunID(id) {
-			return r, status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters", name, status.Quote(id))
+			return status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters", name, status.Quote(id))
 		}
 	}
+	return nil
+}
+
+// compactRawFields removes the white space from rawFields, and turns null into nil. It returns an error
+// if a value nests too deeply.
+func compactRawFields(r *status.RunRequest) *status.Error {
 	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.TypedResult, &r.Value} {
 		var compact bytes.Buffer
 		if json.Compact(&compact, *raw) != nil || bytes.Equal(compact.Bytes(), []byte("null")) {
 			*raw = nil
 			continue
 		}
-		// An event holds the value two levels down.
 		*raw = compact.Bytes()
+		// An event holds the value two levels down.
 		if !status.WellFormed(slices.Concat([]byte(`{"a":[`), *raw, []byte(`]}`))) {
-			return r, status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
+			return status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
 		}
 	}
-	r.State = status.RunState(strings.ReplaceAll(strings.ToLower(string(r.State)), "canceled", "cancelled"))
-	shorten.Request(&r)
-	return r, checkValues(r, len(fields["options"]))
+	return nil
 }
 
 // decodeRequest decodes the fields, with integers as ids and [] as empty metadata.
@@ -146,7 +168,8 @@ func checkSender(role Role, actsForUsers bool, op runop.Operation, r status.RunR
 	return nil
 }
 
-func checkValues(r status.RunRequest, optionBytes int) *status.Error {
+// checkSizes returns an error if a field is too large. optionBytes is the size of the options as JSON.
+func checkSizes(r status.RunRequest, optionBytes int) *status.Error {
 	metadataBytes := 16 << 10
 	if r.Op == runop.Start {
 		metadataBytes = runop.MaxStartMetadataBytes
@@ -166,6 +189,11 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 			return status.ErrBadRequest.Withf("request has %d %s: 0 to %d are allowed", l.value, l.what, l.maxValue)
 		}
 	}
+	return nil
+}
+
+// checkValues returns an error for a malformed value, or for fields that do not go together.
+func checkValues(r status.RunRequest) *status.Error {
 	for name, users := range map[string][]status.UserID{"controllers": r.Controllers, "approvers": r.Approvers} {
 		for _, u := range users {
 			if _, err := status.ParseUserID(string(u)); err != nil {
@@ -177,7 +205,10 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 	if r.Op == runop.Ask {
 		longest = maxWaitingTimeout
 	}
-	if statusErr := cmp.Or(checkTimeout("timeout", r.Timeout, longest), checkTimeout("queue_timeout", r.QueueTimeout, maxWaitingTimeout)); statusErr != nil {
+	if statusErr := checkTimeout("timeout", r.Timeout, longest); statusErr != nil {
+		return statusErr
+	}
+	if statusErr := checkTimeout("queue_timeout", r.QueueTimeout, maxWaitingTimeout); statusErr != nil {
 		return statusErr
 	}
 	_, waitOK := ParseWait(r.Wait)
@@ -204,13 +235,15 @@ func checkValues(r status.RunRequest, optionBytes int) *status.Error {
 		return status.ErrBadRequest.Withf(`an update must have "cancelable":false, which lasts for the attempt`)
 	case r.Attempt == 0 && (r.Resume || r.Worker != ""):
 		return status.ErrBadRequest.Withf(`resume and worker need an attempt: add its number, or "attempt":"next"`)
-	case r.IfNewest != nil && (r.Exclusive == "" || *r.IfNewest != "" && !status.ValidRunID(*r.IfNewest)):
+	case r.IfNewest != nil && (r.Exclusive == "" || !isEmptyOrRunID(*r.IfNewest)):
 		return status.ErrBadRequest.Withf(`if_newest must be the id of a run or "", and needs a label in exclusive`)
 	case r.Op == runop.Ask && r.Text == "":
 		return status.ErrNoText.Withf(`text is missing: put the question into "text"`)
 	}
 	return nil
 }
+
+func isEmptyOrRunID(s string) bool { return s == "" || status.ValidRunID(s) }
 
 func checkTimeout(name, value string, longest time.Duration) *status.Error {
 	if d, err := duration.Parse(value); value != "" && (err != nil || d < minTimeout || d > longest) {
@@ -225,7 +258,8 @@ func ParseWait(s string) (time.Duration, bool) {
 		s += "s"
 	}
 	d, err := duration.Parse(s)
-	return min(max(d, 0), maxWait), s == "" || err == nil && d >= 0
+	isValid := err == nil && d >= 0
+	return min(max(d, 0), maxWait), s == "" || isValid
 }
 
 // durationOr reads a duration that was validated before.

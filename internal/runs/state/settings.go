@@ -29,7 +29,8 @@ func (r Record) withSettings(req status.RunRequest) Record {
 		r.QueueTimeout = durationOr(req.QueueTimeout, defaultQueueTimeout).String()
 	}
 	if req.Cancelable != nil {
-		r.Cancelable, r.ExplicitlyCancelable = *req.Cancelable, *req.Cancelable
+		r.Cancelable = *req.Cancelable
+		r.ExplicitlyCancelable = *req.Cancelable
 	}
 	if req.Controllers != nil {
 		r.Controllers = req.Controllers
@@ -54,7 +55,7 @@ func (r Record) withSettings(req status.RunRequest) Record {
 // Programs of release 0.4 rely on such a start leaving the application's keys in place. Those that
 // queue their runs rely on the first worker replacing them.
 func (r Record) keepingMetadata(req status.RunRequest) status.RunRequest {
-	if r.Metadata == nil || req.Metadata == nil || r.isVacant() && !r.Released {
+	if r.Metadata == nil || req.Metadata == nil || r.awaitsFirstWorker() {
 		return req
 	}
 	// Both are valid objects, so none of this fails.
@@ -87,7 +88,8 @@ func (r Record) join(req status.RunRequest, facts Facts) Record {
 func (r Record) withGuards(req status.RunRequest, f Family) Record {
 	controllers := r.ControllersIn(f)
 	widens := slices.ContainsFunc(req.Controllers, func(u status.UserID) bool { return !Controls(controllers, u) })
-	if req.Controllers != nil && !widens && (r.Controllers == nil || r.Worker == "" && len(req.Controllers) < len(r.Controllers)) {
+	narrowsUnclaimed := r.Worker == "" && len(req.Controllers) < len(r.Controllers)
+	if req.Controllers != nil && !widens && (r.Controllers == nil || narrowsUnclaimed) {
 		r.Controllers = req.Controllers
 	}
 	if !req.Queued {
@@ -102,8 +104,10 @@ func (r Record) withGuards(req status.RunRequest, f Family) Record {
 	return r
 }
 
+// isClaim reports whether a start of the current attempt comes from its worker.
 func (r Record) isClaim(req status.RunRequest) bool {
-	return req.Worker != "" || req.Attempt != 0 && r.Attempt == 0
+	givesFirstAttempt := req.Attempt != 0 && r.Attempt == 0
+	return req.Worker != "" || givesFirstAttempt
 }
 
 // hasSettingsOf compares the runs whole, except for what only describes the claim of an attempt.
@@ -113,7 +117,8 @@ func (r Record) hasSettingsOf(other Record) bool {
 	a.Attempt = b.Attempt
 	a.Resumed = b.Resumed
 	a.Metadata = b.Metadata
-	return reflect.DeepEqual(a, b) && sameJSON(r.Metadata, other.Metadata) && (r.Parent == "" || r.ExplicitlyCancelable == other.ExplicitlyCancelable)
+	followsParentAlike := r.Parent == "" || r.ExplicitlyCancelable == other.ExplicitlyCancelable
+	return reflect.DeepEqual(a, b) && sameJSON(r.Metadata, other.Metadata) && followsParentAlike
 }
 
 // settingsEvent returns an event with the settings that subscribers are told.

@@ -22,7 +22,8 @@ func start(req Request, facts Facts) (Record, error) {
 	r := Record{Run: status.Run{
 		ID: req.Run, Conversation: req.Conversation, Timeout: defaultTimeout.String(), Cancelable: true, Attempt: req.Attempt,
 		StartedAt: facts.Now.UTC(), Parent: req.Parent,
-	}}.withSettings(req.RunRequest).held(facts)
+	}}
+	r = r.withSettings(req.RunRequest).held(facts)
 	if req.Attempt == status.NextAttempt {
 		r.Attempt = 1
 	}
@@ -60,7 +61,7 @@ func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error)
 	current := r.CurrentAttempt()
 	isRetry := req.Worker != "" && req.Worker == r.Worker
 	if req.Attempt == status.NextAttempt {
-		isFirstWorker := r.isVacant() && !r.Released && r.isResumable(facts)
+		isFirstWorker := r.awaitsFirstWorker() && r.isResumable(facts)
 		req.Attempt = current
 		if !isRetry && !isFirstWorker {
 			req.Attempt = r.followingAttempt()
@@ -90,7 +91,13 @@ func (r Record) startAttempt(req status.RunRequest, facts Facts) (Record, error)
 // timedOutInQueue reports whether a start of the current attempt comes from its first worker, after
 // the run has timed out. If the start claims nothing, only the lack of any work shows that.
 func (r Record) timedOutInQueue(req status.RunRequest) bool {
-	return r.State == status.RunTimedOut && !r.Released && (r.isVacant() || r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || r.isUntouched()))
+	if r.State != status.RunTimedOut || r.Released {
+		return false
+	}
+	if r.isVacant() {
+		return true
+	}
+	return r.Worker == "" && req.Attempt != 0 && (r.isClaim(req) || r.isUntouched())
 }
 
 func (r Record) isUntouched() bool {

@@ -11,6 +11,14 @@ const ChunkBytes = 64 << 10
 // idBytes is what an id adds to a chunk, as JSON.
 const idBytes = 28
 
+// The sizes of one delta's entries in Chunk.IDs and Chunk.Sums.
+const (
+	hashBytes = 8
+	seqBytes  = 8
+	pairBytes = hashBytes + seqBytes
+	sumBytes  = 4
+)
+
 // Chunk is a message on run.<c>.<run>.text: what was appended since the previous one.
 type Chunk struct {
 	Parts    map[string]string `json:"parts"`
@@ -69,14 +77,15 @@ func (c *Draft) add(d *Delta) {
 		*p = draftPart{text: p.text[:0], replaces: true}
 	}
 	p.text = append(p.text, d.Text...)
-	p.size = p.size + d.Size - idBytes
+	p.size += d.Size - idBytes
 	p.half = d.Half
 	c.size = c.size + d.Size
 	c.Reserved = c.Reserved + len(d.Text)
 	c.hasEmpty = c.hasEmpty || d.Text == ""
 	c.categories.add(d.Part, d.Category)
 	if d.ID != 0 {
-		c.ids = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(c.ids, d.ID), d.Seq)
+		c.ids = binary.BigEndian.AppendUint64(c.ids, d.ID)
+		c.ids = binary.BigEndian.AppendUint64(c.ids, d.Seq)
 		c.sums = binary.BigEndian.AppendUint32(c.sums, d.Sum)
 	}
 }

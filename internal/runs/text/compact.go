@@ -43,19 +43,21 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 		categories.AddChunk(c)
 		ids = append(ids, c.IDs...)
 		sums = append(sums, c.Sums...)
-		sums = append(sums, make([]byte, len(ids)/4-len(sums))...) // release 0.3 stored none
+		padding := len(ids)*sumBytes/pairBytes - len(sums) // release 0.3 stored no sums
+		sums = append(sums, make([]byte, padding)...)
 		last = c
 		forgotten = max(forgotten, c.Forgotten)
 	}
-	if excess := len(ids)/16 - keepIDs; excess > 0 {
-		forgotten = max(forgotten, binary.BigEndian.Uint64(ids[excess*16-8:]))
-		ids = ids[excess*16:]
-		sums = sums[excess*4:]
+	if excess := len(ids)/pairBytes - keepIDs; excess > 0 {
+		forgotten = max(forgotten, binary.BigEndian.Uint64(ids[excess*pairBytes-seqBytes:]))
+		ids = ids[excess*pairBytes:]
+		sums = sums[excess*sumBytes:]
 	}
 	chunks = []Chunk{{IDs: ids, Sums: sums, Forgotten: forgotten, Seq: last.Seq, Length: last.Length}}
 	for _, part := range slices.Sorted(maps.Keys(texts)) {
 		textBytes += len(texts[part])
-		for rest, first := string(texts[part]), true; first || rest != ""; first = false {
+		rest := string(texts[part])
+		for more := true; more; more = rest != "" { // an empty part gets a chunk too
 			piece := shorten.Text(rest, ChunkBytes/2) // an escape takes at most six bytes
 			rest = rest[len(piece):]
 			chunks = append(chunks, Chunk{

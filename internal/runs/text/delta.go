@@ -68,11 +68,13 @@ func (d *Delta) Length() int { return max(len(d.Text), 1) }
 func (t *Text) Canonical(d *Delta, fields status.RunFields, attempt status.Attempt, data []byte) (out []byte, joined bool) {
 	isString := func(name string) bool { return bytes.HasPrefix(fields.Raw(name), []byte(`"`)) }
 	joined = d.Part != "" && strings.Contains(d.Text, replacementCharacter)
-	if !joined && isString("run") && (d.Part == "" || isString("append")) && (attempt == 0 || !isString("attempt")) {
+	hasStringIDs := isString("run") && (d.Part == "" || isString("append"))
+	hasStringAttempt := attempt != 0 && isString("attempt")
+	if !joined && hasStringIDs && !hasStringAttempt {
 		return nil, false
 	}
 	changes := map[string]any{"run": fields.Run}
-	if attempt != 0 && isString("attempt") {
+	if hasStringAttempt {
 		changes["attempt"] = attempt
 	}
 	if d.Part != "" {
@@ -108,10 +110,13 @@ func (d *Delta) joinHalves(earlier rune, raw []byte) {
 		n, _ := strconv.ParseUint(string(digits), 16, 16)
 		return rune(n)
 	}
-	if raw = raw[1 : len(raw)-1]; len(raw) < escapeBytes {
+	raw = raw[1 : len(raw)-1] // without the quotes
+	if len(raw) < escapeBytes {
 		return
 	}
-	if last := unit(raw[len(raw)-escapeBytes:]); last >= 0xd800 && last < 0xdc00 && strings.HasSuffix(d.Text, replacementCharacter) {
+	last := unit(raw[len(raw)-escapeBytes:])
+	isHighSurrogate := last >= 0xd800 && last < 0xdc00
+	if isHighSurrogate && strings.HasSuffix(d.Text, replacementCharacter) {
 		d.Text = strings.TrimSuffix(d.Text, replacementCharacter)
 		d.Half = last
 	}

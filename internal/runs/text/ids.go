@@ -35,7 +35,7 @@ const maxWriters = 1 << 10
 // lastOfWriter is the newest stored delta of a writer, which stands for all of its earlier ones.
 type lastOfWriter struct{ number, id uint64 }
 
-// advance forgets the id before that of a stored delta.
+// advance makes a stored delta the newest of its writer, and forgets the id of the previous one.
 func (r *recentIDs) advance(d *Delta) {
 	last, known := r.writers[d.Writer]
 	hasRoom := known || len(r.writers) < maxWriters
@@ -57,7 +57,8 @@ func (r *recentIDs) add(id uint64, used usedID) {
 		for _, old := range r.previous {
 			r.forgotten = max(r.forgotten, old.seq)
 		}
-		r.current, r.previous = map[uint64]usedID{}, r.current
+		r.previous = r.current
+		r.current = map[uint64]usedID{}
 	}
 	r.current[id] = used
 }
@@ -79,11 +80,11 @@ func (r *recentIDs) release(id uint64) {
 
 // load adds Chunk.IDs with Chunk.Sums.
 func (r *recentIDs) load(pairs, sums []byte) {
-	for ; len(pairs) >= 16; pairs = pairs[16:] {
-		used := usedID{seq: binary.BigEndian.Uint64(pairs[8:])}
-		if len(sums) >= 4 {
+	for ; len(pairs) >= pairBytes; pairs = pairs[pairBytes:] {
+		used := usedID{seq: binary.BigEndian.Uint64(pairs[hashBytes:])}
+		if len(sums) >= sumBytes {
 			used.sum = binary.BigEndian.Uint32(sums)
-			sums = sums[4:]
+			sums = sums[sumBytes:]
 		}
 		r.add(binary.BigEndian.Uint64(pairs), used)
 	}

@@ -98,8 +98,9 @@ func (e *Ends) Read(source ChunkSource) (*Tails, bool) {
 		maps.DeleteFunc(c.Parts, func(name, _ string) bool { return seq < e.Parts[name].First })
 		tails.Add(c)
 	}
+	spans := slices.SortedFunc(maps.Values(e.Parts), func(a, b Span) int { return cmp.Compare(a.First, b.First) })
 	var read uint64
-	for _, span := range slices.SortedFunc(maps.Values(e.Parts), func(a, b Span) int { return cmp.Compare(a.First, b.First) }) {
+	for _, span := range spans {
 		if span.Last <= read {
 			continue
 		}

@@ -99,7 +99,9 @@ func (t *Text) Append(d *Delta, seq, upTo uint64) {
 	if n := len(t.drafts); n == 0 || t.drafts[n-1].size >= ChunkBytes {
 		t.drafts = append(t.drafts, &Draft{parts: map[string]*draftPart{}, categories: Parts{}})
 	}
-	d.Seq, d.Offset, t.Length = seq, t.Length, t.Length+d.Length()
+	d.Seq = seq
+	d.Offset = t.Length
+	t.Length += d.Length()
 	t.stored[d.Part] = t.stored[d.Part].after(d)
 	t.previewer.add(d.Part, d.Text, d.Replace, seq)
 	draft := t.drafts[len(t.drafts)-1]
