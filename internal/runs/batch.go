@@ -12,7 +12,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// NewBatch returns a Submit whose statuses go to the stream, or to another node's owner, together.
+// NewBatch returns a batch, whose Submit is like that of the Service. On Flush, its statuses go
+// together to the stream, or to the owner on another node.
 func (s *Service) NewBatch() ingest.RunBatch {
 	return &batch{service: s, packs: s.deps.Clustered && s.deps.OwnerTakesBatches()}
 }
@@ -27,7 +28,7 @@ type batch struct {
 func (b *batch) Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (bool, *status.Error) {
 	s := b.service
 	sub := newSubmission(c, cat, m)
-	if !sub.namesRun() && !s.routes.forwardsToOwner(c, false) {
+	if !sub.namesRun() && !s.routes.forwardsToOwner(c) {
 		return false, nil
 	}
 	if err := s.deps.CheckWritable(); err != nil {
@@ -40,7 +41,8 @@ func (b *batch) Submit(c status.ConversationID, cat status.Category, m *nats.Msg
 	if !s.deps.Clustered || !s.deps.HasOwner() {
 		return s.submitWithoutOwner(&sub)
 	}
-	if b.forward(s.forOwner(&sub)) != nil {
+	s.routes.noteForwarded(&sub)
+	if err := b.forward(sub.messageForOwner()); err != nil {
 		return false, errUnavailable
 	}
 	return true, nil
@@ -95,7 +97,11 @@ func unpack(packed []byte) iter.Seq2[nats.Header, []byte] {
 		for {
 			header := nextField()
 			data := nextField()
-			if data == nil || !yield(natsproto.Header(header).Map(), bytes.Clone(data)) { // a run may keep its progress
+			if data == nil {
+				return
+			}
+			data = bytes.Clone(data) // a run may keep it as its progress
+			if !yield(natsproto.Header(header).Map(), data) {
 				return
 			}
 		}

@@ -21,7 +21,8 @@ func (s *Service) Check(ctx context.Context, c status.ConversationID, cat status
 	}
 	_, _, invalid := fields.Delta()
 	empty := checkOrdinary(fields)
-	if fields.Run == "" || invalid == nil && empty == nil && fields.Raw("replace") == nil {
+	validWithOrWithoutRun := invalid == nil && empty == nil && fields.Raw("replace") == nil
+	if fields.Run == "" || validWithOrWithoutRun {
 		return nil
 	}
 	rec, started, statusErr := s.readRecord(ctx, c, fields.Run)

@@ -43,7 +43,8 @@ func (q checkQueue) Less(i, j int) bool { return q[i].check.at.Before(q[j].check
 
 func (q checkQueue) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
-	q[i].check.index, q[j].check.index = i, j
+	q[i].check.index = i
+	q[j].check.index = j
 }
 
 func (q *checkQueue) Push(v any) {
@@ -56,6 +57,8 @@ func (q *checkQueue) Push(v any) {
 func (q *checkQueue) Pop() any {
 	last := len(*q) - 1
 	r := (*q)[last]
-	(*q)[last], *q, r.check.queued = nil, (*q)[:last], false
+	(*q)[last] = nil
+	*q = (*q)[:last]
+	r.check.queued = false
 	return r
 }

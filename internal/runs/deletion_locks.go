@@ -51,7 +51,7 @@ func (all *deletionLocks) lockForStart(k journal.Key) (unlock func()) {
 	l.startMu.RLock()
 	if l.isPurging(k.Run) {
 		l.startMu.RUnlock()
-		l.deleteMu.Lock()
+		l.deleteMu.Lock() // waits for the deletion to end
 		l.startMu.RLock()
 		l.deleteMu.Unlock()
 	}
@@ -67,7 +67,8 @@ func (all *deletionLocks) lockForDeletion(c status.ConversationID) (l *deletionL
 	l.deleteMu.Lock()
 	l.startMu.Lock()
 	return l, func() {
-		if l.purging.Swap(nil) == nil {
+		narrowedTo := l.purging.Swap(nil)
+		if narrowedTo == nil { // otherwise narrowTo has released startMu
 			l.startMu.Unlock()
 		}
 		l.deleteMu.Unlock()

@@ -51,7 +51,8 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 			events = append(events, records[e])
 		}
 	}
-	return deletedRun{ID: id, Conversation: c, Steps: len(events) - 1}, s.replaceWithTombstones(entries, records, events)
+	reply := deletedRun{ID: id, Conversation: c, Steps: len(events) - 1}
+	return reply, s.replaceWithTombstones(entries, records, events)
 }
 
 // replaceWithTombstones replaces a run, which is the last entry, and its steps. It publishes the events
@@ -66,7 +67,8 @@ func (s *sweeper) replaceWithTombstones(entries []*catalog.Entry, records map[*c
 	err := s.forget(entries, func(e *catalog.Entry) {
 		keepsParent := e == root && e.Parent() != nil
 		s.writer.remove(e)
-		records[e] = new(records[e].AsTombstone(keepsParent, s.table.catalog.StartTime(time.Now())))
+		startedAt := s.table.catalog.StartTime(time.Now())
+		records[e] = new(records[e].AsTombstone(keepsParent, startedAt))
 		s.table.catalog.Add(catalog.NewEntry(records[e], 0))
 	})
 	if err != nil {

@@ -53,7 +53,7 @@ func (d *Deps) notifyAs(ctx context.Context, rec *state.Record, at time.Time) er
 		return err
 	}
 	id := sha256.Sum256(fmt.Appendf(nil, "%s%s:%d:%d", rec.Conversation, scopeOf(rec), e.Rev, at.UnixNano()))
-	return d.OnEvent(ctx, Event{fmt.Sprintf("%x", id[:16]), rec.Conversation, rec.ID, e.Kind, e.At, rec.State, metadata})
+	return d.OnEvent(ctx, Event{ID: fmt.Sprintf("%x", id[:16]), Conversation: rec.Conversation, Run: rec.ID, Kind: e.Kind, At: e.At, State: rec.State, Metadata: metadata})
 }
 
 // notifyDeletion reports the ends of the open runs among those that are about to be deleted, and
@@ -81,7 +81,8 @@ func (d *Deps) auditPending(rec *state.Record) {
 	case e.Kind == state.EventAnswered:
 		record.Kind = audit.KindRunAnswered
 		record.Reason = "answered question " + e.Question + " of run " + rec.ID
-		if option, isText := strictjson.Text(e.Value); isText && len(rec.Questions[e.Question].Options) > 0 { // free text may be a secret
+		option, isText := strictjson.Text(e.Value)
+		if isText && len(rec.Questions[e.Question].Options) > 0 { // free text may be a secret
 			record.Reason += " with " + strconv.Quote(shorten.Beginning(option))
 		}
 	default:

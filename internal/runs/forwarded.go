@@ -45,9 +45,13 @@ func (f *forwarded) announce() error {
 		f.resign()
 		_ = m.Respond(nil)
 	}
-	err := errors.Join(f.deps.State.Publish(electedSubject, nil), f.subscribe(f.deps.State, lostSubject, f.handleLost),
-		f.subscribe(f.deps.State, resetSubject, reset), f.subscribe(f.deps.Ingest, StatusSubject, f.handleStatus),
-		f.subscribe(f.deps.Ingest, BatchSubject, f.handleBatch))
+	err := errors.Join(
+		f.deps.State.Publish(electedSubject, nil),
+		f.subscribe(f.deps.State, lostSubject, f.handleLost),
+		f.subscribe(f.deps.State, resetSubject, reset),
+		f.subscribe(f.deps.Ingest, StatusSubject, f.handleStatus),
+		f.subscribe(f.deps.Ingest, BatchSubject, f.handleBatch),
+	)
 	if err == nil {
 		pause.For(f.ctx.Done(), settleTime)
 	}
@@ -101,6 +105,7 @@ func (f *forwarded) submit(m *nats.Msg) {
 	delete(m.Header, headerReply)
 	sub := newSubmission(c, cat, out)
 	taken := false
+	f.bursts.dropExpired()
 	statusErr := f.bursts.failure(reply)
 	switch {
 	case statusErr != nil:
@@ -124,7 +129,11 @@ func (f *forwarded) submit(m *nats.Msg) {
 // shed returns an error for a forwarded status if too many wait behind it.
 func (f *forwarded) shed(queue *nats.Subscription, s *submission) *status.Error {
 	count, bytes, _ := queue.Pending() // negative once it is closed
-	if bytes+count*statusOverhead <= maxForwardedBytes || s.m.Reply == "" && count <= maxQueuedStatuses && bytes <= maxQueuedBytes {
+	if bytes+count*statusOverhead <= maxForwardedBytes {
+		return nil
+	}
+	canBeRetried := s.m.Reply != ""
+	if !canBeRetried && count <= maxQueuedStatuses && bytes <= maxQueuedBytes {
 		return nil
 	}
 	if time.Since(f.overloadLoggedAt) > logInterval {
@@ -156,10 +165,14 @@ func burstOf(reply string) string {
 	return strings.Join(tokens[:len(tokens)-1], ".")
 }
 
-func (b *failedBursts) failure(reply string) *status.Error {
+func (b *failedBursts) dropExpired() {
 	if b.failures != nil && time.Since(b.last) > ackTimeout {
 		b.failures = nil
 	}
+}
+
+// failure returns the error with which an earlier status of the same burst was rejected, or nil.
+func (b *failedBursts) failure(reply string) *status.Error {
 	if b.failures == nil {
 		return nil
 	}

@@ -57,75 +57,90 @@ func (in *intake) submit(s *submission) (bool, *status.Error) {
 func (in *intake) take(s *submission) (bool, *status.Error) {
 	in.table.mu.Lock()
 	defer in.table.mu.Unlock()
-	e, r := in.awaitRun(s.c, s.fields.Run)
-	if e == nil || !e.State.Ended() {
-		for _, id := range s.claims {
-			if in.table.catalog.Lookup(s.c, id) != nil {
-				return false, errReserved
+	entry, run := in.awaitRun(s.c, s.fields.Run)
+	if statusErr := in.checkTarget(s, entry, run); statusErr != nil {
+		return false, statusErr
+	}
+
+	id := s.m.Header.Get(status.HeaderMsgID)
+	if id != "" && s.m.Header[status.HeaderRun] == nil { // with that header, an earlier Submit has scoped it
+		id = run.scopedID(s.cat, id)
+	}
+	delta, parseErr := text.Parse(s.cat, s.fields, id, s.m.Data, run.rec.Replace)
+	pending := &pendingStatus{Delta: delta, attempt: run.rec.LaterAttempt(), reply: s.m.Reply, sent: time.Now()}
+	in.table.recordHeartbeat(run, pending.sent)
+	in.noteWriter(run, pending, id)
+
+	storedSeq, reuseErr := run.text.RetryOf(&pending.Delta)
+	switch {
+	case storedSeq != 0:
+		in.pipeline.replyAfterJournal(run, pending, journal.DuplicateAck(storedSeq))
+		return true, nil
+	case entry.State.Ended(), run.interruption != "":
+		return false, state.EndedError(entry.ID)
+	case parseErr != nil:
+		return false, parseErr
+	case reuseErr != nil:
+		return false, reuseErr
+	case run.closing:
+		in.pipeline.track(pending)
+		run.deferred = append(run.deferred, pending)
+		return true, nil
+	case pending.Writer != 0 && run.text.IsReserved(pending.ID):
+		return false, errInFlight
+	case pending.Part != "" && !pending.ChangesText():
+		in.pipeline.replyAfterJournal(run, pending, journal.StoredAck(max(run.seq, 1)))
+		return true, nil
+	}
+	statusErr := in.sendNew(s, run, pending, id)
+	return statusErr == nil, statusErr
+}
+
+// checkTarget returns an error unless the status is for the current attempt of a run in memory, and
+// cannot be mistaken for an event. entry and run may be nil. The caller must hold table.mu.
+func (in *intake) checkTarget(sub *submission, entry *catalog.Entry, run *run) *status.Error {
+	if entry == nil || !entry.State.Ended() {
+		for _, id := range sub.claims {
+			if in.table.catalog.Lookup(sub.c, id) != nil {
+				return errReserved
 			}
 		}
 	}
 	switch {
-	case e == nil:
-		return false, errNoRun
-	case e.State == "" || in.ctx.Err() != nil:
-		return false, errUnavailable
-	case e.Tombstone:
-		return false, deletedError(e.ID)
-	case r == nil:
-		return false, state.EndedError(e.ID)
+	case entry == nil:
+		return errNoRun
+	case entry.State == "" || in.ctx.Err() != nil:
+		return errUnavailable
+	case entry.Tombstone:
+		return deletedError(entry.ID)
+	case run == nil:
+		return state.EndedError(entry.ID)
 	}
-	m := s.m
-	if statusErr := r.rec.CheckStatusAttempt(s.fields); statusErr != nil {
-		return false, statusErr
+	return run.rec.CheckStatusAttempt(sub.fields)
+}
+
+// sendNew passes a status that the run does not have yet to the pipeline, if its key and the limits
+// allow it. id is its scoped message id, if it has one. The caller must hold table.mu.
+func (in *intake) sendNew(sub *submission, run *run, pending *pendingStatus, id string) *status.Error {
+	msg := run.canonical(pending, sub.fields, sub.m)
+	if statusErr := in.checkPart(run, pending, sub.key); statusErr != nil {
+		return statusErr
 	}
-	id := m.Header.Get(status.HeaderMsgID)
-	if id != "" && m.Header[status.HeaderRun] == nil {
-		id = r.scopedID(s.cat, id)
-	}
-	d, statusErr := text.Parse(s.cat, s.fields, id, m.Data, r.rec.Replace)
-	f := &pendingStatus{Delta: d, attempt: r.rec.LaterAttempt(), reply: m.Reply, sent: time.Now()}
-	in.table.recordHeartbeat(r, f.sent)
-	in.noteWriter(r, f, id)
-	switch seq, reused := r.text.RetryOf(&f.Delta); {
-	case seq != 0:
-		in.pipeline.replyAfterJournal(r, f, journal.DuplicateAck(seq))
-		return true, nil
-	case e.State.Ended(), r.interruption != "":
-		return false, state.EndedError(e.ID)
-	case statusErr != nil:
-		return false, statusErr
-	case reused != nil:
-		return false, reused
-	case r.closing:
-		in.pipeline.track(f)
-		r.deferred = append(r.deferred, f)
-		return true, nil
-	case f.Writer != 0 && r.text.IsReserved(f.ID):
-		return false, errInFlight
-	case f.Part != "" && !f.ChangesText():
-		in.pipeline.replyAfterJournal(r, f, journal.StoredAck(max(r.seq, 1)))
-		return true, nil
-	}
-	m = r.canonical(f, s.fields, m)
-	if statusErr = in.checkPart(r, f, s.key); statusErr != nil {
-		return false, statusErr
-	}
-	if statusErr = in.checkLimits(r, f); statusErr != nil {
-		if f.reply == "" { // the worker gets no error, and would continue after the gap
-			r.interrupt(state.ReasonRejected + statusErr.Description)
-			in.writer.scheduleMaintenance(r)
+	if statusErr := in.checkLimits(run, pending); statusErr != nil {
+		if pending.reply == "" { // the worker gets no error, and would continue after the gap
+			run.interrupt(state.ReasonRejected + statusErr.Description)
+			in.writer.scheduleMaintenance(run)
 		}
-		return false, statusErr
+		return statusErr
 	}
-	f.setHeaders(m, id)
-	in.table.reserve(r, &f.Delta)
-	in.pipeline.send(r, f, m)
-	if r.rec.Queued && r.rec.IsTakenByStatus(f.Part != "", r.Family()) {
-		r.written = true
-		in.writer.checkRun(e)
+	pending.setHeaders(msg, id)
+	in.table.reserve(run, &pending.Delta)
+	in.pipeline.send(run, pending, msg)
+	if run.rec.Queued && run.rec.IsTakenByStatus(pending.Part != "", run.Family()) {
+		run.written = true
+		in.writer.checkRun(run.Entry)
 	}
-	return true, nil
+	return nil
 }
 
 // noteWriter recognizes a library's delta. A standalone owner knows all that STATUS has stored, so it
@@ -135,7 +150,7 @@ func (in *intake) noteWriter(r *run, f *pendingStatus, id string) {
 	writer, number := deltaid.Parse(id)
 	f.followsPace = number != 0 && f.Part != ""
 	if f.followsPace && !in.deps.Clustered {
-		r.missing = r.stillMissing() // while the text still knows the writer's last id
+		r.stillMissing() // while the text still knows the writer's last id
 		f.Writer = text.HashID(writer)
 		f.Number = number
 	}
@@ -165,7 +180,11 @@ func (in *intake) awaitRun(c status.ConversationID, id string) (*catalog.Entry, 
 	for {
 		e := in.table.catalog.Lookup(c, id)
 		r := in.table.loaded[e]
-		if r == nil || !r.unloaded && in.pipeline.hasRoom(r) || in.ctx.Err() != nil {
+		if r == nil {
+			return e, nil
+		}
+		isReady := !r.unloaded && in.pipeline.hasRoom(r)
+		if isReady || in.ctx.Err() != nil {
 			return e, r
 		}
 		unloaded := r.unloaded

@@ -16,7 +16,7 @@ const (
 	BatchSubject       = "runs.batch"       // account STATUS: several of those in one message, which release 0.6 does not take
 	requestSubject     = "runs.request"     // account STATE
 	extendedSubject    = "runs.extended"    // account STATE: requests that release 0.3 cannot execute
-	conditionalSubject = "runs.conditional" // account STATE: requests that release 0.4 would refuse, or execute without their conditions
+	conditionalSubject = "runs.conditional" // account STATE: requests that release 0.4 would refuse, or execute unconditionally
 	jobSubject         = "runs.job"         // account STATE: requests that release 0.5 would execute without the rules for jobs
 	electedSubject     = "runs.elected"     // account STATE: there is a new owner
 	lostSubject        = "runs.lost"        // account STATE: a delta that another node has dropped
@@ -69,29 +69,34 @@ func (s *Service) loop() {
 func (s *Service) takeOver() {
 	o := newOwner(s)
 	first := s.latest.Swap(o) == nil
+	if err := s.beginTerm(o, first); err != nil {
+		s.owner.Store(nil)
+		o.fail(err)
+		o.close()
+		pause.For(s.tasks.Done(), 5*state.TickInterval)
+	}
+}
+
+// beginTerm recovers the runs, and lets the owner serve them. first is true for the first term of the process.
+func (s *Service) beginTerm(o *owner, first bool) error {
 	peers := &forwarded{service: s, owner: o}
-	var err error
 	if s.deps.Clustered {
-		err = peers.announce()
-	}
-	if err == nil {
-		err = o.recover(first)
-	}
-	if err == nil {
-		o.markTick()
-		s.owner.Store(o)
-		s.hadOwner.Store(true)
-		if s.deps.Clustered {
-			for _, subject := range []string{jobSubject, conditionalSubject, extendedSubject, requestSubject} {
-				err = errors.Join(err, o.subscribe(s.deps.State, subject, peers.handleRequest))
-			}
+		if err := peers.announce(); err != nil {
+			return err
 		}
 	}
-	if err == nil {
-		return
+	if err := o.recover(first); err != nil {
+		return err
 	}
-	s.owner.Store(nil)
-	o.fail(err)
-	o.close()
-	pause.For(s.tasks.Done(), 5*state.TickInterval)
+	o.markTick()
+	s.owner.Store(o)
+	s.hadOwner.Store(true)
+	if !s.deps.Clustered {
+		return nil
+	}
+	var err error
+	for _, subject := range []string{jobSubject, conditionalSubject, extendedSubject, requestSubject} {
+		err = errors.Join(err, o.subscribe(s.deps.State, subject, peers.handleRequest))
+	}
+	return err
 }

@@ -21,8 +21,8 @@ import (
 // has taken it (text.Missing), and passes it on before the worker's next start or end.
 
 const (
-	// maxQueuedLosses bounds the losses that are kept with their ids. As many again are kept
-	// without, which takes one for each run.
+	// maxQueuedLosses bounds the losses that are kept with their ids. As many again are kept without
+	// their ids, so that the further losses of an attempt share an entry.
 	maxQueuedLosses = 1 << 16
 	// lossesPerCall keeps a forwarded call within one message.
 	lossesPerCall = 500
@@ -31,7 +31,8 @@ const (
 // loss is a NATS delta that a temporary error kept from being stored.
 type loss struct {
 	Attempt status.Attempt `json:"attempt,omitempty"`
-	// A delta with a message id has either that, as the broadcaster sets it, or the owner's Hash.
+	// A delta with a message id is identified by Category and ID, as intake sets it, or by Hash if the
+	// owner had already taken it.
 	Category status.Category `json:"category,omitempty"`
 	ID       string          `json:"id,omitempty"`
 	Hash     uint64          `json:"hash,omitempty"`
@@ -43,7 +44,10 @@ type loss struct {
 // an HTTP request waits for the error. A delta without an id may be retried unrecognized, so it
 // counts only under overload, which is where its publisher has not waited for replies.
 func countsAsLoss(reply string, hasID bool, reason *status.Error) bool {
-	return reason != nil && reason.Retryable() && burstOf(reply) == "" && (hasID || reply == "" || reason.Is(status.ErrOverloaded))
+	if reason == nil || !reason.Retryable() || burstOf(reply) != "" {
+		return false
+	}
+	return hasID || reply == "" || reason.Is(status.ErrOverloaded)
 }
 
 // Lost takes a status that was rejected or dropped, in the form that Submit takes. It does not wait
@@ -52,7 +56,11 @@ func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg
 	fields := status.RunFieldsOf(m.Data)
 	l := loss{Category: cat, ID: m.Header.Get(status.HeaderMsgID), Unanswered: m.Reply == ""}
 	part, text, _ := fields.Delta()
-	if fields.Run == "" || part == "" || text == "" && string(fields.Raw("replace")) != "true" || !countsAsLoss(m.Reply, l.ID != "", reason) {
+	if fields.Run == "" || part == "" {
+		return
+	}
+	changesText := text != "" || string(fields.Raw("replace")) == "true"
+	if !changesText || !countsAsLoss(m.Reply, l.ID != "", reason) {
 		return
 	}
 	if _, number := deltaid.Parse(l.ID); number != 0 && !l.Unanswered { // its writer waits for the error
@@ -77,7 +85,7 @@ func (s *Service) deliverLosses() {
 	for pause.For(s.tasks.Done(), state.TickInterval) {
 		keys := s.losses.runs()
 		for _, key := range keys {
-			if s.sendLosses(s.tasks.Context(), key) != nil {
+			if statusErr := s.sendLosses(s.tasks.Context(), key); statusErr != nil {
 				break
 			}
 		}
@@ -156,7 +164,8 @@ func (q *lossQueue) peek(key journal.Key, limit int) (batch []loss) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for l := range q.byRun[key] {
-		if batch = append(batch, l); len(batch) == limit {
+		batch = append(batch, l)
+		if len(batch) == limit {
 			break
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// owner serves the runs for one term. Each of its parts uses only the ones above it.
+// owner serves the runs for one term. Each of its components uses only the ones above it.
 type owner struct {
 	*term
 	table     *table
@@ -30,12 +30,14 @@ type owner struct {
 func newOwner(s *Service) *owner {
 	tm := newTerm(s)
 	t := newTable(tm)
-	o := &owner{term: tm, table: t, storage: &storage{tm, t, semaphore.NewWeighted(maxTextReads)}}
+	o := &owner{term: tm, table: t}
+	o.storage = &storage{term: tm, table: t, textReads: semaphore.NewWeighted(maxTextReads)}
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
 	o.writer = newWriter(t, o.storage, o.pipeline)
-	o.intake = &intake{tm, t, o.pipeline, o.writer, &s.relay}
-	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: &previewLoader{term: tm, table: t, storage: o.storage}}
+	o.intake = &intake{term: tm, table: t, pipeline: o.pipeline, writer: o.writer, relay: &s.relay}
+	previews := &previewLoader{term: tm, table: t, storage: o.storage}
+	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: previews}
 	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
 	o.marker = &watermarker{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer}
 	o.leftovers = &leftovers{term: tm}
@@ -71,7 +73,7 @@ func (o *owner) close() {
 	o.pipeline.close()
 }
 
-// execute passes a call to the part that serves it.
+// execute passes a call to the component that serves it.
 func (o *owner) execute(ctx context.Context, c call) (any, error) {
 	switch {
 	case c.Role == roleAdmin:

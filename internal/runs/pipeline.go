@@ -85,7 +85,10 @@ func (p *pipeline) start() error {
 
 func (p *pipeline) hasRoom(r *run) bool {
 	n := len(r.queue) + len(r.deferred) + r.awaitingJournal
-	return n == 0 || n < maxInFlight && p.inFlightBytes < maxInFlightBytes
+	if n == 0 {
+		return true
+	}
+	return n < maxInFlight && p.inFlightBytes < maxInFlightBytes
 }
 
 // track counts a status as in flight until finish. The caller must hold table.mu.
@@ -149,46 +152,63 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	delete(p.pending, f.ackSubject)
 	p.reuseAckSubject(f.ackSubject)
 	f.response = response
-	for r := f.run; len(r.queue) > 0 && r.queue[0].response != nil; {
-		f := r.queue[0]
-		a := journal.ParseAck(r.queue[0].response)
-		if a.Error != nil && a.Error.Code >= 500 {
-			p.fail(a.Error)
+	p.applyAcknowledged(f.run)
+}
+
+// applyAcknowledged removes the statuses that STATUS has replied to from the head of a run's queue, and
+// applies them in order. The caller must hold table.mu.
+func (p *pipeline) applyAcknowledged(run *run) {
+	for len(run.queue) > 0 && run.queue[0].response != nil {
+		pending := run.queue[0]
+		ack := journal.ParseAck(pending.response)
+		if ack.Error != nil && ack.Error.Code >= 500 {
+			p.fail(ack.Error)
 			return
 		}
-		r.queue[0] = nil
-		if len(r.queue) == 1 {
-			r.queue = r.queue[:0] // keeps its capacity for the next status
-		} else {
-			r.queue = r.queue[1:]
-		}
+		run.dequeue()
 		if p.deps.OnSequence != nil {
-			p.deps.OnSequence(a.Seq)
+			p.deps.OnSequence(ack.Seq)
 		}
 		// If the run does not know a duplicate, a deposed owner stored it late, so it is
 		// appended now.
-		if a.Error == nil && (a.Seq > r.seq || r.text.Lacks(&f.Delta, a.Seq)) {
-			r.append(&f.Delta, a.Seq)
-			if f.begins {
-				r.text.Begin(a.Seq)
-			}
-			if f.Part != "" || f.begins && r.rec.Title != "" {
-				p.table.catalog.NoteOutput(r.Entry, a.Seq)
-			}
-			if a.Seq > p.table.lastSeq {
-				p.table.lastSeq = a.Seq
-				p.stored = f.token
-				p.storedAt = p.table.clock.TickedAt
-			}
+		if ack.Error == nil && (ack.Seq > run.seq || run.text.Lacks(&pending.Delta, ack.Seq)) {
+			p.applyStored(run, pending, ack.Seq)
 		} else {
-			p.release(r, f)
-			p.reportUnstored(r, f, a.Error)
+			p.release(run, pending)
+			p.reportUnstored(run, pending, ack.Error)
 		}
-		if r.text.Drafts() > 1 { // a chunk is complete
-			p.onFullChunk(r)
+		if run.text.Drafts() > 1 { // a chunk is complete
+			p.onFullChunk(run)
 		}
-		f.settle()
-		p.replyAfterJournal(r, f, f.response)
+		pending.settle()
+		p.replyAfterJournal(run, pending, pending.response)
+	}
+}
+
+// dequeue removes the first status from the run's queue. The caller must hold table.mu.
+func (r *run) dequeue() {
+	r.queue[0] = nil
+	if len(r.queue) == 1 {
+		r.queue = r.queue[:0] // keeps its capacity for the next status
+	} else {
+		r.queue = r.queue[1:]
+	}
+}
+
+// applyStored adds a status that STATUS has stored at seq to its run. The caller must hold table.mu.
+func (p *pipeline) applyStored(r *run, f *pendingStatus, seq uint64) {
+	r.append(&f.Delta, seq)
+	if f.begins {
+		r.text.Begin(seq)
+	}
+	previewsTitle := f.begins && r.rec.Title != ""
+	if f.Part != "" || previewsTitle {
+		p.table.catalog.NoteOutput(r.Entry, seq)
+	}
+	if seq > p.table.lastSeq {
+		p.table.lastSeq = seq
+		p.stored = f.token
+		p.storedAt = p.table.clock.TickedAt
 	}
 }
 

@@ -32,22 +32,27 @@ type backlog struct {
 func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
 	waited := now.Sub(f.sent)
 	silence := now.Sub(p.storedAt)
+	isOverdue := waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second
+	isOvertaken := p.stored > f.token
 	switch {
-	case waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second && (p.stored > f.token || silence > ackTimeout):
+	case isOverdue && (isOvertaken || silence > ackTimeout):
 		p.fail(errNoAck)
 	case min(waited, silence) > probeInterval && !p.probing && f.token > p.probed:
 		p.probing = true
 		p.probed = p.token
-		go func() {
-			p.flush()
-			if err := p.store.Probe(p.ctx, probeInterval, p.recordProgress); err != nil {
-				p.fail(err)
-			}
-			p.table.mu.Lock()
-			defer p.table.mu.Unlock()
-			p.probing = false
-		}()
+		go p.probe()
 	}
+}
+
+// probe records the progress of STATUS, until it has stored everything that was sent before.
+func (p *pipeline) probe() {
+	p.flush()
+	if err := p.store.Probe(p.ctx, probeInterval, p.recordProgress); err != nil {
+		p.fail(err)
+	}
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
+	p.probing = false
 }
 
 func (p *pipeline) recordProgress() {

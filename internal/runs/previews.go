@@ -44,7 +44,8 @@ func (l *previewLoader) work() {
 		var err error
 		memory.Contain(func() { preview, err = l.read(e) })
 		l.table.mu.Lock()
-		switch delete(l.wanted, e); {
+		delete(l.wanted, e)
+		switch {
 		case errors.Is(err, status.ErrRunNotFound): // it has just expired
 		case e.Preview == nil:
 			l.table.noteChange(e.Conversation)
@@ -56,7 +57,7 @@ func (l *previewLoader) work() {
 	}
 }
 
-// next returns any wanted run, so that one large inbox does not come before all others. After nil,
+// next returns any wanted run, so that a feed with many runs does not come before all others. After nil,
 // work must exit.
 func (l *previewLoader) next() *catalog.Entry {
 	l.table.mu.Lock()
@@ -86,8 +87,9 @@ func (l *previewLoader) read(e *catalog.Entry) (text.Preview, error) {
 	if err != nil {
 		return text.Preview{}, err
 	}
-	preview := text.PreviewOfEnds(first, func(yield func(text.Chunk) bool) {
+	lastChunks := func(yield func(text.Chunk) bool) {
 		err = l.store.LastChunks(l.ctx, stored.key(), stored.generation, minEndBytes, yield)
-	}, stored.rec.Title)
+	}
+	preview := text.PreviewOfEnds(first, lastChunks, stored.rec.Title)
 	return preview, err
 }

@@ -54,7 +54,7 @@ func (rd *reader) keptUntil(r *run, c call) time.Time {
 func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
 	wait, _ := state.ParseWait(req.Wait)
 	rd.table.mu.Lock()
-	done := r.Deleted || r.State.Ended() || req.Rev == nil && r.rec.CancelRequested || req.Rev != nil && r.rec.Rev != *req.Rev
+	done := r.endsLongPoll(req.Rev)
 	changed := r.nextChange()
 	rd.table.mu.Unlock()
 	if wait == 0 || done {
@@ -68,19 +68,21 @@ func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
 	}
 }
 
+// endsLongPoll reports whether a long poll has nothing to wait for. With knownRev it waits for any
+// change, and without for a cancel. The caller must hold table.mu.
+func (r *run) endsLongPoll(knownRev *uint64) bool {
+	switch {
+	case r.Deleted, r.State.Ended():
+		return true
+	case knownRev == nil:
+		return r.rec.CancelRequested
+	}
+	return r.rec.Rev != *knownRev
+}
+
 func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
-	if cursor := c.Request.Cursor; cursor != "" {
-		var after, upTo uint64
-		if _, err := fmt.Sscanf(cursor, "%d-%d", &after, &upTo); err != nil {
-			return status.Run{}, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
-		}
-		rd.table.mu.Lock()
-		view := textView{r.generation, r.rec.Replace, upTo}
-		rd.table.mu.Unlock()
-		var err error
-		v := rd.summary(r, c)
-		v.Parts, v.More, err = rd.page(ctx, r, view, after, pageBytes)
-		return v, err
+	if c.Request.Cursor != "" {
+		return rd.getNextPage(ctx, r, c)
 	}
 	rd.await(ctx, r, c.Request)
 	withText := c.Request.Parts == nil || *c.Request.Parts
@@ -106,6 +108,22 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 	return v, err
 }
 
+// getNextPage serves a get request with a cursor.
+func (rd *reader) getNextPage(ctx context.Context, r *run, c call) (status.Run, error) {
+	cursor := c.Request.Cursor
+	var after, upTo uint64
+	if _, err := fmt.Sscanf(cursor, "%d-%d", &after, &upTo); err != nil {
+		return status.Run{}, status.ErrBadRequest.Withf("cursor %s is not the more of a reply", status.Quote(cursor))
+	}
+	rd.table.mu.Lock()
+	view := textView{r.generation, r.rec.Replace, upTo}
+	rd.table.mu.Unlock()
+	var err error
+	v := rd.summary(r, c)
+	v.Parts, v.More, err = rd.page(ctx, r, view, after, pageBytes)
+	return v, err
+}
+
 // snapshot returns the run and its text, as of the same sequence of STATUS. The caller must hold
 // r.writeMu.
 func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (v status.Run, view textView, err error) {
@@ -128,15 +146,16 @@ func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (
 		seq, err = rd.storage.save(r)
 	}
 	if err == nil && withText && r.textSeq == 0 && r.chunkBytes > 0 { // it is archived, or ended before this term
-		if r.textSeq, err = rd.store.LastChunk(ctx, r.key(), r.generation); err == nil && r.textSeq == 0 {
+		r.textSeq, err = rd.store.LastChunk(ctx, r.key(), r.generation)
+		if err == nil && r.textSeq == 0 {
 			err = rd.whyMissing(r)
 		}
 	}
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
 	v = r.viewFor(c)
-	// An ended run may be older than STATUS, if that was re-created.
 	v.Progress = r.text.Progress
+	// An ended run may be older than STATUS, if that was re-created.
 	v.UpToSeq = max(min(seq, rd.table.lastSeq), last)
 	v.Epoch = rd.stream.Epoch
 	return v, textView{r.generation, r.rec.Replace, r.textSeq}, err

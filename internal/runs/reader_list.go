@@ -24,8 +24,9 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	allConversations := c.Conversation == "" && c.Role == RoleOperator
 	rd.table.mu.Lock()
-	found, next := rd.table.catalog.List(c.Conversation, c.Conversation == "" && c.Role == RoleOperator, query)
+	found, next := rd.table.catalog.List(c.Conversation, allConversations, query)
 	rd.table.mu.Unlock()
 	reply := listing{[]status.Run{}, next}
 	for _, e := range found {

@@ -128,7 +128,9 @@ func (rd *reader) readPage(ctx context.Context, r *run, view textView, after uin
 func (rd *reader) whyMissing(r *run) error {
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
-	if current := rd.table.loaded[r.Entry]; !r.Deleted && !r.Evicted && (r.generation != "" || current != nil && current.generation != "") {
+	current := rd.table.loaded[r.Entry] // r may be a copy from before a restart
+	replacedSince := current != nil && current.generation != ""
+	if !r.Deleted && !r.Evicted && (r.generation != "" || replacedSince) {
 		return errTextChanged
 	}
 	return state.NotFoundError(r.ID)

@@ -46,7 +46,7 @@ func (rd *reader) summaries(c call) (all []catalog.Summary) {
 	for _, id := range c.Conversations {
 		s := rd.summarize(id, *c.Request.Parts)
 		all = append(all, s)
-		size = size + len(s.Question) + len(s.Preview)
+		size += len(s.Question) + len(s.Preview)
 		for _, r := range s.Open {
 			size += len(r.ID) + len(r.Title) + len(r.WaitingStep)
 			for _, u := range slices.Concat(r.Controllers, r.Approvers) {
@@ -63,11 +63,9 @@ func (rd *reader) summaries(c call) (all []catalog.Summary) {
 func (rd *reader) summarize(c status.ConversationID, previews bool) catalog.Summary {
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
-	s, unknown := rd.table.catalog.Summarize(c, func(e *catalog.Entry) *state.Record {
-		return &rd.table.loaded[e].rec
-	}, func(e *catalog.Entry) (text.Preview, bool) {
-		return rd.table.loaded[e].preview()
-	})
+	recordOf := func(e *catalog.Entry) *state.Record { return &rd.table.loaded[e].rec }
+	previewOf := func(e *catalog.Entry) (text.Preview, bool) { return rd.table.loaded[e].preview() }
+	s, unknown := rd.table.catalog.Summarize(c, recordOf, previewOf)
 	if previews && unknown != nil {
 		rd.previews.request(unknown)
 	}

@@ -37,7 +37,8 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 		return 0, err
 	}
 	rc.table.lastSeq = rc.stream.LastSeq
-	if rc.table.watermark, err = rc.store.Watermark(rc.ctx, rc.stream); err != nil { // before the records, which it describes
+	rc.table.watermark, err = rc.store.Watermark(rc.ctx, rc.stream) // before the records, which it describes
+	if err != nil {
 		return 0, err
 	}
 	unfinished, err := rc.loadRecords()
@@ -57,6 +58,12 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	if err := rc.catchUp(unfinished, journaled, rc.stream.LastSeq); err != nil {
 		return 0, err
 	}
+	rc.finish(unfinished)
+	return journalSeq, nil
+}
+
+// finish completes the catalog, and starts the clock with a grace period for the workers.
+func (rc *recovery) finish(unfinished []*run) {
 	rc.table.mu.Lock()
 	defer rc.table.mu.Unlock()
 	for _, r := range unfinished {
@@ -67,11 +74,11 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	}
 	rc.table.catalog.StatusMaxAge = rc.stream.MaxAge
 	rc.table.retentionReadAt = time.Now()
-	if rc.table.catalog.FinishLoading() {
+	overLimit := rc.table.catalog.FinishLoading()
+	if overLimit {
 		go rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.table.catalog.Bytes())
 	}
 	rc.table.clock.Advance(time.Now(), true, time.Time{})
-	return journalSeq, nil
 }
 
 // confirmSoleOwner precedes the first write. catchUp takes a run that is ahead of STATUS to mean that
@@ -108,9 +115,12 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	err = rc.store.Records(rc.ctx, "*", func(stored journal.StoredRecord) {
 		rec := &stored.Record
 		e := catalog.NewEntry(rec, stored.Bytes)
-		if !rec.State.Ended() || rec.Pending != nil || time.Since(rec.EndedAt) < catalog.ArchiveAfter || rec.AwaitsSteps(rc.stream.WritesLostAt) {
+		isUnfinished := !rec.State.Ended() || rec.Pending != nil
+		if isUnfinished || time.Since(rec.EndedAt) < catalog.ArchiveAfter || rec.AwaitsSteps(rc.stream.WritesLostAt) {
 			r := newRun(e, *rec)
-			r.stateSeq, r.recordBytes, recent[e] = stored.Seq, stored.Bytes, r
+			r.stateSeq = stored.Seq
+			r.recordBytes = stored.Bytes
+			recent[e] = r
 			economize(len(recent))
 		}
 		entries[journal.Key{Conversation: e.Conversation, Run: e.ID}] = e
@@ -175,9 +185,12 @@ func (rc *recovery) recoverTexts(runs []*run, journaled map[*run][]journal.Entry
 	var loading []*run
 	var startUnknown []*journal.Selection
 	for i, r := range runs {
-		switch s := texts[i]; {
-		case s.Last == 0:
-		case s.Last < r.stateSeq && r.rec.ChunkBytes > 0 && (r.State == status.RunWaiting || r.rec.Queued) && journaled[r] == nil:
+		s := texts[i]
+		isIdle := r.State == status.RunWaiting || r.rec.Queued
+		recordCoversText := s.Last < r.stateSeq && r.rec.ChunkBytes > 0 && journaled[r] == nil
+		switch {
+		case s.Last == 0: // it has no chunks
+		case isIdle && recordCoversText:
 			r.deferText(s.Last)
 			s.After = s.Last
 			continue

@@ -41,7 +41,8 @@ func (rc *recovery) catchUp(runs []*run, journaled map[*run][]journal.Entry, las
 	replays := make([]*replay, len(runs))
 	for i, r := range runs {
 		p := &replay{run: r, next: r.rec, after: min(r.seq, last)}
-		p.missing = rc.applyJournal(r, journaled[r]) - r.text.Length
+		acknowledged := rc.applyJournal(r, journaled[r])
+		p.missing = acknowledged - r.text.Length
 		if p.missing <= 0 { // otherwise chunks were lost, whose text STATUS may still have
 			p.after = max(p.after, rc.table.watermark)
 		}
@@ -122,7 +123,9 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
 		var m struct{ Metadata *state.Event }
 		if json.Unmarshal(data, &m) == nil && m.Metadata != nil {
-			p.outdated = p.outdated || !m.Metadata.Replayable() && m.Metadata.Rev > p.next.Rev
+			if !m.Metadata.Replayable() && m.Metadata.Rev > p.next.Rev {
+				p.outdated = true
+			}
 			p.found = append(p.found, replayedStatus{seq: seq, change: m.Metadata})
 		}
 		return
@@ -131,17 +134,19 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 		return // a deposed owner stored it late
 	}
 	cat, _ := status.CategoryOf(data)
-	f, _ := text.Parse(cat, fields, cmp.Or(h.Get(status.HeaderMsgID), h.Get(headerOwnID)), data, p.rec.Replace)
+	id := cmp.Or(h.Get(status.HeaderMsgID), h.Get(headerOwnID))
+	f, _ := text.Parse(cat, fields, id, data, p.rec.Replace)
 	if f.Part != "" && seq <= p.seq { // it was in the journal
 		return
 	}
 	if half, err := strconv.ParseInt(h.Get(headerHalf), 16, 32); err == nil {
-		f.Half, f.Sum = rune(half), 0 // the text that the publisher sent is unknown
+		f.Half = rune(half)
+		f.Sum = 0 // the text that the publisher sent is unknown
 	}
 	if f.Part != "" {
 		p.missing -= f.Length()
 	}
-	p.found = append(p.found, replayedStatus{f, seq, nil})
+	p.found = append(p.found, replayedStatus{Delta: f, seq: seq})
 }
 
 func (rc *recovery) finishReplay(p *replay) error {
@@ -209,7 +214,9 @@ func (rc *recovery) mayHaveGap(p *replay) (bool, error) {
 	var subjects []string // subjects of the deltas
 	events := false
 	for _, m := range p.found {
-		events = events || m.change != nil && m.change.Rev > p.next.Rev
+		if m.change != nil && m.change.Rev > p.next.Rev {
+			events = true
+		}
 		if subject := status.Subject(p.Conversation, m.Category); m.Part != "" && !slices.Contains(subjects, subject) {
 			subjects = append(subjects, subject)
 		}
@@ -217,5 +224,6 @@ func (rc *recovery) mayHaveGap(p *replay) (bool, error) {
 	if subjects == nil && !events {
 		return false, nil
 	}
-	return rc.store.MayHaveExpired(rc.ctx, p.Conversation, max(p.seq, p.after), func(subject string) bool { return events || slices.Contains(subjects, subject) })
+	matters := func(subject string) bool { return events || slices.Contains(subjects, subject) }
+	return rc.store.MayHaveExpired(rc.ctx, p.Conversation, max(p.seq, p.after), matters)
 }

@@ -128,6 +128,7 @@ func errorReply(e *status.Error) []byte {
 	return e.Response()
 }
 
+// do executes a call on the owner, on whichever node. While there is no owner, it retries until its timeout.
 func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 	wait, _ := state.ParseWait(c.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
@@ -142,13 +143,24 @@ func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
 		if statusErr == errNotOwner && s.deps.Clustered {
 			data, statusErr = forward(ctx, c)
 		}
-		if statusErr != errNotOwner || s.tasks.Context().Err() != nil || !pause.For(ctx.Done(), state.TickInterval/2) {
-			if statusErr == errNotOwner && c.subject() != requestSubject {
-				statusErr = statusErr.Withf("%s; during an upgrade, this request needs an upgraded owner", statusErr.Description)
-			}
+		if statusErr != errNotOwner {
 			return data, statusErr
 		}
+		if s.tasks.Context().Err() != nil {
+			return data, noOwnerError(c)
+		}
+		if !pause.For(ctx.Done(), state.TickInterval/2) {
+			return data, noOwnerError(c)
+		}
 	}
+}
+
+// noOwnerError is the error for a call that has waited for an owner in vain.
+func noOwnerError(c call) *status.Error {
+	if c.subject() == requestSubject {
+		return errNotOwner
+	}
+	return errNotOwner.Withf("%s; during an upgrade, this request needs an upgraded owner", errNotOwner.Description)
 }
 
 func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
@@ -173,7 +185,7 @@ func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
 
 func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 	if r := c.Request; r.Op == runop.Get && r.Wait == "" && (r.Parts == nil || *r.Parts) {
-		if s.forwardedReads.Acquire(ctx, 1) != nil {
+		if err := s.forwardedReads.Acquire(ctx, 1); err != nil {
 			return nil, errUnavailable
 		}
 		defer s.forwardedReads.Release(1)

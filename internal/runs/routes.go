@@ -38,31 +38,55 @@ type routes struct {
 	sent map[journal.Key]time.Time
 }
 
-// forwardsToOwner reports whether the conversation's statuses are forwarded to the owner. If
-// start is true, it starts or extends the forwarding.
-func (r *routes) forwardsToOwner(c status.ConversationID, start bool) bool {
-	if !start && !r.used.Load() {
+// forwardsToOwner reports whether the conversation's statuses are forwarded to the owner. It takes no
+// lock once it has found that all routes have expired.
+func (r *routes) forwardsToOwner(c status.ConversationID) bool {
+	if !r.used.Load() {
 		return false
 	}
 	now := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if now.Sub(r.swept) > ackTimeout {
-		live := map[status.ConversationID]time.Time{}
-		for c, until := range r.until {
-			if until.After(now) {
-				live[c] = until
-			}
-		}
-		r.until = live
-		r.swept = now
-		maps.DeleteFunc(r.sent, func(_ journal.Key, at time.Time) bool { return now.Sub(at) > maxForwardTime })
-	}
-	if start {
-		r.until[c] = now.Add(ackTimeout)
-	}
+	r.dropExpired(now)
 	r.used.Store(len(r.until) > 0)
 	return r.until[c].After(now)
+}
+
+// noteForwarded records that a status is about to go to the owner on another node.
+func (r *routes) noteForwarded(sub *submission) {
+	if sub.namesRun() {
+		r.extendForwarding(sub.c)
+	}
+	if sub.fields.Run != "" && burstOf(sub.m.Reply) == "" { // an HTTP request or a batch waits for its statuses
+		r.noteSent(journal.Key{Conversation: sub.c, Run: strings.Clone(sub.fields.Run)})
+	}
+}
+
+// extendForwarding makes forwardsToOwner true for the conversation, for ackTimeout from now.
+func (r *routes) extendForwarding(c status.ConversationID) {
+	now := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dropExpired(now)
+	r.until[c] = now.Add(ackTimeout)
+	r.used.Store(true)
+}
+
+// dropExpired frees the expired entries, at most once per ackTimeout. Its first call creates r.until.
+// The caller must hold mu.
+func (r *routes) dropExpired(now time.Time) {
+	if now.Sub(r.swept) <= ackTimeout {
+		return
+	}
+	live := map[status.ConversationID]time.Time{}
+	for c, until := range r.until {
+		if until.After(now) {
+			live[c] = until
+		}
+	}
+	r.until = live
+	r.swept = now
+	maps.DeleteFunc(r.sent, func(_ journal.Key, at time.Time) bool { return now.Sub(at) > maxForwardTime })
 }
 
 func (r *routes) noteSent(key journal.Key) {
@@ -96,7 +120,10 @@ func (s *Service) awaitForwarded(ctx context.Context, key journal.Key) *status.E
 	marker := &nats.Msg{Subject: StatusSubject, Data: []byte("{}"), Header: nats.Header{
 		headerSubject: {status.Subject(key.Conversation, "workflow")}, headerReply: {sub.Subject}, nats.ExpectedStreamHdr: {"none"},
 	}}
-	for s.deps.Ingest.PublishMsg(marker) == nil {
+	for {
+		if err := s.deps.Ingest.PublishMsg(marker); err != nil {
+			return errUnavailable
+		}
 		select {
 		case <-replies:
 			return nil
@@ -105,7 +132,6 @@ func (s *Service) awaitForwarded(ctx context.Context, key journal.Key) *status.E
 		case <-time.After(time.Second): // it is lost if the owner changes
 		}
 	}
-	return errUnavailable
 }
 
 // submission is a validated status.
@@ -125,13 +151,13 @@ func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) su
 	return submission{c, cat, fields, fields.Impersonates(cat), key, m}
 }
 
-func (s *submission) namesRun() bool { return s.fields.Run != "" || s.claims != nil }
+func (sub *submission) namesRun() bool { return sub.fields.Run != "" || sub.claims != nil }
 
 // Wants reports whether a status must go through Submit, rather than be stored directly. It
 // allocates nothing for a status without a run.
 func (s *Service) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
 	fields := status.RunFieldsOf(payload)
-	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.forwardsToOwner(c, false)
+	return fields.Run != "" || fields.Impersonates(cat) != nil || s.routes.forwardsToOwner(c)
 }
 
 // Submit takes a validated status for ingest.<c>.<cat>. If it returns false and no error, the
@@ -144,13 +170,9 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 	return b.Submit(c, cat, m)
 }
 
-// forOwner returns the message in which a status goes to another node's owner.
-func (s *Service) forOwner(sub *submission) *nats.Msg {
+// messageForOwner returns the message in which the status goes to the owner on another node.
+func (sub *submission) messageForOwner() *nats.Msg {
 	m := sub.m
-	s.routes.forwardsToOwner(sub.c, sub.namesRun())
-	if sub.fields.Run != "" && burstOf(m.Reply) == "" { // an HTTP request or a batch waits for its statuses
-		s.routes.noteSent(journal.Key{Conversation: sub.c, Run: strings.Clone(sub.fields.Run)})
-	}
 	header := nats.Header{headerSubject: {status.Subject(sub.c, sub.cat)}, headerReply: {m.Reply}}
 	if sub.key != "" { // not a separate header, which an owner of release 0.3 would store
 		header.Add(headerSubject, sub.key)
@@ -177,9 +199,11 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	}
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
-	m, err := s.store.Record(ctx, journal.Key{Conversation: sub.c, Run: run})
+	stored, err := s.store.Record(ctx, journal.Key{Conversation: sub.c, Run: run})
+	hasNoRecord := err == nil && stored.Seq == 0
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
-	if err == nil && m.Seq == 0 || journal.IsNoStream(err) && !s.hadOwner.Load() {
+	runsNeverExisted := journal.IsNoStream(err) && !s.hadOwner.Load()
+	if hasNoRecord || runsNeverExisted {
 		return s.relay.storeWithoutRun(sub)
 	}
 	if err != nil {

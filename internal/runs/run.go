@@ -138,7 +138,8 @@ func (r *run) ends() *text.Ends {
 	return cmp.Or(r.index.Ends(r.textSeq), r.rec.Ends)
 }
 
-// stillMissing returns the deltas that the run lacks. The caller must hold table.mu.
+// stillMissing forgets the missing deltas that have been stored since, and returns the others.
+// The caller must hold table.mu.
 func (r *run) stillMissing() text.Missing { return r.missing.Remaining(&r.text) }
 
 // viewFor returns the run as the caller may see it. The caller must hold table.mu.

@@ -67,21 +67,51 @@ func (c call) request() state.Request {
 // subject returns the subject on which the call is forwarded. An owner of an earlier release ignores
 // unknown fields, so it must not get a call that depends on them.
 func (c call) subject() string {
-	r := c.Request
-	if r.Job || r.Op == runop.Release && (r.Error != nil || r.RetryIn != "" || r.Resume || r.WithParent) {
+	switch {
+	case c.needsJobSubject():
 		return jobSubject
-	}
-	usesQueue := r.Queued || r.QueueTimeout != "" || r.Op == runop.Release || strings.Contains(string(r.State), "queued")
-	inspects := c.Inspection != runop.Inspection{Nested: c.Inspection.Nested} // an earlier owner has no steps to omit
-	if inspects || r.IfExists || !r.AskedAt.IsZero() || usesQueue || r.Parent != "" || r.Steps != nil || r.Approvers != nil || r.NeedsWorker ||
-		r.Op == runop.Update || r.Op == runop.Withdraw || r.Op == opDelete {
+	case c.needsConditionalSubject():
 		return conditionalSubject
-	}
-	if r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != "" || r.Exclusive != "" || r.Replace ||
-		r.Run != status.SafeToken(r.Run) || r.User != "" || c.Conversation == "" || c.Role == RoleOperator && c.has(runop.Writes) {
+	case c.needsExtendedSubject():
 		return extendedSubject
 	}
 	return requestSubject
+}
+
+// needsJobSubject reports whether the call uses something that release 0.5 lacks.
+func (c call) needsJobSubject() bool {
+	r := c.Request
+	if r.Job {
+		return true
+	}
+	describesRetry := r.Error != nil || r.RetryIn != "" || r.Resume || r.WithParent
+	return r.Op == runop.Release && describesRetry
+}
+
+// needsConditionalSubject reports whether the call uses something that release 0.4 lacks.
+func (c call) needsConditionalSubject() bool {
+	r := c.Request
+	switch r.Op {
+	case runop.Release, runop.Update, runop.Withdraw, opDelete:
+		return true
+	}
+	inspects := c.Inspection != runop.Inspection{Nested: c.Inspection.Nested} // an earlier owner has no steps to omit
+	hasCondition := r.IfExists || !r.AskedAt.IsZero() || r.Approvers != nil || r.NeedsWorker
+	usesQueue := r.Queued || r.QueueTimeout != "" || strings.Contains(string(r.State), "queued")
+	usesSteps := r.Parent != "" || r.Steps != nil
+	return inspects || hasCondition || usesQueue || usesSteps
+}
+
+// needsExtendedSubject reports whether the call uses something that release 0.3 lacks.
+func (c call) needsExtendedSubject() bool {
+	r := c.Request
+	usesAttempts := r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != ""
+	if usesAttempts || r.Exclusive != "" || r.Replace {
+		return true
+	}
+	hasEncodedID := r.Run != status.SafeToken(r.Run)
+	isOperatorWrite := c.Role == RoleOperator && c.has(runop.Writes)
+	return hasEncodedID || r.User != "" || c.Conversation == "" || isOperatorWrite
 }
 
 // has reports whether the call is a request with the given effect.

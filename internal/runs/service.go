@@ -76,7 +76,7 @@ func (s *Service) Start(context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
 	}
-	s.relay = relay{s.deps.Ingest, s.store, s.deps.Ingest.NewInbox() + "."}
+	s.relay = relay{nc: s.deps.Ingest, store: s.store, inbox: s.deps.Ingest.NewInbox() + "."}
 	if _, err := inproc.Subscribe(s.deps.Ingest, s.relay.inbox+"*", "", inproc.Handler{Message: s.relay.handleAck}); err != nil {
 		return err
 	}
@@ -92,7 +92,8 @@ func (s *Service) Start(context.Context) error {
 // It then moves the watermark, and stops all work.
 func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil {
-		defer time.AfterFunc(maxStall, o.resign).Stop()
+		deadline := time.AfterFunc(maxStall, o.resign)
+		defer deadline.Stop()
 		_ = o.batcher.checkpoint() // after a failure, the next owner reads the journal
 		o.marker.move(0, lagPerRecordAtShutdown)
 	}

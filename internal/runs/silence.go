@@ -72,7 +72,12 @@ func (c silenceCheck) collect() (reports []liveness.Report) {
 		}
 		reports = append(reports, report)
 	}
-	if c.deps.Clustered && natsconn.AwaitHandlers(c.ctx, c.deps.Ingest, requestTimeout) != nil || !pause.For(c.ctx.Done(), handoverTime) {
+	if c.deps.Clustered {
+		if err := natsconn.AwaitHandlers(c.ctx, c.deps.Ingest, requestTimeout); err != nil {
+			return nil
+		}
+	}
+	if !pause.For(c.ctx.Done(), handoverTime) {
 		return nil
 	}
 	return reports

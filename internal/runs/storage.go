@@ -59,10 +59,11 @@ func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err 
 	rec.ChunkBytes = r.chunkBytes
 	rec.Progress = r.text.Progress
 	rec.Generation = r.generation
+	staysEnded := r.State.Ended() && rec.State.Ended()
 	switch {
 	case r.chunkBytes == 0:
 		rec.Preview = nil
-	case r.unloaded || r.State.Ended() && rec.State.Ended():
+	case r.unloaded || staysEnded:
 		rec.Preview = r.Preview
 	default:
 		rec.Preview = new(r.text.Preview(rec.Title))

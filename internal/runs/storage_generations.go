@@ -46,9 +46,10 @@ func (s *storage) saveAndCompact(r *run) error {
 }
 
 func (s *storage) compact(r *run) (err error) {
-	chunks, textBytes := text.Compact(func(yield func(text.Chunk) bool) {
+	stored := func(yield func(text.Chunk) bool) {
 		err = s.store.Chunks(s.ctx, r.key(), r.generation, 0, func(c journal.StoredChunk) bool { return yield(c.Chunk) })
-	}, compactedIDs)
+	}
+	chunks, textBytes := text.Compact(stored, compactedIDs)
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// table holds the runs of a term in memory. All parts of the owner share it.
+// table holds the runs of a term in memory. All components of the owner share it.
 type table struct {
 	*term
 	deletions deletionLocks
@@ -110,7 +110,8 @@ func (t *table) archiveIfAbandoned(r *run) {
 	}
 }
 
-// economize keeps the process small if that many runs are in memory, and until they are archived.
+// economize takes the number of runs in memory. If they are many, it makes the process save memory for
+// as long as it takes to archive them.
 func economize(runs int) {
 	const manyRuns = 20_000
 	if runs >= manyRuns {
@@ -127,7 +128,8 @@ func (t *table) find(ctx context.Context, c call) (*run, error) {
 		t.mu.Unlock()
 		return nil, state.NotFoundError(c.Request.Run)
 	}
-	if r := t.loaded[e]; r != nil && c.Role == RoleService && !c.has(runop.Reads) && state.CheckAttempt(r.rec.Run, c.Request.Attempt) == nil {
+	isFromWorker := c.Role == RoleService && !c.has(runop.Reads)
+	if r := t.loaded[e]; r != nil && isFromWorker && state.CheckAttempt(r.rec.Run, c.Request.Attempt) == nil {
 		t.recordHeartbeat(r, time.Now())
 	}
 	t.mu.Unlock()
@@ -218,7 +220,11 @@ func (t *table) hasAttempt(c status.ConversationID, run string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.catalog.Lookup(c, run)
-	return t.ctx.Err() == nil && e != nil && e.State != "" && t.loaded[e] != nil && t.loaded[e].rec.Attempt != 0
+	if t.ctx.Err() != nil || e == nil || e.State == "" {
+		return false
+	}
+	r := t.loaded[e]
+	return r != nil && r.rec.Attempt != 0
 }
 
 // recordHeartbeat records that the run's worker is alive. The caller must hold mu.
@@ -237,7 +243,8 @@ func (t *table) restartTimeout(r *run, now time.Time) {
 func (t *table) advanceClock(now time.Time, disrupted bool, contact time.Time) {
 	before := t.clock.TickedAt
 	t.clock.Advance(now, disrupted, contact)
-	if now.Round(0).Sub(before.Round(0))-now.Sub(before) > time.Second {
+	wallElapsed := now.Round(0).Sub(before.Round(0)) // Round(0) strips the monotonic reading
+	if wallElapsed-now.Sub(before) > time.Second {
 		t.checkAllSoon()
 	}
 }

@@ -46,7 +46,7 @@ func (t *term) isLeader() bool {
 	return (ticked == 0 || time.Since(t.startedAt)-ticked <= maxStall) && t.deps.IsLeader()
 }
 
-// active reports whether this owner's term is still running.
+// active ends the term if another node may have been elected, and reports whether it is still running.
 func (t *term) active() bool {
 	if !t.isLeader() {
 		t.resign()

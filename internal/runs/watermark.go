@@ -43,7 +43,8 @@ type watermarker struct {
 // startMove moves the watermark in the background if that may be due. The caller must hold table.mu.
 func (w *watermarker) startMove(now time.Time) {
 	obsolete := w.table.watermark != 0 && w.table.catalog.Bytes() == 0
-	if w.moving || now.Before(w.dueAt) || len(w.table.open) == 0 && !obsolete {
+	hasWork := len(w.table.open) > 0 || obsolete
+	if w.moving || now.Before(w.dueAt) || !hasWork {
 		return
 	}
 	w.moving = true
@@ -84,8 +85,14 @@ func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 	if end.LastSeq <= from+minLag+recordKiB*lagPerKiB {
 		return false
 	}
+	if err := journal.InParallel(behind, w.updateRecord); err != nil {
+		return false
+	}
 	// If this node still leads, no other owner has written before the end.
-	if journal.InParallel(behind, w.updateRecord) != nil || !w.active() || w.store.WriteWatermark(w.ctx, end) != nil {
+	if !w.active() {
+		return false
+	}
+	if err := w.store.WriteWatermark(w.ctx, end); err != nil {
 		return false
 	}
 	w.table.mu.Lock()
@@ -107,7 +114,7 @@ func (w *watermarker) runsBehind() (behind []*run, recordKiB uint64) {
 	}
 	for r := range found {
 		behind = append(behind, r)
-		recordKiB = recordKiB + uint64(r.recordBytes>>10) + 1
+		recordKiB += uint64(r.recordBytes>>10) + 1
 	}
 	return behind, recordKiB
 }
@@ -138,7 +145,7 @@ func (w *watermarker) updateRecord(r *run) error {
 func (w *watermarker) remove() {
 	w.moveMu.Lock()
 	defer w.moveMu.Unlock()
-	if w.store.PurgeWatermark(w.ctx) == nil {
+	if err := w.store.PurgeWatermark(w.ctx); err == nil {
 		w.table.mu.Lock()
 		defer w.table.mu.Unlock()
 		w.table.watermark = 0

@@ -76,7 +76,8 @@ func (w *writer) change(ctx context.Context, r *run, c call) (status.Run, error)
 		return w.write(ctx, r, c)
 	}
 	r.writeMu.Unlock()
-	defer w.table.deletions.lockForStart(r.key())()
+	unlock := w.table.deletions.lockForStart(r.key())
+	defer unlock()
 	r, release, err := w.table.hold(ctx, r.Entry)
 	if err != nil {
 		return status.Run{}, err
@@ -175,7 +176,7 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 	switch {
 	case e.Kind == state.EventAsked:
 		refusal = w.table.admit(r.Conversation, len(e.Text)+len(e.Metadata))
-	case e.Resume && r.missing.HasGap(&r.text), e.State == status.RunCompleted && len(r.stillMissing()) > 0:
+	case e.Resume && r.stillMissing().HasGap(&r.text), e.State == status.RunCompleted && len(r.stillMissing()) > 0:
 		return errTextIncomplete
 	case e.Kind == state.EventRestarted, next.Exclusive != r.rec.Exclusive:
 		refusal = w.reserveStart(r, next.Exclusive, req)

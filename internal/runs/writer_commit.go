@@ -88,7 +88,8 @@ func (w *writer) publishPending(r *run, rec state.Record) (err error) {
 // setRecord replaces the run's record in memory. The caller must hold r.writeMu and table.mu.
 func (w *writer) setRecord(r *run, rec state.Record) {
 	before := r.State
-	restarted := rec.CurrentAttempt() != r.rec.CurrentAttempt() || r.State.Ended() && !rec.State.Ended()
+	reopened := r.State.Ended() && !rec.State.Ended()
+	restarted := rec.CurrentAttempt() != r.rec.CurrentAttempt() || reopened
 	newTimeout := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued
 	wasCancelled := r.AsParent().Cancelled
 	awaitedSteps := w.table.awaitsSteps(r.Entry)
@@ -108,7 +109,8 @@ func (w *writer) setRecord(r *run, rec state.Record) {
 	}
 	w.table.checkSoon(r.Entry)
 	w.checkRun(r.Parent())
-	if r.AsParent().Cancelled != wasCancelled || r.State != before && r.State.Ended() {
+	hasNewEndState := r.State != before && r.State.Ended()
+	if r.AsParent().Cancelled != wasCancelled || hasNewEndState {
 		for _, step := range r.Steps() {
 			w.checkRun(step)
 		}

@@ -53,7 +53,8 @@ func (w *writer) checkRun(e *catalog.Entry) {
 	if r == nil || w.recovering() {
 		return
 	}
-	switch event, isTimeout := w.due(r); {
+	event, isTimeout := w.due(r)
+	switch {
 	case isTimeout:
 		w.scheduleTimeout(r)
 	case event != nil:
@@ -61,8 +62,8 @@ func (w *writer) checkRun(e *catalog.Entry) {
 	}
 }
 
-// due returns the event that the run needs without a request, or nil, and plans its next check. The
-// caller must hold table.mu.
+// due returns the event that the run needs without a request. If an open run needs none yet,
+// it plans the run's next check and returns nil. The caller must hold table.mu.
 func (w *writer) due(r *run) (e *state.Event, isTimeout bool) {
 	clock := &w.table.clock
 	facts := w.factsAt(r, clock.TickedAt)
@@ -76,7 +77,8 @@ func (w *writer) due(r *run) (e *state.Event, isTimeout bool) {
 	if left < 0 && clock.Unconfirmed(&r.rec, r.timer) {
 		w.table.unconfirmed[r] = struct{}{}
 	}
-	w.table.checks.add(r, clock.TickedAt.Add(min(max(left, 0), maxCheckInterval)))
+	delay := min(max(left, 0), maxCheckInterval)
+	w.table.checks.add(r, clock.TickedAt.Add(delay))
 	return nil, false
 }
 
@@ -113,8 +115,8 @@ func inTurn[K comparable](q *fairqueue.Queue[K], key K, work func()) {
 	})
 }
 
-// maintain clears the run's flag queued, saves its text, and applies its interruption and the events
-// that are due.
+// maintain saves the run's text, and applies its interruption and the events that are due. It first
+// clears queued, which is the run's maintenanceQueued or timeoutQueued.
 func (w *writer) maintain(r *run, queued *bool) {
 	if w.ctx.Err() != nil {
 		return
@@ -190,15 +192,19 @@ func (w *writer) recordLosses(key journal.Key, losses ...loss) {
 		if l.ID != "" {
 			l.Hash = text.HashID(r.scopedID(l.Category, l.ID))
 		}
-		switch {
-		case r.rec.Attempt != 0 && max(l.Attempt, 1) != r.rec.Attempt, r.text.Has(l.Hash):
-			continue
-		case l.Unanswered: // the worker would continue after the gap
-			r.interrupt(state.ReasonRejected + "the server was overloaded or unavailable")
-		case !r.missing.Add(&r.text, l.Hash):
+		isOfOtherAttempt := r.rec.Attempt != 0 && max(l.Attempt, 1) != r.rec.Attempt
+		if isOfOtherAttempt || r.text.Has(l.Hash) {
 			continue
 		}
-		w.scheduleMaintenance(r)
+		if l.Unanswered { // the worker would continue after the gap
+			r.interrupt(state.ReasonRejected + "the server was overloaded or unavailable")
+			w.scheduleMaintenance(r)
+			continue
+		}
+		added := r.missing.Add(&r.text, l.Hash)
+		if added {
+			w.scheduleMaintenance(r)
+		}
 	}
 }
 
@@ -211,7 +217,8 @@ func (w *writer) failIfIncomplete(r *run) error {
 	key := r.key()
 	w.recordLosses(key, w.losses.peek(key, maxQueuedLosses)...)
 	w.table.mu.Lock()
-	if len(r.stillMissing()) > 0 {
+	missing := r.stillMissing()
+	if len(missing) > 0 {
 		r.interrupt(state.ReasonMissing)
 	}
 	reason := r.interruption

@@ -15,7 +15,8 @@ import (
 var errTombstone = status.ErrUnavailable.Withf("a run with this id is being deleted: retry")
 
 func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
-	defer w.table.deletions.lockForStart(journal.Key{Conversation: c.Conversation, Run: c.Request.Run})()
+	unlock := w.table.deletions.lockForStart(journal.Key{Conversation: c.Conversation, Run: c.Request.Run})
+	defer unlock()
 	w.table.mu.Lock()
 	if e := w.table.catalog.Lookup(c.Conversation, c.Request.Run); e != nil && !e.Tombstone {
 		w.table.mu.Unlock()
@@ -50,11 +51,15 @@ func (w *writer) add(c call) (*run, state.Outcome, error) {
 		return nil, state.Outcome{}, deletingError(parent.ID)
 	}
 	family := state.Family{Parent: parent.AsParent()}
-	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, w.table.catalog.StartTime(time.Now())))
+	startedAt := w.table.catalog.StartTime(time.Now())
+	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, startedAt))
 	if err != nil {
 		return nil, out, err
 	}
-	refusal := cmp.Or(w.table.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request), w.table.catalog.CheckNewRun(&out.Record))
+	refusal := cmp.Or(
+		w.table.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request),
+		w.table.catalog.CheckNewRun(&out.Record),
+	)
 	if refusal == nil {
 		refusal = w.table.admit(c.Conversation, catalog.RunOverhead)
 	}
@@ -91,7 +96,8 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 	reply, err := w.write(ctx, r, c)
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	if err == nil && !c.Request.Queued && (c.Request.Attempt == 0 || !r.rec.CancelRequested) { // a retry that skips the work is no heartbeat
+	skipsWork := c.Request.Attempt != 0 && r.rec.CancelRequested
+	if err == nil && !c.Request.Queued && !skipsWork {
 		w.table.recordHeartbeat(r, time.Now())
 	}
 	return reply, err

@@ -16,13 +16,16 @@ const (
 // Missing maps the hash of a delta's message id to Text.Length at the time of its loss.
 type Missing map[uint64]int
 
-// Add records the loss of a delta whose ID may be 0. It reports whether that is news.
+// Add records the loss of a delta whose ID may be 0. It reports whether m has changed.
 func (m *Missing) Add(t *Text, id uint64) bool {
 	_, known := (*m)[id]
 	if _, hopeless := (*m)[unidentified]; known || hopeless {
 		return false
 	}
-	if len(*m) >= maxMissing && len(m.Remaining(t)) >= maxMissing {
+	if len(*m) >= maxMissing {
+		m.Remaining(t)
+	}
+	if len(*m) >= maxMissing {
 		id = unidentified
 	}
 	if *m == nil {
@@ -40,8 +43,8 @@ func (m Missing) Remaining(t *Text) Missing {
 
 // HasGap reports whether text was appended after the loss of a delta that is still missing.
 func (m Missing) HasGap(t *Text) bool {
-	for _, length := range m.Remaining(t) {
-		if length < t.Length {
+	for id, length := range m {
+		if length < t.Length && !t.Has(id) {
 			return true
 		}
 	}
