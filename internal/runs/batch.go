@@ -34,9 +34,9 @@ func (b *batch) Submit(c status.ConversationID, cat status.Category, m *nats.Msg
 	if err := s.deps.CheckWritable(); err != nil {
 		return false, status.ErrUnavailable.Withf("%v: publish again with the same id", err)
 	}
-	if o := s.owner.Load(); o != nil && o.active() {
+	if o := s.owner.Load(); o != nil && o.confirmActive() {
 		b.owner = o // an earlier one has flushed its pipeline at the end of its term
-		return o.intake.submit(&sub)
+		return o.acceptor.submit(&sub)
 	}
 	if !s.deps.Clustered || !s.deps.HasOwner() {
 		return s.submitWithoutOwner(&sub)

@@ -75,24 +75,24 @@ func (b *batcher) writeJournal() {
 func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()
-	batch, entries, more := b.nextBatch()
+	batch, entries, more := b.takeBatch()
 	if len(entries) > 0 {
 		var err error
 		if b.last, err = b.store.WriteEntries(b.ctx, b.last, entries); err != nil {
 			b.fail(err)
 		}
 	}
-	active := b.active()
+	active := b.confirmActive()
 	defer b.pipeline.flush()
 	b.table.mu.Lock()
 	defer b.table.mu.Unlock()
 	b.dirty = b.dirty || len(entries) > 0
-	for _, f := range batch {
-		f.run.awaitingJournal--
+	for _, pending := range batch {
+		pending.run.awaitingJournal--
 		if !active {
-			f.response = errUnavailable.Response()
+			pending.response = errUnavailable.Response()
 		}
-		b.pipeline.finish(f, f.response)
+		b.pipeline.finish(pending, pending.response)
 	}
 	switch streaming := len(b.table.busy); {
 	case streaming >= crowdedRuns && len(entries) >= crowdedBatch:
@@ -103,21 +103,21 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	return more, window
 }
 
-func (b *batcher) nextBatch() (batch []*pendingStatus, entries []journal.Entry, more bool) {
+func (b *batcher) takeBatch() (batch []*pendingStatus, entries []journal.Entry, more bool) {
 	b.table.mu.Lock()
 	defer b.table.mu.Unlock()
 	batch = b.pipeline.waiting
 	b.pipeline.waiting = nil
 	size := 0
 	entries = make([]journal.Entry, 0, min(len(batch), batchBytes/journal.EntryOverhead))
-	for i, f := range batch {
+	for i, pending := range batch {
 		if size >= batchBytes {
 			b.pipeline.waiting = batch[i:]
 			return batch[:i], entries, true
 		}
-		if r := f.run; f.Seq != 0 && !r.Deleted {
-			entries = append(entries, journal.NewEntry(r.key(), r.Started, f.attempt, &f.Delta))
-			size += f.Size + journal.EntryOverhead
+		if r := pending.run; pending.Seq != 0 && !r.Deleted {
+			entries = append(entries, journal.NewEntry(r.key(), r.Started, pending.attempt, &pending.Delta))
+			size += pending.Size + journal.EntryOverhead
 		}
 	}
 	return batch, entries, false
@@ -156,7 +156,7 @@ func (b *batcher) checkpoint() error {
 	})
 	b.writeMu.Lock()
 	defer b.writeMu.Unlock()
-	if !b.active() || upTo == 0 {
+	if !b.confirmActive() || upTo == 0 {
 		return b.ctx.Err()
 	}
 	err := b.store.PurgeEntries(b.ctx, upTo)

@@ -162,12 +162,12 @@ func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) 
 	return records, err
 }
 
-func (s *sweeper) deleteStatuses(ctx context.Context, c status.ConversationID, entries []*catalog.Entry) error {
+func (s *sweeper) deleteStatuses(ctx context.Context, conversation status.ConversationID, entries []*catalog.Entry) error {
 	ids := map[string]bool{}
 	for _, e := range entries {
 		ids[e.ID] = true
 	}
-	found, full, err := s.store.FindStatuses(ctx, c, ids)
+	found, full, err := s.store.FindStatuses(ctx, conversation, ids)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (s *sweeper) deleteStatuses(ctx context.Context, c status.ConversationID, e
 	if err != nil {
 		return err
 	}
-	return s.store.DeleteStatuses(ctx, manager, c, found)
+	return s.store.DeleteStatuses(ctx, manager, conversation, found)
 }
 
 func (s *sweeper) publishDeletion(rec *state.Record) error {

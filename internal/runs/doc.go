@@ -17,7 +17,7 @@
 // Package state has these rules, text the deltas and chunks, catalog the index, and journal the
 // streams. This package gives them a clock, locks and a leader, and orders the writes:
 //
-//	delta ─▶ intake ─▶ pipeline ─▶ STATUS ─▶ batcher ─▶ RUNS (journal) ─▶ acknowledgement
+//	delta ─▶ acceptor ─▶ pipeline ─▶ STATUS ─▶ batcher ─▶ RUNS (journal) ─▶ acknowledgement
 //	request ─▶ writer ─▶ RUNS (event pending) ─▶ webhook ─▶ STATUS ─▶ RUNS ─▶ reply
 //
 // An owner that cannot tell whether a write succeeded discards its memory and recovers from the

@@ -22,7 +22,7 @@ func (s *Service) Crash() {
 // Recovered reports whether an owner serves the runs.
 func (s *Service) Recovered() bool {
 	o := s.owner.Load()
-	return o != nil && o.active()
+	return o != nil && o.confirmActive()
 }
 
 // Elapse lets time pass for timeouts and for ended runs in memory.
@@ -100,7 +100,7 @@ func (s *Service) Victims() int {
 	o := s.owner.Load()
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
-	return len(o.table.catalog.Victims(time.Now()))
+	return len(o.table.catalog.PlanEviction(time.Now()))
 }
 
 // HoldWrites delays the run's writes to RUNS until resume is called.

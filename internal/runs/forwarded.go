@@ -68,7 +68,7 @@ func (f *forwarded) handleRequest(m *nats.Msg) {
 		if err := json.Unmarshal(m.Data, &c); err != nil {
 			return nil, errUnavailable
 		}
-		return f.service.local(f.service.tasks.Context(), c)
+		return f.service.executeLocally(f.service.tasks.Context(), c)
 	})
 }
 
@@ -94,16 +94,16 @@ func (f *forwarded) handleBatch(m *nats.Msg) {
 func (f *forwarded) submit(m *nats.Msg) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	c, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
+	conversation, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
 	if err != nil || !f.isLeader() { // the new owner receives it too
 		return
 	}
 	reply := m.Header.Get(headerReply)
-	out := &nats.Msg{Subject: status.IngestSubject(c, cat), Reply: reply, Header: m.Header, Data: m.Data}
+	out := &nats.Msg{Subject: status.IngestSubject(conversation, cat), Reply: reply, Header: m.Header, Data: m.Data}
 	m.Header[ingest.HeaderKey] = m.Header[headerSubject][1:]
 	delete(m.Header, headerSubject)
 	delete(m.Header, headerReply)
-	sub := newSubmission(c, cat, out)
+	sub := newSubmission(conversation, cat, out)
 	taken := false
 	f.bursts.dropExpired()
 	statusErr := f.bursts.failure(reply)
@@ -111,7 +111,7 @@ func (f *forwarded) submit(m *nats.Msg) {
 	case statusErr != nil:
 	case f.service.owner.Load() == f.owner && f.ctx.Err() == nil:
 		if statusErr = f.shed(m.Sub, &sub); statusErr == nil {
-			taken, statusErr = f.intake.submit(&sub)
+			taken, statusErr = f.acceptor.submit(&sub)
 		}
 	default:
 		taken, statusErr = f.service.submitWithoutOwner(&sub)
@@ -119,8 +119,8 @@ func (f *forwarded) submit(m *nats.Msg) {
 	switch {
 	case statusErr != nil:
 		f.bursts.fail(reply, statusErr)
-		f.service.Lost(c, cat, out, statusErr)
-		f.pipeline.reject(c, &pendingStatus{Delta: text.Delta{Category: cat}, reply: reply}, statusErr)
+		f.service.Lost(conversation, cat, out, statusErr)
+		f.pipeline.reject(conversation, &pendingStatus{Delta: text.Delta{Category: cat}, reply: reply}, statusErr)
 	case !taken:
 		f.service.relay.storeAndRelay(out, relayToken)
 	}
@@ -132,15 +132,15 @@ func (f *forwarded) shed(queue *nats.Subscription, s *submission) *status.Error 
 	if bytes+count*statusOverhead <= maxForwardedBytes {
 		return nil
 	}
-	canBeRetried := s.m.Reply != ""
+	canBeRetried := s.msg.Reply != ""
 	if !canBeRetried && count <= maxQueuedStatuses && bytes <= maxQueuedBytes {
 		return nil
 	}
 	if time.Since(f.overloadLoggedAt) > logInterval {
 		f.overloadLoggedAt = time.Now()
-		f.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some", "conversation", string(s.c))
+		f.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some", "conversation", string(s.conversation))
 	}
-	f.table.heardRejected(s.c, s.fields)
+	f.table.recordRejectedAsHeartbeat(s.conversation, s.fields)
 	return errOverloaded
 }
 

@@ -37,8 +37,8 @@ func (s *Service) Reload() {
 func (s *Service) handleElected(*nats.Msg) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.endTerm()
-	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
+	s.abortRemote()
+	s.remoteCtx, s.abortRemote = context.WithCancel(s.tasks.Context())
 }
 
 func (s *Service) loop() {
@@ -53,7 +53,7 @@ func (s *Service) loop() {
 			}
 			continue
 		}
-		if !o.active() {
+		if !o.confirmActive() {
 			s.owner.Store(nil)
 			o.close()
 			continue

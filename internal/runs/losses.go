@@ -52,31 +52,31 @@ func countsAsLoss(reply string, hasID bool, reason *status.Error) bool {
 
 // Lost takes a status that was rejected or dropped, in the form that Submit takes. It does not wait
 // for storage.
-func (s *Service) Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error) {
-	fields := status.RunFieldsOf(m.Data)
-	l := loss{Category: cat, ID: m.Header.Get(status.HeaderMsgID), Unanswered: m.Reply == ""}
+func (s *Service) Lost(conversation status.ConversationID, cat status.Category, msg *nats.Msg, reason *status.Error) {
+	fields := status.RunFieldsOf(msg.Data)
+	lost := loss{Category: cat, ID: msg.Header.Get(status.HeaderMsgID), Unanswered: msg.Reply == ""}
 	part, text, _ := fields.Delta()
 	if fields.Run == "" || part == "" {
 		return
 	}
 	changesText := text != "" || string(fields.Raw("replace")) == "true"
-	if !changesText || !countsAsLoss(m.Reply, l.ID != "", reason) {
+	if !changesText || !countsAsLoss(msg.Reply, lost.ID != "", reason) {
 		return
 	}
-	if _, number := deltaid.Parse(l.ID); number != 0 && !l.Unanswered { // its writer waits for the error
+	if _, number := deltaid.Parse(lost.ID); number != 0 && !lost.Unanswered { // its writer waits for the error
 		return
 	}
-	if raw := fields.Raw("attempt"); raw != nil && l.Attempt.UnmarshalJSON(raw) != nil {
-		l.Attempt = 0 // it is the publisher's own data
+	if raw := fields.Raw("attempt"); raw != nil && lost.Attempt.UnmarshalJSON(raw) != nil {
+		lost.Attempt = 0 // it is the publisher's own data
 	}
-	key := journal.Key{Conversation: c, Run: strings.Clone(fields.Run)}
+	key := journal.Key{Conversation: conversation, Run: strings.Clone(fields.Run)}
 	if o := s.owner.Load(); o != nil && o.ctx.Err() == nil {
-		o.writer.recordLosses(key, l)
+		o.writer.recordLosses(key, lost)
 		return
 	}
-	s.losses.add(key, l)
-	if l.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 0.4 reads it
-		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(c)}}, Data: m.Data})
+	s.losses.add(key, lost)
+	if lost.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 0.4 reads it
+		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(conversation)}}, Data: msg.Data})
 	}
 }
 

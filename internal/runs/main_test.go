@@ -150,7 +150,7 @@ func (s *server) get(id string) status.Run {
 	return run
 }
 
-// message returns a status as the broadcaster passes it on.
+// message returns a status as intake passes it on.
 func (s *server) message(cat status.Category, payload, reply string) *nats.Msg {
 	n, err := status.Normalize([]byte(payload), cat, time.Now())
 	testkit.Must(s.t, err)
@@ -159,7 +159,7 @@ func (s *server) message(cat status.Category, payload, reply string) *nats.Msg {
 	return &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
 }
 
-// submit passes a status on as the broadcaster does.
+// submit passes a status on as intake does.
 func (s *server) submit(cat status.Category, payload, reply string) *status.Error {
 	m := s.message(cat, payload, reply)
 	taken, statusErr := s.Submit(s.c, cat, m)

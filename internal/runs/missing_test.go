@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// lose reports a delta that the broadcaster has rejected with a reply.
+// lose reports a delta that intake has rejected with a reply.
 func (s *server) lose(payload string, reason *status.Error) {
 	s.Lost(s.c, "engine", s.message("engine", payload, "_INBOX.worker.1"), reason)
 }

@@ -36,7 +36,7 @@ func DefaultOptions() Options {
 
 // Deps holds the dependencies of a Service. They are required unless noted otherwise.
 type Deps struct {
-	// Ingest is the broadcaster's connection, so that all statuses keep their order. Reads is
+	// Ingest is intake's connection, so that all statuses keep their order. Reads is
 	// another one with the same permissions, and State is in account STATE.
 	Ingest, Reads, State *nats.Conn
 	Clustered            bool

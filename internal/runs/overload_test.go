@@ -62,7 +62,7 @@ func TestFloodOfDeltasIsBoundedAndNeverDroppedSilently(t *testing.T) {
 	testkit.Eventually(t, "nothing is in flight", func() bool { bytes, _ := s.InFlight(); return bytes == 0 })
 }
 
-func TestRunFailsIfBroadcasterDropsItsDelta(t *testing.T) {
+func TestRunFailsIfIntakeDropsItsDelta(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	testkit.Must(t, s.AcceptLost())
 	deps := s.deps

@@ -20,7 +20,7 @@ type owner struct {
 	pipeline  *pipeline
 	batcher   *batcher
 	writer    *writer
-	intake    *intake
+	acceptor  *acceptor
 	reader    *reader
 	sweeper   *sweeper
 	marker    *watermarker
@@ -35,7 +35,7 @@ func newOwner(s *Service) *owner {
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
 	o.writer = newWriter(t, o.storage, o.pipeline)
-	o.intake = &intake{term: tm, table: t, pipeline: o.pipeline, writer: o.writer, relay: &s.relay}
+	o.acceptor = &acceptor{term: tm, table: t, pipeline: o.pipeline, writer: o.writer, relay: &s.relay}
 	previews := &previewLoader{term: tm, table: t, storage: o.storage}
 	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: previews}
 	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}
@@ -74,38 +74,38 @@ func (o *owner) close() {
 }
 
 // execute passes a call to the component that serves it.
-func (o *owner) execute(ctx context.Context, c call) (any, error) {
+func (o *owner) execute(ctx context.Context, call call) (any, error) {
 	switch {
-	case c.Role == roleAdmin:
-		return struct{}{}, o.sweeper.deleteAll(ctx, c.Conversation)
-	case c.Losses != nil:
-		o.writer.recordLosses(journal.Key{Conversation: c.Conversation, Run: c.Request.Run}, c.Losses...)
+	case call.Role == roleAdmin:
+		return struct{}{}, o.sweeper.deleteAll(ctx, call.Conversation)
+	case call.Losses != nil:
+		o.writer.recordLosses(journal.Key{Conversation: call.Conversation, Run: call.Request.Run}, call.Losses...)
 		return struct{}{}, nil
-	case c.Role == roleFeed:
-		return o.reader.summaries(c), nil
-	case c.Inspection.Counts:
+	case call.Role == roleFeed:
+		return o.reader.summaries(call), nil
+	case call.Inspection.Counts:
 		return o.reader.countRuns(), nil
-	case c.Request.Op == runop.List:
-		return o.reader.list(ctx, c)
-	case c.Request.Op == runop.Start:
-		return o.start(ctx, c)
-	case c.Request.Op == opDelete:
-		return o.sweeper.deleteRun(ctx, c.Conversation, c.Request.Run)
+	case call.Request.Op == runop.List:
+		return o.reader.list(ctx, call)
+	case call.Request.Op == runop.Start:
+		return o.start(ctx, call)
+	case call.Request.Op == opDelete:
+		return o.sweeper.deleteRun(ctx, call.Conversation, call.Request.Run)
 	}
-	r, err := o.table.find(ctx, c)
+	r, err := o.table.find(ctx, call)
 	switch {
 	case err != nil:
 		return nil, err
-	case c.Request.Op == runop.Heartbeat:
-		return o.writer.heartbeat(ctx, r, c)
-	case c.Request.Op == runop.Get:
-		v, err := o.reader.get(ctx, r, c)
+	case call.Request.Op == runop.Heartbeat:
+		return o.writer.heartbeat(ctx, r, call)
+	case call.Request.Op == runop.Get:
+		v, err := o.reader.get(ctx, r, call)
 		if err == nil {
-			err = o.reader.redact(ctx, r, c, &v)
+			err = o.reader.redact(ctx, r, call, &v)
 		}
 		return v, err
 	}
-	return o.writer.change(ctx, r, c)
+	return o.writer.change(ctx, r, call)
 }
 
 // start executes a start request, which may use the id of a deleted run again.

@@ -15,7 +15,7 @@ import (
 )
 
 // Publishers that do not wait for acknowledgements can outrun storage. The owner then stops
-// taking their statuses, which wait in the broadcaster or, if they come from another node, in the
+// taking their statuses, which wait in intake or, if they come from another node, in the
 // subscription to StatusSubject. Both reject what they cannot hold.
 
 const (
@@ -92,31 +92,31 @@ func (p *pipeline) hasRoom(r *run) bool {
 }
 
 // track counts a status as in flight until finish. The caller must hold table.mu.
-func (p *pipeline) track(f *pendingStatus) {
-	if f.tracked == 0 {
-		f.tracked = f.Size + statusOverhead
-		p.inFlightBytes += f.tracked
+func (p *pipeline) track(pending *pendingStatus) {
+	if pending.tracked == 0 {
+		pending.tracked = pending.Size + statusOverhead
+		p.inFlightBytes += pending.tracked
 	}
 }
 
 // send passes a status to the outbox. The caller must hold table.mu, so that the run's queue has the
 // same order as the stream.
-func (p *pipeline) send(r *run, f *pendingStatus, m *nats.Msg) {
-	p.track(f)
+func (p *pipeline) send(r *run, pending *pendingStatus, m *nats.Msg) {
+	p.track(pending)
 	p.token++
-	f.run = r
-	f.token = p.token
+	pending.run = r
+	pending.token = p.token
 	if len(r.queue) == 0 && !r.Deleted {
 		p.table.busy[r] = struct{}{}
 	}
-	f.ackSubject = p.nextAckSubject()
-	p.pending[f.ackSubject] = f
-	r.queue = append(r.queue, f)
-	m.Reply = f.ackSubject
+	pending.ackSubject = p.takeAckSubject()
+	p.pending[pending.ackSubject] = pending
+	r.queue = append(r.queue, pending)
+	m.Reply = pending.ackSubject
 	p.outbox.add(*m)
 }
 
-func (p *pipeline) nextAckSubject() string {
+func (p *pipeline) takeAckSubject() string {
 	last := len(p.freeSubjects) - 1
 	if last < 0 {
 		return p.inbox + strconv.FormatUint(p.token, 10)
@@ -142,17 +142,17 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
-	active := p.active()
+	active := p.confirmActive()
 	p.table.mu.Lock()
 	defer p.table.mu.Unlock()
-	f := p.pending[string(m.Subject)]
-	if f == nil || !active || p.ctx.Err() != nil { // a deposed owner must not acknowledge
+	pending := p.pending[string(m.Subject)]
+	if pending == nil || !active || p.ctx.Err() != nil { // a deposed owner must not acknowledge
 		return
 	}
-	delete(p.pending, f.ackSubject)
-	p.reuseAckSubject(f.ackSubject)
-	f.response = response
-	p.applyAcknowledged(f.run)
+	delete(p.pending, pending.ackSubject)
+	p.reuseAckSubject(pending.ackSubject)
+	pending.response = response
+	p.applyAcknowledged(pending.run)
 }
 
 // applyAcknowledged removes the statuses that STATUS has replied to from the head of a run's queue, and
@@ -196,39 +196,39 @@ func (r *run) dequeue() {
 }
 
 // applyStored adds a status that STATUS has stored at seq to its run. The caller must hold table.mu.
-func (p *pipeline) applyStored(r *run, f *pendingStatus, seq uint64) {
-	r.append(&f.Delta, seq)
-	if f.begins {
+func (p *pipeline) applyStored(r *run, pending *pendingStatus, seq uint64) {
+	r.append(&pending.Delta, seq)
+	if pending.begins {
 		r.text.Begin(seq)
 	}
-	previewsTitle := f.begins && r.rec.Title != ""
-	if f.Part != "" || previewsTitle {
+	previewsTitle := pending.begins && r.rec.Title != ""
+	if pending.Part != "" || previewsTitle {
 		p.table.catalog.NoteOutput(r.Entry, seq)
 	}
 	if seq > p.table.lastSeq {
 		p.table.lastSeq = seq
-		p.stored = f.token
+		p.stored = pending.token
 		p.storedAt = p.table.clock.TickedAt
 	}
 }
 
 // release undoes reserve for a status that has left the queue without being stored. The caller
 // must hold table.mu.
-func (p *pipeline) release(r *run, f *pendingStatus) {
-	r.text.Release(&f.Delta, func(yield func(*text.Delta) bool) {
+func (p *pipeline) release(r *run, pending *pendingStatus) {
+	r.text.Release(&pending.Delta, func(yield func(*text.Delta) bool) {
 		for _, later := range r.queue {
 			if !yield(&later.Delta) {
 				return
 			}
 		}
 	})
-	p.table.catalog.ResizeText(r.Entry, -len(f.Text))
+	p.table.catalog.ResizeText(r.Entry, -len(pending.Text))
 }
 
-func (p *pendingStatus) settle() {
-	if p.settled != nil {
-		close(p.settled)
-		p.settled = nil
+func (ps *pendingStatus) settle() {
+	if ps.settled != nil {
+		close(ps.settled)
+		ps.settled = nil
 	}
 }
 

@@ -29,15 +29,15 @@ type backlog struct {
 
 // checkAckTimeout ends the term if the status's acknowledgement is lost. The caller must hold
 // table.mu.
-func (p *pipeline) checkAckTimeout(f *pendingStatus, now time.Time) {
-	waited := now.Sub(f.sent)
+func (p *pipeline) checkAckTimeout(pending *pendingStatus, now time.Time) {
+	waited := now.Sub(pending.sent)
 	silence := now.Sub(p.storedAt)
 	isOverdue := waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second
-	isOvertaken := p.stored > f.token
+	isOvertaken := p.stored > pending.token
 	switch {
 	case isOverdue && (isOvertaken || silence > ackTimeout):
 		p.fail(errNoAck)
-	case min(waited, silence) > probeInterval && !p.probing && f.token > p.probed:
+	case min(waited, silence) > probeInterval && !p.probing && pending.token > p.probed:
 		p.probing = true
 		p.probed = p.token
 		go p.probe()

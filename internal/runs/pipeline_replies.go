@@ -14,58 +14,58 @@ import (
 
 // replyAfterJournal sends the reply once RUNS has the run's text so far. The caller must hold
 // table.mu.
-func (p *pipeline) replyAfterJournal(r *run, f *pendingStatus, response []byte) {
+func (p *pipeline) replyAfterJournal(r *run, pending *pendingStatus, response []byte) {
 	if r.rec.CancelRequested && status.ErrorOf(response) == nil {
 		response = journal.WithField(response, `"cancel_requested":true`)
 	}
-	if f.followsPace && f.Seq != 0 && p.pace.field != "" {
+	if pending.followsPace && pending.Seq != 0 && p.pace.field != "" {
 		response = journal.WithField(response, p.pace.field)
 	}
-	if f.Seq == 0 && r.awaitingJournal == 0 {
-		p.finish(f, response)
+	if pending.Seq == 0 && r.awaitingJournal == 0 {
+		p.finish(pending, response)
 		return
 	}
-	f.run = r
-	f.response = response
+	pending.run = r
+	pending.response = response
 	r.awaitingJournal++
-	p.track(f)
-	p.waiting = append(p.waiting, f)
+	p.track(pending)
+	p.waiting = append(p.waiting, pending)
 	pause.Wake(p.wake)
 }
 
 // finish passes the reply to a status to the outbox. The caller must hold table.mu, unless the status
 // was never tracked.
-func (p *pipeline) finish(f *pendingStatus, response []byte) {
-	if f.tracked != 0 {
-		p.inFlightBytes = p.inFlightBytes - f.tracked
-		f.tracked = 0
+func (p *pipeline) finish(pending *pendingStatus, response []byte) {
+	if pending.tracked != 0 {
+		p.inFlightBytes = p.inFlightBytes - pending.tracked
+		pending.tracked = 0
 	}
-	f.response = response
-	f.settle()
-	if f.reply != "" {
-		p.outbox.add(nats.Msg{Subject: f.reply, Data: response})
+	pending.response = response
+	pending.settle()
+	if pending.reply != "" {
+		p.outbox.add(nats.Msg{Subject: pending.reply, Data: response})
 	}
 }
 
 // reject is finish with an error. An HTTP request reports its own rejection.
-func (p *pipeline) reject(c status.ConversationID, f *pendingStatus, reason *status.Error) {
-	if p.deps.OnRejected != nil && burstOf(f.reply) == "" {
-		p.deps.OnRejected(ingest.Rejection{Conversation: c, Category: f.Category, Reply: f.reply, Err: reason})
+func (p *pipeline) reject(c status.ConversationID, pending *pendingStatus, reason *status.Error) {
+	if p.deps.OnRejected != nil && burstOf(pending.reply) == "" {
+		p.deps.OnRejected(ingest.Rejection{Conversation: c, Category: pending.Category, Reply: pending.reply, Err: reason})
 	}
-	p.finish(f, reason.Response())
+	p.finish(pending, reason.Response())
 }
 
 // replyToDeferred replies to the statuses that arrived while the run ended or restarted. The caller
 // must hold table.mu.
 func (p *pipeline) replyToDeferred(r *run) {
-	for _, f := range r.deferred {
-		switch seq, _ := r.text.RetryOf(&f.Delta); {
+	for _, pending := range r.deferred {
+		switch seq, _ := r.text.RetryOf(&pending.Delta); {
 		case !r.State.Ended():
-			p.reject(r.Conversation, f, state.CheckAttempt(r.rec.Run, f.attempt))
+			p.reject(r.Conversation, pending, state.CheckAttempt(r.rec.Run, pending.attempt))
 		case seq != 0:
-			p.finish(f, journal.DuplicateAck(seq))
+			p.finish(pending, journal.DuplicateAck(seq))
 		default:
-			p.reject(r.Conversation, f, state.EndedError(r.ID))
+			p.reject(r.Conversation, pending, state.EndedError(r.ID))
 		}
 	}
 	r.deferred = nil
@@ -73,20 +73,20 @@ func (p *pipeline) replyToDeferred(r *run) {
 
 // abandon rejects the run's statuses that have no reply yet. The caller must hold table.mu.
 func (p *pipeline) abandon(r *run, reason *status.Error) {
-	for _, f := range slices.Concat(r.queue, r.deferred) {
-		delete(p.pending, f.ackSubject)
-		p.reportUnstored(r, f, reason)
-		p.finish(f, reason.Response())
+	for _, pending := range slices.Concat(r.queue, r.deferred) {
+		delete(p.pending, pending.ackSubject)
+		p.reportUnstored(r, pending, reason)
+		p.finish(pending, reason.Response())
 	}
 	r.queue = nil
 	r.deferred = nil
 }
 
 // reportUnstored is Lost for a status that the owner has taken. The caller must hold table.mu.
-func (p *pipeline) reportUnstored(r *run, f *pendingStatus, reason *status.Error) {
-	isAwaited := f.followsPace && f.reply != ""
-	if f.ChangesText() && !isAwaited && countsAsLoss(f.reply, f.ID != 0, reason) {
-		p.losses.add(r.key(), loss{Attempt: f.attempt, Hash: f.ID, Unanswered: f.reply == ""})
+func (p *pipeline) reportUnstored(r *run, pending *pendingStatus, reason *status.Error) {
+	isAwaited := pending.followsPace && pending.reply != ""
+	if pending.ChangesText() && !isAwaited && countsAsLoss(pending.reply, pending.ID != 0, reason) {
+		p.losses.add(r.key(), loss{Attempt: pending.attempt, Hash: pending.ID, Unanswered: pending.reply == ""})
 	}
 }
 
@@ -95,8 +95,8 @@ func (p *pipeline) close() {
 	defer p.flush()
 	p.table.mu.Lock()
 	defer p.table.mu.Unlock()
-	for _, f := range p.waiting {
-		p.finish(f, errUnavailable.Response())
+	for _, pending := range p.waiting {
+		p.finish(pending, errUnavailable.Response())
 	}
 	p.waiting = nil
 	for r := range p.table.open {

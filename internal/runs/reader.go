@@ -80,20 +80,20 @@ func (r *run) endsLongPoll(knownRev *uint64) bool {
 	return r.rec.Rev != *knownRev
 }
 
-func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
+func (rd *reader) get(ctx context.Context, run *run, c call) (status.Run, error) {
 	if c.Request.Cursor != "" {
-		return rd.getNextPage(ctx, r, c)
+		return rd.getNextPage(ctx, run, c)
 	}
-	rd.await(ctx, r, c.Request)
+	rd.await(ctx, run, c.Request)
 	withText := c.Request.Parts == nil || *c.Request.Parts
-	r.writeMu.Lock()
-	v, view, err := rd.snapshot(ctx, r, c, withText)
+	run.writeMu.Lock()
+	v, view, err := rd.snapshot(ctx, run, c, withText)
 	var ends *text.Ends
 	if c.Request.Tail {
-		ends = r.ends()
+		ends = run.ends()
 	}
-	r.writeMu.Unlock()
-	v.KeptUntil = rd.keptUntil(r, c)
+	run.writeMu.Unlock()
+	v.KeptUntil = rd.keptUntil(run, c)
 	if err != nil || !withText {
 		return v, err
 	}
@@ -101,9 +101,9 @@ func (rd *reader) get(ctx context.Context, r *run, c call) (status.Run, error) {
 	switch {
 	case err != nil:
 	case c.Request.Tail:
-		v.Parts, v.Omitted, err = rd.tails(ctx, r, view, ends, pageBytes-len(rest))
+		v.Parts, v.Omitted, err = rd.tails(ctx, run, view, ends, pageBytes-len(rest))
 	default:
-		v.Parts, v.More, err = rd.page(ctx, r, view, 0, pageBytes-len(rest))
+		v.Parts, v.More, err = rd.page(ctx, run, view, 0, pageBytes-len(rest))
 	}
 	return v, err
 }
@@ -125,40 +125,40 @@ func (rd *reader) getNextPage(ctx context.Context, r *run, c call) (status.Run, 
 }
 
 // snapshot returns the run and its text, as of the same sequence of STATUS. The caller must hold
-// r.writeMu.
-func (rd *reader) snapshot(ctx context.Context, r *run, c call, withText bool) (v status.Run, view textView, err error) {
-	if withText && r.rec.Evicted {
-		return v, view, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", r.ID)
+// run.writeMu.
+func (rd *reader) snapshot(ctx context.Context, run *run, call call, withText bool) (reply status.Run, view textView, err error) {
+	if withText && run.rec.Evicted {
+		return reply, view, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", run.ID)
 	}
-	if withText && r.unloaded {
-		if err := rd.writer.failIfInterrupted(r); err != nil {
-			return v, view, err
+	if withText && run.unloaded {
+		if err := rd.writer.failIfInterrupted(run); err != nil {
+			return reply, view, err
 		}
 	}
 	var last uint64
-	if withText || c.Request.Wait == "" { // a worker's long poll needs no position
-		if last, err = rd.position(ctx, r.Conversation); err == nil {
-			err = rd.pipeline.drain(r)
+	if withText || call.Request.Wait == "" { // a worker's long poll needs no position
+		if last, err = rd.position(ctx, run.Conversation); err == nil {
+			err = rd.pipeline.drain(run)
 		}
 	}
 	var seq uint64
 	if err == nil {
-		seq, err = rd.storage.save(r)
+		seq, err = rd.storage.save(run)
 	}
-	if err == nil && withText && r.textSeq == 0 && r.chunkBytes > 0 { // it is archived, or ended before this term
-		r.textSeq, err = rd.store.LastChunk(ctx, r.key(), r.generation)
-		if err == nil && r.textSeq == 0 {
-			err = rd.whyMissing(r)
+	if err == nil && withText && run.textSeq == 0 && run.chunkBytes > 0 { // it is archived, or ended before this term
+		run.textSeq, err = rd.store.LastChunk(ctx, run.key(), run.generation)
+		if err == nil && run.textSeq == 0 {
+			err = rd.whyMissing(run)
 		}
 	}
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
-	v = r.viewFor(c)
-	v.Progress = r.text.Progress
+	reply = run.viewFor(call)
+	reply.Progress = run.text.Progress
 	// An ended run may be older than STATUS, if that was re-created.
-	v.UpToSeq = max(min(seq, rd.table.lastSeq), last)
-	v.Epoch = rd.stream.Epoch
-	return v, textView{r.generation, r.rec.Replace, r.textSeq}, err
+	reply.UpToSeq = max(min(seq, rd.table.lastSeq), last)
+	reply.Epoch = rd.stream.Epoch
+	return reply, textView{run.generation, run.rec.Replace, run.textSeq}, err
 }
 
 // position returns a sequence after which the conversation has no status, and from which a

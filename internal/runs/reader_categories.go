@@ -18,7 +18,7 @@ import (
 const cachedParts = 64
 
 // redact removes the data that the requesting service or link may not read from a reply.
-func (rd *reader) redact(ctx context.Context, r *run, c call, v *status.Run) error {
+func (rd *reader) redact(ctx context.Context, r *run, c call, reply *status.Run) error {
 	if c.Role != RoleService && len(c.Categories) == 0 {
 		return nil
 	}
@@ -28,20 +28,20 @@ func (rd *reader) redact(ctx context.Context, r *run, c call, v *status.Run) err
 		}
 		return !rd.deps.MayPublish(c.Reader, r.Conversation, "workflow", cat)
 	}
-	if v.Progress != nil && denied("progress") {
-		v.Progress = nil
+	if reply.Progress != nil && denied("progress") {
+		reply.Progress = nil
 	}
-	if len(v.Parts) == 0 {
+	if len(reply.Parts) == 0 {
 		return nil
 	}
 	all, err := rd.partsOf(ctx, r)
-	if rd.table.view(r, c).Attempt != v.Attempt { // these are the parts of another attempt
+	if rd.table.view(r, c).Attempt != reply.Attempt { // these are the parts of another attempt
 		return errTextChanged
 	}
-	for name := range v.Parts {
+	for name := range reply.Parts {
 		if all[name] == nil || slices.ContainsFunc(all[name], denied) {
-			delete(v.Parts, name)
-			delete(v.Omitted, name)
+			delete(reply.Parts, name)
+			delete(reply.Omitted, name)
 		}
 	}
 	return err
@@ -55,29 +55,29 @@ type textKey struct {
 }
 
 // partsOf returns the run's parts, from RUNS if it has ended. The result must not be modified.
-func (rd *reader) partsOf(ctx context.Context, r *run) (text.Parts, error) {
+func (rd *reader) partsOf(ctx context.Context, run *run) (text.Parts, error) {
 	if err := rd.storage.textReads.Acquire(ctx, 1); err != nil { // first, so that waiting readers find the result
 		return nil, err
 	}
 	defer rd.storage.textReads.Release(1)
 	rd.table.mu.Lock()
-	key := textKey{r.Entry, r.generation, r.rec.Rev}
-	upTo := r.seq
+	key := textKey{run.Entry, run.generation, run.rec.Rev}
+	upTo := run.seq
 	all := rd.endedParts[key]
-	if !r.State.Ended() && !r.unloaded {
-		all = maps.Clone(r.text.Parts)
+	if !run.State.Ended() && !run.unloaded {
+		all = maps.Clone(run.text.Parts)
 	}
 	rd.table.mu.Unlock()
 	if all != nil {
 		return all, nil
 	}
 	all = text.Parts{}
-	err := rd.store.Chunks(ctx, r.key(), key.generation, 0, func(c journal.StoredChunk) bool {
+	err := rd.store.Chunks(ctx, run.key(), key.generation, 0, func(c journal.StoredChunk) bool {
 		all.AddChunk(c.Chunk)
 		return true
 	})
 	if err == nil {
-		err = rd.store.FindCategories(ctx, r.key(), upTo, all)
+		err = rd.store.FindCategories(ctx, run.key(), upTo, all)
 	}
 	if err != nil {
 		return nil, err

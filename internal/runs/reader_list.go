@@ -16,17 +16,17 @@ type listing struct {
 	Next string       `json:"next,omitempty"`
 }
 
-func (rd *reader) list(ctx context.Context, c call) (any, error) {
-	query, err := catalog.ParseQuery(c.Request)
+func (rd *reader) list(ctx context.Context, call call) (any, error) {
+	query, err := catalog.ParseQuery(call.Request)
 	if err == nil {
-		err = query.Inspect(c.Inspection, time.Now(), rd.isSilent)
+		err = query.Inspect(call.Inspection, time.Now(), rd.isSilent)
 	}
 	if err != nil {
 		return nil, err
 	}
-	allConversations := c.Conversation == "" && c.Role == RoleOperator
+	allConversations := call.Conversation == "" && call.Role == RoleOperator
 	rd.table.mu.Lock()
-	found, next := rd.table.catalog.List(c.Conversation, allConversations, query)
+	found, next := rd.table.catalog.List(call.Conversation, allConversations, query)
 	rd.table.mu.Unlock()
 	reply := listing{[]status.Run{}, next}
 	for _, e := range found {
@@ -38,9 +38,9 @@ func (rd *reader) list(ctx context.Context, c call) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if v := rd.summary(r, c); query.Wants(v.State, v.Queued) {
-			if c.Role == RoleOperator {
-				whole := rd.table.view(r, c)
+		if v := rd.summary(r, call); query.Wants(v.State, v.Queued) {
+			if call.Role == RoleOperator {
+				whole := rd.table.view(r, call)
 				v.Questions = catalog.OldestOpenQuestion(whole.Questions)
 				v.Error = catalog.ErrorMessage(whole.Error)
 			}

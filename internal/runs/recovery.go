@@ -37,7 +37,7 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 		return 0, err
 	}
 	rc.table.lastSeq = rc.stream.LastSeq
-	rc.table.watermark, err = rc.store.Watermark(rc.ctx, rc.stream) // before the records, which it describes
+	rc.table.watermark, err = rc.store.LoadWatermark(rc.ctx, rc.stream) // before the records, which it describes
 	if err != nil {
 		return 0, err
 	}
@@ -85,7 +85,7 @@ func (rc *recovery) finish(unfinished []*run) {
 // STATUS was replaced, and lowers the run's sequence. If another owner has written since this recovery
 // began, the next recovery would then append those deltas again.
 func (rc *recovery) confirmSoleOwner(runs []*run, journaled map[*run][]journal.Entry) error {
-	if !rc.active() {
+	if !rc.confirmActive() {
 		return errOtherOwner
 	}
 	var newest uint64

@@ -135,60 +135,60 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 	}
 	cat, _ := status.CategoryOf(data)
 	id := cmp.Or(h.Get(status.HeaderMsgID), h.Get(headerOwnID))
-	f, _ := text.Parse(cat, fields, id, data, p.rec.Replace)
-	if f.Part != "" && seq <= p.seq { // it was in the journal
+	delta, _ := text.Parse(cat, fields, id, data, p.rec.Replace)
+	if delta.Part != "" && seq <= p.seq { // it was in the journal
 		return
 	}
 	if half, err := strconv.ParseInt(h.Get(headerHalf), 16, 32); err == nil {
-		f.Half = rune(half)
-		f.Sum = 0 // the text that the publisher sent is unknown
+		delta.Half = rune(half)
+		delta.Sum = 0 // the text that the publisher sent is unknown
 	}
-	if f.Part != "" {
-		p.missing -= f.Length()
+	if delta.Part != "" {
+		p.missing -= delta.Length()
 	}
-	p.found = append(p.found, replayedStatus{Delta: f, seq: seq})
+	p.found = append(p.found, replayedStatus{Delta: delta, seq: seq})
 }
 
-func (rc *recovery) finishReplay(p *replay) error {
-	gap, err := rc.mayHaveGap(p)
-	if err == nil && (p.changed || p.found != nil) {
-		err = rc.storage.ensureText(p.run)
+func (rc *recovery) finishReplay(replay *replay) error {
+	gap, err := rc.mayHaveGap(replay)
+	if err == nil && (replay.changed || replay.found != nil) {
+		err = rc.storage.ensureText(replay.run)
 	}
 	if err != nil {
 		return err
 	}
 	rc.table.mu.Lock()
-	damaged := p.missing > 0 || p.interruption != "" // set while its text was loaded
-	switch lost := p.next.LostWrites(rc.stream.WritesLostAt); {
-	case p.outdated:
-		p.interrupt(state.ReasonRestored)
+	damaged := replay.missing > 0 || replay.interruption != "" // set while its text was loaded
+	switch lost := replay.next.LostWrites(rc.stream.WritesLostAt); {
+	case replay.outdated:
+		replay.interrupt(state.ReasonRestored)
 	case lost != "":
-		p.interrupt(lost)
+		replay.interrupt(lost)
 	case damaged:
-		p.interrupt(state.ReasonDamaged)
+		replay.interrupt(state.ReasonDamaged)
 	case gap:
-		p.interrupt(state.ReasonExpired)
+		replay.interrupt(state.ReasonExpired)
 	}
-	journaled := p.text.Length
-	for _, m := range p.found {
-		rc.applyReplayed(p, m, gap || damaged || p.outdated)
+	journaled := replay.text.Length
+	for _, m := range replay.found {
+		rc.applyReplayed(replay, m, gap || damaged || replay.outdated)
 	}
-	if p.text.Drafts() > 0 {
-		rc.table.busy[p.run] = struct{}{} // the next checkpoint saves what the journal has
+	if replay.text.Drafts() > 0 {
+		rc.table.busy[replay.run] = struct{}{} // the next checkpoint saves what the journal has
 	}
-	mustSave := p.text.Length > journaled
-	interrupted := p.interruption != ""
+	mustSave := replay.text.Length > journaled
+	interrupted := replay.interruption != ""
 	rc.table.mu.Unlock()
 	if mustSave {
-		_, err = rc.storage.save(p.run)
+		_, err = rc.storage.save(replay.run)
 	}
-	if err == nil && p.changed {
-		err = rc.writer.publishPending(p.run, p.next)
+	if err == nil && replay.changed {
+		err = rc.writer.publishPending(replay.run, replay.next)
 	}
 	if err != nil || !interrupted {
 		return err
 	}
-	return rc.writer.failIfInterrupted(p.run)
+	return rc.writer.failIfInterrupted(replay.run)
 }
 
 // applyReplayed applies a status, unless it would continue the run after a gap. The caller must

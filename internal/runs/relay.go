@@ -52,10 +52,10 @@ func (r *relay) storeWithoutRun(sub *submission) (bool, *status.Error) {
 	if statusErr := checkOrdinary(sub.fields); statusErr != nil {
 		return false, statusErr
 	}
-	if _, err := status.ParseUserID(sub.m.Reply); err != nil || sub.fields.Run == "" || sub.fields.Raw("append") == nil {
+	if _, err := status.ParseUserID(sub.msg.Reply); err != nil || sub.fields.Run == "" || sub.fields.Raw("append") == nil {
 		return false, nil // there is nothing to tell, or handleAck could not decode the reply subject
 	}
-	r.storeAndRelay(sub.m, unjoinedToken)
+	r.storeAndRelay(sub.msg, unjoinedToken)
 	return true, nil
 }
 

@@ -129,28 +129,28 @@ func errorReply(e *status.Error) []byte {
 }
 
 // do executes a call on the owner, on whichever node. While there is no owner, it retries until its timeout.
-func (s *Service) do(ctx context.Context, c call) ([]byte, *status.Error) {
-	wait, _ := state.ParseWait(c.Request.Wait)
+func (s *Service) do(ctx context.Context, call call) ([]byte, *status.Error) {
+	wait, _ := state.ParseWait(call.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
-	if op := c.Request.Op; op == runop.Start || op == runop.Release || op == runop.End {
-		if statusErr := s.flushDeltas(ctx, journal.Key{Conversation: c.Conversation, Run: c.Request.Run}); statusErr != nil {
+	if op := call.Request.Op; op == runop.Start || op == runop.Release || op == runop.End {
+		if statusErr := s.flushDeltas(ctx, journal.Key{Conversation: call.Conversation, Run: call.Request.Run}); statusErr != nil {
 			return nil, statusErr
 		}
 	}
-	for forward := s.remote; ; forward = s.retryRemote {
-		data, statusErr := s.local(ctx, c)
+	for forward := s.executeRemotely; ; forward = s.retryRemotely {
+		data, statusErr := s.executeLocally(ctx, call)
 		if statusErr == errNotOwner && s.deps.Clustered {
-			data, statusErr = forward(ctx, c)
+			data, statusErr = forward(ctx, call)
 		}
 		if statusErr != errNotOwner {
 			return data, statusErr
 		}
 		if s.tasks.Context().Err() != nil {
-			return data, noOwnerError(c)
+			return data, noOwnerError(call)
 		}
 		if !pause.For(ctx.Done(), state.TickInterval/2) {
-			return data, noOwnerError(c)
+			return data, noOwnerError(call)
 		}
 	}
 }
@@ -163,9 +163,9 @@ func noOwnerError(c call) *status.Error {
 	return errNotOwner.Withf("%s; during an upgrade, this request needs an upgraded owner", errNotOwner.Description)
 }
 
-func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
+func (s *Service) executeLocally(ctx context.Context, c call) ([]byte, *status.Error) {
 	o := s.owner.Load()
-	if o == nil || !o.active() {
+	if o == nil || !o.confirmActive() {
 		return nil, errNotOwner
 	}
 	reply, err := o.execute(ctx, c)
@@ -183,7 +183,7 @@ func (s *Service) local(ctx context.Context, c call) ([]byte, *status.Error) {
 	return data, statusErr
 }
 
-func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
+func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.Error) {
 	if r := c.Request; r.Op == runop.Get && r.Wait == "" && (r.Parts == nil || *r.Parts) {
 		if err := s.forwardedReads.Acquire(ctx, 1); err != nil {
 			return nil, errUnavailable
@@ -191,11 +191,11 @@ func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 		defer s.forwardedReads.Release(1)
 	}
 	s.mu.Lock()
-	term := s.term
+	remoteCtx := s.remoteCtx
 	s.mu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(term, cancel)()
+	defer context.AfterFunc(remoteCtx, cancel)()
 	body, err := strictjson.Encode(c)
 	if err != nil {
 		return nil, errUnavailable
@@ -214,9 +214,9 @@ func (s *Service) remote(ctx context.Context, c call) ([]byte, *status.Error) {
 	return m.Data, statusErr
 }
 
-// retryRemote forwards a request that has waited for an owner. It also authorizes a write,
+// retryRemotely forwards a request that has waited for an owner. It also authorizes a write,
 // because an owner of release 0.3 does not.
-func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Error) {
+func (s *Service) retryRemotely(ctx context.Context, c call) ([]byte, *status.Error) {
 	if c.has(runop.Writes) {
 		if !s.deps.HasOwner() {
 			return nil, errNotOwner
@@ -225,5 +225,5 @@ func (s *Service) retryRemote(ctx context.Context, c call) ([]byte, *status.Erro
 			return nil, statusErr
 		}
 	}
-	return s.remote(ctx, c)
+	return s.executeRemotely(ctx, c)
 }

@@ -55,10 +55,10 @@ func (r *routes) forwardsToOwner(c status.ConversationID) bool {
 // noteForwarded records that a status is about to go to the owner on another node.
 func (r *routes) noteForwarded(sub *submission) {
 	if sub.namesRun() {
-		r.extendForwarding(sub.c)
+		r.extendForwarding(sub.conversation)
 	}
-	if sub.fields.Run != "" && burstOf(sub.m.Reply) == "" { // an HTTP request or a batch waits for its statuses
-		r.noteSent(journal.Key{Conversation: sub.c, Run: strings.Clone(sub.fields.Run)})
+	if sub.fields.Run != "" && burstOf(sub.msg.Reply) == "" { // an HTTP request or a batch waits for its statuses
+		r.noteSent(journal.Key{Conversation: sub.conversation, Run: strings.Clone(sub.fields.Run)})
 	}
 }
 
@@ -136,19 +136,19 @@ func (s *Service) awaitForwarded(ctx context.Context, key journal.Key) *status.E
 
 // submission is a validated status.
 type submission struct {
-	c      status.ConversationID
-	cat    status.Category
-	fields status.RunFields
-	claims []string // runs whose events it could be mistaken for
-	key    string   // the name of its key; empty if it is not known
-	m      *nats.Msg
+	conversation status.ConversationID
+	category     status.Category
+	fields       status.RunFields
+	claims       []string // runs whose events it could be mistaken for
+	key          string   // the name of its key; empty if it is not known
+	msg          *nats.Msg
 }
 
 func newSubmission(c status.ConversationID, cat status.Category, m *nats.Msg) submission {
 	fields := status.RunFieldsOf(m.Data)
 	key := strings.Join(m.Header[ingest.HeaderKey], "")
 	delete(m.Header, ingest.HeaderKey)
-	return submission{c, cat, fields, fields.Impersonates(cat), key, m}
+	return submission{conversation: c, category: cat, fields: fields, claims: fields.Impersonates(cat), key: key, msg: m}
 }
 
 func (sub *submission) namesRun() bool { return sub.fields.Run != "" || sub.claims != nil }
@@ -172,8 +172,8 @@ func (s *Service) Submit(c status.ConversationID, cat status.Category, m *nats.M
 
 // messageForOwner returns the message in which the status goes to the owner on another node.
 func (sub *submission) messageForOwner() *nats.Msg {
-	m := sub.m
-	header := nats.Header{headerSubject: {status.Subject(sub.c, sub.cat)}, headerReply: {m.Reply}}
+	m := sub.msg
+	header := nats.Header{headerSubject: {status.Subject(sub.conversation, sub.category)}, headerReply: {m.Reply}}
 	if sub.key != "" { // not a separate header, which an owner of release 0.3 would store
 		header.Add(headerSubject, sub.key)
 	}
@@ -194,12 +194,12 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	if sub.claims != nil {
 		run = sub.claims[0]
 	}
-	if o := s.latest.Load(); o != nil && o.table.knows(sub.c, run) { // retries must not slow its recovery
+	if o := s.latest.Load(); o != nil && o.table.knows(sub.conversation, run) { // retries must not slow its recovery
 		return false, errUnavailable
 	}
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
-	stored, err := s.store.Record(ctx, journal.Key{Conversation: sub.c, Run: run})
+	stored, err := s.store.Record(ctx, journal.Key{Conversation: sub.conversation, Run: run})
 	hasNoRecord := err == nil && stored.Seq == 0
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
 	runsNeverExisted := journal.IsNoStream(err) && !s.hadOwner.Load()

@@ -138,9 +138,9 @@ func (r *run) ends() *text.Ends {
 	return cmp.Or(r.index.Ends(r.textSeq), r.rec.Ends)
 }
 
-// stillMissing forgets the missing deltas that have been stored since, and returns the others.
+// pruneMissing forgets the missing deltas that have been stored since, and returns the others.
 // The caller must hold table.mu.
-func (r *run) stillMissing() text.Missing { return r.missing.Remaining(&r.text) }
+func (r *run) pruneMissing() text.Missing { return r.missing.Prune(&r.text) }
 
 // viewFor returns the run as the caller may see it. The caller must hold table.mu.
 func (r *run) viewFor(c call) status.Run { return r.view(r.rec, c) }

@@ -52,9 +52,9 @@ type Service struct {
 	losses           lossQueue
 	relay            relay
 
-	mu      sync.Mutex // guards the fields below
-	term    context.Context
-	endTerm context.CancelFunc // aborts requests to an owner that was replaced
+	mu          sync.Mutex // guards the fields below
+	remoteCtx   context.Context
+	abortRemote context.CancelFunc // aborts requests to an owner that was replaced
 }
 
 // New creates a Service without starting it.
@@ -66,7 +66,7 @@ func New(deps Deps, o Options) *Service {
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.losses.added = make(chan struct{}, 1)
 	s.counts.ended = map[status.RunState]uint64{}
-	s.term, s.endTerm = context.WithCancel(s.tasks.Context())
+	s.remoteCtx, s.abortRemote = context.WithCancel(s.tasks.Context())
 	return s
 }
 

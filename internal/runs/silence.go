@@ -83,8 +83,8 @@ func (c silenceCheck) collect() (reports []liveness.Report) {
 	return reports
 }
 
-// heardRejected counts a status that the owner has no capacity for as a heartbeat.
-func (t *table) heardRejected(c status.ConversationID, fields status.RunFields) {
+// recordRejectedAsHeartbeat counts a status that the owner has no capacity for as a heartbeat.
+func (t *table) recordRejectedAsHeartbeat(c status.ConversationID, fields status.RunFields) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r := t.loaded[t.catalog.Lookup(c, fields.Run)]; r != nil && r.rec.CheckStatusAttempt(fields) == nil {

@@ -16,81 +16,81 @@ type storage struct {
 }
 
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
-// sequence of STATUS. The caller must hold r.writeMu.
-func (s *storage) save(r *run) (seq uint64, err error) {
+// sequence of STATUS. The caller must hold run.writeMu.
+func (s *storage) save(run *run) (seq uint64, err error) {
 	s.table.mu.Lock()
-	drafts := r.text.TakeDrafts()
-	seq = r.seq
-	gone := r.Deleted
+	drafts := run.text.TakeDrafts()
+	seq = run.seq
+	gone := run.Deleted
 	s.table.mu.Unlock()
 	if gone {
-		return 0, state.NotFoundError(r.ID)
+		return 0, state.NotFoundError(run.ID)
 	}
 	size := 0
 	reserved := 0
 	for _, d := range drafts {
 		var n int
-		chunk := r.text.Seal(d)
-		previous := r.textSeq
-		r.textSeq, n, err = s.store.WriteChunk(s.ctx, r.key(), r.generation, previous, chunk)
+		chunk := run.text.Seal(d)
+		previous := run.textSeq
+		run.textSeq, n, err = s.store.WriteChunk(s.ctx, run.key(), run.generation, previous, chunk)
 		if err != nil {
 			return 0, s.failOn(err)
 		}
-		r.index.Add(chunk, previous, r.textSeq)
+		run.index.Add(chunk, previous, run.textSeq)
 		size = size + n
 		reserved = reserved + d.Reserved
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
-	s.table.catalog.ResizeText(r.Entry, size-reserved)
-	r.chunkBytes += size
+	s.table.catalog.ResizeText(run.Entry, size-reserved)
+	run.chunkBytes += size
 	if s.ctx.Err() != nil { // an earlier save may have failed
 		err = errUnavailable
 	}
 	return seq, err
 }
 
-// writeRecord saves the run's text, then stores the record. The caller must hold r.writeMu.
-func (s *storage) writeRecord(r *run, rec *state.Record, authorize permit) (err error) {
-	if rec.Seq, err = s.save(r); err != nil {
+// writeRecord saves the run's text, then stores the record. The caller must hold run.writeMu.
+func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (err error) {
+	if rec.Seq, err = s.save(run); err != nil {
 		return err
 	}
 	s.table.mu.Lock()
-	rec.ChunkBytes = r.chunkBytes
-	rec.Progress = r.text.Progress
-	rec.Generation = r.generation
-	staysEnded := r.State.Ended() && rec.State.Ended()
+	rec.ChunkBytes = run.chunkBytes
+	rec.Progress = run.text.Progress
+	rec.Generation = run.generation
+	staysEnded := run.State.Ended() && rec.State.Ended()
 	switch {
-	case r.chunkBytes == 0:
+	case run.chunkBytes == 0:
 		rec.Preview = nil
-	case r.unloaded || staysEnded:
-		rec.Preview = r.Preview
+	case run.unloaded || staysEnded:
+		rec.Preview = run.Preview
 	default:
-		rec.Preview = new(r.text.Preview(rec.Title))
+		rec.Preview = new(run.text.Preview(rec.Title))
 	}
-	rec.Ends = r.ends()
+	rec.Ends = run.ends()
 	rec.Missing = nil
-	if rec.CurrentAttempt() == r.rec.CurrentAttempt() {
-		rec.Missing = maps.Clone(r.stillMissing())
+	if rec.CurrentAttempt() == run.rec.CurrentAttempt() {
+		rec.Missing = maps.Clone(run.pruneMissing())
 	}
-	r.savedMissing = rec.Missing
+	run.savedMissing = rec.Missing
 	s.table.mu.Unlock()
 	var size int
-	if r.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, r.stateSeq, authorize); err != nil {
+	if run.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, run.stateSeq, authorize); err != nil {
 		return s.failOn(err)
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
-	s.table.catalog.ResizeRecord(r.Entry, size-r.recordBytes)
-	r.recordBytes = size
-	r.recordedSeq = rec.Seq
+	s.table.catalog.ResizeRecord(run.Entry, size-run.recordBytes)
+	run.recordBytes = size
+	run.recordedSeq = rec.Seq
 	return nil
 }
 
 // saveMissing stores the record if the missing deltas have changed. The caller must hold r.writeMu.
 func (s *storage) saveMissing(r *run) error {
 	s.table.mu.Lock()
-	saved := r.State.Ended() || maps.Equal(r.stillMissing(), r.savedMissing)
+	saved := r.State.Ended() || maps.Equal(r.pruneMissing(), r.savedMissing)
 	rec := r.rec
 	s.table.mu.Unlock()
 	if saved {

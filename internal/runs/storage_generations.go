@@ -45,15 +45,15 @@ func (s *storage) saveAndCompact(r *run) error {
 	return s.failOn(s.compact(r))
 }
 
-func (s *storage) compact(r *run) (err error) {
+func (s *storage) compact(run *run) (err error) {
 	stored := func(yield func(text.Chunk) bool) {
-		err = s.store.Chunks(s.ctx, r.key(), r.generation, 0, func(c journal.StoredChunk) bool { return yield(c.Chunk) })
+		err = s.store.Chunks(s.ctx, run.key(), run.generation, 0, func(c journal.StoredChunk) bool { return yield(c.Chunk) })
 	}
 	chunks, textBytes := text.Compact(stored, compactedIDs)
 	if err != nil {
 		return err
 	}
-	old := r.generation
+	old := run.generation
 	generation := nuid.Next()
 	var seq uint64
 	var index text.Index
@@ -61,24 +61,24 @@ func (s *storage) compact(r *run) (err error) {
 	for _, c := range chunks {
 		var n int
 		previous := seq
-		if seq, n, err = s.store.WriteChunk(s.ctx, r.key(), generation, seq, c); err != nil {
+		if seq, n, err = s.store.WriteChunk(s.ctx, run.key(), generation, seq, c); err != nil {
 			return err
 		}
 		index.Add(c, previous, seq)
 		size += n
 	}
 	s.table.mu.Lock()
-	s.table.catalog.ResizeText(r.Entry, size-r.chunkBytes)
-	r.generation = generation
-	r.textSeq = seq
-	r.chunkBytes = size
-	r.index = index
-	r.text.Compacted(textBytes)
-	rec := r.rec
+	s.table.catalog.ResizeText(run.Entry, size-run.chunkBytes)
+	run.generation = generation
+	run.textSeq = seq
+	run.chunkBytes = size
+	run.index = index
+	run.text.Compacted(textBytes)
+	rec := run.rec
 	s.table.mu.Unlock()
-	if err := s.writeRecord(r, &rec, nil); err != nil {
+	if err := s.writeRecord(run, &rec, nil); err != nil {
 		return err
 	}
-	s.purgeText(r, old)
+	s.purgeText(run, old)
 	return nil
 }

@@ -13,15 +13,15 @@ func (r *run) deferText(last uint64) {
 	r.textSeq = last
 }
 
-// ensureText loads the text if recovery has deferred that. The caller must hold r.writeMu.
-func (s *storage) ensureText(r *run) error {
-	if !r.unloaded {
+// ensureText loads the text if recovery has deferred that. The caller must hold run.writeMu.
+func (s *storage) ensureText(run *run) error {
+	if !run.unloaded {
 		return nil
 	}
-	loaded := newRun(r.Entry, r.rec)
-	open := !r.rec.State.Ended()
-	loaded.stateSeq = r.stateSeq
-	loaded.textSeq = r.textSeq
+	loaded := newRun(run.Entry, run.rec)
+	open := !run.rec.State.Ended()
+	loaded.stateSeq = run.stateSeq
+	loaded.textSeq = run.textSeq
 	if err := s.loadText(loaded, open); err != nil {
 		s.fail(err) // otherwise later deltas could overtake the one that is waiting
 		return errUnavailable
@@ -29,13 +29,13 @@ func (s *storage) ensureText(r *run) error {
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	if !open { // it only has to recognize retries
-		r.text.TakeIDs(&loaded.text)
-		r.unloaded = false
+		run.text.TakeIDs(&loaded.text)
+		run.unloaded = false
 		return nil
 	}
-	s.table.catalog.ResizeText(r.Entry, loaded.chunkBytes-r.chunkBytes)
-	r.content = loaded.content
-	r.interrupt(loaded.interruption)
+	s.table.catalog.ResizeText(run.Entry, loaded.chunkBytes-run.chunkBytes)
+	run.content = loaded.content
+	run.interrupt(loaded.interruption)
 	return nil
 }
 

@@ -74,9 +74,9 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 	s.table.mu.Lock()
 	evicted := e.Evicted
 	keepsRecord := e.KeepsRecord()
-	due := s.table.catalog.StillDue(e, evicting, time.Now())
+	due := s.table.catalog.RecheckDue(e, evicting, time.Now())
 	s.table.mu.Unlock()
-	if !s.active() || !due {
+	if !s.confirmActive() || !due {
 		return s.ctx.Err()
 	}
 	if evicting && !evicted {

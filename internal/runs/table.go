@@ -137,63 +137,63 @@ func (t *table) find(ctx context.Context, c call) (*run, error) {
 }
 
 // load returns the entry's run, from RUNS if it is archived.
-func (t *table) load(ctx context.Context, e *catalog.Entry) (*run, error) {
+func (t *table) load(ctx context.Context, entry *catalog.Entry) (*run, error) {
 	t.mu.Lock()
-	r := t.loaded[e]
+	run := t.loaded[entry]
 	t.mu.Unlock()
-	if r != nil {
-		return r, nil
+	if run != nil {
+		return run, nil
 	}
-	stored, err := t.store.Record(ctx, journal.Key{Conversation: e.Conversation, Run: e.ID})
+	stored, err := t.store.Record(ctx, journal.Key{Conversation: entry.Conversation, Run: entry.ID})
 	if err != nil {
 		return nil, err
 	}
 	rec := stored.Record
-	if rec.Rev == 0 || rec.StartedAt.UnixNano() != e.Started { // deleted concurrently
-		return nil, state.NotFoundError(e.ID)
+	if rec.Rev == 0 || rec.StartedAt.UnixNano() != entry.Started { // deleted concurrently
+		return nil, state.NotFoundError(entry.ID)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.loaded[e] != nil { // it may be restarting
-		return t.loaded[e], nil
+	if t.loaded[entry] != nil { // it may be restarting
+		return t.loaded[entry], nil
 	}
 	if !rec.State.Ended() {
-		return nil, state.NotFoundError(e.ID)
+		return nil, state.NotFoundError(entry.ID)
 	}
-	r = newRun(e, rec)
-	r.stateSeq = stored.Seq
-	r.recordBytes = stored.Bytes
-	r.chunkBytes = rec.ChunkBytes
-	return r, nil
+	run = newRun(entry, rec)
+	run.stateSeq = stored.Seq
+	run.recordBytes = stored.Bytes
+	run.chunkBytes = rec.ChunkBytes
+	return run, nil
 }
 
 // hold is like load, but keeps the run in memory until release is called, so that all requests
 // share the copy that a restart or a cancel changes. The caller must hold
 // deletionLocks.lockForStart.
-func (t *table) hold(ctx context.Context, e *catalog.Entry) (r *run, release func(), err error) {
+func (t *table) hold(ctx context.Context, entry *catalog.Entry) (r *run, release func(), err error) {
 	t.mu.Lock()
-	if e.Deleting {
+	if entry.Deleting {
 		t.mu.Unlock()
-		return nil, nil, deletingError(e.ID)
+		return nil, nil, deletingError(entry.ID)
 	}
-	t.catalog.Hold(e, 1)
+	t.catalog.Hold(entry, 1)
 	t.mu.Unlock()
-	r, err = t.load(ctx, e)
+	r, err = t.load(ctx, entry)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
 	case err != nil:
-		t.unhold(e)
+		t.unhold(entry)
 		return nil, nil, err
-	case t.loaded[e] != nil:
-		r = t.loaded[e]
-	case !e.Deleted:
+	case t.loaded[entry] != nil:
+		r = t.loaded[entry]
+	case !entry.Deleted:
 		t.keep(r)
 	}
 	return r, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.unhold(e)
+		t.unhold(entry)
 	}, nil
 }
 

@@ -46,8 +46,8 @@ func (t *term) isLeader() bool {
 	return (ticked == 0 || time.Since(t.startedAt)-ticked <= maxStall) && t.deps.IsLeader()
 }
 
-// active ends the term if another node may have been elected, and reports whether it is still running.
-func (t *term) active() bool {
+// confirmActive ends the term if another node may have been elected, and reports whether it is still running.
+func (t *term) confirmActive() bool {
 	if !t.isLeader() {
 		t.resign()
 	}

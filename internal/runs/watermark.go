@@ -89,7 +89,7 @@ func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 		return false
 	}
 	// If this node still leads, no other owner has written before the end.
-	if !w.active() {
+	if !w.confirmActive() {
 		return false
 	}
 	if err := w.store.WriteWatermark(w.ctx, end); err != nil {

@@ -108,7 +108,7 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	if err != nil {
 		return status.Run{}, err
 	}
-	return w.reply(r, out.Record, c)
+	return w.followUpAndView(r, out.Record, c)
 }
 
 // errTextIncomplete means that a change needs the run's whole text, and some is missing.
@@ -127,9 +127,9 @@ func (w *writer) decide(r *run, rec state.Record, c call, facts state.Facts) (st
 	return out, err
 }
 
-// reply applies what follows from a request's record, and returns the result as the caller may see
+// followUpAndView applies what follows from a request's record, and returns the result as the caller may see
 // it. The caller must hold r.writeMu.
-func (w *writer) reply(r *run, rec state.Record, c call) (_ status.Run, err error) {
+func (w *writer) followUpAndView(r *run, rec state.Record, c call) (_ status.Run, err error) {
 	// A cancel in the reply would make a worker skip the run that it has just taken, and must end.
 	if c.Request.Op != runop.Start || rec.Queued || rec.State.Ended() {
 		rec, err = w.followUp(r, rec)
@@ -158,15 +158,15 @@ func (w *writer) followUp(r *run, rec state.Record) (state.Record, error) {
 }
 
 // prepare checks a change against the run's text and the other runs.
-func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) error {
+func (w *writer) prepare(run *run, next *state.Record, req status.RunRequest) error {
 	e := next.Pending
 	switch {
 	case e == nil:
 		return nil
-	case e.State == status.RunCompleted && !r.rec.State.Ended():
-		return w.failIfIncomplete(r)
-	case e.Resume && r.rec.State.Ended():
-		if err := w.storage.reloadText(r); err != nil {
+	case e.State == status.RunCompleted && !run.rec.State.Ended():
+		return w.failIfIncomplete(run)
+	case e.Resume && run.rec.State.Ended():
+		if err := w.storage.reloadText(run); err != nil {
 			return err
 		}
 	}
@@ -175,11 +175,11 @@ func (w *writer) prepare(r *run, next *state.Record, req status.RunRequest) erro
 	var refusal *status.Error
 	switch {
 	case e.Kind == state.EventAsked:
-		refusal = w.table.admit(r.Conversation, len(e.Text)+len(e.Metadata))
-	case e.Resume && r.stillMissing().HasGap(&r.text), e.State == status.RunCompleted && len(r.stillMissing()) > 0:
+		refusal = w.table.admit(run.Conversation, len(e.Text)+len(e.Metadata))
+	case e.Resume && run.pruneMissing().HasGap(&run.text), e.State == status.RunCompleted && len(run.pruneMissing()) > 0:
 		return errTextIncomplete
-	case e.Kind == state.EventRestarted, next.Exclusive != r.rec.Exclusive:
-		refusal = w.reserveStart(r, next.Exclusive, req)
+	case e.Kind == state.EventRestarted, next.Exclusive != run.rec.Exclusive:
+		refusal = w.reserveStart(run, next.Exclusive, req)
 	}
 	if refusal != nil {
 		return refusal

@@ -11,123 +11,123 @@ import (
 
 // commit stores a record, and publishes its pending event if it has one. Once the record is stored,
 // commit succeeds, because the next owner publishes the event if this one cannot. In that case
-// the term has ended, and r.rec may still be the old record. The caller must hold r.writeMu.
-func (w *writer) commit(r *run, next state.Record, authorize permit) error {
-	if _, err := w.storage.save(r); err != nil { // may wait for an election, so authorize afterwards
+// the term has ended, and run.rec may still be the old record. The caller must hold run.writeMu.
+func (w *writer) commit(run *run, next state.Record, authorize permit) error {
+	if _, err := w.storage.save(run); err != nil { // may wait for an election, so authorize afterwards
 		return err
 	}
 	if statusErr := authorize.check(); statusErr != nil {
 		return statusErr
 	}
-	e := next.Pending
-	generation := r.generation
-	if e != nil && (e.Kind == state.EventEnded || e.Kind == state.EventRestarted) {
-		if err := w.pipeline.closeAttempt(r); err != nil {
+	event := next.Pending
+	generation := run.generation
+	if event != nil && (event.Kind == state.EventEnded || event.Kind == state.EventRestarted) {
+		if err := w.pipeline.closeAttempt(run); err != nil {
 			return err
 		}
-		if e.Kind == state.EventEnded {
+		if event.Kind == state.EventEnded {
 			next.KeepFor = w.opts.MaxAge
-		} else if !e.Resume {
-			w.storage.emptyText(r)
+		} else if !event.Resume {
+			w.storage.emptyText(run)
 		}
 	}
-	if err := w.storage.writeRecord(r, &next, authorize); err != nil {
+	if err := w.storage.writeRecord(run, &next, authorize); err != nil {
 		return err
 	}
-	if e == nil {
+	if event == nil {
 		w.table.mu.Lock()
 		defer w.table.mu.Unlock()
-		r.rec = next
+		run.rec = next
 		return nil
 	}
 	w.deps.auditPending(&next)
-	w.counts.count(*e)
-	if err := w.publishPending(r, next); err != nil {
+	w.counts.count(*event)
+	if err := w.publishPending(run, next); err != nil {
 		w.fail(err)
 	}
-	if generation != r.generation {
-		w.storage.purgeText(r, generation)
+	if generation != run.generation {
+		w.storage.purgeText(run, generation)
 	}
 	return nil
 }
 
 // publishPending makes the record current and publishes its pending event in one step, so that
 // no reply is older than a delivered event. It then stores the record without the event.
-func (w *writer) publishPending(r *run, rec state.Record) (err error) {
-	var m *nats.Msg
+func (w *writer) publishPending(run *run, rec state.Record) (err error) {
+	var msg *nats.Msg
 	if rec.Pending != nil {
-		if m, err = eventMessage(&rec); err == nil {
+		if msg, err = eventMessage(&rec); err == nil {
 			err = w.deps.notify(w.ctx, &rec)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	f := &pendingStatus{sent: time.Now(), begins: m != nil && rec.Pending.BeginsAttempt()}
+	pending := &pendingStatus{sent: time.Now(), begins: msg != nil && rec.Pending.BeginsAttempt()}
 	rec.Pending = nil
 	rec.PendingKey = ""
 	w.table.mu.Lock()
-	w.setRecord(r, rec)
-	if m != nil && w.ctx.Err() == nil {
-		w.pipeline.send(r, f, m)
+	w.setRecord(run, rec)
+	if msg != nil && w.ctx.Err() == nil {
+		w.pipeline.send(run, pending, msg)
 	}
 	w.table.mu.Unlock()
 	w.pipeline.flush()
-	if err := w.pipeline.drain(r); err != nil {
+	if err := w.pipeline.drain(run); err != nil {
 		return err
 	}
 	w.table.mu.Lock()
-	response := f.response
+	response := pending.response
 	w.table.mu.Unlock()
-	if statusErr := journal.ParseAck(response).Error; m != nil && statusErr != nil {
+	if statusErr := journal.ParseAck(response).Error; msg != nil && statusErr != nil {
 		return statusErr
 	}
-	return w.storage.writeRecord(r, &rec, nil)
+	return w.storage.writeRecord(run, &rec, nil)
 }
 
-// setRecord replaces the run's record in memory. The caller must hold r.writeMu and table.mu.
-func (w *writer) setRecord(r *run, rec state.Record) {
-	before := r.State
-	reopened := r.State.Ended() && !rec.State.Ended()
-	restarted := rec.CurrentAttempt() != r.rec.CurrentAttempt() || reopened
-	newTimeout := rec.Timeout != r.rec.Timeout || rec.Queued != r.rec.Queued
-	wasCancelled := r.AsParent().Cancelled
-	awaitedSteps := w.table.awaitsSteps(r.Entry)
-	if restarted && (!rec.Job || rec.Attempt != r.rec.Attempt) { // a job that goes on still owes these deltas
-		r.missing = nil
+// setRecord replaces the run's record in memory. The caller must hold run.writeMu and table.mu.
+func (w *writer) setRecord(run *run, rec state.Record) {
+	before := run.State
+	reopened := run.State.Ended() && !rec.State.Ended()
+	restarted := rec.CurrentAttempt() != run.rec.CurrentAttempt() || reopened
+	newTimeout := rec.Timeout != run.rec.Timeout || rec.Queued != run.rec.Queued
+	wasCancelled := run.AsParent().Cancelled
+	awaitedSteps := w.table.awaitsSteps(run.Entry)
+	if restarted && (!rec.Job || rec.Attempt != run.rec.Attempt) { // a job that goes on still owes these deltas
+		run.missing = nil
 	}
-	r.wakeReaders()
-	r.rec = rec
-	r.written = r.written && rec.Queued
-	r.timer.SetTimeout(&r.rec)
-	w.table.catalog.Update(r.Entry, &r.rec)
-	if awaitedSteps && !w.table.awaitsSteps(r.Entry) {
-		w.table.catalog.Unarchive(r.Entry)
+	run.wakeReaders()
+	run.rec = rec
+	run.written = run.written && rec.Queued
+	run.timer.SetTimeout(&run.rec)
+	w.table.catalog.Update(run.Entry, &run.rec)
+	if awaitedSteps && !w.table.awaitsSteps(run.Entry) {
+		w.table.catalog.Unarchive(run.Entry)
 	}
-	if (r.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
-		w.table.restartTimeout(r, time.Now())
+	if (run.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
+		w.table.restartTimeout(run, time.Now())
 	}
-	w.table.checkSoon(r.Entry)
-	w.checkRun(r.Parent())
-	hasNewEndState := r.State != before && r.State.Ended()
-	if r.AsParent().Cancelled != wasCancelled || hasNewEndState {
-		for _, step := range r.Steps() {
+	w.table.checkSoon(run.Entry)
+	w.checkRun(run.Parent())
+	hasNewEndState := run.State != before && run.State.Ended()
+	if run.AsParent().Cancelled != wasCancelled || hasNewEndState {
+		for _, step := range run.Steps() {
 			w.checkRun(step)
 		}
 	}
 	switch {
 	case restarted:
-		w.pipeline.replyToDeferred(r)
-		r.closing = false
-		r.interruption = ""
+		w.pipeline.replyToDeferred(run)
+		run.closing = false
+		run.interruption = ""
 		if before.Ended() {
-			r.seq = min(r.seq, w.table.lastSeq) // STATUS may have been re-created since the end
-			w.table.open[r] = struct{}{}
+			run.seq = min(run.seq, w.table.lastSeq) // STATUS may have been re-created since the end
+			w.table.open[run] = struct{}{}
 		}
-	case r.State.Ended() && !before.Ended():
-		w.pipeline.replyToDeferred(r)
-		delete(w.table.open, r)
-		r.Preview = new(r.text.Preview(rec.Title))
-		r.text.Close()
+	case run.State.Ended() && !before.Ended():
+		w.pipeline.replyToDeferred(run)
+		delete(w.table.open, run)
+		run.Preview = new(run.text.Preview(rec.Title))
+		run.text.Close()
 	}
 }

@@ -53,7 +53,7 @@ func (w *writer) checkRun(e *catalog.Entry) {
 	if r == nil || w.recovering() {
 		return
 	}
-	event, isTimeout := w.due(r)
+	event, isTimeout := w.planNextEvent(r)
 	switch {
 	case isTimeout:
 		w.scheduleTimeout(r)
@@ -62,9 +62,9 @@ func (w *writer) checkRun(e *catalog.Entry) {
 	}
 }
 
-// due returns the event that the run needs without a request. If an open run needs none yet,
+// planNextEvent returns the event that the run needs without a request. If an open run needs none yet,
 // it plans the run's next check and returns nil. The caller must hold table.mu.
-func (w *writer) due(r *run) (e *state.Event, isTimeout bool) {
+func (w *writer) planNextEvent(r *run) (e *state.Event, isTimeout bool) {
 	clock := &w.table.clock
 	facts := w.factsAt(r, clock.TickedAt)
 	if e = r.rec.FollowUp(facts); e != nil || r.State.Ended() {
@@ -117,35 +117,35 @@ func inTurn[K comparable](q *fairqueue.Queue[K], key K, work func()) {
 
 // maintain saves the run's text, and applies its interruption and the events that are due. It first
 // clears queued, which is the run's maintenanceQueued or timeoutQueued.
-func (w *writer) maintain(r *run, queued *bool) {
+func (w *writer) maintain(run *run, queued *bool) {
 	if w.ctx.Err() != nil {
 		return
 	}
-	r.writeMu.Lock()
-	defer r.writeMu.Unlock()
+	run.writeMu.Lock()
+	defer run.writeMu.Unlock()
 	w.table.mu.Lock()
 	*queued = false
-	current := w.table.loaded[r.Entry] == r
+	current := w.table.loaded[run.Entry] == run
 	w.table.mu.Unlock()
 	if !current {
 		return
 	}
-	err := w.storage.saveAndCompact(r)
+	err := w.storage.saveAndCompact(run)
 	if err == nil {
-		err = w.failIfInterrupted(r)
+		err = w.failIfInterrupted(run)
 	}
 	if err == nil {
-		err = w.storage.saveMissing(r)
+		err = w.storage.saveMissing(run)
 	}
 	for err == nil { // a failure has ended the term
 		w.table.mu.Lock()
-		e, _ := w.due(r)
-		w.table.archiveIfAbandoned(r)
+		e, _ := w.planNextEvent(run)
+		w.table.archiveIfAbandoned(run)
 		w.table.mu.Unlock()
 		if e == nil {
 			return
 		}
-		err = w.commit(r, r.rec.After(*e, time.Now()), nil)
+		err = w.commit(run, run.rec.After(*e, time.Now()), nil)
 	}
 }
 
@@ -217,7 +217,7 @@ func (w *writer) failIfIncomplete(r *run) error {
 	key := r.key()
 	w.recordLosses(key, w.losses.peek(key, maxQueuedLosses)...)
 	w.table.mu.Lock()
-	missing := r.stillMissing()
+	missing := r.pruneMissing()
 	if len(missing) > 0 {
 		r.interrupt(state.ReasonMissing)
 	}

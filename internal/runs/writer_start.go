@@ -14,21 +14,21 @@ import (
 // errTombstone is the error of a start that needs sweeper.removeTombstone first.
 var errTombstone = status.ErrUnavailable.Withf("a run with this id is being deleted: retry")
 
-func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
-	unlock := w.table.deletions.lockForStart(journal.Key{Conversation: c.Conversation, Run: c.Request.Run})
+func (w *writer) start(ctx context.Context, call call) (status.Run, error) {
+	unlock := w.table.deletions.lockForStart(journal.Key{Conversation: call.Conversation, Run: call.Request.Run})
 	defer unlock()
 	w.table.mu.Lock()
-	if e := w.table.catalog.Lookup(c.Conversation, c.Request.Run); e != nil && !e.Tombstone {
+	if e := w.table.catalog.Lookup(call.Conversation, call.Request.Run); e != nil && !e.Tombstone {
 		w.table.mu.Unlock()
-		return w.startAgain(ctx, e, c)
+		return w.startAgain(ctx, e, call)
 	}
-	r, out, err := w.add(c)
+	r, out, err := w.add(call)
 	w.table.mu.Unlock()
 	if err != nil {
 		return status.Run{}, err
 	}
 	defer r.writeMu.Unlock()
-	err = w.commit(r, out.Record, w.permitFor(ctx, c))
+	err = w.commit(r, out.Record, w.permitFor(ctx, call))
 	w.table.mu.Lock()
 	if r.rec.Rev == 0 {
 		w.remove(r.Entry)
@@ -40,33 +40,33 @@ func (w *writer) start(ctx context.Context, c call) (status.Run, error) {
 		w.pipeline.flush()
 		return status.Run{}, err
 	}
-	return w.reply(r, out.Record, c)
+	return w.followUpAndView(r, out.Record, call)
 }
 
 // add reserves the id of a new run. It returns the run with writeMu locked, so that other starts
 // wait for this one. The caller must hold table.mu.
-func (w *writer) add(c call) (*run, state.Outcome, error) {
-	parent := w.table.catalog.Lookup(c.Conversation, c.Request.Parent)
+func (w *writer) add(call call) (*run, state.Outcome, error) {
+	parent := w.table.catalog.Lookup(call.Conversation, call.Request.Parent)
 	if parent != nil && parent.Deleting {
 		return nil, state.Outcome{}, deletingError(parent.ID)
 	}
 	family := state.Family{Parent: parent.AsParent()}
 	startedAt := w.table.catalog.StartTime(time.Now())
-	out, err := state.Decide(state.Record{}, c.request(), w.facts(family, startedAt))
+	out, err := state.Decide(state.Record{}, call.request(), w.facts(family, startedAt))
 	if err != nil {
 		return nil, out, err
 	}
 	refusal := cmp.Or(
-		w.table.catalog.CheckExclusive(c.Conversation, c.Request.Exclusive, c.Request),
+		w.table.catalog.CheckExclusive(call.Conversation, call.Request.Exclusive, call.Request),
 		w.table.catalog.CheckNewRun(&out.Record),
 	)
 	if refusal == nil {
-		refusal = w.table.admit(c.Conversation, catalog.RunOverhead)
+		refusal = w.table.admit(call.Conversation, catalog.RunOverhead)
 	}
 	if refusal != nil {
 		return nil, out, refusal
 	}
-	if w.table.catalog.Lookup(c.Conversation, c.Request.Run) != nil {
+	if w.table.catalog.Lookup(call.Conversation, call.Request.Run) != nil {
 		return nil, out, errTombstone
 	}
 	unstarted := out.Record

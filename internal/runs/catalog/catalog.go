@@ -126,35 +126,35 @@ func (x *Catalog) StartTime(now time.Time) time.Time {
 }
 
 // Update follows each change of a run's record.
-func (x *Catalog) Update(e *Entry, rec *state.Record) {
-	wasEnded := e.State.Ended()
-	endedAt := e.ended
-	in := x.conversations[e.Conversation]
-	in.count(e, -1)
-	x.update(e, func() { e.describe(rec) })
-	in.count(e, 1)
-	in.trackApproval(e)
-	x.trackFailure(e)
-	x.passExpectationOn(e)
-	if wasEnded == e.State.Ended() && endedAt == e.ended {
+func (x *Catalog) Update(entry *Entry, rec *state.Record) {
+	wasEnded := entry.State.Ended()
+	endedAt := entry.ended
+	in := x.conversations[entry.Conversation]
+	in.count(entry, -1)
+	x.accountFor(entry, func() { entry.describe(rec) })
+	in.count(entry, 1)
+	in.trackApproval(entry)
+	x.trackFailure(entry)
+	x.passExpectationOn(entry)
+	if wasEnded == entry.State.Ended() && endedAt == entry.ended {
 		return
 	}
 	if wasEnded { // it has restarted, or its worker has ended it after a timeout
 		for _, list := range []*[]*Entry{&x.ended, &x.inRetryWindow, &x.recent} {
-			*list = slices.DeleteFunc(*list, func(other *Entry) bool { return other == e })
+			*list = slices.DeleteFunc(*list, func(other *Entry) bool { return other == entry })
 		}
-		x.setPastRetryWindow(e, false)
+		x.setPastRetryWindow(entry, false)
 	}
-	if e.State.Ended() {
-		x.noteEnd(in, e)
-		x.Unarchive(e)
+	if entry.State.Ended() {
+		x.noteEnd(in, entry)
+		x.Unarchive(entry)
 	}
 }
 
 func (x *Catalog) setPastRetryWindow(e *Entry, past bool) {
-	x.update(e, func() { e.pastRetryWindow = past })
+	x.accountFor(e, func() { e.pastRetryWindow = past })
 	for _, step := range e.Steps() {
-		x.update(step, func() { step.keptForParent = !past })
+		x.accountFor(step, func() { step.keptForParent = !past })
 	}
 }
 
@@ -198,7 +198,7 @@ func (x *Catalog) Archive(now time.Time, drop func(*Entry) bool) {
 
 // Remove drops a run from the catalog. Its steps must go too.
 func (x *Catalog) Remove(e *Entry) {
-	x.update(e, func() { e.Deleted = true })
+	x.accountFor(e, func() { e.Deleted = true })
 	in := x.conversations[e.Conversation]
 	in.trackApproval(e)
 	x.trackFailure(e)

@@ -30,14 +30,14 @@ func (h *candidateHeap) Pop() any {
 	return last
 }
 
-// Victims returns the ended runs to evict: each is the oldest of the conversation that holds the
+// PlanEviction returns the ended runs to evict: each is the oldest of the conversation that holds the
 // most at that point. Users may still be reading a run that has just ended, so it comes after all
 // older ones, and a run that is referred to comes last. Neither applies while its conversation
 // exceeds its share. It also drops the runs that earlier evictions have deleted from the list for expiry.
-func (x *Catalog) Victims(now time.Time) []*Entry {
+func (x *Catalog) PlanEviction(now time.Time) []*Entry {
 	excess := x.bytes - x.percent(evictTargetPercent)
-	h := x.evictionCandidates()
-	heap.Init(&h)
+	candidates := x.evictionCandidates()
+	heap.Init(&candidates)
 	var chosen, recent, referenced []*Entry
 	deleted := map[*Entry]bool{} // the chosen parents that take their steps with them
 	choose := func(e *Entry) (freed int64) {
@@ -49,21 +49,21 @@ func (x *Catalog) Victims(now time.Time) []*Entry {
 		excess = excess - freed
 		return freed
 	}
-	for len(h) > 0 && excess > 0 {
-		if h[0].considered == len(h[0].in.order) {
-			heap.Pop(&h)
+	for len(candidates) > 0 && excess > 0 {
+		if candidates[0].considered == len(candidates[0].in.order) {
+			heap.Pop(&candidates)
 			continue
 		}
-		e := h[0].in.order[h[0].considered]
-		h[0].considered++
-		overShare := h[0].bytes > x.share(x.percent(evictAbovePercent))
+		e := candidates[0].in.order[candidates[0].considered]
+		candidates[0].considered++
+		overShare := candidates[0].bytes > x.share(x.percent(evictAbovePercent))
 		switch {
 		case deleted[e.parent], e.evictable() == 0:
 		case !overShare && x.isReferenced(e, now):
 			referenced = append(referenced, e)
 		case e.pastRetryWindow || overShare:
-			h[0].bytes -= choose(e)
-			heap.Fix(&h, 0)
+			candidates[0].bytes -= choose(e)
+			heap.Fix(&candidates, 0)
 		default:
 			recent = append(recent, e)
 		}

@@ -7,7 +7,7 @@ import (
 )
 
 // TakeDue returns the runs to delete now: those that have expired, or else those to evict. Check
-// each with StillDue before deleting it.
+// each with RecheckDue before deleting it.
 func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 	if x.limit > x.opts.StorageBytes && x.bytes < x.opts.StorageBytes*evictAbovePercent/100 {
 		x.limit = x.opts.StorageBytes
@@ -16,16 +16,16 @@ func (x *Catalog) TakeDue(now time.Time) (due []*Entry, evicting bool) {
 	if due != nil || x.bytes <= x.percent(evictAbovePercent) || !now.After(x.nextEviction) {
 		return due, false
 	}
-	due = x.Victims(now)
+	due = x.PlanEviction(now)
 	if due == nil {
 		x.nextEviction = now.Add(time.Second)
 	}
 	return due, true
 }
 
-// StillDue returns false for a result of TakeDue that was deleted or restarted since. A run
+// RecheckDue returns false for a result of TakeDue that was deleted or restarted since. A run
 // that has got a new step, a cancel or a link since goes back on the list for expiry.
-func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
+func (x *Catalog) RecheckDue(e *Entry, evicting bool, now time.Time) bool {
 	isNeeded := x.isNeededByJob(e, now) || now.Before(x.linkedUntil(e))
 	if !evicting && e.State.Ended() && isNeeded {
 		if !slices.Contains(x.ended, e) {
@@ -37,12 +37,12 @@ func (x *Catalog) StillDue(e *Entry, evicting bool, now time.Time) bool {
 		return false
 	}
 	// A run that has restarted and ended again is back on the list.
-	return evicting || e.age(now) > x.keep(e) || !slices.Contains(x.ended, e)
+	return evicting || e.age(now) > x.retention(e) || !slices.Contains(x.ended, e)
 }
 
-// keep returns how long a run is kept after its end. A new runs.max_age never shortens that time
+// retention returns how long a run is kept after its end. A new runs.max_age never shortens that time
 // for runs that have already ended.
-func (x *Catalog) keep(e *Entry) time.Duration {
+func (x *Catalog) retention(e *Entry) time.Duration {
 	return max(cmp.Or(e.keepFor, x.StatusMaxAge), cmp.Or(x.opts.MaxAge, x.StatusMaxAge))
 }
 
@@ -56,13 +56,13 @@ func (x *Catalog) isNeededByJob(e *Entry, now time.Time) bool {
 	if e.steps != nil {
 		last = max(last, e.steps.lastEnd)
 	}
-	return last != 0 && now.Sub(time.Unix(0, last)) <= x.keep(e)
+	return last != 0 && now.Sub(time.Unix(0, last)) <= x.retention(e)
 }
 
 // passExpectationOn keeps a parent for the worker of its step, because the two are deleted together.
 func (x *Catalog) passExpectationOn(step *Entry) {
 	if parent := step.parent; parent != nil && step.expected > parent.expected {
-		x.update(parent, func() { parent.expected = step.expected })
+		x.accountFor(parent, func() { parent.expected = step.expected })
 	}
 }
 
@@ -74,7 +74,7 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	var kept []*Entry
 	n := 0
 	for ; n < len(x.ended) && x.ended[n].age(now) > cmp.Or(x.opts.MaxAge, x.StatusMaxAge); n++ {
-		if e := x.ended[n]; e.age(now) > x.keep(e) && !x.isNeededByJob(e, now) && !x.isReferenced(e, now) {
+		if e := x.ended[n]; e.age(now) > x.retention(e) && !x.isNeededByJob(e, now) && !x.isReferenced(e, now) {
 			due = append(due, e)
 		} else {
 			kept = append(kept, e)

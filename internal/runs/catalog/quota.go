@@ -52,8 +52,8 @@ func (e *Entry) usage() usage {
 	return usage{e.size, 0}
 }
 
-// update applies a change to an entry and adjusts the totals.
-func (x *Catalog) update(e *Entry, change func()) {
+// accountFor applies a change to an entry and adjusts the totals.
+func (x *Catalog) accountFor(e *Entry, change func()) {
 	before := e.usage()
 	change()
 	difference := e.usage()
@@ -66,12 +66,12 @@ func (x *Catalog) update(e *Entry, change func()) {
 
 // ResizeRecord counts a change in the size of a run's record.
 func (x *Catalog) ResizeRecord(e *Entry, by int) {
-	x.update(e, func() { e.size += int64(by) })
+	x.accountFor(e, func() { e.size += int64(by) })
 }
 
 // ResizeText counts a change in the size of a run's text.
 func (x *Catalog) ResizeText(e *Entry, by int) {
-	x.update(e, func() {
+	x.accountFor(e, func() {
 		e.size = e.size + int64(by)
 		e.textSize = e.textSize + int64(by)
 	})

@@ -61,7 +61,7 @@ func (x *Catalog) awaitsApproval(e *Entry) bool {
 		return false
 	}
 	in := x.conversations[e.Conversation]
-	expiry := e.ended + int64(x.keep(e))
+	expiry := e.ended + int64(x.retention(e))
 	for approval := range in.approvals {
 		switch turn := in.runs[approval.turn]; {
 		case turn == e:
@@ -121,7 +121,7 @@ func (x *Catalog) KeptUntil(e *Entry, now time.Time) time.Time {
 	if job.steps != nil {
 		end = latest(end, time.Unix(0, job.steps.lastEnd))
 	}
-	return latest(end.Add(x.keep(job)), x.linkedUntil(e))
+	return latest(end.Add(x.retention(job)), x.linkedUntil(e))
 }
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -31,7 +31,7 @@ func TestEvictionLeavesTheRecordsOfAnOpenJob(t *testing.T) {
 		t.Helper()
 		c.now = c.now.Add(time.Hour)
 		c.Archive(c.now, func(*catalog.Entry) bool { return true })
-		if got := c.Victims(c.now); len(got) != 1 || got[0].ID != id || got[0].KeepsRecord() != keepsRecord {
+		if got := c.PlanEviction(c.now); len(got) != 1 || got[0].ID != id || got[0].KeepsRecord() != keepsRecord {
 			t.Fatalf("the victims are %+v, want %s", got, id)
 		}
 	}

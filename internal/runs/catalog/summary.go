@@ -95,26 +95,26 @@ func (in *conversation) dropActive(job *Entry) {
 
 // Summarize describes the open runs and the one that ended last. It also returns those whose
 // preview is unknown. Its cost does not depend on the number of runs.
-func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previewOf PreviewFunc) (s Summary, unknown []*Entry) {
+func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previewOf PreviewFunc) (summary Summary, unknown []*Entry) {
 	in := x.conversations[c]
 	if in == nil {
-		return s, nil
+		return summary, nil
 	}
 	listed := newestJobs(in.waitingJobs, maxSummaryRuns, nil)
 	listed = append(listed, newestJobs(in.jobs, maxSummaryRuns-len(listed), listed)...)
 	for _, job := range listed {
-		s.Open = append(s.Open, summarizeJob(job.representative(), recordOf))
+		summary.Open = append(summary.Open, summarizeJob(job.representative(), recordOf))
 	}
 	if e := in.asking.newest(); e != nil {
-		s.Question = shorten.Beginning(newestOpenQuestion(recordOf(e)).Text)
+		summary.Question = shorten.Beginning(newestOpenQuestion(recordOf(e)).Text)
 	}
 	var shown text.Preview
 	consider := func(e *Entry, p text.Preview, known bool, at int64) {
 		if p.Text != "" && (shown.Text == "" || p.Seq > shown.Seq) {
 			shown = p
 		}
-		if t := time.Unix(0, at); t.After(s.ActiveAt) {
-			s.ActiveAt = t
+		if t := time.Unix(0, at); t.After(summary.ActiveAt) {
+			summary.ActiveAt = t
 		}
 		if !known {
 			unknown = append(unknown, e)
@@ -129,9 +129,9 @@ func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previe
 	if e := in.lastEnded; e != nil && !e.Deleted && e.State.Ended() {
 		consider(e, *cmp.Or(e.Preview, &text.Preview{}), e.Preview != nil, e.ended)
 	}
-	s.Preview = shown.Text
-	s.PreviewSeq = shown.Seq
-	return s, unknown
+	summary.Preview = shown.Text
+	summary.PreviewSeq = shown.Seq
+	return summary, unknown
 }
 
 // newestJobs returns the newest n jobs that have started.

@@ -72,7 +72,7 @@ func (b BulkReader) askReplica(ctx context.Context, group []*Selection) bool {
 		req.MultiLast = append(req.MultiLast, b.anchor)
 	}
 	for {
-		all, end := batch(ctx, b.nc, b.stream, req)
+		all, end := fetchBatch(ctx, b.nc, b.stream, req)
 		if end.UpTo < max(b.current, 1) {
 			return false
 		}

@@ -51,7 +51,7 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 			return nil
 		}
 		for more := true; more; {
-			all, end := batch(ctx, nc, stream, directget.Request{Seq: after + 1, NextFor: filter})
+			all, end := fetchBatch(ctx, nc, stream, directget.Request{Seq: after + 1, NextFor: filter})
 			for _, m := range all {
 				after = m.Sequence
 				if !f(m) {
@@ -63,8 +63,8 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 	}
 }
 
-// batch returns the messages of a direct get that arrive promptly. After an error, end is zero.
-func batch(ctx context.Context, nc *nats.Conn, stream string, req directget.Request) (all []directget.Message, end directget.End) {
+// fetchBatch returns the messages of a direct get that arrive promptly. After an error, end is zero.
+func fetchBatch(ctx context.Context, nc *nats.Conn, stream string, req directget.Request) (all []directget.Message, end directget.End) {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
 	req.Batch = scanBatch

@@ -27,9 +27,9 @@ func (w watermark) belongsTo(current StatusInfo) bool {
 	return w.Seq <= current.LastSeq && w.Epoch == current.Epoch && w.WritesLostAt.Equal(current.WritesLostAt)
 }
 
-// Watermark returns the sequence of the watermark, or 0. It deletes one that does not belong to
+// LoadWatermark returns the sequence of the watermark, or 0. It deletes one that does not belong to
 // the given state of STATUS, whose sequences would otherwise grow into it.
-func (s *Store) Watermark(ctx context.Context, current StatusInfo) (uint64, error) {
+func (s *Store) LoadWatermark(ctx context.Context, current StatusInfo) (uint64, error) {
 	m, err := fetch(ctx, s.state, streamRuns, query{Last: watermarkSubject})
 	if err != nil || m.Seq == 0 {
 		return 0, err

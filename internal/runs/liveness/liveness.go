@@ -1,5 +1,5 @@
 // Package liveness knows which workers a node keeps from being heard, because it holds their
-// messages in a queue or has rejected them. The broadcaster reports those messages, and the owner
+// messages in a queue or has rejected them. Intake reports those messages, and the owner
 // of the runs asks every node before it lets a run time out.
 package liveness
 

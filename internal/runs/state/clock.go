@@ -136,35 +136,35 @@ func (c *Clock) afterStall(left time.Duration) time.Duration {
 
 // remaining returns the time from the last tick to the run's next timeout, and its event. The
 // event is nil if the run has none.
-func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, e *Event) {
+func (c *Clock) remaining(r *Record, t Timer, f Family) (left time.Duration, event *Event) {
 	switch {
 	case r.Released && r.returnsToQueue(f):
 		left = c.UntilSilent(t)
-		e = r.queueEvent(true, f)
+		event = r.queueEvent(true, f)
 	case r.needsWorker() && r.CancelledWaiting && f.OpenSteps == 0: // its worker had left
 		left = c.UntilSilent(t)
-		e = new(r.endWithoutWorker())
+		event = new(r.endWithoutWorker())
 	case r.needsWorker():
 		left = c.UntilSilent(t)
-		e = &timedOut
+		event = &timedOut
 	case r.Queued && r.State == status.RunRunning && f.OpenSteps == 0:
 		since := latest(r.QueuedAt, r.RetryAt, f.LastStepEnd)
 		left = c.untilDeadline(since, since.Add(t.queueTimeout))
-		e = &timedOut
+		event = &timedOut
 		if r.Error != nil {
-			e = &Event{Kind: EventEnded, State: status.RunTimedOut, Error: r.Error}
+			event = &Event{Kind: EventEnded, State: status.RunTimedOut, Error: r.Error}
 		}
 	}
 	for id, q := range r.Questions {
 		if q.State != status.QuestionOpen {
 			continue
 		}
-		if d := c.untilDeadline(q.AskedAt, q.ExpiresAt); e == nil || d < left {
+		if d := c.untilDeadline(q.AskedAt, q.ExpiresAt); event == nil || d < left {
 			left = d
-			e = &Event{Kind: EventExpired, Question: id}
+			event = &Event{Kind: EventExpired, Question: id}
 		}
 	}
-	return left, e
+	return left, event
 }
 
 func (c *Clock) grace() time.Duration { return c.resumed + reconnectGrace - c.Elapsed }

@@ -98,47 +98,47 @@ func (r Record) After(e Event, now time.Time) Record {
 }
 
 // Apply returns the record after a complete event. It does not modify r's questions.
-func (r Record) Apply(e Event) Record {
-	if e.TextDigest != "" {
-		digests := map[string]string{e.Question: e.TextDigest}
+func (r Record) Apply(event Event) Record {
+	if event.TextDigest != "" {
+		digests := map[string]string{event.Question: event.TextDigest}
 		maps.Copy(digests, r.Digests)
 		r.Digests = digests
 	}
-	if !r.State.Ended() || e.BeginsAttempt() { // a change between two attempts does not bring the writes back
-		r.Interrupted = e.Kind == EventEnded && e.Rev >= r.Rev+interruptRevGap
+	if !r.State.Ended() || event.BeginsAttempt() { // a change between two attempts does not bring the writes back
+		r.Interrupted = event.Kind == EventEnded && event.Rev >= r.Rev+interruptRevGap
 	}
 	questions := map[string]status.Question{}
 	maps.Copy(questions, r.Questions)
-	if e.IsCancel() {
+	if event.IsCancel() {
 		r.CancelRequested = true
-		r.CancelledBy = e.User
+		r.CancelledBy = event.User
 		r.CancelledWaiting = r.State == status.RunWaiting && !r.needsWorker()
 		if r.State.Ended() {
-			r.CancelledAt = e.At
+			r.CancelledAt = event.At
 		}
 	}
 	before := r.State
-	r.Rev = e.Rev
+	r.Rev = event.Rev
 	r.Questions = questions
-	if !before.Ended() || e.BeginsAttempt() {
+	if !before.Ended() || event.BeginsAttempt() {
 		r.State = status.RunRunning
 	}
-	if e.Kind == EventEnded {
-		r.State = e.State
-		r.Error = e.Error
-		r.Result = e.Result
+	if event.Kind == EventEnded {
+		r.State = event.State
+		r.Error = event.Error
+		r.Result = event.Result
 		r.Queued = false
 		if !before.Ended() {
-			r.EndedAt = e.At
-			r.EndedWithoutWorker = e.withoutWorker
+			r.EndedAt = event.At
+			r.EndedWithoutWorker = event.withoutWorker
 		}
 	}
-	if e.setsQueued {
-		r.Queued = e.Queued
+	if event.setsQueued {
+		r.Queued = event.Queued
 		r.QueuedAt = time.Time{}
 	}
-	if e.Question != "" {
-		questions[e.Question] = e.applyToQuestion(questions[e.Question])
+	if event.Question != "" {
+		questions[event.Question] = event.applyToQuestion(questions[event.Question])
 	}
 	for id, q := range questions {
 		switch {
@@ -151,8 +151,8 @@ func (r Record) Apply(e Event) Record {
 		}
 	}
 	stoppedWaiting := before == status.RunWaiting && r.State == status.RunRunning
-	if r.Queued && (e.setsQueued || stoppedWaiting) {
-		r.QueuedAt = e.At
+	if r.Queued && (event.setsQueued || stoppedWaiting) {
+		r.QueuedAt = event.At
 	}
 	return r
 }

@@ -42,16 +42,16 @@ func (r Record) ask(req Request, facts Facts) (Record, error) {
 // only for the question that the user saw.
 func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
 	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
-	e := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires, Approvers: req.Approvers, NeedsWorker: req.NeedsWorker}
-	if e.Approvers != nil {
-		e.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
+	event := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires, Approvers: req.Approvers, NeedsWorker: req.NeedsWorker}
+	if event.Approvers != nil {
+		event.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
 	}
 	q, asked := rec.Questions[req.Question]
 	same := asked && rec.hasSameQuestion(req, digest)
 	switch {
 	case same && q.State == status.QuestionClosed && !rec.State.Ended() && !rec.CancelRequested:
 		// It was withdrawn, or an earlier attempt ended.
-		return e, nil
+		return event, nil
 	case same:
 		return nil, nil
 	case rec.State.Ended():
@@ -66,7 +66,7 @@ func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*
 	if n := len(rec.Questions); n >= facts.MaxQuestions || len(stored)+n*maxAnswerBytes > maxQuestionBytes {
 		return nil, status.ErrRunLimit.Withf("run %q has %d questions and no room for another (runs.questions)", rec.ID, n)
 	}
-	return e, nil
+	return event, nil
 }
 
 // hasSameQuestion reports whether an ask request has the content of the stored question with its id.

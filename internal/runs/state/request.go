@@ -43,43 +43,43 @@ var idFields = []string{"run", "question", "user", "controllers", "worker", "exc
 var rawFields = []string{"metadata", "error", "result", "typed_result", "value"}
 
 // ParseRequest decodes and validates a request. actsForUsers allows a service to cancel and answer.
-func ParseRequest(body []byte, role Role, actsForUsers bool) (r status.RunRequest, statusErr *status.Error) {
+func ParseRequest(body []byte, role Role, actsForUsers bool) (req status.RunRequest, statusErr *status.Error) {
 	limit := status.MaxMessageBytes
 	if role == RoleService {
 		limit = runop.MaxServiceRequestBytes
 	}
 	if len(body) > limit {
-		return r, status.ErrTooLarge.Withf("request has %d bytes, at most %d are allowed", len(body), limit)
+		return req, status.ErrTooLarge.Withf("request has %d bytes, at most %d are allowed", len(body), limit)
 	}
-	r, fields, statusErr := decodeRequest(bytes.TrimPrefix(body, []byte("\ufeff")))
+	req, fields, statusErr := decodeRequest(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if statusErr != nil {
-		return r, statusErr
+		return req, statusErr
 	}
-	op, ok := runop.Find(r.Op)
+	op, ok := runop.Find(req.Op)
 	if !ok {
-		return r, status.ErrBadRequest.Withf("op is %s: use one of %s", status.Quote(r.Op), strings.Join(runop.Names(), ", "))
+		return req, status.ErrBadRequest.Withf("op is %s: use one of %s", status.Quote(req.Op), strings.Join(runop.Names(), ", "))
 	}
-	if statusErr := checkSender(role, actsForUsers, op, r); statusErr != nil {
-		return r, statusErr
+	if statusErr := checkRole(role, actsForUsers, op, req); statusErr != nil {
+		return req, statusErr
 	}
 	for name := range fields {
 		if name != "op" && !slices.Contains(op.Fields, name) {
-			return r, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), r.Op, strings.Join(op.Fields, ", "))
+			return req, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), req.Op, strings.Join(op.Fields, ", "))
 		}
 	}
-	if statusErr := checkIDs(op, r); statusErr != nil {
-		return r, statusErr
+	if statusErr := checkIDs(op, req); statusErr != nil {
+		return req, statusErr
 	}
-	if statusErr := compactRawFields(&r); statusErr != nil {
-		return r, statusErr
+	if statusErr := compactRawFields(&req); statusErr != nil {
+		return req, statusErr
 	}
-	lowerState := strings.ToLower(string(r.State))
-	r.State = status.RunState(strings.ReplaceAll(lowerState, "canceled", "cancelled"))
-	shorten.Request(&r)
-	if statusErr := checkSizes(r, len(fields["options"])); statusErr != nil {
-		return r, statusErr
+	lowerState := strings.ToLower(string(req.State))
+	req.State = status.RunState(strings.ReplaceAll(lowerState, "canceled", "cancelled"))
+	shorten.Request(&req)
+	if statusErr := checkSizes(req, len(fields["options"])); statusErr != nil {
+		return req, statusErr
 	}
-	return r, checkValues(r)
+	return req, checkValues(req)
 }
 
 // checkIDs returns an error if an id is invalid, or one that the operation needs is missing.
@@ -113,12 +113,12 @@ func compactRawFields(r *status.RunRequest) *status.Error {
 }
 
 // decodeRequest decodes the fields, with integers as ids and [] as empty metadata.
-func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.RawMessage, statusErr *status.Error) {
+func decodeRequest(body []byte) (req status.RunRequest, fields map[string]json.RawMessage, statusErr *status.Error) {
 	fields, err := strictjson.ReadRequest(body)
 	if err == nil {
 		for name, raw := range fields {
 			if n := strictjson.ShapeOf(raw).Entries; n > maxDecodedEntries && !slices.Contains(rawFields, name) {
-				return r, nil, status.ErrBadRequest.Withf("%s has %d entries, which is too many", status.Quote(name), n)
+				return req, nil, status.ErrBadRequest.Withf("%s has %d entries, which is too many", status.Quote(name), n)
 			}
 			if slices.Contains(idFields, name) {
 				fields[name] = strictjson.QuoteIntegers(raw)
@@ -129,10 +129,10 @@ func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.Raw
 		body, err = strictjson.WithFields([]byte("{}"), fields)
 	}
 	if err == nil {
-		err = json.Unmarshal(body, &r)
+		err = json.Unmarshal(body, &req)
 	}
 	if raw := fields["asked_at"]; err != nil && raw != nil && new(time.Time).UnmarshalJSON(raw) != nil {
-		return r, nil, status.ErrBadRequest.Withf("asked_at is %s: use the asked_at of the question", status.Quote(string(raw)))
+		return req, nil, status.ErrBadRequest.Withf("asked_at is %s: use the asked_at of the question", status.Quote(string(raw)))
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		name := strings.ToLower(wrong.Field)
@@ -140,16 +140,16 @@ func decodeRequest(body []byte) (r status.RunRequest, fields map[string]json.Raw
 		if wrong.Type == reflect.TypeFor[bool]() {
 			kind = "true or false"
 		}
-		return r, nil, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], kind))
+		return req, nil, status.ErrBadRequest.Withf("%s has the wrong type: use %s", name, cmp.Or(fieldTypes[name], kind))
 	}
 	if err != nil && !errors.As(err, &statusErr) {
 		statusErr = status.ErrBadRequest.Withf("request is invalid: %v", err)
 	}
-	return r, fields, statusErr
+	return req, fields, statusErr
 }
 
-// checkSender returns an error unless the sender may make the request.
-func checkSender(role Role, actsForUsers bool, op runop.Operation, r status.RunRequest) *status.Error {
+// checkRole returns an error unless the sender may make the request.
+func checkRole(role Role, actsForUsers bool, op runop.Operation, r status.RunRequest) *status.Error {
 	forUser := op.Role == string(RoleUser)
 	switch {
 	case forUser && actsForUsers:
@@ -193,8 +193,8 @@ func checkSizes(r status.RunRequest, optionBytes int) *status.Error {
 }
 
 // checkValues returns an error for a malformed value, or for fields that do not go together.
-func checkValues(r status.RunRequest) *status.Error {
-	for name, users := range map[string][]status.UserID{"controllers": r.Controllers, "approvers": r.Approvers} {
+func checkValues(req status.RunRequest) *status.Error {
+	for name, users := range map[string][]status.UserID{"controllers": req.Controllers, "approvers": req.Approvers} {
 		for _, u := range users {
 			if _, err := status.ParseUserID(string(u)); err != nil {
 				return status.ErrBadRequest.Withf("%s: %v", name, err)
@@ -202,42 +202,42 @@ func checkValues(r status.RunRequest) *status.Error {
 		}
 	}
 	longest := maxTimeout
-	if r.Op == runop.Ask {
+	if req.Op == runop.Ask {
 		longest = maxWaitingTimeout
 	}
-	if statusErr := checkTimeout("timeout", r.Timeout, longest); statusErr != nil {
+	if statusErr := checkTimeout("timeout", req.Timeout, longest); statusErr != nil {
 		return statusErr
 	}
-	if statusErr := checkTimeout("queue_timeout", r.QueueTimeout, maxWaitingTimeout); statusErr != nil {
+	if statusErr := checkTimeout("queue_timeout", req.QueueTimeout, maxWaitingTimeout); statusErr != nil {
 		return statusErr
 	}
-	_, waitOK := ParseWait(r.Wait)
+	_, waitOK := ParseWait(req.Wait)
 	switch {
 	case !waitOK:
-		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(r.Wait))
-	case r.RetryIn != "" && durationOr(r.RetryIn, -1) < 0:
-		return status.ErrBadRequest.Withf(`retry_in is %s: use a duration such as "60s"`, status.Quote(r.RetryIn))
-	case r.Job && (r.Queued || r.Attempt == 0 || r.Worker == ""):
+		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(req.Wait))
+	case req.RetryIn != "" && durationOr(req.RetryIn, -1) < 0:
+		return status.ErrBadRequest.Withf(`retry_in is %s: use a duration such as "60s"`, status.Quote(req.RetryIn))
+	case req.Job && (req.Queued || req.Attempt == 0 || req.Worker == ""):
 		return status.ErrBadRequest.Withf(`a start with job is a worker's: send "attempt":"next" and a random token as worker, and leave queued out`)
-	case r.Metadata != nil && r.Metadata[0] != '{':
+	case req.Metadata != nil && req.Metadata[0] != '{':
 		return status.ErrBadMetadata.Withf("metadata is not an object: make it one or leave it out")
-	case r.Op == runop.End && (!r.State.Ended() || r.State == status.RunTimedOut):
-		return status.ErrBadRequest.Withf("state is %s: use completed, failed or cancelled", status.Quote(string(r.State)))
-	case r.TypedResult != nil && r.State != status.RunCompleted:
+	case req.Op == runop.End && (!req.State.Ended() || req.State == status.RunTimedOut):
+		return status.ErrBadRequest.Withf("state is %s: use completed, failed or cancelled", status.Quote(string(req.State)))
+	case req.TypedResult != nil && req.State != status.RunCompleted:
 		return status.ErrBadRequest.Withf("only a completed run has a typed_result: leave it out")
-	case r.Attempt == status.NextAttempt && r.Op != runop.Start:
+	case req.Attempt == status.NextAttempt && req.Op != runop.Start:
 		return status.ErrBadRequest.Withf(`attempt is "next": use the number that the start returned`)
-	case r.Queued && (r.Attempt != 0 || r.Resume || r.Worker != ""):
+	case req.Queued && (req.Attempt != 0 || req.Resume || req.Worker != ""):
 		return status.ErrBadRequest.Withf("a start with queued has no worker: leave attempt, resume and worker to the start that takes the run")
-	case r.Op == runop.Start && r.Parent == r.Run:
-		return status.ErrBadParent.Withf("run %q cannot be its own parent: give the step another id", r.Run)
-	case r.Op == runop.Update && (r.Cancelable == nil || *r.Cancelable):
+	case req.Op == runop.Start && req.Parent == req.Run:
+		return status.ErrBadParent.Withf("run %q cannot be its own parent: give the step another id", req.Run)
+	case req.Op == runop.Update && (req.Cancelable == nil || *req.Cancelable):
 		return status.ErrBadRequest.Withf(`an update must have "cancelable":false, which lasts for the attempt`)
-	case r.Attempt == 0 && (r.Resume || r.Worker != ""):
+	case req.Attempt == 0 && (req.Resume || req.Worker != ""):
 		return status.ErrBadRequest.Withf(`resume and worker need an attempt: add its number, or "attempt":"next"`)
-	case r.IfNewest != nil && (r.Exclusive == "" || !isEmptyOrRunID(*r.IfNewest)):
+	case req.IfNewest != nil && (req.Exclusive == "" || !isEmptyOrRunID(*req.IfNewest)):
 		return status.ErrBadRequest.Withf(`if_newest must be the id of a run or "", and needs a label in exclusive`)
-	case r.Op == runop.Ask && r.Text == "":
+	case req.Op == runop.Ask && req.Text == "":
 		return status.ErrNoText.Withf(`text is missing: put the question into "text"`)
 	}
 	return nil

@@ -62,13 +62,13 @@ func (d *Delta) ChangesText() bool { return d.Part != "" && (d.Text != "" || d.R
 // Length returns what a delta with a Part adds to Text.Length.
 func (d *Delta) Length() int { return max(len(d.Text), 1) }
 
-// Canonical returns the payload as subscribers expect it: with ids as strings, the attempt as a
+// Canonicalize returns the payload as subscribers expect it: with ids as strings, the attempt as a
 // number and text of whole characters. It returns nil if data has that form already. attempt is 0
-// if the run uses none. joined reports whether d.Text and d.Half may have changed.
-func (t *Text) Canonical(d *Delta, fields status.RunFields, attempt status.Attempt, data []byte) (out []byte, joined bool) {
+// if the run uses none. joined reports whether delta.Text and delta.Half may have changed.
+func (t *Text) Canonicalize(delta *Delta, fields status.RunFields, attempt status.Attempt, data []byte) (out []byte, joined bool) {
 	isString := func(name string) bool { return bytes.HasPrefix(fields.Raw(name), []byte(`"`)) }
-	joined = d.Part != "" && strings.Contains(d.Text, replacementCharacter)
-	hasStringIDs := isString("run") && (d.Part == "" || isString("append"))
+	joined = delta.Part != "" && strings.Contains(delta.Text, replacementCharacter)
+	hasStringIDs := isString("run") && (delta.Part == "" || isString("append"))
 	hasStringAttempt := attempt != 0 && isString("attempt")
 	if !joined && hasStringIDs && !hasStringAttempt {
 		return nil, false
@@ -77,12 +77,12 @@ func (t *Text) Canonical(d *Delta, fields status.RunFields, attempt status.Attem
 	if hasStringAttempt {
 		changes["attempt"] = attempt
 	}
-	if d.Part != "" {
-		changes["append"] = d.Part
+	if delta.Part != "" {
+		changes["append"] = delta.Part
 	}
 	if joined {
-		d.joinHalves(t.planned[d.Part].half, fields.Raw("text"))
-		changes["text"] = d.Text
+		delta.joinHalves(t.planned[delta.Part].half, fields.Raw("text"))
+		changes["text"] = delta.Text
 	}
 	var all map[string]json.RawMessage
 	_ = json.Unmarshal(data, &all) // it was validated, and what it holds can be encoded
@@ -90,9 +90,9 @@ func (t *Text) Canonical(d *Delta, fields status.RunFields, attempt status.Attem
 		all[name], _ = strictjson.Encode(value)
 	}
 	out, _ = strictjson.WithFields([]byte("{}"), all)
-	d.Size = max(d.Size, len(out))
-	if d.Progress != nil {
-		d.Progress = shorten.Progress(out)
+	delta.Size = max(delta.Size, len(out))
+	if delta.Progress != nil {
+		delta.Progress = shorten.Progress(out)
 	}
 	return out, joined
 }

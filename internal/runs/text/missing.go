@@ -23,7 +23,7 @@ func (m *Missing) Add(t *Text, id uint64) bool {
 		return false
 	}
 	if len(*m) >= maxMissing {
-		m.Remaining(t)
+		m.Prune(t)
 	}
 	if len(*m) >= maxMissing {
 		id = unidentified
@@ -35,8 +35,8 @@ func (m *Missing) Add(t *Text, id uint64) bool {
 	return true
 }
 
-// Remaining forgets the deltas that have been stored since, and returns the others.
-func (m Missing) Remaining(t *Text) Missing {
+// Prune forgets the deltas that have been stored since, and returns the others.
+func (m Missing) Prune(t *Text) Missing {
 	maps.DeleteFunc(m, func(id uint64, _ int) bool { return t.Has(id) })
 	return m
 }

@@ -84,30 +84,30 @@ func (t *Text) Release(d *Delta, later iter.Seq[*Delta]) {
 }
 
 // Append applies a delta that STATUS has stored at seq. upTo is the run's highest sequence.
-func (t *Text) Append(d *Delta, seq, upTo uint64) {
-	if d.Progress != nil {
-		t.Progress = d.Progress
+func (t *Text) Append(delta *Delta, seq, upTo uint64) {
+	if delta.Progress != nil {
+		t.Progress = delta.Progress
 		t.newProgress = true
 	}
-	t.ids.add(d.ID, usedID{seq, d.Sum})
-	if d.Writer != 0 {
-		t.ids.advance(d)
+	t.ids.add(delta.ID, usedID{seq, delta.Sum})
+	if delta.Writer != 0 {
+		t.ids.advance(delta)
 	}
-	if d.Part == "" {
+	if delta.Part == "" {
 		return
 	}
 	if n := len(t.drafts); n == 0 || t.drafts[n-1].size >= ChunkBytes {
 		t.drafts = append(t.drafts, &Draft{parts: map[string]*draftPart{}, categories: Parts{}})
 	}
-	d.Seq = seq
-	d.Offset = t.Length
-	t.Length += d.Length()
-	t.stored[d.Part] = t.stored[d.Part].after(d)
-	t.previewer.add(d.Part, d.Text, d.Replace, seq)
+	delta.Seq = seq
+	delta.Offset = t.Length
+	t.Length += delta.Length()
+	t.stored[delta.Part] = t.stored[delta.Part].after(delta)
+	t.previewer.add(delta.Part, delta.Text, delta.Replace, seq)
 	draft := t.drafts[len(t.drafts)-1]
 	draft.seq = upTo
 	draft.length = t.Length
-	draft.add(d)
+	draft.add(delta)
 }
 
 // Load applies the next stored chunk, except for its progress. No delta may be reserved.

@@ -33,7 +33,7 @@ func (s *stream) parse(id, part, escaped string, replace bool) *text.Delta {
 	if refusal != nil {
 		s.t.Fatal(refusal)
 	}
-	s.Canonical(&d, fields, 0, data)
+	s.Canonicalize(&d, fields, 0, data)
 	return &d
 }
 
@@ -173,7 +173,7 @@ func TestLostDeltaIsMissingUntilItsRetry(t *testing.T) {
 	var missing text.Missing
 	check := func(count int, gap bool) {
 		t.Helper()
-		if len(missing.Remaining(&s.Text)) != count || missing.HasGap(&s.Text) != gap {
+		if len(missing.Prune(&s.Text)) != count || missing.HasGap(&s.Text) != gap {
 			t.Fatalf("%v is missing of %q", missing, s.read())
 		}
 	}

@@ -35,8 +35,8 @@ var (
 	errNoRun    = status.ErrRunNotFound.Withf("the status names no run")
 )
 
-// intake checks the statuses that name a run, and passes those of open runs to the pipeline.
-type intake struct {
+// acceptor checks the statuses that name a run, and passes those of open runs to the pipeline.
+type acceptor struct {
 	*term
 	table    *table
 	pipeline *pipeline
@@ -45,36 +45,36 @@ type intake struct {
 }
 
 // submit is Service.Submit on the owner. The caller must flush the pipeline.
-func (in *intake) submit(s *submission) (bool, *status.Error) {
-	taken, statusErr := in.take(s)
+func (a *acceptor) submit(s *submission) (bool, *status.Error) {
+	taken, statusErr := a.take(s)
 	if statusErr == errNoRun {
-		return in.relay.storeWithoutRun(s)
+		return a.relay.storeWithoutRun(s)
 	}
 	return taken, statusErr
 }
 
 // take is submit for a status of a run that exists. Otherwise it returns errNoRun.
-func (in *intake) take(s *submission) (bool, *status.Error) {
-	in.table.mu.Lock()
-	defer in.table.mu.Unlock()
-	entry, run := in.awaitRun(s.c, s.fields.Run)
-	if statusErr := in.checkTarget(s, entry, run); statusErr != nil {
+func (a *acceptor) take(sub *submission) (bool, *status.Error) {
+	a.table.mu.Lock()
+	defer a.table.mu.Unlock()
+	entry, run := a.awaitRun(sub.conversation, sub.fields.Run)
+	if statusErr := a.checkTarget(sub, entry, run); statusErr != nil {
 		return false, statusErr
 	}
 
-	id := s.m.Header.Get(status.HeaderMsgID)
-	if id != "" && s.m.Header[status.HeaderRun] == nil { // with that header, an earlier Submit has scoped it
-		id = run.scopedID(s.cat, id)
+	id := sub.msg.Header.Get(status.HeaderMsgID)
+	if id != "" && sub.msg.Header[status.HeaderRun] == nil { // with that header, an earlier Submit has scoped it
+		id = run.scopedID(sub.category, id)
 	}
-	delta, parseErr := text.Parse(s.cat, s.fields, id, s.m.Data, run.rec.Replace)
-	pending := &pendingStatus{Delta: delta, attempt: run.rec.LaterAttempt(), reply: s.m.Reply, sent: time.Now()}
-	in.table.recordHeartbeat(run, pending.sent)
-	in.noteWriter(run, pending, id)
+	delta, parseErr := text.Parse(sub.category, sub.fields, id, sub.msg.Data, run.rec.Replace)
+	pending := &pendingStatus{Delta: delta, attempt: run.rec.LaterAttempt(), reply: sub.msg.Reply, sent: time.Now()}
+	a.table.recordHeartbeat(run, pending.sent)
+	a.noteWriter(run, pending, id)
 
 	storedSeq, reuseErr := run.text.RetryOf(&pending.Delta)
 	switch {
 	case storedSeq != 0:
-		in.pipeline.replyAfterJournal(run, pending, journal.DuplicateAck(storedSeq))
+		a.pipeline.replyAfterJournal(run, pending, journal.DuplicateAck(storedSeq))
 		return true, nil
 	case entry.State.Ended(), run.interruption != "":
 		return false, state.EndedError(entry.ID)
@@ -83,25 +83,25 @@ func (in *intake) take(s *submission) (bool, *status.Error) {
 	case reuseErr != nil:
 		return false, reuseErr
 	case run.closing:
-		in.pipeline.track(pending)
+		a.pipeline.track(pending)
 		run.deferred = append(run.deferred, pending)
 		return true, nil
 	case pending.Writer != 0 && run.text.IsReserved(pending.ID):
 		return false, errInFlight
 	case pending.Part != "" && !pending.ChangesText():
-		in.pipeline.replyAfterJournal(run, pending, journal.StoredAck(max(run.seq, 1)))
+		a.pipeline.replyAfterJournal(run, pending, journal.StoredAck(max(run.seq, 1)))
 		return true, nil
 	}
-	statusErr := in.sendNew(s, run, pending, id)
+	statusErr := a.sendNew(sub, run, pending, id)
 	return statusErr == nil, statusErr
 }
 
 // checkTarget returns an error unless the status is for the current attempt of a run in memory, and
 // cannot be mistaken for an event. entry and run may be nil. The caller must hold table.mu.
-func (in *intake) checkTarget(sub *submission, entry *catalog.Entry, run *run) *status.Error {
+func (a *acceptor) checkTarget(sub *submission, entry *catalog.Entry, run *run) *status.Error {
 	if entry == nil || !entry.State.Ended() {
 		for _, id := range sub.claims {
-			if in.table.catalog.Lookup(sub.c, id) != nil {
+			if a.table.catalog.Lookup(sub.conversation, id) != nil {
 				return errReserved
 			}
 		}
@@ -109,7 +109,7 @@ func (in *intake) checkTarget(sub *submission, entry *catalog.Entry, run *run) *
 	switch {
 	case entry == nil:
 		return errNoRun
-	case entry.State == "" || in.ctx.Err() != nil:
+	case entry.State == "" || a.ctx.Err() != nil:
 		return errUnavailable
 	case entry.Tombstone:
 		return deletedError(entry.ID)
@@ -121,24 +121,24 @@ func (in *intake) checkTarget(sub *submission, entry *catalog.Entry, run *run) *
 
 // sendNew passes a status that the run does not have yet to the pipeline, if its key and the limits
 // allow it. id is its scoped message id, if it has one. The caller must hold table.mu.
-func (in *intake) sendNew(sub *submission, run *run, pending *pendingStatus, id string) *status.Error {
-	msg := run.canonical(pending, sub.fields, sub.m)
-	if statusErr := in.checkPart(run, pending, sub.key); statusErr != nil {
+func (a *acceptor) sendNew(sub *submission, run *run, pending *pendingStatus, id string) *status.Error {
+	msg := run.canonicalize(pending, sub.fields, sub.msg)
+	if statusErr := a.checkPart(run, pending, sub.key); statusErr != nil {
 		return statusErr
 	}
-	if statusErr := in.checkLimits(run, pending); statusErr != nil {
+	if statusErr := a.checkLimits(run, pending); statusErr != nil {
 		if pending.reply == "" { // the worker gets no error, and would continue after the gap
 			run.interrupt(state.ReasonRejected + statusErr.Description)
-			in.writer.scheduleMaintenance(run)
+			a.writer.scheduleMaintenance(run)
 		}
 		return statusErr
 	}
 	pending.setHeaders(msg, id)
-	in.table.reserve(run, &pending.Delta)
-	in.pipeline.send(run, pending, msg)
+	a.table.reserve(run, &pending.Delta)
+	a.pipeline.send(run, pending, msg)
 	if run.rec.Queued && run.rec.IsTakenByStatus(pending.Part != "", run.Family()) {
 		run.written = true
-		in.writer.checkRun(run.Entry)
+		a.writer.checkRun(run.Entry)
 	}
 	return nil
 }
@@ -146,27 +146,27 @@ func (in *intake) sendNew(sub *submission, run *run, pending *pendingStatus, id 
 // noteWriter recognizes a library's delta. A standalone owner knows all that STATUS has stored, so it
 // recognizes the duplicates by itself. In a cluster, a deposed owner's write can arrive after the
 // next one's recovery, and only JetStream sees both. The caller must hold table.mu.
-func (in *intake) noteWriter(r *run, f *pendingStatus, id string) {
+func (a *acceptor) noteWriter(r *run, pending *pendingStatus, id string) {
 	writer, number := deltaid.Parse(id)
-	f.followsPace = number != 0 && f.Part != ""
-	if f.followsPace && !in.deps.Clustered {
-		r.stillMissing() // while the text still knows the writer's last id
-		f.Writer = text.HashID(writer)
-		f.Number = number
+	pending.followsPace = number != 0 && pending.Part != ""
+	if pending.followsPace && !a.deps.Clustered {
+		r.pruneMissing() // while the text still knows the writer's last id
+		pending.Writer = text.HashID(writer)
+		pending.Number = number
 	}
 }
 
 // setHeaders marks the message as one of a run. id is its scoped message id, if it has one.
-func (f *pendingStatus) setHeaders(m *nats.Msg, id string) {
+func (ps *pendingStatus) setHeaders(m *nats.Msg, id string) {
 	if m.Header == nil {
 		m.Header = nats.Header{}
 	}
 	m.Header[status.HeaderRun] = kindStatus
-	if f.Part != "" {
+	if ps.Part != "" {
 		m.Header[status.HeaderRun] = kindDelta
 	}
 	switch {
-	case f.Writer != 0:
+	case ps.Writer != 0:
 		delete(m.Header, status.HeaderMsgID)
 		m.Header[headerOwnID] = []string{id}
 	case id != "":
@@ -176,62 +176,62 @@ func (f *pendingStatus) setHeaders(m *nats.Msg, id string) {
 
 // awaitRun returns the entry and the run, if any, once its text is loaded and it may send another
 // status. The caller must hold table.mu, which is released while waiting.
-func (in *intake) awaitRun(c status.ConversationID, id string) (*catalog.Entry, *run) {
+func (a *acceptor) awaitRun(c status.ConversationID, id string) (*catalog.Entry, *run) {
 	for {
-		e := in.table.catalog.Lookup(c, id)
-		r := in.table.loaded[e]
+		e := a.table.catalog.Lookup(c, id)
+		r := a.table.loaded[e]
 		if r == nil {
 			return e, nil
 		}
-		isReady := !r.unloaded && in.pipeline.hasRoom(r)
-		if isReady || in.ctx.Err() != nil {
+		isReady := !r.unloaded && a.pipeline.hasRoom(r)
+		if isReady || a.ctx.Err() != nil {
 			return e, r
 		}
 		unloaded := r.unloaded
-		in.table.mu.Unlock()
-		in.pipeline.flush() // the earlier statuses of a batch must not wait
+		a.table.mu.Unlock()
+		a.pipeline.flush() // the earlier statuses of a batch must not wait
 		if unloaded {
-			_ = in.writer.useText(r) // a failure has ended the term
+			_ = a.writer.useText(r) // a failure has ended the term
 		} else {
-			pause.For(in.ctx.Done(), batchWindow)
+			pause.For(a.ctx.Done(), batchWindow)
 		}
-		in.table.mu.Lock()
+		a.table.mu.Lock()
 	}
 }
 
-func (in *intake) checkLimits(r *run, f *pendingStatus) *status.Error {
-	switch _, known := r.text.Parts[f.Part]; {
-	case f.Part == "":
+func (a *acceptor) checkLimits(r *run, pending *pendingStatus) *status.Error {
+	switch _, known := r.text.Parts[pending.Part]; {
+	case pending.Part == "":
 		return nil
-	case !known && len(r.text.Parts) >= in.opts.Parts:
+	case !known && len(r.text.Parts) >= a.opts.Parts:
 		return status.ErrRunLimit.Withf("run %q has %d parts, which is the limit (runs.parts)", r.ID, len(r.text.Parts))
-	case r.text.BytesWith(&f.Delta) > in.opts.TextBytes:
-		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.ID, in.opts.TextBytes)
+	case r.text.BytesWith(&pending.Delta) > a.opts.TextBytes:
+		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.ID, a.opts.TextBytes)
 	}
-	return in.table.admit(r.Conversation, len(f.Text))
+	return a.table.admit(r.Conversation, len(pending.Text))
 }
 
 // checkPart rejects a delta for a text part that its key may not extend. The caller must hold
 // table.mu.
-func (in *intake) checkPart(r *run, f *pendingStatus, key string) *status.Error {
-	for _, cat := range r.text.Parts[f.Part] {
-		if cat != f.Category && !in.deps.MayPublish(key, r.Conversation, f.Category, cat) {
-			return status.ErrNotGranted.Withf("part %q has text of another category: keep each part in one category", f.Part)
+func (a *acceptor) checkPart(r *run, pending *pendingStatus, key string) *status.Error {
+	for _, cat := range r.text.Parts[pending.Part] {
+		if cat != pending.Category && !a.deps.MayPublish(key, r.Conversation, pending.Category, cat) {
+			return status.ErrNotGranted.Withf("part %q has text of another category: keep each part in one category", pending.Part)
 		}
 	}
 	return nil
 }
 
-// canonical applies text.Text.Canonical. It does not modify m. The caller must hold table.mu.
-func (r *run) canonical(f *pendingStatus, fields status.RunFields, m *nats.Msg) *nats.Msg {
-	data, joined := r.text.Canonical(&f.Delta, fields, r.rec.Attempt, m.Data)
+// canonicalize applies text.Text.Canonicalize. It does not modify m. The caller must hold table.mu.
+func (r *run) canonicalize(pending *pendingStatus, fields status.RunFields, m *nats.Msg) *nats.Msg {
+	data, joined := r.text.Canonicalize(&pending.Delta, fields, r.rec.Attempt, m.Data)
 	if data == nil {
 		return m
 	}
 	out := &nats.Msg{Subject: m.Subject, Header: nats.Header{}, Data: data}
 	maps.Copy(out.Header, m.Header)
 	if joined {
-		out.Header[headerHalf] = []string{strconv.FormatInt(int64(f.Half), 16)}
+		out.Header[headerHalf] = []string{strconv.FormatInt(int64(pending.Half), 16)}
 	}
 	return out
 }
