@@ -31,8 +31,9 @@ const headerOwnID = "Status-Run-Id"
 
 var (
 	errInFlight = status.ErrUnavailable.Withf("an earlier try of this delta is still being stored: publish again with the same id")
-	errReserved = status.ErrRunReserved.Withf("metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
-	errNoRun    = status.ErrRunNotFound.Withf("the status names no run")
+	errReserved = status.ErrRunReserved.Withf(
+		"metadata.state and metadata.run_event are reserved in a run's workflow statuses: use other names")
+	errNoRun = status.ErrRunNotFound.Withf("the status names no run")
 )
 
 // acceptor checks the statuses that name a run, and passes those of open runs to the pipeline.

@@ -43,7 +43,9 @@ func (s *Service) UsesAttempts(ctx context.Context, c status.ConversationID, run
 }
 
 // readRecord reads a run's record from storage, on any node.
-func (s *Service) readRecord(ctx context.Context, c status.ConversationID, run string) (rec state.Record, started bool, statusErr *status.Error) {
+func (s *Service) readRecord(
+	ctx context.Context, c status.ConversationID, run string,
+) (rec state.Record, started bool, statusErr *status.Error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	stored, err := s.store.Record(ctx, journal.Key{Conversation: c, Run: run})

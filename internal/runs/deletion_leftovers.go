@@ -40,7 +40,8 @@ func (l *leftovers) start(tombstones []journal.Key, lastSeq uint64) (finished <-
 				return
 			}
 			if err != nil {
-				l.deps.Logger.Warn("failed to finish the deletion of runs; the next start tries again", "conversation", string(c), "error", err)
+				l.deps.Logger.Warn("failed to finish the deletion of runs; the next start tries again",
+					"conversation", string(c), "error", err)
 			}
 		}
 	})

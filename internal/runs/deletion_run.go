@@ -25,7 +25,8 @@ type deletedRun struct {
 // 500 or more, some statuses may be gone, and a retry deletes the rest.
 func (s *Service) DeleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, *status.Error) {
 	if !status.ValidRunID(run) {
-		return nil, status.ErrBadRequest.Withf("run is %s: use 1 to 256 bytes of text without control characters", status.Quote(run))
+		return nil, status.ErrBadRequest.Withf("run is %s: use 1 to 256 bytes of text without control characters",
+			status.Quote(run))
 	}
 	return s.do(ctx, call{Conversation: c, Sender: Sender{Role: RoleOperator}, Request: status.RunRequest{Op: opDelete, Run: run}})
 }
@@ -57,7 +58,9 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 
 // replaceWithTombstones replaces a run, which is the last entry, and its steps. It publishes the events
 // that report their deletion.
-func (s *sweeper) replaceWithTombstones(entries []*catalog.Entry, records map[*catalog.Entry]*state.Record, events []*state.Record) error {
+func (s *sweeper) replaceWithTombstones(
+	entries []*catalog.Entry, records map[*catalog.Entry]*state.Record, events []*state.Record,
+) error {
 	root := entries[len(entries)-1]
 	lock, unlock := s.table.deletions.lockForDeletion(root.Conversation)
 	defer unlock()

@@ -34,7 +34,15 @@ type Event struct {
 
 // EventKinds returns the values of Event.Kind.
 func EventKinds() []string {
-	return []string{state.EventStarted, state.EventRestarted, state.EventCancel, state.EventAsked, state.EventAnswered, state.EventExpired, state.EventEnded}
+	return []string{
+		state.EventStarted,
+		state.EventRestarted,
+		state.EventCancel,
+		state.EventAsked,
+		state.EventAnswered,
+		state.EventExpired,
+		state.EventEnded,
+	}
 }
 
 // notify passes the record's pending event to OnEvent.
@@ -53,7 +61,15 @@ func (d *Deps) notifyAs(ctx context.Context, rec *state.Record, at time.Time) er
 		return err
 	}
 	id := sha256.Sum256(fmt.Appendf(nil, "%s%s:%d:%d", rec.Conversation, scopeOf(rec), e.Rev, at.UnixNano()))
-	return d.OnEvent(ctx, Event{ID: fmt.Sprintf("%x", id[:16]), Conversation: rec.Conversation, Run: rec.ID, Kind: e.Kind, At: e.At, State: rec.State, Metadata: metadata})
+	return d.OnEvent(ctx, Event{
+		ID:           fmt.Sprintf("%x", id[:16]),
+		Conversation: rec.Conversation,
+		Run:          rec.ID,
+		Kind:         e.Kind,
+		At:           e.At,
+		State:        rec.State,
+		Metadata:     metadata,
+	})
 }
 
 // notifyDeletion reports the ends of the open runs among those that are about to be deleted, and

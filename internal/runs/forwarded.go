@@ -138,7 +138,8 @@ func (f *forwarded) shed(queue *nats.Subscription, s *submission) *status.Error 
 	}
 	if time.Since(f.overloadLoggedAt) > logInterval {
 		f.overloadLoggedAt = time.Now()
-		f.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some", "conversation", string(s.conversation))
+		f.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some",
+			"conversation", string(s.conversation))
 	}
 	f.table.recordRejectedAsHeartbeat(s.conversation, s.fields)
 	return errOverloaded

@@ -76,7 +76,11 @@ func (s *Service) Lost(conversation status.ConversationID, cat status.Category, 
 	}
 	s.losses.add(key, lost)
 	if lost.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 0.4 reads it
-		_ = s.deps.State.PublishMsg(&nats.Msg{Subject: lostSubject, Header: nats.Header{headerSubject: {string(conversation)}}, Data: msg.Data})
+		_ = s.deps.State.PublishMsg(&nats.Msg{
+			Subject: lostSubject,
+			Header:  nats.Header{headerSubject: {string(conversation)}},
+			Data:    msg.Data,
+		})
 	}
 }
 
@@ -116,7 +120,12 @@ func (s *Service) sendLosses(ctx context.Context, key journal.Key) *status.Error
 			return nil
 		}
 		read := status.RunRequest{Op: runop.Get, Run: key.Run, Parts: new(false)}
-		_, statusErr := s.do(ctx, call{Conversation: key.Conversation, Sender: Sender{Role: RoleOperator}, Request: read, Losses: batch})
+		_, statusErr := s.do(ctx, call{
+			Conversation: key.Conversation,
+			Sender:       Sender{Role: RoleOperator},
+			Request:      read,
+			Losses:       batch,
+		})
 		if statusErr != nil && statusErr.Retryable() {
 			return statusErr
 		}

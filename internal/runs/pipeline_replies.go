@@ -37,7 +37,7 @@ func (p *pipeline) replyAfterJournal(r *run, pending *pendingStatus, response []
 // was never tracked.
 func (p *pipeline) finish(pending *pendingStatus, response []byte) {
 	if pending.tracked != 0 {
-		p.inFlightBytes = p.inFlightBytes - pending.tracked
+		p.inFlightBytes -= pending.tracked
 		pending.tracked = 0
 	}
 	pending.response = response

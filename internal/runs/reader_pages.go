@@ -53,7 +53,9 @@ type textPage struct {
 
 // page returns the current text from the chunks in (after, view.upTo], up to about maxBytes. The
 // cursor is empty on the last page.
-func (rd *reader) page(ctx context.Context, r *run, view textView, after uint64, maxBytes int) (parts map[string]string, cursor string, err error) {
+func (rd *reader) page(
+	ctx context.Context, r *run, view textView, after uint64, maxBytes int,
+) (parts map[string]string, cursor string, err error) {
 	p := textPage{parts: map[string]string{}, last: after}
 	maxBytes -= maxBytes % pageStep
 	if after < view.upTo && maxBytes > 0 {

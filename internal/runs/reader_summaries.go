@@ -25,7 +25,8 @@ func (s *Service) Summaries(ctx context.Context, conversations []status.Conversa
 	for len(all) < len(conversations) {
 		rest := conversations[len(all):]
 		data, statusErr := s.do(ctx, call{
-			Sender: Sender{Role: roleFeed}, Request: status.RunRequest{Op: runop.List, Parts: &previews},
+			Sender:        Sender{Role: roleFeed},
+			Request:       status.RunRequest{Op: runop.List, Parts: &previews},
 			Conversations: rest[:min(len(rest), summariesPerRequest)],
 		})
 		if statusErr != nil {

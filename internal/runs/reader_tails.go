@@ -34,7 +34,9 @@ type sharedTails struct {
 
 // tails returns the end of each part. ends may be nil. Every chunk is then read, because a short part can be
 // in any of them.
-func (rd *reader) tails(ctx context.Context, r *run, view textView, ends *text.Ends, maxBytes int) (parts map[string]string, omitted map[string]int, err error) {
+func (rd *reader) tails(
+	ctx context.Context, r *run, view textView, ends *text.Ends, maxBytes int,
+) (parts map[string]string, omitted map[string]int, err error) {
 	shared := rd.sharedTailsOf(tailKey{r.Entry, view.generation})
 	if err := shared.lock.Acquire(ctx, 1); err != nil {
 		return nil, nil, err
@@ -110,5 +112,7 @@ func (rd *reader) chunkSource(ctx context.Context, r *run, generation string) te
 
 // expireTails drops unused ends from the cache. The caller must hold table.mu.
 func (rd *reader) expireTails(now time.Time) {
-	maps.DeleteFunc(rd.sharedTails, func(key tailKey, s *sharedTails) bool { return key.Deleted || now.Sub(s.usedAt) > tailCacheTime })
+	maps.DeleteFunc(rd.sharedTails, func(key tailKey, s *sharedTails) bool {
+		return key.Deleted || now.Sub(s.usedAt) > tailCacheTime
+	})
 }

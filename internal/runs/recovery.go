@@ -76,7 +76,8 @@ func (rc *recovery) finish(unfinished []*run) {
 	rc.table.retentionReadAt = time.Now()
 	overLimit := rc.table.catalog.FinishLoading()
 	if overLimit {
-		go rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired", "bytes", rc.table.catalog.Bytes())
+		go rc.deps.Logger.Warn("stored runs exceed runs.storage, which applies once enough of them have expired",
+			"bytes", rc.table.catalog.Bytes())
 	}
 	rc.table.clock.Advance(time.Now(), true, time.Time{})
 }

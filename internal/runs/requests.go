@@ -86,7 +86,8 @@ func (s *Service) RequestForUser(c status.ConversationID, key credential.Key, bo
 		case statusErr != nil:
 			return nil, statusErr
 		case request.User == "":
-			return nil, status.ErrBadRequest.Withf("this subject takes only cancel and answer: send %s to %s", request.Op, status.Subject(c, status.RunRequests))
+			return nil, status.ErrBadRequest.Withf("this subject takes only cancel and answer: send %s to %s",
+				request.Op, status.Subject(c, status.RunRequests))
 		}
 		return s.doForUser(s.tasks.Context(), c, &key, request)
 	})
@@ -94,7 +95,9 @@ func (s *Service) RequestForUser(c status.ConversationID, key credential.Key, bo
 
 // doForUser executes a key's request as that of the user whom it names. Nobody has checked that
 // user's access yet, and the owner checks it only if the request changes the run.
-func (s *Service) doForUser(ctx context.Context, c status.ConversationID, key *credential.Key, request status.RunRequest) ([]byte, *status.Error) {
+func (s *Service) doForUser(
+	ctx context.Context, c status.ConversationID, key *credential.Key, request status.RunRequest,
+) ([]byte, *status.Error) {
 	sender := Sender{Role: RoleUser, User: request.User, Key: key}
 	checkCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()

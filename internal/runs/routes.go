@@ -118,7 +118,9 @@ func (s *Service) awaitForwarded(ctx context.Context, key journal.Key) *status.E
 	}
 	defer func() { _ = sub.Unsubscribe() }()
 	marker := &nats.Msg{Subject: StatusSubject, Data: []byte("{}"), Header: nats.Header{
-		headerSubject: {status.Subject(key.Conversation, "workflow")}, headerReply: {sub.Subject}, nats.ExpectedStreamHdr: {"none"},
+		headerSubject:          {status.Subject(key.Conversation, "workflow")},
+		headerReply:            {sub.Subject},
+		nats.ExpectedStreamHdr: {"none"},
 	}}
 	for {
 		if err := s.deps.Ingest.PublishMsg(marker); err != nil {

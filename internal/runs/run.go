@@ -58,9 +58,14 @@ type content struct {
 
 func newRun(e *catalog.Entry, rec state.Record) *run {
 	r := &run{
-		Entry: e, rec: rec, seq: rec.Seq, recordedSeq: rec.Seq, scope: scopeOf(&rec),
-		missing: maps.Clone(rec.Missing), savedMissing: rec.Missing,
-		content: content{text: text.New(rec.Progress), generation: rec.Generation},
+		Entry:        e,
+		rec:          rec,
+		seq:          rec.Seq,
+		recordedSeq:  rec.Seq,
+		scope:        scopeOf(&rec),
+		missing:      maps.Clone(rec.Missing),
+		savedMissing: rec.Missing,
+		content:      content{text: text.New(rec.Progress), generation: rec.Generation},
 	}
 	r.timer.SetTimeout(&rec)
 	return r

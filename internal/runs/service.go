@@ -59,7 +59,12 @@ type Service struct {
 
 // New creates a Service without starting it.
 func New(deps Deps, o Options) *Service {
-	s := &Service{deps: deps, startedAt: time.Now(), slots: make(chan struct{}, maxRequests), opts: options.Fill(o, DefaultOptions())}
+	s := &Service{
+		deps:      deps,
+		startedAt: time.Now(),
+		slots:     make(chan struct{}, maxRequests),
+		opts:      options.Fill(o, DefaultOptions()),
+	}
 	s.opts.Queued = cmp.Or(o.Queued, max(defaultQueued, s.opts.Open))
 	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, deps.Logger)
 	s.store.UseCutoffs(deps.Cutoffs)

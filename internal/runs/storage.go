@@ -37,8 +37,8 @@ func (s *storage) save(run *run) (seq uint64, err error) {
 			return 0, s.failOn(err)
 		}
 		run.index.Add(chunk, previous, run.textSeq)
-		size = size + n
-		reserved = reserved + d.Reserved
+		size += n
+		reserved += d.Reserved
 	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()

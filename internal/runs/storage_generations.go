@@ -26,7 +26,8 @@ func (s *storage) emptyText(r *run) {
 // purgeText deletes the chunks of a generation that the stored record no longer names.
 func (s *storage) purgeText(r *run, generation string) {
 	if err := s.store.PurgeText(s.ctx, r.key(), generation); err != nil && s.ctx.Err() == nil {
-		s.deps.Logger.Warn("replaced text stays in storage until its run is deleted", "conversation", string(r.Conversation), "run", r.ID, "error", err)
+		s.deps.Logger.Warn("replaced text stays in storage until its run is deleted",
+			"conversation", string(r.Conversation), "run", r.ID, "error", err)
 	}
 }
 

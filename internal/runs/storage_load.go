@@ -86,7 +86,7 @@ func (r *run) loadChunk(c journal.StoredChunk) {
 		r.index.Add(c.Chunk, r.textSeq, c.Seq)
 	}
 	r.textSeq = c.Seq
-	r.chunkBytes = r.chunkBytes + c.Storage()
+	r.chunkBytes += c.Storage()
 	if c.Seq > r.stateSeq {
 		r.seq = max(r.seq, c.Chunk.Seq)
 		if c.Chunk.Progress != nil {

@@ -44,13 +44,22 @@ type table struct {
 
 func newTable(tm *term) *table {
 	t := &table{
-		term: tm, warnFull: rate.Sometimes{Interval: logInterval},
-		clock:  state.Clock{NeedsConfirmation: tm.deps.Nodes != nil},
-		loaded: map[*catalog.Entry]*run{}, open: map[*run]struct{}{}, busy: map[*run]struct{}{}, unconfirmed: map[*run]struct{}{},
+		term:        tm,
+		warnFull:    rate.Sometimes{Interval: logInterval},
+		clock:       state.Clock{NeedsConfirmation: tm.deps.Nodes != nil},
+		loaded:      map[*catalog.Entry]*run{},
+		open:        map[*run]struct{}{},
+		busy:        map[*run]struct{}{},
+		unconfirmed: map[*run]struct{}{},
 	}
 	t.catalog = catalog.New(catalog.Options{
-		Open: tm.opts.Open, Queued: tm.opts.Queued, StorageBytes: tm.opts.StorageBytes, MaxAge: tm.opts.MaxAge,
-		Webhooks: tm.deps.DeliveredUpTo != nil, LinkedUntil: tm.deps.LinkedUntil, Yield: t.yield,
+		Open:         tm.opts.Open,
+		Queued:       tm.opts.Queued,
+		StorageBytes: tm.opts.StorageBytes,
+		MaxAge:       tm.opts.MaxAge,
+		Webhooks:     tm.deps.DeliveredUpTo != nil,
+		LinkedUntil:  tm.deps.LinkedUntil,
+		Yield:        t.yield,
 	})
 	return t
 }
@@ -279,7 +288,8 @@ func (t *table) admit(c status.ConversationID, bytes int) *status.Error {
 	}
 	t.counts.refused.Add(1)
 	t.warnFull.Do(func() {
-		go t.deps.Logger.Warn("run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
+		go t.deps.Logger.Warn(
+			"run storage is nearly full; refusing writes of the conversations that hold the most: end runs, or raise runs.storage",
 			"conversation", string(c), "conversation_bytes", held, "bytes", t.catalog.Bytes(), "limit", t.catalog.Limit())
 	})
 	return runop.StorageFullError(c, held)

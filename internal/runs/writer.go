@@ -29,8 +29,13 @@ type writer struct {
 
 func newWriter(t *table, s *storage, p *pipeline) *writer {
 	return &writer{
-		term: t.term, table: t, storage: s, pipeline: p, maintenance: newMaintenanceQueue[*catalog.Entry](),
-		timeouts: newMaintenanceQueue[status.ConversationID](), timeoutRate: rate.NewLimiter(timeoutsPerSecond, timeoutBurst),
+		term:        t.term,
+		table:       t,
+		storage:     s,
+		pipeline:    p,
+		maintenance: newMaintenanceQueue[*catalog.Entry](),
+		timeouts:    newMaintenanceQueue[status.ConversationID](),
+		timeoutRate: rate.NewLimiter(timeoutsPerSecond, timeoutBurst),
 	}
 }
 

@@ -30,7 +30,12 @@ const (
 )
 
 func newMaintenanceQueue[K comparable]() *fairqueue.Queue[K] {
-	return fairqueue.New[K](fairqueue.Limits{Slots: maintenanceSlots, SlotsPerUser: maintenanceSlotsPerKey, Requests: math.MaxInt, RequestsPerUser: math.MaxInt})
+	return fairqueue.New[K](fairqueue.Limits{
+		Slots:           maintenanceSlots,
+		SlotsPerUser:    maintenanceSlotsPerKey,
+		Requests:        math.MaxInt,
+		RequestsPerUser: math.MaxInt,
+	})
 }
 
 // checkTimeouts checks the runs whose planned time has passed. The caller must hold table.mu, which is

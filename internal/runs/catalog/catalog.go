@@ -61,7 +61,12 @@ type Catalog struct {
 
 // New returns an empty catalog.
 func New(o Options) *Catalog {
-	return &Catalog{opts: o, conversations: map[status.ConversationID]*conversation{}, failed: map[*Entry]struct{}{}, limit: o.StorageBytes}
+	return &Catalog{
+		opts:          o,
+		conversations: map[status.ConversationID]*conversation{},
+		failed:        map[*Entry]struct{}{},
+		limit:         o.StorageBytes,
+	}
 }
 
 // Lookup returns a run's entry, or nil.

@@ -59,9 +59,14 @@ type Entry struct {
 // NewEntry returns the entry for a record of the given encoded size.
 func NewEntry(rec *state.Record, recordBytes int) *Entry {
 	e := &Entry{
-		Conversation: rec.Conversation, ID: rec.ID, Started: rec.StartedAt.UnixNano(), parentID: rec.Parent, foldedID: foldCase(rec.ID),
-		Tombstone: rec.Tombstone,
-		size:      int64(RunOverhead + recordBytes + rec.ChunkBytes), textSize: int64(rec.ChunkBytes),
+		Conversation: rec.Conversation,
+		ID:           rec.ID,
+		Started:      rec.StartedAt.UnixNano(),
+		parentID:     rec.Parent,
+		foldedID:     foldCase(rec.ID),
+		Tombstone:    rec.Tombstone,
+		size:         int64(RunOverhead + recordBytes + rec.ChunkBytes),
+		textSize:     int64(rec.ChunkBytes),
 	}
 	e.Preview = rec.Preview
 	if rec.ChunkBytes == 0 && rec.State.Ended() {

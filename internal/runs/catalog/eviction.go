@@ -46,7 +46,7 @@ func (x *Catalog) PlanEviction(now time.Time) []*Entry {
 			deleted[e] = true
 		}
 		chosen = append(chosen, e)
-		excess = excess - freed
+		excess -= freed
 		return freed
 	}
 	for len(candidates) > 0 && excess > 0 {

@@ -53,7 +53,9 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 	for name := range strings.FieldsFuncSeq(string(req.State), func(r rune) bool { return r == ',' || r == ' ' }) {
 		s := status.RunState(name)
 		if !s.Ended() && s != status.RunRunning && s != status.RunWaiting && s != stateQueued {
-			return q, status.ErrBadRequest.Withf("state is %s: use queued, running, waiting, completed, failed, cancelled or timed_out", status.Quote(name))
+			return q, status.ErrBadRequest.Withf(
+				"state is %s: use queued, running, waiting, completed, failed, cancelled or timed_out",
+				status.Quote(name))
 		}
 		q.states = append(q.states, s)
 	}

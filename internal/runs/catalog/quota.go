@@ -36,8 +36,8 @@ type usage struct {
 }
 
 func (u *usage) add(other usage, sign int64) {
-	u.bytes = u.bytes + sign*other.bytes
-	u.pinned = u.pinned + sign*other.pinned
+	u.bytes += sign * other.bytes
+	u.pinned += sign * other.pinned
 }
 
 func (e *Entry) usage() usage {
@@ -72,8 +72,8 @@ func (x *Catalog) ResizeRecord(e *Entry, by int) {
 // ResizeText counts a change in the size of a run's text.
 func (x *Catalog) ResizeText(e *Entry, by int) {
 	x.accountFor(e, func() {
-		e.size = e.size + int64(by)
-		e.textSize = e.textSize + int64(by)
+		e.size += int64(by)
+		e.textSize += int64(by)
 	})
 }
 

@@ -16,9 +16,13 @@ func (x *Catalog) CheckNewRun(rec *state.Record) *status.Error {
 	case !rec.Queued && in.held >= x.opts.Open:
 		return status.ErrRunLimit.Withf("conversation %q has %d open runs, which is the limit (runs.open): end one", c, in.held)
 	case rec.Queued && in.queued >= x.opts.Queued:
-		return status.ErrRunLimit.Withf("conversation %q has %d queued runs, which is the limit (runs.queued): wait until workers have taken some", c, in.queued)
+		return status.ErrRunLimit.Withf(
+			"conversation %q has %d queued runs, which is the limit (runs.queued): wait until workers have taken some",
+			c, in.queued)
 	case rec.Queued && in.held+in.queued >= x.opts.Open+x.opts.Queued:
-		return status.ErrRunLimit.Withf("conversation %q has %d queued and %d other open runs, which is the limit (runs.queued plus runs.open): end one", c, in.queued, in.held)
+		return status.ErrRunLimit.Withf(
+			"conversation %q has %d queued and %d other open runs, which is the limit (runs.queued plus runs.open): end one",
+			c, in.queued, in.held)
 	}
 	return nil
 }

@@ -151,7 +151,14 @@ func newestJobs(jobs byStart, n int, except []*Entry) (found []*Entry) {
 func summarizeJob(e *Entry, recordOf RecordFunc) OpenRun {
 	rec := recordOf(e)
 	q := newestOpenQuestion(rec)
-	open := OpenRun{ID: e.ID, State: e.State, Title: rec.Title, Controllers: rec.ControllersIn(e.Family()), Queued: rec.Queued, Approvers: q.Approvers}
+	open := OpenRun{
+		ID:          e.ID,
+		State:       e.State,
+		Title:       rec.Title,
+		Controllers: rec.ControllersIn(e.Family()),
+		Queued:      rec.Queued,
+		Approvers:   q.Approvers,
+	}
 	if step := e.waitingStep(); step != nil && (e.State != status.RunWaiting || step.askedAt > e.askedAt) {
 		rec = recordOf(step)
 		open.State = status.RunWaiting

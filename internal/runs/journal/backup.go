@@ -17,7 +17,12 @@ import (
 func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
 	err = s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok && rec.MayChange() {
-			open = append(open, snapshot.Message{Subject: keyOf(&rec).subject(kindState), Sequence: seq, Time: rec.StartedAt, Data: data})
+			open = append(open, snapshot.Message{
+				Subject:  keyOf(&rec).subject(kindState),
+				Sequence: seq,
+				Time:     rec.StartedAt,
+				Data:     data,
+			})
 		}
 		return true
 	})

@@ -109,5 +109,11 @@ func (s *Store) SelectChunks(k Key, generation string, f func(StoredChunk)) *Sel
 // ChunkReader returns a reader of RUNS. current is its last sequence, or 0 on a standalone node.
 // anchor is a run that exists. Each lookup returns its record, which should be small.
 func (s *Store) ChunkReader(current uint64, anchor Key) BulkReader {
-	return BulkReader{nc: s.state, stream: streamRuns, filterOf: func(subject string) string { return subject }, current: current, anchor: anchor.subject(kindState)}
+	return BulkReader{
+		nc:       s.state,
+		stream:   streamRuns,
+		filterOf: func(subject string) string { return subject },
+		current:  current,
+		anchor:   anchor.subject(kindState),
+	}
 }

@@ -36,15 +36,33 @@ const EntryOverhead = 300
 // NewEntry returns the entry of a delta that was appended to its run's text.
 func NewEntry(k Key, started int64, attempt status.Attempt, d *text.Delta) Entry {
 	return Entry{
-		Conversation: k.Conversation, Run: k.Run, Started: started, Offset: d.Offset, Category: d.Category, Part: d.Part, Text: d.Text, Seq: d.Seq, ID: d.ID, Sum: d.Sum, Attempt: attempt, Replace: d.Replace, Half: d.Half,
+		Conversation: k.Conversation,
+		Run:          k.Run,
+		Started:      started,
+		Offset:       d.Offset,
+		Category:     d.Category,
+		Part:         d.Part,
+		Text:         d.Text,
+		Seq:          d.Seq,
+		ID:           d.ID,
+		Sum:          d.Sum,
+		Attempt:      attempt,
+		Replace:      d.Replace,
+		Half:         d.Half,
 	}
 }
 
 // Delta returns the entry's delta. Its size is an upper bound: an escape takes at most six bytes.
 func (e Entry) Delta() *text.Delta {
 	return &text.Delta{
-		Category: e.Category, Part: e.Part, Text: e.Text, ID: e.ID, Sum: e.Sum, Replace: e.Replace, Half: e.Half,
-		Size: 6*(len(e.Text)+len(e.Part)) + EntryOverhead,
+		Category: e.Category,
+		Part:     e.Part,
+		Text:     e.Text,
+		ID:       e.ID,
+		Sum:      e.Sum,
+		Replace:  e.Replace,
+		Half:     e.Half,
+		Size:     6*(len(e.Text)+len(e.Part)) + EntryOverhead,
 	}
 }
 

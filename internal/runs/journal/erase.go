@@ -24,7 +24,9 @@ const (
 
 // FindStatuses returns the sequences of a conversation's statuses that name one of the runs, and a
 // mark for each full subject that has one of them.
-func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs map[string]bool) (found []uint64, full map[string]history.TruncationMark, err error) {
+func (s *Store) FindStatuses(
+	ctx context.Context, c status.ConversationID, runs map[string]bool,
+) (found []uint64, full map[string]history.TruncationMark, err error) {
 	info, err := s.subjectCounts(ctx, c)
 	if err != nil {
 		return nil, nil, err
@@ -49,7 +51,9 @@ func (s *Store) FindStatuses(ctx context.Context, c status.ConversationID, runs 
 
 // FindLeftovers returns the sequences, up to last, of a conversation's statuses that name one of the
 // deleted runs. The events that report the deletions are not among them.
-func (s *Store) FindLeftovers(ctx context.Context, c status.ConversationID, runs map[string]bool, last uint64) (found []uint64, err error) {
+func (s *Store) FindLeftovers(
+	ctx context.Context, c status.ConversationID, runs map[string]bool, last uint64,
+) (found []uint64, err error) {
 	err = scan(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(seq uint64, h nats.Header, data []byte) bool {
 		if seq <= last && runs[status.RunFieldsOf(data).Run] && !reportsDeletion(h, data) {
 			found = append(found, seq)
@@ -86,7 +90,9 @@ func (s *Store) DeleteStatuses(ctx context.Context, manager *nats.Conn, c status
 		return nil
 	}
 	last := len(sequences) - 1
-	err := InParallel(sequences[:last], func(seq uint64) error { return s.deleteStatus(ctx, manager, seq, history.DeletionContinues) })
+	err := InParallel(sequences[:last], func(seq uint64) error {
+		return s.deleteStatus(ctx, manager, seq, history.DeletionContinues)
+	})
 	if err != nil {
 		return err
 	}
@@ -95,8 +101,9 @@ func (s *Store) DeleteStatuses(ctx context.Context, manager *nats.Conn, c status
 
 func (s *Store) deleteStatus(ctx context.Context, manager *nats.Conn, seq uint64, scope string) error {
 	_, err := leader.RequestMsg(ctx, manager, &nats.Msg{
-		Subject: "$JS.API.STREAM.MSG.DELETE." + streamStatus, Header: nats.Header{history.HeaderDeletionScope: {scope}},
-		Data: fmt.Appendf(nil, `{"seq":%d,"no_erase":true}`, seq),
+		Subject: "$JS.API.STREAM.MSG.DELETE." + streamStatus,
+		Header:  nats.Header{history.HeaderDeletionScope: {scope}},
+		Data:    fmt.Appendf(nil, `{"seq":%d,"no_erase":true}`, seq),
 	})
 	if hasCode(err, errCodeSequenceNotFound) || hasCode(err, errCodeDeleteFailed) {
 		if m, getErr := fetch(ctx, s.reads, streamStatus, query{Seq: seq}); getErr == nil && m.Seq == 0 {

@@ -82,7 +82,9 @@ const headerWriteID = "Status-Write"
 
 // write stores a value in RUNS if the subject's last sequence is still last. After an error the
 // outcome is unknown. mayRetry, if set, is called before each retry.
-func (s *Store) write(ctx context.Context, subject string, last uint64, value any, mayRetry func() *status.Error) (seq uint64, size int, err error) {
+func (s *Store) write(
+	ctx context.Context, subject string, last uint64, value any, mayRetry func() *status.Error,
+) (seq uint64, size int, err error) {
 	data, err := strictjson.Encode(value)
 	if err != nil {
 		return 0, 0, err

@@ -93,7 +93,9 @@ func (s *Store) StatusReader(current uint64) BulkReader {
 
 // MayHaveExpired reports whether retention may have removed a status of the conversation after a
 // sequence, on a subject that matters.
-func (s *Store) MayHaveExpired(ctx context.Context, c status.ConversationID, after uint64, matters func(subject string) bool) (bool, error) {
+func (s *Store) MayHaveExpired(
+	ctx context.Context, c status.ConversationID, after uint64, matters func(subject string) bool,
+) (bool, error) {
 	info, err := s.subjectCounts(ctx, c)
 	if err != nil || info.State.FirstSeq > after+1 {
 		return true, err

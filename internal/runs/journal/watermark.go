@@ -50,7 +50,11 @@ func (s *Store) WriteWatermark(ctx context.Context, info StatusInfo) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	_, err = leader.RequestMsg(ctx, s.state, &nats.Msg{Subject: watermarkSubject, Data: data, Header: nats.Header{jetstream.MsgRollup: {jetstream.MsgRollupSubject}}})
+	_, err = leader.RequestMsg(ctx, s.state, &nats.Msg{
+		Subject: watermarkSubject,
+		Data:    data,
+		Header:  nats.Header{jetstream.MsgRollup: {jetstream.MsgRollupSubject}},
+	})
 	return err
 }
 

@@ -11,7 +11,9 @@ func CheckAttempt(run status.Run, attempt status.Attempt) *status.Error {
 	case max(attempt, 1) == current:
 		return nil
 	case attempt == 0:
-		return status.ErrWrongAttempt.Withf(`run %q is at attempt %d, and this has no "attempt": only the current attempt may write`, run.ID, current)
+		return status.ErrWrongAttempt.Withf(
+			`run %q is at attempt %d, and this has no "attempt": only the current attempt may write`,
+			run.ID, current)
 	case attempt < current:
 		return status.ErrWrongAttempt.Withf("attempt %d of run %q has replaced attempt %d: stop the work", current, run.ID, attempt)
 	}

@@ -74,7 +74,8 @@ func decideCancel(rec Record, user status.UserID, facts Facts) (*Event, error) {
 	case !rec.Cancelable:
 		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled", rec.ID)
 	case !rec.isCancelableIn(facts.Family):
-		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled: it is a step of %q, which cannot be cancelled", rec.ID, rec.Parent)
+		return nil, status.ErrRunNotCancelable.Withf("run %q cannot be cancelled: it is a step of %q, which cannot be cancelled",
+			rec.ID, rec.Parent)
 	case rec.CancelRequested:
 		return nil, nil
 	}
@@ -108,7 +109,9 @@ func (r Record) endWithoutWorker() Event {
 	}
 	reason := "the run was cancelled, but an attempt that the server has lost may have committed its work"
 	if r.NoReturnAttempt != 0 {
-		reason = fmt.Sprintf("the run was cancelled, but attempt %d had passed its point of no return and may have committed its work", r.NoReturnAttempt)
+		reason = fmt.Sprintf(
+			"the run was cancelled, but attempt %d had passed its point of no return and may have committed its work",
+			r.NoReturnAttempt)
 	}
 	quoted, _ := strictjson.Encode(reason) // a string can always be encoded
 	return Event{Kind: EventEnded, State: status.RunFailed, Error: quoted, withoutWorker: true}
@@ -168,7 +171,8 @@ func (r Record) skipped(req status.RunRequest, facts Facts) Record {
 func (r Record) passNoReturn(facts Facts) (Record, error) {
 	switch {
 	case r.isCancelled():
-		return r, status.ErrRunCancelRequested.Withf("run %q was cancelled before its point of no return: do not commit the work", r.ID)
+		return r, status.ErrRunCancelRequested.Withf("run %q was cancelled before its point of no return: do not commit the work",
+			r.ID)
 	case r.State.Ended():
 		return r, EndedError(r.ID)
 	case r.isPastNoReturn():

@@ -63,7 +63,8 @@ func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 	rec.PendingKey = ""
 	next, err := nextRecord(rec, req, facts)
 	if err == nil && len(next.Metadata) > maxMergedMetadataBytes {
-		err = status.ErrRunLimit.Withf("the metadata of run %q would exceed %d bytes: reuse its keys", rec.ID, maxMergedMetadataBytes)
+		err = status.ErrRunLimit.Withf("the metadata of run %q would exceed %d bytes: reuse its keys",
+			rec.ID, maxMergedMetadataBytes)
 	}
 	if err == nil && next.Pending != nil {
 		next.PendingKey = req.Key
@@ -141,7 +142,8 @@ func eventFor(rec Record, req Request, facts Facts) (*Event, error) {
 		return decideAnswer(rec, req.RunRequest, req.User)
 	}
 	// A node of a later version has forwarded it.
-	return nil, status.ErrUnavailable.Withf("the node that owns the runs does not support %s: retry after it is upgraded", status.Quote(req.Op))
+	return nil, status.ErrUnavailable.Withf("the node that owns the runs does not support %s: retry after it is upgraded",
+		status.Quote(req.Op))
 }
 
 // sameJSON compares JSON values, ignoring field order and string escapes, which may differ in a

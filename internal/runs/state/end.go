@@ -18,7 +18,9 @@ func (r Record) end(req Request, facts Facts) (Record, error) {
 	case r.State.Ended():
 		return r, EndedError(r.ID)
 	case req.State == status.RunCancelled && req.Role == RoleOperator && r.NoReturnAttempt != 0: // only a worker knows
-		return r, status.ErrRunNotCancelable.Withf("run %q has passed its point of no return, and its work may be committed: end it as failed", r.ID)
+		return r, status.ErrRunNotCancelable.Withf(
+			"run %q has passed its point of no return, and its work may be committed: end it as failed",
+			r.ID)
 	}
 	return r.endedBy(req.RunRequest, 1, facts), nil
 }

@@ -12,9 +12,12 @@ func EndedError(id string) *status.Error { return status.ErrRunEnded.Withf("run 
 
 // notResumableError is the error for resuming a run that may be incomplete.
 func notResumableError(id string) *status.Error {
-	return status.ErrRunEnded.Withf("run %q cannot be resumed, because text or answers may be missing: start the attempt without resume", id)
+	return status.ErrRunEnded.Withf(
+		"run %q cannot be resumed, because text or answers may be missing: start the attempt without resume",
+		id)
 }
 
 func attemptTakenError(r Record) *status.Error {
-	return status.ErrAttemptTaken.Withf("another worker has started attempt %d of run %q: stop, or start a higher attempt", r.CurrentAttempt(), r.ID)
+	return status.ErrAttemptTaken.Withf("another worker has started attempt %d of run %q: stop, or start a higher attempt",
+		r.CurrentAttempt(), r.ID)
 }

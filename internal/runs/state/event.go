@@ -161,7 +161,17 @@ func (r Record) Apply(event Event) Record {
 func (e Event) applyToQuestion(q status.Question) status.Question {
 	switch e.Kind {
 	case EventAsked:
-		q = status.Question{Text: e.Text, Options: e.Options, Metadata: e.Metadata, State: status.QuestionOpen, AskedAt: e.At, ExpiresAt: e.ExpiresAt, Attempt: e.Attempt, Approvers: e.Approvers, NeedsWorker: e.NeedsWorker}
+		q = status.Question{
+			Text:        e.Text,
+			Options:     e.Options,
+			Metadata:    e.Metadata,
+			State:       status.QuestionOpen,
+			AskedAt:     e.At,
+			ExpiresAt:   e.ExpiresAt,
+			Attempt:     e.Attempt,
+			Approvers:   e.Approvers,
+			NeedsWorker: e.NeedsWorker,
+		}
 	case EventAnswered:
 		q.State = status.QuestionAnswered
 		q.Answer = &status.Answer{User: e.User, Value: e.Value, At: e.At}
@@ -183,7 +193,8 @@ func (e Event) Status(run string) ([]byte, error) {
 		Metadata  Event     `json:"metadata"`
 	}{"workflow", e.statusText(), run, e.At, e})
 	if err == nil && len(data) > status.MaxMessageBytes {
-		err = status.ErrTooLarge.Withf("the status that reports this would have %d bytes, at most %d are allowed: shorten it", len(data), status.MaxMessageBytes)
+		err = status.ErrTooLarge.Withf("the status that reports this would have %d bytes, at most %d are allowed: shorten it",
+			len(data), status.MaxMessageBytes)
 	}
 	return data, err
 }

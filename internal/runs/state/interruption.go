@@ -47,7 +47,14 @@ func (r Record) Removed(now time.Time) Record {
 // status of the run would be stored as an ordinary one, and bring deleted text back. keepsParent lets
 // a step go on counting in its job. Earlier releases take the record for an evicted run.
 func (r Record) AsTombstone(keepsParent bool, now time.Time) Record {
-	run := status.Run{ID: r.ID, Conversation: r.Conversation, State: status.RunFailed, Rev: 1, StartedAt: now.UTC(), EndedAt: now.UTC()}
+	run := status.Run{
+		ID:           r.ID,
+		Conversation: r.Conversation,
+		State:        status.RunFailed,
+		Rev:          1,
+		StartedAt:    now.UTC(),
+		EndedAt:      now.UTC(),
+	}
 	if keepsParent {
 		run.Parent = r.Parent
 		run.State = r.State

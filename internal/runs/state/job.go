@@ -44,7 +44,9 @@ func (r Record) startJob(req status.RunRequest, facts Facts) (Record, error) {
 	case isHolder:
 		return r, EndedError(r.ID)
 	}
-	return r, status.ErrWrongAttempt.Withf(`this worker does not hold attempt %d of run %q: stop the work; a new delivery starts with "attempt":"next"`, req.Attempt, r.ID)
+	return r, status.ErrWrongAttempt.Withf(
+		`this worker does not hold attempt %d of run %q: stop the work; a new delivery starts with "attempt":"next"`,
+		req.Attempt, r.ID)
 }
 
 // withFormerWorker records a token that no longer holds the run. Its worker may have repeated the

@@ -42,7 +42,17 @@ func (r Record) ask(req Request, facts Facts) (Record, error) {
 // only for the question that the user saw.
 func decideAsk(rec Record, req status.RunRequest, digest string, facts Facts) (*Event, error) {
 	expires := facts.Now.UTC().Add(durationOr(req.Timeout, defaultQuestionTimeout))
-	event := &Event{Kind: EventAsked, Question: req.Question, Text: req.Text, TextDigest: digest, Options: req.Options, Metadata: req.Metadata, ExpiresAt: expires, Approvers: req.Approvers, NeedsWorker: req.NeedsWorker}
+	event := &Event{
+		Kind:        EventAsked,
+		Question:    req.Question,
+		Text:        req.Text,
+		TextDigest:  digest,
+		Options:     req.Options,
+		Metadata:    req.Metadata,
+		ExpiresAt:   expires,
+		Approvers:   req.Approvers,
+		NeedsWorker: req.NeedsWorker,
+	}
 	if event.Approvers != nil {
 		event.Rev = rec.Rev + reloadRevGap // only a get tells a viewer whether it may answer
 	}
@@ -136,17 +146,24 @@ func (r Record) checkSeen(req status.RunRequest) *status.Error {
 	key, sum := r.questionHashes(id)
 	switch earlier, reused := r.Dropped[key]; {
 	case seen != 0 && seen < q.Attempt:
-		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: attempt %d has asked again", id, seen, q.Attempt)
+		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: attempt %d has asked again",
+			id, seen, q.Attempt)
 	case seen > r.CurrentAttempt():
-		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: the run is at attempt %d", id, seen, r.CurrentAttempt())
+		return status.ErrQuestionClosed.Withf("question %q of attempt %d is closed: the run is at attempt %d",
+			id, seen, r.CurrentAttempt())
 	case !req.AskedAt.IsZero():
 		if req.AskedAt.Sub(q.AskedAt).Abs() >= time.Millisecond { // JavaScript keeps no smaller unit
-			return status.ErrQuestionClosed.Withf("the question %q that was asked at that time is closed: another one has its id", id)
+			return status.ErrQuestionClosed.Withf("the question %q that was asked at that time is closed: another one has its id",
+				id)
 		}
 	case seen == 0 && r.UnusedAttempt != 0:
-		return status.ErrQuestionClosed.Withf(`an attempt that was lost in a restore or a power cut may have used the question id %q: add the "attempt" that the user saw`, id)
+		return status.ErrQuestionClosed.Withf(
+			`an attempt that was lost in a restore or a power cut may have used the question id %q: add the "attempt" that the user saw`,
+			id)
 	case seen == 0 && reused && earlier != sum:
-		return status.ErrQuestionClosed.Withf(`an earlier attempt asked another question with the id %q: add the "attempt" that the user saw`, id)
+		return status.ErrQuestionClosed.Withf(
+			`an earlier attempt asked another question with the id %q: add the "attempt" that the user saw`,
+			id)
 	}
 	return nil
 }

@@ -31,9 +31,15 @@ const (
 
 // fieldTypes describes the fields that are not plain strings, booleans or any JSON value.
 var fieldTypes = map[string]string{
-	"timeout": `a duration such as "30s"`, "wait": `a duration such as "25s"`, "queue_timeout": `a duration such as "1h"`,
-	"controllers": "an array of strings", "options": "an array of strings", "approvers": "an array of strings",
-	"retry_in": `a duration such as "60s"`, "rev": "the rev of an earlier reply", "limit": "a number from 1 to 100",
+	"timeout":       `a duration such as "30s"`,
+	"wait":          `a duration such as "25s"`,
+	"queue_timeout": `a duration such as "1h"`,
+	"controllers":   "an array of strings",
+	"options":       "an array of strings",
+	"approvers":     "an array of strings",
+	"retry_in":      `a duration such as "60s"`,
+	"rev":           "the rev of an earlier reply",
+	"limit":         "a number from 1 to 100",
 }
 
 // idFields are the fields that accept an integer for a string.
@@ -64,7 +70,8 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (req status.RunRequ
 	}
 	for name := range fields {
 		if name != "op" && !slices.Contains(op.Fields, name) {
-			return req, status.ErrBadRequest.Withf("unknown field %s: %s takes %s", status.Quote(name), req.Op, strings.Join(op.Fields, ", "))
+			return req, status.ErrBadRequest.Withf("unknown field %s: %s takes %s",
+				status.Quote(name), req.Op, strings.Join(op.Fields, ", "))
 		}
 	}
 	if statusErr := checkIDs(op, req); statusErr != nil {
@@ -88,7 +95,8 @@ func checkIDs(op runop.Operation, r status.RunRequest) *status.Error {
 	for name, id := range ids {
 		required := strings.Contains(op.Path, "{"+name+"}")
 		if (required || id != "") && !status.ValidRunID(id) {
-			return status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters", name, status.Quote(id))
+			return status.ErrBadRequest.Withf("%s is %s: use 1 to 256 bytes of text without control characters",
+				name, status.Quote(id))
 		}
 	}
 	return nil
@@ -157,7 +165,9 @@ func checkRole(role Role, actsForUsers bool, op runop.Operation, r status.RunReq
 			return status.ErrBadRequest.Withf("user must name the user for whom the key acts: %v", err)
 		}
 	case forUser && role == RoleService:
-		return status.ErrNotGranted.Withf("only a user may send %s, or a key created with --act-for-users, which over NATS uses the subject act.<conversation>.<key>", r.Op)
+		return status.ErrNotGranted.Withf(
+			"only a user may send %s, or a key created with --act-for-users, which over NATS uses the subject act.<conversation>.<key>",
+			r.Op)
 	case !op.Allows(string(role)):
 		return status.ErrNotGranted.Withf("only a %s may send %s", op.Role, r.Op)
 	case forUser && r.User != "":
@@ -178,12 +188,14 @@ func checkSizes(r status.RunRequest, optionBytes int) *status.Error {
 		what            string
 		value, maxValue int
 	}{
-		{"controllers", len(r.Controllers), 100}, {"approvers", len(r.Approvers), 100},
+		{"controllers", len(r.Controllers), 100},
+		{"approvers", len(r.Approvers), 100},
 		{"bytes of metadata and options", len(r.Metadata) + optionBytes, metadataBytes},
 		{"bytes of result", len(r.Result), runop.MaxResultBytes},
 		{"bytes of typed_result", len(r.TypedResult), runop.MaxTypedResultBytes},
 		{"options", len(r.Options), 32},
-		{"bytes of value", len(r.Value), maxAnswerBytes}, {"as its limit", r.Limit, 100},
+		{"bytes of value", len(r.Value), maxAnswerBytes},
+		{"as its limit", r.Limit, 100},
 	} {
 		if l.value < 0 || l.value > l.maxValue {
 			return status.ErrBadRequest.Withf("request has %d %s: 0 to %d are allowed", l.value, l.what, l.maxValue)
@@ -218,7 +230,8 @@ func checkValues(req status.RunRequest) *status.Error {
 	case req.RetryIn != "" && durationOr(req.RetryIn, -1) < 0:
 		return status.ErrBadRequest.Withf(`retry_in is %s: use a duration such as "60s"`, status.Quote(req.RetryIn))
 	case req.Job && (req.Queued || req.Attempt == 0 || req.Worker == ""):
-		return status.ErrBadRequest.Withf(`a start with job is a worker's: send "attempt":"next" and a random token as worker, and leave queued out`)
+		return status.ErrBadRequest.Withf(
+			`a start with job is a worker's: send "attempt":"next" and a random token as worker, and leave queued out`)
 	case req.Metadata != nil && req.Metadata[0] != '{':
 		return status.ErrBadMetadata.Withf("metadata is not an object: make it one or leave it out")
 	case req.Op == runop.End && (!req.State.Ended() || req.State == status.RunTimedOut):
@@ -228,7 +241,8 @@ func checkValues(req status.RunRequest) *status.Error {
 	case req.Attempt == status.NextAttempt && req.Op != runop.Start:
 		return status.ErrBadRequest.Withf(`attempt is "next": use the number that the start returned`)
 	case req.Queued && (req.Attempt != 0 || req.Resume || req.Worker != ""):
-		return status.ErrBadRequest.Withf("a start with queued has no worker: leave attempt, resume and worker to the start that takes the run")
+		return status.ErrBadRequest.Withf(
+			"a start with queued has no worker: leave attempt, resume and worker to the start that takes the run")
 	case req.Op == runop.Start && req.Parent == req.Run:
 		return status.ErrBadParent.Withf("run %q cannot be its own parent: give the step another id", req.Run)
 	case req.Op == runop.Update && (req.Cancelable == nil || *req.Cancelable):
@@ -247,7 +261,8 @@ func isEmptyOrRunID(s string) bool { return s == "" || status.ValidRunID(s) }
 
 func checkTimeout(name, value string, longest time.Duration) *status.Error {
 	if d, err := duration.Parse(value); value != "" && (err != nil || d < minTimeout || d > longest) {
-		return status.ErrBadRequest.Withf(`%s is %s: use a duration from "100ms" to "%dd"`, name, status.Quote(value), longest/(24*time.Hour))
+		return status.ErrBadRequest.Withf(`%s is %s: use a duration from "100ms" to "%dd"`,
+			name, status.Quote(value), longest/(24*time.Hour))
 	}
 	return nil
 }

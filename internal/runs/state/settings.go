@@ -124,8 +124,14 @@ func (r Record) hasSettingsOf(other Record) bool {
 // settingsEvent returns an event with the settings that subscribers are told.
 func (r Record) settingsEvent(kind string, revGap uint64, f Family) Event {
 	return Event{
-		Kind: kind, Rev: r.Rev + revGap, Title: r.Title, Cancelable: new(r.isCancelableIn(f)), Exclusive: r.Exclusive, Replace: r.Replace,
-		Job: r.Job, Retries: r.Retries,
+		Kind:       kind,
+		Rev:        r.Rev + revGap,
+		Title:      r.Title,
+		Cancelable: new(r.isCancelableIn(f)),
+		Exclusive:  r.Exclusive,
+		Replace:    r.Replace,
+		Job:        r.Job,
+		Retries:    r.Retries,
 	}
 }
 

@@ -20,8 +20,13 @@ func start(req Request, facts Facts) (Record, error) {
 		return Record{}, err
 	}
 	r := Record{Run: status.Run{
-		ID: req.Run, Conversation: req.Conversation, Timeout: defaultTimeout.String(), Cancelable: true, Attempt: req.Attempt,
-		StartedAt: facts.Now.UTC(), Parent: req.Parent,
+		ID:           req.Run,
+		Conversation: req.Conversation,
+		Timeout:      defaultTimeout.String(),
+		Cancelable:   true,
+		Attempt:      req.Attempt,
+		StartedAt:    facts.Now.UTC(),
+		Parent:       req.Parent,
 	}}
 	r = r.withSettings(req.RunRequest).held(facts)
 	if req.Attempt == status.NextAttempt {

@@ -38,8 +38,12 @@ func (r Record) AsParent() Parent {
 		return Parent{}
 	}
 	return Parent{
-		State: r.State, Controllers: r.Controllers, NotCancelable: !r.isCancelable(), Cancelled: r.isCancelled(), CancelledBy: r.CancelledBy,
-		IsStep: r.Parent != "",
+		State:         r.State,
+		Controllers:   r.Controllers,
+		NotCancelable: !r.isCancelable(),
+		Cancelled:     r.isCancelled(),
+		CancelledBy:   r.CancelledBy,
+		IsStep:        r.Parent != "",
 	}
 }
 
@@ -68,13 +72,15 @@ func checkNewStep(req status.RunRequest, p Parent) error {
 	switch {
 	case req.Parent == "":
 	case p.State == "":
-		return status.ErrRunNotFound.Withf("parent run %q is not found: start or queue it first, in the same conversation", req.Parent)
+		return status.ErrRunNotFound.Withf("parent run %q is not found: start or queue it first, in the same conversation",
+			req.Parent)
 	case p.IsStep:
 		return status.ErrBadParent.Withf("run %q is a step, and a step cannot have steps: use its parent as the parent", req.Parent)
 	case p.State == status.RunCompleted:
 		return status.ErrRunEnded.Withf("parent run %q is completed, and takes no more steps", req.Parent)
 	case p.Steps >= MaxSteps:
-		return status.ErrRunLimit.Withf("run %q has %d steps, which is the limit: give each step more of the work", req.Parent, p.Steps)
+		return status.ErrRunLimit.Withf("run %q has %d steps, which is the limit: give each step more of the work",
+			req.Parent, p.Steps)
 	}
 	return nil
 }

@@ -79,8 +79,8 @@ func (c *Draft) add(d *Delta) {
 	p.text = append(p.text, d.Text...)
 	p.size += d.Size - idBytes
 	p.half = d.Half
-	c.size = c.size + d.Size
-	c.Reserved = c.Reserved + len(d.Text)
+	c.size += d.Size
+	c.Reserved += len(d.Text)
 	c.hasEmpty = c.hasEmpty || d.Text == ""
 	c.categories.add(d.Part, d.Category)
 	if d.ID != 0 {
@@ -106,10 +106,18 @@ func (t *Text) TakeDrafts() (drafts []*Draft) {
 
 // Seal turns the next draft into a chunk.
 func (t *Text) Seal(d *Draft) Chunk {
-	c := Chunk{Parts: map[string]string{}, Halves: map[string]rune{}, Seq: d.seq, IDs: d.ids, Sums: d.sums, Categories: d.categories, Progress: d.progress}
+	c := Chunk{
+		Parts:      map[string]string{},
+		Halves:     map[string]rune{},
+		Seq:        d.seq,
+		IDs:        d.ids,
+		Sums:       d.sums,
+		Categories: d.categories,
+		Progress:   d.progress,
+	}
 	for name, p := range d.parts {
 		c.Parts[name] = string(p.text)
-		t.savedBytes = t.savedBytes + len(p.text)
+		t.savedBytes += len(p.text)
 		if p.half != 0 {
 			c.Halves[name] = p.half
 		}

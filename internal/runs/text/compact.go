@@ -61,8 +61,11 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 			piece := shorten.Text(rest, ChunkBytes/2) // an escape takes at most six bytes
 			rest = rest[len(piece):]
 			chunks = append(chunks, Chunk{
-				Parts: map[string]string{part: piece}, Halves: map[string]rune{part: halves[part]}, Categories: Parts{part: categories[part]},
-				Seq: last.Seq, Length: last.Length,
+				Parts:      map[string]string{part: piece},
+				Halves:     map[string]rune{part: halves[part]},
+				Categories: Parts{part: categories[part]},
+				Seq:        last.Seq,
+				Length:     last.Length,
 			})
 		}
 	}

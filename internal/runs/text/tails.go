@@ -50,7 +50,7 @@ func (t *Tails) Parts(maxBytes int) (parts map[string]string, omitted map[string
 			omitted[name] = t.sizes[name] - len(end)
 		}
 		parts[name] = end
-		left = left - used
+		left -= used
 	}
 	return parts, omitted
 }
@@ -70,8 +70,8 @@ func endWithin(text string, maxBytes int) (end string, used int) {
 		if used+encoded > maxBytes {
 			break
 		}
-		start = start - size
-		used = used + encoded
+		start -= size
+		used += encoded
 	}
 	return text[start:], used
 }

@@ -118,8 +118,8 @@ func (t *Text) Load(c Chunk) {
 		t.previewer.add(part, d.Text, d.Replace, c.Seq)
 		t.stored[part] = t.stored[part].after(&d)
 		t.plan(part, t.stored[part])
-		t.Length = t.Length + len(d.Text)
-		t.savedBytes = t.savedBytes + len(d.Text)
+		t.Length += len(d.Text)
+		t.savedBytes += len(d.Text)
 	}
 	t.starts = c.Starts
 	if c.Length != 0 {
