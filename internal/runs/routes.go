@@ -204,7 +204,7 @@ func (s *Service) submitWithoutOwner(sub *submission) (bool, *status.Error) {
 	stored, err := s.store.Record(ctx, journal.Key{Conversation: sub.conversation, Run: run})
 	hasNoRecord := err == nil && stored.Seq == 0
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
-	runsNeverExisted := journal.IsNoStream(err) && !s.hadOwner.Load()
+	runsNeverExisted := err != nil && journal.IsNoStream(err) && !s.hadOwner.Load()
 	if hasNoRecord || runsNeverExisted {
 		return s.relay.storeWithoutRun(sub)
 	}
