@@ -36,7 +36,7 @@ type NodeRequest struct {
 }
 
 func (s *Service) traffic(ctx context.Context, _ struct{}) (any, error) {
-	return clusteradmin.CollectTraffic(ctx, s.opts.Fleet), nil
+	return s.opts.Fleet.CollectTraffic(ctx), nil
 }
 
 type failuresRequest struct {
@@ -48,5 +48,5 @@ func (s *Service) listFailures(ctx context.Context, r failuresRequest) (any, err
 	if _, err := status.ParseConversationID(string(r.Conversation)); err != nil && r.Conversation != "" {
 		return nil, ErrBadRequest.Withf("%s", err)
 	}
-	return clusteradmin.CollectFailures(ctx, s.opts.Fleet, clusteradmin.FailureQuery{Conversation: r.Conversation, Key: r.Key, Bytes: s.maxPageBytes()}), nil
+	return s.opts.Fleet.CollectFailures(ctx, clusteradmin.FailureQuery{Conversation: r.Conversation, Key: r.Key, Bytes: s.maxPageBytes()}), nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
-	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/status"
@@ -87,7 +86,7 @@ const leftoversTimeout = 30 * time.Second
 func (a *App) purgeLeftovers(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, leftoversTimeout)
 	defer cancel()
-	if err := engine.PurgeLeftovers(limited, a.engine, a.directoryBucket.Cutoffs()); err != nil {
+	if err := a.engine.PurgeLeftovers(limited, a.directoryBucket.Cutoffs()); err != nil {
 		a.log.Warn("failed to purge the messages of deleted conversations; the next start tries again", "error", err)
 	}
 	return ctx.Err()

@@ -43,7 +43,7 @@ func publisherInbox(reply string) string {
 	return reply
 }
 
-// Failures returns this node's part of clusteradmin.CollectFailures.
+// Failures returns this node's part of Fleet.CollectFailures.
 func (n node) Failures() clusteradmin.Failures {
 	f := clusteradmin.Failures{Publishes: n.app.rejections.Recent(), Webhooks: n.app.webhookFailures.Recent()}
 	for _, s := range n.app.webhooks.Stats() {

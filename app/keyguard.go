@@ -11,7 +11,6 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
-	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,7 +35,7 @@ func (a *App) newKeyGuard() *keyguard.Guard {
 		},
 		Barrier: a.awaitSubmissions,
 		Client: func(serverID string, clientID uint64) keyguard.Client {
-			if client := engine.ActivityOf(a.engine, serverID, clientID); client != nil {
+			if client := a.engine.ActivityOf(serverID, clientID); client != nil {
 				return client
 			}
 			return nil

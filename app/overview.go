@@ -6,11 +6,9 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
-	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/platform/buildinfo"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
-	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -20,7 +18,7 @@ func (a *App) startFleet() *clusteradmin.Fleet {
 	fleet := clusteradmin.New(a.peers, self)
 	var tasks lifecycle.Group
 	tasks.Go(func() {
-		clusteradmin.SampleTraffic(fleet, tasks.Done(), func() (clusteradmin.Counters, int) { return self.counters(), metrics.OpenConnections(a.metrics) })
+		fleet.SampleTraffic(tasks.Done(), func() (clusteradmin.Counters, int) { return self.counters(), a.metrics.OpenConnections() })
 	})
 	a.steps.add("stop sampling the traffic", func(context.Context) error {
 		tasks.Stop()
@@ -70,7 +68,7 @@ func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []b
 
 func (a *App) deleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, error) {
 	reply, refusal := a.runs.DeleteRun(ctx, c, run)
-	engine.RepairIndexes(a.engine) // the caller may read the conversation next
+	a.engine.RepairIndexes() // the caller may read the conversation next
 	if refusal != nil {
 		return nil, refusal
 	}

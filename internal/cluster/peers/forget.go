@@ -10,7 +10,7 @@ import (
 const kindForget = "forget"
 
 // Running reports whether the node is this one, or is in contact with this one or a data node.
-func Running(p *Peers, node string) bool {
+func (p *Peers) Running(node string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	m := p.others[node]
@@ -24,7 +24,7 @@ func Running(p *Peers, node string) bool {
 
 // Forget makes all reachable nodes drop a lost node without waiting for SilentRetention, and
 // reports whether any of them knew it. The node is listed again if it sends a hello.
-func Forget(ctx context.Context, p *Peers, node string) (known bool) {
+func (p *Peers) Forget(ctx context.Context, node string) (known bool) {
 	replies, _ := Request[bool](ctx, p, kindForget, node)
 	return p.markRemoved(node) || slices.ContainsFunc(replies, func(r Reply[bool]) bool { return r.Value })
 }

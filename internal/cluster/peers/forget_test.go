@@ -22,7 +22,7 @@ func TestReplacedEdgeLeavesMetricsBeforeItAlerts(t *testing.T) {
 		if got := p.reachability(); !maps.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
-		if Running(p, "replaced") || !Running(p, "partitioned") {
+		if p.Running("replaced") || !p.Running("partitioned") {
 			t.Error("only the partitioned edge is running")
 		}
 	})
@@ -35,7 +35,7 @@ func TestForgetKeepsNodesThatBarrierMustWaitFor(t *testing.T) {
 		testkit.Must(t, err)
 		for _, name := range []string{"frozen", "killed", "returned"} {
 			p.handleHello(helloMessage{Node: Node{Name: name}})
-			Forget(t.Context(), p, name)
+			p.Forget(t.Context(), name)
 		}
 		if got := p.Others(); len(got) != 3 {
 			t.Errorf("just after their last messages: %v", got)

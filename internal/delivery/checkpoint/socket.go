@@ -33,8 +33,7 @@ type Socket struct {
 
 // OpenSocket returns the Socket for a new connection. Only connections with the same user and
 // client string continue each other. probe must ping the client, and call Answer if it responds.
-// It is not a method because the methods of Store are public API.
-func OpenSocket(s *Store, user status.UserID, client string, probe func()) *Socket {
+func (s *Store) OpenSocket(user status.UserID, client string, probe func()) *Socket {
 	return &Socket{store: s, entry: &socketEntry{key: Key{user, rand.Text()}, probe: probe}, client: client, openedAt: time.Now()}
 }
 

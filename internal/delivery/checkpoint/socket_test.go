@@ -16,7 +16,7 @@ func channelAt(name status.Category, seq uint64) checkpoint.Channels {
 }
 
 func openSocket(s *checkpoint.Store) *checkpoint.Socket {
-	return checkpoint.OpenSocket(s, "alice", "firefox", func() {})
+	return s.OpenSocket("alice", "firefox", func() {})
 }
 
 func closedSocket(s *checkpoint.Store, lastRef uint64, name status.Category, seq uint64) {
@@ -43,8 +43,8 @@ func TestSocketIsRecognizedByRefs(t *testing.T) {
 		"other pages": func(t *testing.T, s *checkpoint.Store) {
 			wantClaim(t, openSocket(s), 5)
 			wantClaim(t, openSocket(s), 1000)
-			wantClaim(t, checkpoint.OpenSocket(s, "bob", "firefox", nil), 6)
-			wantClaim(t, checkpoint.OpenSocket(s, "alice", "safari", nil), 6)
+			wantClaim(t, s.OpenSocket("bob", "firefox", nil), 6)
+			wantClaim(t, s.OpenSocket("alice", "safari", nil), 6)
 		},
 		"a guess takes nothing away": func(t *testing.T, s *checkpoint.Store) {
 			wantClaim(t, openSocket(s), 9, "tool@10")
@@ -94,7 +94,7 @@ func TestSocketIsClaimedOnAnotherNode(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			n := checkpoint.Nodes{"a": newStore(t, checkpoint.Options{}), "b": newStore(t, checkpoint.Options{})}.EnableBroadcasts()
 			var old *checkpoint.Socket
-			old = checkpoint.OpenSocket(n["a"], "alice", "firefox", func() {
+			old = n["a"].OpenSocket("alice", "firefox", func() {
 				switch name {
 				case "closes":
 					old.Close(6, channelAt("tool", 20))

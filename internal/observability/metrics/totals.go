@@ -53,7 +53,7 @@ func (m *Metrics) Totals() Totals {
 }
 
 // OpenConnections reads the number of client connections, without visiting each.
-func OpenConnections(m *Metrics) int { return int(sample(m.connections).GetGauge().GetValue()) }
+func (m *Metrics) OpenConnections() int { return int(sample(m.connections).GetGauge().GetValue()) }
 
 func count(c prometheus.Counter) uint64 { return uint64(sample(c).GetCounter().GetValue()) }
 

@@ -41,9 +41,8 @@ type Receiver struct {
 	LastDelivered time.Time `json:"last_delivered,omitzero"`
 }
 
-// CollectFailures adds up the failures of all nodes. It is not a method, because those of Fleet
-// are part of the public API.
-func CollectFailures(ctx context.Context, f *Fleet, q FailureQuery) Failures {
+// CollectFailures adds up the failures of all nodes.
+func (f *Fleet) CollectFailures(ctx context.Context, q FailureQuery) Failures {
 	replies, silent := peers.Request[Failures](ctx, f.peers, kindFailures, q)
 	all := Failures{Receivers: []Receiver{}, Silent: silent}
 	all.add(f.failures(q))

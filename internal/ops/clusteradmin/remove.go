@@ -22,7 +22,7 @@ type Remover struct {
 // NewRemover registers the handler for the edges' requests and returns a Remover.
 func NewRemover(p *peers.Peers, e *engine.Engine) *Remover {
 	if e.Stores() {
-		peers.Handle(p, kindMembers, func(_ context.Context, name string) (engine.Members, error) { return engine.MembersNaming(e, name) })
+		peers.Handle(p, kindMembers, func(_ context.Context, name string) (engine.Members, error) { return e.MembersNaming(name) })
 	}
 	return &Remover{p, e}
 }
@@ -37,11 +37,11 @@ func (r *Remover) RemoveMember(ctx context.Context, name string) error {
 	err := r.removeDataNode(ctx, name)
 	switch {
 	case err == nil:
-		peers.Forget(ctx, r.peers, node)
+		r.peers.Forget(ctx, node)
 	case !errors.Is(err, engine.ErrUnknownMember):
-	case peers.Running(r.peers, node):
+	case r.peers.Running(node):
 		return fmt.Errorf("%s: %w", name, engine.ErrMemberRunning)
-	case peers.Forget(ctx, r.peers, node): // an edge, or a data node that was removed before
+	case r.peers.Forget(ctx, node): // an edge, or a data node that was removed before
 		return nil
 	}
 	return err
@@ -61,5 +61,5 @@ func (r *Remover) removeDataNode(ctx context.Context, name string) error {
 		}
 	}
 	bestConnected := slices.MaxFunc(replies, func(a, b peers.Reply[engine.Members]) int { return len(a.Value.Running) - len(b.Value.Running) })
-	return engine.RemoveMemberOf(ctx, r.engine, bestConnected.Value, name)
+	return r.engine.RemoveMemberOf(ctx, bestConnected.Value, name)
 }

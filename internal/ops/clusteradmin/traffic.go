@@ -60,7 +60,7 @@ func (l *sampleLog) all() []Sample {
 
 // SampleTraffic records this node's traffic until done is closed. All nodes sample at the same
 // times of the clock, so that their samples can be added.
-func SampleTraffic(f *Fleet, done <-chan struct{}, read func() (c Counters, connections int)) {
+func (f *Fleet) SampleTraffic(done <-chan struct{}, read func() (c Counters, connections int)) {
 	before, _ := read()
 	for at := time.Now(); pause.For(done, time.Until(at.Round(sampleInterval).Add(sampleInterval))); {
 		counters, connections := read()
@@ -94,7 +94,7 @@ func sampleBetween(before, after Counters, elapsed time.Duration) Sample {
 }
 
 // CollectTraffic adds up the samples of all nodes.
-func CollectTraffic(ctx context.Context, f *Fleet) Traffic {
+func (f *Fleet) CollectTraffic(ctx context.Context) Traffic {
 	nodes := [][]Sample{f.samples.all()}
 	replies, silent := peers.Request[[]Sample](ctx, f.peers, kindTraffic, struct{}{})
 	for _, r := range replies {

@@ -18,7 +18,7 @@ func TestTrafficCovers15MinutesOfAllNodes(t *testing.T) {
 			return c, 3
 		}
 		for _, f := range []*Fleet{&a, &b} {
-			go SampleTraffic(f, t.Context().Done(), read)
+			go f.SampleTraffic(t.Context().Done(), read)
 			time.Sleep(3 * time.Second)
 		}
 		time.Sleep(time.Hour)

@@ -3,7 +3,7 @@
 // emptied a block that holds tombstones.
 //
 // Before a purge, the directory stores a Cutoff with the id. Readers skip what it covers (Lookup.Hides),
-// and each node purges that again when it has loaded its store (engine.PurgeLeftovers). See ADR 0039.
+// and each node purges that again when it has loaded its store (Engine.PurgeLeftovers). See ADR 0039.
 package cutoff
 
 import (

@@ -33,7 +33,7 @@ func blockSize(e *engine.Engine, number int) int64 {
 // publishUpToBlock returns the sequence of the first status in that block.
 func (d deletedTail) publishUpToBlock(e *engine.Engine, number int) (last uint64) {
 	for blockSize(e, number) == 0 {
-		engine.RepairIndexes(e) // also sets the size
+		e.RepairIndexes() // also sets the size
 		last = d.publish(strings.Repeat("x", 60_000))
 	}
 	return last

@@ -6,7 +6,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -18,7 +17,7 @@ func TestClientActivityIsCountedAndMuted(t *testing.T) {
 	nc := enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
 	id, err := nc.GetClientID()
 	testkit.Must(t, err)
-	a := engine.ActivityOf(e, nc.ConnectedServerId(), id)
+	a := e.ActivityOf(nc.ConnectedServerId(), id)
 	if a == nil || !a.Open() || a.ClosedByClient() {
 		t.Fatalf("an open connection has the activity %+v", a)
 	}

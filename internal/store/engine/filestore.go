@@ -2,7 +2,7 @@ package engine
 
 // RepairIndexes corrects at once what a deletion may have left wrong in this node's per-subject
 // indexes. That also happens periodically; see package filestore.
-func RepairIndexes(e *Engine) {
+func (e *Engine) RepairIndexes() {
 	e.mu.Lock()
 	maintainer := e.maintainer
 	e.mu.Unlock()

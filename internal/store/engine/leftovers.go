@@ -17,7 +17,7 @@ import (
 
 // PurgeLeftovers purges, on every node, the statuses and runs that this node has although their id's
 // cutoff covers them. It reads this node's own copies, because the others may not have had the crash.
-func PurgeLeftovers(ctx context.Context, e *Engine, cutoffs map[status.ConversationID]cutoff.Cutoff) error {
+func (e *Engine) PurgeLeftovers(ctx context.Context, cutoffs map[status.ConversationID]cutoff.Cutoff) error {
 	return errors.Join(
 		e.purgeLeftovers(ctx, natsconf.AccountStatus, natsconf.ComponentAdmin, cutoff.Statuses, cutoffs),
 		e.purgeLeftovers(ctx, natsconf.AccountState, natsconf.ComponentRuns, cutoff.Runs, cutoffs),

@@ -36,11 +36,11 @@ type Members struct {
 }
 
 // Members returns the current data nodes, as seen by this server.
-func (e *Engine) Members() (Members, error) { return MembersNaming(e, "") }
+func (e *Engine) Members() (Members, error) { return e.MembersNaming("") }
 
 // MembersNaming is like Members, but also resolves the peer ID of the name known. nats-server has
 // only the peer ID of a node that has been down since this server started.
-func MembersNaming(e *Engine, known string) (m Members, err error) {
+func (e *Engine) MembersNaming(known string) (m Members, err error) {
 	srv := e.running()
 	if srv == nil {
 		return m, ErrNotRunning
@@ -75,16 +75,16 @@ func MembersNaming(e *Engine, known string) (m Members, err error) {
 // as soon as a node with another name is available. The same name is rejected for five minutes
 // (nats-server 2.15.2).
 func (e *Engine) RemoveMember(ctx context.Context, name string) error {
-	m, err := MembersNaming(e, name)
+	m, err := e.MembersNaming(name)
 	if err != nil {
 		return err
 	}
-	return RemoveMemberOf(ctx, e, m, name)
+	return e.RemoveMemberOf(ctx, m, name)
 }
 
 // RemoveMemberOf is like RemoveMember, given a data node's result of MembersNaming. It also
 // works on an edge.
-func RemoveMemberOf(ctx context.Context, e *Engine, m Members, name string) error {
+func (e *Engine) RemoveMemberOf(ctx context.Context, m Members, name string) error {
 	switch {
 	case slices.Contains(m.Running, name):
 		return fmt.Errorf("%s: %w", name, ErrMemberRunning)

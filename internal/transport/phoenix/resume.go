@@ -50,7 +50,7 @@ func (r *resumption) begin(client string) {
 	defer r.mu.Unlock()
 	r.channels = map[status.ConversationID]*resumable{}
 	if store := s.endpoint.deps.Checkpoints; store != nil {
-		r.saved = checkpoint.OpenSocket(store, s.Grant().User, client, r.probe)
+		r.saved = store.OpenSocket(s.Grant().User, client, r.probe)
 		r.claimUntil = time.Now().Add(rejoinWindow)
 		r.scheduleAckLocked()
 	}
