@@ -24,8 +24,8 @@ func (a *App) startTracing(ctx context.Context) error {
 		a.log.Warn("tracing is off: the exporter failed to start", "error", err)
 		return nil
 	}
-	//lint:ignore SA1019 deprecated only for other modules
 	a.tracing = tracer
+	//lint:ignore SA1019 deprecated only for other modules
 	a.opts.Broadcaster.Tracer = tracer
 	a.steps.add("export the remaining spans", tracer.Stop)
 	return nil
