@@ -7,14 +7,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -368,15 +366,3 @@ func (s *jobScenario) describe(j *scenarioJob) string {
 }
 
 func (s *jobScenario) run(id string) status.Run { return s.server.storedRun(s.t, id) }
-
-// storedRun returns a run of c1, or the zero value if there is none.
-func (s *statuswire) storedRun(t *testing.T, id string) (run status.Run) {
-	t.Helper()
-	token, err := keys.ReadToken(keys.Dir(s.DataDir), "service")
-	testkit.Must(t, err)
-	testkit.Eventually(t, "run "+id+" can be read", func() bool {
-		code, body := s.get(t, "/v1/conversations/c1/runs/"+id, token)
-		return code == http.StatusNotFound || code == http.StatusOK && json.Unmarshal([]byte(body), &run) == nil
-	})
-	return run
-}
