@@ -123,8 +123,9 @@ def test_a_pools_children_write_to_the_current_attempt(server, sw, c, tmp_path, 
 
 
 POOL_LOG = """
-import logging, multiprocessing, sys, statuswire
+import logging, multiprocessing, sys, warnings, statuswire
 
+warnings.filterwarnings("error", "pickle", DeprecationWarning)  # what a later Python cannot pickle
 sw = statuswire.Client()
 logging.root.addHandler(statuswire.LogHandler(sw, sys.argv[1]))
 

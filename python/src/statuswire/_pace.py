@@ -1,7 +1,5 @@
 """When outboxes send the text that they have merged."""
 
-import itertools
-
 _SLOT_SECONDS = 0.02
 _MAX_PACED_SECONDS = 1.0
 
@@ -23,10 +21,12 @@ class Pace:
         self.interval = interval
         self._is_fixed = is_fixed
         self._wanted = 0.0
-        self._slots = itertools.count()
+        self._next_slot = 0  # a client must be picklable, which itertools.count is not in Python 3.14
 
     def take_slot(self) -> int:
-        return next(self._slots)
+        slot = self._next_slot
+        self._next_slot += 1
+        return slot
 
     def follow(self, flush_ms: object) -> None:
         """Takes the field of an acknowledgement."""
