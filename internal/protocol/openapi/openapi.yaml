@@ -144,12 +144,14 @@ paths:
     post:
       operationId: publishBatch
       summary: Publish independent statuses to any conversations
-      description: Each is stored or rejected as in a request of its own, in no particular order.
+      # Prefer is not listed as a parameter, because that would change the call in generated clients.
+      description: |
+        Each is stored or rejected as in a request of its own, in no particular order.
+
+        With the header `Prefer: wait=0`, a status that needs a lookup is not stored, and its result has `alone`.
       tags: [publish]
       security: [{keyToken: []}]
       x-roles: [service]
-      parameters:
-        - {name: Prefer, in: header, description: "With `wait=0`, a status that needs a lookup is not stored, and its result has `alone`.", schema: {type: string}}
       requestBody:
         required: true
         content:
