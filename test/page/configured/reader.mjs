@@ -17,7 +17,7 @@ const allShow = (selector, pattern) => Promise.all(tabs.map((tab) => shows(tab.l
 async function decide(button, state, text) {
   const newest = "article:first-child";
   const [heading, output, actions] = (await page.locator("statuswire-run").count()) > 0
-    ? [`${newest} .head`, `${newest} .text`, `${newest} .button:visible`]
+    ? [`${newest} .head`, `${newest} .text`, `${newest} .button:not(.tool):visible`] // a log keeps its tools
     : ["#state", "#text", "#actions"];
   await allShow(heading, /^Deploy(: w|W)aiting/);
   await page.reload();
