@@ -142,7 +142,7 @@ func (c *capacityTarget) try(ctx context.Context, answers int, duration time.Dur
 	case viaBufferedPart:
 		target.write, err = e.startGoWorker(ctx, c.statuswire, run, load)
 	default:
-		target.write, err = e.startMergingWorker(ctx, c.servers[0].(*batchPublisher), load, mergeIntervals[c.via])
+		target.write = e.startMergingWorker(ctx, c.servers[0].(*batchPublisher), load, mergeIntervals[c.via])
 	}
 	if err = cmp.Or(err, sleep(ctx, propagationDelay)); err != nil {
 		return t, err

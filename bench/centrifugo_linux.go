@@ -69,12 +69,13 @@ func (e *env) startCentrifugo(name string, opts Options) (_ server, err error) {
 	if err := s.launch(); err != nil {
 		return nil, err
 	}
+	pool.host = s.address
 	// With few subjects, concurrent requests would reorder the statuses of a subject.
 	fewSubjects := row.Subjects < poolSize && row.Sockets > row.Subjects
 	if row.Rate >= batchRate || fewSubjects {
-		return &batchPublisher{centrifugoPublisher: s}, s.dial(s.address)
+		return &batchPublisher{centrifugoPublisher: s}, nil
 	}
-	return s, s.dial(s.address)
+	return s, nil
 }
 
 // withRedis adds CentrifugoRedis to servers that include Centrifugo, if there is a redis-server.
@@ -214,7 +215,7 @@ func (s *batchPublisher) publish(number int, payload []byte) error {
 }
 
 func (s *batchPublisher) beforeWait(ctx context.Context) error {
-	if len(s.idle) < s.conns { // a request is in flight
+	if s.hasPending() {
 		return nil
 	}
 	return s.send(ctx)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/gateway"
 )
 
 func TestRunMeasuresPhoenixDeliveryAndHTTPPublishing(t *testing.T) {
@@ -38,6 +39,27 @@ func TestRunMeasuresPhoenixDeliveryAndHTTPPublishing(t *testing.T) {
 	var text strings.Builder
 	if err := publish.PrintPublish(&text); err != nil || !strings.Contains(text.String(), "\n| ndjson ") {
 		t.Errorf("%v: %s", err, &text)
+	}
+}
+
+// The second server is idle during the first one's warm-up, for longer than it waits for a request.
+func TestPublishRoundStartsLongAfterItsServer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds the binary and takes some seconds")
+	}
+	t.Parallel()
+	report, err := bench.RunPublish(t.Context(), bench.Options{
+		Row:        bench.Row{Name: "tiny", Sockets: 4, Subjects: 2, Rate: 20},
+		Servers:    []string{bench.NDJSON, bench.HTTP},
+		Statuswire: build(t),
+		Self:       os.Args[0],
+		WarmUp:     gateway.DefaultOptions().ConnectTimeout + time.Second,
+		Duration:   100 * time.Millisecond,
+		Rounds:     1,
+		Log:        t.Output(),
+	})
+	if err != nil || len(report.Servers[1].Rounds) != 1 {
+		t.Fatalf("%+v, %v", report, err)
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *httpBatchPublisher) publish(number int, payload []byte) error {
 }
 
 func (s *httpBatchPublisher) beforeWait(ctx context.Context) error {
-	if len(s.pool.idle) < s.pool.conns { // a request is in flight
+	if s.pool.hasPending() {
 		return nil
 	}
 	return s.send(ctx)
@@ -44,5 +44,3 @@ func (s *httpBatchPublisher) send(ctx context.Context) error {
 func (s *httpBatchPublisher) flush(ctx context.Context) error {
 	return cmp.Or(s.send(ctx), s.pool.flush(ctx))
 }
-
-func (s *httpBatchPublisher) redial() error { return s.pool.redial() }

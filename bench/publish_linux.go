@@ -55,11 +55,12 @@ func (e *env) startHTTPPublisher(ctx context.Context, name, via string, opts Opt
 		return nil, err
 	}
 	api := httpTarget{s, strings.TrimPrefix(s.endpoints.HTTP, "http://"), bearer(token)}
+	pool.host = api.address
 	if via == HTTP {
-		return &httpPublisher{api, pool}, pool.dial(api.address)
+		return &httpPublisher{api, pool}, nil
 	}
 	if via == httpBatches {
-		return &httpBatchPublisher{httpPublisher: &httpPublisher{api, pool}}, pool.dial(api.address)
+		return &httpBatchPublisher{httpPublisher: &httpPublisher{api, pool}}, nil
 	}
 	streams := map[int]*ndjsonStream{}
 	e.onStop(func() {

@@ -11,25 +11,31 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
+)
+
+const (
+	// poolSize is the number of connections, and so of pending requests.
+	poolSize = 16
+	// maxIdleTime is how long an unused connection is kept. Statuswire closes it after a minute.
+	maxIdleTime = 30 * time.Second
 )
 
 // requestPool sends HTTP requests on kept-alive connections. The publisher writes each
 // request itself, on the first idle connection, and does not wait for the response.
 type requestPool struct {
-	host    string
-	conns   int
+	host    string           // the server's address; set it before the first request
 	idle    chan *pooledConn // connections without a pending request
 	readers sync.WaitGroup
 	failure loadtest.FirstError
 }
 
-// poolSize is the number of connections, and so of pending requests.
-const poolSize = 16
-
 type pooledConn struct {
-	conn    net.Conn
+	conn    net.Conn // nil before the first request
+	in      *bufio.Reader
+	usedAt  time.Time
 	request []byte
 	sent    chan struct{} // signalled after each request
 }
@@ -38,28 +44,23 @@ type pooledConn struct {
 // so that the server is stopped first, which fails any pending requests.
 func (e *env) newRequestPool() *requestPool {
 	pool := &requestPool{idle: make(chan *pooledConn, poolSize)}
+	for range poolSize {
+		c := &pooledConn{sent: make(chan struct{}, 1)}
+		pool.readers.Go(func() { pool.read(c) }) // returns after closeConns
+		pool.idle <- c
+	}
 	e.onStop(pool.closeConns)
 	return pool
-}
-
-func (p *requestPool) dial(address string) error {
-	p.host = address
-	for range poolSize {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			return err
-		}
-		c := &pooledConn{conn: conn, sent: make(chan struct{}, 1)}
-		p.conns++
-		p.readers.Go(func() { p.read(c) }) // returns after closeConns
-		p.idle <- c
-	}
-	return nil
 }
 
 // post sends a JSON body. credentials is a header line without its CRLF.
 func (p *requestPool) post(path, credentials string, body []byte) error {
 	c := <-p.idle
+	if err := c.ensureOpen(p.host); err != nil {
+		p.idle <- c
+		return err
+	}
+	c.usedAt = time.Now()
 	c.request = fmt.Appendf(c.request[:0], "POST %s HTTP/1.1\r\nHost: %s\r\n%s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
 		path, p.host, credentials, len(body), body)
 	_, err := c.conn.Write(c.request)
@@ -67,11 +68,35 @@ func (p *requestPool) post(path, credentials string, body []byte) error {
 	return err
 }
 
+// ensureOpen dials unless the connection was used recently. Call it only to send a request:
+// Statuswire closes a new connection after five seconds without one.
+func (c *pooledConn) ensureOpen(address string) error {
+	if c.conn != nil && time.Since(c.usedAt) < maxIdleTime {
+		return nil
+	}
+	conn, err := net.Dial("tcp", address)
+	if err != nil {
+		return err
+	}
+	c.close()
+	c.conn = conn
+	c.in = bufio.NewReader(conn)
+	return nil
+}
+
+func (c *pooledConn) close() {
+	if c.conn != nil {
+		_ = c.conn.Close()
+	}
+}
+
+// hasPending reports whether a request is waiting for its response.
+func (p *requestPool) hasPending() bool { return len(p.idle) < poolSize }
+
 // read reads the responses on one connection.
 func (p *requestPool) read(c *pooledConn) {
-	in := bufio.NewReader(c.conn)
 	for range c.sent {
-		_, err := readPublishResponse(in)
+		_, err := readPublishResponse(c.in)
 		p.failure.Record(err)
 		p.idle <- c
 	}
@@ -99,7 +124,7 @@ func (p *requestPool) flush(ctx context.Context) error {
 			p.idle <- c
 		}
 	}()
-	for len(all) < p.conns {
+	for len(all) < poolSize {
 		select {
 		case c := <-p.idle:
 			all = append(all, c)
@@ -112,9 +137,9 @@ func (p *requestPool) flush(ctx context.Context) error {
 
 // closeConns closes each connection as soon as it is idle.
 func (p *requestPool) closeConns() {
-	for ; p.conns > 0; p.conns-- {
+	for range poolSize {
 		c := <-p.idle
-		_ = c.conn.Close()
+		c.close()
 		close(c.sent)
 	}
 	p.readers.Wait()
@@ -126,10 +151,4 @@ func errorInBody(body []byte) error {
 		return fmt.Errorf("the server rejected a publish: %.300s", body)
 	}
 	return nil
-}
-
-// redial replaces the connections, which the server may have closed while they were idle.
-func (p *requestPool) redial() error {
-	p.closeConns()
-	return p.dial(p.host)
 }

@@ -58,11 +58,6 @@ func (e *env) measureDelivery(ctx context.Context, t *target, opts Options, roun
 	if t.row.messagesIn(opts.durationOf(round)) == 0 {
 		return nil
 	}
-	if pool, ok := t.server.(interface{ redial() error }); ok {
-		if err := pool.redial(); err != nil {
-			return err
-		}
-	}
 	runtime.GC() // now, so that it does not run during the measurement
 	m, err := t.measureRound(ctx, opts, round)
 	if err == nil && round != warmUpRound {

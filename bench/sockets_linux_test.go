@@ -73,9 +73,7 @@ func TestCentrifugoPublisherPostsEachStatusAndReportsErrors(t *testing.T) {
 	defer server.Close()
 	e := &env{}
 	s := &centrifugoPublisher{&centrifugoServer{address: server.Listener.Addr().String(), key: "key", subjects: 2}, e.newRequestPool()}
-	if err := s.dial(s.address); err != nil {
-		t.Fatal(err)
-	}
+	s.host = s.address
 	defer e.stop()
 	for n := range 40 {
 		if err := s.publish(n, []byte(`{"a":1}`)); err != nil {

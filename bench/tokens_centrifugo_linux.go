@@ -22,10 +22,7 @@ type mergedText struct {
 
 // startMergingWorker merges tokens for Centrifugo with the buffer of the Go library. As there, each
 // answer has one message in flight.
-func (e *env) startMergingWorker(ctx context.Context, s *batchPublisher, opts TokensOptions, interval time.Duration) (tokenWorker, error) {
-	if err := s.redial(); err != nil {
-		return nil, err
-	}
+func (e *env) startMergingWorker(ctx context.Context, s *batchPublisher, opts TokensOptions, interval time.Duration) tokenWorker {
 	workerCtx, stop := context.WithCancel(ctx)
 	waiting := make(chan mergedText, opts.Runs)
 	var pace textbuffer.Pace
@@ -45,7 +42,7 @@ func (e *env) startMergingWorker(ctx context.Context, s *batchPublisher, opts To
 			}
 		}, pace.NewSchedule(), mergeBytes)
 		return func(token []byte) (int, error) { return buffer.Write(workerCtx, "answer", token) }, buffer.Flush
-	}), nil
+	})
 }
 
 // sendMerged sends whatever is waiting as one batch, until stop is closed.

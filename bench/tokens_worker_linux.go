@@ -39,9 +39,6 @@ func (e *env) startTokenWorker(ctx context.Context, s server, via string, opts T
 	return func(ctx context.Context, first, count int) error {
 		schedule := opts.schedule(count)
 		if b, ok := s.(*batchPublisher); ok {
-			if err := b.redial(); err != nil { // its connections were idle during the other rows
-				return err
-			}
 			schedule.BeforeWait = func() error { return b.beforeWait(ctx) }
 		}
 		err := schedule.Run(ctx, func(i int, _ time.Time) error {
