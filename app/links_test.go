@@ -116,10 +116,11 @@ func (s sharedLogs) openTogether(run string, wantBytes int) {
 	viewers.Wait()
 }
 
-func TestOneLinkServesManyViewers(t *testing.T) {
+func TestViewersOfOneLinkReadSmallLogTogether(t *testing.T) {
+	const logBytes = 16_000
 	s := newSharedLogs(t)
-	s.write("build", 3*shortLogBytes)
-	s.openTogether("build", 3*shortLogBytes)
+	s.write("build", logBytes)
+	s.openTogether("build", logBytes)
 }
 
 func TestTailFollowsGrowingAndRestartedLog(t *testing.T) {
