@@ -106,16 +106,26 @@ func inspect(srv *server.Server, s stream) watchdog.Fault {
 	if config == nil || !srv.JetStreamEnabled() { // for example after a write failed with a permission error
 		return watchdog.Fault{Cause: causeShutDown, Stays: true}
 	}
-	health := streamHealth(srv, s.account, s.name, false)
 	if srv.JetStreamIsClustered() {
-		// In a cluster, a stream that is stored on other nodes or is catching up is not a
-		// fault.
-		if strings.Contains(health.Error, "write error") {
-			return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
-		}
+		return inspectReplica(srv, s)
+	}
+	health := streamHealth(srv, s.account, s.name, false)
+	return faultOf(health, filepath.Join(config.StoreDir, s.account, "streams", s.name))
+}
+
+// inspectReplica checks a stream in a cluster. It is not a fault if the stream is stored on other
+// nodes, is being restored or is catching up.
+func inspectReplica(srv *server.Server, s stream) watchdog.Fault {
+	// A restored replica gets its Raft group when the restore is complete. A health check before
+	// that has a data race on streamAssignment.Restore (nats-server 2.15.3 and 2.15.4).
+	if own, _ := detailOf(srv, s); own.RaftGroup == "" {
 		return watchdog.Fault{}
 	}
-	return faultOf(health, filepath.Join(config.StoreDir, s.account, "streams", s.name))
+	health := streamHealth(srv, s.account, s.name, false)
+	if !strings.Contains(health.Error, "write error") {
+		return watchdog.Fault{}
+	}
+	return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
 }
 
 // faultOf combines the server's health report with a check of the stream's directory.
