@@ -4,6 +4,7 @@ package broadcaster_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -32,6 +33,10 @@ func (s scenario) wantPart(run status.Run, part, want string) {
 	if got := run.Parts[part]; got != want {
 		s.Errorf("the part %s is %.200q, want %.200q", part, got, want)
 	}
+}
+
+func nestedArrays(levels int) json.RawMessage {
+	return json.RawMessage(strings.Repeat("[", levels) + strings.Repeat("]", levels))
 }
 
 // TestJobs has what job_outcomes.json does not.
@@ -162,6 +167,19 @@ var jobScenarios = map[string]func(scenario){
 		s.wantEnd("job", status.RunCompleted, "")
 		if err := s.job(s.forbiddenWork, opts); got != large || err == nil || !strings.Contains(err.Error(), "not stored") {
 			s.Errorf("a result of %d bytes, and then the error %v", len(got), err)
+		}
+	},
+	"a result of 62 levels is stored": func(s scenario) {
+		result := nestedArrays(62)
+		testkit.Must(s, s.job(func(context.Context, *broadcaster.Job) (any, error) { return result, nil }))
+		if run := s.wantEnd("job", status.RunCompleted, ""); string(run.Result) != string(result) {
+			s.Errorf("the stored result is %s", run.Result)
+		}
+	},
+	"a result of 63 levels is left out": func(s scenario) {
+		testkit.Must(s, s.job(func(context.Context, *broadcaster.Job) (any, error) { return nestedArrays(63), nil }))
+		if run := s.wantEnd("job", status.RunCompleted, ""); string(run.Result) != `{"result_omitted":true}` {
+			s.Errorf("the stored result is %s", run.Result)
 		}
 	},
 	"a goroutine that exits has failed": func(s scenario) {

@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"errors"
+	"fmt"
 	"reflect"
 	"strings"
 	"testing"
@@ -54,6 +55,33 @@ func TestWrongTypeOfABooleanFieldNamesItsValues(t *testing.T) {
 			if want := name + " has the wrong type: use true or false"; err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %q", value, err, want)
 			}
+		}
+	}
+}
+
+// An event holds each of these values two levels down, and must still be a valid status.
+func TestValueMayNest62Levels(t *testing.T) {
+	for field, tc := range map[string]struct {
+		role    state.Role
+		request string
+	}{
+		"metadata":     {state.RoleService, `{"op":"start","run":"r","metadata":%s}`},
+		"error":        {state.RoleService, `{"op":"end","run":"r","state":"failed","error":%s}`},
+		"result":       {state.RoleService, `{"op":"end","run":"r","state":"completed","result":%s}`},
+		"typed_result": {state.RoleService, `{"op":"end","run":"r","state":"completed","typed_result":%s}`},
+		"value":        {state.RoleUser, `{"op":"answer","run":"r","question":"q","value":%s}`},
+	} {
+		parse := func(levels int) *status.Error {
+			value := strings.Repeat(`{"a":`, levels) + "1" + strings.Repeat("}", levels)
+			_, err := state.ParseRequest(fmt.Appendf(nil, tc.request, value), tc.role, false)
+			return err
+		}
+		if err := parse(62); err != nil {
+			t.Errorf("%s with 62 levels: %v", field, err)
+		}
+		err := parse(63)
+		if err == nil || !errors.Is(err, status.ErrTooDeep) || !strings.Contains(err.Error(), "deeper than 62 levels") {
+			t.Errorf("%s with 63 levels: %v", field, err)
 		}
 	}
 }
