@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
@@ -105,12 +104,9 @@ func (j *Job) complete(request status.RunRequest, result any) error {
 	return j.decodeResult(data)
 }
 
-// isStorableResult checks the size of a result, and its depth inside the two levels that enclose it.
+// isStorableResult reports whether the server accepts a result of this size and depth.
 func isStorableResult(data []byte) bool {
-	if len(data) > runop.MaxResultBytes {
-		return false
-	}
-	return status.WellFormed(slices.Concat([]byte(`{"a":[`), data, []byte(`]}`)))
+	return len(data) <= runop.MaxResultBytes && runop.IsWithinDepth(data)
 }
 
 // leave sends the last request. The run is zero if that has failed.

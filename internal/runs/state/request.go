@@ -112,9 +112,8 @@ func compactRawFields(r *status.RunRequest) *status.Error {
 			continue
 		}
 		*raw = compact.Bytes()
-		// An event holds the value two levels down.
-		if !status.WellFormed(slices.Concat([]byte(`{"a":[`), *raw, []byte(`]}`))) {
-			return status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", status.MaxDepth-2)
+		if !runop.IsWithinDepth(*raw) {
+			return status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", runop.MaxValueDepth)
 		}
 	}
 	return nil
