@@ -66,23 +66,13 @@ func (e *Engine) Troubled() <-chan struct{} { return e.errorLogged }
 // directory, which takes about 0.1 ms, but blocks if the disk hangs.
 func (e *Engine) Inspect() (faults []watchdog.Fault) {
 	srv, log := e.runningWithLog()
+	if srv != nil && !e.conf.IsDataNode() {
+		return nil // an edge stores no streams
+	}
 	for _, s := range e.streams() {
 		fault := watchdog.Fault{Cause: "the NATS server is not running", Stays: true}
-		if srv != nil && !e.conf.IsDataNode() {
-			continue // an edge stores no streams
-		}
 		if srv != nil {
-			fault = inspect(srv, s)
-			if logged := log.lastWriteError(); fault.Cause == causeShutDown && logged != "" {
-				fault.Cause = watchdog.Cause(logged)
-				fault.Detail = logged
-			}
-			if logged := log.writeError(s.name); logged != "" && !fault.Stays {
-				fault = watchdog.Fault{Cause: watchdog.Cause(logged), Detail: logged, Stays: true}
-			}
-			if err := log.load.err(); err != nil && !fault.Stays {
-				fault = watchdog.Fault{Cause: "stored data could not be read", Detail: err.Error(), Stays: true}
-			}
+			fault = withLoggedError(inspect(srv, s), log, s.name)
 		}
 		if fault.Cause == "" {
 			continue
@@ -99,6 +89,29 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 // causeShutDown is the cause reported when the server has disabled JetStream without logging
 // why.
 const causeShutDown = "JetStream has shut down"
+
+// withLoggedError adds what only the server's log shows: why JetStream shut down, and errors that
+// the inspection did not find.
+func withLoggedError(fault watchdog.Fault, log *serverLog, stream string) watchdog.Fault {
+	if logged := log.lastWriteError(); fault.Cause == causeShutDown && logged != "" {
+		return writeFault(logged)
+	}
+	if fault.Stays {
+		return fault
+	}
+	if logged := log.writeError(stream); logged != "" {
+		return writeFault(logged)
+	}
+	if err := log.load.err(); err != nil {
+		return watchdog.Fault{Cause: "stored data could not be read", Detail: err.Error(), Stays: true}
+	}
+	return fault
+}
+
+// writeFault returns the fault for a write error, which only a restart clears.
+func writeFault(text string) watchdog.Fault {
+	return watchdog.Fault{Cause: watchdog.Cause(text), Detail: text, Stays: true}
+}
 
 // inspect checks one stream. The fault's Cause is empty if the stream is healthy.
 func inspect(srv *server.Server, s stream) watchdog.Fault {
@@ -121,11 +134,15 @@ func inspectReplica(srv *server.Server, s stream) watchdog.Fault {
 	if own, _ := detailOf(srv, s); own.RaftGroup == "" {
 		return watchdog.Fault{}
 	}
-	health := streamHealth(srv, s.account, s.name, false)
-	if !strings.Contains(health.Error, "write error") {
-		return watchdog.Fault{}
+	if health := streamHealth(srv, s.account, s.name, false); hasWriteError(health) {
+		return writeFault(health.Error)
 	}
-	return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
+	return watchdog.Fault{}
+}
+
+// hasWriteError reports whether the stream's store has failed to write.
+func hasWriteError(health *server.HealthStatus) bool {
+	return strings.Contains(health.Error, "write error")
 }
 
 // faultOf combines the server's health report with a check of the stream's directory.
@@ -141,8 +158,8 @@ func faultOf(health *server.HealthStatus, dir string) watchdog.Fault {
 		return watchdog.Fault{Cause: watchdog.Cause(err.Error()), Detail: err.Error()}
 	case health.Status == "ok":
 		return watchdog.Fault{}
-	case strings.Contains(health.Error, "write error"):
-		return watchdog.Fault{Cause: watchdog.Cause(health.Error), Detail: health.Error, Stays: true}
+	case hasWriteError(health):
+		return writeFault(health.Error)
 	case healthSkipped(health): // happens on a busy machine; wait for the next inspection
 		return watchdog.Fault{}
 	case health.StatusCode != http.StatusNotFound:
