@@ -66,15 +66,17 @@ func (g *Guard) Watch(peerUnreachable func() bool) {
 	})
 }
 
+// reachesLeader needs the watch too. A node that cannot reach this one acknowledges revocations
+// without it, so reading them from the leader with the next probe would be too late.
 func (g *Guard) reachesLeader() bool {
 	ctx, cancel := context.WithTimeout(g.tasks.Context(), probeTimeout)
 	defer cancel()
-	return g.deps.Ring.Confirm(ctx) == nil
+	return g.deps.Ring.ConfirmWatch(ctx) == nil
 }
 
 func (g *Guard) catchUp(d *stalePeriod) {
 	defer d.cancel()
-	for g.deps.Ring.Confirm(d.ctx) != nil {
+	for g.deps.Ring.ConfirmWatch(d.ctx) != nil {
 		if !pause.For(d.ctx.Done(), retryDelay) {
 			return
 		}

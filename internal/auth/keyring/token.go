@@ -38,6 +38,9 @@ func (r *Ring) Confirm(ctx context.Context, names ...string) error {
 	return r.bucket.Confirm(ctx, names...)
 }
 
+// ConfirmWatch is like Confirm for all keys, but fails while changes are slow to reach OnChange.
+func (r *Ring) ConfirmWatch(ctx context.Context) error { return r.bucket.ConfirmWatch(ctx) }
+
 // WasRevoked reports whether a key of that name existed and has been deleted.
 func (r *Ring) WasRevoked(name Name) bool {
 	e := r.bucket.Get(string(name))

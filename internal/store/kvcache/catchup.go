@@ -16,6 +16,22 @@ import (
 
 var errOutdatedReply = errors.New("the reply came from a server that has missed writes")
 
+// fetchAll is like fetchUpTo, but also finds the keys that are written again meanwhile, and so move
+// beyond revision. It continues until the bucket has no newer write, or the watch has caught up.
+func (b *Bucket[T]) fetchAll(ctx context.Context, revision uint64) error {
+	for b.view.revision() < revision {
+		if err := b.fetchUpTo(ctx, revision); err != nil {
+			return err
+		}
+		newest, err := b.committedRevision(ctx)
+		if err != nil || newest == revision {
+			return err
+		}
+		revision = newest
+	}
+	return nil
+}
+
 // fetchUpTo reads from the leader all writes up to revision that the view lacks. Concurrent
 // callers share the work.
 func (b *Bucket[T]) fetchUpTo(ctx context.Context, revision uint64) error {

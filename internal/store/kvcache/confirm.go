@@ -25,24 +25,44 @@ func (b *Bucket[T]) Confirm(ctx context.Context, keys ...string) error {
 	}
 }
 
-// confirmOnce waits for the watch before it can fail with errOutdatedReply, so a retry needs no delay.
-func (b *Bucket[T]) confirmOnce(ctx context.Context, keys []string) error {
+// ConfirmWatch is like Confirm for all keys, but fails if the watch does not deliver the writes
+// promptly. A caller that relies on OnChange needs this.
+func (b *Bucket[T]) ConfirmWatch(ctx context.Context) error {
+	if b.leader == nil {
+		return nil
+	}
+	_, err := b.awaitWatch(ctx)
+	return err
+}
+
+// awaitWatch returns the bucket's last revision, with errBehind if the watch is slow to reach it.
+func (b *Bucket[T]) awaitWatch(ctx context.Context) (uint64, error) {
 	if err := b.Current(ctx); err != nil {
-		return err
+		return 0, err
 	}
 	revision, err := b.committedRevision(ctx)
 	if err != nil {
-		return unavailable(fmt.Errorf("read from the leader of bucket %s: %w", b.name, err))
+		return 0, unavailable(fmt.Errorf("read from the leader of bucket %s: %w", b.name, err))
 	}
-	shortCtx, cancel := context.WithTimeout(ctx, watchLagTimeout)
+	ctx, cancel := context.WithTimeout(ctx, watchLagTimeout)
 	defer cancel()
-	if b.view.await(shortCtx, revision) == nil {
-		return nil
+	if b.view.await(ctx, revision) != nil {
+		return revision, unavailable(errBehind)
 	}
+	return revision, nil
+}
+
+// confirmOnce waits for the watch before it can fail with errOutdatedReply, so a retry needs no delay.
+func (b *Bucket[T]) confirmOnce(ctx context.Context, keys []string) error {
+	revision, err := b.awaitWatch(ctx)
+	if !errors.Is(err, errBehind) {
+		return err
+	}
+	fetch := b.fetchUpTo
 	if len(keys) == 0 {
-		return unavailable(errBehind)
+		fetch = b.fetchAll
 	}
-	if err := b.fetchUpTo(ctx, revision); err != nil { // the watch may be served by a lost node
+	if err := fetch(ctx, revision); err != nil { // the watch may be served by a slow or lost node
 		return unavailable(fmt.Errorf("catch up with the leader of bucket %s: %w", b.name, err))
 	}
 	for _, key := range keys { // a key that was written again meanwhile is now beyond revision

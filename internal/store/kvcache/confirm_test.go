@@ -19,11 +19,48 @@ func TestConfirmSeesDeletionMissedByWatch(t *testing.T) {
 	pauseWatches(t, e)
 	remote, _ := open(t, e, silentPeers)
 	put(t, remote, "key", "")
-	if err := local.Confirm(t.Context()); err == nil && local.Get("key").State != kvcache.Absent {
-		t.Error("a stale view was confirmed")
-	}
 	if err := local.Confirm(t.Context(), "key"); err != nil || local.Get("key").State != kvcache.Absent {
 		t.Errorf("got %+v, %v", local.Get("key"), err)
+	}
+}
+
+func TestConfirmOfAllKeysDoesNotNeedWatch(t *testing.T) {
+	t.Parallel()
+	n := startLaggingNode(t)
+	put(t, n.remote, "key", "")
+	put(t, n.remote, "new", "one")
+
+	testkit.Must(t, n.Confirm(t.Context()))
+	if n.Get("key").State != kvcache.Absent || n.Get("new").Value != "one" {
+		t.Errorf("confirmed %+v and %+v", n.Get("key"), n.Get("new"))
+	}
+}
+
+func TestConfirmWatchFailsUntilWatchCatchesUp(t *testing.T) {
+	t.Parallel()
+	n := startLaggingNode(t)
+	testkit.Must(t, n.ConfirmWatch(t.Context()))
+	put(t, n.remote, "key", "")
+
+	testkit.Must(t, n.Confirm(t.Context()))
+	if err := n.ConfirmWatch(t.Context()); !errors.Is(err, kvcache.ErrUnavailable) {
+		t.Errorf("got %v from a paused watch", err)
+	}
+	n.MarkStale() // replaces the watch
+	testkit.Eventually(t, "the watch is confirmed", func() bool { return n.ConfirmWatch(t.Context()) == nil })
+}
+
+func TestCatchUpFindsKeyThatWasWrittenAgain(t *testing.T) {
+	t.Parallel()
+	n := startLaggingNode(t)
+	put(t, n.remote, "key", "two")
+	put(t, n.remote, "other", "one")
+	committed := n.remote.Get("other").Revision
+	put(t, n.remote, "key", "three") // removes "two" from the bucket
+
+	testkit.Must(t, n.FetchAll(t.Context(), committed))
+	if got := n.Get("key"); got.Value != "three" {
+		t.Errorf("got %+v", got)
 	}
 }
 

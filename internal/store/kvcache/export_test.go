@@ -15,6 +15,11 @@ func (b *Bucket[T]) SimulateStall() { b.stalls.Reset(time.Now().Add(-fence.Stall
 // ReadLeaderFrom sends the bucket's requests for single messages to another server.
 func (b *Bucket[T]) ReadLeaderFrom(nc *nats.Conn) { b.leader.nc = nc }
 
+// FetchAll catches up with the leader as Confirm does once it knows the committed revision.
+func (b *Bucket[T]) FetchAll(ctx context.Context, revision uint64) error {
+	return b.fetchAll(ctx, revision)
+}
+
 // RevisionToLoad returns the revision that a load would have to reach.
 func (b *Bucket[T]) RevisionToLoad(ctx context.Context) (uint64, error) {
 	w, err := b.openWatch(ctx)
