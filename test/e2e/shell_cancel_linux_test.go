@@ -102,6 +102,28 @@ func TestShellExecReportsHowCancelledCommandEnded(t *testing.T) {
 	}
 }
 
+// The command shares a CPU with busy loops that it cannot preempt, so it is slow to act on a signal.
+// Inside sigwait, its signal mask is empty.
+func TestShellSlowCommandThatAwaitsSignalIsNotReportedKilled(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	job := r.start(t, `cpu=$(python3 -c 'import os; print(min(os.sched_getaffinity(0)))')
+		$EXEC --grace 1h --id r -- taskset -c $cpu chrt --batch 0 python3 -c 'import os, signal as s; s.pthread_sigmask(s.SIG_BLOCK,[15]); print(os.getpid(),file=open("pid","w"),flush=True); s.sigwait([15])' &
+		exec=$!
+		until [ -s pid ] && grep -q '^SigBlk:\s0*$' /proc/$(cat pid)/status; do sleep 0.05; done
+		for _ in 1 2 3 4; do taskset -c $cpu sh -c 'while :; do :; done' & loops+=" $!"; done
+		trap "kill $loops" EXIT
+		echo up
+		wait $exec`)
+	awaitPrinted(t, &job.out, "up")
+	r.awaitRun(t, "r", status.RunRunning)
+	r.cancel(t, "r")
+	job.wait(t, 0)
+	if run := r.awaitRun(t, "r", status.RunCancelled); run.Error != nil {
+		t.Errorf("the error is %s", run.Error)
+	}
+}
+
 // The inner command gets the outer exec's SIGTERM, maybe before its own exec knows of a cancel.
 func TestShellCancelOfEnclosingRunIsNoCompletion(t *testing.T) {
 	t.Parallel()

@@ -73,7 +73,8 @@ func readProcess(name string) (p process, ok bool) {
 	caught := field(34)&term != 0
 	return process{
 		identity: identity{pid, fields[22-3]}, parent: field(4), group: field(5), session: field(6), name: string(stat[open+1 : end]),
-		zombie: fields[0] == "Z", suspended: fields[0] == "T", diesOfTerm: !blocked && !ignored && !caught, ignoresTerm: ignored && !blocked,
+		zombie: fields[0] == "Z", suspended: fields[0] == "T", runnable: fields[0] == "R",
+		diesOfTerm: !blocked && !ignored && !caught, ignoresTerm: ignored && !blocked,
 	}, true
 }
 

@@ -15,6 +15,8 @@ const (
 	censusInterval = 25 * time.Millisecond
 	// killTimeout is how long a process may take to die of SIGKILL.
 	killTimeout = 5 * time.Second
+	// suspendTimeout is how long a process may take to act on SIGSTOP.
+	suspendTimeout = 2 * time.Second
 	// maxFreezeRounds ends the pursuit of processes that cannot be suspended.
 	maxFreezeRounds   = 10
 	maxNamedSurvivors = 5
@@ -39,14 +41,28 @@ func (t *tree) freeze() (c census, frozen []int) {
 	return c, frozen
 }
 
+// awaitSuspension repeats the census of a freeze until the processes have acted on SIGSTOP. Only then
+// is a signal mask reliable: a process in sigwait does not seem to block the signals that it waits for.
+func (t *tree) awaitSuspension(c census) census {
+	isLate := func(p process) bool { return p.runnable && kill(p.pid, 0) }
+	deadline := time.Now().Add(suspendTimeout)
+	for slices.ContainsFunc(c.members, isLate) && time.Now().Before(deadline) {
+		time.Sleep(censusInterval)
+		c = t.count()
+	}
+	return c
+}
+
 // terminate sends SIGTERM to the command's processes. It reports whether one can notice that, and
 // whether it is certain to end one. Processes that they start afterwards, to clean up, do not get it.
 func (t *tree) terminate() (noticed, fatal bool) {
 	c, frozen := t.freeze()
+	c = t.awaitSuspension(c)
 	for _, p := range c.members {
 		if !p.zombie && kill(p.pid, 0) {
+			willDie := p.diesOfTerm && !p.runnable
 			noticed = noticed || !p.ignoresTerm
-			fatal = fatal || p.diesOfTerm
+			fatal = fatal || willDie
 		}
 	}
 	for _, target := range c.targets {

@@ -27,6 +27,7 @@ type process struct {
 	parent, group, session  int
 	name                    string
 	zombie, suspended       bool
+	runnable                bool // false if it is unknown
 	diesOfTerm, ignoresTerm bool // false if it is unknown
 }
 
