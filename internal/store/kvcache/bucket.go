@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -27,6 +28,7 @@ type Bucket[T any] struct {
 	leader      *leaderReader // nil if no other node writes to the bucket
 	fetching    chan struct{} // semaphore of fetchUpTo
 	notifyPeers WriteFunc
+	awaited     atomic.Int64 // announced writes that onPeerWrite is waiting for
 	view        *view[T]
 	notify      *notifier
 	locks       stripedLock

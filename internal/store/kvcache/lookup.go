@@ -106,7 +106,9 @@ func (b *Bucket[T]) onPeerWrite(key string, revision uint64) {
 	if !b.running {
 		return
 	}
+	b.awaited.Add(1)
 	b.tasks.Go(func() { // exits on Stop or timeout
+		defer b.awaited.Add(-1)
 		ctx, cancel := context.WithTimeout(b.tasks.Context(), visibilityTimeout)
 		defer cancel()
 		b.awaitOrFetch(ctx, key, revision)
@@ -115,6 +117,9 @@ func (b *Bucket[T]) onPeerWrite(key string, revision uint64) {
 		}
 	})
 }
+
+// AwaitsWrite reports whether the view may lack a write that a node has announced.
+func (b *Bucket[T]) AwaitsWrite() bool { return b.awaited.Load() > 0 }
 
 // awaitOrFetch waits for the watch to show a write, and otherwise fetches the key from the
 // leader. It reports whether the view now shows the write.

@@ -126,6 +126,44 @@ func TestClusterSurvivesLossOfAnyNode(t *testing.T) {
 	}
 }
 
+// A client of the native WebSocket listener keeps this list for as long as it is connected.
+func TestOfUserIncludesAnnouncedConversationThatWatchLacks(t *testing.T) {
+	s := startCluster(t)[0]
+	open := func(peers kvcache.PeerNotifier) *kv.Directory {
+		d := kv.New(inProcess(t, s), kv.Options{Peers: peers})
+		testkit.Must(t, d.Start(t.Context()))
+		t.Cleanup(func() { testkit.Must(t, d.Stop(context.Background())) })
+		return d
+	}
+	var announce kvcache.WriteFunc
+	lagging := open(func(onPeerWrite kvcache.WriteFunc) kvcache.WriteFunc {
+		announce = onPeerWrite
+		return noPeerNotifications(nil)
+	})
+	pauseWatches(t, s)
+	writer := open(func(kvcache.WriteFunc) kvcache.WriteFunc { return announce })
+	testkit.Must(t, writer.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
+
+	if got, err := lagging.OfUser(t.Context(), "alice", 10); err != nil || len(got) != 1 || got[0] != "c1" {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// pauseWatches pauses the consumers of the existing watches.
+func pauseWatches(t *testing.T, s *server.Server) {
+	t.Helper()
+	js, err := jetstream.New(inProcess(t, s))
+	testkit.Must(t, err)
+	stream, err := js.Stream(t.Context(), "KV_directory")
+	testkit.Must(t, err)
+	names := stream.ConsumerNames(t.Context())
+	for name := range names.Name() {
+		_, err := stream.PauseConsumer(t.Context(), name, time.Now().Add(time.Hour))
+		testkit.Must(t, err)
+	}
+	testkit.Must(t, names.Err())
+}
+
 // noPeerNotifications simulates peers that never announce their writes.
 func noPeerNotifications(kvcache.WriteFunc) kvcache.WriteFunc { return func(string, uint64) {} }
 

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -15,6 +16,9 @@ import (
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
+
+// catchUpTimeout leaves a login time to finish within the auth callout's timeout.
+const catchUpTimeout = time.Second
 
 // Directory stores conversations in a JetStream key-value bucket. It is safe for concurrent
 // use.
@@ -158,8 +162,14 @@ func (d *Directory) Remembers(id status.ConversationID) bool {
 }
 
 // OfUser returns the first limit conversations, by id, that the user owns or is
-// a member of. A limit of 0 or less means none.
-func (d *Directory) OfUser(_ context.Context, user status.UserID, limit int) (ids []status.ConversationID, err error) {
+// a member of. A limit of 0 or less means none. If another node has just announced a change, it
+// catches up first. If that fails, it falls back to the cache, as find does.
+func (d *Directory) OfUser(ctx context.Context, user status.UserID, limit int) (ids []status.ConversationID, err error) {
+	if d.bucket.AwaitsWrite() {
+		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		defer cancel()
+		_ = d.bucket.Confirm(ctx)
+	}
 	d.bucket.Read(func(_ func(string) *entry, index kvcache.Index[directory.Conversation]) {
 		all := index.(userIndex)[user]
 		ids = slices.Clone(all[:min(max(limit, 0), len(all))])
