@@ -91,7 +91,7 @@ test-stress: build node-deps postgresql curl ## run the end-to-end tests under l
 
 .PHONY: test-compat
 test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, worker tests, library APIs; needs the git history
-	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl
+	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl ruby
 	$(E2E_ENV) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL) -tags compat ./test/compat
 
 # The other stages use Chromium's headless shell without animations, which takes less CPU time.
