@@ -64,8 +64,7 @@ func TestAnswersOfOldAndNewLibrariesInMixedCluster(t *testing.T) {
 func prepareAnswerPrograms(t *testing.T, r *release) func(n *node, token string) {
 	module := outsideModule(t, r.Source(t))
 	writeFile(t, filepath.Join(module, "main.go"), readFile(t, "testdata", "answers", "main.go"))
-	_, err := output(module, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", "answers", ".")
-	testkit.Must(t, err)
+	testkit.Must(t, goBuild(module, "-o", "answers", "."))
 	client := r.client(t)
 	return func(n *node, token string) {
 		for _, command := range [][]string{

@@ -13,7 +13,7 @@ import (
 
 // cacheVersion must change when an entry is built in a different way, because clones of any
 // age share the cache.
-const cacheVersion = "v1"
+const cacheVersion = "v2"
 
 // cacheRoot returns the cache directory for release builds. It is outside the clone, so that a
 // fresh clone can reuse it, and so that the Go build cache, whose keys include source paths,
@@ -30,9 +30,18 @@ func cacheRoot(t testing.TB) string {
 // cacheLocks has a *sync.Mutex for each path in the cache, held while it is built.
 var cacheLocks sync.Map
 
-// compiling is held while the go command compiles a release. Releases share most dependencies, and
-// commands that run at once would each compile them.
+// compiling is held while the go command compiles. Releases and their programs share most dependencies,
+// and commands that run at once would each compile them.
 var compiling sync.Mutex
+
+// goBuild runs `go build` in dir. It omits the version control stamp, which would describe an enclosing
+// clone.
+func goBuild(dir string, args ...string) error {
+	compiling.Lock()
+	defer compiling.Unlock()
+	_, err := output(dir, "go", append([]string{"build", "-buildvcs=false", "-ldflags=-s -w"}, args...)...)
+	return err
+}
 
 // cached returns the path of a file or directory in the release's cache. If it is missing,
 // build creates it at a temporary path, so an interrupted run leaves nothing half built.

@@ -26,7 +26,7 @@ func TestReleasedNATSConfsAreEmbedded(t *testing.T) {
 func TestReleasedConfigFilesStillLoad(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
-		settings := strings.NewReplacer("max_per_subject: 10000", "max_per_subject: 77", "127.0.0.1:9464", addresstest.Free(t), "127.0.0.1:8081", addresstest.Free(t)).Replace(r.file(t, "statuswire.conf"))
+		settings := strings.NewReplacer("max_per_subject: 10000", "max_per_subject: 77", "127.0.0.1:9464", addresstest.Free(t), "127.0.0.1:8081", addresstest.Free(t)).Replace(r.file(t, r.defaultSettings()))
 		flags := []string{
 			"--config", tempFile(t, "statuswire.conf", settings),
 			"--nats", tempFile(t, "nats.conf", r.file(t, "nats.conf")+"\nserver_name: edited\nmax_payload: 2MB\n"),

@@ -49,6 +49,10 @@ type fixture struct {
 	// Since 0.6.
 	jobCalls storedJobCalls
 	links    storedLinks
+
+	// Since 0.7.
+	results     storedResults
+	linkRecords storedLinkRecords
 }
 
 func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
@@ -125,6 +129,10 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 	if r.atLeast("118e086e") {
 		f.jobCalls = populateJobCalls(worker{t, n, f.bearer["service"]})
 		f.links = populateLinks(t, n)
+	}
+	if r.atLeast("0bd1ad42") {
+		f.results = populateResults(worker{t, n, f.bearer["service"]})
+		f.linkRecords = populateLinkRecords(t, n)
 	}
 
 	service := n.connect(t, "service")
@@ -223,6 +231,10 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 	if f.release.atLeast("118e086e") {
 		f.jobCalls = f.jobCalls.checkAndContinue(worker{t, n, f.bearer["service"]})
 		f.links.check(t, n)
+	}
+	if f.release.atLeast("0bd1ad42") {
+		f.results.check(worker{t, n, f.bearer["service"]})
+		f.linkRecords.check(t, n)
 	}
 }
 

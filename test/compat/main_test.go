@@ -4,6 +4,7 @@ package compat
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -11,6 +12,16 @@ func TestMain(m *testing.M) {
 	// Most CPU time goes to short-lived Go processes: servers, commands, the compiler and the
 	// linker. They need less with fewer collections, and no test here measures memory.
 	if err := os.Setenv("GOGC", "400"); err != nil {
+		panic(err)
+	}
+	// Without inlining and debug information, a release compiles in two thirds of the time. make test has
+	// the same flags, so the current packages and all dependencies come from the build cache.
+	flags, err := output(".", "go", "env", "GOFLAGS")
+	if err != nil {
+		panic(err)
+	}
+	flags = strings.TrimSpace(flags) + " '-gcflags=" + modulePath + "/...=-l -dwarf=false'"
+	if err := os.Setenv("GOFLAGS", flags); err != nil {
 		panic(err)
 	}
 	m.Run()

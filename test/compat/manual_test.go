@@ -27,7 +27,7 @@ var laterAdditions = strings.NewReplacer(`.*": conversation`, `.*": …conversat
 // must print what it promised. Elixir scripts use no library of this project, and are left out.
 func TestReleasedManualProgramsStillRun(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r *release) {
+	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) {
 		pages := 0
 		for _, page := range r.files(t) {
 			if filepath.Ext(page) != ".md" || !strings.Contains(r.file(t, page), "\n<!-- file: ") {
@@ -67,6 +67,12 @@ func runsProgram(snippets []docstest.Snippet) bool {
 	return first >= 0 && has("run") && !has("run, worker")
 }
 
+// mergedPages maps pages of 0.6 to those that have their programs since 0.7.
+var mergedPages = map[string]string{
+	"how-to/run-an-agent.md":   "how-to/use-javascript.md",
+	"how-to/retry-and-wait.md": "how-to/use-javascript.md",
+}
+
 // These programs wait for a user, whom the test plays.
 func TestReleasedManualWorkersStillRun(t *testing.T) {
 	t.Parallel()
@@ -84,14 +90,18 @@ func TestReleasedManualWorkersStillRun(t *testing.T) {
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			t.Parallel()
-			forEachReleaseSince(t, c.since, func(t *testing.T, r *release) {
+			forEachReleaseInScope(t, c.since, func(t *testing.T, r *release) {
 				n := newNode(t).start(t, currentBinary(t))
 				n.cli(t, "conversation", "create", c.conversation, "--owner", "alice")
 				run, token := n.pageRun(t), n.builtInToken(t, "service")
 				run.Env = append(run.Env, "TOKEN="+token, "STATUSWIRE_TOKEN="+token, "STATUSWIRE_URL=http://"+n.httpAddr, "TSC="+compiler(t, "client"))
-				for _, s := range docstest.ReadSnippets(t, filepath.Join(r.Source(t), "docs", c.page)) {
+				page := c.page
+				if merged, ok := mergedPages[page]; ok && r.atLeast("0bd1ad42") {
+					page = merged
+				}
+				for _, s := range docstest.ReadSnippets(t, filepath.Join(r.Source(t), "docs", page)) {
 					if s.Directive == "file: "+c.file {
-						run.Execute(t, c.page, s)
+						run.Execute(t, page, s)
 					}
 				}
 				testkit.Must(t, run.Start(t, docstest.Snippet{Text: "trap 'echo exit $?' EXIT\n" + c.script}))

@@ -13,14 +13,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A release's statuswire.conf contains every setting, which a test in package config enforces.
-// testdata/settings covers the forms that this file does not use.
+// A release's defaultSettings contain every setting, which a test in package config enforces.
+// testdata/settings covers the forms that they do not use.
 func TestReleasedSettingsAreAccepted(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
 		extra, err := filepath.Abs(filepath.Join("testdata", "settings", r.Name+".conf"))
 		testkit.Must(t, err)
-		for _, file := range []string{filepath.Join(r.Source(t), "statuswire.conf"), extra} {
+		for _, file := range []string{filepath.Join(r.Source(t), r.defaultSettings()), extra} {
 			for _, bin := range []string{r.Binary(t), currentBinary(t)} {
 				if _, err := output(t.TempDir(), bin, "check", "--config", file); err != nil {
 					t.Error(err)

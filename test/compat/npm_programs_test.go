@@ -80,7 +80,7 @@ func runBackEnd(t *testing.T, server string, command ...string) {
 // the release's own client does not cause.
 func TestReleasedJavaScriptExamplesStillCompile(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r *release) {
+	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) {
 		code := r.documentedCode(t, ".js", ".jsx", ".ts", ".tsx")
 		for _, e := range typeErrors(t, currentClient(t), code, "--noCheck") {
 			delete(code, e.file) // after a syntax error, tsc checks no types

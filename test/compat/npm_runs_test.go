@@ -17,7 +17,7 @@ func TestReleasedClientFollowsRestart(t *testing.T) {
 
 func TestReleasedClientsShowJobsAsOrdinaryRuns(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) { runWithReleasedClient(t, r, "client/compat-jobs.mjs") })
+	forEachReleaseInScope(t, "db59649", func(t *testing.T, r *release) { runWithReleasedClient(t, r, "client/compat-jobs.mjs") })
 }
 
 func runWithReleasedClient(t *testing.T, r *release, file string) {

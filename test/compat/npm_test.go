@@ -19,7 +19,7 @@ import (
 // Pages and servers are deployed separately, so either may be the older one.
 func TestClientServerVersionSkew(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r *release) {
+	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) {
 		t.Run("released client", func(t *testing.T) {
 			t.Parallel()
 			runClientTests(t, r, r.client(t), currentBinary(t))

@@ -77,5 +77,5 @@ func TestAllClientVersionsDetectPowerCut(t *testing.T) {
 		}
 	}
 	check(t, filepath.Join(repoRoot(t), "client"))
-	forEachRelease(t, func(t *testing.T, r *release) { check(t, r.client(t)) })
+	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) { check(t, r.client(t)) })
 }

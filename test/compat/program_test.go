@@ -56,23 +56,23 @@ func buildPrograms(t *testing.T, library string, targets ...*release) string {
 			}
 		}
 	}
-	// Only the programs themselves are compiled without optimization, which is faster.
-	_, err := output(dir, "go", "build", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", "programs", ".")
-	testkit.Must(t, err)
+	testkit.Must(t, goBuild(dir, withoutOptimization, "-o", "programs", "."))
 	return filepath.Join(dir, "programs")
 }
 
 const outsidePath = "example.com/outside"
 
-// outsideModule returns the directory of an empty module that requires the source tree.
+// withoutOptimization compiles the packages of an outside module faster.
+const withoutOptimization = "-gcflags=./...=-N -l -dwarf=false"
+
+// outsideModule returns the directory of an empty module that can import the source tree. The two form a
+// workspace: with a replace directive, the tree's packages would have other keys in the build cache.
 func outsideModule(t *testing.T, library string) string {
 	dir := t.TempDir()
-	// Reusing the library's requirements avoids downloading or recompiling dependencies.
-	for _, name := range []string{"go.mod", "go.sum"} {
-		writeFile(t, filepath.Join(dir, name), readFile(t, library, name))
+	for _, args := range [][]string{{"mod", "init", outsidePath}, {"work", "init", ".", library}} {
+		_, err := output(dir, "go", args...)
+		testkit.Must(t, err)
 	}
-	_, err := output(dir, "go", "mod", "edit", "-module="+outsidePath, "-require="+modulePath+"@v0.0.0", fmt.Sprintf("-replace=%s=%s", modulePath, library))
-	testkit.Must(t, err)
 	return dir
 }
 
@@ -80,7 +80,7 @@ func outsideModule(t *testing.T, library string) string {
 func TestReleasedGoExamplesStillCompile(t *testing.T) {
 	t.Parallel()
 	dir := outsideModule(t, repoRoot(t))
-	for _, r := range releases {
+	for _, r := range releasesInScope(releases[0].Name) {
 		found := 0
 		for name, text := range r.documentedCode(t, ".go") {
 			isWhole := strings.Contains(text, "package main\n") || strings.HasSuffix(name, "_test.go")
@@ -96,8 +96,7 @@ func TestReleasedGoExamplesStillCompile(t *testing.T) {
 			t.Errorf("found only %d programs of %s", found, r.Name)
 		}
 	}
-	_, err := output(dir, "go", "build", "./...")
-	testkit.Must(t, err)
+	testkit.Must(t, goBuild(dir, withoutOptimization, "./..."))
 }
 
 var withoutEmbeds = strings.NewReplacer("//go:embed", "//")
@@ -127,7 +126,6 @@ func TestReleasedRiverExampleStillCompiles(t *testing.T) {
 		}
 		_, err := output(dir, "go", "mod", "edit", "-replace="+modulePath+"="+repoRoot(t))
 		testkit.Must(t, err)
-		_, err = output(dir, "go", "build", "-buildvcs=false", "./...")
-		testkit.Must(t, err)
+		testkit.Must(t, goBuild(dir, "./..."))
 	})
 }

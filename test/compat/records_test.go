@@ -27,6 +27,7 @@ var storedRecords = map[string][]string{
 	"conversation":     {"internal/auth/directory.Conversation"},
 	"key":              {"internal/auth/keyring.Key"},
 	"revocation":       {"internal/auth/revocation.Entry"},
+	"link":             {"internal/auth/revocation.stored"},
 	"checkpoint":       {"internal/delivery/checkpoint.wireRecord"},
 	"backup manifest":  {"internal/ops/backup.Manifest"},
 	"Phoenix socket":   {"internal/delivery/checkpoint.wireSocket"},

@@ -24,6 +24,7 @@ var releases = []*release{
 	{Name: "59c6670", Commit: "59c6670b28fee03c474d921bdb348daa664cf92b", Format: 2},  // 0.4
 	{Name: "5a9b1c9", Commit: "5a9b1c901d461ae8acc0e51312677d6a41e996e9", Format: 2},  // 0.5
 	{Name: "118e086e", Commit: "118e086e50d5145e580ab202dd55c5355738f8ee", Format: 2}, // 0.6
+	{Name: "0bd1ad42", Commit: "0bd1ad42fe452a8c7f9661f09c9b5b627c917e89", Format: 2}, // 0.7
 }
 
 // release is a released commit.
@@ -48,7 +49,11 @@ func forEachRelease(t *testing.T, check func(*testing.T, *release)) {
 
 // forEachReleaseSince is forEachRelease for a feature that the named release introduced.
 func forEachReleaseSince(t *testing.T, first string, check func(*testing.T, *release)) {
-	for _, r := range releasesSince(first) {
+	forEachOf(t, releasesSince(first), check)
+}
+
+func forEachOf(t *testing.T, selected []*release, check func(*testing.T, *release)) {
+	for _, r := range selected {
 		t.Run(r.Name, func(t *testing.T) {
 			t.Parallel()
 			check(t, r)
@@ -75,18 +80,21 @@ func (r *release) Source(t testing.TB) string {
 	})
 }
 
+// defaultSettings returns the relative path of the release's file with every setting.
+func (r *release) defaultSettings() string {
+	if r.atLeast("0bd1ad42") {
+		return "config/defaults.conf"
+	}
+	return "statuswire.conf"
+}
+
 // Binary returns the path of the release's program.
 func (r *release) Binary(t testing.TB) string {
 	t.Helper()
 	src := r.Source(t)
 	name := strings.Join([]string{"statuswire", runtime.Version(), runtime.GOOS, runtime.GOARCH}, "-")
 	return r.cached(t, name, func(path string) error {
-		compiling.Lock()
-		defer compiling.Unlock()
-		// No flag that affects compilation, so the dependencies come from the build cache.
-		// The version control stamp would describe an enclosing clone.
-		_, err := output(src, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./cmd/statuswire")
-		return err
+		return goBuild(src, "-o", path, "./cmd/statuswire")
 	})
 }
 
@@ -126,9 +134,13 @@ func output(dir, program string, args ...string) (string, error) {
 	return stdout.String(), nil
 }
 
+// make build-releases runs this test alone, to fill the cache.
 func TestReleasesBuild(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r *release) {
+		if _, err := os.Stat(filepath.Join(r.client(t), "dist", "mod.js")); err != nil {
+			t.Error(err)
+		}
 		for _, bin := range []string{r.Binary(t), currentBinary(t)} {
 			help, err := output(t.TempDir(), bin, "--help")
 			testkit.Must(t, err)

@@ -32,7 +32,7 @@ type routeRequest struct {
 	// body that depends on timing), "fields" (also the JSON fields) or "text" (the whole body).
 	compare        string
 	method, target string // as for node.request; in a DELETE, LINK stands for the link in the previous reply
-	body           string // PREVIOUS stands for the previous reply
+	body           string // PREVIOUS stands for the previous reply, and "LINK" for its link
 }
 
 // The release and the current server get the same requests. A reply may have gained fields.
@@ -189,7 +189,9 @@ func (s *routeServer) exchange(t *testing.T, q routeRequest) reply {
 		body = s.previous.body
 		header.Set("Content-Type", "application/octet-stream")
 	case q.method == http.MethodDelete && strings.HasSuffix(q.target, "/LINK"):
-		q.target = strings.TrimSuffix(q.target, "LINK") + fmt.Sprint(flattenJSON(t, s.previous.body)[".link"])
+		q.target = strings.TrimSuffix(q.target, "LINK") + s.previousLink(t)
+	case strings.Contains(body, `"LINK"`):
+		body = strings.Replace(body, "LINK", s.previousLink(t), 1)
 	case q.code == http.StatusSwitchingProtocols:
 		header.Set("Connection", "Upgrade")
 		header.Set("Upgrade", "websocket")
@@ -206,4 +208,8 @@ func (s *routeServer) exchange(t *testing.T, q routeRequest) reply {
 		return s.previous.code != http.StatusServiceUnavailable
 	})
 	return s.previous
+}
+
+func (s *routeServer) previousLink(t *testing.T) string {
+	return fmt.Sprint(flattenJSON(t, s.previous.body)[".link"])
 }

@@ -31,7 +31,7 @@ import (
 func (r *release) extractTests(t *testing.T, module, dir string, files []string) map[string][]string {
 	positions := token.NewFileSet()
 	sources := parseExternalTests(t, positions, filepath.Join(r.Source(t), dir))
-	replacements := parseExternalTests(t, positions, filepath.Join("testdata", "helpers", dir))
+	replacements := parseExternalTests(t, positions, r.replacedHelpers(dir))
 	for name, file := range replacements {
 		for _, source := range sources {
 			source.Decls = slices.DeleteFunc(source.Decls, func(released ast.Decl) bool {
@@ -86,11 +86,19 @@ func (r *release) extractTests(t *testing.T, module, dir string, files []string)
 	return tests
 }
 
+// replacedHelpers returns the directory in testdata/helpers for a directory of the release.
+func (r *release) replacedHelpers(dir string) string {
+	if dir == r.pathOf("test/e2e") {
+		dir = "test/e2e"
+	}
+	return filepath.Join("testdata", "helpers", dir)
+}
+
 // parseExternalTests returns a directory's test files by name, without those that see the private
 // names of a package. The directory need not exist.
 func parseExternalTests(t *testing.T, positions *token.FileSet, dir string) map[string]*ast.File {
 	context := build.Default
-	context.BuildTags = []string{"e2e"}
+	context.BuildTags = []string{"e2e", "integration"}
 	paths, err := filepath.Glob(filepath.Join(dir, "*_test.go"))
 	testkit.Must(t, err)
 	files := map[string]*ast.File{}
@@ -99,7 +107,8 @@ func parseExternalTests(t *testing.T, positions *token.FileSet, dir string) map[
 		testkit.Must(t, err)
 		file, err := parser.ParseFile(positions, p, nil, 0)
 		testkit.Must(t, err)
-		if matches && strings.HasSuffix(file.Name.Name, "test") { // "test" has only tests
+		isExternal := strings.HasSuffix(file.Name.Name, "test") || file.Name.Name == "e2e" // "test" and "e2e" have only tests
+		if matches && isExternal {
 			files[filepath.Base(p)] = file
 		}
 	}

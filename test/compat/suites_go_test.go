@@ -104,7 +104,7 @@ func (g *goTests) build(t *testing.T) {
 	module := outsideModule(t, repoRoot(t))
 	writeFile(t, filepath.Join(module, "main.go"), goTestsMain)
 	g.tests = map[string][]string{}
-	for _, r := range releasesSince(firstWithWorkerTests) {
+	for _, r := range releasesInScope(firstWithWorkerTests) {
 		goFiles := slices.DeleteFunc(r.testFiles(t, g.suites), func(file string) bool { return path.Ext(file) != ".go" })
 		for dir, files := range byDirectory(goFiles) {
 			pkg, list := r.Name+"/"+dir, ""
@@ -119,7 +119,6 @@ func (g *goTests) build(t *testing.T) {
 		}
 	}
 	program := filepath.Join(g.dir, "tests")
-	_, err := output(module, "go", "build", "-buildvcs=false", "-gcflags=./...=-N -l -dwarf=false", "-ldflags=-s -w", "-o", program, ".")
-	testkit.Must(t, err)
+	testkit.Must(t, goBuild(module, withoutOptimization, "-o", program, "."))
 	g.path = program
 }

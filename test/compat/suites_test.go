@@ -25,7 +25,7 @@ const firstWithWorkerTests = "59c6670"
 // suite is a group of a release's test files in one language.
 type suite struct {
 	name  string
-	files []string // an older release may lack some or all
+	files []string // as in the newest release; an older one may lack some or all
 }
 
 // The suites select the tests of what a worker or a back end can call. They leave out:
@@ -35,27 +35,27 @@ type suite struct {
 var (
 	workerSuites = []suite{
 		{"go", append(expand("app/runs_%s_test.go", "input library retry"), "broadcaster/publisher_buffer_test.go")},
-		{"scenarios", expand("test/worker_%s_test.go", "go_queue scenarios")},
-		{"exec", expand("test/shell_%s_linux_test.go", "ask cancel exec output publish queue secrets")},
+		{"scenarios", expand("test/e2e/worker_%s_test.go", "go_queue scenarios")},
+		{"exec", expand("test/e2e/shell_%s_linux_test.go", "ask cancel exec output publish queue secrets")},
 		{"npm", slices.Concat(expand("client/test/%s.test.ts", "ai publisher worker"), expand("test/node/client/%s.mjs", "attempts backend jobs late"))},
 		{"python", expand("python/tests/test_%s.py", "async best_effort logs outcome process queue run testing")},
-		{"go-jobs", expand("broadcaster/%s_test.go", "forms_job job_outcomes")},
-		{"npm-jobs", expand("test/node/client/%s.mjs", "job-call job-outcomes")},
-		{"python-jobs", expand("python/tests/test_%s.py", "job job_outcomes")},
-		{"links", []string{"test/share_test.go"}},
-		{"external-nats", []string{"test/external_nats_test.go"}},
+		{"go-jobs", expand("broadcaster/%s_test.go", "forms_job handlers jetstream job_outcomes")},
+		{"npm-jobs", expand("test/node/client/%s.mjs", "job-call job-outcomes job-results")},
+		{"python-jobs", expand("python/tests/test_%s.py", "job job_outcomes job_results")},
+		{"links", expand("test/e2e/%s_test.go", "share share_ends share_secrets")},
+		{"external-nats", expand("test/e2e/external_%s_test.go", "nats nats_neighbours stream")},
 	}
 	// backEndSuites would double the time of workerSuites, so only `make test-release` runs them.
 	backEndSuites = []suite{
-		{"go", []string{"app/runs_jobs_test.go", "test/shell_server_linux_test.go"}},
+		{"go", []string{"app/runs_jobs_test.go", "test/e2e/shell_server_linux_test.go"}},
 		{"npm", expand("test/node/client/%s.mjs", "batch released runs")},
 		{"npm-chats", expand("test/node/client/%s.mjs", "ag-ui ai before-turns chat-guards controllers saving turns")},
-		{"python", expand("python/tests/test_%s.py", "chat client")},
+		{"python", expand("python/tests/test_%s.py", "chat client pace")},
 	}
 )
 
-// omittedGoTests measure real time, or need a cluster or a browser.
-var omittedGoTests = regexp.MustCompile(`^TestStress|OnEveryNode$|InBrowser$`)
+// omittedGoTests measure real time, or need a cluster, a browser or PostgreSQL.
+var omittedGoTests = regexp.MustCompile(`^TestStress|OnEveryNode$|InCluster$|InBrowser$|InPostgres$`)
 
 func expand(format, names string) (files []string) {
 	for name := range strings.FieldsSeq(names) {
@@ -83,13 +83,13 @@ func runSuites(t *testing.T, suites []suite) {
 	testkit.Must(t, err)
 	goProgram := &goTests{suites: suites, dir: t.TempDir()}
 	runners := map[string]func(*testing.T, *release, []string) []result{".go": goProgram.run, ".ts": runNodeTests, ".mjs": runNodeTests, ".py": runPythonTests}
-	forEachReleaseSince(t, firstWithWorkerTests, func(t *testing.T, r *release) {
+	forEachReleaseInScope(t, firstWithWorkerTests, func(t *testing.T, r *release) {
 		for _, s := range suites {
 			t.Run(s.name, func(t *testing.T) {
 				t.Parallel()
 				files := s.changedIn(t, r)
 				if len(files) == 0 {
-					t.Log("the release has no new or changed file")
+					t.Log("later code has the same files")
 					return
 				}
 				results := runners[path.Ext(files[0])](t, r, files)
@@ -118,26 +118,57 @@ func (r *release) testFiles(t *testing.T, suites []suite) (files []string) {
 	return files
 }
 
-// changedIn returns the suite's files in the release, without those that the release before it has
-// with the same bytes.
-func (s suite) changedIn(t *testing.T, r *release) []string {
+// changedIn returns the paths of the suite's files in the release, without those that another test runs.
+func (s suite) changedIn(t *testing.T, r *release) (files []string) {
 	t.Helper()
-	textIn := func(r *release, file string) string {
-		text, err := os.ReadFile(filepath.Join(r.Source(t), file))
-		if !os.IsNotExist(err) {
-			testkit.Must(t, err)
+	later := releasesSince(r.Name)[1:]
+	for _, file := range s.files {
+		code := testCode(t, r.Source(t), r.pathOf(file))
+		var isRunElsewhere bool
+		switch {
+		case len(later) > 0:
+			isRunElsewhere = code == testCode(t, later[0].Source(t), later[0].pathOf(file))
+		case code == "":
+			t.Fatalf("%s lacks %s: update the suites", r.Name, file)
+		case !*allPrograms: // by another stage of make check
+			isRunElsewhere = code == testCode(t, repoRoot(t), file)
 		}
-		return string(text)
+		if code != "" && !isRunElsewhere {
+			files = append(files, r.pathOf(file))
+		}
 	}
-	files := slices.DeleteFunc(slices.Clone(s.files), func(file string) bool { return textIn(r, file) == "" })
-	if newest := r == releases[len(releases)-1]; newest && len(files) < len(s.files) {
-		t.Fatalf("%s lacks %q: update the suites", r.Name, missingFrom(files, s.files))
+	return files
+}
+
+// goPreamble matches the build tags and the package clause, which change when a test moves.
+var goPreamble = regexp.MustCompile(`\A(//.*\n|\n)*package \w+\n`)
+
+// jobOutcomeTests matches the test files that take their cases from jobOutcomes.
+var jobOutcomeTests = regexp.MustCompile(`job[_-]outcomes`)
+
+const jobOutcomes = "internal/testutil/runstest/job_outcomes.json"
+
+// testCode returns what a test file of a source tree checks, or "" if the tree lacks the file.
+func testCode(t *testing.T, source, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(source, file))
+	if os.IsNotExist(err) {
+		return ""
 	}
-	if r.Name == firstWithWorkerTests {
-		return files
+	testkit.Must(t, err)
+	code := goPreamble.ReplaceAllString(string(text), "")
+	if jobOutcomeTests.MatchString(file) {
+		code += readFile(t, source, jobOutcomes)
 	}
-	previous := releases[slices.Index(releases, r)-1]
-	return slices.DeleteFunc(files, func(file string) bool { return textIn(previous, file) == textIn(r, file) })
+	return code
+}
+
+// pathOf returns the path that a file or directory of the newest release has in r.
+func (r *release) pathOf(name string) string {
+	if r.atLeast("0bd1ad42") {
+		return name
+	}
+	return strings.Replace(name, "test/e2e", "test", 1)
 }
 
 // stage returns a source tree that has the release's tests and the current libraries, at the paths

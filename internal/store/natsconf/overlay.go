@@ -27,6 +27,8 @@ var (
 	released5A9B1C9 []byte
 	//go:embed released/118e086e.conf
 	released118E086E []byte
+	//go:embed released/0bd1ad42.conf
+	released0BD1AD42 []byte
 )
 
 // original is a file that an operator may have copied.
@@ -43,6 +45,7 @@ var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
+	{release: "0.7", tree: parseOnce(released0BD1AD42)},
 	{release: "0.6", tree: parseOnce(released118E086E)},
 	{release: "0.5", tree: parseOnce(released5A9B1C9)},
 	{release: "0.4", tree: parseOnce(released59C6670)},

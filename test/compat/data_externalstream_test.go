@@ -1,0 +1,61 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/queuetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// A release keeps its position in an external stream in two places: in its consumer there, and in the
+// statuses that it has stored. The second is enough to store nothing twice.
+func TestExternalStreamContinuesAtReleasedPosition(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "0bd1ad42", func(t *testing.T, r *release) {
+		t.Run("upgrade", func(t *testing.T) { checkExternalStream(t, r.Binary(t), currentBinary(t)) })
+		t.Run("rollback", func(t *testing.T) { checkExternalStream(t, currentBinary(t), r.Binary(t)) })
+	})
+}
+
+func checkExternalStream(t *testing.T, before, after string) {
+	external := queuetest.StartServer(t)
+	stream, err := external.CreateStream(t.Context(), jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*"}})
+	testkit.Must(t, err)
+	settings := tempFile(t, "statuswire.conf", freeListeners(before)+
+		fmt.Sprintf(`external_nats { urls: [%q], stream: QUEUE, stream_prefix: queue }`, external.Conn().ConnectedUrl()))
+
+	n := newNode(t).start(t, before)
+	n.cli(t, "conversation", "create", "c1", "--owner", "alice")
+	n.stop(t)
+
+	var published []string
+	readWith := func(bin, text string) {
+		t.Helper()
+		publishText(t, external, "queue.c1.engine", text)
+		published = append(published, text)
+		operator := n.start(t, bin, "--config", settings).operator(t)
+		var stored []string
+		testkit.Eventually(t, "the status "+text, func() bool {
+			stored = nil
+			for _, m := range storedMessages(t, operator, "STATUS") {
+				stored = append(stored, textOf(m.Data))
+			}
+			return slices.Contains(stored, text)
+		})
+		if !slices.Equal(stored, published) {
+			t.Fatalf("stored %q, want %q", stored, published)
+		}
+		n.stop(t)
+	}
+	readWith(before, "first")
+	readWith(after, "with the same consumer")
+	readWith(before, "back again")
+	testkit.Must(t, stream.DeleteConsumer(t.Context(), "statuswire"))
+	readWith(after, "with a new consumer")
+}
