@@ -1,4 +1,4 @@
-//go:build bulk
+//go:build integration
 
 package broadcaster_test
 

@@ -1,4 +1,4 @@
-//go:build integration
+//go:build bulk
 
 package edge_test
 
@@ -6,7 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -54,5 +58,73 @@ func TestHistoryPaginationReturnsEachStatusOnce(t *testing.T) {
 		if len(got) != stored || !slices.Equal(got, want) || pages < (stored-1)/limit {
 			t.Errorf("limit %d: %d statuses in %d further pages, %d distinct", limit, len(got), pages, len(want))
 		}
+	}
+}
+
+// A user with the maximum number of history requests delays each batch of another user by one
+// batch per request, not by the requests' full length.
+func TestHistoryBatchesAreInterleavedFairly(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fixtureOptions{})
+	r.fill(t, 10_000, `{"text":"x"}`)
+	// A single subscription preserves the order in which the edge sent the messages.
+	inbox := r.gateway.NewInbox()
+	all := make(chan *nats.Msg, 100_000)
+	sub, err := r.gateway.ChanSubscribe(inbox+".*", all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sub.Unsubscribe()
+	const aliceRequests = 4
+	for i := range aliceRequests {
+		if err := r.gateway.PublishRequest(aliceHistorySubject, fmt.Sprintf("%s.alice%d", inbox, i), []byte(`{"limit":10000}`)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	started := map[string]bool{}
+	bobRequested := false
+	between, maxBetween, bobStatuses, ended := 0, 0, 0, 0
+	for ended < aliceRequests+1 {
+		var m *nats.Msg
+		select {
+		case m = <-all:
+		case <-time.After(testkit.WaitLimit):
+			t.Fatalf("timed out; %d replies have ended", ended)
+		}
+		requester := m.Subject[len(inbox)+1:]
+		switch {
+		case m.Header.Get(status.HeaderSubject) == "":
+			ended++
+			if requester == "bob" && ended > 1 {
+				t.Error("one of alice's replies, five times as long, ended before bob's")
+			}
+			continue
+		case requester == "bob":
+			bobStatuses++
+		}
+		if m.Reply == "" {
+			continue
+		}
+		if err := r.gateway.Publish(m.Reply, nil); err != nil {
+			t.Fatal(err)
+		}
+		if requester == "bob" {
+			maxBetween = max(maxBetween, between)
+			between = 0
+		} else if bobRequested {
+			between++
+		}
+		started[requester] = true
+		if len(started) == aliceRequests && !bobRequested {
+			bobRequested = true
+			if err := r.gateway.PublishRequest("edge.c1.history.bob.statuswire", inbox+".bob", []byte(`{"limit":2000}`)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	// Each of alice's requests gets one batch per round. Messages in flight can add up to two
+	// more rounds.
+	if bobStatuses != 2000 || maxBetween > 3*aliceRequests {
+		t.Errorf("bob got %d statuses, with up to %d of alice's batches between two of his", bobStatuses, maxBetween)
 	}
 }

@@ -1,4 +1,4 @@
-//go:build integration
+//go:build bulk
 
 package runs_test
 

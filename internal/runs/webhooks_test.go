@@ -3,8 +3,6 @@
 package runs_test
 
 import (
-	"context"
-	"errors"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/runs"
@@ -12,19 +10,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-func (s *server) recordWebhooks() *webhooks {
-	w := &webhooks{}
-	s.deps.OnEvent = func(_ context.Context, e runs.Event) error {
-		if w.failing.Load() {
-			return errors.New("no space")
-		}
-		w.byRun.Store(e.Run, e)
-		return nil
-	}
-	s.restart()
-	return w
-}
 
 func TestReplyIsCurrentIfWebhookCannotBeStored(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})

@@ -17,7 +17,7 @@ func TestPeerRangesInChromium(t *testing.T) {
 // chat guide and the agent guide verbatim.
 func TestAgentsInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
-	runWithEachSDK(t, "page", "configured/ai.mjs")
+	runWithSDKs(t, allAISDKs, "page", "configured/ai.mjs")
 }
 
 // TestAssistantInChromium runs page/configured/assistant.mjs, which drives examples/assistant: a

@@ -8,7 +8,7 @@ import "testing"
 // AI SDK transport, with and without runs.
 func TestChatTransport(t *testing.T) {
 	t.Parallel() // mostly idle
-	runWithEachSDK(t, "node", "client/ai.mjs")
+	runWithSDKs(t, allAISDKs, "node", "client/ai.mjs")
 }
 
 // TestChatTurns runs node/client/turns.mjs, which tests chats with several tabs and users:
@@ -16,5 +16,5 @@ func TestChatTransport(t *testing.T) {
 // before-turns.mjs the programs of release 0.3, and saving.mjs the code that saves an answer.
 func TestChatTurns(t *testing.T) {
 	t.Parallel() // mostly idle
-	runWithEachSDK(t, "node", "client/turns.mjs", "client/controllers.mjs", "client/before-turns.mjs", "client/saving.mjs")
+	runWithSDKs(t, newestAISDK, "node", chatTurnTests...)
 }

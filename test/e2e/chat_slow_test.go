@@ -21,3 +21,9 @@ func TestAssistantUI(t *testing.T) {
 	needNodeModules(t, "assistant-ui")
 	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/assistant-ui.mjs")
 }
+
+// In CI, TestChatTransport and TestAgentsInChromium cover these versions.
+func TestChatTurnsWithOlderSDKs(t *testing.T) {
+	t.Parallel() // mostly idle
+	runWithSDKs(t, olderAISDKs, "node", chatTurnTests...)
+}

@@ -20,7 +20,7 @@ func TestGoGuideWorksInAnotherModule(t *testing.T) {
 	setUp := strings.Replace(docCodeBlock(t, page, "go get "), "=../statuswire", "='"+clone+"'", 1)
 
 	run := newPageRun(t, startStatuswire(t, "--demo"))
-	run.Env = append(append(run.Env, offlineGo(t)...), "GOFLAGS=-trimpath")
+	run.Env = append(run.Env, offlineGo(t)...)
 	for _, s := range []docstest.Snippet{
 		{Directive: "file: export.go", Text: docCodeBlock(t, page, "func export(")},
 		{Directive: "run", Text: setUp},

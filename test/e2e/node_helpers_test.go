@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
@@ -104,15 +105,22 @@ func startNode(t testing.TB, read func(io.Reader) error, program string, args ..
 	})
 }
 
-// aiSDKVersions are the major versions of the AI SDK in the client's peer range.
-var aiSDKVersions = []string{"6", "7"}
+// The major versions of the AI SDK that the client supports.
+var (
+	olderAISDKs = []string{"6"}
+	newestAISDK = []string{"7"}
+	allAISDKs   = slices.Concat(olderAISDKs, newestAISDK)
+)
 
-// runWithEachSDK runs Node.js tests once for each of them.
-func runWithEachSDK(t *testing.T, dir string, files ...string) {
+// chatTurnTests are the files of TestChatTurns.
+var chatTurnTests = []string{"client/turns.mjs", "client/controllers.mjs", "client/before-turns.mjs", "client/saving.mjs"}
+
+// runWithSDKs runs Node.js tests once for each version of the AI SDK.
+func runWithSDKs(t *testing.T, versions []string, dir string, files ...string) {
 	t.Helper()
 	needClient(t)
 	needNodeModules(t, "peers")
-	for _, version := range aiSDKVersions {
+	for _, version := range versions {
 		t.Run("sdk"+version, func(t *testing.T) {
 			runNodeTests(t, dir, []string{"STATUSWIRE_BIN=" + binary(t), "AI_SDK=" + version}, files...)
 		})
