@@ -85,23 +85,37 @@ test: $(STAMP)/test-readme ## run go test ./... and the README's nats.ws example
 	@echo "make check adds the linters, the race detector, the npm and Python libraries, browsers, PostgreSQL,"
 	@echo "clusters, faults and the earlier releases. It installs what those need, and takes much longer."
 
-# Browsers run before check-e2e, which would starve them. test-unit-race keeps every core busy,
-# and another stage would starve its servers. check-stress needs the machine to itself too.
+# The stages of check, in phases. Browsers run before check-e2e, which would starve them. test-unit-race
+# keeps every core busy, and another stage would starve its servers. check-stress needs the machine to
+# itself too. The stages build-… compile for a later phase, beside tests that leave the cores idle.
+CHECK_SETUP  := setup-go node-deps python-tools
+CHECK_STAGES  = check-browser lint-go build-releases $(PYTHON_STAGES) lint-js lint-workflows check-page test-monitoring \
+	then check-e2e check-unit check-bulk test-client test-web \
+	then test-compat build-race then test-unit-race then check-stress
+
+# PART selects some of the stages, so that several machines can share them. The part unit has the rest.
+PART         :=
+PARTS        := unit browser e2e compat race
+PART_browser  = check-browser $(PYTHON_STAGES)
+PART_e2e     := check-e2e
+PART_compat  := build-releases test-compat
+PART_race    := build-race test-unit-race check-stress
+PART_unit     = $(filter-out $(foreach part,$(filter-out unit,$(PARTS)),$(PART_$(part))),$(CHECK_STAGES))
+SELECTED_STAGES = $(if $(PART),$(filter then $(PART_$(PART)),$(CHECK_STAGES)),$(CHECK_STAGES))
+
 .PHONY: check
 check: ## run what must also pass before a merge: linters, the race detector, libraries, browsers, clusters, old releases
+	$(if $(PART),$(if $(PART_$(PART)),,$(error PART is "$(PART)": use one of $(PARTS))))
 	@test -d $(TOOLS) || echo "will install into this clone: npm packages, the nats CLI, staticcheck, and Python's tools and actionlint from conda-forge"
 	@$(REQUIRE) $(CHECK_NEEDS)
-	@$(STAGES) -jobs $(STAGE_JOBS) setup-go node-deps python-tools then \
-		check-browser lint-go $(PYTHON_STAGES) lint-js lint-workflows check-page test-monitoring \
-		then check-e2e check-unit check-bulk test-client test-web then test-compat \
-		then test-unit-race then check-stress
+	@$(STAGES) -jobs $(STAGE_JOBS) $(CHECK_SETUP) then $(SELECTED_STAGES)
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
-test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, the full race run
+test-release: ## run what must also pass before a release: other platforms, all releases' programs, stress, frameworks, packages, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(STAGES) lint-systems test-python-versions test-jobs-guide test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
+	@$(STAGES) lint-systems test-python test-python-versions test-jobs-guide test-compat-all test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
 
 .PHONY: lint
 lint: lint-js lint-go lint-python lint-workflows lint-systems ## run all linters

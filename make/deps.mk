@@ -84,8 +84,9 @@ $(GECKO_TOOLS)/bin/geckodriver:
 engines: $(GECKO_TOOLS)/bin/geckodriver
 	@$(REQUIRE) $(ENGINE_NEEDS)
 
+# It has its own versions of all dependencies. They compile faster without inlining.
 $(TOOLS)/nats:
-	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
+	$(LESS_GC) GOBIN=$(TOOLS) go install '-gcflags=github.com/...=-l -dwarf=false' -ldflags=-w github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
 
 $(TOOLS)/staticcheck:
 	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)

@@ -5,7 +5,8 @@ files-with    = $(shell git grep --untracked -lwE '^//go:build (.* )?$(1)' -- '*
 packages-with = $(sort $(patsubst %/,./%,$(dir $(call files-with,$(1)))))
 
 # The packages with the most concurrency. make check runs them with the race detector.
-RACE_PACKAGES := ./gateway ./authcallout ./broadcaster ./edge $(addprefix ./internal/, \
+# broadcaster is left to test-race: its tests start whole servers, whose dependencies no other package here needs.
+RACE_PACKAGES := ./gateway ./authcallout ./edge $(addprefix ./internal/, \
 	runs intake auth/access auth/nativeconn platform/textbuffer protocol/inproc store/kvcache \
 	$(addprefix cluster/,fence leader lease limitsync peers quorum routeprobe) \
 	$(addprefix delivery/,checkpoint fanout fanout/topic flow latest presence webhooks) \
@@ -41,6 +42,10 @@ check-bulk: ## run the tests that have too much data for the race detector
 test-unit-race: gcc libc6-dev ## run the packages with the most concurrency with the race detector
 	$(UNIT_TEST) $(RACE) -tags integration $(RACE_PACKAGES)
 
+.PHONY: build-race
+build-race: gcc libc6-dev ## compile the tests of test-unit-race, without linking them
+	$(LESS_GC) go list -export -test $(RACE) -tags integration $(RACE_PACKAGES) >/dev/null
+
 .PHONY: test-race
 test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector (about 15 minutes)
 	$(UNIT_TEST) $(RACE) -tags integration,bulk,bench ./...
@@ -51,9 +56,8 @@ test-bench: postgresql ## test the benchmark programs
 	$(GO_TEST) -tags bench $(call packages-with,bench)
 
 .PHONY: test-slow
-test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the tests with the tag release: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client, the releases' chat tests
+test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the tests with the tag release: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client
 	$(E2E_ENV) $(GO_TEST) -v -timeout 25m -parallel 3 -tags release $(call packages-with,release)
-	$(E2E_ENV) $(GO_TEST) -v -timeout 25m -parallel 3 -tags compat,release -run '^TestReleasedBackEndTests' ./test/compat
 
 .PHONY: test-web
 test-web: $(STAMP)/web ## run the page's unit tests
@@ -89,10 +93,23 @@ check-stress: build node-deps postgresql curl ## run the cluster tests that need
 test-stress: build node-deps postgresql curl ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
 	$(E2E_ENV) $(GO_TEST) -timeout 15m -p 1 -tags load $(call packages-with,load)
 
+COMPAT_TEST = $(E2E_ENV) $(GO_TEST) -parallel $(E2E_PARALLEL) ./test/compat
+
+.PHONY: compat-deps
+compat-deps: setup-go client/dist/mod.js $(STAMP)/test-node
+	@$(REQUIRE) history $(PYTHON_NEEDS) python3-requests curl ruby
+
+.PHONY: build-releases
+build-releases: compat-deps ## build each release's binary and npm client from the git history
+	$(COMPAT_TEST) -timeout 35m -tags compat -run '^TestReleasesBuild$$'
+
 .PHONY: test-compat
-test-compat: setup-go client/dist/mod.js $(STAMP)/test-node ## test against each release: data, configuration, clients, documented programs, worker tests, library APIs; needs the git history
-	@$(REQUIRE) $(PYTHON_NEEDS) python3-requests curl ruby
-	$(E2E_ENV) $(GO_TEST) -timeout 35m -parallel $(E2E_PARALLEL) -tags compat ./test/compat
+test-compat: compat-deps ## test against each release: data, configuration, library APIs, clients, documented programs, worker tests
+	$(COMPAT_TEST) -timeout 35m -tags compat
+
+.PHONY: test-compat-all
+test-compat-all: compat-deps $(STAMP)/test-peers ## repeat test-compat with the programs of 0.2 to 0.5, and with the releases' chat tests
+	$(COMPAT_TEST) -timeout 60m -tags compat,release -all-programs
 
 # The other stages use Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)

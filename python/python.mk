@@ -8,7 +8,7 @@ PYTHON_VERSIONS := 3.10 3.14
 PYTHON_TEST     := httpx pyjwt pytest 'pydantic>=2'
 PYTHON_ENV      := STATUSWIRE_BIN=$(CURDIR)/$(BIN) PYTHONPATH=$(CURDIR)/python/src
 # Stages of both check and check-python, the longest first.
-PYTHON_STAGES   := test-python-current test-python test-python-assistant test-python-install lint-python
+PYTHON_STAGES   := test-python-current test-python-assistant test-python-install lint-python
 WHEEL_DIR       ?= $(CURDIR)/bin/python
 
 PYTHON_PACKAGES := python=3.12 $(PYTHON_TEST) ruff=0.16 mypy=1.20 hatchling python-build pip \
@@ -38,7 +38,7 @@ test-python: build ## test the Python package with the built binary
 .PHONY: check-python
 check-python: ## lint all Python, and test the wheel and the Celery and LangGraph examples; needs micromamba or conda
 	@$(REQUIRE) conda node chromium openssl redis-server
-	@$(STAGES) -jobs $(STAGE_JOBS) python-tools build node-deps then $(PYTHON_STAGES)
+	@$(STAGES) -jobs $(STAGE_JOBS) python-tools build node-deps then test-python $(PYTHON_STAGES)
 
 .PHONY: lint-python
 lint-python: python-tools ## run ruff on all Python, and mypy on the package and the examples

@@ -15,8 +15,12 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [unit, browser, e2e, compat, race] # PARTS in the Makefile
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     container:
       # make installs Debian's packages. Ubuntu has Chromium only as a snap.
       image: buildpack-deps:bookworm
@@ -39,10 +43,10 @@ jobs:
             ~/.cache/staticcheck
             ~/.cache/statuswire
             ~/.npm
-          key: ci-${{ steps.go.outputs.version }}-${{ hashFiles('go.sum', '*/package-lock.json', '*/*/package-lock.json') }}
-      - run: .ci/run
+          key: ci-${{ matrix.part }}-${{ steps.go.outputs.version }}-${{ hashFiles('go.sum', '*/package-lock.json', '*/*/package-lock.json', 'test/compat/releases_test.go') }}
+      - run: .ci/run ${{ matrix.part }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: logs
+          name: logs-${{ matrix.part }}
           path: bin/logs

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.yaml.in/yaml/v3"
+
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -77,6 +79,32 @@ func TestCheckDoesNotRepeatRaceTestsWithoutDetector(t *testing.T) {
 	}
 }
 
+// GitHub runs each part on a machine of its own.
+func TestWorkflowRunsEveryStageOfCheck(t *testing.T) {
+	t.Parallel()
+	text, err := os.ReadFile(".github/workflows/ci.yml")
+	testkit.Must(t, err)
+	var workflow struct {
+		Jobs map[string]struct {
+			Strategy struct{ Matrix struct{ Part []string } }
+		}
+	}
+	testkit.Must(t, yaml.Unmarshal(text, &workflow))
+	var inParts []string
+	for _, part := range workflow.Jobs["test"].Strategy.Matrix.Part {
+		inParts = append(inParts, stagesIn(dryRun(t, "check", "PART="+part))...)
+	}
+	all := stagesIn(dryRun(t, "check"))
+	if len(all) == 0 {
+		t.Fatal("make check has no stages")
+	}
+	for _, stage := range all {
+		if !slices.Contains(inParts, stage) {
+			t.Errorf("no part of the workflow runs %s", stage)
+		}
+	}
+}
+
 type goTest struct{ file, name string }
 
 var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
@@ -124,21 +152,35 @@ type goTestCommand struct {
 	run   *regexp.Regexp
 }
 
-var stagesLine = regexp.MustCompile(`^go run \S+/stages(?: -jobs \d+)? (.*)`)
+// dryRun returns the commands that make would run, each on one line.
+func dryRun(t *testing.T, args ...string) string {
+	cmd := exec.Command("make", append([]string{"--dry-run"}, args...)...)
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, out)
+	}
+	return strings.ReplaceAll(string(out), "\\\n", " ")
+}
+
+var stagesLine = regexp.MustCompile(`(?m)^go run \S+/stages(?: -jobs \d+)? (.*)`)
+
+// stagesIn returns the stages that the commands start.
+func stagesIn(commands string) (stages []string) {
+	for _, m := range stagesLine.FindAllStringSubmatch(commands, -1) {
+		stages = append(stages, strings.Fields(m[1])...)
+	}
+	return slices.DeleteFunc(stages, func(word string) bool { return word == "then" })
+}
 
 // goTestCommands returns the commands of the targets and of their stages.
 func goTestCommands(t *testing.T, targets ...string) (commands []goTestCommand) {
-	dryRun := exec.Command("make", append([]string{"--dry-run"}, targets...)...)
-	dryRun.Env = append(dryRun.Environ(), "MAKEFLAGS=")
-	out, err := dryRun.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s", dryRun, err, out)
+	out := dryRun(t, targets...)
+	if stages := stagesIn(out); len(stages) > 0 {
+		commands = goTestCommands(t, stages...)
 	}
-	for line := range strings.Lines(strings.ReplaceAll(string(out), "\\\n", " ")) {
-		if m := stagesLine.FindStringSubmatch(line); m != nil {
-			stages := slices.DeleteFunc(strings.Fields(m[1]), func(word string) bool { return word == "then" })
-			commands = append(commands, goTestCommands(t, stages...)...)
-		} else if _, arguments, ok := strings.Cut(line, "go test -"); ok {
+	for line := range strings.Lines(out) {
+		if _, arguments, ok := strings.Cut(line, "go test -"); ok {
 			commands = append(commands, parseGoTest(strings.Fields("-"+arguments)))
 		}
 	}
