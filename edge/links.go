@@ -11,18 +11,7 @@ import (
 
 // The user of a read-only link stands for all of its viewers, who may open it together. It takes turns with
 // other users like one of them, but may queue more requests, for longer, and read more.
-const (
-	linkBytesFactor   = 32
-	linkTimeoutFactor = 10
-)
-
-// chargedBytes returns what a reply costs of the user's byte allowance.
-func chargedBytes(u status.UserID, bytes int) int {
-	if credential.IsLink(u) {
-		return bytes / linkBytesFactor
-	}
-	return bytes
-}
+const linkTimeoutFactor = 10
 
 // timeoutFor returns the time from a request's arrival to its deadline.
 func (o Options) timeoutFor(u status.UserID) time.Duration {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/protocol/historylimit"
 )
 
 // Options configures a Service. A zero field selects its default.
@@ -108,13 +109,13 @@ func DefaultOptions() Options {
 		QueueLength:    4096,
 		MaxAnswerBytes: 256 << 10,
 
-		UserBytesPerSecond:       8 << 20,
+		UserBytesPerSecond:       historylimit.PeakBytesPerSecond,
 		UserSteadyBytesPerSecond: 512 << 10,
-		UserBurstBytes:           8 << 20,
+		UserBurstBytes:           historylimit.BurstBytes,
 
 		Timeout: 2 * time.Second,
 		History: HistoryOptions{
-			MaxStatuses: 10_000,
+			MaxStatuses: historylimit.MaxStatuses,
 			MaxBytes:    8 << 20,
 			MaxAge:      45 * time.Second,
 			FlowTimeout: 20 * time.Second,
@@ -123,7 +124,7 @@ func DefaultOptions() Options {
 			Waiting:     4096,
 			WaitTimeout: 15 * time.Second,
 
-			UserSteadyBytesPerSecond: 2 << 20,
+			UserSteadyBytesPerSecond: historylimit.SteadyBytesPerSecond,
 		},
 		Limits:  Limits{Categories: 600, CategoriesPerConversation: 10, ChangesPerMinute: 30, Subscriptions: 256, PayloadBytes: 64 << 10},
 		Version: "0.0.0",

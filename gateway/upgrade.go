@@ -32,6 +32,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if t, ok := g.hijack(w, r, remote); ok {
 		s := g.sockets.NewSocket(t.conn, t.in, hs, remote, t.slot, cookie)
+		s.ApplyQuery(r.URL.RawQuery)
 		s.Accept(hs)
 		g.serveSession(t, &s.Session)
 	}

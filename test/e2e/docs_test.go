@@ -39,6 +39,7 @@ func TestConnectGuideResumesAfterReset(t *testing.T) {
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	s.run(t, "publish", "c1", "tool", "Hello")
 	proxy := s.startProxy(t)
 	run := newPageRun(t, s)
 	run.Addresses = strings.NewReplacer("127.0.0.1:8080", proxy.address(), `"demo"`, `"c1"`)
@@ -77,6 +78,7 @@ func TestConnectGuideRefreshesToken(t *testing.T) {
 	const page = "../../docs/how-to/connect.md"
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	s.run(t, "publish", "c1", "tool", "Hello")
 	tokens := make(chan string, 2)
 	for _, id := range []string{"first", "second"} {
 		tokens <- signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": id})

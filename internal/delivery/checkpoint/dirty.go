@@ -17,6 +17,8 @@ func (s *Store) dueKeys() []Key {
 	s.expireLocked(now)
 	keys := s.dueSocketsLocked(now)
 	for key, e := range s.entries {
+		s.adoptOrphansLocked(e, now)
+		s.supersedeClosedLocked(e, now)
 		needsRewrite := e.stored && now.Sub(e.writtenAt) >= s.opts.RewriteEvery
 		if e.dirty || needsRewrite {
 			keys = append(keys, key)
@@ -155,7 +157,7 @@ func (s *Store) restore(records []record) {
 		}
 		expiring := expiringRecord{record: r}
 		for subject, cp := range r.checkpoints {
-			if latest := now.Add(s.opts.Keep); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {
+			if latest := now.Add(s.keep(cp.longLived)); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {
 				cp.expiresAt = latest
 			}
 			if !cp.expiresAt.After(now) {
@@ -190,5 +192,5 @@ func (s *Store) restore(records []record) {
 		s.mergeLocked(e.closedCheckpoints, r.checkpoints)
 		s.addDisconnectedLocked(e, r.expiresAt)
 	}
-	s.evictToFitLocked(nil)
+	s.evictToFitLocked()
 }

@@ -5,7 +5,7 @@
 //
 // A connection's Key is its user and a name chosen by the client. While the connection is open,
 // its Holder owns the checkpoints. After it closes, the next connection with the same key takes
-// them over, or they expire after Options.Keep.
+// them over, or they expire after Options.Keep. Long-lived ones expire after a day.
 //
 //	           Open               Close                 Keep has elapsed
 //	(nothing) ─────▶ held by one ───────▶ disconnected ────────────────────▶ (deleted)

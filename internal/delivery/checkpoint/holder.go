@@ -1,21 +1,19 @@
 package checkpoint
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/statuswire/statuswire/internal/delivery/filter"
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // Holder owns the checkpoints of one open connection. It is safe for concurrent use.
 type Holder struct {
-	store *Store
-	entry *entry
-	id    string
+	store     *Store
+	entry     *entry
+	id        string
+	openedAt  time.Time
+	longLived bool
 
 	// superseded is true if another connection with the same key has copied the checkpoints and
 	// this one has received no input since.
@@ -24,6 +22,7 @@ type Holder struct {
 	// The fields below are guarded by Store.mu. See takeover.go.
 	predecessors []string // ids of the latest connections that this one took over
 	takenOver    bool     // superseded by a connection on another node
+	settled      bool     // has taken over the connections that Open left in place
 
 	takenOverAt      time.Time
 	lastSubscribedAt time.Time
@@ -35,21 +34,21 @@ type Holder struct {
 	resuming  map[string]timedCheckpoint // returned by Take; the subscription is being set up
 }
 
-// Take returns the position from which a new subscription to the subject resumes. ok is false
+// Take returns the checkpoint from which a new subscription to the subject resumes. ok is false
 // if there is no checkpoint, or if as many subscriptions have resumed as the previous
 // connection had. The checkpoint remains available to a later connection until Set or Leave
 // reports the outcome, because the client may reconnect while the subscription is still being
 // set up.
-func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
+func (h *Holder) Take(subject string) (_ Checkpoint, ok bool) {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
 	cp, ok := h.inherited[subject]
 	if !ok {
-		return streampos.Position{}, false
+		return Checkpoint{}, false
 	}
 	h.store.deleteLocked(h.inherited, subject)
 	if !cp.expiresAt.After(time.Now()) {
-		return streampos.Position{}, false
+		return Checkpoint{}, false
 	}
 	if cp.Subscriptions > 1 {
 		rest := cp
@@ -58,14 +57,7 @@ func (h *Holder) Take(subject string) (p streampos.Position, ok bool) {
 	}
 	cp.Subscriptions = 1
 	h.store.putLocked(h.resuming, subject, cp)
-	return cp.Place, true
-}
-
-// Filter returns the filter of the checkpoint that Take has just returned for the subject.
-func (h *Holder) Filter(subject string) filter.Filter {
-	h.store.mu.Lock()
-	defer h.store.mu.Unlock()
-	return h.resuming[subject].Filter
+	return cp.Checkpoint, true
 }
 
 // Subjects returns the subjects that the connection can resume.
@@ -85,6 +77,7 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 		return
 	}
 	for subject, m := range checkpoints {
+		m.longLived = h.longLived
 		prev, known := h.active[subject]
 		_, isResuming := h.resuming[subject]
 		if m.Subscriptions > prev.Subscriptions {
@@ -101,11 +94,11 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 			}
 			s.deleteLocked(h.active, subject)
 			s.deleteLocked(h.inherited, subject)
-		case known && prev.Subscriptions == m.Subscriptions && prev.Filter == m.Filter && prev.Place.Equal(m.Place):
+		case known && prev.equal(m):
 			continue
 		default:
 			s.putLocked(h.active, subject, timedCheckpoint{Checkpoint: m})
-			if !s.evictToFitLocked(h.entry) {
+			if !s.evictToFitLocked() {
 				s.stats.Refused++
 				s.deleteLocked(h.active, subject)
 				if known {
@@ -121,23 +114,25 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 	}
 }
 
-// Leave saves the position of a subscription that ended without the client unsubscribing. A new
+// Leave saves the checkpoint of a subscription that ended without the client unsubscribing. A new
 // subscription to the subject resumes from there.
-func (h *Holder) Leave(subject string, p streampos.Position) {
+func (h *Holder) Leave(subject string, left Checkpoint) {
 	s := h.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h.closed {
 		return
 	}
-	cp := timedCheckpoint{Checkpoint{Place: p, Subscriptions: 1, Filter: cmp.Or(h.resuming[subject].Filter, h.active[subject].Filter)}, time.Now().Add(s.opts.Keep)}
+	left.Subscriptions = 1
+	left.longLived = h.longLived
+	cp := timedCheckpoint{left, time.Now().Add(s.keep(h.longLived))}
 	s.deleteLocked(h.resuming, subject)
 	if existing, ok := h.inherited[subject]; ok {
 		cp.Lower(existing.Checkpoint)
 		cp.Subscriptions += existing.Subscriptions
 	}
 	s.putLocked(h.inherited, subject, cp)
-	if !s.evictToFitLocked(h.entry) {
+	if !s.evictToFitLocked() {
 		s.stats.Refused++
 		s.deleteLocked(h.inherited, subject)
 	}
@@ -198,12 +193,12 @@ func (h *Holder) Close() {
 	e.dirty = true
 	s.queueBroadcastLocked(e)
 	s.retainOrDropLocked(e, now)
-	s.evictToFitLocked(nil)
+	s.evictToFitLocked()
 }
 
 // checkpointsLocked returns the checkpoints that a successor of this connection would inherit.
 func (h *Holder) checkpointsLocked(now time.Time) map[string]timedCheckpoint {
-	expiresAt := now.Add(h.store.opts.Keep)
+	expiresAt := now.Add(h.store.keep(h.longLived))
 	all := make(map[string]timedCheckpoint, len(h.active)+len(h.inherited)+len(h.resuming))
 	add := func(subject string, cp timedCheckpoint) {
 		if existing, ok := all[subject]; ok {

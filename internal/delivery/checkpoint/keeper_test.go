@@ -119,7 +119,7 @@ func TestCheckpointsSurviveRestart(t *testing.T) {
 	wantResumesFrom(t, next, engineSubject(1), 9, 9, 0)
 	wantResumesFrom(t, next, "status.c2.>", 4)
 	p, ok := next.Take("status.c1.*")
-	if !ok || p.Epoch != "d9fdx0sj3k3z" || p.After != 3 || len(p.Seen) != 2 || p.Seen["status.c1.tool"] != 8 || p.Seen["status.c1.engine"] != 9 {
+	if !ok || p.Place.Epoch != "d9fdx0sj3k3z" || p.Place.After != 3 || len(p.Place.Seen) != 2 || p.Place.Seen["status.c1.tool"] != 8 || p.Place.Seen["status.c1.engine"] != 9 {
 		t.Fatalf("wildcard subscription resumes from %v (%v)", p, ok)
 	}
 	for range 2 {

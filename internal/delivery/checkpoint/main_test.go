@@ -50,8 +50,8 @@ func wantResumesFrom(t testing.TB, h *checkpoint.Holder, subject string, want ..
 	t.Helper()
 	for i, after := range want {
 		p, ok := h.Take(subject)
-		if ok != (after != 0) || p.After != after {
-			t.Fatalf("subscription %d to %s resumes from %d (%v), want %d", i+1, subject, p.After, ok, after)
+		if ok != (after != 0) || p.Place.After != after {
+			t.Fatalf("subscription %d to %s resumes from %d (%v), want %d", i+1, subject, p.Place.After, ok, after)
 		}
 	}
 }

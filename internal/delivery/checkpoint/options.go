@@ -14,8 +14,8 @@ type Options struct {
 	// min.
 	Keep time.Duration
 	// MaxKeys limits the number of keys, over open and closed connections. Above the limit, the
-	// key that was disconnected first is evicted. If all keys are connected, a new connection
-	// gets no checkpoints. Default 10,000.
+	// oldest disconnected key is evicted, long-lived ones first. If all keys are connected, a new
+	// connection gets no checkpoints. Default 10,000.
 	MaxKeys int
 	// MaxBytes limits the estimated memory of all checkpoints, with the same eviction rule as
 	// MaxKeys. Default 32 MiB.

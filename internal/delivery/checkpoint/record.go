@@ -38,6 +38,7 @@ type record struct {
 // In a checkpoint, e is Place.Epoch, a is Place.After, s is Place.Seen by category, and n is
 // the number of subscriptions (1 if omitted). t is the expiry in Unix milliseconds, omitted
 // while the connection is open. p and c are the filter's min_priority and conflate_ms, if set.
+// l marks a long-lived checkpoint, and h is AtHistoryStart.
 //
 // In a cluster a record also has v, the version, i, the connection ids, and o, the ids of their
 // predecessors:
@@ -55,13 +56,15 @@ type wireRecord struct {
 }
 
 type wireCheckpoint struct {
-	Epoch         string            `json:"e,omitempty"`
-	After         uint64            `json:"a,omitempty"`
-	Seen          map[string]uint64 `json:"s,omitempty"`
-	Subscriptions int               `json:"n,omitempty"`
-	ExpiresAt     int64             `json:"t,omitempty"`
-	MinPriority   string            `json:"p,omitempty"`
-	Conflate      int64             `json:"c,omitempty"`
+	Epoch          string            `json:"e,omitempty"`
+	After          uint64            `json:"a,omitempty"`
+	Seen           map[string]uint64 `json:"s,omitempty"`
+	Subscriptions  int               `json:"n,omitempty"`
+	ExpiresAt      int64             `json:"t,omitempty"`
+	MinPriority    string            `json:"p,omitempty"`
+	Conflate       int64             `json:"c,omitempty"`
+	LongLived      bool              `json:"l,omitempty"`
+	AtHistoryStart bool              `json:"h,omitempty"`
 }
 
 // splitSubject splits status.<c>.<last> into the conversation and the last token.
@@ -96,6 +99,8 @@ func appendRecord(dst []byte, r record) ([]byte, error) {
 			return nil, err
 		}
 		m := wireCheckpoint{Epoch: cp.Place.Epoch, After: cp.Place.After, MinPriority: string(cp.Filter.MinPriority), Conflate: cp.Filter.Conflate.Milliseconds()}
+		m.LongLived = cp.longLived
+		m.AtHistoryStart = cp.AtHistoryStart
 		if cp.Subscriptions > 1 {
 			m.Subscriptions = cp.Subscriptions
 		}
@@ -157,6 +162,8 @@ func readRecord(line []byte) (record, error) {
 			}
 			cp := timedCheckpoint{Checkpoint: Checkpoint{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: max(1, m.Subscriptions)}}
 			cp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
+			cp.longLived = m.LongLived
+			cp.AtHistoryStart = m.AtHistoryStart
 			if m.ExpiresAt != 0 {
 				cp.expiresAt = time.UnixMilli(m.ExpiresAt)
 			}

@@ -1,7 +1,6 @@
 package checkpoint
 
 import (
-	"container/list"
 	"maps"
 	"slices"
 	"sync"
@@ -47,12 +46,26 @@ type Checkpoint struct {
 	Subscriptions int
 	// Filter is the filter that the subscriptions requested.
 	Filter filter.Filter
+	// AtHistoryStart is true if the subscription began with the history, and the client has not
+	// acknowledged its first status, which says so.
+	AtHistoryStart bool
+
+	longLived bool
 }
 
 // Lower moves c back so that it skips nothing that other still has to receive.
 func (c *Checkpoint) Lower(other Checkpoint) {
 	c.Place = streampos.Lower(c.Place, other.Place)
 	c.Filter = filter.Common(c.Filter, other.Filter)
+	c.AtHistoryStart = c.AtHistoryStart || other.AtHistoryStart
+	c.longLived = c.longLived || other.longLived
+}
+
+func (c Checkpoint) equal(other Checkpoint) bool {
+	return c.Subscriptions == other.Subscriptions &&
+		c.Filter == other.Filter &&
+		c.AtHistoryStart == other.AtHistoryStart &&
+		c.Place.Equal(other.Place)
 }
 
 // timedCheckpoint is a Checkpoint with an expiry time, which is zero while its connection is
@@ -78,7 +91,8 @@ type Store struct {
 
 	mu                 sync.Mutex // guards the fields below and those of each entry and Holder
 	entries            map[Key]*entry
-	disconnected       *list.List // *entry values without an open connection, oldest first
+	shortLived         expiryQueue // entries without an open connection
+	longLived          expiryQueue // the same, with long-lived checkpoints
 	disconnectedByUser map[status.UserID]map[*entry]struct{}
 	urgent             map[Key]struct{} // keys with a subject that has never been written
 	pendingBroadcasts  map[Key][]string // keys to broadcast, with the ids of connections that closed without checkpoints
@@ -105,8 +119,10 @@ type entry struct {
 
 	remote map[string]*remoteState // by node; may be nil
 
-	listElem  *list.Element // element in Store.disconnected, while there is no holder
-	expiresAt time.Time     // applies while there is no holder
+	// These apply while there is no holder.
+	queue      *expiryQueue
+	queueIndex int
+	expiresAt  time.Time
 
 	dirty     bool // changed since the last write
 	stored    bool // the stream has checkpoints for this key
@@ -121,7 +137,6 @@ func New(opts Options) (*Store, error) {
 	return &Store{
 		opts:               options.Fill(opts, DefaultOptions()),
 		entries:            map[Key]*entry{},
-		disconnected:       list.New(),
 		disconnectedByUser: map[status.UserID]map[*entry]struct{}{},
 		urgent:             map[Key]struct{}{},
 		pendingBroadcasts:  map[Key][]string{},
@@ -139,7 +154,7 @@ func (s *Store) Stats() Stats {
 	s.expireLocked(time.Now())
 	st := s.stats
 	st.Keys = len(s.entries)
-	st.Away = s.disconnected.Len()
+	st.Away = len(s.shortLived) + len(s.longLived)
 	st.Bytes += s.sockets.bytes
 	return st
 }
@@ -149,7 +164,9 @@ func (s *Store) Stats() Stats {
 // checkpoints of the key's open connections, because the client may have reconnected before its
 // old connection was seen to close, or two tabs may share a name. Open returns nil if the store
 // is full; the connection is then not resumable.
-func (s *Store) Open(key Key) *Holder {
+func (s *Store) Open(key Key) *Holder { return s.open(key, false) }
+
+func (s *Store) open(key Key, longLived bool) *Holder {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -159,6 +176,8 @@ func (s *Store) Open(key Key) *Holder {
 		e = s.addLocked(key)
 	}
 	h := &Holder{store: s, entry: e, id: newID(), active: map[string]timedCheckpoint{}, inherited: map[string]timedCheckpoint{}, resuming: map[string]timedCheckpoint{}}
+	h.longLived = longLived
+	h.openedAt = now
 	older := e.holders
 	localIDs := slices.Concat(e.predecessors, e.closedIDs)
 	tabs := e.closedCount
@@ -179,7 +198,7 @@ func (s *Store) Open(key Key) *Holder {
 	s.claimClosedLocked(e)
 	h.inheritRemoteLocked(localIDs, multipleTabs, now)
 	e.holders = append(e.holders[:len(older):len(older)], h)
-	if !s.evictToFitLocked(e) {
+	if !s.evictToFitLocked() {
 		s.stats.Refused++
 		s.clearLocked(h.inherited)
 		e.holders = older
@@ -225,7 +244,7 @@ func (s *Store) Subjects(key Key) []string {
 	return slices.Collect(maps.Keys(known))
 }
 
-// Places returns the lowest position of each subject over the checkpoints of closed
+// Places returns the lowest position of each subject over the checkpoints of recently closed
 // connections.
 func (s *Store) Places() map[string]streampos.Position {
 	now := time.Now()
@@ -233,8 +252,11 @@ func (s *Store) Places() map[string]streampos.Position {
 	defer s.mu.Unlock()
 	s.expireLocked(now)
 	all := map[string]streampos.Position{}
-	for e := s.disconnected.Front(); e != nil; e = e.Next() {
-		for subject, cp := range e.Value.(*entry).closedCheckpoints {
+	for _, e := range slices.Concat(s.shortLived, s.longLived) {
+		if !s.closedRecentlyLocked(e, now) {
+			continue
+		}
+		for subject, cp := range e.closedCheckpoints {
 			switch existing, ok := all[subject]; {
 			case !cp.expiresAt.After(now):
 			case ok:
@@ -254,69 +276,20 @@ func (s *Store) addLocked(key Key) *entry {
 	return e
 }
 
-// retainOrDropLocked moves an entry without holders to the disconnected list, or drops it if it
-// is empty. An entry with checkpoints in the stream is retained until their deletion has been
-// written.
-func (s *Store) retainOrDropLocked(e *entry, now time.Time) {
-	if len(e.holders) > 0 {
-		return
-	}
-	if len(e.closedCheckpoints) == 0 && len(e.remote) == 0 && !e.stored {
-		s.dropLocked(e)
-		return
-	}
-	ttl := s.opts.Keep
-	if len(e.remote) > 0 {
-		ttl = s.remoteOpenTTL()
-	}
-	s.addDisconnectedLocked(e, now.Add(ttl))
-}
-
 // claimClosedLocked records that one of the closed connections has resumed. After the last one,
 // their checkpoints are cleared.
 func (s *Store) claimClosedLocked(e *entry) {
 	e.closedCount--
 	if e.closedCount <= 0 {
-		s.clearLocked(e.closedCheckpoints)
-		e.closedCount = 0
-		e.closedIDs = nil
-		e.predecessors = nil
+		s.clearClosedLocked(e)
 	}
 }
 
-func (s *Store) addDisconnectedLocked(e *entry, expiresAt time.Time) {
-	s.removeDisconnectedLocked(e)
-	e.expiresAt = expiresAt
-	e.listElem = s.disconnected.PushBack(e)
-	userEntries := s.disconnectedByUser[e.key.User]
-	if userEntries == nil {
-		userEntries = map[*entry]struct{}{}
-		s.disconnectedByUser[e.key.User] = userEntries
-	}
-	userEntries[e] = struct{}{}
-	if len(userEntries) <= s.opts.MaxAwayPerUser {
-		return
-	}
-	var oldest *entry
-	for other := range userEntries {
-		if other != e && (oldest == nil || other.expiresAt.Before(oldest.expiresAt)) {
-			oldest = other
-		}
-	}
-	s.evictLocked(oldest)
-}
-
-func (s *Store) removeDisconnectedLocked(e *entry) {
-	if e.listElem == nil {
-		return
-	}
-	s.disconnected.Remove(e.listElem)
-	e.listElem = nil
-	userEntries := s.disconnectedByUser[e.key.User]
-	delete(userEntries, e)
-	if len(userEntries) == 0 {
-		delete(s.disconnectedByUser, e.key.User)
-	}
+func (s *Store) clearClosedLocked(e *entry) {
+	s.clearLocked(e.closedCheckpoints)
+	e.closedCount = 0
+	e.closedIDs = nil
+	e.predecessors = nil
 }
 
 // dropLocked removes an entry that has no holders.
@@ -329,38 +302,6 @@ func (s *Store) dropLocked(e *entry) {
 	s.stats.Bytes -= e.baseBytes()
 	delete(s.entries, e.key)
 	delete(s.urgent, e.key)
-}
-
-// evictLocked drops an entry before it expires.
-func (s *Store) evictLocked(e *entry) {
-	s.stats.Forgotten++
-	s.dropLocked(e)
-}
-
-func (s *Store) expireLocked(now time.Time) {
-	for front := s.disconnected.Front(); front != nil; front = s.disconnected.Front() {
-		e := front.Value.(*entry)
-		if e.expiresAt.After(now) {
-			return
-		}
-		s.dropLocked(e)
-	}
-}
-
-// evictToFitLocked evicts disconnected entries other than keep, oldest first, until the store
-// is within its limits. It reports whether that succeeded.
-func (s *Store) evictToFitLocked(keep *entry) bool {
-	for s.stats.Bytes > s.opts.MaxBytes || len(s.entries) > s.opts.MaxKeys {
-		front := s.disconnected.Front()
-		if front != nil && front.Value.(*entry) == keep {
-			front = front.Next()
-		}
-		if front == nil {
-			return false
-		}
-		s.evictLocked(front.Value.(*entry))
-	}
-	return true
 }
 
 // mergeLocked merges src into dst. If both have a subject, the result has the lower position,

@@ -56,7 +56,7 @@ func TestNextConnectionResumesFromCheckpoint(t *testing.T) {
 	next := mustOpen(t, s, key("alice", "1"))
 	wantResumesFrom(t, next, engineSubject(1), 9, 0)
 	wantResumesFrom(t, next, "status.gone.*", 0)
-	if p, ok := next.Take("status.c2.*"); !ok || p.After != 3 || p.Seen["status.c2.tool"] != 8 {
+	if p, ok := next.Take("status.c2.*"); !ok || p.Place.After != 3 || p.Place.Seen["status.c2.tool"] != 8 {
 		t.Fatalf("wildcard subscription resumes from %v (%v)", p, ok)
 	}
 	next.Set(map[string]checkpoint.Checkpoint{"status.c2.*": {}})
@@ -99,7 +99,9 @@ func TestCheckpointSurvivesPendingSubscription(t *testing.T) {
 		{"next connection opens first", func(*checkpoint.Holder) {}, []uint64{5, 5, 0}},
 		{"connection closes first", func(h *checkpoint.Holder) { h.Close() }, []uint64{5, 5, 0}},
 		{"subscription succeeds", func(h *checkpoint.Holder) { setSequence(h, engineSubject(1), 5) }, []uint64{5, 5, 0}},
-		{"subscription ends immediately", func(h *checkpoint.Holder) { h.Leave(engineSubject(1), streampos.Position{After: 5}) }, []uint64{5, 5, 0}},
+		{"subscription ends immediately", func(h *checkpoint.Holder) {
+			h.Leave(engineSubject(1), checkpoint.Checkpoint{Place: streampos.Position{After: 5}})
+		}, []uint64{5, 5, 0}},
 		{"subscription is rejected", func(h *checkpoint.Holder) { h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {}}) }, []uint64{0}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -202,14 +204,14 @@ func TestServerEndedSubscriptionCanResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, checkpoint.Options{})
 		h := mustOpen(t, s, key("alice", "1"))
-		h.Leave(engineSubject(1), streampos.Position{After: 5})
-		h.Leave(engineSubject(1), streampos.Position{After: 4})
+		h.Leave(engineSubject(1), checkpoint.Checkpoint{Place: streampos.Position{After: 5}})
+		h.Leave(engineSubject(1), checkpoint.Checkpoint{Place: streampos.Position{After: 4}})
 		wantResumesFrom(t, h, engineSubject(1), 4, 4, 0)
-		h.Leave(engineSubject(1), streampos.Position{After: 5})
+		h.Leave(engineSubject(1), checkpoint.Checkpoint{Place: streampos.Position{After: 5}})
 		h.Close()
 		h = mustOpen(t, s, key("alice", "1"))
 		wantResumesFrom(t, h, engineSubject(1), 5)
-		h.Leave(engineSubject(1), streampos.Position{After: 5})
+		h.Leave(engineSubject(1), checkpoint.Checkpoint{Place: streampos.Position{After: 5}})
 		time.Sleep(2 * time.Minute)
 		wantResumesFrom(t, h, engineSubject(1), 0)
 	})
@@ -279,7 +281,7 @@ func TestByteCountIsZeroAfterExpiry(t *testing.T) {
 			h := mustOpen(t, s, key("alice", strings.Repeat("n", i)))
 			setWithSubscriptions(h, engineSubject(1), 3, 2)
 			setSequence(h, engineSubject(2), 4)
-			h.Leave(engineSubject(3), streampos.Position{After: 5, Seen: map[string]uint64{"status.c3.tool": 9}})
+			h.Leave(engineSubject(3), checkpoint.Checkpoint{Place: streampos.Position{After: 5, Seen: map[string]uint64{"status.c3.tool": 9}}})
 			if i%2 == 0 {
 				duplicate := mustOpen(t, s, key("alice", strings.Repeat("n", i)))
 				duplicate.Take(engineSubject(1))

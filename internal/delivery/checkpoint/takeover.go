@@ -29,7 +29,8 @@ import (
 
 // remoteState is another node's latest report for a key.
 type remoteState struct {
-	version      int64    // version of the report
+	version      int64 // version of the report
+	reportedAt   time.Time
 	ids          []string // the node's open and closed connections
 	predecessors []string // ids of the connections that they took over
 	checkpoints  map[string]timedCheckpoint
@@ -99,10 +100,10 @@ func (s *Store) applyRemote(node string, r record) {
 	}
 	ids := slices.DeleteFunc(slices.Clone(r.ids), e.hasSuccessor)
 	if len(r.checkpoints) > 0 && (len(ids) > 0 || len(r.ids) == 0) {
-		other := &remoteState{version: r.version, ids: ids, predecessors: r.predecessors, checkpoints: map[string]timedCheckpoint{}}
+		other := &remoteState{version: r.version, reportedAt: now, ids: ids, predecessors: r.predecessors, checkpoints: map[string]timedCheckpoint{}}
 		for subject, cp := range r.checkpoints {
 			if cp.expiresAt.IsZero() {
-				cp.expiresAt = now.Add(s.remoteOpenTTL())
+				cp.expiresAt = now.Add(max(s.remoteOpenTTL(), s.keep(cp.longLived)))
 			}
 			s.putLocked(other.checkpoints, subject, cp)
 		}
@@ -112,7 +113,7 @@ func (s *Store) applyRemote(node string, r record) {
 		e.remote[node] = other
 	}
 	s.retainOrDropLocked(e, now)
-	s.evictToFitLocked(nil)
+	s.evictToFitLocked()
 }
 
 // remoteOpenTTL returns how long the checkpoints of a connection that is open on another node
@@ -226,7 +227,7 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 			cp.Place = streampos.Higher(cp.Place, inherited.Place)
 		}
 		if cp.expiresAt.IsZero() {
-			cp.expiresAt = now.Add(h.store.opts.Keep)
+			cp.expiresAt = now.Add(h.store.keep(cp.longLived))
 		}
 		h.store.putLocked(h.inherited, subject, cp)
 	}

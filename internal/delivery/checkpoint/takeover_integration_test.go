@@ -37,8 +37,8 @@ func simulateRoaming(t *testing.T, random *rand.Rand) {
 		}
 		node := slices.Sorted(maps.Keys(nodes))[random.IntN(len(nodes))]
 		h := mustOpen(t, nodes[node], tabKey)
-		if p, ok := h.Take(engineSubject(1)); move > 0 && (!ok || p.After < written || p.After > seq) {
-			t.Fatalf("move %d: resumes from %d, %v; last position was %d, last written %d", move, p.After, ok, seq, written)
+		if p, ok := h.Take(engineSubject(1)); move > 0 && (!ok || p.Place.After < written || p.Place.After > seq) {
+			t.Fatalf("move %d: resumes from %d, %v; last position was %d, last written %d", move, p.Place.After, ok, seq, written)
 		}
 		nodes.Broadcast(node)
 		closePrevious()

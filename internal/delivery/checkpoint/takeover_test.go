@@ -158,8 +158,8 @@ func TestTabsSharingKeyOnTwoNodesMissNothing(t *testing.T) {
 		slow.Close()
 		nodes.Broadcast("n1")
 		h := mustOpen(t, nodes["n3"], tabKey)
-		if p, ok := h.Take(engineSubject(1)); !ok || p.After > 101 {
-			t.Errorf("resumes from %d, %v; want at most 101", p.After, ok)
+		if p, ok := h.Take(engineSubject(1)); !ok || p.Place.After > 101 {
+			t.Errorf("resumes from %d, %v; want at most 101", p.Place.After, ok)
 		}
 	})
 }
@@ -322,8 +322,8 @@ func TestRemoteReportDoesNotChangeLocalConnection(t *testing.T) {
 	h.Close()
 	nodes.Broadcast("n1")
 	for _, node := range []string{"n1", "n3"} {
-		if p, ok := mustOpen(t, nodes[node], tabKey).Take(engineSubject(1)); !ok || p.After != 100 {
-			t.Errorf("on %s: resumes from %d, %v; want 100", node, p.After, ok)
+		if p, ok := mustOpen(t, nodes[node], tabKey).Take(engineSubject(1)); !ok || p.Place.After != 100 {
+			t.Errorf("on %s: resumes from %d, %v; want 100", node, p.Place.After, ok)
 		}
 	}
 }

@@ -134,6 +134,14 @@ func CloseDenied(reason string) CloseReason {
 // DeniedReason returns the reason of CloseDenied from its audit record, whose text depends on the transport.
 func DeniedReason(recorded string) string { return strings.TrimPrefix(recorded, deniedPrefix) }
 
+// CloseBadHistory denies a login because of the parameter history in its URL.
+func CloseBadHistory(maxStatuses int) CloseReason {
+	c := CloseDenied(fmt.Sprintf("history in the URL must be one number from 0 to %d, as in ?history=200", maxStatuses))
+	c.ErrorCode = codeBadHandshake
+	c.Metric = metrics.RefusalProtocol
+	return c
+}
+
 // CloseConnectTooLong denies a login whose CONNECT is too long. During a login, clients fail
 // immediately only on an authorization error; after any other error they wait 20 s for a PONG.
 func CloseConnectTooLong(limit int) CloseReason {

@@ -17,8 +17,9 @@ import (
 
 // pendingAck is a subscription's position at the time of a PING.
 type pendingAck struct {
-	sub      *Subscription
-	position streampos.Position
+	sub            *Subscription
+	position       streampos.Position
+	atHistoryStart bool
 }
 
 // idleRefreshInterval is how often an idle client's positions are advanced. Otherwise they
@@ -87,6 +88,7 @@ func (s *Session) prepareAck() bool {
 		return false
 	}
 	r.pending = pending
+	s.history.beginWindow()
 	return true
 }
 
@@ -100,6 +102,7 @@ func (s *Session) HandleAck() bool {
 	}
 	pending := r.pending
 	r.pending = nil
+	s.history.wakeReplaysLocked()
 	if !s.confirmAllLocked() {
 		s.confirmLocked(pending)
 	}
@@ -125,6 +128,7 @@ func (s *Session) confirmLocked(all []pendingAck) {
 		if s.subs[r.sub.sid] == r.sub {
 			r.sub.position = r.position
 			r.sub.hasPosition = true
+			r.sub.startUnacked = r.atHistoryStart
 			subjects = append(subjects, r.sub.subject)
 		}
 	}
@@ -143,7 +147,7 @@ func (s *Session) positionsLocked() (all []pendingAck, changed bool) {
 			continue
 		}
 		changed = changed || !sub.hasPosition || !p.Equal(sub.position)
-		all = append(all, pendingAck{sub, p})
+		all = append(all, pendingAck{sub, p, sub.AtHistoryStart()})
 	}
 	return all, changed
 }

@@ -30,7 +30,12 @@ func (sub *Subscription) AttachGap(m *fanout.Message) *fanout.Message {
 	if gap == nil || len(GapBefore(m)) > 0 {
 		return m
 	}
-	return &fanout.Message{Subject: m.Subject, Header: m.Header.With(status.HeaderTruncated, *gap), Data: m.Data, Sequence: m.Sequence}
+	return withHeader(m, status.HeaderTruncated, *gap)
+}
+
+// withHeader returns a copy of m with one more header. It is never dropped for its priority.
+func withHeader(m *fanout.Message, name, value string) *fanout.Message {
+	return &fanout.Message{Subject: m.Subject, Header: m.Header.With(name, value), Data: m.Data, Sequence: m.Sequence}
 }
 
 // HasGap reports whether a gap has yet to be reported to the client.

@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/stagger"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/historylimit"
 	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/status"
 )
@@ -67,9 +68,10 @@ type Hub struct {
 	deps Deps
 	opts Options
 
-	changes          *limit.Changes               // subscription changes of each user
-	ackScheduler     *stagger.Scheduler[*Session] // schedules acknowledgement requests for resumable sessions
-	refreshScheduler *stagger.Scheduler[*Session] // advances the positions of the idle ones
+	changes          *limit.Changes                  // subscription changes of each user
+	ackScheduler     *stagger.Scheduler[*Session]    // schedules acknowledgement requests for resumable sessions
+	refreshScheduler *stagger.Scheduler[*Session]    // advances the positions of the idle ones
+	historyAllowance *limit.Allowance[status.UserID] // for the replays of sessions with a history
 
 	mu       sync.Mutex // guards the fields below
 	sessions map[*Session]struct{}
@@ -100,6 +102,11 @@ func NewHub(deps Deps, opts Options) *Hub {
 		deps: deps, opts: opts, sessions: map[*Session]struct{}{},
 		changes: limit.NewChanges(), ackScheduler: stagger.New(opts.AckInterval, (*Session).requestAck),
 		refreshScheduler: stagger.New(refreshPollInterval, (*Session).refreshIfIdle),
+		historyAllowance: limit.NewAllowance[status.UserID](limit.ByteRate{
+			Peak:   historylimit.PeakBytesPerSecond,
+			Steady: historylimit.SteadyBytesPerSecond,
+			Burst:  historylimit.BurstBytes,
+		}),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h

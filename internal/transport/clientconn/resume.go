@@ -32,7 +32,11 @@ func (s *Session) BeginResumption(ping func()) {
 	if checkpoints == nil || !checkpoint.Resumable(s.login.Name) {
 		return
 	}
-	h := checkpoints.Open(checkpoint.Key{User: s.Grant().User, Name: s.login.Name})
+	open := checkpoints.Open
+	if s.HasHistory() {
+		open = checkpoints.OpenLongLived
+	}
+	h := open(checkpoint.Key{User: s.Grant().User, Name: s.login.Name})
 	if h == nil {
 		return // the checkpoint store is full
 	}
@@ -80,7 +84,7 @@ func (s *Session) RecordActivity() {
 func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from streampos.Position) (r clienterr.Refusal, ok, resumed bool) {
 	r, ok = s.subscribe(sub, func() (_ bool, err error) {
 		// The client chooses the position, so it must be allowed to read the history.
-		if s.resumption != nil || !sub.resumable() || !s.Grant().CanPublish(status.EdgeSubject(sub.conversation, status.EdgeHistory)) {
+		if s.resumption != nil || !sub.resumable() || !s.mayReadHistory(sub) {
 			return s.subscribeUpstream(sub, to)
 		}
 		s.chooseFilter(sub, fanout.Filter{})
@@ -93,40 +97,50 @@ func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from str
 }
 
 // subscribeUpstream connects an admitted subscription to the fan-out, which delivers to to. It
-// resumes from an earlier connection's position if one is known, and otherwise starts with new
-// statuses.
-func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (resumed bool, err error) {
-	f := s.hub.deps.Fanout
-	s.chooseFilter(sub, fanout.Filter{})
-	if s.resumption == nil || !sub.resumable() {
-		up, err := f.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
-		sub.upstream = up
-		return false, err
+// resumes from an earlier connection's position if one is known. Otherwise it starts with the
+// history, if the client has asked for that, or with new statuses.
+func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (replays bool, err error) {
+	if s.resumption != nil && sub.resumable() {
+		if from, known := s.resumption.holder.Take(sub.subject); known {
+			return true, s.resume(sub, to, from)
+		}
 	}
-	from, known := s.resumption.holder.Take(sub.subject)
-	if !known {
-		up, err := f.Subscribe(s.ctx, sub.subject, "", sub.sid, to)
+	s.chooseFilter(sub, fanout.Filter{})
+	withHistory := s.HasHistory() && sub.resumable()
+	sub.atHistoryStart.Store(withHistory)
+	if withHistory && s.history.statuses > 0 && s.mayReadHistory(sub) {
+		start, err := s.findHistoryStart(sub)
 		if err != nil {
 			return false, err
 		}
-		sub.upstream = up
-		// The starting position needs no acknowledgement, because the client expects nothing
-		// from before it subscribed.
-		if p, ok := f.Began(up); ok {
-			s.setPosition(sub, p)
-		}
-		return false, nil
+		return true, s.replayFrom(sub, to, start)
 	}
-	s.chooseFilter(sub, s.resumption.holder.Filter(sub.subject))
-	s.setPosition(sub, from)
-	up, err := f.SubscribeAfter(s.ctx, sub.subject, sub.sid, to, from)
+	sub.upstream, err = s.hub.deps.Fanout.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
 	if err != nil {
-		s.resumption.holder.Leave(sub.subject, from)
 		return false, err
 	}
-	sub.upstream = up
+	if start, ok := s.hub.deps.Fanout.Began(sub.upstream); ok {
+		s.setStart(sub, start, withHistory)
+	}
+	return false, nil
+}
+
+// resume continues a subscription from the checkpoint of an earlier connection.
+func (s *Session) resume(sub *Subscription, to fanout.Receiver, from checkpoint.Checkpoint) error {
+	s.chooseFilter(sub, from.Filter)
+	sub.atHistoryStart.Store(from.AtHistoryStart && s.HasHistory())
+	if err := s.replayFrom(sub, to, from.Place); err != nil {
+		s.resumption.holder.Leave(sub.subject, from)
+		return err
+	}
 	s.hub.resumed.Add(1)
-	return true, nil
+	return nil
+}
+
+func (s *Session) replayFrom(sub *Subscription, to fanout.Receiver, start streampos.Position) (err error) {
+	s.setStart(sub, start, sub.AtHistoryStart())
+	sub.upstream, err = s.hub.deps.Fanout.SubscribeAfter(s.ctx, sub.subject, sub.sid, to, start)
+	return err
 }
 
 // resumable reports whether a later connection can resume the subscription.
@@ -134,11 +148,22 @@ func (sub *Subscription) resumable() bool {
 	return sub.queue == "" && status.CarriesStatuses(sub.subject)
 }
 
-func (s *Session) setPosition(sub *Subscription, p streampos.Position) {
+// setStart records the first position of a subscription that can be resumed. It needs no
+// acknowledgement, because the client expects nothing from before it.
+func (s *Session) setStart(sub *Subscription, p streampos.Position, atHistoryStart bool) {
+	if s.resumption == nil || !sub.resumable() {
+		return
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sub.position = p
 	sub.hasPosition = true
+	sub.startUnacked = atHistoryStart
+}
+
+// confirmedLocked returns the checkpoint of what the client has acknowledged.
+func (sub *Subscription) confirmedLocked() checkpoint.Checkpoint {
+	return checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter(), AtHistoryStart: sub.startUnacked}
 }
 
 // checkpointLocked updates the checkpoints of the given subjects. A subject with several
@@ -156,7 +181,7 @@ func (s *Session) checkpointLocked(subjects ...string) {
 		if !wanted || !sub.hasPosition || sub.lastGrant.Load() != nil {
 			continue
 		}
-		own := checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter()}
+		own := sub.confirmedLocked()
 		if m.Subscriptions == 0 {
 			m = own
 		} else {
@@ -172,6 +197,6 @@ func (s *Session) checkpointLocked(subjects ...string) {
 // the client can resume it. mu must be held.
 func (s *Session) retainCheckpointLocked(sub *Subscription) {
 	if sub.hasPosition {
-		s.resumption.holder.Leave(sub.subject, sub.position)
+		s.resumption.holder.Leave(sub.subject, sub.confirmedLocked())
 	}
 }

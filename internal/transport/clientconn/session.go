@@ -54,6 +54,7 @@ type Session struct {
 	resumption         *resumption                   // set at login; nil unless resumable
 
 	// Set at login, before any subscription exists.
+	history     *historyOption // nil unless the client has asked for it
 	changes     *limit.ChangeMeter
 	connMetrics metrics.Connection // used by the session's goroutine
 

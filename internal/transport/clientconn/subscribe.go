@@ -24,9 +24,9 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 	return s.subscribe(sub, func() (bool, error) { return s.subscribeUpstream(sub, to) })
 }
 
-// subscribe implements Subscribe. connect sets sub.upstream, and reports whether it resumes from
-// a checkpoint.
-func (s *Session) subscribe(sub *Subscription, connect func() (resumed bool, err error)) (r clienterr.Refusal, ok bool) {
+// subscribe implements Subscribe. connect sets sub.upstream, and reports whether it has
+// started a replay.
+func (s *Session) subscribe(sub *Subscription, connect func() (replays bool, err error)) (r clienterr.Refusal, ok bool) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
 	if s.resumption != nil {
 		defer s.resumption.holder.Blocked(time.Now())
@@ -38,21 +38,16 @@ func (s *Session) subscribe(sub *Subscription, connect func() (resumed bool, err
 	case r.IsRefused():
 		return r, false
 	}
-	resumed := false
+	replays := false
 	if sub.conversation != "" {
 		var err error
-		if resumed, err = connect(); err != nil {
+		if replays, err = connect(); err != nil {
 			s.refundLimits(sub)
-			r := s.UpstreamRefusal(sub.subject, err)
-			if !fanout.IsPermanent(err) {
-				s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
-				r = clienterr.Refusal{}
-			}
-			return r, false
+			return s.refuseOrClose(sub, err), false
 		}
 	}
 	if s.Register(sub) {
-		if resumed { // acknowledge early, or a quick reconnect replays it all again
+		if replays && s.resumption != nil { // acknowledge early, or a quick reconnect replays it all again
 			sub.upstream.WhenCaughtUp(func() { s.hub.ackScheduler.CallSoon(s) })
 		}
 		return clienterr.Refusal{}, true
@@ -63,6 +58,20 @@ func (s *Session) subscribe(sub *Subscription, connect func() (resumed bool, err
 		return clienterr.Refusal{}, false
 	}
 	return clienterr.LostAccess(sub.conversation), false
+}
+
+// refuseOrClose returns the refusal for a permanent error of the edge or the fan-out. After a
+// temporary error, it closes the session instead.
+func (s *Session) refuseOrClose(sub *Subscription, err error) clienterr.Refusal {
+	if refused, isFromEdge := errors.AsType[*status.Error](err); isFromEdge {
+		if !refused.Retryable() {
+			return clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: refused.Description}
+		}
+	} else if r := s.UpstreamRefusal(sub.subject, err); fanout.IsPermanent(err) {
+		return r
+	}
+	s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
+	return clienterr.Refusal{}
 }
 
 // UpstreamRefusal converts a fan-out subscribe error to a refusal. It logs the error unless it

@@ -40,11 +40,14 @@ type Subscription struct {
 	lastGrant atomic.Pointer[session.Grant]
 
 	// Used by resumable sessions; guarded by Session.mu.
-	position    streampos.Position // last confirmed position
-	hasPosition bool
-	ended       bool // ended by the fan-out
+	position     streampos.Position // last confirmed position
+	hasPosition  bool
+	ended        bool // ended by the fan-out
+	startUnacked bool // atHistoryStart, as of position
 
 	changeCounted bool // see SetChangeCounted
+
+	atHistoryStart atomic.Bool // the next status gets headerHistory
 }
 
 // Init initializes a zero Subscription. It does not register it with the session.
@@ -107,6 +110,11 @@ func (sub *Subscription) HasRoom() bool { return sub.session.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (sub *Subscription) Ready(ctx context.Context) error {
+	if sub.session.HasHistory() {
+		if err := sub.session.paceReplay(ctx); err != nil {
+			return err
+		}
+	}
 	return sub.session.out.WaitForCapacityOrCancel(ctx, sub, fanout.MaxPacedBytes)
 }
 

@@ -7,6 +7,7 @@
 //	             PUB ── publish.go: a request to the edge, gateway.token (token.go),
 //	                    gateway.subscriptions (listing.go), gateway.options (options.go)
 //	receiver sends statuses; subscriptions with the same sid share a frame (deliver.go)
+//	historyReceiver wraps it if the URL has ?history=N (history.go)
 //
 // Each operation takes effect before the next is handled, so a PONG confirms
 // everything before its PING. Inbox subscriptions are local to the connection.

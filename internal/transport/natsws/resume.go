@@ -21,7 +21,7 @@ func (s *Socket) doSubAfter(subject, sid string, position []byte) {
 	}
 	to := &receiver{variant: s.variant}
 	to.Init(&s.Session, subject, "", sid)
-	switch r, ok, resumed := s.SubscribeAfter(&to.Subscription, to, from); {
+	switch r, ok, resumed := s.SubscribeAfter(&to.Subscription, s.deliveryTarget(to), from); {
 	case r.IsRefused():
 		s.refuseSub(subject, "", r)
 	case ok:

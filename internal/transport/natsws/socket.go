@@ -111,8 +111,9 @@ type Socket struct {
 	verbose, pedantic, noResponders bool
 
 	// Used only by the socket's goroutine.
-	connected bool // set by CONNECT
-	ws        websocket.Conn
+	hasBadHistory bool // the URL has an invalid value for history
+	connected     bool // set by CONNECT
+	ws            websocket.Conn
 }
 
 // NewSocket creates a socket for conn. in is the reader that read the upgrade request. cookie

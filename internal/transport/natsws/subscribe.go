@@ -14,7 +14,7 @@ func (s *Socket) doSub(subject, queue, sid string) {
 	}
 	to := &receiver{variant: s.variant}
 	to.Init(&s.Session, subject, queue, sid)
-	r, ok := s.Subscribe(&to.Subscription, to)
+	r, ok := s.Subscribe(&to.Subscription, s.deliveryTarget(to))
 	if r.IsRefused() {
 		s.refuseSub(subject, queue, r)
 		return

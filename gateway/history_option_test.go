@@ -1,0 +1,219 @@
+package gateway_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gobwas/ws"
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/statuswire/statuswire/edge"
+	"github.com/statuswire/statuswire/gateway"
+)
+
+const (
+	historyMark   = "Status-History: start\r\n"
+	truncatedMark = "Status-Truncated: "
+)
+
+// newHistoryFixture returns a fixture whose clients connect with ?history=n.
+func newHistoryFixture(t *testing.T, n int) *fixture {
+	t.Helper()
+	r := newFixtureWithEdge(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond}, edge.HistoryOptions{})
+	r.members.set("c1", "alice", true)
+	r.url += fmt.Sprint("?history=", n)
+	return r
+}
+
+// expectStatus reads a status that has exactly the given marks.
+func (b *testClient) expectStatus(text, marks string) {
+	b.t.Helper()
+	line := b.nextNonPing()
+	ok := strings.HasSuffix(line, fmt.Sprintf(`{"text":%q}`, text))
+	for _, mark := range []string{historyMark, truncatedMark} {
+		ok = ok && strings.Contains(line, mark) == strings.Contains(marks, mark)
+	}
+	if !ok {
+		b.t.Fatalf("got %q, want %q with the marks %q", line, text, marks)
+	}
+}
+
+func TestHistoryOptionBeginsWithNewestStatuses(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		n       int
+		subject string
+		grant   func(*jwt.UserClaims)
+		want    string
+	}{
+		"wildcard":         {n: 3, subject: "status.c1.*", want: "3 4 5 live"},
+		"one category":     {n: 2, subject: "status.c1.engine", want: "3 5 live"},
+		"fewer are stored": {n: 200, subject: "status.c1.*", want: "2 3 4 5 live"},
+		"zero":             {n: 0, subject: "status.c1.*", want: "live"},
+		"denied category": {n: 2, subject: "status.c1.*", want: "3 5 live",
+			grant: func(c *jwt.UserClaims) { c.Sub.Deny.Add("status.c1.tool") }},
+		"denied history": {n: 2, subject: "status.c1.*", want: "live",
+			grant: func(c *jwt.UserClaims) { c.Pub.Deny.Add("edge.c1.history") }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newHistoryFixture(t, c.n)
+			if c.grant != nil {
+				r.callout.set(func(f *fakeCallout) {
+					f.grant = func(_ string, claims *jwt.UserClaims) { c.grant(claims) }
+				})
+			}
+			r.storeAll("engine", "expired", "2", "3")
+			r.store("c2", "engine", "another conversation")
+			r.storeAll("tool", "4")
+			r.storeAll("engine", "5")
+			r.purge(2)
+			b := r.login("alice")
+			b.send("SUB " + c.subject + " 1")
+			marks := historyMark
+			for text := range strings.FieldsSeq(c.want) {
+				if text == "live" {
+					b.expectNothing()
+					r.storeAll("engine", text)
+				}
+				b.expectStatus(text, marks)
+				marks = ""
+			}
+		})
+	}
+}
+
+func TestHistoryOptionLeavesQueueGroupsAndAccessAlone(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 5)
+	r.storeAll("engine", "old")
+	r.store("c2", "engine", "secret")
+	b := r.loginNamed("alice", tabName)
+	b.send("SUB status.c2.* 1")
+	b.expect("-ERR 'Permissions Violation")
+	b.sub("status.c1.* q", "2")
+	r.storeAll("engine", "live")
+	b.expectStatus("live", "")
+}
+
+func TestHistoryOptionResumesBeyondItsLength(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 1)
+	b := r.loginNamed("alice", tabName)
+	b.sub("status.c1.*", "1") // the conversation is empty
+	r.resetConn(b)
+	r.storeAll("engine", "1", "2", "3")
+	b = r.loginNamed("alice", tabName)
+	b.send("SUB status.c1.* 1")
+	b.expectTexts("1", "1", "2", "3")
+}
+
+func TestHistoryMarkIsRepeatedUntilAcknowledged(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 1)
+	r.storeAll("engine", "1", "2")
+	for _, acknowledge := range []bool{false, true} {
+		b := r.loginNamed("alice", tabName)
+		b.send("SUB status.c1.* 1")
+		b.expectStatus("2", historyMark)
+		if acknowledge {
+			b.ackPing()
+		}
+		r.resetConn(b)
+	}
+	r.storeAll("engine", "3", "4")
+	b := r.loginNamed("alice", tabName)
+	b.send("SUB status.c1.* 1")
+	b.expectStatus("3", "")
+}
+
+func TestHistoryOptionReportsGapWithoutLaterStatus(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 5)
+	b := r.loginNamed("alice", tabName)
+	b.sub("status.c1.*", "1")
+	r.resetConn(b)
+	r.storeWithoutRepublish("c1", "engine", "expires")
+	r.store("c2", "engine", "stays")
+	r.purge(2)
+	for range 2 { // the first notice is not acknowledged
+		b = r.loginNamed("alice", tabName)
+		b.send("SUB status.c1.* 1")
+		want := "\tNATS/1.0\r\nStatus-Truncated: 2\r\n\r\n" + `{"text":"Some statuses may be missing.","first_seq":2}`
+		if got := b.nextNonPing(); !strings.HasSuffix(got, want) {
+			t.Fatalf("got %q, want %q", got, want)
+		}
+		r.resetConn(b)
+	}
+}
+
+// The client stands for one on a slow link, which gives up each connection after one PONG.
+func TestLongHistoryKeepsItsProgressAcrossReconnects(t *testing.T) {
+	t.Parallel()
+	const total = 200
+	r := newHistoryFixture(t, total)
+	for i := range total {
+		r.storeAll("engine", fmt.Sprint(i+1, " ", strings.Repeat("x", 2000)))
+	}
+	for newest, connections := 0, 0; newest < total; connections++ {
+		if connections > total {
+			t.Fatalf("no progress after status %d", newest)
+		}
+		b := r.loginNamed("alice", tabName)
+		b.send("SUB status.c1.* 1")
+		count := 0
+		for line := b.readLine(); line != "PING"; line = b.readLine() {
+			_, text, _ := strings.Cut(line, `{"text":"`)
+			n := 0
+			if _, err := fmt.Sscan(text, &n); err != nil || n > newest+1 {
+				t.Fatalf("got %.200q after status %d", line, newest)
+			}
+			newest = max(newest, n)
+			count++
+		}
+		if count > total/2 {
+			t.Fatalf("%d statuses came before the first PING", count)
+		}
+		b.send("PONG", "PING")
+		for line := b.readLine(); line != "PONG"; line = b.readLine() {
+			if line == "" {
+				t.Fatal("the socket was closed")
+			}
+		}
+		r.resetConn(b)
+	}
+}
+
+// A user may have only four history requests at a time.
+func TestManyTabsOfOneUserOpenWithHistory(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 2)
+	r.storeAll("engine", "1", "2", "3")
+	var tabs []*testClient
+	for range 20 {
+		tabs = append(tabs, r.login("alice"))
+	}
+	for _, b := range tabs {
+		b.send("SUB status.c1.* 1")
+	}
+	for _, b := range tabs {
+		b.expectTexts("1", "2", "3")
+	}
+}
+
+func TestInvalidHistoryOptionFailsTheLogin(t *testing.T) {
+	t.Parallel()
+	r := newResumeFixture(t)
+	base := r.url
+	for _, value := range []string{"", "all", "-1", "1.5", "10001", "99999999999999999999", "1&history=2"} {
+		r.url = base + "?history=" + value
+		b := r.dial()
+		b.send(`CONNECT {"auth_token":"alice"}`)
+		b.expect("-ERR 'Authorization Violation: history in the URL must be one number from 0 to 10000")
+		b.expectClosed(ws.StatusPolicyViolation)
+	}
+	r.url = base + "?other=%zz;"
+	r.login("alice").sub("status.c1.*", "1")
+}

@@ -1,0 +1,89 @@
+package checkpoint
+
+import (
+	"slices"
+	"time"
+)
+
+// A long-lived checkpoint outlasts a laptop's sleep. In that time its node may be replaced, and
+// outdated copies do not expire, so both need the handling in this file.
+
+// longKeep is how long a long-lived checkpoint is retained after its connection has closed.
+const longKeep = 24 * time.Hour
+
+// OpenLongLived is like Open, but the connection's checkpoints are retained for 24 hours. They are
+// evicted before all others, so the client needs another way to catch up.
+func (s *Store) OpenLongLived(key Key) *Holder { return s.open(key, true) }
+
+// keep returns how long a checkpoint is retained after its connection has closed.
+func (s *Store) keep(longLived bool) time.Duration {
+	if longLived {
+		return max(longKeep, s.opts.Keep)
+	}
+	return s.opts.Keep
+}
+
+// longLivedExpiry returns when the last long-lived checkpoint of the key's closed and remote
+// connections expires. It returns zero if there is none.
+func (e *entry) longLivedExpiry() time.Time {
+	latest := latestLongLivedExpiry(e.closedCheckpoints)
+	for _, other := range e.remote {
+		if t := latestLongLivedExpiry(other.checkpoints); t.After(latest) {
+			latest = t
+		}
+	}
+	return latest
+}
+
+func latestLongLivedExpiry(checkpoints map[string]timedCheckpoint) (latest time.Time) {
+	for _, cp := range checkpoints {
+		if cp.longLived && cp.expiresAt.After(latest) {
+			latest = cp.expiresAt
+		}
+	}
+	return latest
+}
+
+// adoptOrphansLocked makes this node write the long-lived checkpoints that their own node has
+// stopped writing. Otherwise they would leave the stream, and a node that starts later would not
+// learn them. Several nodes may adopt them; the connection ids show that the copies are one.
+func (s *Store) adoptOrphansLocked(e *entry, now time.Time) {
+	for node, other := range e.remote {
+		isOrphan := now.Sub(other.reportedAt) > s.remoteOpenTTL()
+		if !isOrphan || !latestLongLivedExpiry(other.checkpoints).After(now) {
+			continue
+		}
+		for _, id := range other.ids {
+			if !slices.Contains(e.closedIDs, id) {
+				e.closedIDs = append(e.closedIDs, id)
+				e.closedCount++
+			}
+		}
+		e.predecessors = latestIDs(slices.Concat(e.predecessors, other.predecessors))
+		s.mergeLocked(e.closedCheckpoints, other.checkpoints)
+		s.deleteRemoteLocked(e, node)
+		e.dirty = true
+	}
+}
+
+// supersedeClosedLocked lets a long-lived connection take over the key's closed connections, once
+// it has been open for Options.Keep. Open leaves them in place if they may be other tabs, or has
+// not learned of them yet. Their lower positions would be replayed at every reconnect for a day.
+func (s *Store) supersedeClosedLocked(e *entry, now time.Time) {
+	if len(e.holders) != 1 {
+		return
+	}
+	h := e.holders[0]
+	if !h.longLived || h.settled || h.superseded.Load() || now.Sub(h.openedAt) < s.opts.Keep {
+		return
+	}
+	h.settled = true
+	ids := slices.Clone(e.closedIDs)
+	for node, other := range e.remote {
+		ids = append(ids, other.ids...)
+		s.deleteRemoteLocked(e, node)
+	}
+	s.clearClosedLocked(e)
+	h.predecessors = latestIDs(append(ids, h.predecessors...))
+	e.dirty = true
+}

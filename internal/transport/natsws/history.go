@@ -1,0 +1,78 @@
+package natsws
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/historylimit"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/status"
+)
+
+// ApplyQuery applies the query of the upgrade request. Call it before the socket is served. An
+// invalid value fails the login instead of the upgrade, whose errors browsers hide from scripts.
+func (s *Socket) ApplyQuery(rawQuery string) {
+	if rawQuery == "" {
+		return
+	}
+	query, _ := url.ParseQuery(rawQuery) // other parameters are not ours, and may be malformed
+	values := query["history"]
+	if len(values) == 0 {
+		return
+	}
+	statuses, err := strconv.Atoi(strings.TrimSpace(values[0]))
+	inRange := statuses >= 0 && statuses <= historylimit.MaxStatuses
+	if err != nil || !inRange || len(values) > 1 {
+		s.hasBadHistory = true
+		return
+	}
+	s.EnableHistory(statuses)
+}
+
+// historyReceiver is the receiver of a socket that has asked for the history.
+type historyReceiver struct{ *receiver }
+
+var _ fanout.GapReceiver = historyReceiver{}
+
+// deliveryTarget returns what the fan-out delivers the subscription's messages to.
+func (s *Socket) deliveryTarget(r *receiver) fanout.Receiver {
+	if s.HasHistory() {
+		return historyReceiver{r}
+	}
+	return r
+}
+
+// Deliver implements fanout.Receiver.
+func (r historyReceiver) Deliver(m *fanout.Message, up *fanout.Subscription) {
+	r.DeliverMarked(m, func(m *fanout.Message) { r.receiver.Deliver(m, up) })
+}
+
+// DeliverBatch implements fanout.BatchReceiver.
+func (r historyReceiver) DeliverBatch(batch *fanout.Batch, up *fanout.Subscription) {
+	for r.AtHistoryStart() {
+		r.Deliver(batch.Messages[0], up)
+		if len(batch.Messages) == 1 {
+			return
+		}
+		batch = &fanout.Batch{Messages: batch.Messages[1:]}
+	}
+	r.CountReplayed(batch.Messages...)
+	r.receiver.DeliverBatch(batch, up)
+}
+
+// Gap implements fanout.GapReceiver. The notice is JSON with a text, so that a page that takes it
+// for a status shows it instead of failing.
+func (r historyReceiver) Gap(first uint64) {
+	notice := natsproto.Msg{Subject: r.Subject(), SID: r.SID()}
+	notice.Payload = fmt.Appendf(nil, `{"text":"Some statuses may be missing.","first_seq":%d}`, first)
+	if r.variant&variantHeaders != 0 {
+		notice.Header = appendHeaderBlock(nil, nats.Header{status.HeaderTruncated: {strconv.FormatUint(first, 10)}})
+	}
+	r.Outbox().Put(appendMessageFrame(nil, notice))
+	r.Outbox().SetUnacked()
+}
