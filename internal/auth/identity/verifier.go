@@ -186,8 +186,8 @@ const maxKeysPerToken = 16
 // verifySignature returns the key that signed the token. The token's header can only choose
 // among the configured algorithms and keys.
 func (is *issuer) verifySignature(ctx context.Context, t jws) (*activeKey, error) {
-	a := jwk.Algorithm(t.algorithm)
-	if !slices.Contains(is.algorithms, a) {
+	a := jwk.Canonical(jwk.Algorithm(t.algorithm))
+	if !slices.ContainsFunc(is.algorithms, func(allowed jwk.Algorithm) bool { return jwk.Canonical(allowed) == a }) {
 		return nil, ErrWrongAlgorithm
 	}
 	key, tokenErr := is.findSigningKey(a, t)

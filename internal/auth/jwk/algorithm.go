@@ -33,7 +33,16 @@ func Algorithms() []Algorithm {
 }
 
 // Known reports whether a is a supported algorithm.
-func (a Algorithm) Known() bool { return slices.Contains(Algorithms(), a) }
+func (a Algorithm) Known() bool { return slices.Contains(Algorithms(), Canonical(a)) }
+
+// Canonical returns the name that Algorithms has for a. RFC 9864 renames EdDSA to Ed25519, which is
+// the only curve that this package supports for it.
+func Canonical(a Algorithm) Algorithm {
+	if a == "Ed25519" {
+		return EdDSA
+	}
+	return a
+}
 
 // Symmetric reports whether a uses a shared secret.
 func (a Algorithm) Symmetric() bool { return a.hash() != 0 }
@@ -60,4 +69,4 @@ func (a Algorithm) hash() crypto.Hash {
 	return 0
 }
 
-func (a Algorithm) method() jwt.SigningMethod { return jwt.GetSigningMethod(string(a)) }
+func (a Algorithm) method() jwt.SigningMethod { return jwt.GetSigningMethod(string(Canonical(a))) }

@@ -32,7 +32,7 @@ func (k *Key) ID() string { return k.id }
 func (k *Key) Algorithms() []Algorithm { return slices.Clone(k.algorithms) }
 
 // Supports reports whether the key can be used with the algorithm.
-func (k *Key) Supports(a Algorithm) bool { return slices.Contains(k.algorithms, a) }
+func (k *Key) Supports(a Algorithm) bool { return slices.Contains(k.algorithms, Canonical(a)) }
 
 // Verify reports whether signature is a valid signature of signed with algorithm a.
 func (k *Key) Verify(a Algorithm, signed string, signature []byte) bool {

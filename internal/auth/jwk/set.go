@@ -94,10 +94,11 @@ func (f fields) key() (*Key, error) {
 // which would otherwise reject a valid key because of a malformed but unused certificate or
 // thumbprint.
 func (f fields) material() (any, error) {
-	members := fields{}
-	for _, name := range []string{"kty", "crv", "n", "e", "x", "y"} {
+	members := fields{"kty": f["kty"], "crv": f["crv"]}
+	curve, _ := strictjson.Text(f["crv"])
+	for _, name := range []string{"n", "e", "x", "y"} {
 		if value, ok := f[name]; ok {
-			members[name] = value
+			members[name] = canonicalNumber(value, curve)
 		}
 	}
 	text, err := json.Marshal(members)
@@ -130,13 +131,11 @@ func (f fields) restrict(k *Key) error {
 		return err
 	case alg == "":
 		return nil
-	case alg == "Ed25519": // RFC 9864's name for EdDSA
-		alg = string(EdDSA)
 	}
 	if !k.Supports(Algorithm(alg)) {
 		return errors.New("its alg is not supported for this key type")
 	}
-	k.algorithms = []Algorithm{Algorithm(alg)}
+	k.algorithms = []Algorithm{Canonical(Algorithm(alg))}
 	return nil
 }
 
