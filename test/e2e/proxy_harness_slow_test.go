@@ -15,11 +15,13 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// proxyProgram is a reverse proxy that the manual configures. DIR stands for its directory.
+// proxyProgram is a reverse proxy that the manual configures. DIR stands for its directory, and
+// EVENTS for the limits of nginx.
 type proxyProgram struct {
 	name    string // also the language of its blocks in the manual
 	args    string
@@ -28,7 +30,7 @@ type proxyProgram struct {
 }
 
 var (
-	nginx = proxyProgram{"nginx", "-e stderr -c DIR/conf", `daemon off; master_process off; pid DIR/pid; events {}
+	nginx = proxyProgram{"nginx", "-e stderr -c DIR/conf", `daemon off; master_process off; pid DIR/pid; EVENTS
 http { access_log off; client_body_temp_path DIR/1; proxy_temp_path DIR/2; fastcgi_temp_path DIR/3; uwsgi_temp_path DIR/4; scgi_temp_path DIR/5;
 %s}`, `  location .*\n.*proxy_pass.*\n`}
 	caddy   = proxyProgram{"caddy", "run --adapter caddyfile --config DIR/conf", "{\nadmin off\nauto_https off\ndefault_bind 127.0.0.1\n}\n%s", `  reverse_proxy .*\n`}
@@ -38,13 +40,24 @@ http { access_log off; client_body_temp_path DIR/1; proxy_temp_path DIR/2; fastc
 // documentedBlocks returns the manual's configurations for the root and for /status.
 func (p proxyProgram) documentedBlocks(t *testing.T) (atRoot, underPath string) {
 	t.Helper()
+	blocks := p.blocks(t)
+	site, replacement := blocks[len(blocks)-2], blocks[len(blocks)-1]
+	return site, regexp.MustCompile(p.subPath).ReplaceAllLiteralString(site, replacement)
+}
+
+func (p proxyProgram) blocks(t *testing.T) (texts []string) {
+	t.Helper()
 	page, err := os.ReadFile("../../docs/how-to/deploy.md")
 	testkit.Must(t, err)
-	blocks := regexp.MustCompile("(?s)```"+p.name+"\n(.*?)```").FindAllStringSubmatch(string(page), -1)
-	if len(blocks) != 2 {
-		t.Fatalf("the manual has %d blocks for %s, want 2", len(blocks), p.name)
+	for _, b := range docstest.Blocks(string(page)) {
+		if b.Language == p.name {
+			texts = append(texts, b.Text)
+		}
 	}
-	return blocks[0][1], regexp.MustCompile(p.subPath).ReplaceAllLiteralString(blocks[0][1], blocks[1][1])
+	if len(texts) < 2 {
+		t.Fatalf("the manual has %d blocks for %s, want at least 2", len(texts), p.name)
+	}
+	return texts
 }
 
 // inFrontOf starts a proxy for each of the two listeners, and returns s with their URLs.
@@ -71,7 +84,7 @@ const haproxySendProxy = "send-proxy-v2 check-send-proxy"
 func (p proxyProgram) start(t *testing.T, ca *certificatetest.Authority, block, upstream string) string {
 	t.Helper()
 	dir, address := t.TempDir(), freeAddress(t)
-	local := strings.NewReplacer("DIR", dir, "/etc/ssl", dir, "127.0.0.1:8080", strings.TrimPrefix(upstream, "http://"),
+	local := strings.NewReplacer("DIR", dir, "EVENTS", nginx.blocks(t)[0], "/etc/ssl", dir, "127.0.0.1:8080", strings.TrimPrefix(upstream, "http://"),
 		"listen 443", "listen "+address, "bind :443", "bind "+address, "status.example.com {", "https://"+address+" {")
 	cert, key := ca.Issue(t, time.Now().Add(time.Hour), "127.0.0.1")
 	for name, text := range map[string]string{

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -49,6 +50,21 @@ func TestDocumentedProxies(t *testing.T) {
 		})
 		testBehindProxy(t, haproxy.inFrontOf(t, s, block, ""))
 	})
+}
+
+func TestDocumentedNginxCarriesManyPagesPerWorker(t *testing.T) {
+	const limits = "limits { connections_per_address: 2000, connections_per_user: 2000, upgrades: 10000, upgrades_per_address: 10000 }"
+	s := startStatuswire(t, "--config", writeConfig(t, proxiedSettings+limits))
+	block, _ := nginx.documentedBlocks(t)
+	front := nginx.inFrontOf(t, s, block, "")
+	token := signedToken(t, s, jwt.MapClaims{"sub": "alice"})
+	for i := range 1000 {
+		nc, err := nats.Connect(front.WS, nats.Token(token), nats.RootCAs(front.CA), nats.Timeout(testkit.WaitLimit))
+		if err != nil {
+			t.Fatalf("page %d: %v", i+1, err)
+		}
+		t.Cleanup(nc.Close)
+	}
 }
 
 func TestSubPathWithBrowserAndLibraries(t *testing.T) {
