@@ -34,8 +34,11 @@ func (r *readme) take(t *testing.T, language string) string {
 	return text
 }
 
-// likeBrowser gives Node.js 20 a WebSocket, which prints each attempt to connect.
+// likeBrowser gives Node.js 20 a WebSocket, which prints each attempt to connect. It removes what
+// a page without TLS lacks.
 const likeBrowser = `import WebSocket from "ws";
+delete Crypto.prototype.randomUUID;
+delete Crypto.prototype.subtle;
 globalThis.WebSocket = class extends WebSocket {
   constructor(url) {
     super(url);
