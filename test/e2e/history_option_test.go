@@ -1,0 +1,144 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/docstest"
+	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+var historySeed = flag.Uint64("history-seed", 1, "seed of TestHistoryPageShowsEachStatusOnce")
+
+// startGuidePage runs the guide's page for NATS clients on c1, with short pauses between connections.
+func startGuidePage(t *testing.T, s *statuswire, client, address, token string) *logtest.Log {
+	t.Helper()
+	const guide = "../../docs/how-to/connect.md"
+	changes := []string{"127.0.0.1:8080", address, `"demo"`, `"c1"`, "1000 + 4000", "20 + 80"}
+	if client == "nats.ws" {
+		changes = append(changes, "wsconnect as ", "", "@nats-io/nats-core", client)
+	}
+	run := newPageRun(t, s)
+	run.Addresses = strings.NewReplacer(changes...)
+	for _, snippet := range docstest.ReadSnippets(t, guide) {
+		if strings.HasPrefix(snippet.Directive, "file: ") {
+			run.Execute(t, guide, snippet)
+		}
+	}
+	run.Env = append(run.Env, "TOKEN="+token)
+	testkit.Must(t, run.Start(t, docstest.Snippet{Text: "node main.mjs"}))
+	return run.Background
+}
+
+// Statuses are published while a page joins, sleeps and changes node. Its link allows two of the
+// three categories. Some sleeps miss more than the 200 statuses of the history.
+func TestHistoryPageShowsEachStatusOnce(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	first := c.Nodes[0].statuswire
+	key := newHTTPPublisher(t, first, "c1").withKey(t, "app", "--manage-conversations", "--category", "engine", "--category", "workflow")
+	link := key.newLink(t)
+	service := newPublisher(t, first)
+	random := rand.New(rand.NewPCG(*historySeed, 0))
+	faults := rand.New(rand.NewPCG(*historySeed, 1))
+	categories := []string{"engine", "workflow", "tool"}
+	var granted []string // as the page prints them
+	publish := func(n int) {
+		for range n {
+			category := categories[random.IntN(3)]
+			text := fmt.Sprintf("#%d.", len(granted))
+			service.publish(category, text)
+			if category != "tool" {
+				granted = append(granted, category+" "+text)
+			}
+		}
+	}
+	publish(400)
+	for _, client := range unmodifiedClients {
+		t.Run(client, func(t *testing.T) {
+			node := faults.IntN(3)
+			proxy := c.Nodes[node].startProxy(t)
+			beforeJoin := len(granted)
+			page := startGuidePage(t, first, client, proxy.address(), link.token)
+			testkit.Eventually(t, "the page has joined", func() bool {
+				publish(1)
+				return strings.Contains(page.String(), "#")
+			})
+			afterJoin := len(granted)
+			for round := range 8 {
+				publish(faults.IntN(20))
+				proxy.setTarget()
+				proxy.each((*proxyConn).blackhole)
+				publish([]int{faults.IntN(30), 400}[round%2])
+				node = (node + 1 + faults.IntN(2)) % 3
+				proxy.setTarget(c.Nodes[node].address())
+				if serverNotices := faults.IntN(2) == 0; serverNotices {
+					proxy.each((*proxyConn).cut)
+				} else {
+					proxy.each((*proxyConn).resetClient)
+				}
+				missed := granted[len(granted)-1]
+				testkit.Eventually(t, "the page shows "+missed, func() bool {
+					publish(1)
+					return strings.Contains(page.String(), missed)
+				})
+			}
+			var shown []string
+			start := 0
+			testkit.Eventually(t, "the page has caught up", func() bool {
+				shown = linesWith(strings.Split(page.String(), "\n"), "#")
+				start = slices.Index(granted, shown[0])
+				return len(shown) >= len(granted)-start
+			})
+			if start < beforeJoin-200 || start > afterJoin-200 {
+				t.Fatalf("the history begins with %q; the page joined between #%d and #%d", shown[0], beforeJoin, afterJoin)
+			}
+			for _, category := range categories { // statuses are ordered within a subject
+				if got, want := linesWith(shown, category), linesWith(granted[start:], category); !slices.Equal(got, want) {
+					t.Errorf("the page shows %v, want %v", got, want)
+				}
+			}
+			if strings.Contains(page.String(), "missing") {
+				t.Error("the page warns of a gap")
+			}
+		})
+	}
+}
+
+func linesWith(lines []string, part string) []string {
+	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !strings.Contains(line, part) })
+}
+
+// Without its checkpoint, the page gets the history again, and must notice whether that is enough.
+func TestHistoryPageWarnsOnlyIfEvictionLeftAGap(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t, "--config", writeConfig(t, "resume { connections: 1 }"))
+	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	token := strings.TrimSpace(s.run(t, "token", "--user", "alice"))
+	other, err := nats.Connect(s.WS, nats.Token(token), nats.Name(tabID), nats.Timeout(testkit.WaitLimit)) // takes the only checkpoint
+	testkit.Must(t, err)
+	defer other.Close()
+	service := newPublisher(t, s)
+	proxy := s.startProxy(t)
+	page := startGuidePage(t, s, "nats.ws", proxy.address(), token)
+	for _, c := range []struct{ missed, shown, warnings int }{{1, 1, 0}, {199, 200, 0}, {201, 400, 1}} {
+		proxy.setTarget()
+		proxy.each((*proxyConn).cut)
+		texts := numberedTexts(fmt.Sprint("of ", c.missed), c.missed)
+		service.publish("engine", texts...)
+		proxy.setTarget(s.address())
+		testkit.Eventually(t, "the page has caught up", func() bool { return strings.Contains(page.String(), texts[c.missed-1]) })
+		if strings.Count(page.String(), "engine") != c.shown || strings.Count(page.String(), "missing") != c.warnings {
+			t.Fatalf("want %+v, but the page shows:\n%s", c, page)
+		}
+	}
+}
