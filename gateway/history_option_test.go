@@ -4,13 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/gobwas/ws"
 	"github.com/nats-io/jwt/v2"
-
-	"github.com/statuswire/statuswire/edge"
-	"github.com/statuswire/statuswire/gateway"
 )
 
 const (
@@ -21,8 +17,7 @@ const (
 // newHistoryFixture returns a fixture whose clients connect with ?history=n.
 func newHistoryFixture(t *testing.T, n int) *fixture {
 	t.Helper()
-	r := newFixtureWithEdge(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond}, edge.HistoryOptions{})
-	r.members.set("c1", "alice", true)
+	r := newResumeFixture(t)
 	r.url += fmt.Sprint("?history=", n)
 	return r
 }
@@ -82,6 +77,20 @@ func TestHistoryOptionBeginsWithNewestStatuses(t *testing.T) {
 				marks = ""
 			}
 		})
+	}
+}
+
+func TestEmptyHistoryIsNoGap(t *testing.T) {
+	t.Parallel()
+	for _, firstKept := range []uint64{2, 3} {
+		r := newHistoryFixture(t, 5)
+		r.storeAll("engine", "expired")
+		r.store("c2", "engine", "another conversation")
+		r.purge(firstKept)
+		b := r.loginNamed("alice", tabName)
+		b.sub("status.c1.*", "1")
+		r.storeAll("engine", "live")
+		b.expectStatus("live", historyMark)
 	}
 }
 
@@ -186,7 +195,24 @@ func TestLongHistoryKeepsItsProgressAcrossReconnects(t *testing.T) {
 	}
 }
 
-// A user may have only four history requests at a time.
+// The history is that of the SUB, however long the server takes to read it.
+func TestDelayedHistoryBlocksNoPingAndLosesNothing(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 2)
+	r.storeAll("engine", "1", "2", "3")
+	r.reads.searches.Lock()
+	b := r.loginNamed("alice", tabName)
+	b.sub("status.c1.*", "1")
+	r.storeAll("engine", "4", "5", "6")
+	r.resetConn(b)
+	b = r.loginNamed("alice", tabName)
+	b.sub("status.c1.*", "1")
+	r.storeAll("engine", "7")
+	r.reads.searches.Unlock()
+	b.expectStatus("2", historyMark)
+	b.expectTexts("1", "3", "4", "5", "6", "7")
+}
+
 func TestManyTabsOfOneUserOpenWithHistory(t *testing.T) {
 	t.Parallel()
 	r := newHistoryFixture(t, 2)

@@ -30,6 +30,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout/historyadapter"
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -206,6 +207,7 @@ func (r *fixture) handleJoin() {
 
 // faultyRepair reads the stream, or fails with errors injected by the test.
 type faultyRepair struct {
+	searches sync.RWMutex // a test locks it to delay them
 	historyadapter.StreamReader
 	mu          sync.Mutex
 	replayErr   error
@@ -241,6 +243,12 @@ func (r *faultyRepair) Replay(subject string, place streampos.Position) fanout.R
 
 func (r *faultyRepair) RecoverGap(subject string, place streampos.Position) fanout.Replay {
 	return faultyReplay{r.StreamReader.RecoverGap(subject, place), r}
+}
+
+func (r *faultyRepair) Search(subject string, place streampos.Position, rewind recovery.Rewind) recovery.Search {
+	r.searches.RLock()
+	defer r.searches.RUnlock()
+	return r.StreamReader.Search(subject, place, rewind)
 }
 
 type faultyReplay struct {

@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // lineage holds the connection ids and checkpoints that one node knows for one tab.
@@ -39,7 +37,7 @@ func (l lineage) merge(other lineage) lineage {
 	}
 	for subject, cp := range other.checkpoints {
 		if existing, ok := merged.checkpoints[subject]; ok {
-			cp.Place = streampos.Higher(cp.Place, existing.Place)
+			cp.raise(existing.Checkpoint)
 			cp.Subscriptions = max(cp.Subscriptions, existing.Subscriptions)
 			if existing.expiresAt.After(cp.expiresAt) {
 				cp.expiresAt = existing.expiresAt

@@ -114,3 +114,20 @@ func TestUnacknowledgedHistoryStartReachesOtherNodes(t *testing.T) {
 		t.Errorf("resumes from %+v", got)
 	}
 }
+
+// The history precedes the first checkpoint, so a later checkpoint can have a lower position.
+func TestPartlyReceivedHistoryContinuesAfterLateReport(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t)
+	first := nodes["n1"].OpenLongLived(tabKey)
+	atStart := checkpoint.Checkpoint{Subscriptions: 1, AtHistoryStart: true}
+	atStart.Place.After = 1000
+	first.Set(map[string]checkpoint.Checkpoint{engineSubject(1): atStart})
+	nodes.Write("n1")
+	closeAt(first, 900)
+	second := nodes["n2"].OpenLongLived(tabKey)
+	nodes.Broadcast("n1")
+	if got, _ := second.Take(engineSubject(1)); got.AtHistoryStart || got.Place.After != 900 {
+		t.Errorf("resumes from %+v, want 900", got)
+	}
+}

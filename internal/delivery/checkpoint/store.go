@@ -47,7 +47,7 @@ type Checkpoint struct {
 	// Filter is the filter that the subscriptions requested.
 	Filter filter.Filter
 	// AtHistoryStart is true if the subscription began with the history, and the client has not
-	// acknowledged its first status, which says so.
+	// acknowledged its first status. The client then still lacks the history that precedes Place.
 	AtHistoryStart bool
 
 	longLived bool
@@ -59,6 +59,17 @@ func (c *Checkpoint) Lower(other Checkpoint) {
 	c.Filter = filter.Common(c.Filter, other.Filter)
 	c.AtHistoryStart = c.AtHistoryStart || other.AtHistoryStart
 	c.longLived = c.longLived || other.longLived
+}
+
+// raise moves c forward to what the same client has acknowledged in either checkpoint.
+func (c *Checkpoint) raise(other Checkpoint) {
+	switch {
+	case c.AtHistoryStart == other.AtHistoryStart:
+		c.Place = streampos.Higher(c.Place, other.Place)
+	case c.AtHistoryStart: // other is later, although it may lie within the history
+		c.Place = other.Place
+		c.AtHistoryStart = false
+	}
 }
 
 func (c Checkpoint) equal(other Checkpoint) bool {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // A client may reconnect to any node of a cluster, so the nodes exchange their checkpoints.
@@ -224,7 +223,7 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 		}
 		if known {
 			cp.Subscriptions = inherited.Subscriptions // some subscriptions may have resumed already
-			cp.Place = streampos.Higher(cp.Place, inherited.Place)
+			cp.raise(inherited.Checkpoint)
 		}
 		if cp.expiresAt.IsZero() {
 			cp.expiresAt = now.Add(h.store.keep(cp.longLived))

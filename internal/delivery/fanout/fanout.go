@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
@@ -215,13 +216,27 @@ func (f *Fanout) Subscribe(ctx context.Context, subject, queue, sid string, r Re
 // statuses after pos, the next message carries status.HeaderTruncated. A replay that fails
 // permanently ends the subscription.
 func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Receiver, pos streampos.Position) (*Subscription, error) {
+	return f.SubscribeRewound(ctx, subject, sid, r, &pos, recovery.Rewind{})
+}
+
+// SubscribeRewound is like SubscribeAfter, but r first receives the statuses before from that rewind
+// selects. They are searched for in the background. If from is nil, it is the present.
+//
+// Began returns the position without the rewind, and so may Place until r has received a status.
+func (f *Fanout) SubscribeRewound(ctx context.Context, subject, sid string, r Receiver, from *streampos.Position, rewind recovery.Rewind) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
-		t, err := f.set.join(ctx, subject, "", topic.UserOf(r), true)
+		t, err := f.set.join(ctx, subject, "", topic.UserOf(r), from != nil)
 		if err != nil {
 			return nil, err
 		}
-		added, catchUp, err := t.AddAfter(s, pos)
+		var pos streampos.Position
+		if from != nil {
+			pos = *from
+		} else {
+			pos, _ = t.Position() // AddAfter rejects a topic that has none
+		}
+		added, catchUp, err := t.AddAfter(s, pos, rewind)
 		switch {
 		case !added:
 			t.Leave()

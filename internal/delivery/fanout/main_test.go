@@ -158,6 +158,8 @@ func (r *fixture) flush() {
 
 // faultyStream wraps the real history reader with fault injection and counters.
 type faultyStream struct {
+	fanout.StreamReader // nil: these tests rewind nothing
+
 	reader    *history.Reader
 	checkGate sync.RWMutex // read-locked by LastSequences
 	mu        sync.Mutex

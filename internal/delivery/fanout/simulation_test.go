@@ -45,6 +45,8 @@ var simCacheConfigs = []struct {
 
 // fakeStream is an in-memory stream with injectable read faults.
 type fakeStream struct {
+	fanout.StreamReader // nil: these tests rewind nothing
+
 	mu                 sync.Mutex
 	all                []fanout.StoredStatus // the sequence is the index plus one
 	first              uint64                // first retained sequence

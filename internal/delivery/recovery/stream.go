@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/status"
 )
 
 // StreamReader reads the STATUS stream for positions, replays and gap recovery.
@@ -27,6 +28,23 @@ type StreamReader interface {
 	// RecoverGap is like Replay, but must not queue behind other replays, because all receivers
 	// of a topic wait for it.
 	RecoverGap(subject string, pos streampos.Position) Replay
+	// Search finds the position that lies rewind before pos.
+	Search(subject string, pos streampos.Position, rewind Rewind) Search
+}
+
+// Rewind selects the newest stored statuses before a position. The zero value selects none.
+type Rewind struct {
+	Statuses    int
+	Categories  []status.Category // of a wildcard, those that count; nil for all
+	MinPriority status.Priority   // statuses of a lower priority do not count
+}
+
+// Search finds the start of a Rewind, one read at a time. It is not safe for concurrent use.
+type Search interface {
+	// Seek makes one read. Its errors are those of Replay.Next.
+	Seek(ctx context.Context) (done bool, err error)
+	// Start returns the result, once Seek is done.
+	Start() streampos.Position
 }
 
 // StreamState is the state that the stream reports.

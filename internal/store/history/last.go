@@ -1,6 +1,10 @@
 package history
 
-import "context"
+import (
+	"context"
+
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+)
 
 // search finds where the last Query.Last wanted statuses begin. Direct get only reads
 // forward, so the search walks backward in windows of sequences. A window that does
@@ -38,6 +42,12 @@ func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
 	return p.search == nil, nil
 }
 
+// Start returns the position just before the statuses that a completed search has found. A replay
+// from there does not report what retention has removed before them.
+func (p *Replay) Start() streampos.Position {
+	return streampos.Position{Epoch: p.epoch, After: p.start}
+}
+
 // beginSearch plans the pass. The search only moves the start of the pass, so statuses stored
 // during the search are not included.
 func (p *Replay) beginSearch(ctx context.Context) error {
@@ -53,8 +63,9 @@ func (p *Replay) beginSearch(ctx context.Context) error {
 	if err := p.beginPass(ctx); err != nil {
 		return err
 	}
-	p.search.end = p.pass.target
-	p.search.width = p.pass.target
+	p.start = min(p.search.end, p.pass.upTo)
+	p.search.end = min(p.search.end, p.pass.target)
+	p.search.width = p.search.end
 	return nil
 }
 
@@ -89,10 +100,14 @@ func (p *Replay) searchWindow(ctx context.Context) error {
 		s.resume = pg.messages[n-1].Sequence + 1
 	case len(s.found) >= s.missing:
 		first := s.found[len(s.found)-s.missing]
+		p.start = first - 1
 		p.after = first - 1
 		p.pass.next = first
 		s.missing = 0
 	default:
+		if len(s.found) > 0 {
+			p.start = s.found[0] - 1
+		}
 		s.missing -= len(s.found)
 		s.end = from - 1
 		s.width = 2 * width

@@ -64,6 +64,12 @@ func TestLastReturnsSuffixOfFullReplay(t *testing.T) {
 				if got, want := read(reader, q), all[max(0, len(all)-q.Last):]; !slices.Equal(got, want) {
 					t.Errorf("%+v, by subject %v: got %v, want %v", q, reader == bySubject, got, want)
 				}
+				bounded := q
+				bounded.LastUpTo = 1 + random.Uint64N(1500)
+				counted, _ := slices.BinarySearch(all, bounded.LastUpTo+1)
+				if got, want := read(reader, bounded), all[max(0, counted-q.Last):]; !slices.Equal(got, want) {
+					t.Errorf("%+v, by subject %v: got %v, want %v", bounded, reader == bySubject, got, want)
+				}
 			}
 		}
 	}

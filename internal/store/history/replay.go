@@ -1,9 +1,11 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
@@ -25,6 +27,9 @@ type Query struct {
 	WithoutDeltas bool
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
+	// LastUpTo makes Last count only the statuses up to this sequence, and keep all later ones.
+	// Zero counts all.
+	LastUpTo uint64
 }
 
 // Batch is one part of a replay.
@@ -62,6 +67,7 @@ type Replay struct {
 	floor uint64            // the last sequence that Since is known to exclude
 
 	search *search // nil once the start is known
+	start  uint64  // the sequence before the oldest status that the search has found
 
 	batchSize  int   // limit for the next batch
 	pass       *pass // nil between passes
@@ -102,7 +108,7 @@ func (r *Reader) Replay(q Query) *Replay {
 		p.seen = map[string]uint64{}
 	}
 	if q.Last > 0 {
-		p.search = &search{missing: q.Last}
+		p.search = &search{missing: q.Last, end: cmp.Or(q.LastUpTo, math.MaxUint64)}
 	}
 	return p
 }

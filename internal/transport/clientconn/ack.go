@@ -135,6 +135,21 @@ func (s *Session) confirmLocked(all []pendingAck) {
 	s.checkpointLocked(subjects...)
 }
 
+// currentAck returns what a PING would confirm now. ok is false if the position is unknown, or
+// if the history is about to begin, so that the position may or may not have been rewound.
+func (sub *Subscription) currentAck() (current pendingAck, ok bool) {
+	current = pendingAck{sub: sub, atHistoryStart: sub.AtHistoryStart()}
+	if current.atHistoryStart && !sub.upstream.Live() {
+		return current, false
+	}
+	current.position, ok = sub.session.hub.deps.Fanout.Place(sub.upstream)
+	return current, ok && current.atHistoryStart == sub.AtHistoryStart()
+}
+
+func (a pendingAck) isConfirmedLocked() bool {
+	return a.position.Equal(a.sub.position) && a.atHistoryStart == a.sub.startUnacked
+}
+
 // positionsLocked returns the subscriptions' current positions, and whether any differs from
 // its confirmed position. mu must be held.
 func (s *Session) positionsLocked() (all []pendingAck, changed bool) {
@@ -142,12 +157,12 @@ func (s *Session) positionsLocked() (all []pendingAck, changed bool) {
 		if !sub.resumable() || sub.gap.Load() != nil {
 			continue
 		}
-		p, ok := s.hub.deps.Fanout.Place(sub.upstream)
+		current, ok := sub.currentAck()
 		if !ok {
 			continue
 		}
-		changed = changed || !sub.hasPosition || !p.Equal(sub.position)
-		all = append(all, pendingAck{sub, p, sub.AtHistoryStart()})
+		changed = changed || !sub.hasPosition || !current.isConfirmedLocked()
+		all = append(all, current)
 	}
 	return all, changed
 }

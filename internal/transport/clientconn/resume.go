@@ -107,40 +107,34 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 	}
 	s.chooseFilter(sub, fanout.Filter{})
 	withHistory := s.HasHistory() && sub.resumable()
-	sub.atHistoryStart.Store(withHistory)
-	if withHistory && s.history.statuses > 0 && s.mayReadHistory(sub) {
-		start, err := s.findHistoryStart(sub)
-		if err != nil {
-			return false, err
-		}
-		return true, s.replayFrom(sub, to, start)
+	f := s.hub.deps.Fanout
+	if withHistory {
+		sub.atHistoryStart.Store(true)
+		sub.upstream, err = f.SubscribeRewound(s.ctx, sub.subject, sub.sid, to, nil, s.historyOf(sub))
+	} else {
+		sub.upstream, err = f.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
 	}
-	sub.upstream, err = s.hub.deps.Fanout.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
 	if err != nil {
 		return false, err
 	}
-	if start, ok := s.hub.deps.Fanout.Began(sub.upstream); ok {
+	if start, ok := f.Began(sub.upstream); ok {
 		s.setStart(sub, start, withHistory)
 	}
-	return false, nil
+	return withHistory, nil
 }
 
 // resume continues a subscription from the checkpoint of an earlier connection.
-func (s *Session) resume(sub *Subscription, to fanout.Receiver, from checkpoint.Checkpoint) error {
+func (s *Session) resume(sub *Subscription, to fanout.Receiver, from checkpoint.Checkpoint) (err error) {
 	s.chooseFilter(sub, from.Filter)
 	sub.atHistoryStart.Store(from.AtHistoryStart && s.HasHistory())
-	if err := s.replayFrom(sub, to, from.Place); err != nil {
+	s.setStart(sub, from.Place, sub.AtHistoryStart())
+	sub.upstream, err = s.hub.deps.Fanout.SubscribeRewound(s.ctx, sub.subject, sub.sid, to, &from.Place, s.historyOf(sub))
+	if err != nil {
 		s.resumption.holder.Leave(sub.subject, from)
 		return err
 	}
 	s.hub.resumed.Add(1)
 	return nil
-}
-
-func (s *Session) replayFrom(sub *Subscription, to fanout.Receiver, start streampos.Position) (err error) {
-	s.setStart(sub, start, sub.AtHistoryStart())
-	sub.upstream, err = s.hub.deps.Fanout.SubscribeAfter(s.ctx, sub.subject, sub.sid, to, start)
-	return err
 }
 
 // resumable reports whether a later connection can resume the subscription.
@@ -149,7 +143,7 @@ func (sub *Subscription) resumable() bool {
 }
 
 // setStart records the first position of a subscription that can be resumed. It needs no
-// acknowledgement, because the client expects nothing from before it.
+// acknowledgement, because the client expects nothing from before it, apart from the history.
 func (s *Session) setStart(sub *Subscription, p streampos.Position, atHistoryStart bool) {
 	if s.resumption == nil || !sub.resumable() {
 		return

@@ -43,7 +43,12 @@ func (s *Session) subscribe(sub *Subscription, connect func() (replays bool, err
 		var err error
 		if replays, err = connect(); err != nil {
 			s.refundLimits(sub)
-			return s.refuseOrClose(sub, err), false
+			r := s.UpstreamRefusal(sub.subject, err)
+			if !fanout.IsPermanent(err) {
+				s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
+				r = clienterr.Refusal{}
+			}
+			return r, false
 		}
 	}
 	if s.Register(sub) {
@@ -58,20 +63,6 @@ func (s *Session) subscribe(sub *Subscription, connect func() (replays bool, err
 		return clienterr.Refusal{}, false
 	}
 	return clienterr.LostAccess(sub.conversation), false
-}
-
-// refuseOrClose returns the refusal for a permanent error of the edge or the fan-out. After a
-// temporary error, it closes the session instead.
-func (s *Session) refuseOrClose(sub *Subscription, err error) clienterr.Refusal {
-	if refused, isFromEdge := errors.AsType[*status.Error](err); isFromEdge {
-		if !refused.Retryable() {
-			return clienterr.Refusal{Metric: metrics.RefusalConversation, Reason: refused.Description}
-		}
-	} else if r := s.UpstreamRefusal(sub.subject, err); fanout.IsPermanent(err) {
-		return r
-	}
-	s.Close(clienterr.CloseTransient(clienterr.ReasonUnavailable))
-	return clienterr.Refusal{}
 }
 
 // UpstreamRefusal converts a fan-out subscribe error to a refusal. It logs the error unless it

@@ -7,6 +7,7 @@ import (
 	"errors"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -40,21 +41,33 @@ func (r StreamReader) Range(ctx context.Context, from uint64, limit int) ([]fano
 
 // Replay implements fanout.StreamReader.
 func (r StreamReader) Replay(subject string, pos streampos.Position) fanout.Replay {
-	return newReplay(r.ReplayReader, subject, pos)
+	return replay{r.ReplayReader.Replay(newQuery(subject, pos))}
 }
 
 // RecoverGap implements fanout.StreamReader.
 func (r StreamReader) RecoverGap(subject string, pos streampos.Position) fanout.Replay {
-	return newReplay(r.Reader, subject, pos)
+	return replay{r.Reader.Replay(newQuery(subject, pos))}
 }
 
-func newReplay(r *history.Reader, subject string, pos streampos.Position) fanout.Replay {
+// Search implements fanout.StreamReader.
+func (r StreamReader) Search(subject string, pos streampos.Position, rewind recovery.Rewind) recovery.Search {
+	q := newQuery(subject, streampos.Position{Epoch: pos.Epoch})
+	q.Last = rewind.Statuses
+	q.LastUpTo = pos.Highest()
+	q.MinPriority = rewind.MinPriority
+	if q.Categories == nil {
+		q.Categories = rewind.Categories
+	}
+	return replay{r.ReplayReader.Replay(q)}
+}
+
+func newQuery(subject string, pos streampos.Position) history.Query {
 	q := history.Query{Place: pos}
 	q.Conversation, _ = status.ConversationOf(subject)
 	if _, category, err := status.ParseSubject(subject); err == nil {
 		q.Categories = []status.Category{category}
 	}
-	return replay{r.Replay(q)}
+	return q
 }
 
 // replay adapts a history.Replay of one conversation or category to fanout.Replay.
@@ -63,13 +76,23 @@ type replay struct{ *history.Replay }
 // Next implements fanout.Replay.
 func (r replay) Next(ctx context.Context) (fanout.Page, error) {
 	b, err := r.Replay.Next(ctx, history.MaxBatch)
-	switch {
-	case errors.Is(err, history.ErrAheadOfStream):
-		return fanout.Page{}, fanout.ErrAheadOfStream
-	case err != nil:
-		return fanout.Page{}, err
+	if err != nil {
+		return fanout.Page{}, toFanoutError(err)
 	}
 	return fanout.Page{Statuses: toStoredStatuses(b.Messages), Epoch: b.Epoch, UpTo: b.UpTo, Truncated: b.Truncated, Done: b.Done}, nil
+}
+
+// Seek implements recovery.Search.
+func (r replay) Seek(ctx context.Context) (done bool, err error) {
+	done, err = r.Replay.Seek(ctx)
+	return done, toFanoutError(err)
+}
+
+func toFanoutError(err error) error {
+	if errors.Is(err, history.ErrAheadOfStream) {
+		return fanout.ErrAheadOfStream
+	}
+	return err
 }
 
 func toStoredStatuses(messages []history.Message) []fanout.StoredStatus {

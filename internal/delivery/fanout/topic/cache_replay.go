@@ -9,7 +9,7 @@ import (
 // AddFromCache is like AddAfter, but adds s only if the replay cache can deliver all statuses
 // after pos immediately. Otherwise it delivers nothing, and s must not be used again.
 func (t *Topic) AddFromCache(s *Subscription, pos streampos.Position) bool {
-	added, catchUp, _ := t.AddAfter(s, pos) // after an error, s is not added
+	added, catchUp, _ := t.AddAfter(s, pos, recovery.Rewind{}) // after an error, s is not added
 	if catchUp == nil {
 		return added
 	}
@@ -27,7 +27,7 @@ func (c *catchUp) join() (added, served bool) {
 	if !t.add(c.sub) {
 		return false, false
 	}
-	if !known || !c.receiverIsReady() {
+	if !known || c.rewind.Statuses > 0 || !c.receiverIsReady() {
 		return true, false
 	}
 	more, covered := c.deliverCachedLocked(state, true)
@@ -108,7 +108,7 @@ func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing b
 	ms := make([]*Message, n)
 	for i, st := range missed[:n] {
 		ms[i] = fromCacheEntry(st, c.epoch)
-		ms[i].basePosition = &c.sub.start
+		ms[i].basePosition = &c.start
 		c.setLastSequenceLocked(ms[i])
 		c.seen[st.Subject] = st.Sequence
 	}

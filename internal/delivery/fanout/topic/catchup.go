@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -33,6 +34,8 @@ type catchUp struct {
 	ctx           context.Context
 	cancel        context.CancelFunc
 	ended         atomic.Bool // stops further deliveries
+	rewind        recovery.Rewind
+	start         streampos.Position // constant once the rewind is done
 
 	position atomic.Pointer[streampos.Position] // the receiver's published position
 
@@ -56,11 +59,11 @@ const (
 	following
 )
 
-// AddAfter adds s as a member that first receives the stored statuses after pos. If the replay
-// cache cannot serve all of them immediately, the caller must run catchUp in a goroutine; it
-// delivers the rest, and exits at the latest when the subscription ends. added is false if the
-// topic is retired.
-func (t *Topic) AddAfter(s *Subscription, pos streampos.Position) (added bool, catchUp func(), err error) {
+// AddAfter adds s as a member that first receives the stored statuses after pos, preceded by those
+// of rewind. If the replay cache cannot serve all of them immediately, the caller must run catchUp
+// in a goroutine; it delivers the rest, and exits at the latest when the subscription ends. added
+// is false if the topic is retired.
+func (t *Topic) AddAfter(s *Subscription, pos streampos.Position, rewind recovery.Rewind) (added bool, catchUp func(), err error) {
 	s.topic = t
 	switch {
 	case !t.IsStored(): // nothing to replay
@@ -72,6 +75,9 @@ func (t *Topic) AddAfter(s *Subscription, pos streampos.Position) (added bool, c
 	s.start = pos
 	s.hasStart = true
 	c := newCatchUp(s, pos)
+	if pos.Highest() > 0 { // otherwise nothing precedes it
+		c.rewind = rewind
+	}
 	s.catchUp.Store(c)
 	added, served := c.join()
 	switch {
@@ -85,7 +91,7 @@ func (t *Topic) AddAfter(s *Subscription, pos streampos.Position) (added bool, c
 }
 
 func newCatchUp(s *Subscription, pos streampos.Position) *catchUp {
-	c := &catchUp{topic: s.topic, sub: s, receiver: s.receiver, epoch: pos.Epoch, startAfter: pos.After, upTo: pos.After, seen: map[string]uint64{}}
+	c := &catchUp{topic: s.topic, sub: s, receiver: s.receiver, start: pos, epoch: pos.Epoch, startAfter: pos.After, upTo: pos.After, seen: map[string]uint64{}}
 	maps.Copy(c.seen, pos.Seen)
 	c.batchReceiver, _ = s.receiver.(BatchReceiver)
 	c.pacer, _ = s.receiver.(Pacer)

@@ -20,6 +20,9 @@ func (c *catchUp) run() {
 	shared := c.topic.shared
 	shared.Counters.CatchingUp.Add(1)
 	defer shared.Counters.CatchingUp.Add(-1)
+	if c.rewind.Statuses > 0 && !c.rewindPosition() {
+		return
+	}
 	if c.replayFromCache() {
 		return
 	}
@@ -63,7 +66,11 @@ func (c *catchUp) step(replay recovery.Replay) (done bool, err error) {
 	if err := c.waitReady(); err != nil {
 		return false, err
 	}
-	page, err := c.read(replay)
+	var page recovery.Page
+	err = c.inReadSlot(func(ctx context.Context) (err error) {
+		page, err = replay.Next(ctx)
+		return err
+	})
 	if err != nil {
 		return false, err
 	}
@@ -90,17 +97,18 @@ func (c *catchUp) currentPosition() streampos.Position {
 	return c.positionLocked()
 }
 
-func (c *catchUp) read(replay recovery.Replay) (recovery.Page, error) {
+// inReadSlot waits for the user's turn, and then calls read with a timeout.
+func (c *catchUp) inReadSlot(read func(context.Context) error) error {
 	if c.pacer != nil {
 		done, err := c.acquireReadSlot()
 		if err != nil {
-			return recovery.Page{}, err
+			return err
 		}
 		defer done()
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, c.topic.shared.ReplayTimeout)
 	defer cancel()
-	return replay.Next(ctx)
+	return read(ctx)
 }
 
 // deliverPage delivers a page in batches, paced by the receiver.
@@ -137,7 +145,7 @@ func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 		m := replayedMessage(st)
 		m.Replayed = true
 		m.Epoch = c.epoch
-		m.basePosition = &c.sub.start
+		m.basePosition = &c.start
 		c.setLastSequenceLocked(m)
 		c.seen[st.Subject] = st.Sequence
 		ms = append(ms, m)
