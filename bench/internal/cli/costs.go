@@ -21,7 +21,7 @@ func runCosts(ctx context.Context, f *flags) (err error) {
 	f.int(&opts.Hung, "hung", "webhook events that time out")
 	f.duration(&opts.Patience, "patience", "how long the event after them, and bulk work, are awaited")
 	f.int(&opts.Batches, "batches", "concurrent arrays of zeros")
-	if opts.Rows, err = selectRows(f, append(opts.Rows, "backlog"), func(name string) string { return name }); err != nil {
+	if opts.Rows, err = selectRows(f, append(opts.Rows, "backlog", "history"), func(name string) string { return name }); err != nil {
 		return err
 	}
 	return runAndPrint(ctx, f, &opts, bench.RunCosts, bench.CostsReport.Print)
