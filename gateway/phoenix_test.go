@@ -25,6 +25,30 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+// Without pings among the data, a client on a slow link would get the keepalive ping too late.
+func TestWebSocketPingsWithinLongTransfer(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{MaxQueueBytes: 64 << 20, ReceiptInterval: time.Hour})
+	s := r.connect("alice")
+	s.join(`{"categories":["tool"]}`)
+	const pings = 60 // more than limits.frames
+	for range pings {
+		for range 2 {
+			r.store("c1", "tool", strings.Repeat("x", 32<<10))
+			s.expect("status_update")
+		}
+		r.store("c1", "tool", "after 64 KiB")
+		if f := s.readAny(); f.Header.OpCode != ws.OpPing {
+			t.Fatalf("got %s, want a ping", f.Payload)
+		}
+		s.expectStatus("after 64 KiB")
+	}
+	for range pings {
+		testkit.Must(t, wsutil.WriteClientMessage(s.conn, ws.OpPong, nil))
+	}
+	s.expectQuiet()
+}
+
 func TestPhoenixHandshake(t *testing.T) {
 	t.Parallel()
 	r := newPhoenixFixture(t, gateway.Options{TokenCookie: "sw"})

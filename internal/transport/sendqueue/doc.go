@@ -7,5 +7,5 @@
 //
 // Bulk senders call WaitForCapacity first (pace.go). Messages are opaque bytes.
 // Each is counted for its subscription (Tally), and may be dropped if it has low
-// priority.
+// priority. A slow client stays connected as long as it makes progress (probe.go).
 package sendqueue

@@ -2,6 +2,7 @@ package sendqueue
 
 import (
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -18,6 +19,8 @@ type Outbox struct {
 	writing bool            // a goroutine is writing the queue
 	closed  bool            // no more data is accepted
 	unacked bool            // something was delivered since the last ack request
+
+	unprobedBytes uint32 // written since the last probe
 
 	// Arguments and results of the current direct write, stored here to avoid an allocation.
 	sendFunc func(fd uintptr)
@@ -37,6 +40,7 @@ type Outbox struct {
 	conn   net.Conn
 	limits Limits
 	owner  Owner
+	probe  *Probe // may be nil
 
 	pacer     *pacer // created on first use; guarded by mu
 	onUnacked func() // see OnceUnacked; guarded by mu
@@ -45,7 +49,7 @@ type Outbox struct {
 // Limits holds the limits of an Outbox.
 type Limits struct {
 	MaxBytes     int           // maximum queue size
-	WriteTimeout time.Duration // timeout for one write from the queue
+	WriteTimeout time.Duration // timeout for writing 64 KiB from the queue
 }
 
 // Owner is notified of an outbox's events. Its methods must not block.
@@ -261,9 +265,13 @@ func (o *Outbox) SetMaxMessages(t *Tally, maxMessages int) (reached bool) {
 // writeLocked writes or queues b. If the queue would exceed its limit, it closes the outbox and
 // returns true. mu must be held.
 func (o *Outbox) writeLocked(b []byte) (full bool) {
+	if o.unprobedBytes >= progressBytes && o.probeLocked() {
+		return true
+	}
 	if o.closed {
 		return false
 	}
+	o.unprobedBytes += uint32(len(b))
 	isEncrypted := false
 	if !o.writing && o.raw != nil {
 		if b, isEncrypted = o.writeDirectLocked(b); len(b) == 0 {
@@ -329,20 +337,15 @@ func (o *Outbox) drain() {
 			return
 		}
 		rest := o.ciphertext
-		batch := o.queue
 		o.ciphertext = nil
-		o.queue = nil
+		batch, size := o.takeBatchLocked()
 		o.mu.Unlock()
 
-		size := len(rest)
-		for _, b := range batch {
-			size += len(b)
-		}
 		_ = o.conn.SetWriteDeadline(time.Now().Add(o.limits.WriteTimeout))
 		err := o.write(rest, batch)
 
 		o.mu.Lock()
-		o.queued -= size
+		o.queued -= len(rest) + size
 		o.signalSpaceLocked()
 		if err != nil {
 			o.closed = true
@@ -356,6 +359,27 @@ func (o *Outbox) drain() {
 		}
 		o.mu.Unlock()
 	}
+}
+
+// takeBatchLocked removes up to progressBytes from the queue. Each batch has its own deadline, so
+// that a long queue does not time out on a slow link.
+func (o *Outbox) takeBatchLocked() (batch net.Buffers, size int) {
+	n := 0
+	for n < len(o.queue) && size < progressBytes {
+		size += len(o.queue[n])
+		n++
+	}
+	batch = slices.Clone(o.queue[:n])
+	if excess := size - progressBytes; excess > 0 {
+		n--
+		cut := len(batch[n]) - excess
+		o.queue[n] = batch[n][cut:]
+		batch[n] = batch[n][:cut]
+		size = progressBytes
+	}
+	clear(o.queue[:n])
+	o.queue = o.queue[n:]
+	return batch, size
 }
 
 func (o *Outbox) finishLocked() {

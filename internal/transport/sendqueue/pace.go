@@ -13,6 +13,7 @@ type pacer struct {
 	waiter       chan struct{}       // semaphore; one sender at a time waits for capacity
 	reservations map[any]reservation // by sender
 	spaceFreed   chan struct{}       // closed when capacity may be available; nil without waiters
+	probes       probeCounts         // here, because an idle socket has no pacer
 }
 
 // reservation is queue capacity set aside for a sender's next batch.

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/gobwas/ws"
+
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/readbuf"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
 // Options are the settings that the connections of one transport share. All are required.
@@ -38,6 +41,9 @@ type ControlHandler interface {
 
 // CloseEchoTimeout is how long a Conn with a ControlHandler reads on once its session is closing.
 const CloseEchoTimeout = 2 * time.Second
+
+// probe is the ping within long transfers, whose pongs show that a slow client is alive.
+var probe = sendqueue.Probe{Frame: AppendFrame(nil, ws.OpPing, nil)}
 
 // closeWatch is the state of a Conn that has a ControlHandler.
 type closeWatch struct {
@@ -75,6 +81,7 @@ func (c *Conn) Init(session *clientconn.Session, in *readbuf.Reader, hs Handshak
 	c.opts = opts
 	c.handler = h
 	c.deflates = hs.extensions != ""
+	session.Outbox().SetProbe(&probe)
 }
 
 // SetControlHandler passes pongs and the close frame to h. When the server closes the session,

@@ -186,7 +186,7 @@ func (c *Conn) handleControlFrame(h ws.Header) error {
 		return err
 	}
 	ws.Cipher(body, h.Mask, 0)
-	if h.OpCode != ws.OpPong || c.control == nil || !c.control.Pong(body) {
+	if h.OpCode != ws.OpPong || !c.takeRequestedPong(body) {
 		if err := c.countEmptyFrame(); err != nil {
 			return err
 		}
@@ -208,6 +208,14 @@ func (c *Conn) handleControlFrame(h ws.Header) error {
 	}
 	_, err = c.in.Discard(len(body))
 	return err
+}
+
+// takeRequestedPong reports whether a pong answers a probe or a ping of the ControlHandler.
+func (c *Conn) takeRequestedPong(payload []byte) bool {
+	if c.control != nil && c.control.Pong(payload) {
+		return true
+	}
+	return c.session.Outbox().ProbeAnswered()
 }
 
 // peek returns the next n bytes without consuming them. It pings a silent client, and fails if

@@ -1,0 +1,57 @@
+package sendqueue
+
+import "time"
+
+// A keepalive ping waits behind all earlier data, here, in the kernel and in proxies. On a slow
+// link, its reply would come too late. Probes are pings within the data, so a client that keeps
+// reading also keeps replying.
+
+const (
+	// progressBytes is how much a client must read per Limits.WriteTimeout to count as alive.
+	progressBytes = 64 << 10
+	// maxProbes per Limits.WriteTimeout bounds their cost for a fast client.
+	maxProbes = 64
+)
+
+// Probe is a complete frame that the client replies to. Outboxes share it.
+type Probe struct{ Frame []byte }
+
+// probeCounts is guarded by Outbox.mu.
+type probeCounts struct {
+	since      time.Time
+	sent       int // since then
+	unanswered int
+}
+
+// SetProbe makes the outbox write p after every progressBytes. Call it before the first write.
+func (o *Outbox) SetProbe(p *Probe) { o.probe = p }
+
+// ProbeAnswered records a reply to a probe. It returns false if none was expected.
+func (o *Outbox) ProbeAnswered() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.pacer == nil || o.pacer.probes.unanswered == 0 {
+		return false
+	}
+	o.pacer.probes.unanswered--
+	return true
+}
+
+// probeLocked writes a probe, if one is allowed. full is the result of writeLocked.
+func (o *Outbox) probeLocked() (full bool) {
+	o.unprobedBytes = 0
+	if o.probe == nil {
+		return false
+	}
+	counts := &o.pacerLocked().probes
+	if time.Since(counts.since) > o.limits.WriteTimeout {
+		counts.since = time.Now()
+		counts.sent = 0
+	}
+	if counts.sent == maxProbes {
+		return false
+	}
+	counts.sent++
+	counts.unanswered++
+	return o.writeLocked(o.probe.Frame)
+}
