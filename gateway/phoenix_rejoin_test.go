@@ -96,12 +96,78 @@ func TestPhoenixChannelThatClientEndedIsNotRestored(t *testing.T) {
 	r.disconnect(p)
 	p.reconnect()
 	p.change("subscribe", `"info"`, `["info"]`)
-	for _, tt := range [][2]string{{"heartbeat timeout", `"info"`}, {"", ``}} {
-		testkit.Must(t, wsutil.WriteClientMessage(p.conn, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, tt[0])))
-		p.awaitEnd()
-		p.reconnect()
-		p.expectCategories(tt[1])
+}
+
+// hangUp closes the socket from the page, as disconnect() does.
+func (p *phoenixPage) hangUp(reason string) {
+	testkit.Must(p.t, wsutil.WriteClientMessage(p.conn, ws.OpClose, ws.NewCloseFrameBody(ws.StatusNormalClosure, reason)))
+	p.awaitEnd()
+}
+
+func TestPhoenixPageContinuesAfterClosingItsSocket(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, reason, params string
+		skippedRefs          int
+		subscribesAgain      bool
+	}{
+		{name: "Back", params: `{}`},
+		{name: "heartbeat timeout", params: `{}`, reason: "heartbeat timeout"},
+		{name: "skipped refs", params: `{}`, skippedRefs: 2},
+		{name: "skipped refs and params", params: `{"categories":["info"]}`, skippedRefs: 2},
+		{name: "skipped refs and a new subscription", params: `{}`, skippedRefs: 2, subscribesAgain: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			r := newPhoenixFixture(t, gateway.Options{})
+			p := r.openPage(tt.params, `"tool"`)
+			p.hangUp(tt.reason)
+			r.store("c1", "engine", "unwanted")
+			r.store("c1", "tool", "missed")
+			p.ref += tt.skippedRefs
+			p.phoenixSocket = r.connect("alice")
+			p.request("phx_join", p.params)
+			if tt.subscribesAgain {
+				p.request("subscribe_categories", `{"categories":["tool"]}`)
+			}
+			p.expectJoined()
+			if tt.subscribesAgain {
+				p.expect(`{"subscribed":["tool"]}`)
+			}
+			p.expectStatus("missed")
+			r.store("c1", "tool", "live")
+			p.expectStatus("live")
+		})
 	}
+}
+
+func TestPhoenixFreshPageWithHigherRefsStartsWithoutCategories(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	r.openPage(`{}`, `"tool","info"`).hangUp("")
+	r.store("c1", "info", "before the page was loaded")
+	fresh := &phoenixPage{phoenixSocket: r.connect("alice"), ref: 6}
+	fresh.request("phx_join", `{}`)
+	fresh.request("subscribe_categories", `{"categories":["info"]}`)
+	fresh.expectJoined()
+	fresh.expect(`{"subscribed":["info"]}`)
+	r.store("c1", "info", "live")
+	fresh.expectStatus("live")
+}
+
+// A browser answers a ping before the page has received the messages ahead of it.
+func TestPhoenixPongJustBeforeDisconnectLosesNothing(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{ReceiptInterval: time.Millisecond})
+	p := r.openPage(`{}`, `"tool"`)
+	r.store("c1", "tool", "discarded")
+	p.expectStatus("discarded")
+	pong := ws.MustCompileFrame(ws.MaskFrame(ws.NewPongFrame(p.readAny().Payload)))
+	_, err := p.conn.Write(append(pong, ws.MustCompileFrame(ws.MaskFrame(ws.NewCloseFrame(nil)))...))
+	testkit.Must(t, err)
+	p.awaitEnd()
+	p.reconnect()
+	p.expectStatus("discarded")
 }
 
 func TestPhoenixSlowClientContinuesAfterLastPong(t *testing.T) {

@@ -20,8 +20,15 @@ const (
 	promptReturn = 30 * time.Second
 )
 
-// Claim returns the channels of the client's previous socket, or nil if no socket that had
-// joined c can be that. firstRef is the first ref on the new socket.
+// Claimed is what a new socket takes over.
+type Claimed struct {
+	Channels Channels // nil if no socket fits
+	// MayBeFresh is true if the new socket could as well be that of a freshly loaded page.
+	MayBeFresh bool
+}
+
+// Claim returns the channels of the client's previous socket, which must have joined c.
+// firstRef is the first ref on the new socket.
 //
 // A Phoenix client numbers its messages with one counter for the life of the page. A reconnect
 // therefore continues above the previous socket's last ref, usually by exactly one, while a
@@ -30,11 +37,11 @@ const (
 //
 // A socket that fits but is still open may belong to another tab, be about to close, or have
 // lost its client or node. Claim probes it, and may block for probeTimeout.
-func (k *Socket) Claim(ctx context.Context, c status.ConversationID, firstRef uint64) Channels {
+func (k *Socket) Claim(ctx context.Context, c status.ConversationID, firstRef uint64) Claimed {
 	for ctx.Err() == nil {
-		channels, changed, wait := k.tryClaim(c, firstRef)
+		claimed, changed, wait := k.tryClaim(c, firstRef)
 		if changed == nil {
-			return channels
+			return claimed
 		}
 		select {
 		case <-changed:
@@ -42,11 +49,11 @@ func (k *Socket) Claim(ctx context.Context, c status.ConversationID, firstRef ui
 		case <-ctx.Done():
 		}
 	}
-	return nil
+	return Claimed{}
 }
 
 // tryClaim returns the result of Claim, or what to wait for before the next attempt.
-func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Channels, changed <-chan struct{}, wait time.Duration) {
+func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Claimed, changed <-chan struct{}, wait time.Duration) {
 	s := k.store
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +62,7 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Channels,
 		_, joined := e.channels[c]
 		refsContinue := e.lastRef < firstRef && firstRef-e.lastRef-1 <= maxSkippedRefs
 		mayBeGone := !e.isOpen() || e.answeredAt.Before(k.openedAt)
-		return joined && e.client == k.client && refsContinue && mayBeGone
+		return joined && e.hasClient(k.client) && refsContinue && mayBeGone
 	})
 	for _, e := range fitting {
 		if !e.isOpen() {
@@ -73,7 +80,7 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Channels,
 		}
 	}
 	if changed != nil || len(fitting) == 0 {
-		return nil, changed, wait
+		return Claimed{}, changed, wait
 	}
 	return s.claimLocked(fitting, firstRef), nil, 0
 }
@@ -90,8 +97,8 @@ func (s *Store) probeLocked(e *socketEntry, now time.Time) {
 
 // claimLocked merges the channels of the likeliest sockets. It deletes them only when each has a
 // certain successor, so that a wrong guess takes nothing from the tab that returns later.
-func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Channels {
-	chosen := likeliest(fitting, firstRef)
+func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Claimed {
+	chosen, mayBeFresh := predecessors(fitting, firstRef)
 	merged := Channels{}
 	settled := true
 	for _, e := range chosen {
@@ -111,10 +118,10 @@ func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Channels {
 		state.closedAt = e.endedAt()
 		s.changeSocketLocked(e, state, true)
 	}
-	return merged
+	return Claimed{merged, mayBeFresh}
 }
 
-// likeliest returns the sockets whose last ref directly precedes firstRef, or else all that
+// likeliest returns the lost sockets whose last ref directly precedes firstRef, or else all that
 // still lack a successor.
 func likeliest(fitting []*socketEntry, firstRef uint64) []*socketEntry {
 	exact := filterSockets(fitting, func(e *socketEntry) bool { return e.lastRef+1 == firstRef })

@@ -37,7 +37,7 @@ type socketEntry struct {
 	probe func() // set while the socket is open on this node
 
 	bytes      int           // 0 if the entry is not in the table
-	closedElem *list.Element // in socketTable.closed
+	closedElem *list.Element // in socketTable.listOf
 	changed    chan struct{} // closed at the next change; nil without waiters
 
 	dirty      bool      // changed here since the last write
@@ -53,7 +53,27 @@ type socketTable struct {
 	byKey  map[Key]*socketEntry
 	byUser map[status.UserID][]*socketEntry
 	closed list.List // in order of eviction: deleted entries, then the oldest
+	left   list.List // the closed sockets that their pages have left, oldest first
 	bytes  int
+}
+
+// listOf returns the list for a closed entry.
+func (t *socketTable) listOf(e *socketEntry) *list.List {
+	if e.isLeft() {
+		return &t.left
+	}
+	return &t.closed
+}
+
+// nextToEvict returns nil if all sockets are open. Left sockets go before lost ones, down to a
+// quarter of their number.
+func (t *socketTable) nextToEvict() *list.Element {
+	front := t.closed.Front()
+	isDeleted := front != nil && front.Value.(*socketEntry).isDeleted()
+	if !isDeleted && t.left.Len() > t.closed.Len()/4 {
+		return t.left.Front()
+	}
+	return front
 }
 
 // changeSocketLocked applies a change made by this node, and schedules its publication.
@@ -106,15 +126,15 @@ func (s *Store) putSocketLocked(e *socketEntry, state socketState) {
 	t.bytes += e.bytes
 	switch {
 	case e.isDeleted():
-		e.closedElem = t.closed.PushFront(e)
+		e.closedElem = t.listOf(e).PushFront(e)
 	case !e.isOpen():
-		e.closedElem = t.closed.PushBack(e)
+		e.closedElem = t.listOf(e).PushBack(e)
 	}
 	if e.closedElem != nil {
-		s.limitUserSocketsLocked(e.key.User, e.isDeleted())
+		s.limitUserSocketsLocked(e)
 	}
 	for t.bytes > s.opts.MaxBytes {
-		if front := t.closed.Front(); front != nil {
+		if front := t.nextToEvict(); front != nil {
 			s.evictSocketLocked(front.Value.(*socketEntry))
 		} else {
 			s.stats.Refused++
@@ -123,17 +143,19 @@ func (s *Store) putSocketLocked(e *socketEntry, state socketState) {
 	}
 }
 
-// limitUserSocketsLocked applies Options.MaxAwayPerUser to the user's closed sockets, or to the
-// deleted ones.
-func (s *Store) limitUserSocketsLocked(user status.UserID, deleted bool) {
-	all := filterSockets(s.sockets.byUser[user], func(e *socketEntry) bool { return e.closedElem != nil && e.isDeleted() == deleted })
+// limitUserSocketsLocked applies Options.MaxAwayPerUser to the user's sockets of the same kind as
+// added: lost, left or deleted.
+func (s *Store) limitUserSocketsLocked(added *socketEntry) {
+	all := filterSockets(s.sockets.byUser[added.key.User], func(e *socketEntry) bool {
+		return e.closedElem != nil && e.isDeleted() == added.isDeleted() && e.isLeft() == added.isLeft()
+	})
 	if len(all) > s.opts.MaxAwayPerUser {
 		s.evictSocketLocked(slices.MinFunc(all, byClosingTime))
 	}
 }
 
 func (s *Store) evictSocketLocked(e *socketEntry) {
-	if !e.isDeleted() {
+	if !e.isDeleted() && !e.isLeft() {
 		s.stats.Forgotten++
 	}
 	s.dropSocketLocked(e)
@@ -154,7 +176,7 @@ func (s *Store) dropSocketLocked(e *socketEntry) {
 // release undoes the accounting for the entry's current state, and wakes its waiters.
 func (t *socketTable) release(e *socketEntry) {
 	if e.closedElem != nil {
-		t.closed.Remove(e.closedElem)
+		t.listOf(e).Remove(e.closedElem)
 	}
 	if e.changed != nil {
 		close(e.changed)

@@ -25,10 +25,16 @@ func closedSocket(s *checkpoint.Store, lastRef uint64, name status.Category, seq
 	k.Close(lastRef, channelAt(name, seq))
 }
 
+func leftSocket(s *checkpoint.Store, lastRef uint64, name status.Category, seq uint64) {
+	k := openSocket(s)
+	k.Save(lastRef, channelAt(name, 0), true)
+	k.Leave(lastRef, channelAt(name, seq))
+}
+
 // wantClaim checks the claimed categories, each with its position.
 func wantClaim(t *testing.T, k *checkpoint.Socket, firstRef uint64, want ...string) {
 	t.Helper()
-	ch := k.Claim(t.Context(), "c1", firstRef)["c1"]
+	ch := k.Claim(t.Context(), "c1", firstRef).Channels["c1"]
 	var got []string
 	for _, name := range ch.Categories {
 		got = append(got, fmt.Sprintf("%s@%d", name, ch.Position.At(status.Subject("c1", name))))
@@ -70,6 +76,27 @@ func TestSocketIsRecognizedByRefs(t *testing.T) {
 			closedSocket(s, 5, "info", 20)
 			wantClaim(t, openSocket(s), 6, "info@20")
 			wantClaim(t, openSocket(s), 6, "tool@10")
+		},
+		"Back from a page with the same refs": func(t *testing.T, s *checkpoint.Store) {
+			leftSocket(s, 4, "engine", 1)
+			time.Sleep(time.Hour)
+			leftSocket(s, 4, "info", 20)
+			time.Sleep(time.Minute)
+			leftSocket(s, 4, "info", 30)
+			wantClaim(t, openSocket(s), 3)
+			wantClaim(t, openSocket(s), 5, "info@20")
+		},
+		"page views neither displace nor join a lost socket": func(t *testing.T, s *checkpoint.Store) {
+			time.Sleep(time.Second)
+			for range 100 {
+				leftSocket(s, 5, "info", 20)
+			}
+			wantClaim(t, openSocket(s), 6, "tool@10")
+		},
+		"a left socket does not hide a sleeping tab": func(t *testing.T, s *checkpoint.Store) {
+			time.Sleep(time.Hour)
+			leftSocket(s, 6, "info", 20)
+			wantClaim(t, openSocket(s), 7, "info@20", "tool@10")
 		},
 		"expiry": func(t *testing.T, s *checkpoint.Store) {
 			time.Sleep(25 * time.Hour)
@@ -137,4 +164,18 @@ func TestSocketMemoryIsBounded(t *testing.T) {
 	if st := s.Stats(); st.Bytes > 10_000 || st.Forgotten != 100 || st.Refused == 0 {
 		t.Errorf("open sockets: %+v", st)
 	}
+}
+
+func TestLeftSocketsAreEvictedFirst(t *testing.T) {
+	t.Parallel()
+	s := newStore(t, checkpoint.Options{MaxBytes: 10_000})
+	closedSocket(s, 5, "tool", 10)
+	for range 100 {
+		leftSocket(s, 9, "info", 20)
+	}
+	if st := s.Stats(); st.Bytes > 10_000 || st.Forgotten != 0 {
+		t.Errorf("%+v", st)
+	}
+	wantClaim(t, openSocket(s), 6, "tool@10")
+	wantClaim(t, openSocket(s), 10, "info@20")
 }

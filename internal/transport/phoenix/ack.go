@@ -12,6 +12,10 @@ import (
 // The Phoenix protocol has no acknowledgements, but a client reads frames in order. A WebSocket
 // pong confirms the statuses before its ping, and the echo of a close frame confirms all.
 
+// dispatchTime is how long a browser may take to hand a message to the page. It answers pings
+// before that, and discards the messages in between when the page closes the socket.
+const dispatchTime = 500 * time.Millisecond
+
 // ackState is guarded by resumption.mu.
 type ackState struct {
 	pings       int  // sent so far; the payload of the last one
@@ -19,7 +23,12 @@ type ackState struct {
 	probeWanted bool // the next ping is a probe
 	probing     bool // the last ping is a probe
 	clientLeft  bool // the client closed the socket on purpose
+
+	pingedAt   time.Time
+	answeredAt time.Time // zero before the first pong
 }
+
+func (a *ackState) answersPings() bool { return !a.answeredAt.IsZero() }
 
 // scheduleAckLocked arranges for a ping shortly after the next delivery.
 func (r *resumption) scheduleAckLocked() {
@@ -57,6 +66,8 @@ func (r *resumption) pingLocked() {
 	}
 	out.TakeUnacked() // first, so that a delivery after the positions are read gets the next ping
 	r.markPendingLocked()
+	r.window.batches = 0
+	a.pingedAt = time.Now()
 	a.pings++
 	a.awaiting = true
 	a.probing = a.probeWanted
@@ -72,7 +83,14 @@ func (r *resumption) Pong(payload []byte) (requested bool) {
 	if !a.awaiting || string(payload) != strconv.Itoa(a.pings) {
 		return false
 	}
+	if time.Since(a.answeredAt) > dispatchTime {
+		for _, ch := range r.channels {
+			ch.earlier = nil
+		}
+	}
 	a.awaiting = false
+	a.answeredAt = time.Now()
+	r.window.reopen(time.Since(a.pingedAt))
 	r.confirmLocked()
 	r.saveLocked(false)
 	if a.probing && !r.frozen {
@@ -90,11 +108,24 @@ func (r *resumption) CloseReceived(reason string) {
 	defer r.mu.Unlock()
 	switch {
 	case reason == "heartbeat timeout": // the client has stopped reading, and reconnects
+		r.undoRecentPongsLocked()
 	case r.frozen:
 		r.markPendingLocked()
 		r.confirmLocked()
 	case !r.socket.IsClosing():
 		r.acks.clientLeft = true
+		r.undoRecentPongsLocked()
+	}
+}
+
+func (r *resumption) undoRecentPongsLocked() {
+	if time.Since(r.acks.answeredAt) > dispatchTime {
+		return
+	}
+	for _, ch := range r.channels {
+		if ch.earlier != nil {
+			ch.Position = *ch.earlier
+		}
 	}
 }
 
@@ -123,9 +154,14 @@ func (r *resumption) markPendingLocked() {
 
 func (r *resumption) confirmLocked() {
 	for _, ch := range r.channels {
-		if ch.pending != nil {
-			ch.Position = *ch.pending
-			ch.pending = nil
+		if ch.pending == nil {
+			continue
 		}
+		if ch.earlier == nil {
+			ch.earlier = new(ch.Position)
+		}
+		ch.Position = *ch.pending
+		ch.pending = nil
+		ch.isConfirmed = true
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
@@ -27,8 +28,10 @@ type channel struct {
 
 	// Used only by request handlers.
 	params        joinParams
-	changeCounted bool        // the join's change also covers the first categories added
-	merged        *mergedTabs // may be nil
+	changeCounted bool                // the join's change also covers the first categories added
+	merged        *mergedTabs         // may be nil
+	undecided     *checkpoint.Channel // may be nil; see undecided.go
+	rejoinedAt    time.Time           // zero unless the join continued a channel
 
 	mu          sync.Mutex // guards the fields below; held while replying, so no reply follows the end
 	joined      bool       // the join reply has been sent
@@ -112,6 +115,7 @@ func (ch *channel) subscribe(f frame) *failure {
 	if failed != nil {
 		return failed
 	}
+	ch.decideBySubscription(named)
 	if ch.identifiesTab(named) {
 		ch.mu.Lock()
 		ch.keepOnlyLocked(func(c status.Category) bool { return slices.Contains(named, c) })
@@ -140,6 +144,7 @@ func (ch *channel) identifiesTab(named []status.Category) bool {
 }
 
 func (ch *channel) unsubscribe(f frame) *failure {
+	ch.restore() // a fresh page has nothing to unsubscribe from
 	named, _, failed := ch.readChange(f)
 	if failed != nil {
 		return failed
@@ -172,11 +177,18 @@ func (ch *channel) keepOnlyLocked(keep func(status.Category) bool) {
 	}
 }
 
+// minJoinTimeout is half of the client's default. A client whose join times out also sends
+// phx_leave, and then tries again.
+const minJoinTimeout = 5 * time.Second
+
 func (ch *channel) leave(f frame) {
 	ch.mu.Lock()
 	defer ch.mu.Unlock()
 	wasOpen := ch.endLocked(func(sub *clientconn.Subscription) { ch.socket.Unsubscribe(sub, 0) })
-	ch.socket.resumption.forget(ch.conversation)
+	mayHaveTimedOut := !ch.rejoinedAt.IsZero() && time.Since(ch.rejoinedAt) >= minJoinTimeout
+	if !mayHaveTimedOut || !ch.socket.resumption.keepIfUnread(ch.conversation) {
+		ch.socket.resumption.forget(ch.conversation)
+	}
 	ch.socket.replyOK(f, struct{}{})
 	if wasOpen {
 		ch.sendEnd(eventClose)

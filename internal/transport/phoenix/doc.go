@@ -9,6 +9,8 @@
 //	channel.go      a joined topic: one session subscription for presence, one per category
 //	feed.go         a channel's one upstream subscription; encode.go makes the shared frames
 //	resume.go       what a rejoin gets back; ack.go confirms the positions
+//	undecided.go    a join that may be a rejoin or a fresh page's
+//	pace.go         keeps replays to the speed of the client's link
 //	presence.go     one roster per conversation, shared by all sockets
 //
 // Lock order: channel.mu, then resumption.mu, then Socket.mu,

@@ -230,6 +230,9 @@ func (f *statusFeed) HasRoom() bool { return f.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (f *statusFeed) Ready(ctx context.Context) error {
+	if err := f.channel.socket.resumption.paceReplay(ctx); err != nil {
+		return err
+	}
 	return f.out.WaitForCapacityOrCancel(ctx, f, fanout.MaxPacedBytes)
 }
 

@@ -92,6 +92,9 @@ func (ch *channel) join(f frame) *failure {
 	if s.IsClosing() { // the claim may be incomplete
 		return unavailable()
 	}
+	if isRejoin {
+		ch.rejoinedAt = time.Now()
+	}
 	// Wait for queue space, so that presence and snapshots from many rejoins do not overflow
 	// it.
 	if out := s.Outbox(); !out.HasCapacity() && out.WaitForCapacity(s.Context(), s, 0) != nil {
@@ -113,7 +116,11 @@ func (ch *channel) join(f frame) *failure {
 	case len(available) == 0: // an external auth callout may grant categories without presence
 		return s.refuse(subject, clienterr.Refusal{Metric: metrics.RefusalPermission})
 	}
-	return ch.start(subscribeOp{request: f, presenceSub: presenceSub, available: available, isRejoin: isRejoin}, previous, known)
+	op := subscribeOp{request: f, presenceSub: presenceSub, available: available, isRejoin: isRejoin}
+	if previous.isUndecided {
+		return ch.startUndecided(op, previous.Channel, known)
+	}
+	return ch.start(op, previous.Channel, known)
 }
 
 // start subscribes a joining channel to the categories of its params and of the channel that it

@@ -78,6 +78,10 @@ func (s *Socket) handle(f frame) {
 	ch := s.channel(f.topic)
 	switch {
 	case s.IsClosing():
+	case f.event == eventRestore:
+		if ch != nil {
+			ch.restore()
+		}
 	case f.event == "phx_join" && strings.HasPrefix(f.topic, topicPrefix):
 		s.join(f, ch)
 	case ch == nil && f.event == "phx_leave":

@@ -33,6 +33,7 @@ type resumption struct {
 	lastRef  uint64
 	frozen   bool // the socket is closing
 	acks     ackState
+	window   replayWindow
 }
 
 // resumable is the state of one channel.
@@ -41,6 +42,10 @@ type resumable struct {
 	feed    *statusFeed         // nil without categories, and before the rejoin on a new socket
 	pending *streampos.Position // confirmed by the next pong
 	expires time.Time           // zero while joined
+
+	earlier     *streampos.Position // before the most recent confirmations; see dispatchTime
+	isConfirmed bool                // the client has read the reply that started feed
+	isUndecided bool                // see undecided.go
 }
 
 // begin starts saving channels. client identifies the kind of client.
@@ -71,13 +76,13 @@ func (r *resumption) observe(messageRef ref) {
 }
 
 // previous returns the channel that a join of c continues, if any. It may block.
-func (r *resumption) previous(ctx context.Context, c status.ConversationID) (_ checkpoint.Channel, ok bool) {
+func (r *resumption) previous(ctx context.Context, c status.ConversationID) (_ resumable, ok bool) {
 	r.claim(ctx, c)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	ch := r.channels[c]
 	if ch == nil || time.Now().After(ch.expires) {
-		return checkpoint.Channel{}, false
+		return resumable{}, false
 	}
 	if ch.feed != nil { // the client has read phx_error, and so everything before it
 		ch.Position = ch.feed.position()
@@ -85,7 +90,7 @@ func (r *resumption) previous(ctx context.Context, c status.ConversationID) (_ c
 		ch.pending = nil
 	}
 	ch.expires = time.Now().Add(rejoinWindow)
-	return ch.Channel, true
+	return *ch, true
 }
 
 // claim takes over the channels of the client's previous socket, once.
@@ -99,18 +104,18 @@ func (r *resumption) claim(ctx context.Context, c status.ConversationID) {
 	firstRef := r.firstRef
 	r.mu.Unlock()
 	claimed := r.saved.Claim(ctx, c, firstRef)
-	if claimed == nil {
+	if claimed.Channels == nil {
 		return
 	}
 	r.claimUntil = time.Time{}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var subjects []string
-	for c, ch := range claimed {
+	for c, ch := range claimed.Channels {
 		if r.channels[c] != nil {
 			continue
 		}
-		r.channels[c] = &resumable{Channel: ch, expires: time.Now().Add(rejoinWindow)}
+		r.channels[c] = &resumable{Channel: ch, expires: time.Now().Add(rejoinWindow), isUndecided: claimed.MayBeFresh}
 		subjects = append(subjects, status.PresenceSubject(c))
 		for _, name := range ch.Categories {
 			subjects = append(subjects, status.Subject(c, name))
@@ -128,6 +133,9 @@ func (r *resumption) update(joined *channel) {
 	c := joined.conversation
 	feed := joined.feed
 	ch := r.channels[c]
+	if joined.undecided != nil {
+		return // the earlier channel stays saved
+	}
 	if ch == nil || ch.feed != feed {
 		ch = &resumable{feed: feed}
 		r.channels[c] = ch
@@ -153,8 +161,10 @@ func (r *resumption) update(joined *channel) {
 // startAt keeps a rejoin from replaying a category's statuses from before its subscription.
 func (ch *resumable) startAt(subject string, now streampos.Position) {
 	advance(&ch.Position, subject, now.Epoch, now.At(subject))
-	if ch.pending != nil {
-		advance(ch.pending, subject, now.Epoch, now.At(subject))
+	for _, p := range []*streampos.Position{ch.pending, ch.earlier} {
+		if p != nil {
+			advance(p, subject, now.Epoch, now.At(subject))
+		}
 	}
 }
 
@@ -176,6 +186,19 @@ func (r *resumption) awaitRejoin(c status.ConversationID) {
 	if ch := r.channels[c]; ch != nil {
 		ch.expires = time.Now().Add(rejoinWindow)
 	}
+}
+
+// keepIfUnread keeps a channel for the next rejoin if the reply to its join is still on its way.
+func (r *resumption) keepIfUnread(c status.ConversationID) (kept bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	ch := r.channels[c]
+	isLagging := r.acks.awaiting && r.acks.answersPings()
+	if ch == nil || ch.isConfirmed || !isLagging {
+		return false
+	}
+	r.channels[c] = &resumable{Channel: ch.Channel, expires: time.Now().Add(rejoinWindow)}
+	return true
 }
 
 // forget makes the next join of c start without categories.
@@ -210,9 +233,10 @@ func (r *resumption) end() {
 	}
 	r.stopAcksLocked()
 	if r.acks.clientLeft {
-		clear(r.channels)
+		r.saved.Leave(r.lastRef, r.snapshotLocked())
+	} else {
+		r.saved.Close(r.lastRef, r.snapshotLocked())
 	}
-	r.saved.Close(r.lastRef, r.snapshotLocked())
 	r.saved = nil
 }
 

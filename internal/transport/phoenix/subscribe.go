@@ -117,7 +117,9 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 		ch.feed = a.feed
 	}
 	s.resumption.update(ch)
-	s.replyOK(a.request, ch.responseLocked(a))
+	if a.request.event != eventRestore {
+		s.replyOK(a.request, ch.responseLocked(a))
+	}
 	switch {
 	case a.presenceSub != nil:
 		ch.presenceSub = a.presenceSub

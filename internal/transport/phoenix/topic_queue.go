@@ -24,6 +24,7 @@ type topicQueue struct {
 	waiting []frame    // in order of arrival
 	bytes   int        // total size of waiting
 	running []string   // topics, one for each worker
+	closed  bool
 }
 
 func (f frame) size() int {
@@ -31,10 +32,13 @@ func (f frame) size() int {
 }
 
 // add schedules handle(f) after the earlier frames of the same topic. It returns false if the
-// queue is full.
+// queue is full or closed.
 func (q *topicQueue) add(f frame, handle func(frame)) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	if q.closed {
+		return false
+	}
 	if len(q.running) < maxRunning && !slices.Contains(q.running, f.topic) {
 		// No frame of this topic can be waiting, because a worker exits only when every waiting
 		// frame's topic is running.
@@ -87,5 +91,10 @@ func (q *topicQueue) isBusy() bool {
 	return len(q.running) > 0
 }
 
-// wait blocks until every frame has been handled. add must not be called afterwards.
-func (q *topicQueue) wait() { q.workers.Wait() }
+// wait closes the queue, and blocks until every frame has been handled.
+func (q *topicQueue) wait() {
+	q.mu.Lock()
+	q.closed = true
+	q.mu.Unlock()
+	q.workers.Wait()
+}
