@@ -612,6 +612,19 @@ func TestSSESendsHeartbeatWhenIdle(t *testing.T) {
 	testkit.Eventually(t, "the status", func() bool { return l.next().name == "status" })
 }
 
+func TestSSESendsHeartbeatAsEventOnRequest(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, gateway.Options{PingInterval: 50 * time.Millisecond})
+	r.members.set("c1", "alice", true)
+	r.mustRefuseHTTP("c1/events?heartbeat=1", 400, status.ErrBadRequest.ErrCode, "true or false", bearer("alice"))
+	l := r.openSSE("c1/events?heartbeat=true", bearer("alice"))
+	for range 3 {
+		if e := l.next(); e != (event{name: "heartbeat", data: `{"type":"heartbeat","interval_ms":50}`}) {
+			t.Fatalf("got %+v, want a heartbeat without an id", e)
+		}
+	}
+}
+
 // rawStream sends a raw HTTP request, so that the test sees the bytes and controls reading.
 func (r *fixture) rawStream(request string) net.Conn {
 	r.t.Helper()

@@ -315,3 +315,16 @@ func testLatestFeedOnEveryNode(t *testing.T, c *cluster) {
 	c.Nodes[0].run(t, "conversation", "create", "latest-last", "--owner", "lena")
 	all("empty latest-last")
 }
+
+func TestLatestSendsHeartbeatsOnRequest(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t, "--config", writeConfig(t, `keepalive { ping_interval: "1s" }`))
+	f := latestOverSSE(t, s, "nobody", "?heartbeat=true")
+	if first := f.next(); first != "heartbeat" {
+		t.Fatalf("the feed opens with %q", first)
+	}
+	testkit.Eventually(t, "ready", func() bool { return f.next() == "ready" })
+	if idle := f.next(); idle != "heartbeat" {
+		t.Fatalf("the idle feed sent %q", idle)
+	}
+}

@@ -290,10 +290,11 @@ paths:
         - {name: Last-Event-ID, in: header, description: Resume after this event id. Takes precedence over the query., schema: *eventID}
         - {name: lastEventId, in: query, description: "The same, as polyfills send it.", schema: *eventID, x-go-name: PolyfillLastEventId}
         - {name: last_event_id, in: query, description: "The same, with the lowest precedence.", schema: *eventID}
+        - &heartbeatQuery {name: heartbeat, in: query, description: Send `heartbeat` events (`StreamHeartbeat`) instead of comments., schema: *boolean}
       responses:
         <<: *errors
         "200":
-          description: The events `status`, `position`, `truncated` and, last, `error`.
+          description: The events `status`, `position`, `heartbeat`, `truncated` and, last, `error`.
           content:
             text/event-stream:
               schema: *string
@@ -544,6 +545,7 @@ paths:
       parameters:
         - *categoriesQuery
         - {name: follow, in: query, description: "`false` ends the response after `ready`.", schema: {type: boolean, default: true}}
+        - *heartbeatQuery
       responses:
         <<: *errors
         "200":
@@ -1559,6 +1561,13 @@ components:
         - $ref: "#/components/schemas/ErrorReply"
         - {title: truncated, type: object, required: [first_seq], properties: {first_seq: *count}}
         - {title: position, type: object, maxProperties: 0}
+    StreamHeartbeat:
+      description: The data of a `heartbeat` event. It is sent only on request, so `EventData` and `LatestEvent` omit it.
+      type: object
+      required: [type, interval_ms]
+      properties:
+        type: {type: string, pattern: "^heartbeat$"}
+        interval_ms: {<<: *count, description: The longest time until the server sends the next one.}
     LatestEvent:
       description: The data of a server-sent event of the latest feed.
       oneOf:

@@ -8,7 +8,6 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
-	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
@@ -44,6 +43,7 @@ func Events(r *httpapi.Request) (Source, error) {
 func (e *events) open(s *Stream) error {
 	e.stream = s
 	e.framing = s.framing
+	s.heartbeatIsEvent = e.query.heartbeat
 	if r := e.admit(); r.IsRefused() {
 		s.RecordRefusal(e.auditSubject(), r)
 		return clienterr.End(clienterr.CloseRefused(r))
@@ -64,6 +64,7 @@ func (e *events) open(s *Stream) error {
 		}
 	}
 	opening := appendOpening(nil, reconnectAfter(), start.OpeningID(e.up, e.wants), e.query.position)
+	opening = s.appendHeartbeatEvent(opening)
 	for _, st := range start.Snapshot(e.wants, e.query.filter) {
 		opening = appendStatus(opening, st.ID, st.Data)
 	}
@@ -139,26 +140,6 @@ func (e *events) describeRefusal(r clienterr.Refusal) clienterr.Refusal {
 
 // serve implements Source.
 func (*events) serve(s *Stream) clienterr.CloseReason { return s.sendHeartbeats() }
-
-// sendHeartbeats sends a comment at intervals until the stream ends, and returns why it ended.
-func (s *Stream) sendHeartbeats() clienterr.CloseReason {
-	for {
-		// Heartbeats keep proxies from timing the stream out, and let the kernel detect a dead
-		// client through missing TCP acknowledgements; see setUserTimeout.
-		interval := s.endpoint.opts.PingInterval
-		jitter := rand.N(interval * 2 / 5)
-		if err := s.Conn().SetReadDeadline(pause.Deadline(time.Now().Add(-jitter), interval)); err != nil {
-			return clienterr.CloseNormal()
-		}
-		if s.IsClosing() {
-			return clienterr.CloseNormal() // the deadline above may have replaced the one set by Close
-		}
-		if closing, ended := s.awaitInput(); ended {
-			return closing
-		}
-		s.Outbox().Put(s.framing.heartbeat())
-	}
-}
 
 // reconnectAfter returns a random reconnect delay, so that clients do not all reconnect at
 // once.

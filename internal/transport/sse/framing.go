@@ -20,20 +20,6 @@ const (
 // variantTruncated is added to a framing for the variant that has only the truncated event.
 const variantTruncated = 2
 
-// A heartbeat is an SSE comment, which EventSource ignores. These are shared and must not be
-// modified.
-var (
-	plainHeartbeat   = []byte(":\n\n")
-	chunkedHeartbeat = chunked.frame(slices.Clone(plainHeartbeat), 0)
-)
-
-func (f framing) heartbeat() []byte {
-	if f == chunked {
-		return chunkedHeartbeat
-	}
-	return plainHeartbeat
-}
-
 // frame makes b[start:] one piece of the body, in place if b has the capacity.
 func (f framing) frame(b []byte, start int) []byte {
 	if f != chunked || len(b) == start { // an empty chunk would end the body

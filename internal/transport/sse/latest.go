@@ -16,13 +16,14 @@ import (
 type latestEvents struct {
 	*clientconn.Subscription
 	framing    framing
+	heartbeat  bool          // send heartbeats as events
 	categories string        // subject suffix: "" or ".engine,tool"
 	complete   chan struct{} // closed by the first ready event; nil when following
 }
 
 // Latest parses a request for the latest feed.
 func Latest(r *httpapi.Request) (Source, error) {
-	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "follow")
+	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "follow", "heartbeat")
 	if err != nil {
 		return nil, err
 	}
@@ -33,6 +34,9 @@ func Latest(r *httpapi.Request) (Source, error) {
 	l := &latestEvents{}
 	if len(categories) > 0 {
 		l.categories = "." + q["categories"]
+	}
+	if l.heartbeat, err = q.Bool("heartbeat", false); err != nil {
+		return nil, err
 	}
 	follow, err := q.Bool("follow", true)
 	if !follow {
@@ -46,12 +50,14 @@ func (l *latestEvents) open(s *Stream) error {
 	subject := status.LatestSubject(s.Grant().User) + l.categories
 	l.Subscription = s.subscription(subject, "")
 	l.framing = s.framing
+	s.heartbeatIsEvent = l.heartbeat
 	feed, r := s.SubscribeLatest(l.Subscription, l)
 	if r = r.WithDefaultReason(); r.IsRefused() {
 		s.RecordRefusal(subject, r)
 		return clienterr.End(clienterr.CloseRefused(r))
 	}
-	if err := s.begin(append(appendRetry(nil, reconnectAfter()), '\n')); err != nil {
+	opening := append(appendRetry(nil, reconnectAfter()), '\n')
+	if err := s.begin(s.appendHeartbeatEvent(opening)); err != nil {
 		return err
 	}
 	feed.Start()

@@ -31,6 +31,7 @@ type eventsQuery struct {
 	categories []status.Category // empty means all
 	from       cursor.Request
 	position   bool // send the opening id as an event
+	heartbeat  bool // send heartbeats as events
 	filter     fanout.Filter
 }
 
@@ -42,16 +43,17 @@ const lastEventID = "Last-Event-ID"
 // lastEventId parameter, which polyfills add when they reconnect. That in turn overrides
 // last_event_id, which a page sets when it creates an EventSource.
 func parseEventsQuery(r *http.Request) (eventsQuery, error) {
-	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms")
+	q, err := httpapi.ParseQuery(r.URL.RawQuery, "categories", "last_event_id", "snapshot", "lastEventId", "position", "min_priority", "conflate_ms", "heartbeat")
 	if err != nil {
 		return eventsQuery{}, err
 	}
 	var e eventsQuery
-	var errs [4]error
+	var errs [5]error
 	e.categories, errs[0] = q.Categories()
 	e.from.Snapshot, errs[1] = q.Bool("snapshot", false)
 	e.position, errs[2] = q.Bool("position", false)
 	e.filter, errs[3] = parseFilter(q)
+	e.heartbeat, errs[4] = q.Bool("heartbeat", false)
 	if err := cmp.Or(errs[:]...); err != nil {
 		return eventsQuery{}, err
 	}

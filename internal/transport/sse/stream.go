@@ -47,6 +47,8 @@ type Stream struct {
 	header   http.Header // for the response, successful or not
 	source   Source
 	framing  framing
+
+	heartbeatIsEvent bool // set by Source.open
 }
 
 // Source produces the events of a stream. Its methods run on the stream's goroutine.
