@@ -317,6 +317,9 @@ func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	}
 	for i, m := range b.Messages {
 		msg := r.statusMessage(m)
+		if r.count == 0 { // lets the client continue a reply that breaks off
+			msg.Header.Set(status.HeaderEpoch, b.Epoch)
+		}
 		if r.pendingTruncated > 0 {
 			msg.Header.Set(status.HeaderTruncated, strconv.FormatUint(r.pendingTruncated, 10))
 			r.pendingTruncated = 0

@@ -24,6 +24,7 @@ type connectOptions struct {
 	Version      string `json:"version"`
 	Headers      bool   `json:"headers"`
 	NoResponders bool   `json:"no_responders"`
+	SplitReplies bool   `json:"split_replies"`
 }
 
 // Bits of a frame variant, which describe the encodings that a client supports.
@@ -63,6 +64,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	}
 	s.verbose = opts.Verbose
 	s.pedantic = opts.Pedantic
+	s.splitsReplies = opts.SplitReplies
 	if opts.Headers {
 		s.variant = variantHeaders
 		s.noResponders = opts.NoResponders

@@ -46,8 +46,20 @@ func encodeBody(dst []byte, m *fanout.Message, _ string, variant uint8) []byte {
 	return websocket.AppendDeflated(dst, header, m.Data, []byte("\r\n"))
 }
 
-// unsharedFrame returns the frame for a message that only this socket gets.
+// replyPieceBytes is the size of the WebSocket messages for a client that has asked for split
+// replies. A script sees only whole messages, so on a slow link a long one looks like silence.
+const replyPieceBytes = 16 << 10
+
+// unsharedFrame returns the frames for a message that only this socket gets.
 func (s *Socket) unsharedFrame(m natsproto.Msg) []byte {
+	if s.splitsReplies && len(m.Payload) > replyPieceBytes {
+		whole := natsproto.AppendMsg(make([]byte, 0, natsproto.MsgBytes(m)), m)
+		frames := make([]byte, 0, len(whole)+(len(whole)/replyPieceBytes+1)*websocket.MaxHeaderBytes)
+		for piece := range slices.Chunk(whole, replyPieceBytes) {
+			frames = s.ws.AppendMessage(frames, ws.OpBinary, piece)
+		}
+		return frames
+	}
 	if !s.ws.IsCompressed() {
 		return appendMessageFrame(nil, m)
 	}

@@ -109,6 +109,7 @@ type Socket struct {
 	// Set by CONNECT.
 	variant                         uint8
 	verbose, pedantic, noResponders bool
+	splitsReplies                   bool
 
 	// Used only by the socket's goroutine.
 	hasBadHistory bool // the URL has an invalid value for history
