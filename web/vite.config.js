@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { minify } from "terser";
 import { defineConfig } from "vite";
 
@@ -7,11 +8,14 @@ const compactStyles = {
   transform: (code, id) => (id.endsWith("/element/styles.ts") ? code.replace(/(?<=const css = `)[^`]+/, (css) => css.replace(/\s*([{};,>])\s*|(:) /g, "$1$2")) : undefined),
 };
 
+const noFrames = fileURLToPath(new URL("src/no-frames.ts", import.meta.url));
+
 /** /statuswire.js has a size limit, and Terser finds more to save after Vite's own minifier. */
 const compactScript = {
   name: "compact-script",
+  resolveId: { order: "pre", handler: (id) => (id.endsWith("/devtools/frames.ts") ? noFrames : undefined) },
   async generateBundle(_, { "statuswire.js": script }) {
-    if (script) script.code = (await minify(script.code, { module: true })).code;
+    if (script) script.code = (await minify(script.code, { module: true, compress: { hoist_funs: true, reduce_funcs: false } })).code;
   },
 };
 

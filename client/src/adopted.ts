@@ -2,12 +2,12 @@
 // by itself, has its own token, and is not closed with the client. Each time that it
 // comes back it counts as another one, so that nothing that was missed is overlooked.
 
-import { type Deferred, deferred, within } from "./deferred.ts";
+import { type Deferred, deferred } from "./deferred.ts";
 import { ConnectionError, messageOf, StatuswireError } from "./errors.ts";
 import type { Link, Source } from "./link.ts";
 import { Inbox } from "./nats/inbox.ts";
 import type { Message } from "./nats/message.ts";
-import type { OnError, OnMessage, Wire } from "./nats/wire.ts";
+import { isAlive, type OnError, type OnMessage, type Wire } from "./nats/wire.ts";
 import { permissionError, refusedSubject } from "./refusal.ts";
 
 /** As much of a `NatsConnection` of @nats-io/nats-core as is needed. */
@@ -49,9 +49,8 @@ export class Adopted implements Source {
     this.#wire = undefined;
   }
 
-  probe(): Promise<boolean> {
-    if (!this.#wire) return Promise.resolve(false);
-    return within(this.#wire.flush(), patienceMillis, () => new Error("late")).then(() => true, () => false);
+  async probe(): Promise<boolean> {
+    return !!this.#wire && isAlive(this.#wire, patienceMillis);
   }
 
   async #follow(): Promise<void> {
@@ -86,6 +85,7 @@ class CoreWire implements Wire {
   readonly #subscribed = new Set<{ unsubscribe(): void }>();
   readonly #flushes = new Set<Deferred<void>>();
   isClosed = false;
+  receivedAt = 0;
 
   constructor(core: CoreConnection) {
     this.#core = core;
@@ -99,6 +99,7 @@ class CoreWire implements Wire {
     const subscribed = this.#core.subscribe(subject, {
       callback: (error, message) => {
         if (this.isClosed) return;
+        this.receivedAt = performance.now();
         if (error === null) onMessage(message);
         else onError(permissionError(error.message));
       },

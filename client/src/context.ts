@@ -44,8 +44,7 @@ export function retryMillis(attempt: number, retryAfterMillis: number | undefine
 export async function connection({ link, settings }: Context, signal?: AbortSignal): Promise<Wire> {
   throwIfAborted(signal);
   link.throwIfClosed();
-  if (link.wire) return link.wire;
-  return link.next(settings.timeoutMillis, signal);
+  return link.wire ?? link.next(settings.timeoutMillis, signal);
 }
 
 /** Asks once, and answers the JSON. */

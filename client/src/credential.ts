@@ -14,8 +14,9 @@ const timeoutMillis = 60_000;
 export class Credential {
   readonly #source: string | AskToken | undefined;
   readonly #ending: AbortSignal;
-  #token: string | undefined;
-  #ends = Infinity; // by this machine's clock
+  #ends = 0; // by this machine's clock
+  /** The last one that was kept, also after its end. */
+  last: string | undefined;
 
   constructor(source: string | AskToken | undefined, ending: AbortSignal) {
     this.#source = source;
@@ -29,8 +30,7 @@ export class Credential {
 
   /** The one that holds; undefined if there is none, or an HttpOnly cookie has it. */
   get current(): string | undefined {
-    if (Date.now() >= this.#ends) this.drop();
-    return this.#token;
+    return Date.now() < this.#ends ? this.last : undefined;
   }
 
   /** Asks for another one. Fails with an AuthenticationError, which may pass unless it is `logged_out`. */
@@ -41,22 +41,20 @@ export class Credential {
   /** The server has taken this one. It ends then by this machine's clock, or as it says itself. */
   keep(token: string | undefined, ends = token === undefined ? undefined : expiryOf(token)): void {
     if (this.isFixed) return;
-    this.#token = token;
+    this.last = token;
     // One that has ended and was just taken: it is the clock that is wrong.
     this.#ends = ends === undefined || ends <= Date.now() ? Infinity : ends;
   }
 
   /** It has ended, or was refused. */
   drop(): void {
-    this.#token = undefined;
-    this.#ends = Infinity;
+    this.#ends = 0;
   }
 
   async #ask(ask: AskToken): Promise<string> {
     let token: unknown;
     try {
-      const late = (): Error => new Error(`timed out after ${timeoutMillis} ms`);
-      token = await within(unlessAborted(Promise.resolve().then(ask), this.#ending), timeoutMillis, late);
+      token = await within(unlessAborted(Promise.resolve().then(ask), this.#ending), timeoutMillis);
     } catch (cause) {
       throw new AuthenticationError("token_unavailable", `cannot get a token: ${messageOf(cause)}`, { cause, retryable: true });
     }

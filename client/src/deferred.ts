@@ -1,6 +1,7 @@
 // Promises with an end that somebody else decides.
 
 import { ClosedError } from "./errors.ts";
+import { onSilence, type Peer } from "./silence.ts";
 
 export interface Deferred<T> {
   readonly promise: Promise<T>;
@@ -22,9 +23,7 @@ export function deferred<T>(): Deferred<T> {
 /** Resolves after this time, or as soon as the signal goes off. */
 export async function pause(millis: number, signal: AbortSignal): Promise<void> {
   const { promise, resolve } = deferred<void>();
-  const timer = setTimeout(resolve, millis);
-  await unlessAborted(promise, signal).catch(() => {});
-  clearTimeout(timer);
+  await within(unlessAborted(promise, signal), millis).catch(() => resolve());
 }
 
 /** Why a signal went off. React Native's do not say it. */
@@ -51,16 +50,14 @@ export async function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal 
   }
 }
 
-/** The promise's outcome, or a rejection with `late()` when that takes too long. */
-export async function within<T>(promise: Promise<T>, millis: number, late: () => Error): Promise<T> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const bound = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(late()), millis);
-  });
+/** The promise's outcome, or a rejection with `late()` when that takes too long. Data from `peer` restarts the wait. */
+export async function within<T>(promise: Promise<T>, millis: number, late = (): Error => new Error(`timed out after ${millis} ms`), peer: Peer = {}): Promise<T> {
+  const bound = deferred<never>();
+  const cancel = onSilence(peer, millis, () => bound.reject(late()));
   try {
-    return await Promise.race([promise, bound]);
+    return await Promise.race([promise, bound.promise]);
   } finally {
-    clearTimeout(timer);
+    cancel();
   }
 }
 

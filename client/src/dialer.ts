@@ -7,12 +7,14 @@
 
 import { backoffMillis } from "./backoff.ts";
 import type { Credential } from "./credential.ts";
-import { deferred, within } from "./deferred.ts";
+import { deferred, unlessAborted, within } from "./deferred.ts";
 import { AuthenticationError, messageOf, RequestError, type StatuswireError, UnavailableError } from "./errors.ts";
 import type { Link, Source } from "./link.ts";
 import { Connection, type Ended } from "./nats/connection.ts";
+import { isAlive } from "./nats/wire.ts";
 import type { Settings } from "./options.ts";
 import { closeError } from "./refusal.ts";
+import { isRefused, Rejections } from "./rejections.ts";
 import { whyNotOpened, withSlash } from "./upgrade.ts";
 import { onWake } from "./wake.ts";
 
@@ -30,10 +32,10 @@ export class Dialer implements Source {
   readonly #credential: Credential;
   readonly #link: Link;
   #open: Connection | undefined; // or on its way to be
-  #probing: { readonly open: Connection; readonly alive: Promise<boolean> } | undefined;
+  #probing: Promise<boolean> | undefined; // settles at the latest when its connection ends
   #pinger: ReturnType<typeof setTimeout> | undefined;
+  #rejections = new Rejections(false);
   #hurry = (): void => {};
-  #endWait = (): void => {};
   #endWake = (): void => {};
 
   constructor(settings: Settings, credential: Credential, link: Link) {
@@ -48,23 +50,19 @@ export class Dialer implements Source {
   }
 
   stop(): void {
-    clearTimeout(this.#pinger);
+    clearInterval(this.#pinger);
     this.#endWake();
-    this.#endWait();
     this.#open?.abandon("the client was closed");
   }
 
   /** Asks the server for a sign of life, and opens another connection if none comes. False if there is none. */
-  probe(timeoutMillis = wakeTimeoutMillis): Promise<boolean> {
+  async probe(timeoutMillis = wakeTimeoutMillis): Promise<boolean> {
     this.#hurry();
     const open = this.#open;
-    if (!open || this.#link.wire !== open) return Promise.resolve(false);
-    // One that waits for the connection before says nothing of this one.
-    if (this.#probing?.open !== open) this.#probing = { open, alive: ping(open, timeoutMillis) };
-    const { alive } = this.#probing;
-    void alive.then(() => {
-      if (this.#probing?.alive === alive) this.#probing = undefined;
-    });
+    if (!open || this.#link.wire !== open) return false;
+    const alive = await (this.#probing ??= isAlive(open, timeoutMillis));
+    this.#probing = undefined;
+    if (!alive) open.abandon("no answer to a ping");
     return alive;
   }
 
@@ -72,7 +70,7 @@ export class Dialer implements Source {
     const urls = [...this.#settings.urls];
     const link = this.#link;
     let attempt = 0;
-    let refusals = 0; // of fresh tokens, in a row
+    let hasLoggedIn = false;
     for (let turn = 0; !link.isClosed; turn++) {
       const began = performance.now();
       const kept = this.#credential.current;
@@ -81,11 +79,15 @@ export class Dialer implements Source {
       try {
         token = kept ?? (await this.#credential.fresh());
         if (link.isClosed) return;
+        this.#rejections.check(token);
         const open = await this.#dialEitherPath(urls, turn % urls.length, token);
-        refusals = 0;
         this.#credential.keep(token);
         failure = await this.#follow(open);
-        if (performance.now() - began >= steadyMillis) attempt = 0;
+        const wasSteady = performance.now() - began >= steadyMillis;
+        if (wasSteady) attempt = 0;
+        // Over HTTP, the server first sees the token after the connection is up.
+        hasLoggedIn ||= wasSteady || !isRefused(failure);
+        this.#rejections = new Rejections(hasLoggedIn, this.#credential.last);
       } catch (error) {
         failure = error as StatuswireError;
       }
@@ -93,12 +95,11 @@ export class Dialer implements Source {
         // This token will become valid; a fresh one would be just as early.
         if (kept === undefined) this.#credential.keep(token, Date.now() + earlyTokenMillis);
       } else if (failure instanceof AuthenticationError || failure.kind === "grant_expired") this.#credential.drop();
-      if (isRefused(failure) && kept !== undefined) continue; // at once, with a fresh token
-      // The application may have handed out a token that had just ended: once more.
-      if (isRefused(failure)) refusals += this.#credential.isFixed ? 2 : 1;
-      if (refusals >= 2 || this.#isFinal(failure)) link.close(failure);
-      if (link.isClosed) return;
-      await this.#wait(began, attempt++, failure);
+      const isRejected = isRefused(failure);
+      if (isRejected && kept !== undefined) continue; // at once, with a fresh token
+      const reason = isRejected ? !this.#credential.isFixed && this.#rejections.add(token, failure) : failure;
+      if (!reason || this.#isFinal(failure)) link.close(failure);
+      else if (!link.isClosed) await this.#wait(began, attempt++, reason, isRejected);
     }
   }
 
@@ -133,7 +134,7 @@ export class Dialer implements Source {
     this.#open = connection;
     try {
       const late = (): Error => new UnavailableError("timeout", `${url} did not respond within ${timeoutMillis} ms`);
-      const ended = await within(connection.ready, timeoutMillis, late);
+      const ended = await within(connection.ready, timeoutMillis, late, connection);
       if (!ended) return connection;
       if (connection.hasOpened) throw endError(ended);
       throw await whyNotOpened(url, timeoutMillis, this.#link.ending);
@@ -149,50 +150,38 @@ export class Dialer implements Source {
     this.#pingLater(open);
     this.#link.up(open);
     const failure = endError(await open.ended);
-    clearTimeout(this.#pinger);
+    clearInterval(this.#pinger);
     this.#open = undefined;
     this.#link.down(failure);
     return failure;
   }
 
-  async #wait(began: number, attempt: number, error: StatuswireError): Promise<void> {
+  async #wait(began: number, attempt: number, error: StatuswireError, isRejected: boolean): Promise<void> {
+    const since = Date.now();
     const least = error.retryAfterMillis ?? 0;
     const delayMillis = Math.round(least + backoffMillis(this.#settings.reconnect, attempt, Math.random()));
     const { promise, resolve } = deferred<void>();
     let timer = setTimeout(resolve, delayMillis);
-    this.#endWait = () => resolve();
     this.#hurry = () => {
       if (least > 0) return; // the server wants to be left alone
       clearTimeout(timer);
       timer = setTimeout(resolve, Math.max(0, began + hurryMillis - performance.now()));
     };
     this.#link.waits(attempt + 1, delayMillis, error);
-    await promise;
+    await unlessAborted(promise, this.#link.ending).catch(() => {});
     clearTimeout(timer);
-    this.#endWait = this.#hurry = () => {};
+    this.#hurry = () => {};
+    this.#rejections.waited(Date.now() - since, delayMillis, isRejected);
   }
 
   /** A timer that is late, because the machine slept, asks at once when it wakes up. */
   #pingLater(open: Connection): void {
-    this.#pinger = setTimeout(() => {
-      void this.probe(this.#settings.timeoutMillis).then((alive) => {
-        if (alive && this.#open === open) this.#pingLater(open);
-      });
+    this.#pinger = setInterval(() => {
+      // The server's own ping waits behind a download too, so it needs other input meanwhile.
+      if (this.#probing) void open.flush();
+      else void this.probe(this.#settings.timeoutMillis);
     }, this.#settings.pingIntervalMillis);
   }
 }
 
 const endError = ({ code, reason, line }: Ended): StatuswireError => closeError(code, reason, line);
-
-/** The server does not want the token, and will not want it later either. */
-const isRefused = (error: StatuswireError): boolean => error instanceof AuthenticationError && !error.retryable;
-
-async function ping(open: Connection, timeoutMillis: number): Promise<boolean> {
-  try {
-    await within(open.flush(), timeoutMillis, () => new Error("late"));
-    return true;
-  } catch {
-    open.abandon("no answer to a ping");
-    return false;
-  }
-}

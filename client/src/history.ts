@@ -6,8 +6,9 @@ import { pause, throwIfAborted, unlessAborted } from "./deferred.ts";
 import { StatuswireError } from "./errors.ts";
 import { callSafely, type Truncation } from "./events.ts";
 import { leavable } from "./iterator.ts";
+import type { Page } from "./page.ts";
 import type { Place } from "./recovery.ts";
-import type { Page, PageQuery } from "./request.ts";
+import type { PageQuery } from "./request.ts";
 import type { Priority, Status } from "./status.ts";
 
 export interface HistoryOptions {
@@ -52,9 +53,10 @@ async function* readPages(context: Context, conversation: string, options: Histo
   let { last } = options;
   checkOptions(options);
   let place: Place = typeof after === "number" ? { after, seen: {} } : after;
+  let rest: Page["rest"];
   for (let left = Math.min(limit, last ?? limit); left > 0; last = undefined) {
     const query: PageQuery = { conversation, categories, place, since, maxAgeMillis, last, minPriority, deltas, limit: Math.min(pageSize, left) };
-    const reading = unlessAborted(readPage(context, query, signal, gone), signal);
+    const reading = unlessAborted(readPage(context, query, signal, gone, rest), signal);
     const page = await unlessAborted(reading, gone).catch((error: unknown) => {
       if (!gone.aborted) throw error;
     });
@@ -62,7 +64,7 @@ async function* readPages(context: Context, conversation: string, options: Histo
     const report = (firstSequence: number | undefined): void => {
       if (firstSequence) callSafely(() => onTruncated?.({ conversation, firstSequence, reason: "retention" }));
     };
-    if (page.parts.every(({ truncated }) => truncated === undefined)) report(page.truncated);
+    report(page.truncated);
     for (const { status, truncated } of page.parts.slice(0, left)) {
       throwIfAborted(signal);
       report(truncated);
@@ -70,6 +72,7 @@ async function* readPages(context: Context, conversation: string, options: Histo
     }
     left -= page.parts.length;
     if (!page.more) return;
+    rest = page.rest;
     place = { epoch: page.epoch, after: page.nextAfter, seen: place.seen };
   }
 }
@@ -86,9 +89,11 @@ function checkOptions({ after, since, maxAgeMillis, last, minPriority, deltas, l
   checkSignal(signal);
 }
 
-async function readPage(context: Context, query: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
+/** `rest` is a reply to the same query that is under way. */
+async function readPage(context: Context, query: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal, rest?: Promise<Page>): Promise<Page> {
   for (let attempt = 0; ; attempt++) {
     try {
+      if (rest && attempt === 0) return await rest;
       return await context.requests.page(await connection(context, signal), query, signal);
     } catch (error) {
       throwIfAborted(signal);
@@ -105,10 +110,11 @@ async function readPage(context: Context, query: PageQuery, signal: AbortSignal 
 async function emulatePage(context: Context, { last, maxAgeMillis, deltas = true, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
   if (maxAgeMillis !== undefined) query.since = new Date(Math.max(Date.now() - maxAgeMillis, query.since?.getTime() ?? 0));
   let parts: Page["parts"] = [];
-  for (;;) {
-    const page = await readPage(context, { ...query, limit: pageSize }, signal, gone);
+  for (let rest: Page["rest"]; ; ) {
+    const page = await readPage(context, { ...query, limit: pageSize }, signal, gone, rest);
+    rest = page.rest;
     parts = [...parts, ...page.parts.filter(({ status }) => deltas || !status.append)].slice(-(last ?? 0));
-    if (!last || !page.more) return { ...page, parts, truncated: parts.length === last ? undefined : page.truncated };
+    if (!(last || rest) || !page.more) return { ...page, parts, truncated: parts.length === last ? undefined : page.truncated };
     query.place = { ...query.place, epoch: page.epoch, after: page.nextAfter };
   }
 }

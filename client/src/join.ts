@@ -3,6 +3,7 @@
 import { bad, isSequence } from "./checks.ts";
 import { RequestError, UnavailableError } from "./errors.ts";
 import type { Wire } from "./nats/wire.ts";
+import type { Page } from "./page.ts";
 import { type Member, readMembers } from "./presence.ts";
 import type { Requests } from "./request.ts";
 import { fieldsOf, readStatus, type Status } from "./status.ts";
@@ -59,8 +60,14 @@ export async function join(requests: Requests, wire: Wire, conversation: string,
     seen: Object.fromEntries(missing.map(({ category, sequence }) => [category, sequence - 1])),
   };
   try {
-    const page = await requests.page(wire, { conversation, categories: missing.map(({ category }) => category), place, limit: missing.length });
-    return completed(welcome, missing, page.parts.map(({ status }) => status));
+    const statuses: Status[] = [];
+    let reading: Promise<Page> | undefined = requests.page(wire, { conversation, categories: missing.map(({ category }) => category), place, limit: missing.length });
+    while (reading) {
+      const page: Page = await reading;
+      for (const { status } of page.parts) statuses.push(status);
+      reading = page.rest;
+    }
+    return completed(welcome, missing, statuses);
   } catch (error) {
     if (error instanceof RequestError && error.kind === "ahead_of_stream") return welcome; // the data was reset meanwhile: the subscription will tell
     throw error;

@@ -33,7 +33,7 @@ export interface ClientOptions {
   readonly reconnect?: { readonly firstMillis?: number; readonly lastMillis?: number };
   /** How often a quiet connection is tried. Default 20 s. */
   readonly pingIntervalMillis?: number;
-  /** How long an answer may take before the connection or the request is given up. Default 10 s. */
+  /** How long an answer may take before the connection or the request is given up, not counting the download of earlier data. Default 10 s. */
   readonly timeoutMillis?: number;
   /** How often a quiet subscription makes sure that its place in the stream does not grow old. Default 10 minutes. */
   readonly refreshIntervalMillis?: number;

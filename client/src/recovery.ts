@@ -8,8 +8,8 @@
 //
 // The *place* says how far everything is known: `after` for all categories, and
 // what came live since for single ones. It moves in two ways only: by a live
-// status whose predecessor is known, and by a whole page of the history. So a
-// page that breaks off leaves nothing behind, and what retention has dropped is
+// status whose predecessor is known, and by a page of the history or a slice of one. So a
+// page that breaks off is continued from there, and what retention has dropped is
 // reported before what follows it, once.
 //
 // Other categories may be wanted at any time. Each keeps its own position while it is
@@ -99,7 +99,9 @@ export type Event<T> =
       readonly items: readonly Item<T>[];
       readonly nextAfter: number;
       readonly more: boolean;
-      /** First sequence that can be had, when some of what was asked for are gone. */
+      /** Set for a slice: the rest of the page follows with the same id. */
+      readonly rest?: unknown;
+      /** First sequence that can be had, when some of what was asked for are gone and no item says so. */
       readonly truncated?: number | undefined;
     }
   /** A join or a page came to nothing. */
@@ -429,9 +431,8 @@ export class Recovery<T> {
     this.#ahead = 0;
     if (this.#epoch === undefined && event.epoch !== undefined) this.#throwAway(); // it may be of the stream before
     this.#take(event.epoch);
+    this.#reportGap(event.truncated);
     // The first status after a gap is marked; it may be one that is left out here.
-    const isMarked = event.items.some(({ truncated }) => truncated !== undefined);
-    if (!isMarked) this.#reportGap(event.truncated);
     for (const item of event.items) {
       this.#reportGap(item.truncated);
       if (this.#wants(item) && this.#isNew(item)) this.#deliver(item, "replay");
@@ -440,6 +441,8 @@ export class Recovery<T> {
     if (!isWhole) for (const name of this.#asked ?? []) if (this.#wanted?.has(name) !== false) this.#seen.set(name, Math.max(this.#position(name), event.nextAfter));
     this.#move(isWhole ? event.nextAfter : 0, {});
     this.#begun();
+    if (event.rest && covers(this.#wanted, this.#asked)) return;
+    // A slice that has skipped a category ends its page, as that category may be wanted again.
     if (event.more) this.#ask();
     else this.#settle();
   }

@@ -91,10 +91,7 @@ export class Renewal implements Attached {
     try {
       const fresh = await this.#credential.fresh();
       if (wire !== this.#wire || fresh === undefined) return;
-      if (fresh === old) {
-        this.#retry(ends);
-        return;
-      }
+      if (fresh === old) return this.#retry(ends);
       const next = await this.#handIn(wire, fresh);
       if (wire !== this.#wire) return;
       this.#credential.keep(fresh, next.ends);

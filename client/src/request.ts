@@ -2,37 +2,22 @@
 // number and in time, answered with JSON or a typed error.
 
 import { throwIfAborted } from "./deferred.ts";
-import { ConnectionError, RequestError, type StatuswireError, UnavailableError } from "./errors.ts";
+import { ConnectionError, UnavailableError } from "./errors.ts";
 import type { Message } from "./nats/message.ts";
 import type { Wire } from "./nats/wire.ts";
 import type { Pacer } from "./pacer.ts";
+import { type Page, PageReader } from "./page.ts";
 import type { Place } from "./recovery.ts";
 import { answerError } from "./refusal.ts";
-import { ownHeaders, parseJson, type Priority, readStatus, sequenceHeader, type Status, truncatedHeader } from "./status.ts";
+import { onSilence } from "./silence.ts";
+import { parseJson, type Priority } from "./status.ts";
 
 /** At once, of the 64 that the server allows a connection. */
 const maxAtOnce = 16;
 /** Pages at once, of the four that the server allows a user: there may be other tabs. */
 const maxPagesAtOnce = 2;
-
-/** One page of the history, in the order of the stream. */
-export interface Page {
-  readonly parts: readonly Part[];
-  /** The stream that the sequences are of. */
-  readonly epoch: string | undefined;
-  /** Ask again from here. */
-  readonly nextAfter: number;
-  readonly more: boolean;
-  /** First sequence that can be had, when some of what was asked for are gone. */
-  readonly truncated: number | undefined;
-}
-
-/** One status of a page. */
-export interface Part {
-  readonly status: Status;
-  /** First sequence that can be had, when statuses before this one are gone. */
-  readonly truncated: number | undefined;
-}
+/** On a slow link: statuses in a page, so that conversations take turns. */
+const slowPageSize = 100;
 
 export interface PageQuery {
   readonly conversation: string;
@@ -51,6 +36,10 @@ export class Requests {
   readonly #timeoutMillis: number;
   readonly #all = new Lanes(maxAtOnce);
   readonly #pages = new Lanes(maxPagesAtOnce);
+  /** For large replies on a slow link. More at once would overflow the server's send queue. */
+  readonly #slow = new Lanes(maxPagesAtOnce);
+  /** The last request took long, or lost its connection. */
+  #isSlow = false;
 
   constructor(pacer: Pacer, timeoutMillis: number) {
     this.#pacer = pacer;
@@ -59,7 +48,8 @@ export class Requests {
 
   /** Asks and answers the JSON; rejects with a StatuswireError. */
   json(wire: Wire, subject: string, payload = "", signal?: AbortSignal): Promise<unknown> {
-    return this.#turn(this.#all, wire, signal, async () => {
+    const mayBeLarge = subject.endsWith(".join") || payload.includes('"op":"get"');
+    return this.#turn(this.#isSlow && mayBeLarge ? this.#slow : this.#all, wire, signal, async () => {
       const answer = parseJson((await ask(wire, subject, payload, this.#timeoutMillis, (message) => message)).string());
       const error = answerError(answer);
       if (error) throw error;
@@ -67,11 +57,12 @@ export class Requests {
     });
   }
 
-  /** Asks for one page of the history. */
+  /** Asks for one page of the history. A slow or broken reply comes in slices, so that nothing is downloaded twice. */
   page(wire: Wire, query: PageQuery, signal?: AbortSignal): Promise<Page> {
     const { conversation, place, since, minPriority, maxAgeMillis, ...others } = query;
     const payload = {
       ...others, // JSON leaves out what is undefined
+      limit: this.#isSlow ? Math.min(query.limit, slowPageSize) : query.limit,
       epoch: place.epoch,
       after: place.after,
       seen: Object.keys(place.seen).length ? place.seen : undefined,
@@ -79,17 +70,9 @@ export class Requests {
       min_priority: minPriority,
       max_age_ms: maxAgeMillis,
     };
-    return this.#turn(this.#pages, wire, signal, () => this.#readPage(wire, `edge.${conversation}.history`, JSON.stringify(payload)));
-  }
-
-  #readPage(wire: Wire, subject: string, payload: string): Promise<Page> {
-    const parts: Part[] = [];
-    return ask(wire, subject, payload, Math.max(pageGapMillis, this.#timeoutMillis), (message) => {
-      if (message.headers?.has("Nats-Service-Error")) throw refusedAnswer(message);
-      if (message.data.length === 0) return endOfPage(message, parts);
-      parts.push(readPart(message));
-      return undefined;
-    });
+    const reader = new PageReader(place.epoch);
+    const read = (): Promise<Page> => ask(wire, `edge.${conversation}.history`, JSON.stringify(payload), Math.max(pageGapMillis, this.#timeoutMillis), (message) => reader.take(message));
+    return reader.start(this.#turn(this.#pages, wire, signal, read));
   }
 
   /** Waits until it may ask. What is no longer wanted by then is not sent, so that it delays nothing. */
@@ -99,7 +82,10 @@ export class Requests {
       throwIfAborted(signal);
       await this.#pacer.take();
       if (wire.isClosed) throw new ConnectionError("connection_lost", "the connection was lost before the request was sent");
-      return await act();
+      const began = performance.now();
+      return await act().finally(() => {
+        this.#isSlow = wire.isClosed || performance.now() - began > this.#timeoutMillis / 4;
+      });
     } finally {
       lanes.leave();
     }
@@ -108,38 +94,55 @@ export class Requests {
 
 /**
  * Asks, and has each message of the answer taken until `take` makes something of it.
- * Each may keep it waiting for so long. Rejects with a StatuswireError.
+ * Each may keep it waiting for so long, and longer while it may be queued behind data that is
+ * still arriving: until the answer to a later ping has overtaken it. Rejects with a StatuswireError.
  */
 function ask<T>(wire: Wire, subject: string, payload: string, patienceMillis: number, take: (message: Message) => T | undefined): Promise<T> {
   return new Promise((resolve, reject) => {
-    const end = (settle: () => void): void => {
-      clearTimeout(timer);
+    const end = <V>(settle: (value: V) => void, value: V): void => {
+      endWait();
       leave();
-      settle();
+      settle(value);
     };
-    const late = (): void => end(() => reject(new UnavailableError("timeout", "the request timed out")));
+    const late = (): void => end(reject, new UnavailableError("timeout", "the request timed out"));
     const hear = (message: Message): void => {
-      clearTimeout(timer);
-      timer = setTimeout(late, patienceMillis);
+      endWait();
+      endWait = onOverdue(wire, patienceMillis, late);
+      if (message.headers?.code === stillArriving) return;
       try {
         if (isUnheard(message)) throw new UnavailableError("unavailable", "the service is temporarily unavailable (no responders)");
         const result = take(message);
-        if (result) end(() => resolve(result));
+        if (result) end(resolve, result);
       } catch (error) {
-        end(() => reject(error));
+        end(reject, error);
       }
     };
-    let timer = setTimeout(late, patienceMillis);
-    const leave = wire.ask(subject, payload, hear, (error) => end(() => reject(error)));
+    let endWait = onOverdue(wire, patienceMillis, late);
+    const leave = wire.ask(subject, payload, hear, (error) => end(reject, error));
   });
 }
+
+/** Calls back when the connection is silent for so long, or answers a ping after that time. Returns what cancels that. */
+function onOverdue(wire: Wire, millis: number, late: () => void): () => void {
+  let isWaiting = true;
+  const cancel = onSilence(wire, millis, late);
+  const timer = setTimeout(() => wire.flush().then(() => isWaiting && late(), () => {}), millis);
+  return () => {
+    isWaiting = false;
+    cancel();
+    clearTimeout(timer);
+  };
+}
+
+/** The status by which the HTTP fallback reports that more of a reply has arrived. */
+const stillArriving = 100;
 
 /** The server's own answer when nobody listens to such requests. */
 const isUnheard = ({ headers, data }: Message): boolean => headers?.code === 503 && data.length === 0;
 
 /** So many at once; the others wait in their order. */
 class Lanes {
-  #free: number;
+  #free: number; // negative while some wait
   readonly #queue: (() => void)[] = [];
 
   constructor(count: number) {
@@ -147,17 +150,12 @@ class Lanes {
   }
 
   async enter(): Promise<void> {
-    if (this.#free > 0) {
-      this.#free--;
-      return;
-    }
-    await new Promise<void>((resolve) => this.#queue.push(resolve));
+    if (this.#free-- <= 0) await new Promise<void>((resolve) => this.#queue.push(resolve));
   }
 
   leave(): void {
-    const next = this.#queue.shift();
-    if (next) next();
-    else this.#free++;
+    this.#free++;
+    this.#queue.shift()?.();
   }
 }
 
@@ -167,27 +165,3 @@ class Lanes {
  * who asks twice makes it worse. A connection that is lost ends the wait at once.
  */
 const pageGapMillis = 30_000;
-
-function endOfPage({ headers }: Message, parts: readonly Part[]): Page {
-  return {
-    parts,
-    epoch: headers?.get("Status-Epoch") || undefined,
-    nextAfter: sequenceHeader(headers, "Status-Next-After"),
-    more: headers?.get("Status-More") === "true",
-    truncated: truncatedHeader(headers),
-  };
-}
-
-function readPart(message: Message): Part {
-  const { headers } = message;
-  const subject = headers?.get("Nats-Subject") ?? "";
-  const sequence = sequenceHeader(headers, "Nats-Sequence");
-  const status = readStatus(subject, sequence, parseJson(message.string()), ownHeaders(headers), { replayed: true });
-  return { status, truncated: truncatedHeader(headers) };
-}
-
-function refusedAnswer(message: Message): StatuswireError {
-  const text = message.headers?.get("Nats-Service-Error") || "the server rejected the request without a reason";
-  return answerError(parseJson(message.string())) ?? new RequestError("refused", text);
-}
-

@@ -13,7 +13,6 @@
 
 import type { WebSocketConstructor } from "./options.ts";
 import { Handlers } from "./peer/handlers.ts";
-import { awaySubject } from "./shared/away.ts";
 import { Hub } from "./shared/hub.ts";
 import { hold, type Message, newName, whenFree, whenLeft } from "./shared/messages.ts";
 import type { Unit } from "./shared/units.ts";
@@ -69,7 +68,6 @@ class SharedSocket extends Handlers {
   #channel: BroadcastChannel | undefined;
   #own: WebSocket | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
-  #mergesAway = false;
   #hub: string | undefined; // that has welcomed it
   #isOpen = false;
   #read = 0;
@@ -103,7 +101,8 @@ class SharedSocket extends Handlers {
     }
     signal.addEventListener("abort", release);
     const stalled = this.#site.stalled.get(this.#url);
-    const name = `statuswire ${this.#url}${stalled === undefined ? "" : ` after ${stalled}`}`;
+    // The 2 keeps away hubs up to release 0.7, which tell users apart only by `sub`.
+    const name = `statuswire 2 ${this.#url}${stalled === undefined ? "" : ` after ${stalled}`}`;
     this.#channel = new BroadcastChannel(name);
     this.#channel.onmessage = ({ data }: MessageEvent<Message>) => this.#hear(data);
     this.#timer = setTimeout(() => {
@@ -134,8 +133,6 @@ class SharedSocket extends Handlers {
       this.#subjects.set(sid, what);
       this.#sids.set(what, sid);
     }
-    // An older hub would pass on what this tab has left, and hide the other tabs there.
-    if (operation === "PUB" && what === awaySubject && !this.#mergesAway) return `PUB ${what} ${sid} 0\r\n\r\n`;
     if (operation !== "UNSUB") return text;
     const subject = this.#subjects.get(what) ?? "";
     this.#subjects.delete(what);
@@ -151,16 +148,15 @@ class SharedSocket extends Handlers {
     if (this.#hub !== undefined && (message.type === "alive" || (message.type === "unit" && message.subject !== undefined))) this.#watchdog.reset();
     if (message.type === "stalled") this.#moveOn(message.hub);
     if (message.type === "hub" && this.#hub === undefined) this.#say({ type: "hello", socket: this.#name });
-    if (message.type === "welcome" && message.socket === this.#name) this.#welcome(message.hub, message.mergesAway === true);
+    if (message.type === "welcome" && message.socket === this.#name) this.#welcome(message.hub);
     if (message.type === "unit" && message.sockets.includes(this.#name)) this.#take(message.unit, message.subject);
     if (message.type !== "end" || !message.sockets.includes(this.#name)) return;
     if (message.alone) this.#site.leave();
     this.#end(message.code, message.reason);
   }
 
-  #welcome(hub: string, mergesAway: boolean): void {
+  #welcome(hub: string): void {
     if (this.#hub !== undefined) return;
-    this.#mergesAway = mergesAway;
     this.#hub = hub;
     clearTimeout(this.#timer);
     this.#watchdog.reset();

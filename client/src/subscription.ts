@@ -343,8 +343,14 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   async #page({ id, place, limit }: Extract<Action<Status>, { type: "history" }>, wire: Wire): Promise<Event<Status>> {
-    const { parts, ...page } = await this.#context.requests.page(wire, { conversation: this.conversation, categories: this.#categories, place, limit }, this.#options.signal);
-    return { type: "page", id, items: parts.map(({ status, truncated }) => ({ ...itemOf(status), truncated })), ...page };
+    let reading = this.#context.requests.page(wire, { conversation: this.conversation, categories: this.#categories, place, limit }, this.#options.signal);
+    for (;;) {
+      const { parts, ...page } = await reading;
+      const event = { type: "page" as const, id, items: parts.map(({ status, truncated }) => ({ ...itemOf(status), truncated })), ...page };
+      if (!page.rest) return event;
+      this.#handle(event);
+      reading = page.rest;
+    }
   }
 
   /** Sends a request, and tells the recovery what came of it. */

@@ -15,7 +15,7 @@ export async function whyNotOpened(url: string, timeoutMillis: number, ending: A
   const asking = new AbortController();
   try {
     throwIfAborted(ending);
-    return await within(unlessAborted(ask(url, asking.signal), ending), timeoutMillis, () => new Error("late"));
+    return await within(unlessAborted(ask(url, asking.signal), ending), timeoutMillis);
   } catch (cause) {
     return new ConnectionError("connect_failed", `cannot connect to ${url}: the server is unreachable`, { cause });
   } finally {

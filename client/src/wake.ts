@@ -10,12 +10,9 @@ export function onWake(wake: () => void): () => void {
   const check = (): void => {
     if (page?.visibilityState !== "hidden") wake();
   };
-  const listen = (target: EventTarget | undefined, types: readonly string[], how: "addEventListener" | "removeEventListener"): void => {
-    if (typeof target?.[how] === "function") for (const type of types) target[how](type, check);
-  };
   const each = (how: "addEventListener" | "removeEventListener"): void => {
-    listen(globalThis as unknown as EventTarget, windowEvents, how);
-    listen(page, documentEvents, how);
+    for (const type of windowEvents) (globalThis as Partial<EventTarget>)[how]?.(type, check);
+    for (const type of documentEvents) page?.[how]?.(type, check);
   };
   each("addEventListener");
   return () => each("removeEventListener");

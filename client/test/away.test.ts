@@ -8,7 +8,13 @@ import { settle } from "./wire.ts";
 test("a shared connection is away from a conversation only while all of its tabs there are", async () => {
   const sent: string[] = [];
   const connection = { send: (text: string) => sent.push(text), close() {} } as unknown as WebSocket;
-  const trunk = new Trunk(connection, "CONNECT {}", { unit() {}, end() {} } satisfies Outlet, () => {});
+  const trunk = new Trunk(
+    connection,
+    "CONNECT {}",
+    "token",
+    { hasTrunkFor: () => false, unit() {}, end() {} } satisfies Outlet,
+    () => {},
+  );
   for (const socket of ["one", "two", "three"]) trunk.sockets.add(socket);
   connection.onmessage?.({ data: new TextEncoder().encode("INFO {}\r\n").buffer } as MessageEvent);
   const reports = async (): Promise<string[]> => {

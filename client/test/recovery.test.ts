@@ -104,7 +104,7 @@ test("a gap within a page is reported where the server marks it, else before the
   const machine = begun();
   machine.handle({ type: "refresh" });
   const items = [item("a", 11), { ...item("b", 20), truncated: 20 }];
-  const out = told(machine.handle({ type: "page", id: 2, items, nextAfter: 21, more: true, truncated: 20 }));
+  const out = told(machine.handle({ type: "page", id: 2, items, nextAfter: 21, more: true }));
   assert.deepEqual(out, ["a11 replay", "truncated retention 20", "b20 replay", "known 21", "history 3 after 21 {} limit 1000"]);
   const rest = told(machine.handle({ type: "page", id: 3, items: [item("a", 40)], nextAfter: 40, more: false, truncated: 30 }));
   assert.deepEqual(rest, ["truncated retention 30", "a40 replay", "known 40"]);
@@ -291,4 +291,15 @@ test("a limit refuses a new subscription, and delays one that is restored", () =
 
 test("unsubscribing ends it without an error", () => {
   assert.deepEqual(told(begun().handle({ type: "stop" })), ["unsubscribe", "end"]);
+});
+
+test("a slice moves the place without another request, unless it has skipped a category", () => {
+  const machine = begun({ categories: ["a", "b"] });
+  const slice = (category: string, sequence: number): E => ({ ...page(2, sequence, [[category, sequence]], true), rest: true }) as E;
+  machine.handle({ type: "refresh" });
+  assert.deepEqual(told(machine.handle(slice("a", 11))), ["a11 replay", "known 11"]);
+  machine.handle({ type: "categories", categories: ["a"] });
+  assert.deepEqual(told(machine.handle(slice("b", 12))), ["known 12", "history 3 after 12 {} limit 1000"]);
+  machine.handle({ type: "categories", categories: ["a", "b"] });
+  assert.deepEqual(told(machine.handle(slice("b", 13))), []);
 });

@@ -148,7 +148,7 @@ test("a hub that stands still is left for a connection of one's own", { timeout:
   const { server } = begin(t);
   const options = server.optionsFor("alice");
   const address = `${options.servers as string}/frozen`;
-  void navigator.locks.request(`statuswire ${address}`, () => new Promise(() => {}));
+  void navigator.locks.request(`statuswire 2 ${address}`, () => new Promise(() => {}));
   const client = createClient({ ...options, servers: address, WebSocket: sharedWebSocket({ ...options, patienceMillis: 10 } as object) });
   t.after(() => client.close());
   await client.connected;

@@ -3,10 +3,10 @@
 import { type Client, createClient } from "../client.ts";
 import { AuthenticationError, StatuswireError } from "../errors.ts";
 import type { ClientEvent } from "../events.ts";
+import { identityOf } from "../identity.ts";
 import { RunRequests } from "../runs/requests.ts";
 import { isNotTheirs } from "../stores/access.ts";
 import { Site } from "../stores/site.ts";
-import { claimsOf } from "../token.ts";
 import { fetchToken, TokenUrlError } from "./token-url.ts";
 
 const name = "statuswire-element";
@@ -127,18 +127,11 @@ export class TokenLogin implements Login {
   /** Only the server knows which claim names the user, or whose an opaque token is. In doubt, it is another user's. */
   async #isSameUser(known: string, token: string): Promise<boolean> {
     if (this.#state === "closed") return false;
-    const claims = lastingClaimsOf(token);
-    if (claims !== undefined && claims === lastingClaimsOf(known)) return true;
+    if (identityOf(token) === identityOf(known)) return true;
     if (this.#state !== "connected") return false;
     return this.site.client.request("gateway.token", token).then(
       () => true,
       (error: unknown) => (error instanceof StatuswireError && error.retryable ? Promise.reject(error) : false),
     );
   }
-}
-
-/** The claims of a JWT without those that differ in each token. Undefined for another kind of token. */
-function lastingClaimsOf(token: string): string | undefined {
-  const claims = claimsOf(token);
-  return claims?.exp === undefined ? undefined : JSON.stringify({ ...claims, exp: 0, iat: 0, nbf: 0, jti: 0 });
 }

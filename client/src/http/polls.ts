@@ -2,7 +2,9 @@
 // ended: what is new is asked for, again and again.
 
 import { readJoined } from "../join.ts";
-import { isObject, parseJson } from "../status.ts";
+import { parseJson } from "../status.ts";
+import { bodyOf } from "./lines.ts";
+import { PageSize, parsePage } from "./pages.ts";
 import type { HttpRequests, Refused } from "./requests.ts";
 import type { Following, StreamTakers } from "./stream.ts";
 
@@ -17,6 +19,7 @@ export class Polls implements Following {
   readonly #requests: HttpRequests;
   readonly #conversation: string;
   readonly #takers: StreamTakers;
+  readonly #size = new PageSize();
   #categories: readonly string[] | undefined;
   #place: Readonly<Record<string, string>> | undefined; // everything up to there has come
   #current = new AbortController();
@@ -49,12 +52,12 @@ export class Polls implements Following {
   }
 
   async #next(signal: AbortSignal): Promise<void> {
-    const query = new URLSearchParams({ ...this.#place, ...(this.#categories === undefined ? {} : { categories: this.#categories.join() }) });
-    const lines = await this.#ask(signal, `/history?${query}`, (text) => text.split("\n").map(parseJson).filter(isObject));
+    const query = new URLSearchParams({ ...this.#place, limit: `${this.#size.begin()}`, ...(this.#categories === undefined ? {} : { categories: this.#categories.join() }) });
+    const { lines, end } = (await this.#ask(signal, `/history?${query}`, parsePage)) ?? {};
     if (signal.aborted) return;
-    const { end } = (lines?.pop() ?? {}) as { end?: { next_after: number; epoch: string; more: boolean; truncated?: number } };
     // One that broke off is asked for again as a whole.
     if (end !== undefined) {
+      this.#size.end(end);
       this.#place = { epoch: end.epoch, after: `${end.next_after}` };
       if (end.truncated !== undefined) this.#truncated ??= `${end.truncated}`;
       for (const { seq, subject, status } of lines ?? []) this.#take(`${seq}`, `${subject}`, JSON.stringify(status));
@@ -73,12 +76,17 @@ export class Polls implements Following {
     try {
       const answer = await this.#requests.get(`${this.#conversation}${what}`, { signal });
       this.heardAt = Date.now();
-      if (answer instanceof Response) return read(await answer.text());
+      if (answer instanceof Response) return read(await bodyOf(answer, () => this.#heard()));
       if (!signal.aborted && !(busy.includes(answer.errCode) && this.#place !== undefined)) this.#refused(answer);
     } catch {
       if (!signal.aborted) this.#lost();
     }
     return undefined;
+  }
+
+  #heard(): void {
+    this.heardAt = Date.now();
+    this.#takers.progress();
   }
 
   #refused(why: Refused): void {

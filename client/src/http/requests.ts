@@ -12,7 +12,7 @@ export interface Refused {
   readonly reason: string | undefined;
   /** The description with the code, as a socket would carry it. */
   readonly tagged: string;
-  /** The answer as it was. */
+  /** The answer, in the server's format. */
   readonly text: string;
 }
 
@@ -22,6 +22,8 @@ export class HttpRequests {
   readonly #clock = new ServerClock();
   /** None if a cookie holds it. */
   token: string | undefined;
+  /** The server has accepted a request. */
+  hasLoggedIn = false;
 
   constructor(address: string, ending: AbortSignal) {
     this.#address = address;
@@ -35,6 +37,7 @@ export class HttpRequests {
     const post = body && { method: "POST", body, headers: { ...headers, "Content-Type": "application/json" } };
     const response = await fetch(`${this.#address}/v1/conversations/${path}`, { cache: "no-store", credentials, headers, signal, ...post });
     this.#clock.read(response);
+    this.hasLoggedIn ||= response.ok;
     return response.ok ? response : refusedBy(await response.text(), response.status);
   }
 
@@ -52,12 +55,15 @@ export function refusedBy(text: string, status = 503): Refused {
   const { code, err_code, description, reason, retry_after } = isObject(body) && isObject(body.error) ? body.error : {};
   const message = typeof description === "string" ? description : "the service is not available just now: try again";
   const wait = typeof retry_after === "number" ? ` retry_after=${retry_after}` : "";
+  // A proxy refuses in a format of its own, also while the server restarts.
+  const isOutage = status >= 500 || status === 408 || status === 429;
+  const foreign = { code: isOutage ? 503 : status, description: `the request failed with HTTP status ${status}` };
   return {
-    code: typeof code === "number" ? code : status,
+    code: typeof code === "number" ? code : foreign.code,
     errCode: typeof err_code === "number" ? err_code : 0,
     description: message,
     reason: typeof reason === "string" ? reason : undefined,
     tagged: typeof reason === "string" ? `${message} [${reason}${wait}]` : message,
-    text,
+    text: typeof code === "number" ? text : JSON.stringify({ error: foreign }),
   };
 }

@@ -3,11 +3,12 @@
 
 import { feedCategories } from "../peer/latest.ts";
 import { operationsOf } from "../peer/operations.ts";
-import { info, message, pong, refusal, type Sent } from "../peer/units.ts";
-import { isObject, parseJson } from "../status.ts";
+import { info, message, ok, pong, refusal, type Sent } from "../peer/units.ts";
+import { fieldsOf, isObject, parseJson } from "../status.ts";
 import { expiryOf } from "../token.ts";
+import { type HistoryMemory, historyOf } from "./history.ts";
 import { HttpFeed } from "./latest.ts";
-import { linesOf } from "./lines.ts";
+import { bodyOf } from "./lines.ts";
 import { HttpRequests, type Refused } from "./requests.ts";
 import { Polls } from "./polls.ts";
 import { runRouteOf } from "./runs.ts";
@@ -20,7 +21,7 @@ export interface Client {
 }
 
 /** What outlives a session. */
-export interface Memory {
+export interface Memory extends HistoryMemory {
   /** What a login was refused for: the next one asks it first, as a login alone asks nothing. */
   suspect: string | undefined;
   /** What is between lets an answer through only when it has ended: there are no streams. */
@@ -34,8 +35,8 @@ const presenceMillis = 20_000;
 
 /** A stream that is well says something every 25 s at least. */
 const silenceMillis = 40_000;
+const silenceCheckMillis = 2_000;
 
-const badRequest = 20101;
 const grantExpired = 20202;
 
 const connectionLimits = ["too_many_connections_per_user", "too_many_connections_per_address", "too_many_upgrades_per_address"];
@@ -49,6 +50,7 @@ export class HttpSession {
   readonly #streams = new Map<string, Following>(); // by conversation
   readonly #feeds = new Map<string, HttpFeed>(); // latest feeds, by sid
   readonly #watches = new Map<string, ReturnType<typeof setInterval>>(); // of who is present, by conversation
+  readonly #silenceCheck = setInterval(() => this.#endIfSilent(), silenceCheckMillis);
   #done: Promise<unknown> = Promise.resolve(); // what was sent before has taken effect
 
   constructor(address: string, client: Client, memory: Memory) {
@@ -67,22 +69,27 @@ export class HttpSession {
       if (name === "CONNECT") this.#after(this.#logIn(parseJson(rest)));
       if (name === "SUB") this.#subscribe(first, second);
       if (name === "UNSUB") this.#unsubscribe(first);
-      if (name === "PUB") void this.#answer(first, second, payload);
+      if (name === "PUB") this.#answer(first, second, payload).catch(() => this.#end(1006, ""));
       if (name === "PING") void this.#done.then(() => this.#pong());
     }
   }
 
   stop(): void {
     this.#ending.abort();
+    clearInterval(this.#silenceCheck);
     for (const stream of [...this.#streams.values(), ...this.#feeds.values()]) stream.stop();
     for (const timer of this.#watches.values()) clearInterval(timer);
   }
 
   /** Nobody tells of a network that has fallen silent, or has changed while the machine slept: then there is no answer. */
-  #pong(): void {
+  #endIfSilent(): void {
     const isSilent = [...this.#streams.values(), ...this.#feeds.values()].some(({ heardAt }) => Math.abs(Date.now() - heardAt) > silenceMillis);
     if (isSilent) this.#end(1006, "");
-    else this.#deliver(pong);
+  }
+
+  #pong(): void {
+    this.#endIfSilent();
+    this.#deliver(pong);
   }
 
   #after(act: Promise<unknown>): void {
@@ -104,8 +111,7 @@ export class HttpSession {
     this.#requests.token = typeof token === "string" ? token : undefined;
     const { suspect } = this.#memory;
     if (suspect === undefined) return;
-    this.#memory.suspect = undefined;
-    await this.#ask(suspect);
+    if (await this.#ask(suspect)) this.#memory.suspect = undefined;
   }
 
   /** Asks for something. What ends the login, or finds no server, ends the session. */
@@ -123,11 +129,12 @@ export class HttpSession {
       return true;
     }
     if (code !== 401) return false;
-    if (errCode === grantExpired) {
+    this.#memory.suspect = path;
+    const hasExpiredSince = reason === "token_expired" && this.#requests.hasLoggedIn;
+    if (errCode === grantExpired || hasExpiredSince) {
       this.#end(1000, "grant expired: reconnect with a fresh token [expired]");
       return true;
     }
-    this.#memory.suspect = path;
     this.#deliver(refusal(`Authorization Violation: ${tagged}`));
     this.#end(1008, "authorization violation");
     return true;
@@ -180,6 +187,7 @@ export class HttpSession {
     }
     const takers = {
       status: (status: Streamed): void => this.#tell(conversation, status),
+      progress: (): void => this.#deliver(ok),
       refused: (why: Refused): void => this.#refused(conversation, why),
       lost: (): void => this.#end(1006, ""),
     };
@@ -234,29 +242,25 @@ export class HttpSession {
     if (subject === "gateway.token") say(JSON.stringify(await this.#renew(payload)));
     else if (subject === "gateway.subscriptions") say(JSON.stringify({ subscriptions: [...this.#subjects].map(([sid, of]) => ({ subject: of, sid })), limits: {} }));
     else if (what === "history") await this.#history(conversation, reply, parseJson(payload));
-    else if (what === "run") await this.#run(conversation, payload, say);
+    else if (what === "run") say(await this.#run(conversation, payload, reply));
     else if (what !== undefined) {
-      const answer = await this.#ask(conversation);
-      if (answer === undefined) return;
-      const text = answer instanceof Response ? await answer.text().catch(() => "") : answer.text;
+      const text = await this.#read(reply, conversation);
       const { presence: members, presence_truncated: truncated, error } = (parseJson(text) ?? {}) as Record<string, unknown>;
       say(what === "join" || error !== undefined ? text : JSON.stringify({ members, truncated }));
     }
   }
 
-  async #run(conversation: string, payload: string, say: (text: string) => void): Promise<void> {
-    const { path, body = "" } = runRouteOf(payload);
-    try {
-      const answer = await this.#requests.get(`${conversation}/${path}`, { body });
-      if (answer instanceof Response) say(await answer.text());
-      else if (!this.#isEnd(answer, `${conversation}/runs?limit=1`)) {
-        // A proxy, or a server without these routes, refuses in a format of its own.
-        const error = { code: answer.code >= 500 ? 503 : answer.code, description: `the request about runs failed with HTTP status ${answer.code}` };
-        say(answer.errCode === 0 ? JSON.stringify({ error }) : answer.text);
-      }
-    } catch {
-      this.#end(1006, "");
-    }
+  #run(conversation: string, payload: string, reply: string): Promise<string> {
+    const { path, body } = runRouteOf(payload);
+    return this.#read(reply, `${conversation}/${path}`, body);
+  }
+
+  /** The body of an answer or a refusal. Its progress is reported to `reply`, so that the request does not time out. */
+  async #read(reply: string, path: string, body = ""): Promise<string> {
+    const answer = await this.#requests.get(path, { body });
+    if (answer instanceof Response) return bodyOf(answer, () => this.#send({ subject: reply, headers: {}, status: " 100 Continue", payload: "" }));
+    this.#isEnd(answer, `${path.split("/")[0]}/history?limit=1`);
+    return answer.text;
   }
 
   /** The next requests have this token, and so have the streams that are opened by then. */
@@ -269,51 +273,7 @@ export class HttpSession {
   }
 
   async #history(conversation: string, reply: string, query: unknown): Promise<void> {
-    const { seen = {}, categories, ...others } = (isObject(query) ? query : {}) as { seen?: Record<string, number>; categories?: string[] };
-    if ("last" in others && Object.keys(seen).length > 0) {
-      // HTTP has no `seen`, so the server would count what is left out here. The client counts by itself.
-      const error = { code: 400, err_code: badRequest, description: "last and seen cannot be combined over HTTP" };
-      this.#send({ subject: reply, headers: { "Nats-Service-Error": "refused" }, payload: JSON.stringify({ error }) });
-      return;
-    }
-    const parameters = new URLSearchParams(Object.entries(others).map(([name, value]) => [name, `${value}`]));
-    if (categories !== undefined && categories.length > 0) parameters.set("categories", categories.join());
-    const answer = await this.#ask(`${conversation}/history?${parameters}`);
-    if (answer === undefined) return;
-    const refuse = (text: string): void => this.#send({ subject: reply, headers: { "Nats-Service-Error": "refused" }, payload: text });
-    if (!(answer instanceof Response)) {
-      refuse(answer.text);
-      return;
-    }
-    try {
-      for await (const line of linesOf(answer.body)) {
-        const { seq, subject, time, status, end, error } = parseJson(line) as HistoryLine;
-        if (end !== undefined) this.#send({ subject: reply, headers: endOf(end), status: " 204 EOB", payload: "" });
-        else if (error !== undefined) refuse(line);
-        else if (seq > (seen[subject.slice(subject.lastIndexOf(".") + 1)] ?? 0)) {
-          this.#send({ subject: reply, headers: { "Nats-Sequence": `${seq}`, "Nats-Subject": subject, "Nats-Time-Stamp": time }, payload: JSON.stringify(status) });
-        }
-      }
-    } catch {
-      this.#end(1006, "");
-    }
+    const read = (parameters: URLSearchParams): Promise<string> => this.#read(reply, `${conversation}/history?${parameters}`);
+    for await (const sent of historyOf(fieldsOf(query), this.#memory, read)) this.#send({ subject: reply, ...sent });
   }
 }
-
-/** A line of docs/reference/http-api.md, The history. */
-interface HistoryLine {
-  readonly seq: number;
-  readonly subject: string;
-  readonly time: string;
-  readonly status: unknown;
-  readonly end?: { readonly count: number; readonly next_after: number; readonly epoch: string; readonly more: boolean; readonly truncated?: number };
-  readonly error?: unknown;
-}
-
-const endOf = ({ count, next_after, epoch, more, truncated }: NonNullable<HistoryLine["end"]>): Record<string, string> => ({
-  "Status-Count": `${count}`,
-  "Status-Next-After": `${next_after}`,
-  "Status-Epoch": epoch,
-  ...(more ? { "Status-More": "true" } : {}),
-  ...(truncated === undefined ? {} : { "Status-Truncated": `${truncated}` }),
-});

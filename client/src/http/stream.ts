@@ -16,6 +16,8 @@ export interface Streamed {
 
 export interface StreamTakers {
   status(status: Streamed): void;
+  /** More of a reply has arrived, which the answer to a ping may be waiting for. */
+  progress(): void;
   refused(why: Refused): void;
   /** It has ended without a word, or is of other data than before. */
   lost(): void;

@@ -47,6 +47,7 @@ export class Connection implements Wire {
   hasOpened = false;
   isClosed = false;
   canResume = false;
+  receivedAt = 0;
 
   constructor(socket: WebSocket, login: Login) {
     this.#socket = socket;
@@ -106,6 +107,7 @@ export class Connection implements Wire {
   }
 
   #receive(bytes: Uint8Array): void {
+    this.receivedAt = performance.now();
     let events: Event[];
     try {
       events = this.#parser.push(bytes);

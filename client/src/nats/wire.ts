@@ -1,14 +1,16 @@
 // What the client needs of a connection that is logged in. There are two: its own,
 // and one of nats-core that the application hands in.
 
+import { within } from "../deferred.ts";
 import type { StatuswireError } from "../errors.ts";
+import type { Peer } from "../silence.ts";
 import type { Message } from "./message.ts";
 
 export type OnMessage = (message: Message) => void;
 /** Called once, when nothing more comes; the server has refused it, for instance. */
 export type OnError = (error: StatuswireError) => void;
 
-export interface Wire {
+export interface Wire extends Peer {
   readonly isClosed: boolean;
   /** The server accepts a position as `after`: docs/reference/protocol.md, "Resuming from a position". */
   readonly canResume?: boolean;
@@ -19,3 +21,6 @@ export interface Wire {
   /** Resolves when everything that was sent before has taken effect; rejects when the connection ends. */
   flush(): Promise<void>;
 }
+
+/** Whether a ping is answered before the connection has been silent for so long. */
+export const isAlive = (wire: Wire, millis: number): Promise<boolean> => within(wire.flush(), millis, undefined, wire).then(() => true, () => false);

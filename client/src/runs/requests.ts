@@ -2,6 +2,7 @@
 
 import { bad, check, isSequence, shown } from "../checks.ts";
 import type { Client } from "../client.ts";
+import { unlessAborted } from "../deferred.ts";
 import { RequestError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
 import { fieldsOf } from "../status.ts";
@@ -146,7 +147,7 @@ export class RunRequests {
         seen: {},
       };
       try {
-        return { run: { ...run, parts: await this.#withLaterPages(request, run.parts, first.more) }, place };
+        return { run: { ...run, parts: await this.#withLaterPages(request, run.parts, first.more, signal) }, place };
       } catch (error) {
         if ((error as StatuswireError).kind !== "unavailable" || tries === maxGetTries) throw error;
       }
@@ -165,13 +166,30 @@ export class RunRequests {
     );
   }
 
-  async #withLaterPages(request: object, parts: Run["parts"], cursor: unknown): Promise<Run["parts"]> {
+  async #withLaterPages(
+    request: object,
+    parts: Run["parts"],
+    cursor: unknown,
+    signal?: AbortSignal,
+  ): Promise<Run["parts"]> {
     while (typeof cursor === "string") {
-      const page = await this.#send({ ...request, cursor });
+      const page = await this.#getLaterPage({ ...request, cursor }, signal);
       for (const [part, text] of Object.entries(readParts(page))) parts = withText(parts, part, text);
       cursor = page.more;
     }
     return parts;
+  }
+
+  /** A caller with a signal waits for the next connection, so that the earlier pages are not downloaded again. */
+  async #getLaterPage(request: object, signal?: AbortSignal): Promise<Record<string, unknown>> {
+    for (;;) {
+      try {
+        return await this.#send(request, signal);
+      } catch (error) {
+        if (!signal || (error as StatuswireError).kind !== "connection_lost") throw error;
+        await unlessAborted(this.#client.connected, signal);
+      }
+    }
   }
 
   /** Whether the history after a place reports the run's deletion. False if it cannot be read. */

@@ -1,6 +1,5 @@
-// Has the connections for all tabs, one for each user; runs in one of the tabs.
+// Has the connections for all tabs, one for each identity; runs in one of the tabs.
 
-import { claimsOf } from "../token.ts";
 import { isObject, parseJson } from "../status.ts";
 import { hold, type Message, newName, whenFree, whenLeft } from "./messages.ts";
 import { type Outlet, Trunk } from "./trunk.ts";
@@ -19,7 +18,7 @@ export class Hub implements Outlet {
   readonly #channel: BroadcastChannel;
   readonly #open: () => WebSocket;
   readonly #ports = new Map<string, Port>(); // by socket
-  readonly #trunks = new Map<string, Trunk>(); // by user
+  readonly #trunks = new Set<Trunk>();
   readonly #ending = new AbortController();
   #aliveTimer: ReturnType<typeof setTimeout> | undefined;
   #release = (): void => {};
@@ -79,34 +78,33 @@ export class Hub implements Outlet {
     if (this.#ports.has(socket)) return;
     this.#ports.set(socket, { trunk: undefined, unread: 0 });
     whenFree(socket, this.#ending.signal, () => this.#left(socket));
-    this.#say({ type: "welcome", hub: this.#name, socket, mergesAway: true });
+    this.#say({ type: "welcome", hub: this.#name, socket });
   }
 
   #take(socket: string, port: Port, lines: string[]): void {
     const [first = ""] = lines;
     if (first.startsWith("CONNECT ")) {
       lines.shift();
-      port.trunk = this.#trunkOf(first, socket);
-      port.trunk.sockets.add(socket);
+      port.trunk = this.#join(first, socket);
     }
     port.trunk?.take(socket, lines);
   }
 
-  /**
-   * The connection of the same user, or a new one. Whose login a cookie holds nobody here
-   * can see, and it may be another one than before: so each has a connection of its own.
-   */
-  #trunkOf(connect: string, socket: string): Trunk {
+  hasTrunkFor(token: string): boolean {
+    return this.#trunkFor(token) !== undefined;
+  }
+
+  #trunkFor(token: string): Trunk | undefined {
+    return [...this.#trunks].find(({ login }) => login.admits(token));
+  }
+
+  /** Adds a socket to the connection of the same identity, or to a new one. */
+  #join(connect: string, socket: string): Trunk {
     const fields = parseJson(connect.slice("CONNECT ".length));
     const token = isObject(fields) && typeof fields.auth_token === "string" ? fields.auth_token : "";
-    const { iss, sub } = claimsOf(token) ?? {};
-    const user = sub === undefined ? token || socket : JSON.stringify([iss, sub]);
-    const old = this.#trunks.get(user);
-    if (old !== undefined) return old;
-    const trunk: Trunk = new Trunk(this.#open(), connect, this, () => {
-      if (this.#trunks.get(user) === trunk) this.#trunks.delete(user);
-    });
-    this.#trunks.set(user, trunk);
+    const trunk: Trunk = this.#trunkFor(token) ?? new Trunk(this.#open(), connect, token, this, () => this.#trunks.delete(trunk));
+    this.#trunks.add(trunk);
+    trunk.join(socket, token);
     return trunk;
   }
 

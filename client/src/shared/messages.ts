@@ -11,9 +11,9 @@ export type Message =
   | { readonly type: "hub"; readonly hub: string }
   /** A socket looks for the hub. */
   | { readonly type: "hello"; readonly socket: string }
-  /** The hub has it. A hub of an older version lacks `mergesAway`: see away.ts. */
-  | { readonly type: "welcome"; readonly hub: string; readonly socket: string; readonly mergesAway?: true }
-  /** A socket asks whether the hub still runs. A hub of an older version does not respond, and is replaced. */
+  /** The hub has it. */
+  | { readonly type: "welcome"; readonly hub: string; readonly socket: string }
+  /** A socket asks whether the hub still runs. */
   | { readonly type: "probe" }
   /** It does. */
   | { readonly type: "alive" }

@@ -1,14 +1,16 @@
 // The one connection of a user, for the sockets of many tabs.
 
 import { Pacer } from "../pacer.ts";
-import { refusedSubject } from "../refusal.ts";
+import { isLoginRefusal, refusedSubject } from "../refusal.ts";
 import { Away, awayOf, awaySubject } from "./away.ts";
-import { unitsOf, type Unit } from "./units.ts";
+import { TrunkLogin } from "./login.ts";
+import { type Unit, Units } from "./units.ts";
 
 /** How a trunk speaks to its sockets. */
 export interface Outlet {
   unit(sockets: readonly string[], unit: Unit, subject?: string): void;
   end(sockets: readonly string[], code: number, reason: string, alone: boolean): void;
+  hasTrunkFor(token: string): boolean;
 }
 
 interface Feed {
@@ -19,7 +21,12 @@ interface Feed {
 /** What one connection has no room for, and another one may have. */
 const isFull = /: (it covers \d+ more|this connection has \d+) /;
 
+/** Tells a client that data is arriving, although none of it is complete or meant for that client. */
+const signOfLife: Unit = { line: "+OK", body: undefined };
+const signOfLifeMillis = 100;
+
 export class Trunk {
+  readonly login: TrunkLogin;
   readonly sockets = new Set<string>();
   readonly #connection: WebSocket;
   readonly #outlet: Outlet;
@@ -32,16 +39,21 @@ export class Trunk {
   readonly #queue: string[]; // to be sent
   #isSending = true; // not before the server has greeted
   #lastSid = 0;
+  readonly #units = new Units();
+  readonly #unanswered = new Set<string>(); // sockets that have sent a ping since the last frame
+  #signedAt = -Infinity;
 
   /** Logs in by this line. */
-  constructor(connection: WebSocket, connect: string, outlet: Outlet, ended: () => void) {
+  constructor(connection: WebSocket, connect: string, token: string, outlet: Outlet, ended: () => void) {
+    this.login = new TrunkLogin(token);
     this.#connection = connection;
     this.#outlet = outlet;
     this.#ended = ended;
     this.#queue = [connect];
     connection.binaryType = "arraybuffer";
     connection.onmessage = ({ data }: MessageEvent<ArrayBuffer>) => {
-      for (const unit of unitsOf(new Uint8Array(data))) this.#receive(unit);
+      this.#showLife();
+      for (const unit of this.#units.push(new Uint8Array(data))) this.#receive(unit);
     };
     connection.onerror = () => {};
     connection.onclose = ({ code, reason }: CloseEvent) => {
@@ -50,9 +62,21 @@ export class Trunk {
     };
   }
 
+  join(socket: string, token: string): void {
+    this.sockets.add(socket);
+    this.login.join(socket, token);
+  }
+
+  #showLife(): void {
+    this.#unanswered.clear();
+    if (performance.now() - this.#signedAt < signOfLifeMillis) return;
+    this.#signedAt = performance.now();
+    this.#outlet.unit([...this.sockets], signOfLife);
+  }
+
   /** Whole operations of one socket, without a CONNECT. */
   take(socket: string, lines: string[]): void {
-    for (let line = lines.shift(); line !== undefined; line = lines.shift()) {
+    for (let line = lines.shift(); line !== undefined && this.sockets.has(socket); line = lines.shift()) {
       const [operation, subject = ""] = line.split(" ");
       if (operation === "SUB") this.#subscribe(socket, subject);
       else if (operation === "UNSUB") this.#unsubscribe(socket, subject);
@@ -64,10 +88,25 @@ export class Trunk {
 
   #publish(socket: string, line: string, payload: string): void {
     const [, subject, reply] = line.split(" ");
+    if (subject === "gateway.token") return this.#renew(socket, line, payload);
     const away = subject === awaySubject && awayOf(payload);
     if (!away) return this.#send(`${line}\r\n${payload}`);
     this.#away.report(socket, away);
     this.#sendAway(reply);
+  }
+
+  /** A token with another identity must not reach the other tabs. Its client logs in again, with a fresh token. */
+  #renew(socket: string, line: string, token: string): void {
+    const mustMove = !this.login.isEquivalent(token) && (this.sockets.size > 1 || this.#outlet.hasTrunkFor(token));
+    if (mustMove) return this.#dismiss(socket, 1000, "the new token needs another connection [expired]");
+    this.login.renew(socket, token);
+    this.#send(`${line}\r\n${token}`);
+  }
+
+  #dismiss(socket: string, code: number, reason: string): void {
+    this.#outlet.unit([socket], signOfLife); // or its client would take the WebSocket for blocked
+    this.#outlet.end([socket], code, reason, false);
+    this.leave(socket);
   }
 
   #sendAway(reply?: string): void {
@@ -78,6 +117,9 @@ export class Trunk {
   /** A socket has gone. */
   leave(socket: string): void {
     if (!this.sockets.delete(socket)) return;
+    this.login.leave(socket);
+    // Its client may have found the connection dead, and must not get it again.
+    if (this.#unanswered.delete(socket)) this.login.retire();
     for (const subject of [...this.#feeds.keys()]) this.#unsubscribe(socket, subject);
     this.#away.report(socket, []);
     if (this.sockets.size > 0) return this.#sendAway();
@@ -88,6 +130,7 @@ export class Trunk {
 
   /** One that was not sent yet does for those who ask now. */
   #ping(socket: string): void {
+    this.#unanswered.add(socket);
     if (this.#queue.at(-1) === "PING") {
       this.#pings.at(-1)?.push(socket);
       return;
@@ -143,9 +186,17 @@ export class Trunk {
     else if (operation === "-ERR") this.#refused(unit);
   }
 
+  /** The server has rejected one token. The tabs that have another one try theirs. */
+  #rejected(): void {
+    this.login.retire();
+    for (const socket of this.sockets) if (!this.login.isOwnedBy(socket)) this.#dismiss(socket, 1006, "");
+  }
+
   /** Tells those whom it concerns. One for whom there is no room beside others opens a connection of its own. */
   #refused(unit: Unit): void {
-    const { subject = "", isRequest = true } = refusedSubject(unit.line.replace(/^-ERR '(.*)'$/, "$1")) ?? {};
+    const text = unit.line.replace(/^-ERR '(.*)'$/, "$1");
+    if (isLoginRefusal(text)) this.#rejected();
+    const { subject = "", isRequest = true } = refusedSubject(text) ?? {};
     const feed = isRequest ? undefined : this.#feeds.get(subject);
     const sockets = [...(feed?.sockets ?? this.sockets)];
     if (feed !== undefined) this.#forget(subject, feed);

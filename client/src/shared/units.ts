@@ -1,7 +1,7 @@
-// A frame of the server's, cut into what it is made of. The server sends whole units:
-// docs/reference/protocol.md, Upgrade.
+// The server's frames, cut into what they are made of. A long reply spans several frames.
 
 import { textOf } from "../nats/message.ts";
+import { joined } from "../nats/parser.ts";
 
 export interface Unit {
   /** Without its end. */
@@ -12,18 +12,21 @@ export interface Unit {
 
 const lineFeed = 10;
 
-export function* unitsOf(frame: Uint8Array): Generator<Unit, void, void> {
-  for (let at = 0; at < frame.length; ) {
-    const end = frame.indexOf(lineFeed, at);
-    if (end < 0) return;
-    const line = textOf(frame.subarray(at, end)).trimEnd();
-    at = end + 1;
-    if (!/^H?MSG /.test(line)) {
-      yield { line, body: undefined };
-      continue;
+export class Units {
+  #rest: Uint8Array = new Uint8Array();
+
+  /** Takes the next frame, and yields the units that are complete. */
+  *push(frame: Uint8Array): Generator<Unit, void, void> {
+    this.#rest = this.#rest.length === 0 ? frame : joined([this.#rest, frame]);
+    for (;;) {
+      const bytes = this.#rest;
+      const at = bytes.indexOf(lineFeed) + 1;
+      if (at === 0) return;
+      const line = textOf(bytes.subarray(0, at)).trimEnd();
+      const size = /^H?MSG /.test(line) ? Number(line.slice(line.lastIndexOf(" "))) + 2 : 0;
+      if (!(at + size <= bytes.length)) return;
+      this.#rest = bytes.subarray(at + size);
+      yield { line, body: size > 0 ? bytes.slice(at, at + size) : undefined };
     }
-    const size = Number(line.slice(line.lastIndexOf(" "))) + 2;
-    yield { line, body: frame.slice(at, at + size) };
-    at += size;
   }
 }

@@ -220,7 +220,7 @@ export class Session implements Peer {
     const { statuses, nextAfter, more, truncated } = stream.find(conversation, query);
     const gap = truncated === undefined ? {} : { "Status-Truncated": `${truncated}` };
     for (const [i, one] of statuses.entries()) {
-      const headers = { ...one.headers, "Nats-Subject": subjectOf(one), "Nats-Time-Stamp": one.storedAt.toISOString(), ...(i === 0 ? gap : {}) };
+      const headers = { ...one.headers, "Nats-Subject": subjectOf(one), "Nats-Time-Stamp": one.storedAt.toISOString(), ...(i === 0 ? { ...gap, "Status-Epoch": stream.epoch } : {}) };
       this.send({ subject: reply, headers, payload: JSON.stringify(one.body) });
     }
     const headers = { "Status-Count": `${statuses.length}`, "Status-Epoch": stream.epoch, "Status-Next-After": `${nextAfter}`, ...(more ? { "Status-More": "true" } : {}), ...gap };

@@ -186,6 +186,21 @@ describe("where no WebSocket passes", () => {
     assert.deepEqual((await conversation.join()).snapshot.statuses.map(({ text }) => text), ["4", "5"]);
   });
 
+  test("a proxy's error page does not end a subscription that is catching up", MAY_HANG, async (t) => {
+    const c = await server.newConversation(alice.user);
+    await publish(c, "info", "missed");
+    const { client } = await open(t, alice.token);
+    const failures = [502, 429];
+    const { fetch } = globalThis;
+    t.mock.method(globalThis, "fetch", async (url, init) => {
+      const status = url.includes("/history") && failures.shift();
+      return status ? new Response("<h1>Error</h1>", { status }) : fetch(url, init);
+    });
+    const texts = [];
+    await client.conversation(c).subscribe({ from: { after: 0, seen: {} }, onStatus: ({ text }) => texts.push(text) });
+    assert.deepEqual([texts, failures], [["missed"], []]);
+  });
+
   test("what is refused is refused in the same words", MAY_HANG, async (t) => {
     const { client } = await open(t, alice.token);
     await assert.rejects(client.conversation("nobodys").subscribe(), { name: "AccessError", kind: "not_theirs" });

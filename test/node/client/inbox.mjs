@@ -17,6 +17,7 @@ import { TimelineStore } from "../../../client/dist/stores/timeline.js";
 import { TurnFollower } from "../../../client/dist/turns/follower.js";
 import { until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
+import { installLocks } from "./locks.mjs";
 import { startProxy } from "./http-proxy.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -37,18 +38,6 @@ const transports = { "a WebSocket": WebSocket, HTTP: httpFallback({ WebSocket: B
 const textsOf = (store) => store.get().statuses.flatMap(({ append, text }) => (append === undefined ? [text] : []));
 
 const presentIn = async (client, ids) => (await Promise.all(ids.map(async (c) => ((await client.conversation(c).join()).members.length > 0 ? [c] : [])))).flat();
-
-/** Exclusive Web Locks, which Node lacks. */
-class Locks {
-  #last = new Map();
-
-  request(name, ...rest) {
-    const [act, { signal } = {}] = rest.toReversed();
-    const done = Promise.resolve(this.#last.get(name)).then(() => (signal?.aborted ? undefined : act()));
-    this.#last.set(name, done.catch(() => {}));
-    return done;
-  }
-}
 
 /** Mounts what a page has for one conversation. */
 function show(site, c) {
@@ -126,7 +115,7 @@ describe("an inbox", { concurrency: true }, () => {
   }
 
   test("tabs on one connection navigate within the limit, and each keeps the user present", patience, async (t) => {
-    Object.defineProperty(globalThis, "navigator", { value: { locks: new Locks() }, configurable: true });
+    installLocks();
     const { user, token } = await server.newUser();
     const ids = await server.newConversations(user, 10);
     const [staying, moving] = [0, 1].map(() => new Site({ servers: server.ws, token, WebSocket: sharedWebSocket({ WebSocket, patienceMillis: 60_000 }) }));

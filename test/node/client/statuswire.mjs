@@ -147,11 +147,11 @@ export class Server {
   }
 
   /** Signs a token as the application would. */
-  async sign(user, seconds) {
-    const secret = (await readFile(join(this.#data, "keys", "token.secret"), "utf8")).trim();
+  async sign(user, seconds, claims = {}, secret = undefined) {
+    secret ??= (await readFile(join(this.#data, "keys", "token.secret"), "utf8")).trim();
     const part = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
     const exp = Math.floor(Date.now() / 1000) + seconds;
-    const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ sub: user, exp, jti: unique() })}`;
+    const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ sub: user, exp, jti: unique(), ...claims })}`;
     return `${head}.${createHmac("sha256", secret).update(head).digest("base64url")}`;
   }
 
