@@ -45,11 +45,16 @@ export class Chromium {
   }
 
   /** Opens an address in a tab of its own; it closes with the test. */
-  async open(t, url) {
-    const { targetId } = await this.send("Target.createTarget", { url });
+  async open(t, url, options = {}) {
+    const { targetId } = await this.send("Target.createTarget", { url, ...options });
     const { sessionId } = await this.send("Target.attachToTarget", { targetId, flatten: true });
     t.after(() => this.send("Target.closeTarget", { targetId }));
     return new Tab(this, targetId, sessionId);
+  }
+
+  /** Like `open`, in a window of its own, so that the page stays visible beside others. */
+  openWindow(t, url) {
+    return this.open(t, url, { newWindow: true, width: 500, height: 300 });
   }
 
   send(method, params = {}, sessionId = undefined) {
@@ -108,6 +113,20 @@ class Tab {
     }
   }
 
+  /** "minimized" hides the page, and "normal" shows it again. */
+  async setWindowState(windowState) {
+    const { windowId } = await this.#chromium.send("Browser.getWindowForTarget", { targetId: this.#targetId });
+    await this.#chromium.send("Browser.setWindowBounds", { windowId, bounds: { windowState } });
+  }
+
+  async freeze() {
+    await this.#send("Page.setWebLifecycleState", { state: "frozen" });
+  }
+
+  async navigate(url) {
+    await this.#send("Page.navigate", { url });
+  }
+
   async show() {
     await this.#chromium.send("Target.activateTarget", { targetId: this.#targetId });
   }
@@ -115,7 +134,7 @@ class Tab {
   /** Hides it and freezes it, as a browser does with a tab that is long unseen. What becomes of its sockets is the browser's to decide. */
   async sleep(t) {
     await this.hide(t);
-    await this.#send("Page.setWebLifecycleState", { state: "frozen" });
+    await this.freeze();
   }
 
   async wake() {
