@@ -10,7 +10,7 @@ async function get(path) {
 let { servers, token } = await get("statuswire");
 const nc = await wsconnect({
   servers,
-  name: crypto.randomUUID(), // of this page alone: over a reconnect nothing is lost
+  name: crypto.getRandomValues(new Uint8Array(16)).join("-"), // of this page alone: over a reconnect nothing is lost
   authenticator: tokenAuthenticator(() => token),
   maxReconnectAttempts: -1,
 });

@@ -4,7 +4,8 @@ import { type useCases, useIsOnline } from "./statuswire.tsx";
 const badges = { running: "Working", waiting: "Needs approval" };
 
 function newCase() {
-  location.hash = `case-${crypto.randomUUID().replaceAll("-", "")}`;
+  const bytes = crypto.getRandomValues(new Uint8Array(16)); // randomUUID needs TLS
+  location.hash = `case-${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;
 }
 
 async function logOut() {
