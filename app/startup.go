@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/web"
 )
 
 const (
@@ -64,6 +65,7 @@ func (a *App) startStartupServer(context.Context) error {
 func (a *App) startupRoutes() http.Handler {
 	mux := a.healthRoutes()
 	mux.Handle("/", gateway.Starting())
+	mux.Handle("/statuswire.js", web.Handler()) // a page does not repeat a failed download
 	return httpapi.RelativeRedirects(mux)
 }
 

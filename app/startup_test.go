@@ -80,6 +80,7 @@ func testWaitingForCluster(t *testing.T, metrics string) {
 		"/readyz":                     {503, "waiting"},
 		"/":                           {503, "the server is starting: try again"},
 		"/ws":                         {503, "the server is starting: try again"},
+		"/statuswire.js":              {200, "statuswire-run"},
 		"/v1/conversations/c1/events": {503, `"err_code":20030`},
 	} {
 		resp, body := get(t, "http://"+http1+path)

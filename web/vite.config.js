@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { minify } from "terser";
 import { defineConfig } from "vite";
@@ -8,6 +9,15 @@ const compactStyles = {
   transform: (code, id) => (id.endsWith("/element/styles.ts") ? code.replace(/(?<=const css = `)[^`]+/, (css) => css.replace(/\s*([{};,>])\s*|(:) /g, "$1$2")) : undefined),
 };
 
+const repeatableImport = readFileSync(new URL("repeatable-import.js", import.meta.url), "utf8").replace("export ", "");
+
+/** The script's parts come from the server, which may be restarting. An application's bundler loads them its own way. */
+const repeatableImports = {
+  name: "repeatable-imports",
+  applyToEnvironment: ({ name }) => name === "script",
+  renderChunk: (code, { dynamicImports }) => (dynamicImports.length > 0 ? `${code.replaceAll("import(", "repeatableImport(")}\n${repeatableImport}` : undefined),
+};
+
 const noFrames = fileURLToPath(new URL("src/no-frames.ts", import.meta.url));
 
 /** /statuswire.js has a size limit, and Terser finds more to save after Vite's own minifier. */
@@ -15,7 +25,7 @@ const compactScript = {
   name: "compact-script",
   resolveId: { order: "pre", handler: (id) => (id.endsWith("/devtools/frames.ts") ? noFrames : undefined) },
   async generateBundle(_, { "statuswire.js": script }) {
-    if (script) script.code = (await minify(script.code, { module: true, compress: { hoist_funs: true, reduce_funcs: false } })).code;
+    if (script) script.code = (await minify(script.code, { module: true, format: { ascii_only: true }, compress: { hoist_funs: true, reduce_funcs: false } })).code;
   },
 };
 
@@ -41,7 +51,7 @@ const useScript = {
 // Content-Security-Policy: nothing inline, nothing from elsewhere.
 export default defineConfig({
   base: "./",
-  plugins: [compactStyles, compactScript, useScript],
+  plugins: [compactStyles, repeatableImports, compactScript, useScript],
   resolve: { tsconfigPaths: true }, // @statuswire/client is the one beside it, from its sources
   build: {
     outDir: "dist", // public/.gitkeep goes with it, so that the folder stays

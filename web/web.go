@@ -27,6 +27,11 @@ const pageDir = "dist"
 // holds no secret, and it must run on a page whose origin is not allowed in order to say so.
 const scriptPath = "/statuswire.js"
 
+// scriptCaching lets a page start from the browser's copy while the server restarts. max-age delays
+// an upgrade, so it is short. stale-while-revalidate alone would serve only one page behind a proxy,
+// because Chromium then replaces the copy with the proxy's 502.
+const scriptCaching = "private, max-age=60, stale-while-revalidate=604800"
+
 // onDemandPaths are the modules that the script loads on demand. Their names have no hash, so a page
 // that was opened before an upgrade still finds them.
 var onDemandPaths = []string{"/statuswire-markdown-parser.js", "/statuswire-log-bar.js", "/statuswire-log-tools.js"}
@@ -71,7 +76,8 @@ func Built() bool {
 
 // Handler serves the page at /, the page of a read-only link at /share, their files, and
 // /statuswire.js for other pages. Files with a hash in their name are cached
-// for a year; all others are revalidated on each request. It accepts only GET and HEAD, and is
+// for a year, and /statuswire.js for a minute; all others are revalidated on each request.
+// It accepts only GET and HEAD, and is
 // safe for concurrent use.
 func Handler() http.Handler {
 	if !Built() {
@@ -95,12 +101,13 @@ func newHandler(page fs.FS) http.Handler {
 	}
 	for _, module := range append([]string{scriptPath}, onDemandPaths...) {
 		// The pages load the modules from /assets/, because a proxy may pass only /share and /assets/.
-		// They are revalidated there too.
+		// There they are always revalidated, because they must match the pages.
 		if file, ok := site[module]; ok {
 			site["/assets"+module] = file
 		}
 		site.Publish(module)
 	}
+	site.SetCaching(scriptPath, scriptCaching)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		site.Serve(w, r, r.URL.Path, contentSecurityPolicy(r.Host), "not found; the page is at /")
 	})

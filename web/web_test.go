@@ -204,7 +204,8 @@ func TestScriptIsSmallAndOpenToOtherOrigins(t *testing.T) {
 	if err != nil || res.StatusCode != http.StatusOK || len(body) > maxGzippedBytes {
 		t.Errorf("status %d, %d bytes, error %v; want 200 and at most %d bytes", res.StatusCode, len(body), err, maxGzippedBytes)
 	}
-	for name, want := range map[string]string{"Access-Control-Allow-Origin": "*", "Cross-Origin-Resource-Policy": "cross-origin", "Cache-Control": "no-cache"} {
+	for name, want := range map[string]string{"Access-Control-Allow-Origin": "*", "Cross-Origin-Resource-Policy": "cross-origin",
+		"Cache-Control": "private, max-age=60, stale-while-revalidate=604800"} {
 		if got := res.Header.Get(name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}

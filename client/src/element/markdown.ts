@@ -3,6 +3,7 @@
 import { make } from "./dom.ts";
 import { fill, type Labels } from "./labels.ts";
 import { setUrl, webUrlOf } from "./links.ts";
+import { untilLoaded } from "./loading.ts";
 import type { MakeLink } from "./markdown-dom.ts";
 import { extendStyles } from "./styles.ts";
 import { logNames } from "./text.ts";
@@ -10,12 +11,13 @@ import { logNames } from "./text.ts";
 /** The whole text is parsed again after each change. */
 const maxCharacters = 50_000;
 let drawMarkdown: ((box: Element, text: string, makeLink: MakeLink) => void) | undefined;
+let parser: Promise<{ draw: typeof drawMarkdown; styles: string }> | undefined;
 
-/** If the parser cannot be loaded, text stays plain. */
+/** Until the parser has loaded, text stays plain. */
 export async function loadMarkdown(content: Element): Promise<void> {
-  const loaded = await import("./markdown-parser.ts").catch(() => undefined);
-  drawMarkdown = loaded?.draw;
-  extendStyles(content.ownerDocument, loaded?.styles ?? "");
+  const loaded = await (parser ??= untilLoaded(() => import("./markdown-parser.ts")));
+  drawMarkdown = loaded.draw;
+  extendStyles(content.ownerDocument, loaded.styles);
 }
 
 export const canShowMarkdown = (name: string, text: string): boolean =>

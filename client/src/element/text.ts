@@ -4,6 +4,7 @@
 import { entryOf, type Run, shownAttempt } from "../runs/run.ts";
 import { arrange, keepKeys, make, makeButton, setNames, setText } from "./dom.ts";
 import { type AllLabels, fill } from "./labels.ts";
+import { untilLoaded } from "./loading.ts";
 import type { LogBar } from "./log-bar.ts";
 import type { Log } from "./log-tools.ts";
 import { RowView } from "./row-view.ts";
@@ -20,7 +21,7 @@ const rowsBelow = 3_000;
 /** So many rows are drawn on each side of a match. */
 const rowsAround = 300;
 export const logNames = /^(output|logs?|stdout|stderr)$/;
-let barModule: Promise<{ LogBar: typeof LogBar } | undefined> | undefined;
+let barModule: Promise<{ LogBar: typeof LogBar }> | undefined;
 
 export class PartView implements Log {
   readonly element: HTMLElement;
@@ -38,6 +39,8 @@ export class PartView implements Log {
   #omitted = 0;
   /** The callers of `whole`. */
   readonly #waiting: (() => void)[] = [];
+  /** What the bar draws once its module has loaded. */
+  #barRun: Run | undefined;
   #bar: LogBar | undefined;
   #rows = new Map<number, RowView>();
   #first = 0;
@@ -121,14 +124,19 @@ export class PartView implements Log {
     this.#keepEnd();
   }
 
-  /** If the module cannot be loaded, the log has no controls. */
-  async #drawBar(run: Run): Promise<void> {
-    const loaded = await (barModule ??= import("./log-bar.ts").catch(() => undefined));
-    if (loaded && !this.#bar) {
+  /** Until the module has loaded, the log has no controls. */
+  async #drawBar(newest: Run): Promise<void> {
+    const isWaiting = this.#barRun;
+    this.#barRun = newest;
+    if (isWaiting) return;
+    const loaded = await (barModule ??= untilLoaded(() => import("./log-bar.ts")));
+    const run = this.#barRun;
+    this.#barRun = undefined;
+    if (!this.#bar) {
       this.#bar = new loaded.LogBar(this, run, this.#labels, { make, makeButton, keepKeys, fill, shownAttempt });
       this.redraw();
     }
-    this.#bar?.draw(run, !this.#omitted);
+    this.#bar.draw(run, !this.#omitted);
   }
 
   /** All loaded text is parsed, because a line's number depends on the codes before it. */

@@ -25,8 +25,8 @@ type file struct {
 	gzipped     func() []byte // compresses on first use; returns nil if that saves nothing
 	contentType string
 	etag        string // weak: both encodings share it
-	immutable   bool
-	public      bool // pages of any origin may load it
+	caching     string // the Cache-Control header
+	public      bool   // pages of any origin may load it
 }
 
 // Site holds files by URL path. It is safe for concurrent use once it is filled.
@@ -60,9 +60,17 @@ func (s Site) Publish(urlPath string) {
 	}
 }
 
+// SetCaching replaces the Cache-Control header of the file at urlPath, if the site has it.
+func (s Site) SetCaching(urlPath, cacheControl string) {
+	if f, ok := s[urlPath]; ok {
+		f.caching = cacheControl
+		s[urlPath] = f
+	}
+}
+
 // Serve replies to a GET or HEAD request with the file at urlPath, or with 404 and the text
 // notFound. Files that were built into /assets/ have a hash in their name and are cached for a year; all
-// others are revalidated each time. The policy is the Content-Security-Policy.
+// others are by default revalidated each time. The policy is the Content-Security-Policy.
 func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, notFound string) {
 	setSecurityHeaders(w.Header(), policy)
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -80,7 +88,7 @@ func (s Site) Serve(w http.ResponseWriter, r *http.Request, urlPath, policy, not
 	}
 	w.Header().Set("Content-Type", f.contentType)
 	w.Header().Set("ETag", f.etag)
-	w.Header().Set("Cache-Control", f.cacheControl())
+	w.Header().Set("Cache-Control", f.caching)
 	w.Header().Set("Vary", "Accept-Encoding")
 	body := f.body
 	if acceptsGzip(r) && f.gzipped() != nil {
@@ -97,7 +105,7 @@ func newFile(name string, body []byte) file {
 		gzipped:     sync.OnceValue(func() []byte { return compress(body) }),
 		contentType: contentType(name),
 		etag:        `W/"` + hex.EncodeToString(sum[:8]) + `"`,
-		immutable:   strings.HasPrefix(name, "assets/"),
+		caching:     cachingOf(name),
 	}
 }
 
@@ -149,8 +157,8 @@ func acceptsGzip(r *http.Request) bool {
 	return false
 }
 
-func (f file) cacheControl() string {
-	if f.immutable {
+func cachingOf(name string) string {
+	if strings.HasPrefix(name, "assets/") {
 		return "public, max-age=31536000, immutable"
 	}
 	return "no-cache"

@@ -133,7 +133,11 @@ function say(agent, words) {
   return agent.runAgent();
 }
 
-const lineOf = (message) => (message.role === "tool" ? "[result]" : message.toolCalls ? "[call]" : message.role === "activity" ? "[activity]" : message.content);
+function lineOf(message) {
+  if (message.role === "tool") return "[result]";
+  if (message.toolCalls) return "[call]";
+  return message.role === "activity" ? "[activity]" : message.content;
+}
 const shown = ({ messages }) => messages.map(lineOf).join("|");
 const sees = (tab, expected) => eventually(() => shown(tab) === expected, () => `${expected}; there is ${shown(tab)}`);
 

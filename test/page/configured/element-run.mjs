@@ -188,7 +188,7 @@ describe("the element", { concurrency: 2 }, () => {
   test("text stays plain if the Markdown parser cannot be loaded", async (t) => {
     const { tag, start } = await host.team();
     await (await start("r")).append("answer", "**bold**");
-    const page = await open(t, tag('run="r" markdown'), { before: (opened) => opened.route("**/*markdown-parser.js", (route) => route.abort()) });
+    const page = await open(t, tag('run="r" markdown'), { before: (opened) => opened.route("**/*markdown-parser.js*", (route) => route.abort()) });
     await shows(page.locator(".text"), /^\*\*bold\*\*$/);
   });
 
