@@ -347,7 +347,8 @@ describe("the element", { concurrency: 2 }, () => {
     await worker.append("answer", "before");
     await worker.ask("q", "Go?", ["Go"]);
     const { page, card, events } = await open(t, tag('run="r"'), own);
-    await button(page, "Go").focus();
+    // A restart can be over before a new button takes keys.
+    await button(page, "Go").and(page.locator('[aria-disabled="false"]')).focus();
     await own.server.kill();
     await shows(notice(page), /^Not connected. Trying again…/);
     await page.locator('[aria-disabled="true"]:focus').press("Enter");
