@@ -5,17 +5,35 @@ import "github.com/nats-io/nats-server/v2/server"
 // Alive reports whether the client is still connected to the server with the given ID. That
 // must be the running server, because client IDs start again after a restart.
 func (e *Engine) Alive(serverID string, clientID uint64) bool {
-	srv := e.running()
-	return srv != nil && srv.ID() == serverID && srv.GetClient(clientID) != nil
+	srv := e.serverWithID(serverID)
+	return srv != nil && srv.GetClient(clientID) != nil
 }
 
 // Disconnect closes a client's connection, whether or not it has logged in. It does nothing if
 // the client or its server is gone.
 func (e *Engine) Disconnect(serverID string, clientID uint64) {
-	if srv := e.running(); srv != nil && srv.ID() == serverID {
+	if srv := e.serverWithID(serverID); srv != nil {
 		// An error means that the client has already disconnected.
 		_ = srv.DisconnectClientByID(clientID)
 	}
+}
+
+// RetryLogin ends a login that waits for the auth callout, with an error after which NATS clients
+// keep reconnecting.
+func (e *Engine) RetryLogin(serverID string, clientID uint64) {
+	if srv := e.serverWithID(serverID); srv != nil {
+		retryLogin(srv, clientID)
+	}
+}
+
+// serverWithID returns the current server if it has the ID, or nil. Clients can log in before a
+// restart is complete.
+func (e *Engine) serverWithID(id string) *server.Server {
+	srv, err := e.dialableServer()
+	if err != nil || srv.ID() != id {
+		return nil
+	}
+	return srv
 }
 
 // FarBehind reports whether more than half of max_pending is waiting for a client. With

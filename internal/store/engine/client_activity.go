@@ -23,8 +23,8 @@ func canObserveClients() bool { return publishedField.Type == reflect.TypeFor[in
 // ActivityOf returns nil if the client is gone, or cannot be observed. It uses a private counter,
 // because Connz copies the list of all clients, and forgets closed ones (nats-server 2.15.3).
 func (e *Engine) ActivityOf(serverID string, clientID uint64) *ClientActivity {
-	srv := e.running()
-	if srv == nil || srv.ID() != serverID {
+	srv := e.serverWithID(serverID)
+	if srv == nil {
 		return nil
 	}
 	client := srv.GetClient(clientID)

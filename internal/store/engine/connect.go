@@ -80,12 +80,9 @@ func (e *Engine) withConn(component natsconf.Component, do func(*nats.Conn) erro
 // trackConn records a connection for Stop to close. It returns false if Stop was already
 // called.
 func (e *Engine) trackConn(nc *nats.Conn) bool {
-	e.mu.Lock()
-	closed := slices.Clone(e.conns)
-	e.mu.Unlock()
 	// Call IsClosed without mu: a reconnecting connection holds its own lock while it takes mu
 	// to get the server.
-	closed = slices.DeleteFunc(closed, func(old *nats.Conn) bool { return !old.IsClosed() })
+	closed := slices.DeleteFunc(e.trackedConns(), func(old *nats.Conn) bool { return !old.IsClosed() })
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -94,6 +91,12 @@ func (e *Engine) trackConn(nc *nats.Conn) bool {
 	}
 	e.conns = append(slices.DeleteFunc(e.conns, func(old *nats.Conn) bool { return slices.Contains(closed, old) }), nc)
 	return true
+}
+
+func (e *Engine) trackedConns() []*nats.Conn {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.Clone(e.conns)
 }
 
 // currentServer dials whichever server is running, so that the components' connections survive

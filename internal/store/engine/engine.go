@@ -51,9 +51,10 @@ type Engine struct {
 	knownStreams  []stream              // recorded by createStreams
 	conns         []*nats.Conn          // returned by Connect, closed by Stop
 
-	waitingFor atomic.Pointer[string]       // see Waits
-	replicas   atomic.Pointer[replicaWatch] // nil unless this is a data node of a cluster
-	tasks      lifecycle.Group              // canceled when Stop begins
+	submissions atomic.Pointer[nats.Conn]    // returned by ConnectSubmissions
+	waitingFor  atomic.Pointer[string]       // see Waits
+	replicas    atomic.Pointer[replicaWatch] // nil unless this is a data node of a cluster
+	tasks       lifecycle.Group              // canceled when Stop begins
 
 	errorLogged chan struct{} // signalled when the server has logged an error
 	stopped     chan struct{} // closed when Stop has finished

@@ -10,10 +10,19 @@ func (e *Engine) LeadsStatus() bool {
 
 // HasSubscriber reports whether any node subscribes to the subject in account STATUS.
 func (e *Engine) HasSubscriber(subject string) bool {
+	return e.hasSubscriber(natsconf.AccountStatus, subject)
+}
+
+// HasStateSubscriber is like HasSubscriber, for account STATE.
+func (e *Engine) HasStateSubscriber(subject string) bool {
+	return e.hasSubscriber(natsconf.AccountState, subject)
+}
+
+func (e *Engine) hasSubscriber(accountName, subject string) bool {
 	srv := e.running()
 	if srv == nil {
 		return false
 	}
-	account, err := srv.LookupAccount(natsconf.AccountStatus)
+	account, err := srv.LookupAccount(accountName)
 	return err == nil && account.SubscriptionInterest(subject)
 }

@@ -71,11 +71,10 @@ func (e *Engine) start(ctx context.Context) error {
 	if err := e.awaitUniqueName(ctx); err != nil {
 		return err
 	}
-	srv, err := e.boot(ctx)
+	srv, err := e.boot(ctx, e.opts.OnBoot)
 	if err != nil {
 		return err
 	}
-	e.opts.OnBoot()
 	if err := e.whileLoading(ctx, func(ctx context.Context) error { return e.join(ctx, srv, firstStart) }); err != nil {
 		return err
 	}
@@ -83,8 +82,9 @@ func (e *Engine) start(ctx context.Context) error {
 	return nil
 }
 
-// boot starts a server and returns it once it accepts connections.
-func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
+// boot starts a server and returns it once it accepts connections. It calls prepare before the
+// listeners open.
+func (e *Engine) boot(ctx context.Context, prepare func()) (*server.Server, error) {
 	if err := e.storeDir().CheckFiles(ctx, e.reportStoreError); err != nil {
 		return nil, err
 	}
@@ -105,6 +105,7 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 		return nil, err
 	}
 	load.srv = srv
+	log.gate = newGate(srv, options, prepare)
 	srv.SetLoggerV2(log, e.conf.Server.Debug, false, false)
 	booted, ok := e.launch(srv, log)
 	if !ok {
@@ -116,6 +117,7 @@ func (e *Engine) boot(ctx context.Context) (*server.Server, error) {
 	if err := load.check(); err != nil {
 		return nil, err
 	}
+	log.gate.prepare() // in case another version of nats-server has not triggered it
 	e.recordPorts(srv)
 	return srv, e.withConn(natsconf.ComponentWarmup, func(nc *nats.Conn) error {
 		return warmup.Accounts(nc, natsconf.WarmupAccounts()...)

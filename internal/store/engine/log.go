@@ -19,6 +19,7 @@ type serverLog struct {
 	logger      *slog.Logger
 	errorLogged chan<- struct{}
 	load        *loadWatch
+	gate        *gate
 
 	mu              sync.Mutex // guards the fields below
 	firstFatal      error
@@ -83,6 +84,7 @@ func (l *serverLog) Fatalf(format string, args ...any) {
 }
 
 func (l *serverLog) Errorf(format string, args ...any) {
+	l.gate.onError(fmt.Sprintf(format, args...))
 	l.log(slog.LevelError, format, args)
 }
 
@@ -92,6 +94,7 @@ func (l *serverLog) Warnf(format string, args ...any) {
 
 func (l *serverLog) Noticef(format string, args ...any) {
 	l.load.onNotice(format)
+	l.gate.onNotice(format)
 	l.log(slog.LevelDebug, format, args)
 }
 
@@ -99,8 +102,8 @@ func (l *serverLog) Debugf(format string, args ...any) {
 	l.log(slog.LevelDebug, format, args)
 }
 
-// Tracef discards the line, because traces contain client data, including tokens.
-func (l *serverLog) Tracef(string, ...any) {}
+// Tracef logs nothing, because traces contain client data, including tokens.
+func (l *serverLog) Tracef(format string, args ...any) { l.gate.onTrace(format, args) }
 
 func (l *serverLog) log(level slog.Level, format string, args []any) {
 	level, text := sanitizeLine(level, fmt.Sprintf(format, args...))
@@ -140,11 +143,15 @@ const kindConnection = "NATS server connection"
 //
 //   - The two lines of a denied login are routine and already audited, so they are lowered to
 //     Debug.
+//   - The error that retryLogin provokes is replaced with its meaning.
 //   - Other errors caused by a single client are capped at Warn.
 //   - A connection that is closed as a slow consumer has lost messages, so that is raised to Warn.
 //   - The input quoted by a parser error is removed, because it may contain a token.
 func sanitizeLine(level slog.Level, text string) (slog.Level, string) {
 	text, _, _ = strings.Cut(text, ": proto=")
+	if client, _, isRetried := strings.Cut(text, retriedLoginLine); isRetried {
+		return slog.LevelInfo, client + " - cannot decide the login at the moment; the client should try again"
+	}
 	isClient := strings.Contains(text, " - cid:")
 	switch {
 	case isClient && strings.Contains(text, " - authentication error"), strings.HasPrefix(text, "Auth callout "):

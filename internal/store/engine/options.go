@@ -64,8 +64,8 @@ type Options struct {
 	// ReadyTimeout limits Start on a standalone server. A cluster node waits for its peers
 	// indefinitely. Default 30 s.
 	ReadyTimeout time.Duration
-	// OnBoot is called once by Start, when Connect works but the streams do not exist yet. In a
-	// cluster that phase can be long. Optional.
+	// OnBoot is called once by Start, when Connect works but the listeners are not open and the
+	// streams do not exist yet. Optional.
 	OnBoot func()
 	// Logger receives the server's warnings and errors, and its notices at Debug level.
 	// Default: discard.

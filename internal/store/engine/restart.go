@@ -22,6 +22,8 @@ const (
 	// shutdownTimeout limits the shutdown during a restart, which flushes to a disk that may
 	// hang.
 	shutdownTimeout = 30 * time.Second
+	// disconnectTimeout limits the wait for the last statuses of a server that may be stuck.
+	disconnectTimeout = 2 * time.Second
 	// reconnectTimeout limits the wait for the components' connections to reconnect.
 	reconnectTimeout      = 5 * time.Second
 	reconnectPollInterval = 10 * time.Millisecond
@@ -37,7 +39,7 @@ const (
 // watchdog.ErrStuck means that the old server has not stopped; any other means that no server
 // is running. In both cases Restart may be called again.
 func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
-	before, err := e.beginRestart()
+	before, err := e.beginRestart(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +49,7 @@ func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 	if watch := e.replicas.Load(); watch != nil {
 		watch.Reset()
 	}
-	_, err = e.boot(ctx)
+	_, err = e.boot(ctx, func() { e.reconnectSubmissions(ctx) })
 	if err == nil && !e.conf.Clustered() {
 		err = e.createStreams(ctx)
 	}
@@ -61,7 +63,7 @@ func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 		return nil, fmt.Errorf("cannot restart the NATS server: %w", err)
 	}
 	e.writeMarkers() // the directory may have been emptied
-	e.awaitReconnects(ctx)
+	e.awaitReconnects(ctx, e.trackedConns())
 	if !e.setState(stateRunning) {
 		return nil, ErrNotRunning // Stop was called concurrently
 	}
@@ -69,7 +71,7 @@ func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 }
 
 // beginRestart starts shutting down the server, and returns the streams that it had.
-func (e *Engine) beginRestart() ([]stream, error) {
+func (e *Engine) beginRestart(ctx context.Context) ([]stream, error) {
 	e.mu.Lock()
 	if e.state != stateRunning && e.state != stateDown {
 		e.mu.Unlock()
@@ -78,6 +80,9 @@ func (e *Engine) beginRestart() ([]stream, error) {
 	e.state = stateDown
 	before := e.knownStreams
 	e.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, disconnectTimeout)
+	defer cancel()
+	e.DisconnectPublishers(ctx)
 	e.shutdownServer()
 	return before, nil
 }
@@ -101,16 +106,13 @@ func (e *Engine) awaitShutdown(ctx context.Context) error {
 
 // awaitReconnects waits for the components to reconnect, so that they are all available to
 // services.
-func (e *Engine) awaitReconnects(ctx context.Context) {
+func (e *Engine) awaitReconnects(ctx context.Context, conns []*nats.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
 	defer cancel()
 	srv, err := e.dialableServer()
 	if err != nil {
 		return
 	}
-	e.mu.Lock()
-	conns := slices.Clone(e.conns)
-	e.mu.Unlock()
 	tick := time.NewTicker(reconnectPollInterval)
 	defer tick.Stop()
 	for {
@@ -142,10 +144,7 @@ func (e *Engine) Down() bool {
 // HangUp closes the connections returned by Connect. Call it when no server will run again, so
 // that stopping components do not wait for replies.
 func (e *Engine) HangUp() {
-	e.mu.Lock()
-	conns := slices.Clone(e.conns)
-	e.mu.Unlock()
-	for _, nc := range conns {
+	for _, nc := range e.trackedConns() {
 		nc.Close()
 	}
 }
