@@ -103,7 +103,7 @@ func (s *Service) handle(ctx context.Context, j job) {
 		c, err = s.peek(token)
 	}
 	if err == nil && s.isKeyLogin(c.key(), c.Request.Connect.Nkey) {
-		if _, keyErr := s.authenticateKey(c.keyLogin()); keyErr != nil {
+		if _, keyErr := s.authenticateKey(ctx, c.keyLogin()); keyErr != nil {
 			s.rejectKeyLogin(j, c, keyErr)
 			return
 		}
@@ -190,15 +190,30 @@ func (s *Service) handleTokenLogin(ctx context.Context, j job, req *jwt.Authoriz
 	s.notifyDecision(v)
 }
 
-// deny sets the denial in v from err and stores it for the gateway.
+// deny sets the denial in v from err and stores it for the gateway. Call it before responding.
 func (s *Service) deny(v *Verdict, err error) {
 	d, cause := denialOf(err)
 	d.User = cmp.Or(v.User, d.User)
 	v.Denial = &d
 	v.Cause = cause
+	if !d.Final {
+		s.retryLogin(v.Key)
+	}
 	s.deps.Sessions.Deny(v.Key, v.Denial)
 	s.opts.Logger.Debug("authorization denied", "client", v.Key.ClientID, "address", v.Address,
 		"user", string(v.User), "cause", string(cause), "error", err)
+}
+
+// retryLogin tells a client of nats-server's own listeners to try again. nats-server would report the
+// denial as "Authorization Violation", and NATS clients stop reconnecting after two of those.
+func (s *Service) retryLogin(client session.Key) {
+	_, isFromGateway := s.deps.Sessions.Ask(client)
+	if isFromGateway || s.deps.Named == nil {
+		return
+	}
+	if retrier, ok := s.deps.Named.Connections.(session.Retrier); ok {
+		retrier.RetryLogin(client.ServerID, client.ClientID)
+	}
 }
 
 // recordDecision updates the counters. It is called before the response is sent, so that Stats

@@ -82,9 +82,12 @@ func keyLoginOf(req *jwt.AuthorizationRequestClaims) keyLogin {
 //
 // The lookup comes first, so that unknown keys cost no signature check. The timing may reveal
 // whether a public key is known, which is not a secret.
-func (s *Service) authenticateKey(k keyLogin) (keyring.Key, error) {
+func (s *Service) authenticateKey(ctx context.Context, k keyLogin) (keyring.Key, error) {
 	if s.deps.Named == nil {
 		return keyring.Key{}, errUnknownKey
+	}
+	if err := s.deps.Named.Keyring.Current(ctx); err != nil { // a stale keyring may lack a new key
+		return keyring.Key{}, fmt.Errorf("%w: %w", errVerifier, err)
 	}
 	key, ok := s.deps.Named.Keyring.ByPublic(k.public)
 	if !ok {
@@ -118,10 +121,7 @@ func hasValidSignature(k keyLogin) bool {
 // decideKey authorizes a named key login and returns the key and its user JWT.
 func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestClaims) (keyring.Key, string, error) {
 	k := keyLoginOf(req)
-	if err := s.deps.Named.Keyring.Current(ctx); err != nil {
-		return keyring.Key{}, "", fmt.Errorf("%w: %w", errVerifier, err)
-	}
-	key, err := s.authenticateKey(k)
+	key, err := s.authenticateKey(ctx, k)
 	if err != nil {
 		return keyring.Key{}, "", err
 	}
