@@ -125,6 +125,7 @@ type App struct {
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout
 	callout           *authcallout.Service                  // nil with Options.ExternalCallout
 	calloutObserver   *authcallout.Witness                  // set only with Options.ExternalCallout
+	submissions       submissions
 	intake            *intake.Service
 	publishAPI        *publishapi.API
 	runs              *runs.Service
@@ -215,7 +216,7 @@ func New(opts Options) (*App, error) {
 	engineOpts.ExternalCallout = opts.ExternalCallout
 	engineOpts.ExternalNATS = opts.ExternalNATS.Enabled()
 	engineOpts.Webhooks = len(opts.Webhooks) > 0
-	engineOpts.OnBoot = a.rejectStatuses
+	engineOpts.OnBoot = func() { a.submissions.err = a.openEntrance() }
 	engineOpts.LineBytes = calloutconn.MaxConnectLineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
 		engineOpts.StoreDir = datadir.DefaultStore(opts.DataDir)
@@ -268,7 +269,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"audit", a.startAudit},
 		{"read-only links", a.startLinks},
 		{"watcher of native WebSocket clients", a.startNativeWatcher},
-		{"callout", a.startCallout},
+		{"callout", a.createCallout},
 		{"fan-out", a.startFanout},
 		{"presence", a.startPresence},
 		{"broadcaster", a.startIntake},
@@ -276,6 +277,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"publish API", a.startPublishAPI},
 		{"service for keys that act for users", a.startActing},
 		{"edge", a.startEdge},
+		{"logins", a.startLogins},
 		{"checkpoint store", a.startCheckpoints},
 		{"gateway", a.startGateway},
 		{"admin", a.startAdmin},
@@ -346,8 +348,12 @@ func (a *App) stopComponents(ctx context.Context) error {
 }
 
 func (a *App) startEngine(ctx context.Context) error {
+	a.steps.add("log the statuses that waited for the start", a.submissions.logLosses)
 	if err := a.steps.start(ctx, a.engine, "stop the NATS server"); err != nil {
 		return err
+	}
+	if a.submissions.err != nil {
+		return a.submissions.err
 	}
 	if a.opts.Engine.NoListener {
 		return nil
@@ -415,9 +421,8 @@ func (a *App) startIntake(ctx context.Context) error {
 		//lint:ignore SA1019 deprecated only for other modules
 		Undelivered: own.Undelivered, Tracer: own.Tracer,
 	}
-	if opts.Submissions, err = a.connect(natsconf.ComponentBroadcaster); err != nil {
-		return err
-	}
+	opts.Submissions = a.submissions.conn
+	opts.Entrance = a.submissions.entrance
 	opts.Logger = a.log
 	opts.Storable = a.storageCheck(engine.StreamStatus)
 	nodes := a.newRunNodes()
@@ -427,14 +432,20 @@ func (a *App) startIntake(ctx context.Context) error {
 	deps := intake.Deps{Directory: a.directory, Runs: a.runs, Senders: a.keyGuard, Delays: nodes.delays, SubjectsShowAccount: a.subjectsShowAccount()}
 	opts.OnRejected = a.recordRejection
 	opts.BatchSubject = a.batchSubject
+	opts.Outage = a.outageCheck()
+	opts.DirectoryWait = directoryWait
+	opts.AwaitStored = a.runs.AwaitEarlierWrites
 	a.startFlowControl(&opts)
-	a.startup.stopRejecting()
 	if a.intake, err = intake.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err
 	}
 	a.intakeUp.Store(true)
 	a.serveDiscards()
-	return a.steps.start(ctx, a.intake, "drain the broadcaster")
+	if err := a.steps.start(ctx, a.intake, "drain the broadcaster"); err != nil {
+		return err
+	}
+	a.addServiceStopSteps()
+	return nil
 }
 
 func (a *App) startAdmin(ctx context.Context) error {

@@ -43,8 +43,14 @@ func (c *congestion) options() (opts app.Options) {
 func (c *congestion) begin(t *testing.T, s runsServer, nc *nats.Conn, conversation string) {
 	t.Helper()
 	c.undelivered.Store(1 << 20)
+	published := 0
 	testkit.Eventually(t, "statuses wait", func() bool {
-		publishMany(t, nc, 20, "status."+conversation+".info", "", `{"text":"x"}`)
+		n := 20
+		if published >= 600 { // the metric is cached, and tests read only the first 1,000 statuses
+			n = 1
+		}
+		published += n
+		publishMany(t, nc, n, "status."+conversation+".info", "", `{"text":"x"}`)
 		return metric(t, s.app, "statuswire_publishes_waiting") > 0
 	})
 }
@@ -123,6 +129,7 @@ func startEdgeNode(t *testing.T, opts app.Options) (s runsServer) {
 	alice, err := identity.Issue(secret, "alice", time.Hour, time.Now())
 	testkit.Must(t, err)
 	s.service, s.alice = s.public(s.operator.withNewKey(t, "worker", "service").token), s.public(alice)
+	s.service.want(t, "GET /c/runs/none", "", 404, "") // waits for an owner, as statuses would
 	return s
 }
 

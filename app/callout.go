@@ -9,9 +9,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-func (a *App) startCallout(ctx context.Context) error {
+// createCallout creates the callout, which decides no login before startLogins.
+func (a *App) createCallout(context.Context) error {
 	if a.opts.ExternalCallout {
-		return a.startCalloutObserver(ctx)
+		return nil
 	}
 	tokens := a.opts.Token.OrSharedSecret(a.keys.TokenSecret)
 	tokens.Logger = a.log
@@ -50,7 +51,17 @@ func (a *App) startCallout(ctx context.Context) error {
 		return err
 	}
 	a.calloutUp.Store(true)
-	return a.steps.start(ctx, a.callout, "drain the callout")
+	a.steps.add("drain the callout", a.callout.Stop)
+	return nil
+}
+
+// startLogins follows the components that serve named keys and native WebSocket clients. Only the
+// running intake can discard the waiting statuses of a revoked key.
+func (a *App) startLogins(ctx context.Context) error {
+	if a.opts.ExternalCallout {
+		return a.startCalloutObserver(ctx)
+	}
+	return a.callout.Start(ctx)
 }
 
 // startCalloutObserver starts observing the decisions of an external auth callout.

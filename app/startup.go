@@ -8,13 +8,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/gateway"
-	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
-	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/web"
 )
@@ -27,12 +23,11 @@ const (
 	quickStopTimeout = time.Second
 )
 
-// startupServer tells clients and publishers that the server is still starting. In a cluster,
+// startupServer tells HTTP clients that the server is still starting. In a cluster,
 // startup lasts until enough other nodes are up.
 type startupServer struct {
-	listener   httpconn.ReusableListener // the HTTP listener, later taken over by startHTTP
-	stop       func(context.Context) error
-	rejectConn *nats.Conn // rejects statuses during startup; may be nil
+	listener httpconn.ReusableListener // the HTTP listener, later taken over by startHTTP
+	stop     func(context.Context) error
 }
 
 // startStartupServer opens the HTTP listener and starts responding to health checks.
@@ -83,29 +78,5 @@ func stopQuickly(stop func(context.Context) error) func(context.Context) error {
 		defer cancel()
 		_ = stop(ctx)
 		return nil
-	}
-}
-
-// rejectStatuses tells services, which may connect to any node of a cluster, that this node
-// does not accept statuses yet. A single node starts fast enough for the clients' retries to
-// cover it.
-func (a *App) rejectStatuses() {
-	if !a.engine.Clustered() {
-		return
-	}
-	nc, err := a.engine.Connect(natsconf.ComponentBroadcaster)
-	if err == nil {
-		a.startup.rejectConn = nc
-		err = intake.RefuseAll(nc, a.engine.Node(), func() string { return "this server is " + a.readiness.NotServingReason() })
-	}
-	if err != nil {
-		a.log.Warn("cannot reject statuses during startup; publishers get no reply until the server is ready", "error", err)
-	}
-}
-
-// stopRejecting undoes rejectStatuses so that the intake can start.
-func (s *startupServer) stopRejecting() {
-	if s.rejectConn != nil {
-		s.rejectConn.Close()
 	}
 }

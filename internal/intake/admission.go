@@ -16,6 +16,7 @@ const waitingOverhead = 192
 // guarded by receiver.mu.
 type admission struct {
 	backlog                   flow.Backlog[waitingSubmission]
+	waitingRequests           int // entries of the backlog with a reply subject
 	conversations, publishers flow.Meter
 
 	wake    chan struct{} // signaled when the backlog gets its first entry, or the receiver is closed
@@ -43,6 +44,14 @@ func (w *waitingSubmission) raw() rawSubmission {
 // admit reports whether r may be dispatched now. Otherwise r has been added to the backlog,
 // rejected or dropped.
 func (in *receiver) admit(r *rawSubmission) bool {
+	if in.stopping && r.canReply() {
+		in.service.reject(r, errStopping)
+		return false
+	}
+	in.detectOutageLocked(r)
+	if in.outage.cause != nil {
+		return in.admitDuringOutageLocked(r)
+	}
 	if in.backlog.Len() == 0 && in.service.window.Open() {
 		return true
 	}
@@ -104,10 +113,20 @@ func (in *receiver) addToBacklog(r *rawSubmission, isLight bool, now time.Time) 
 		Arrived: now,
 		Light:   isLight,
 	})
+	if r.canReply() {
+		in.waitingRequests++
+	}
 	if in.backlog.Len() == 1 {
 		pause.Wake(in.wake)
 	}
 	in.backlogChanged()
+}
+
+// countRemovalLocked is called for each entry that leaves the backlog.
+func (in *receiver) countRemovalLocked(w *waitingSubmission) {
+	if w.replyEnd > 0 {
+		in.waitingRequests--
+	}
 }
 
 func (in *receiver) rejectOverload(r *rawSubmission) {
@@ -130,7 +149,8 @@ func (in *receiver) meter(r *rawSubmission, now time.Time) (isLight bool) {
 // those without a reply subject fill the backlog to 5/4 of the limit.
 func (in *receiver) backlogChanged() {
 	in.service.counts.waiting.Store(int64(in.backlog.Len()))
-	in.service.window.IgnoreDelivery(in.closed || in.backlog.Bytes()/5 > in.service.opts.MaxPendingBytes/4)
+	isNearlyFull := in.backlog.Bytes()/5 > in.service.opts.MaxPendingBytes/4
+	in.service.window.IgnoreDelivery(in.stopping || in.closed || isNearlyFull)
 }
 
 // serveBacklog passes the backlog to the workers as the window opens. It returns when the receiver
@@ -142,12 +162,15 @@ func (in *receiver) serveBacklog() {
 		in.mu.Lock()
 		waiting := in.backlog.Len()
 		closed := in.closed
+		paused := in.isPausedLocked()
 		in.mu.Unlock()
 		switch {
 		case waiting == 0 && closed:
 			return
 		case waiting == 0:
 			<-in.wake
+		case paused && ctx.Err() == nil:
+			pause.For(ctx.Done(), outagePollInterval)
 		case ctx.Err() != nil || !in.service.window.Wait(ctx.Done(), nil, in.releaseTurn):
 			in.service.opts.Logger.Error("stopped before the backlog was stored", "dropped", waiting)
 			return
@@ -158,16 +181,21 @@ func (in *receiver) serveBacklog() {
 func (in *receiver) releaseTurn() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if in.isPausedLocked() {
+		return
+	}
 	now := time.Now()
+	in.activeAt = now
 	delayed := false
 	in.backlog.Take(func(e *flow.Entry[waitingSubmission]) {
 		r := e.Value.raw()
 		r.check = e.Value.check
 		delayed = delayed || now.Sub(e.Arrived) > flow.LongWait
+		in.countRemovalLocked(&e.Value)
 		in.enqueue(r)
 		e.Value.delay.end()
 	})
-	if delayed {
+	if delayed && now.Sub(in.outage.endedAt) > flow.LongWait {
 		in.service.overload.Report(0, 0, in.backlog.Longest)
 	}
 	in.backlogChanged()

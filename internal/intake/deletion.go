@@ -33,6 +33,9 @@ func (s *Service) Discard(ctx context.Context, c status.ConversationID, exists f
 	in.mu.Lock()
 	in.forwarder.flush()
 	waiting := in.backlog.Remove(string(c), arrivedBy)
+	for _, e := range waiting {
+		in.countRemovalLocked(&e.Value)
+	}
 	in.backlogChanged()
 	in.mu.Unlock()
 	refusal := ingest.Deleted(c)
@@ -72,6 +75,9 @@ func (p *parkedStatuses) addWaiter(w parkedWaiter) {
 	if len(waiting) == 0 {
 		close(w.done)
 		return
+	}
+	for i := range waiting {
+		waiting[i].discarded = true
 	}
 	last := &waiting[len(waiting)-1]
 	last.waiters = append(last.waiters, w.done)

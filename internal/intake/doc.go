@@ -14,6 +14,9 @@
 // if the stream fails. Rejections use JetStream's error format, so the JetStream publish
 // call of every SDK returns them as API errors.
 //
+// A status without a reply subject cannot be rejected with "try again". It waits for the Service to
+// start (entrance.go), for the stream (outage.go) and for the directory (parked.go).
+//
 // The released name of this component is "broadcaster". It remains in the settings, in the NATS
 // user and in error texts.
 package intake

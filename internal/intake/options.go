@@ -1,8 +1,10 @@
 package intake
 
 import (
+	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -33,6 +35,8 @@ type Options struct {
 	// received. Without it, a flood delays the stream's replies. The caller closes it. Default:
 	// the first connection.
 	Submissions *nats.Conn
+	// Entrance is a subscription on Submissions that was opened earlier. Default: Start opens one.
+	Entrance *Entrance
 	// OnBacklog is called for each status that is received while the NATS server has many more
 	// queued for the connection. It must not block. Default: nothing.
 	OnBacklog func()
@@ -42,6 +46,15 @@ type Options struct {
 	// Storable returns an error, which is sent to the publisher, if the stream cannot store. It is
 	// called for every status and must not block. Default: always nil.
 	Storable func() error
+	// Outage returns an error while a forwarded status would not be stored. Statuses without a reply
+	// subject wait meanwhile. It is not called concurrently, and must not block. Default: always nil.
+	Outage func() error
+	// DirectoryWait is how long a status without a reply subject waits for a directory that fails.
+	// Default: it is rejected at the first failure.
+	DirectoryWait time.Duration
+	// AwaitStored returns when the stream has stored everything that the first connection has sent.
+	// Default: it returns at once.
+	AwaitStored func(context.Context) error
 	// HoldPerWait calls Senders.HoldFrom for each wait and at no other time, and its result once, as
 	// the deprecated broadcaster.Options.Hold promises. That rejects more after a revocation.
 	HoldPerWait bool
@@ -66,6 +79,8 @@ func DefaultOptions() Options {
 		OnBacklog:       func() {},
 		OnRejected:      func(ingest.Rejection) {},
 		Storable:        func() error { return nil },
+		Outage:          func() error { return nil },
+		AwaitStored:     func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),
 	}

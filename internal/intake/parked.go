@@ -2,11 +2,13 @@ package intake
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -18,6 +20,8 @@ const (
 	maxParkedConversations = 4096
 	// lookupTimeout limits a directory lookup, including the wait for a free slot.
 	lookupTimeout = 5 * time.Second
+	// lookupRetryDelay follows a failed lookup for which statuses keep waiting.
+	lookupRetryDelay = 500 * time.Millisecond
 )
 
 // parkedStatuses holds the statuses that wait for a directory lookup. Each conversation has its
@@ -37,8 +41,10 @@ type parkedStatuses struct {
 // parkedSubmission is a submission that waits for a directory lookup.
 type parkedSubmission struct {
 	submission
-	delay   delay
-	waiters []chan struct{} // closed when it is forwarded or rejected
+	parkedAt  time.Time
+	discarded bool // its conversation was deleted
+	delay     delay
+	waiters   []chan struct{} // closed when it is forwarded or rejected
 }
 
 // lookupResult is the result of a directory lookup for one conversation.
@@ -52,6 +58,11 @@ type lookupResult struct {
 // lacks reports whether the conversation was found without the category.
 func (r lookupResult) lacks(cat status.Category) bool {
 	return r.err == nil && cat != status.RunRequests && !slices.Contains(r.categories, cat)
+}
+
+// failed reports whether the directory gave no answer.
+func (r lookupResult) failed() bool {
+	return r.err != nil && !errors.Is(r.err, directory.ErrNotFound)
 }
 
 func newParkedStatuses() *parkedStatuses {
@@ -81,11 +92,11 @@ func (s *Service) processOrPark(p *parkedStatuses, r *rawSubmission) {
 		return
 	}
 	m.check = s.holdAgain(*r)
-	p.queues[id] = append(waiting, parkedSubmission{submission: m, delay: s.beginDelay(id, cat, m.Data)})
+	p.queues[id] = append(waiting, parkedSubmission{submission: m, parkedAt: time.Now(), delay: s.beginDelay(id, cat, m.Data)})
 	p.count++
 	p.bytes += m.size
 	if !isWaiting {
-		s.startLookup(p, id)
+		s.startLookup(p, id, 0)
 	}
 }
 
@@ -109,7 +120,7 @@ func (s *Service) mayFindCategory(id status.ConversationID, cat status.Category)
 }
 
 // startLookup starts one lookup for all statuses currently in the conversation's queue.
-func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID) {
+func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID, after time.Duration) {
 	waiting := p.queues[id]
 	var wanted []status.Category
 	for _, m := range waiting {
@@ -119,6 +130,9 @@ func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID) {
 	}
 	numCovered := len(waiting)
 	go func() { // the worker always receives the result, so this does not leak
+		if after > 0 {
+			pause.For(s.tasks.Closing(), after)
+		}
 		result := s.lookUp(id, wanted...)
 		result.numCovered = numCovered
 		p.results <- result
@@ -130,27 +144,50 @@ func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID) {
 // for another lookup.
 func (s *Service) finishLookup(p *parkedStatuses, result lookupResult) {
 	waiting := p.queues[result.id]
+	var kept []parkedSubmission
 	for i, m := range waiting {
 		if _, cat, _ := s.parse(m.Subject); i >= result.numCovered && result.lacks(cat) {
 			p.queues[result.id] = slices.Clone(waiting[i:])
-			s.startLookup(p, result.id)
+			s.startLookup(p, result.id, 0)
 			return
 		}
-		p.count--
-		p.bytes -= m.size
-		if refusal := m.check.refusal(); refusal != nil {
-			s.rejectHeld(m.Msg, refusal)
+		if result.failed() && s.waitsForDirectory(m) {
+			kept = append(kept, m)
 		} else {
-			s.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) {
-				return result.categories, result.err
-			})
-		}
-		m.delay.end()
-		for _, done := range m.waiters {
-			close(done)
+			s.unpark(p, m, result)
 		}
 	}
-	delete(p.queues, result.id)
+	if len(kept) == 0 {
+		delete(p.queues, result.id)
+		return
+	}
+	p.queues[result.id] = kept
+	s.startLookup(p, result.id, lookupRetryDelay)
+}
+
+// waitsForDirectory reports whether a submission stays parked after a failed lookup.
+func (s *Service) waitsForDirectory(m parkedSubmission) bool {
+	if m.Reply != "" || m.discarded || s.tasks.Closed() {
+		return false
+	}
+	return time.Since(m.parkedAt) < s.opts.DirectoryWait
+}
+
+// unpark forwards or rejects a parked submission.
+func (s *Service) unpark(p *parkedStatuses, m parkedSubmission, result lookupResult) {
+	p.count--
+	p.bytes -= m.size
+	if refusal := m.check.refusal(); refusal != nil {
+		s.rejectHeld(m.Msg, refusal)
+	} else {
+		s.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) {
+			return result.categories, result.err
+		})
+	}
+	m.delay.end()
+	for _, done := range m.waiters {
+		close(done)
+	}
 }
 
 // lookUp queries the directory once a lookup slot is free. wanted lists the categories for

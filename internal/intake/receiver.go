@@ -73,7 +73,10 @@ type receiver struct {
 	service *Service
 
 	mu        sync.Mutex // guards the fields below
+	stopping  bool       // requests are rejected
 	closed    bool
+	activeAt  time.Time // when submissions were last received, or taken from the backlog
+	outage    outage
 	targets   map[string]*target
 	forwarder *forwarder
 	linger    flow.Linger
@@ -143,7 +146,9 @@ func (in *receiver) enqueue(r rawSubmission) {
 func (in *receiver) idle() {
 	in.mu.Lock()
 	in.forwarder.flush()
-	lingers := in.linger.After(in.batch, time.Now()) && in.backlog.Len() == 0
+	in.activeAt = time.Now()
+	in.outage.checked = false
+	lingers := in.linger.After(in.batch, in.activeAt) && in.backlog.Len() == 0
 	in.batch = 0
 	in.mu.Unlock()
 	if lingers && in.hasOwnReadLoop() {

@@ -9,12 +9,12 @@ import (
 )
 
 // RefuseAll rejects every status published through the node with status.ErrUnavailable, until
-// nc is closed. Use it while a Service cannot start yet. reason returns the start of the
+// nc is closed. Only broadcaster.RefuseAll still uses it. reason returns the start of the
 // error text, such as "this server is starting". nc needs the same permissions as for New.
 func RefuseAll(nc *nats.Conn, node string, reason func() string) error {
 	_, err := nc.Subscribe(status.SubmitSubjects(node), func(m *nats.Msg) {
 		if isAllowedReplySubject(m.Reply) {
-			_ = nc.Publish(m.Reply, status.ErrUnavailable.Withf("%s: publish again with the same id", reason()).Response())
+			_ = nc.Publish(m.Reply, unavailable(reason()).Response())
 		}
 	})
 	if err != nil {

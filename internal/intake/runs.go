@@ -31,6 +31,9 @@ func (s *Service) handleRunRequest(m submission, lookup lookupFunc, c status.Con
 	if refusal := s.checkCategory(lookup, c, status.RunRequests); refusal != nil {
 		return refusal
 	}
+	if m.Reply != "" {
+		s.runRequests.Store(m.Msg, nil)
+	}
 	s.requestRun(c, m.Msg, m.check, maxRunRepeats)
 	return nil
 }
@@ -52,12 +55,17 @@ func (s *Service) requestRun(c status.ConversationID, m *nats.Msg, check senderC
 				s.reportTurnedAway(m)
 			}
 		}
-		if m.Reply != "" {
-			response := &nats.Msg{Subject: m.Reply, Header: s.batchOffer(m), Data: reply}
-			_ = s.nc.PublishMsg(response) // if this fails, the service retries
-		}
+		s.replyToRunRequest(m, reply)
 	}
 	s.deps.Runs.RequestMsg(c, m, respond)
+}
+
+// replyToRunRequest does nothing unless the request still waits for its reply.
+func (s *Service) replyToRunRequest(m *nats.Msg, reply []byte) {
+	if _, isWaiting := s.runRequests.LoadAndDelete(m); isWaiting {
+		response := &nats.Msg{Subject: m.Reply, Header: s.batchOffer(m), Data: reply}
+		_ = s.nc.PublishMsg(response) // if this fails, the service retries
+	}
 }
 
 // batchOffer returns the header for a run request that has asked for a batch subject, if it has one.

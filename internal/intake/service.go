@@ -47,11 +47,12 @@ type Service struct {
 	pendingBytes atomic.Int64    // bytes in the workers' queues
 	tasks        lifecycle.Group // the workers; its context bounds directory lookups
 
-	subClosed chan struct{} // closed after sub has delivered its last message
-	done      chan struct{} // closed when Stop has finished
+	runRequests sync.Map // the *nats.Msg that wait for a reply from Deps.Runs, as keys
 
-	mu  sync.Mutex // guards sub
-	sub *nats.Subscription
+	done chan struct{} // closed when Stop has finished
+
+	mu       sync.Mutex // guards entrance
+	entrance *Entrance  // nil before Start
 }
 
 // New creates the Service for the named node without starting it. nc needs the
@@ -76,7 +77,6 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		overload:    flow.NewMonitor(opts.Logger),
 		lookupSlots: make(chan struct{}, maxConcurrentLookups),
 		workers:     make([]*worker, opts.Workers),
-		subClosed:   make(chan struct{}),
 		done:        make(chan struct{}),
 	}
 	s.markers = &markers{service: s, pending: map[int64]time.Time{}}
@@ -100,7 +100,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 func (s *Service) Start(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.sub != nil || s.tasks.Closed() {
+	if s.entrance != nil || s.tasks.Closed() {
 		return errors.New("broadcaster: already started or stopped: create a new one")
 	}
 	if err := s.relay.start(); err != nil {
@@ -110,26 +110,29 @@ func (s *Service) Start(ctx context.Context) error {
 		s.relay.stop()
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
-	sub, err := inproc.Subscribe(s.opts.Submissions, status.SubmitSubjects(s.node), "", inproc.Handler{
-		Message: s.receiver.receive,
-		Idle:    s.receiver.idle,
-		Closed:  func() { close(s.subClosed) },
-	})
-	if err != nil {
+	if err := s.openEntranceLocked(); err != nil {
 		s.acks.stop()
 		s.relay.stop()
-		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
+		return err
 	}
-	s.sub = sub
 	s.tasks.Go(s.receiver.serveBacklog)
 	s.tasks.Go(s.rejecter.run)
 	for _, w := range s.workers {
 		s.tasks.Go(w.run) // ends when drain closes the queue
 	}
+	s.entrance.handOver(&s.receiver)
 	if err := s.flush(ctx); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
 	}
 	return nil
+}
+
+func (s *Service) openEntranceLocked() (err error) {
+	s.entrance = s.opts.Entrance
+	if s.entrance == nil {
+		s.entrance, err = OpenEntrance(s.opts.Submissions, s.node, EntranceOptions{Logger: s.opts.Logger})
+	}
+	return err
 }
 
 // Stop stops accepting statuses, processes those already received and flushes them to the
@@ -137,7 +140,7 @@ func (s *Service) Start(ctx context.Context) error {
 func (s *Service) Stop(ctx context.Context) error {
 	s.mu.Lock()
 	first := s.tasks.Close()
-	running := s.sub != nil
+	running := s.entrance != nil
 	s.mu.Unlock()
 	if !first {
 		select {
@@ -164,16 +167,16 @@ func (s *Service) Stop(ctx context.Context) error {
 
 func (s *Service) drain(ctx context.Context) error {
 	stopDirectory := context.AfterFunc(ctx, func() { s.tasks.Cancel() })
-	if err := s.sub.Drain(); err != nil { // the connection is closed
-		_ = s.sub.Unsubscribe()
+	if err := s.entrance.sub.Drain(); err != nil { // the connection is closed
+		_ = s.entrance.sub.Unsubscribe()
 	}
 	var err error
 	select {
-	case <-s.subClosed:
+	case <-s.entrance.closed:
 	case <-ctx.Done():
 		err = ctx.Err()
-		_ = s.sub.Unsubscribe()
-		<-s.subClosed
+		_ = s.entrance.sub.Unsubscribe()
+		<-s.entrance.closed
 	}
 	s.receiver.close()
 	s.rejecter.queue.close()
@@ -188,6 +191,9 @@ func (s *Service) drain(ctx context.Context) error {
 		return errors.Join(err, nats.ErrConnectionClosed)
 	}
 	if err == nil {
+		if cause := s.settle(ctx); cause != nil {
+			s.opts.Logger.Warn("stopping before the stream has confirmed the last statuses", "cause", cause)
+		}
 		s.markers.waitIdle(ctx)
 		err = s.relay.waitIdle(ctx)
 	}

@@ -132,7 +132,7 @@ func (s *Service) send(subject, reply string, publish func(reply string) error) 
 	// Check after recording the send, so that StreamFailed notifies every publisher that passes
 	// this check.
 	if err := s.opts.Storable(); err != nil {
-		return status.ErrUnavailable.Withf("%v: publish again with the same id", err)
+		return unavailable(err.Error())
 	}
 	if relayed {
 		s.relay.acquire()

@@ -1,0 +1,143 @@
+package intake
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/status"
+)
+
+// EntranceOptions configures an Entrance. A zero field selects its default.
+type EntranceOptions struct {
+	// Refusal returns why requests are rejected instead of kept, such as "this server is starting".
+	// Default: "", which keeps them.
+	Refusal func() string
+	// MaxPendingBytes is Options.MaxPendingBytes. Statuses are dropped above twice that.
+	MaxPendingBytes int
+	// Logger is told of dropped statuses. Default: discard.
+	Logger *slog.Logger
+}
+
+// Entrance is a node's subscription to published statuses. It can be opened long before the Service
+// exists, and keeps what arrives until then. It is safe for concurrent use.
+type Entrance struct {
+	nc     *nats.Conn
+	opts   EntranceOptions
+	sub    *nats.Subscription
+	closed chan struct{} // closed after sub has delivered its last message
+
+	receiver atomic.Pointer[receiver] // set under mu, once it has the kept statuses
+
+	mu        sync.Mutex // guards the fields below
+	kept      []inproc.Msg
+	keptBytes int
+	dropped   uint64
+}
+
+// OpenEntrance subscribes on nc, which needs the same permissions as for New. The caller flushes
+// and closes nc.
+func OpenEntrance(nc *nats.Conn, node string, opts EntranceOptions) (*Entrance, error) {
+	opts = options.Fill(opts, EntranceOptions{
+		Refusal:         func() string { return "" },
+		MaxPendingBytes: DefaultOptions().MaxPendingBytes,
+		Logger:          DefaultOptions().Logger,
+	})
+	e := &Entrance{nc: nc, opts: opts, closed: make(chan struct{})}
+	var err error
+	e.sub, err = inproc.Subscribe(nc, status.SubmitSubjects(node), "", inproc.Handler{
+		Message: e.receive,
+		Idle:    e.idle,
+		Closed:  func() { close(e.closed) },
+	})
+	if err != nil {
+		return nil, fmt.Errorf("broadcaster: subscribe to submissions: %w", err)
+	}
+	return e, nil
+}
+
+func (e *Entrance) receive(m *inproc.Msg) {
+	if e.receiver.Load() == nil && e.receiveEarly(m) {
+		return
+	}
+	e.receiver.Load().receive(m)
+}
+
+func (e *Entrance) idle() {
+	if in := e.receiver.Load(); in != nil {
+		in.idle()
+	}
+}
+
+// receiveEarly keeps, rejects or drops a status. It returns false if the Service has just started.
+func (e *Entrance) receiveEarly(m *inproc.Msg) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.receiver.Load() != nil {
+		return false
+	}
+	isFull := e.keptBytes/2 > e.opts.MaxPendingBytes
+	reason := e.opts.Refusal()
+	rejectsRequests := isFull || reason != ""
+	switch reply := string(m.Reply); {
+	case rejectsRequests && isAllowedReplySubject(reply):
+		refusal := unavailable(cmp.Or(reason, "this server is starting"))
+		_ = e.nc.Publish(reply, refusal.Response()) // if this fails, the publisher times out
+	case isFull:
+		e.dropLocked()
+	default:
+		e.keepLocked(m)
+	}
+	return true
+}
+
+func (e *Entrance) keepLocked(m *inproc.Msg) {
+	e.kept = append(e.kept, inproc.Msg{
+		Subject: bytes.Clone(m.Subject),
+		Reply:   bytes.Clone(m.Reply),
+		Header:  bytes.Clone(m.Header),
+		Data:    bytes.Clone(m.Data),
+	})
+	e.keptBytes += len(m.Subject) + len(m.Reply) + len(m.Header) + len(m.Data) + waitingOverhead
+}
+
+func (e *Entrance) dropLocked() {
+	if e.dropped == 0 {
+		e.opts.Logger.Error("too many statuses wait for this node to start; dropping further ones", "waiting", len(e.kept))
+	}
+	e.dropped++
+}
+
+// handOver passes the kept statuses to the receiver, and all later ones after them.
+func (e *Entrance) handOver(in *receiver) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i := range e.kept {
+		in.receive(&e.kept[i])
+		e.kept[i] = inproc.Msg{} // the receiver has its own copy
+	}
+	if len(e.kept) > 0 {
+		in.idle()
+	}
+	in.service.counts.received.Add(e.dropped)
+	in.service.counts.dropped.Add(e.dropped)
+	e.kept = nil
+	e.dropped = 0
+	e.receiver.Store(in)
+}
+
+// LogLosses logs the statuses that no Service has taken. Call it after the connection has closed.
+func (e *Entrance) LogLosses() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if lost := uint64(len(e.kept)) + e.dropped; lost > 0 {
+		e.opts.Logger.Error("stopped before the backlog was stored", "dropped", lost)
+	}
+}
