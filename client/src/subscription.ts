@@ -1,6 +1,7 @@
 // A subscription: the recovery rule with its hands. It does what the rule says,
 // tells it what came of it, and hands the statuses over.
 
+import { readMissed } from "./catch-up.ts";
 import { Change, type Changing, subjectsOf } from "./change.ts";
 import { againOf, type Context, type Participant, retryMillis } from "./context.ts";
 import { check, checkCallbacks, checkCategories, checkPlace, checkSignal } from "./checks.ts";
@@ -95,6 +96,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   readonly #closed = deferred<StatuswireError | undefined>();
   readonly #awaited = new Set<string>(); // subjects whose SUB has not taken effect
   #isResumed = false; // every SUB that has taken effect was resumed
+  #wasLive = false; // until the connection ended; set only while it handles the new SUBs
   #existing: readonly string[] = []; // categories of the conversation, as far as they were asked for
   #change: Change | undefined;
   #changed: Deferred<void> | undefined; // the last change has taken effect
@@ -270,7 +272,10 @@ export class StatusSubscription implements Participant, Listener, Changing {
   ready(subject: string, resumed = false): void {
     if (!this.#awaited.delete(subject)) return;
     this.#isResumed &&= resumed;
-    if (this.#awaited.size === 0) this.#handle({ type: "subscribed", resumed: this.#isResumed });
+    if (this.#awaited.size > 0) return;
+    this.#wasLive = this.resumeFrom !== undefined;
+    this.#handle({ type: "subscribed", resumed: this.#isResumed });
+    this.#wasLive = false;
   }
 
   message(message: Message): void {
@@ -343,7 +348,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   async #page({ id, place, limit }: Extract<Action<Status>, { type: "history" }>, wire: Wire): Promise<Event<Status>> {
-    let reading = this.#context.requests.page(wire, { conversation: this.conversation, categories: this.#categories, place, limit }, this.#options.signal);
+    let reading = readMissed(this.#context.requests, wire, { conversation: this.conversation, categories: this.#categories, place, limit }, this.#wasLive, this.#options.signal);
     for (;;) {
       const { parts, ...page } = await reading;
       const event = { type: "page" as const, id, items: parts.map(({ status, truncated }) => ({ ...itemOf(status), truncated })), ...page };

@@ -4,10 +4,12 @@ import { connect, createServer } from "node:net";
 
 const tickMillis = 25;
 
-/** The result has the address `ws`, the `bytes` that have passed, `cut()`, and `silence()` for the open connections. */
+/** The result has the address `ws`, the `bytes` that have passed, `cut()`, `refuse(boolean)`, and `silence()` for the open connections. */
 export async function startSlowLink(t, port, bytesPerSecond) {
   const pairs = new Set();
+  let isRefusing = false;
   const relay = createServer((near) => {
+    if (isRefusing) return near.destroy();
     const far = connect(port, "127.0.0.1");
     const pair = { near, far, isSilent: false };
     pairs.add(pair);
@@ -25,6 +27,7 @@ export async function startSlowLink(t, port, bytesPerSecond) {
     ws: `ws://127.0.0.1:${relay.address().port}`,
     bytes: 0,
     cut: () => pairs.forEach(({ near }) => near.destroy()),
+    refuse: (refusing) => (isRefusing = refusing),
     silence: () => pairs.forEach((pair) => (pair.isSilent = true)),
   };
   const timer = setInterval(() => {

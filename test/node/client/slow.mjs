@@ -12,13 +12,13 @@ const timers = { pingIntervalMillis: 1_000, timeoutMillis: 5_000 };
 const fromStart = { from: { after: 0, seen: {} } };
 const log = "x".repeat(50_000);
 const users = Array.from({ length: 30 }, (_, n) => `user${n}`);
+const members = users.flatMap((user) => ["--member", user]);
 const sequences = [];
 let server, publish, long, wide, jobs;
 
 before(async () => {
   server = await Server.start(undefined, "keepalive { ping_interval: 2s, pong_timeout: 10s }\n");
   publish = await server.publisher();
-  const members = users.flatMap((user) => ["--member", user]);
   [long, wide, jobs] = await Promise.all([1, 2, 3].map(() => server.newConversation("owner", ...members)));
   const add = (c, category, bytes) => publish(c, category, "status", { metadata: { padding: "x".repeat(bytes) } });
   for (let n = 0; n < 150; n++) sequences.push(await add(long, n % 2 ? "tool" : "info", 2_000));
@@ -64,6 +64,25 @@ describe("on a slow link", { concurrency: true }, () => {
       const [isAlive] = await Promise.all([client.probe(), runsOf(client, jobs).list(), hasAll(statuses)]);
       assert.equal(isAlive, true);
       assert.equal(events.count("disconnected"), 0);
+    });
+
+    test(`over ${name}, subscriptions that missed the same statuses download them once`, MAY_HANG, async (t) => {
+      const c = await server.newConversation("owner", ...members);
+      const { client, link } = await open(t, transport, 200_000);
+      const readers = [];
+      for (let n = 0; n < 3; n++) {
+        readers.push(collect(await client.conversation(c).subscribe()));
+        await publish(c, "info", "gives the next one another place");
+      }
+      const haveAll = (missed) => readers.every(({ statuses }, n) => statuses.length === 3 - n + missed);
+      await until(() => haveAll(0), () => "the live statuses");
+      link.refuse(true);
+      link.cut();
+      for (let n = 0; n < 150; n++) await publish(c, "tool", "x".repeat(2_000));
+      link.bytes = 0;
+      link.refuse(false);
+      await until(() => haveAll(150), () => "the missed statuses");
+      assert.ok(link.bytes < 2 * 150 * 2_000, `the link carried ${link.bytes} bytes`);
     });
 
     test(`over ${name}, one large reply arrives`, MAY_HANG, async (t) => {
