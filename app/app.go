@@ -429,7 +429,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	if err := a.startRuns(ctx, nc, nodes); err != nil {
 		return err
 	}
-	deps := intake.Deps{Directory: a.directory, Runs: a.runs, Senders: a.keyGuard, Delays: nodes.delays, SubjectsShowAccount: a.subjectsShowAccount()}
+	deps := intake.Deps{Directory: a.directory, Runs: a.runs, Senders: a.keyGuard, Delays: nodes.delays, Deletions: a.confirmedDeletions, SubjectsShowAccount: a.subjectsShowAccount()}
 	opts.OnRejected = a.recordRejection
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()

@@ -53,6 +53,18 @@ func (a *App) discardLocally(ctx context.Context, id status.ConversationID) erro
 	return err
 }
 
+// confirmedDeletions implements intake.Deletions.
+func (a *App) confirmedDeletions(ctx context.Context) (map[status.ConversationID]time.Time, error) {
+	if err := a.directoryBucket.ConfirmAll(ctx); err != nil {
+		return nil, err
+	}
+	deletions := map[status.ConversationID]time.Time{}
+	for id, limit := range a.directoryBucket.Cutoffs() {
+		deletions[id] = limit.Time
+	}
+	return deletions, nil
+}
+
 // connectForCutoffs connects in advance, so that a deletion also works at the limit of connections.
 func (a *App) connectForCutoffs() (err error) {
 	if a.cutoffConns.Statuses, err = a.connect(natsconf.ComponentEdge); err != nil {

@@ -19,6 +19,7 @@ func (o Options) intakeDeps(dir Directory) intake.Deps {
 		Directory: directoryAdapter{dir},
 		Runs:      intake.NoRuns,
 		Senders:   sendersAdapter{o},
+		Deletions: intake.NoDeletions,
 		Delays:    runsAdapter{o.Runs},
 	}
 	if o.Runs != nil {

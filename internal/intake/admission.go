@@ -170,7 +170,7 @@ func (in *receiver) serveBacklog() {
 		case waiting == 0:
 			<-in.wake
 		case paused && ctx.Err() == nil:
-			pause.For(ctx.Done(), outagePollInterval)
+			in.waitDuringOutage(ctx)
 		case ctx.Err() != nil || !in.service.window.Wait(ctx.Done(), nil, in.releaseTurn):
 			in.service.opts.Logger.Error("stopped before the backlog was stored", "dropped", waiting)
 			return

@@ -29,7 +29,16 @@ func (s *Service) Discard(ctx context.Context, c status.ConversationID, exists f
 	if reused, err := exists(ctx, c); err != nil || reused {
 		return err
 	}
-	in := &s.receiver
+	s.receiver.discardBacklog(c, arrivedBy)
+	w := s.workers[shard("submit."+s.node+"."+string(c)+".", len(s.workers))]
+	if err := w.awaitQueue(ctx); err != nil {
+		return err
+	}
+	return w.awaitParked(ctx, c)
+}
+
+// discardBacklog rejects what a deleted conversation has in the backlog.
+func (in *receiver) discardBacklog(c status.ConversationID, arrivedBy time.Time) {
 	in.mu.Lock()
 	in.forwarder.flush()
 	waiting := in.backlog.Remove(string(c), arrivedBy)
@@ -41,13 +50,33 @@ func (s *Service) Discard(ctx context.Context, c status.ConversationID, exists f
 	refusal := ingest.Deleted(c)
 	for _, e := range waiting {
 		e.Value.delay.end()
-		s.reject(new(e.Value.raw()), refusal)
+		in.service.reject(new(e.Value.raw()), refusal)
 	}
-	w := s.workers[shard("submit."+s.node+"."+string(c)+".", len(s.workers))]
-	if err := w.awaitQueue(ctx); err != nil {
+}
+
+// Deletions returns when each id was last deleted or reused, including every deletion that any node
+// has confirmed.
+type Deletions func(context.Context) (map[status.ConversationID]time.Time, error)
+
+// NoDeletions is the Deletions of a directory that does not record them.
+func NoDeletions(context.Context) (map[status.ConversationID]time.Time, error) { return nil, nil }
+
+// applyMissedDeletions does after an outage what Discard does at other times. A node that was
+// starting or partitioned was not asked to discard anything.
+func (in *receiver) applyMissedDeletions(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
+	defer cancel()
+	deletions, err := in.service.deps.Deletions(ctx)
+	if err != nil {
 		return err
 	}
-	return w.awaitParked(ctx, c)
+	for c, deletedAt := range deletions {
+		in.discardBacklog(c, deletedAt)
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.outage.mayMissDeletions = false
+	return nil
 }
 
 // parkedWaiter waits for the submissions that a conversation has parked.

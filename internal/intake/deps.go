@@ -17,6 +17,7 @@ type Deps struct {
 	Runs      Runs
 	Senders   Senders
 	Delays    Delays
+	Deletions Deletions
 
 	// SubjectsShowAccount means that only keys limited to some conversations use the submit subjects
 	// that spell the conversation. Otherwise a revocation has to suspect more messages.
@@ -24,8 +25,8 @@ type Deps struct {
 }
 
 func (d Deps) validate() error {
-	if d.Directory == nil || d.Runs == nil || d.Senders == nil || d.Delays == nil {
-		return errors.New("broadcaster: a dependency is nil: set Directory, Runs, Senders and Delays")
+	if d.Directory == nil || d.Runs == nil || d.Senders == nil || d.Delays == nil || d.Deletions == nil {
+		return errors.New("broadcaster: a dependency is nil: set Directory, Runs, Senders, Delays and Deletions")
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -37,9 +38,14 @@ type Entrance struct {
 	receiver atomic.Pointer[receiver] // set under mu, once it has the kept statuses
 
 	mu        sync.Mutex // guards the fields below
-	kept      []inproc.Msg
+	kept      []keptStatus
 	keptBytes int
 	dropped   uint64
+}
+
+type keptStatus struct {
+	msg       inproc.Msg
+	arrivedAt time.Time
 }
 
 // OpenEntrance subscribes on nc, which needs the same permissions as for New. The caller flushes
@@ -99,12 +105,13 @@ func (e *Entrance) receiveEarly(m *inproc.Msg) bool {
 }
 
 func (e *Entrance) keepLocked(m *inproc.Msg) {
-	e.kept = append(e.kept, inproc.Msg{
+	msg := inproc.Msg{
 		Subject: bytes.Clone(m.Subject),
 		Reply:   bytes.Clone(m.Reply),
 		Header:  bytes.Clone(m.Header),
 		Data:    bytes.Clone(m.Data),
-	})
+	}
+	e.kept = append(e.kept, keptStatus{msg: msg, arrivedAt: time.Now()})
 	e.keptBytes += len(m.Subject) + len(m.Reply) + len(m.Header) + len(m.Data) + waitingOverhead
 }
 
@@ -120,9 +127,11 @@ func (e *Entrance) handOver(in *receiver) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range e.kept {
-		in.receive(&e.kept[i])
-		e.kept[i] = inproc.Msg{} // the receiver has its own copy
+		in.setKeptSince(e.kept[i].arrivedAt)
+		in.receive(&e.kept[i].msg)
+		e.kept[i] = keptStatus{} // the receiver has its own copy
 	}
+	in.setKeptSince(time.Time{})
 	if len(e.kept) > 0 {
 		in.idle()
 	}

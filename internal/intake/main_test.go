@@ -90,6 +90,9 @@ func complete(deps intake.Deps, dir intake.Directory) intake.Deps {
 	if deps.Senders == nil {
 		deps.Senders = fakeSenders(nil)
 	}
+	if deps.Deletions == nil {
+		deps.Deletions = intake.NoDeletions
+	}
 	if deps.Delays == nil {
 		deps.Delays = ignoredDelays{}
 	}

@@ -1,9 +1,13 @@
 package intake
 
 import (
+	"cmp"
+	"context"
 	"errors"
+	"fmt"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -11,7 +15,10 @@ import (
 const outagePollInterval = 20 * time.Millisecond
 
 // ErrRecovering is the result of Options.Outage for an outage that ends within seconds.
-var ErrRecovering = errors.New("the runs are being recovered")
+var ErrRecovering = errors.New("the node is recovering")
+
+// errCheckingDeletions is the last phase of every outage.
+var errCheckingDeletions = fmt.Errorf("%w: it checks for deleted conversations", ErrRecovering)
 
 // outage is the part of the receiver that pauses the backlog while the stream cannot store. Only a
 // status without a reply subject waits for that: its publisher could not be told to retry. It is
@@ -20,6 +27,9 @@ type outage struct {
 	cause   error     // nil unless the backlog is paused
 	checked bool      // in the current batch of submissions
 	endedAt time.Time // of the last pause
+
+	mayMissDeletions bool      // from the start of a pause until applyMissedDeletions
+	keptSince        time.Time // arrival of the status that the Entrance is handing over, or zero
 }
 
 func unavailable(reason string) *status.Error {
@@ -28,11 +38,14 @@ func unavailable(reason string) *status.Error {
 
 // detectOutageLocked pauses the backlog if r would be lost.
 func (in *receiver) detectOutageLocked(r *rawSubmission) {
-	if r.canReply() || in.outage.checked || in.outage.cause != nil {
-		return
+	switch {
+	case r.canReply() || in.outage.cause != nil:
+	case !in.outage.keptSince.IsZero():
+		in.setOutageLocked(errCheckingDeletions)
+	case !in.outage.checked:
+		in.outage.checked = true
+		in.setOutageLocked(in.service.opts.Outage())
 	}
-	in.outage.checked = true
-	in.setOutageLocked(in.service.opts.Outage())
 }
 
 // isPausedLocked checks again whether the backlog has to wait for the stream.
@@ -40,9 +53,32 @@ func (in *receiver) isPausedLocked() bool {
 	var cause error
 	if in.backlog.Len() > in.waitingRequests {
 		cause = in.service.opts.Outage()
+		if cause == nil && in.outage.mayMissDeletions {
+			cause = errCheckingDeletions
+		}
 	}
 	in.setOutageLocked(cause)
 	return cause != nil
+}
+
+// waitDuringOutage returns when it is worth checking again whether the backlog is paused.
+func (in *receiver) waitDuringOutage(ctx context.Context) {
+	in.mu.Lock()
+	isHandingOver := !in.outage.keptSince.IsZero()
+	mayCheck := errors.Is(in.outage.cause, errCheckingDeletions) && !isHandingOver
+	in.mu.Unlock()
+	if mayCheck && in.applyMissedDeletions(ctx) == nil {
+		return
+	}
+	pause.For(ctx.Done(), outagePollInterval)
+}
+
+// setKeptSince makes the next statuses count as having waited in an outage since that time, or as
+// new ones if it is zero.
+func (in *receiver) setKeptSince(arrivedAt time.Time) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.outage.keptSince = arrivedAt
 }
 
 func (in *receiver) setOutageLocked(cause error) {
@@ -53,6 +89,7 @@ func (in *receiver) setOutageLocked(cause error) {
 		in.outage.endedAt = time.Now()
 	}
 	in.outage.cause = cause
+	in.outage.mayMissDeletions = cause != nil
 }
 
 // admitDuringOutageLocked is admit for a paused backlog. A request must not overtake the statuses of
@@ -64,7 +101,7 @@ func (in *receiver) admitDuringOutageLocked(r *rawSubmission) bool {
 	case r.canReply() && !in.backlog.Has(string(r.conversation)):
 		return true
 	case mayWait && in.hasSpace(r, false):
-		in.addToBacklog(r, false, time.Now())
+		in.addToBacklog(r, false, cmp.Or(in.outage.keptSince, time.Now()))
 	case r.canReply():
 		in.service.reject(r, unavailable(in.outage.cause.Error()))
 	default:

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -100,6 +101,35 @@ func TestPlainStatusesWaitForDirectory(t *testing.T) {
 	stored := h.subscribe(t, "status.c1.engine")
 	publishPlainThenRequest(t, h.service(t))
 	h.dir.setError(nil)
+	wantPlainStatuses(t, stored)
+}
+
+func TestStatusKeptDuringStartDoesNotOutliveItsConversation(t *testing.T) {
+	t.Parallel()
+	h := newFixtureWithOptions(t, intake.Options{})
+	testkit.Must(t, h.intake.Stop(t.Context()))
+	nc := enginetest.Connect(t, h.engine, natsconf.ComponentBroadcaster)
+	entrance, err := intake.OpenEntrance(nc, h.engine.Node(), intake.EntranceOptions{Refusal: func() string { return "starting" }})
+	testkit.Must(t, err)
+	testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
+	service := h.service(t)
+	testkit.Must(t, service.Publish("status.c1.engine", []byte(`{"text":"for the former owner"}`)))
+	publishPlainThenRequest(t, service)
+	deletions := map[status.ConversationID]time.Time{"c1": time.Now()}
+	publishPlainThenRequest(t, service)
+
+	stored := h.subscribe(t, "status.c1.engine")
+	var calls atomic.Int32
+	deps := intake.Deps{Deletions: func(context.Context) (map[status.ConversationID]time.Time, error) {
+		if calls.Add(1) == 1 {
+			return nil, directory.ErrUnavailable
+		}
+		return deletions, nil
+	}}
+	started, err := intake.New(nc, h.engine.Node(), complete(deps, h.dir), intake.Options{Entrance: entrance})
+	testkit.Must(t, err)
+	testkit.Must(t, started.Start(t.Context()))
+	defer started.Stop(t.Context())
 	wantPlainStatuses(t, stored)
 }
 

@@ -90,6 +90,9 @@ func (d *Directory) ClearStale() { d.bucket.ClearStale() }
 // Current waits until the cache is up to date. The error wraps kvcache.ErrUnavailable.
 func (d *Directory) Current(ctx context.Context) error { return d.bucket.Current(ctx) }
 
+// ConfirmAll is like Confirm, for all conversations.
+func (d *Directory) ConfirmAll(ctx context.Context) error { return d.bucket.Confirm(ctx) }
+
 // Confirm waits until this node has seen every acknowledged change of the conversation. It
 // needs a quorum.
 func (d *Directory) Confirm(ctx context.Context, id status.ConversationID) error {
