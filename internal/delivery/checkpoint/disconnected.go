@@ -13,14 +13,14 @@ func (q expiryQueue) Less(i, j int) bool { return q[i].expiresAt.Before(q[j].exp
 
 func (q expiryQueue) Swap(i, j int) {
 	q[i], q[j] = q[j], q[i]
-	q[i].queueIndex = i
-	q[j].queueIndex = j
+	q[i].queueIndex = int32(i)
+	q[j].queueIndex = int32(j)
 }
 
 func (q *expiryQueue) Push(x any) {
 	e := x.(*entry)
 	e.queue = q
-	e.queueIndex = len(*q)
+	e.queueIndex = int32(len(*q))
 	*q = append(*q, e)
 }
 
@@ -83,7 +83,7 @@ func (s *Store) removeDisconnectedLocked(e *entry) {
 	if e.queue == nil {
 		return
 	}
-	heap.Remove(e.queue, e.queueIndex)
+	heap.Remove(e.queue, int(e.queueIndex))
 	userEntries := s.disconnectedByUser[e.key.User]
 	delete(userEntries, e)
 	if len(userEntries) == 0 {

@@ -12,7 +12,6 @@ type Holder struct {
 	store     *Store
 	entry     *entry
 	id        string
-	openedAt  time.Time
 	longLived bool
 
 	// superseded is true if another connection with the same key has copied the checkpoints and

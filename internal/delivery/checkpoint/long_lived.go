@@ -67,14 +67,15 @@ func (s *Store) adoptOrphansLocked(e *entry, now time.Time) {
 }
 
 // supersedeClosedLocked lets a long-lived connection take over the key's closed connections, once
-// it has been open for Options.Keep. Open leaves them in place if they may be other tabs, or has
+// it has been subscribed for Options.Keep. Open leaves them in place if they may be other tabs, or has
 // not learned of them yet. Their lower positions would be replayed at every reconnect for a day.
 func (s *Store) supersedeClosedLocked(e *entry, now time.Time) {
 	if len(e.holders) != 1 {
 		return
 	}
 	h := e.holders[0]
-	if !h.longLived || h.settled || h.superseded.Load() || now.Sub(h.openedAt) < s.opts.Keep {
+	isEstablished := len(h.active) > 0 && now.Sub(h.lastSubscribedAt) >= s.opts.Keep
+	if !h.longLived || h.settled || h.superseded.Load() || !isEstablished {
 		return
 	}
 	h.settled = true

@@ -41,7 +41,7 @@ func setSequence(h *checkpoint.Holder, subject string, after uint64) {
 }
 
 func setWithSubscriptions(h *checkpoint.Holder, subject string, after uint64, subscriptions int) {
-	h.Set(map[string]checkpoint.Checkpoint{subject: {Place: streampos.Position{After: after}, Subscriptions: subscriptions}})
+	h.Set(map[string]checkpoint.Checkpoint{subject: {Place: streampos.Position{After: after}, Subscriptions: int32(subscriptions)}})
 }
 
 // wantResumesFrom checks the sequences that successive calls of Take return for the subject. 0

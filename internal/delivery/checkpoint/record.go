@@ -59,7 +59,7 @@ type wireCheckpoint struct {
 	Epoch          string            `json:"e,omitempty"`
 	After          uint64            `json:"a,omitempty"`
 	Seen           map[string]uint64 `json:"s,omitempty"`
-	Subscriptions  int               `json:"n,omitempty"`
+	Subscriptions  int32             `json:"n,omitempty"`
 	ExpiresAt      int64             `json:"t,omitempty"`
 	MinPriority    string            `json:"p,omitempty"`
 	Conflate       int64             `json:"c,omitempty"`

@@ -41,11 +41,11 @@ func Resumable(name string) bool {
 // Checkpoint is the delivery position of a connection's subscriptions to one subject.
 type Checkpoint struct {
 	Place streampos.Position
-	// Subscriptions is the number of subscriptions that the connection had to the subject. That
-	// many can resume.
-	Subscriptions int
 	// Filter is the filter that the subscriptions requested.
 	Filter filter.Filter
+	// Subscriptions is the number of subscriptions that the connection had to the subject. That
+	// many can resume.
+	Subscriptions int32
 	// AtHistoryStart is true if the subscription began with the history, and the client has not
 	// acknowledged its first status. The client then still lacks the history that precedes Place.
 	AtHistoryStart bool
@@ -132,8 +132,8 @@ type entry struct {
 
 	// These apply while there is no holder.
 	queue      *expiryQueue
-	queueIndex int
 	expiresAt  time.Time
+	queueIndex int32
 
 	dirty     bool // changed since the last write
 	stored    bool // the stream has checkpoints for this key
@@ -188,7 +188,6 @@ func (s *Store) open(key Key, longLived bool) *Holder {
 	}
 	h := &Holder{store: s, entry: e, id: newID(), active: map[string]timedCheckpoint{}, inherited: map[string]timedCheckpoint{}, resuming: map[string]timedCheckpoint{}}
 	h.longLived = longLived
-	h.openedAt = now
 	older := e.holders
 	localIDs := slices.Concat(e.predecessors, e.closedIDs)
 	tabs := e.closedCount

@@ -379,6 +379,9 @@ func (o *Outbox) takeBatchLocked() (batch net.Buffers, size int) {
 	}
 	clear(o.queue[:n])
 	o.queue = o.queue[n:]
+	if len(o.queue) == 0 {
+		o.queue = nil // an idle socket keeps no array
+	}
 	return batch, size
 }
 
