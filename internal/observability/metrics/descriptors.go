@@ -114,7 +114,8 @@ func (to emitter) checkpoints(s CheckpointStats) {
 	count.set(float64(s.Keys-s.Away), "open")
 	count.set(float64(s.Away), "ended")
 	to.gauge("statuswire_marks_bytes", "Estimated memory used by checkpoints.").set(float64(s.Bytes))
-	to.counter("statuswire_marks_forgotten_total", "Closed connections whose checkpoints were evicted early for lack of capacity.").set(float64(s.Forgotten))
+	to.counter("statuswire_marks_forgotten_total", "Closed connections whose checkpoints were evicted early for lack of capacity. "+
+		"A `?history=` connection counts only in the two minutes after it closes.").set(float64(s.Forgotten))
 	to.counter("statuswire_marks_refused_total", "Connections and subscriptions not resumable for lack of capacity.").set(float64(s.Refused))
 	to.counter("statuswire_marks_written_total", "Checkpoint records stored in MARKS, each for one connection.").set(float64(s.Written))
 	to.counter("statuswire_marks_written_bytes_total", "Bytes of checkpoint messages stored in MARKS.").set(float64(s.WrittenBytes))
