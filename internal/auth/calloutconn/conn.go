@@ -29,7 +29,9 @@ type CloseInfo struct {
 func (c *Conn) Serve() CloseInfo {
 	defer c.release()
 	last := c.serve()
-	return CloseInfo{Ours: c.closed.Load(), Last: last, ServerRuns: c.wire.serverID == c.dialer.engine.ServerID()}
+	engine := c.dialer.engine
+	serverRuns := !engine.Down() && c.wire.serverID == engine.ServerID()
+	return CloseInfo{Ours: c.closed.Load(), Last: last, ServerRuns: serverRuns}
 }
 
 func (c *Conn) serve() (last string) {

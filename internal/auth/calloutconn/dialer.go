@@ -17,6 +17,8 @@ type Engine interface {
 	// ServerID returns the id of the running server. It changes on a restart, and is "" while
 	// no server is running.
 	ServerID() string
+	// Down reports whether a restart is in progress. The old server closes connections before it stops.
+	Down() bool
 	// DialLink opens an in-process connection that appears to come from the client's address,
 	// and returns it with the server's INFO line. The connection is a synchronous pipe.
 	DialLink(client netip.AddrPort) (conn net.Conn, info []byte, err error)

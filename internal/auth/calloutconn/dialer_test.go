@@ -33,6 +33,8 @@ const id = "NSERVER"
 
 func (fakeEngine) ServerID() string { return id }
 
+func (fakeEngine) Down() bool { return false }
+
 func (e fakeEngine) DialLink(netip.AddrPort) (net.Conn, []byte, error) {
 	if e.dialErr != nil {
 		return nil, nil, e.dialErr
