@@ -144,8 +144,10 @@ func TestNativeWebSocketEnforcesTheLimitsOfTheGrant(t *testing.T) {
 	err := nc.Publish("edge.c1.join", make([]byte, 2049)) // fails here once the client has learned the limit
 	testkit.Eventually(t, "a large request is rejected", func() bool { return err == nats.ErrMaxPayload || nc.IsClosed() })
 
-	_, err = nats.Connect("ws://"+address, nats.Token("invalid"), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
-	if err == nil || !strings.EqualFold(err.Error(), "nats: Authorization Violation") {
-		t.Errorf("an invalid token got %v, want an error without a reason", err)
+	// nats.go writes its PING separately, and may report that write's failure instead of the server's error.
+	raw := openRawClient(t, &statuswire{WS: "ws://" + address})
+	raw.send(t, `CONNECT {"auth_token":"invalid"}`+"\r\n")
+	if line := raw.line(t); line != "-ERR 'Authorization Violation'" {
+		t.Errorf("an invalid token got %q, want an error without a reason", line)
 	}
 }

@@ -61,6 +61,7 @@ const (
 // routeRows run in order; later rows use what earlier ones created.
 var routeRows = []routeRow{
 	{route: "GET /", allowed: forAnybody, want: 200},
+	{route: "GET /statuswire.js", allowed: forAnybody, want: 200},
 	{route: "GET /healthz", allowed: forAnybody, want: 200},
 	{route: "GET /readyz", allowed: forAnybody, want: 200},
 	{route: "GET /metrics", allowed: forAnybody, want: 200},

@@ -113,9 +113,10 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
 
     assert.deepEqual(await miss(7), { positions: 4, histories: 0 });
     assert.deepEqual(await miss(0), { positions: 4, histories: 0 });
-    assert.deepEqual(await miss(200), { positions: 4, histories: 3 });
+    // The two subscriptions to all categories share one request.
+    assert.deepEqual(await miss(200), { positions: 4, histories: 2 });
     isOldServer = true;
-    assert.deepEqual(await miss(7), { positions: 0, histories: 3 });
+    assert.deepEqual(await miss(7), { positions: 0, histories: 2 });
     assert.equal(events.count("truncated"), 0);
   });
 
