@@ -61,3 +61,21 @@ func TestBatchStoresOrRejectsEachStatus(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchNamesThePositionOfASyntaxError(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t)
+	p := newHTTPPublisher(t, s, "71")
+	const body = "[\n" + `{"conversation":"71","status":{"category":"tool","text":"a"}},` + "\n]"
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.HTTP+"/v1/statuses", strings.NewReader(body))
+	testkit.Must(t, err)
+	req.Header.Set("Authorization", "Bearer "+p.token)
+	resp, err := http.DefaultClient.Do(req)
+	testkit.Must(t, err)
+	defer resp.Body.Close()
+	var reply publishReply
+	testkit.Must(t, json.NewDecoder(resp.Body).Decode(&reply))
+	if resp.StatusCode != http.StatusBadRequest || !strings.Contains(reply.Error.Description, "line 3, column 1") {
+		t.Errorf("got %d: %s", resp.StatusCode, reply.Error.Description)
+	}
+}

@@ -1,8 +1,10 @@
 package publishapi
 
 import (
+	"bytes"
 	"unicode/utf8"
 
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -60,11 +62,15 @@ func parseWholeBatch(body []byte) ([]batchItem, *status.Error) {
 
 // parse splits the body that has passed the check. The items alias it.
 func (c *batchCheck) parse(body []byte) ([]batchItem, *status.Error) {
-	if body = httpapi.TrimJSON(body); !strictjson.IsList(body) {
+	list := httpapi.TrimJSON(body)
+	if !strictjson.IsList(list) {
+		if err := strictjson.SyntaxError(bytes.TrimPrefix(body, []byte(textenc.BOM))); err != nil {
+			return nil, errNotBatch.Withf("%s: %v", errNotBatch.Description, err)
+		}
 		return nil, errNotBatch
 	}
 	items := make([]batchItem, 0, c.shape.Entries)
-	for _, element := range strictjson.Entries(body) {
+	for _, element := range strictjson.Entries(list) {
 		item, ok := parseBatchItem(element)
 		if !ok {
 			return nil, errNotBatch.Withf("index %d: %s", len(items), errNotBatch.Description)

@@ -111,7 +111,7 @@ func bodyFields(r *httpapi.Request, op runop.Operation) (map[string]json.RawMess
 	}
 	fields, err := strictjson.ReadRequest(body)
 	if err != nil {
-		return nil, status.ErrBadRequest.Withf("the body is invalid: %v", err)
+		return nil, status.ErrBadRequest.Withf("the body is invalid: %v", strictjson.WithPosition(body, err))
 	}
 	return fields, nil
 }
