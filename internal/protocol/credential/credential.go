@@ -1,6 +1,6 @@
 // Package credential identifies the key or token that a request was authenticated with, so that
-// another component or node can check later whether it was revoked. The values are not secret and
-// grant nothing.
+// another component or node can check later whether it was revoked, and what it gives access to.
+// The values are not secret, and no client can log in with them.
 package credential
 
 import (
@@ -51,12 +51,12 @@ func DecodeToken(value string) *Token {
 type contextKey[T any] struct{}
 
 // With returns a context that carries c, which may be nil.
-func With[T Key | Token](ctx context.Context, c *T) context.Context {
+func With[T Key | Token | Conversations](ctx context.Context, c *T) context.Context {
 	return context.WithValue(ctx, contextKey[T]{}, c)
 }
 
 // From returns the credential that ctx carries, or nil.
-func From[T Key | Token](ctx context.Context) *T {
+func From[T Key | Token | Conversations](ctx context.Context) *T {
 	c, _ := ctx.Value(contextKey[T]{}).(*T)
 	return c
 }
