@@ -9,6 +9,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -21,6 +22,10 @@ type TokenOptions struct {
 	ExpiresIn time.Duration
 	// Issuer and Audience are needed if the server is configured to check them.
 	Issuer, Audience string
+	// Conversations returns the claim "conversations" for a user: the ids, or prefixes such as
+	// "alice-*", that the token gives access to if the server has directory { kind: token }. For a
+	// claim with another name, use Claims.
+	Conversations func(status.UserID) []string
 	// Claims are added to the token. They cannot replace the claims that SignToken sets.
 	Claims map[string]any
 }
@@ -43,6 +48,13 @@ func SignToken(secret string, user status.UserID, opts TokenOptions) (string, er
 	now := time.Now()
 	claims := jwt.MapClaims{}
 	maps.Copy(claims, opts.Claims)
+	if opts.Conversations != nil {
+		conversations, err := credential.ParseConversations(opts.Conversations(user))
+		if err != nil {
+			return "", fmt.Errorf("sign token: Conversations: %w", err)
+		}
+		claims["conversations"] = conversations
+	}
 	claims["sub"] = user
 	claims["iat"] = now.Unix()
 	claims["exp"] = now.Add(lifetime).Unix()

@@ -1,6 +1,7 @@
 package broadcaster_test
 
 import (
+	"encoding/base64"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -74,5 +75,26 @@ func TestSignTokenOptions(t *testing.T) {
 		if err == nil || strings.Contains(err.Error(), "sss") {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestSignTokenSignsTheConversations(t *testing.T) {
+	t.Parallel()
+	const secret = "0123456789abcdef0123456789abcdef"
+	sign := func(entries ...string) (string, error) {
+		return broadcaster.SignToken(secret, "alice", broadcaster.TokenOptions{Conversations: func(status.UserID) []string { return entries }})
+	}
+	for want, entries := range map[string][]string{`["alice-*","c1"]`: {"alice-*", "c1"}, `[]`: nil} {
+		token, err := sign(entries...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		claims, err := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
+		if err != nil || !strings.Contains(string(claims), `"conversations":`+want) {
+			t.Errorf("%q: got the claims %s, error %v", entries, claims, err)
+		}
+	}
+	if _, err := sign("alice@example.com-*"); err == nil || !strings.Contains(err.Error(), "Conversations") {
+		t.Errorf("an invalid prefix: got %v", err)
 	}
 }

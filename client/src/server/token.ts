@@ -17,21 +17,28 @@ export interface TokenOptions {
   /** The claims `iss` and `aud`, if the server requires them. */
   readonly issuer?: string | undefined;
   readonly audience?: string | undefined;
+  /** The ids, or prefixes such as `"alice-*"`, that the token gives access to with `directory { kind: token }`. */
+  readonly conversations?: readonly string[] | undefined;
 }
 
 const minSecretBytes = 32;
 
+const isEntry = (entry: unknown): boolean => typeof entry === "string" && /^([\w-]+\*?|\*)$/.test(entry);
+
 /** Resolves with an HS256 JSON Web Token for a user whom your application has authenticated. */
 export async function signToken(options: TokenOptions): Promise<string> {
-  const { secret, user, expiresIn = "1h", issuer, audience } = { ...options };
+  const { secret, user, expiresIn = "1h", issuer, audience, conversations } = { ...options };
   const key = utf8(typeof secret === "string" ? secret.replace(/^[ \t\r\n\ufeff]+|[ \t\r\n]+$/g, "") : "");
   if (key.length < minSecretBytes) {
     bad(`secret must be the server's token secret: a string of at least ${minSecretBytes} bytes`);
   }
   const seconds = Math.floor(millisOf(expiresIn) / 1_000);
   check("expiresIn", expiresIn, seconds >= 1, `a duration of at least a second, such as "15m" or "7d"`);
+  const isList = conversations === undefined || (Array.isArray(conversations) && conversations.every(isEntry));
+  check("conversations", conversations, isList, `a list of conversation ids, or of prefixes such as "alice-*"`);
   const now = Math.floor(Date.now() / 1_000);
-  const claims = { sub: checkUser("user", user), iat: now, exp: now + seconds, iss: issuer, aud: audience };
+  const sub = checkUser("user", user);
+  const claims = { sub, iat: now, exp: now + seconds, iss: issuer, aud: audience, conversations };
   const content = [{ alg: "HS256", typ: "JWT" }, claims]
     .map((part) => toBase64Url(utf8(JSON.stringify(part))))
     .join(".");

@@ -120,8 +120,10 @@ describe("a back end", { concurrency: true }, () => {
       assert.equal(exp - iat, 7 * 86_400);
       await (await server.connect(t, { token })).conversation(c).join();
     }
+    const [, payload] = (await signToken({ secret, user: "alice", conversations: ["c1", "alice-*"] })).split(".");
+    assert.deepEqual(JSON.parse(Buffer.from(payload, "base64url")).conversations, ["c1", "alice-*"]);
     await assert.rejects(server.connect(t, { token: await signToken({ secret: `${secret}x`, user: "alice", ...claims }) }), { kind: "token_signature" });
-    for (const more of [{ secret: "short" }, { secret: undefined }, { user: undefined }, { expiresIn: 3_600 }, { expiresIn: "0s" }]) {
+    for (const more of [{ secret: "short" }, { secret: undefined }, { user: undefined }, { expiresIn: 3_600 }, { expiresIn: "0s" }, { conversations: "c1" }, { conversations: ["a.b"] }]) {
       await assert.rejects(signToken({ secret, user: "alice", ...more }), { kind: "bad_request", message: new RegExp(`^${Object.keys(more)[0]} `) });
     }
   });
