@@ -23,7 +23,8 @@ func (s *Service) create(ctx context.Context, r CreateRequest) (any, error) {
 		return nil, err
 	}
 	s.recordChange(ctx, audit.KindConversationCreated, r.ID, r.Owner, "conversation created"+membersSuffix(r.Members))
-	return s.conversation(ctx, r.ID)
+	created, err := s.dir.Conversation(ctx, r.ID)
+	return ConversationResponse{Conversation: created, Warnings: s.warnOfCategories(created)}, err
 }
 
 // membersSuffix formats the member list for the end of an audit record.
@@ -54,18 +55,13 @@ func (s *Service) show(ctx context.Context, r showRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := ConversationResponse{Conversation: c}
+	reply := ConversationResponse{Conversation: c, Warnings: s.categoryWarnings(c)}
 	if s.opts.Fleet != nil && !r.Brief {
 		use, silent := s.opts.Fleet.ConversationUse(ctx, r.ID)
 		reply.Subscribers = &use
 		reply.Silent = silent
 	}
 	return reply, nil
-}
-
-func (s *Service) conversation(ctx context.Context, id status.ConversationID) (any, error) {
-	c, err := s.dir.Conversation(ctx, id)
-	return ConversationResponse{Conversation: c}, err
 }
 
 func (s *Service) add(ctx context.Context, data []byte) (any, error) {
@@ -137,7 +133,7 @@ func (s *Service) changeCategories(ctx context.Context, data []byte, kind audit.
 	for _, name := range names {
 		s.recordChange(ctx, kind, r.ID, "", fmt.Sprintf("%s: %s", detail, name))
 	}
-	return ConversationResponse{Conversation: c}, nil
+	return ConversationResponse{Conversation: c, Warnings: s.warnOfCategories(c)}, nil
 }
 
 // rawPage is a ListResponse with pre-encoded conversations.

@@ -83,6 +83,9 @@ func (s *Service) importLines(ctx context.Context, data []byte) (any, error) {
 		numbers = append(numbers, i+1)
 	}
 	for i, o := range s.dir.Import(ctx, list) {
+		if o.Result != directory.Failed && reply.Warnings == nil {
+			reply.Warnings = s.warnOfCategories(list[i])
+		}
 		switch o.Result {
 		case directory.Created:
 			reply.Created++

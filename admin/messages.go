@@ -50,6 +50,8 @@ type ConversationResponse struct {
 	Subscribers *session.Usage `json:"subscribers,omitempty"`
 	// Silent lists the nodes that did not reply. Their subscribers are not counted.
 	Silent []string `json:"silent,omitempty"`
+	// Warnings reports that the conversation has more categories than a wildcard may cover.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // SessionsRequest asks for one page of sessions.
@@ -122,7 +124,7 @@ type ImportResponse struct {
 	Unchanged int         `json:"unchanged"`
 	Failed    int         `json:"failed"`
 	Errors    []LineError `json:"errors,omitempty"` // the first maxLineErrors of a request
-	// Warnings are about the file, such as a repeated id. Only the client sets them.
+	// Warnings report, for example, a repeated id, or more categories than a wildcard may cover.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

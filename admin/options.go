@@ -31,6 +31,9 @@ type Options struct {
 	// SyncPurges blocks until purges of statuses and runs would survive a power failure.
 	// Optional.
 	SyncPurges func(context.Context) error
+	// WildcardCategories is how many categories a client's wildcard may cover. A conversation with more
+	// causes a warning. Default: no limit.
+	WildcardCategories int
 	// Timeout bounds each request. Default 10s.
 	Timeout time.Duration
 	// Settle is how long delete waits for in-flight statuses before it purges again; see the

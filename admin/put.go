@@ -12,7 +12,8 @@ import (
 // putResponse is the reply of conversation.put.
 type putResponse struct {
 	Conversation directory.Conversation `json:"conversation"`
-	Result       string                 `json:"result"` // created, updated or unchanged
+	Result       string                 `json:"result"`             // created, updated or unchanged
+	Warnings     []string               `json:"warnings,omitempty"` // as in ConversationResponse
 }
 
 type putRequest struct {
@@ -43,5 +44,6 @@ func (s *Service) put(ctx context.Context, r putRequest) (any, error) {
 	// Another request may have changed it since: report what this one wrote.
 	c.Created = stored.Created
 	reply.Conversation = c.Normalized()
+	reply.Warnings = s.warnOfCategories(c)
 	return reply, err
 }

@@ -132,7 +132,7 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"node", "overview", withRequest(s.overview), `{}`, `{"time","node","ready","latency_bounds","nodes":[],"meta_leader","streams":[],"silent"}`},
 			endpoint{"node", "traffic", withRequest(s.traffic), `{}`, `{"latency_bounds","samples":[],"silent"}`},
 			endpoint{"node", "failures", withRequest(s.listFailures), `{"conversation","key"}`, `{"publishes":[],"webhooks":[],"receivers":[],"more","silent"}`},
-			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","token"}`, `{"user","subject","action","steps":[{"step","found","from","node"}],"allowed","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
+			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","claim","token"}`, `{"user","subject","action","claim","steps":[{"step","found","from","node"}],"allowed","needs_token","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
 		const key = `"key":{"name","role","categories","conversations","act_for_users","manage_conversations","public","bearer","created"}`

@@ -21,7 +21,7 @@ type whyRequest struct {
 func (s *Service) whyToken(ctx context.Context, r whyRequest) (any, error) {
 	switch {
 	case r.Question != session.Question{}:
-		return nil, ErrBadRequest.Withf("token cannot be combined with user, subject, queue or action")
+		return nil, ErrBadRequest.Withf("token cannot be combined with user, subject, queue, action or claim")
 	case s.opts.Tokens == nil:
 		return nil, ErrBadRequest.Withf("this service does not verify tokens")
 	}

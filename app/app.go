@@ -21,6 +21,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/keyguard"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
@@ -45,7 +46,6 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/tracing"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
-	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/ops/readiness"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/keys"
@@ -105,10 +105,11 @@ type App struct {
 	peers             *peers.Peers
 	quorum            *quorum.Watcher // nil without a cluster
 	directory         directoryBackend
-	links             *sharelink.Links    // the directory as logins see it
-	conversations     *kv.Directory       // the built-in directory; nil if it is external
-	directoryBucket   *kv.Directory       // conversations, or the deletions of an external directory
-	externalDirectory *external.Directory // the external directory; nil if it is built in
+	links             *sharelink.Links      // the directory as logins see it
+	conversations     *kv.Directory         // the built-in directory; nil for other kinds
+	directoryBucket   *kv.Directory         // conversations, or the deletions of another kind
+	externalDirectory *external.Directory   // nil unless the directory is external
+	tokenDirectory    *tokenclaim.Directory // nil unless the directory has the kind token
 	cutoffConns       cutoff.Conns
 	durable           *durable.Streams
 	keyring           *keyring.Ring
@@ -179,6 +180,9 @@ func New(opts Options) (*App, error) {
 	if opts.Demo && opts.Directory.Elsewhere() {
 		return nil, errors.New("the demo needs the built-in directory: remove --demo or directory.kind")
 	}
+	if opts.ExternalCallout && opts.Directory.Kind == external.Token {
+		return nil, errors.New("the directory kind token needs the built-in auth callout, which verifies the claim: remove ExternalCallout, or use another kind")
+	}
 	if opts.ProxyProtocol && len(opts.Gateway.TrustedProxies) == 0 {
 		return nil, errors.New("ProxyProtocol without TrustedProxies: list the proxies that send PROXY headers")
 	}
@@ -217,6 +221,7 @@ func New(opts Options) (*App, error) {
 	engineOpts.ExternalNATS = opts.ExternalNATS.Enabled()
 	engineOpts.Webhooks = len(opts.Webhooks) > 0
 	engineOpts.OnBoot = func() { a.submissions.err = a.openEntrance() }
+	engineOpts.OnPublishDenied = a.recordDeniedPublish
 	engineOpts.LineBytes = calloutconn.MaxConnectLineBytes(cmp.Or(opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes), opts.ExternalCallout)
 	if engineOpts.StoreDir == "" {
 		engineOpts.StoreDir = datadir.DefaultStore(opts.DataDir)
@@ -256,6 +261,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"certificate", a.startCertificate},
 		{"HTTP listener", a.startStartupServer},
 		{"metrics listener", a.startMetrics},
+		{"access for local commands", a.startLocalAccess},
 		{"NATS server", a.startEngine},
 		{"tracing", a.startTracing},
 		{"recovery of an interrupted restore", a.resumeRestore},
@@ -358,7 +364,7 @@ func (a *App) startEngine(ctx context.Context) error {
 	if a.opts.Engine.NoListener {
 		return nil
 	}
-	return natscli.WriteContexts(a.opts.DataDir, a.engine.ClientURL())
+	return a.writeContexts()
 }
 
 // connect opens a component's NATS connection and registers a stop step that closes it.
@@ -468,16 +474,17 @@ func (a *App) startAdmin(ctx context.Context) error {
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
 		//lint:ignore SA1019 deprecated only for other modules
 		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.intake.Local(), Audit: a.audit,
-		Members:       clusteradmin.NewRemover(a.peers, a.engine),
-		SyncPurges:    a.syncPurges,
-		DeleteRuns:    a.runs.Delete,
-		DiscardQueued: a.discardQueued,
-		PurgeLimit:    a.purgeLimit,
-		ReadRuns:      a.readRuns,
-		EndRun:        a.endRun,
-		DeleteRun:     a.deleteRun,
-		Version:       serviceVersion(),
-		Logger:        loglimit.Always(a.log), // not rate-limited: only operators can trigger it
+		Members:            clusteradmin.NewRemover(a.peers, a.engine),
+		SyncPurges:         a.syncPurges,
+		DeleteRuns:         a.runs.Delete,
+		DiscardQueued:      a.discardQueued,
+		PurgeLimit:         a.purgeLimit,
+		ReadRuns:           a.readRuns,
+		EndRun:             a.endRun,
+		DeleteRun:          a.deleteRun,
+		WildcardCategories: a.opts.wildcardCategories(),
+		Version:            serviceVersion(),
+		Logger:             loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})
 	if err != nil {
 		return err

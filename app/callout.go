@@ -20,6 +20,9 @@ func (a *App) createCallout(context.Context) error {
 	if err != nil {
 		return err
 	}
+	if claim := a.opts.Directory.Token; a.tokenDirectory != nil {
+		verifier.ReadConversations(claim.ClaimName(), claim.AllowAll)
+	}
 	a.verifier = verifier
 	verifier.Start()
 	a.steps.add("stop refreshing token keys", verifier.Stop)

@@ -82,5 +82,6 @@ func (o Options) warnings() (all []error) {
 	all = append(all, o.adminWarnings()...)
 	all = append(all, tracingWarnings()...)
 	all = append(all, o.Directory.Warnings()...)
+	all = append(all, o.categoryWarnings()...)
 	return append(all, o.Token.Warnings()...)
 }

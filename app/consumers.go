@@ -16,19 +16,21 @@ import (
 func (a *App) startConsumers(ctx context.Context) error {
 	conns := map[natsconf.Component]*nats.Conn{}
 	for _, s := range []struct {
-		part   natsconf.Component
-		stream string
+		part     natsconf.Component
+		stream   string
+		isBucket bool
 	}{
-		{natsconf.ComponentConsumers, engine.StreamStatus},
-		{natsconf.ComponentStateConsumers, engine.StreamAudit},
-		{natsconf.ComponentStateConsumers, engine.StreamAuditAdmin},
+		{natsconf.ComponentConsumers, engine.StreamStatus, false},
+		{natsconf.ComponentStateConsumers, engine.StreamAudit, false},
+		{natsconf.ComponentStateConsumers, engine.StreamAuditAdmin, false},
+		{natsconf.ComponentStateConsumers, engine.BucketStream(engine.BucketDirectory), true},
 	} {
 		nc, err := a.connect(s.part)
 		if err != nil {
 			return err
 		}
 		conns[s.part] = nc
-		service, err := consumers.New(nc, s.stream, consumers.Options{Logger: a.log})
+		service, err := consumers.New(nc, s.stream, consumers.Options{IsBucket: s.isBucket, Logger: a.log})
 		if err != nil {
 			return err
 		}

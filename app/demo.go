@@ -20,7 +20,11 @@ func (a *App) startDemo(ctx context.Context) error {
 	if err := a.createDemoConversation(ctx, demo.Conversation); err != nil {
 		return err
 	}
-	player := agent.New(a.engine.ClientURL(), keys.ServiceFile(a.opts.DataDir), a.prepareDemoJob, a.log)
+	access, err := a.localAccess()
+	if err != nil {
+		return err
+	}
+	player := agent.New(access.URL, keys.ServiceFile(a.opts.DataDir), a.prepareDemoJob, a.log, access.Options()...)
 	return a.steps.start(ctx, player, "stop the demo")
 }
 

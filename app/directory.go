@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -20,7 +21,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// directoryBackend is implemented by both the built-in and the external directory.
+// directoryBackend is implemented by every kind of directory.
 type directoryBackend interface {
 	admin.Directory
 	authcallout.Directory
@@ -46,6 +47,12 @@ func (a *App) startDirectory(ctx context.Context) error {
 	if !a.opts.Directory.Elsewhere() {
 		a.conversations = a.directoryBucket
 		return a.useDirectory(ctx, a.conversations)
+	}
+	if a.opts.Directory.Kind == external.Token {
+		if a.tokenDirectory, err = tokenclaim.New(a.directoryBucket, a.opts.Directory.Token); err != nil {
+			return err
+		}
+		return a.useDirectory(ctx, a.tokenDirectory)
 	}
 	if err := a.steps.start(ctx, a.directoryBucket, "stop watching deletions"); err != nil {
 		return err

@@ -41,6 +41,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
 	if !a.opts.ExternalCallout {
 		deps.Identify = a.identifyNative
+		deps.ClaimOf = a.claimOf
 	}
 	//lint:ignore SA1019 deprecated only for other modules
 	if a.edge, err = edge.New(nc, a.engine.Node(), deps, opts); err != nil {

@@ -35,6 +35,22 @@ func (a *App) recordRejectionOfKey(key string, r ingest.Rejection) {
 	a.rejections.Record(kind, r.Conversation, r.Err.Description)
 }
 
+// recordDeniedPublish records a status that nats-server has rejected, because the key may not publish it
+// or its subject has the wrong form.
+func (a *App) recordDeniedPublish(subject string) {
+	tokens := strings.Split(subject, ".")
+	reason := "a status needs the subject status.<conversation>.<category>, not " + status.Quote(subject)
+	switch {
+	case tokens[0] == "submit" && len(tokens) >= 4: // submit.<node>.<conversation>.<category>
+		tokens = tokens[1:]
+		reason = "the key may not publish to " + status.Quote("status."+tokens[1]+"."+tokens[2])
+	case tokens[0] != "status" || len(tokens) < 2:
+		return
+	}
+	c, _ := status.ParseConversationID(tokens[1]) // empty if it is invalid
+	a.rejections.Record(failures.Kind{Transport: failures.NATS, Operation: failures.Publish, Code: status.ErrNotGranted.ErrCode}, c, reason)
+}
+
 // publisherInbox removes the prefixes with which the intake redirects an acknowledgement.
 func publisherInbox(reply string) string {
 	if strings.HasPrefix(reply, "_INBOX_broadcaster.") {

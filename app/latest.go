@@ -21,12 +21,15 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 	deps.Summaries = func(ctx context.Context, ids []status.ConversationID, previews bool) ([]catalog.Summary, error) {
 		return a.runs.Summaries(ctx, ids, previews) // the service starts later, but before any feed
 	}
-	if a.conversations != nil {
+	switch {
+	case a.tokenDirectory != nil:
+		deps.Stored = reader.Conversations
+	case a.conversations != nil:
 		deps.Directory = a.conversations
 		deps.Cached = a.conversations.CachedUsers
 		deps.Recent = a.conversations.RecentOfUser
 		deps.Title = a.conversations.CachedTitle
-	} else {
+	default:
 		deps.Directory = externalLister{a.externalDirectory, a.opts.Directory.Kind}
 		deps.Key = directory.SpellingKey
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/nativeconn"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -29,4 +30,10 @@ func (a *App) identifyNative(ctx context.Context, token string) (status.UserID, 
 		return "", status.ErrUnauthorized.Withf("%s", denial.Reason)
 	}
 	return "", status.ErrUnavailable.Withf("%s", denial.Reason)
+}
+
+// claimOf returns the conversations that a user's token lists. An invalid token, or a link's, has none.
+func (a *App) claimOf(ctx context.Context, token string) credential.Conversations {
+	id, _ := a.verifier.Verify(identity.WithoutKeyFetchWait(ctx), token)
+	return id.Conversations
 }

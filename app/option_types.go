@@ -32,7 +32,7 @@ type (
 	// CertificateFiles names the PEM files of a certificate and its key: Cert and Key.
 	CertificateFiles = certificate.Files
 
-	// DirectoryKind is the type of Options.Directory.Kind: "kv", "postgres", "http" or "nats".
+	// DirectoryKind is the type of Options.Directory.Kind: "kv", "token", "postgres", "http" or "nats".
 	DirectoryKind = external.Kind
 )
 

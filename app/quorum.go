@@ -48,15 +48,16 @@ func (a *App) startFencing(opts *fanout.Options) {
 		return
 	}
 	views := []fence.View{a.revocations, a.keyring}
-	if a.conversations != nil {
-		views = append(views, a.conversations)
+	bucketDecidesAccess := a.externalDirectory == nil // with the kind token, a deletion ends links
+	if bucketDecidesAccess {
+		views = append(views, a.directoryBucket)
 	}
 	g := fence.Start(fence.Deps{Views: views, Contact: a.peers.Reach, OnFence: a.keyGuard.Doubt, Logger: a.log, RecheckClients: func(since time.Time) {
 		if w := a.native.Load(); w != nil {
 			w.DirectoryChanged(directory.Change{}) // also checks the revocations
 		}
 		if a.gatewayUp.Load() { // otherwise no client has logged in yet
-			a.gateway.LookAgain(since, a.conversations != nil)
+			a.gateway.LookAgain(since, bucketDecidesAccess)
 		}
 	}})
 	a.steps.add("stop fencing", g.Stop)

@@ -22,9 +22,12 @@ import (
 func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes) (err error) {
 	storable := a.storageCheck(engine.StreamStatus)
 	a.runAccess = &authorize.Checker{
-		Directory: a.directory, Conversations: a.conversations, ExternalDirectory: a.externalDirectory, ExternalCallout: a.opts.ExternalCallout,
+		Directory: a.directory, Conversations: a.conversations, OtherDirectory: a.externalDirectory, ExternalCallout: a.opts.ExternalCallout,
 		Keyring: a.keyring, KeyGuard: a.keyGuard, Revocations: a.revocations, Permits: a.publishPermissions(),
 		Embedded: credential.Key{Name: "service", TokenHash: keys.HashToken(a.embedded.token)},
+	}
+	if a.tokenDirectory != nil {
+		a.runAccess.OtherDirectory = a.tokenDirectory
 	}
 	// Each request to a stream has its own subscription, whose queue takes 512 KiB by default.
 	shortQueue := nats.SyncQueueLen(128)
@@ -103,6 +106,9 @@ func (a *App) doRunRequest(ctx context.Context, c status.ConversationID, user st
 		role = runs.RoleOperator
 	}
 	sender := runs.Sender{Role: role, User: user, Token: credential.From[credential.Token](ctx), Categories: a.links.CategoriesOf(user)}
+	if a.tokenDirectory != nil {
+		sender.Claim = credential.From[credential.Conversations](ctx)
+	}
 	if !sharelink.ShowsRuns(sender.Categories) {
 		return nil, status.ErrNotGranted.Withf("this link shows no runs, because the key that made it lacks the category workflow")
 	}

@@ -68,6 +68,9 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 		fmt.Sprintf("changes:%d", o.ChangesPerMinute),
 		fmt.Sprintf("categories_per_conversation:%d", o.CategoriesPerConversation()),
 	}
+	if o.ExemptsWildcards() {
+		c.Tags.Add(session.ExemptWildcardsTag)
+	}
 	// An empty allow list would allow everything; these are never empty.
 	c.Sub.Allow = jwt.StringList{g.privateInbox()}
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}

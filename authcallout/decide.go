@@ -35,6 +35,7 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 		return g, err
 	}
 	g.user = id.User
+	ctx = credential.With(ctx, &id.Conversations)
 	if native {
 		g.connectionType = jwt.ConnectionTypeWebsocket
 		if request, err = s.nativeAccessRequest(ctx, id.User, req.ConnectOptions.Username); err != nil {

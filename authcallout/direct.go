@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 )
 
 // directRequest is an in-process request from the gateway. It shares the queue and the workers
@@ -97,7 +98,7 @@ func (s *Service) decideDirect(ctx context.Context, q *directRequest) (grant, er
 		}
 	}
 	g.user = id.User
-	return s.completeGrant(ctx, g, id.Expires, q.request)
+	return s.completeGrant(credential.With(ctx, &id.Conversations), g, id.Expires, q.request)
 }
 
 // rejectDirect denies an in-process request without evaluating it.

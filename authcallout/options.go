@@ -100,3 +100,10 @@ func (o Options) CategoriesPerConversation() int {
 	}
 	return limit.PerConversation(limit.DefaultPerConversation, o.MaxCategories)
 }
+
+// ExemptsWildcards reports whether both limits on categories have their defaults, which apply only to
+// the categories that a client names.
+func (o Options) ExemptsWildcards() bool {
+	hasDefaultTotal := o.MaxCategories == 0 || o.MaxCategories == DefaultOptions().MaxCategories
+	return hasDefaultTotal && o.MaxCategoriesPerConversation == 0
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,6 +38,11 @@ type proof struct {
 
 // User implements session.Proof.
 func (p *proof) User() status.UserID { return p.identity.User }
+
+// Conversations implements session.ClaimProof.
+func (p *proof) Conversations() credential.Conversations { return p.identity.Conversations }
+
+var _ session.ClaimProof = (*proof)(nil)
 
 // verifiedIdentity returns the identity from the login's proof, if this service issued the
 // proof for the same token.

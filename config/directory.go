@@ -10,8 +10,10 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
+	"github.com/statuswire/statuswire/status"
 )
 
 // directoryKind lists the settings that are specific to one kind of directory. Settings that no
@@ -25,6 +27,7 @@ type directoryKind struct {
 func directoryKinds() []directoryKind {
 	return []directoryKind{
 		{kind: external.KV},
+		{external.Token, nil, []string{"claim", "custom_categories", "allow_all"}},
 		{external.Postgres, []string{"access"}, []string{"url", "url_file", "conversation", "categories", "conversations_of", "listen", "listen_url_file"}},
 		{external.HTTP, []string{"url", "secret_file"}, []string{"ca_file", "plain_http"}},
 		{external.NATS, nil, []string{"subject"}},
@@ -40,6 +43,10 @@ func directorySettings() []setting {
 	type o = app.Options
 	return []setting{
 		{"directory.kind", directoryKindSetting(func(o *o) *external.Kind { return &o.Directory.Kind })},
+		{"directory.claim", text(func(o *o) *string { return &o.Directory.Token.Claim })},
+		{"directory.custom_categories", list("directory.custom_categories", "billing", status.ParseCategory,
+			func(o *o, all []status.Category) { o.Directory.Token.Categories = all })},
+		{"directory.allow_all", boolean(func(o *o) *bool { return &o.Directory.Token.AllowAll })},
 		{"directory.url_file", checkedFile(postgres.CheckURLFile, func(o *o) *string { return &o.Directory.Postgres.URLFile })},
 		{"directory.access", text(func(o *o) *string { return &o.Directory.Postgres.Access })},
 		{"directory.conversation", text(func(o *o) *string { return &o.Directory.Postgres.Conversation })},
@@ -106,6 +113,19 @@ func (p *parser) validatePostgres() {
 	}
 }
 
+func (p *parser) validateTokenDirectory() {
+	token := p.options.Directory.Token
+	if err := (tokenclaim.Options{Claim: token.Claim}).Validate(); err != nil {
+		p.errs.add(p.seen["directory.claim"].position, "directory.claim: %v", err)
+	}
+	if err := (tokenclaim.Options{Categories: token.Categories}).Validate(); err != nil {
+		p.errs.add(p.seen["directory.custom_categories"].position, "directory.custom_categories: %v", err)
+	}
+	if p.options.ExternalCallout {
+		p.errs.add(p.seen["directory.kind"].position, "directory.kind is token, but with callout.external nothing verifies the claim: remove one of them")
+	}
+}
+
 // checkedFile is the path of a file that the server reads at run time. The file is also read
 // during parsing, to report errors early.
 func checkedFile(read func(path string) error, to field[string]) kind {
@@ -151,6 +171,9 @@ func (p *parser) validateDirectory() {
 	}
 	if chosen.kind == external.Postgres {
 		p.validatePostgres()
+	}
+	if chosen.kind == external.Token {
+		p.validateTokenDirectory()
 	}
 	if chosen.kind == external.HTTP && isSet(p.seen["directory.url"]) && isSet(p.seen["directory.secret_file"]) {
 		if err := p.options.Directory.HTTP.Validate(); err != nil {

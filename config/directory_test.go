@@ -32,3 +32,22 @@ func TestDatabaseURLFromEnv(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestTokenDirectorySettings(t *testing.T) {
+	t.Parallel()
+	o, err := config.Parse("a.conf", []byte(`directory { kind: token, claim: "https://example.com/rooms", custom_categories: [billing], allow_all: true }`))
+	if token := o.Directory.Token; err != nil || token.Claim != "https://example.com/rooms" || len(token.Categories) != 1 || !token.AllowAll {
+		t.Errorf("got %+v, error %v", token, err)
+	}
+	for text, want := range map[string]string{
+		"directory { claim: rooms }":                            "directory.claim",
+		"directory { kind: token, claim: exp }":                 "directory.claim",
+		`directory { kind: token, custom_categories: ["a.b"] }`: `bad category "a.b"`,
+		"directory { kind: token, subject: a }":                 "directory.subject",
+		"directory { kind: token }\ncallout { external: true }": "nothing verifies the claim",
+	} {
+		if _, err := config.Parse("a.conf", []byte(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", text, err, want)
+		}
+	}
+}

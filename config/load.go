@@ -61,7 +61,11 @@ func loadStatuswire(name string, warnings *slog.Logger) (app.Options, error) {
 	if err != nil {
 		return app.Options{}, err
 	}
-	return parse(name, data, warnings)
+	o, err := parse(name, data, warnings)
+	if bytes.Equal(data, statuswire.DefaultConfig()) {
+		unsetCategoryLimits(&o)
+	}
+	return o, err
 }
 
 // read returns a configuration file's display name and contents.

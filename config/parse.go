@@ -264,4 +264,9 @@ func (p *parser) validateCertificate(block string, files certificate.Files, maxA
 	}
 }
 
-func isSet(v value) bool { return v.data != nil && v.data != "" && v.data != false }
+func isSet(v value) bool {
+	if list, isList := v.data.([]any); isList {
+		return len(list) > 0
+	}
+	return v.data != nil && v.data != "" && v.data != false
+}

@@ -130,4 +130,13 @@ func (p *parser) inheritCategoryLimit() {
 	}
 }
 
+// unsetCategoryLimits is for the built-in file, which only documents these limits. Once set, they would
+// also apply to wildcards.
+func unsetCategoryLimits(o *app.Options) {
+	o.Gateway.Limits.Categories.Value = 0
+	o.Gateway.Limits.CategoriesPerConversation.Value = 0
+	o.Callout.MaxCategories = 0
+	o.Callout.MaxCategoriesPerConversation = 0
+}
+
 const day = 24 * time.Hour

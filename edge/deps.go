@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -43,6 +44,8 @@ type Deps struct {
 	// sent with a run request. Its error is a *status.Error. If Identify is nil, such a request
 	// can only read.
 	Identify func(ctx context.Context, token string) (status.UserID, error)
+	// ClaimOf returns the conversations that such a token lists. If it is nil, tokens list none.
+	ClaimOf func(ctx context.Context, token string) credential.Conversations
 	// Known blocks until this node's access data is up to date. It returns the number of times
 	// the node has been fenced, that is, may have missed a loss of access. If Known is nil, the
 	// data is always considered up to date.

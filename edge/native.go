@@ -27,6 +27,9 @@ func (s *Service) identifyNative(j *job, header micro.Headers) error {
 	var err error
 	r.user, err = s.deps.Identify(ctx, token)
 	r.token = identity.RevocableClaims(token)
+	if err == nil && s.deps.ClaimOf != nil {
+		r.claim = s.deps.ClaimOf(ctx, token)
+	}
 	return err
 }
 

@@ -18,6 +18,8 @@ type request struct {
 	// user is empty for operators, who may access every conversation.
 	user  status.UserID
 	token *credential.Token // the user's token in a run request; may be nil
+	// claim has the conversations that the user's token is known to give access to.
+	claim credential.Conversations
 	body  []byte
 }
 
@@ -36,6 +38,10 @@ func parseRequest(subject string) (request, error) {
 		if r.user, err = status.UserIDFromToken(tokens[3]); err != nil {
 			return request{}, status.ErrBadRequest.Withf("%v", err)
 		}
+		if !credential.IsLink(r.user) {
+			// Only the gateway can use this subject, and it forwards only what the token's grant allows.
+			r.claim = credential.OnlyConversation(c)
+		}
 	}
 	return r, nil
 }
@@ -50,7 +56,7 @@ func (s *Service) checkAccess(ctx context.Context, r request) (fenceCount uint64
 	if fenceCount, err = s.awaitAccessData(ctx); err != nil {
 		return 0, err
 	}
-	admitted, err := s.deps.Directory.Admits(ctx, r.conversation, r.user)
+	admitted, err := s.deps.Directory.Admits(credential.With(ctx, &r.claim), r.conversation, r.user)
 	if err != nil {
 		return 0, fmt.Errorf("directory: %w", err)
 	}

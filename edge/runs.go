@@ -15,7 +15,9 @@ func (s *Service) handleRun(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply, err := s.deps.Runs(credential.With(ctx, r.token), r.conversation, r.user, r.body)
+	ctx = credential.With(ctx, r.token)
+	ctx = credential.With(ctx, &r.claim)
+	reply, err := s.deps.Runs(ctx, r.conversation, r.user, r.body)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,12 +42,19 @@ func (g *Gateway) Explain(ctx context.Context, q session.Question, ev Evidence) 
 	}
 	x := &explainer{gateway: g, ev: ev, sessions: g.hub.LoggedIn(q.User)}
 	x.Question = q
+	if q.Claim != nil {
+		x.sessions = slices.DeleteFunc(x.sessions, func(s *clientconn.Session) bool { return s.Claim() != *q.Claim })
+	}
 	if x.explainRevocation() {
 		return x.Explanation, nil
 	}
 	for _, step := range []func(context.Context) error{x.explainUser, x.explainMembership, x.explainGrant, x.explainLimits} {
 		if err := step(ctx); err != nil {
 			return session.Explanation{}, err
+		}
+		if x.NeedsToken {
+			x.add("verdict", "the steps above", "unknown: ask while the user is connected, or name a token instead of the user")
+			return x.Explanation, nil
 		}
 	}
 	x.explainDecision()
@@ -131,6 +139,9 @@ func (e *explainer) explainMembership(ctx context.Context) error {
 func (e *explainer) explainExternalMembership(ctx context.Context, id status.ConversationID) error {
 	const from = "external directory"
 	admitted, err := e.gateway.deps.Directory.Admits(ctx, id, e.User)
+	if errors.Is(err, directory.ErrNeedsToken) {
+		return e.explainClaims(ctx, id)
+	}
 	if err != nil {
 		return status.ErrUnavailable.Withf("the directory is unavailable, so access of %q to %q cannot be checked: try again", e.User, id)
 	}
@@ -165,6 +176,7 @@ func (e *explainer) unknownCategoryWarning(id status.ConversationID, categories 
 // explainGrant evaluates the question for each connection and describes its grant.
 func (e *explainer) explainGrant(ctx context.Context) error {
 	if len(e.sessions) == 0 {
+		ctx = credential.With(ctx, e.Claim)
 		grant, err := e.ev.Grant(ctx, e.User, session.AccessRequest{})
 		if err != nil {
 			return err

@@ -170,8 +170,9 @@ func (o Options) MinQueueBytes() int {
 // withDefaults fills the zero fields.
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	o.Limits = o.Limits.WithDefaults()
+	d.Limits = o.Limits.WithDefaults()
 	o = options.Fill(o, d)
+	o.Limits = d.Limits
 	o.MaxControlLineBytes = min(o.MaxControlLineBytes, MaxLineBytes)
 	if o.MaxVerdicts == d.MaxVerdicts {
 		o.MaxVerdicts = o.MaxLinks

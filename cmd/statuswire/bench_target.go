@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
@@ -37,13 +38,19 @@ func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, o
 		return err
 	}
 	natsURL := c.NATSURL
+	var local natscli.Access
 	t.WebSocket = c.WS
 	if c.Server == "" {
 		endpoints, err := readEndpoints(c.Data)
 		if err != nil {
 			return t, err
 		}
-		natsURL = cmp.Or(natsURL, endpoints.NATS)
+		if natsURL == "" {
+			if local, err = natscli.ReadAccess(c.Data, endpoints.NATS); err != nil {
+				return t, err
+			}
+			natsURL = local.URL
+		}
 		t.WebSocket = cmp.Or(c.WS, endpoints.WS)
 		if natsURL == "" {
 			return t, noListener(c.Data, "NATS", "Options.Engine.Listen")
@@ -75,7 +82,7 @@ func (c *benchCommand) target(ctx context.Context, client *adminclient.Client, o
 	if strings.HasPrefix(natsURL, "tls://") {
 		options = append(options, trust)
 	}
-	t.Service, err = c.connectService(natsURL, options, abort)
+	t.Service, err = c.connectService(natsURL, append(options, local.Options()...), abort)
 	return t, err
 }
 

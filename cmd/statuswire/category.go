@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
@@ -29,7 +30,11 @@ type addCategoryCommand struct {
 // Run adds the categories.
 func (c *addCategoryCommand) Run(ctx context.Context, std streams) error {
 	return c.withClient(func(client *adminclient.Client) error {
-		return c.changeCategories(ctx, std.out, c.idArg, c.categoryFlag, client.AddCategories)
+		if err := c.changeCategories(ctx, std.out, c.idArg, c.categoryFlag, client.AddCategories); err != nil {
+			return err
+		}
+		warnOfCategories(ctx, std, client, status.ConversationID(c.ID))
+		return nil
 	})
 }
 
@@ -54,4 +59,16 @@ func (a adminFlags) changeCategories(ctx context.Context, out io.Writer, id idAr
 		return err
 	}
 	return a.printResult(out, updated, "changed %s: categories %s\n", updated.ID, formatList(updated.AllCategories()))
+}
+
+// warnOfCategories prints the server's warnings about a conversation whose categories have just changed.
+func warnOfCategories(ctx context.Context, std streams, client *adminclient.Client, id status.ConversationID) {
+	found, _ := client.Subscribers(ctx, id) // the change has succeeded even if this fails
+	printWarnings(std, found.Warnings)
+}
+
+func printWarnings(std streams, warnings []string) {
+	for _, warning := range warnings {
+		std.warn(errors.New(warning))
+	}
 }

@@ -95,6 +95,9 @@ func (c *createCommand) Run(ctx context.Context, std streams) error {
 		if err != nil {
 			return err
 		}
+		if len(created.Categories) > 0 {
+			warnOfCategories(ctx, std, client, created.ID)
+		}
 		return c.printChange(std.out, "created", created)
 	})
 }
@@ -153,6 +156,7 @@ func (c *showCommand) Run(ctx context.Context, std streams) error {
 			return err
 		}
 		warnMissingNodes(std.err, found.Silent)
+		printWarnings(std, found.Warnings)
 		if c.JSON {
 			return printJSON(std.out, showOutput{found.Conversation, found.Subscribers})
 		}

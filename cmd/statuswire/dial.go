@@ -18,6 +18,8 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/ops/adminrpc"
+	"github.com/statuswire/statuswire/internal/ops/natscli"
+	"github.com/statuswire/statuswire/internal/platform/datalock"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -34,7 +36,7 @@ type caller struct {
 	remote        *adminrpc.Remote
 	client        *adminclient.Client
 	key           string
-	address       string                // URL of nc
+	access        natscli.Access        // of nc
 	permissionErr atomic.Pointer[error] // first permission violation from the server
 }
 
@@ -56,14 +58,17 @@ func dial(dataDir, key string) (*caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &caller{key: key, address: endpoints.NATS}
-	nc, err := nats.Connect(endpoints.NATS,
+	c := &caller{key: key}
+	if c.access, err = natscli.ReadAccess(dataDir, endpoints.NATS); err != nil {
+		return nil, err
+	}
+	nc, err := nats.Connect(c.access.URL, append(c.access.Options(),
 		nats.Name("statuswire command line"),
 		nats.Nkey(public, pair.Sign),
 		nats.CustomInboxPrefix(inbox),
 		nats.Timeout(dialTimeout),
 		nats.ErrorHandler(c.handleAsyncError),
-		nats.NoReconnect())
+		nats.NoReconnect())...)
 	switch {
 	case err == nil:
 		c.nc = nc
@@ -72,6 +77,9 @@ func dial(dataDir, key string) (*caller, error) {
 	case errors.Is(err, nats.ErrAuthorization):
 		return nil, fmt.Errorf("the server at %s rejected the key in %s: the key was revoked, or the server uses another data directory (check --data)",
 			endpoints.NATS, keys.NamedFile(dataDir, key))
+	}
+	if isRunning, _ := datalock.IsLocked(dataDir); isRunning {
+		return nil, fmt.Errorf("the server for %s is running, but the connection to %s failed (%w): see the server's log", dataDir, endpoints.NATS, err)
 	}
 	return nil, fmt.Errorf("cannot connect to the server for %s at %s (%w): start `statuswire serve --data %s`",
 		dataDir, endpoints.NATS, err, dataDir)

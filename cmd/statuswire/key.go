@@ -92,7 +92,7 @@ func (c *keyCreateCommand) create(ctx context.Context, std streams) error {
 			return err
 		}
 		if caller.nc != nil { // the NATS address of a remote server is not known
-			if err := natscli.WriteNamedContext(c.Data, caller.address, string(name), "Statuswire: "+c.Role+" "+string(name), name.InboxPrefix()); err != nil {
+			if err := natscli.WriteNamedContext(c.Data, caller.access, string(name), "Statuswire: "+c.Role+" "+string(name), name.InboxPrefix()); err != nil {
 				return err
 			}
 		}

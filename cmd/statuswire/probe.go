@@ -36,7 +36,7 @@ func probeDependencies(ctx context.Context, o app.Options, log *slog.Logger, rep
 
 // directoryProbes returns a probe for the external directory, if one is configured.
 func directoryProbes(o external.Options, log *slog.Logger) []probe {
-	if !o.Elsewhere() {
+	if !o.Elsewhere() || o.Kind == external.Token {
 		return nil
 	}
 	return []probe{{"directory", func(ctx context.Context) (string, error) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -8,8 +9,10 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,9 +31,10 @@ type tokenCommand struct {
 
 type tokenIssueCommand struct {
 	dataFlag
-	User   string        `required:"" placeholder:"ID" help:"User to issue the token for."`
-	TTL    time.Duration `name:"ttl" default:"1h" placeholder:"1h" help:"Token lifetime. Default: ${default}."`
-	Config string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, checked for token issuers. Default: ./statuswire.conf if it exists."`
+	User         string        `required:"" placeholder:"ID" help:"User to issue the token for."`
+	Conversation []string      `sep:"none" placeholder:"ID" help:"Conversation that the token gives access to, or a prefix such as 'alice-*'. Needs directory { kind: token }. May be repeated."`
+	TTL          time.Duration `name:"ttl" default:"1h" placeholder:"1h" help:"Token lifetime. Default: ${default}."`
+	Config       string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, read for token issuers and the directory. Default: ./statuswire.conf if it exists."`
 }
 
 // maxTokenTTL is the maximum lifetime of a development token.
@@ -52,16 +56,38 @@ func (c *tokenIssueCommand) Run(std streams) error {
 	if names := issuerNames(opts); names != nil {
 		return fmt.Errorf("development tokens are disabled because a token issuer is configured: get a token from %s", strings.Join(names, " or "))
 	}
+	claims, err := c.accessClaim(std, opts.Directory)
+	if err != nil {
+		return err
+	}
 	secret, err := keys.ReadTokenSecret(c.Data)
 	if err != nil {
 		return err
 	}
-	token, err := identity.Issue(secret, user, c.TTL, time.Now())
+	token, err := identity.IssueWith(secret, user, c.TTL, time.Now(), claims)
 	if err != nil {
 		return err
 	}
 	_, err = fmt.Fprintln(std.out, token)
 	return err
+}
+
+// accessClaim returns the claim for --conversation. It only warns of a mismatch with the directory,
+// because the server may use another configuration file.
+func (c *tokenIssueCommand) accessClaim(std streams, directory external.Options) (map[string]any, error) {
+	if _, err := credential.ParseConversations(c.Conversation); err != nil {
+		return nil, &usageError{fmt.Sprintf("--conversation: %v", err)}
+	}
+	switch usesClaim := directory.Kind == external.Token; {
+	case len(c.Conversation) == 0 && usesClaim:
+		std.warn(errors.New("the token gives access to no conversation: add --conversation"))
+	case len(c.Conversation) > 0 && !usesClaim:
+		std.warn(errors.New("--conversation has an effect only if the server has directory { kind: token }"))
+	}
+	if len(c.Conversation) == 0 {
+		return nil, nil
+	}
+	return map[string]any{directory.Token.ClaimName(): c.Conversation}, nil
 }
 
 // issuerNames returns the configured issuers, whose tokens replace development tokens.

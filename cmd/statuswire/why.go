@@ -51,12 +51,13 @@ func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, to
 		return login, err
 	}
 	q.User = login.User
+	q.Claim = login.Claim
 	x, err := client.Why(ctx, q)
 	x.Steps = append(slices.DeleteFunc(login.Steps, func(s session.Step) bool { return s.Name == "verdict" }), x.Steps...)
 	return x, err
 }
 
-// Run explains the server's current access decision, and why the user is not subscribed.
+// Run explains the server's current access decision, and why the user gets no statuses.
 func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 	if c.Server != "" && c.TokenFile != "" && (c.User != "" || c.Token != "") {
 		c.KeyTokenFile = c.TokenFile
@@ -95,13 +96,13 @@ func (c *whyCommand) Run(ctx context.Context, std streams) (err error) {
 		if c.JSON {
 			return printJSON(std.out, report)
 		}
-		return errors.Join(printExplanation(std.out, x), printDiagnosis(std.out, report.Diagnosis))
+		return printReport(std.out, report)
 	})
 }
 
-func printExplanation(w io.Writer, x session.Explanation) error {
+func printSteps(w io.Writer, steps []session.Step) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, step := range x.Steps {
+	for _, step := range steps {
 		name := step.Name
 		if step.Node != "" {
 			name = step.Node + " " + name

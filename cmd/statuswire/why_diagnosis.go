@@ -3,10 +3,12 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -25,7 +27,7 @@ type whyReport struct {
 
 // diagnosisQuestion reports false unless the question is about receiving one conversation's statuses.
 func diagnosisQuestion(asked session.Question) (diagnosis.Question, bool) {
-	q := diagnosis.Question{User: asked.User}
+	q := diagnosis.Question{User: asked.User, Claim: asked.Claim}
 	q.Conversation, _ = status.ConversationOf(asked.Subject)
 	_, q.Category, _ = status.ParseSubject(asked.Subject) // empty for a wildcard
 	return q, asked.Action != "publish" && asked.Queue == "" && q.Conversation != "" && q.Subject() == asked.Subject
@@ -37,9 +39,12 @@ func (c *caller) diagnose(ctx context.Context, q diagnosis.Question) (d *diagnos
 		request := func(operation string, request map[string]any, reply any) error {
 			return adminrpc.Caller{Conn: c.nc, Name: c.key}.Call(ctx, operation, request, reply)
 		}
-		return diagnosis.Run(ctx, diagnosis.Sources{Request: request, Audit: adminhttp.SearchAudit(c.nc)}, q)
+		return diagnosis.Run(ctx, diagnosis.Sources{Request: request, Audit: adminhttp.SearchAudit(c.nc), Last: adminhttp.LastStored(c.nc)}, q)
 	}
 	query := url.Values{"user": {string(q.User)}, "conversation": {string(q.Conversation)}, "category": {string(q.Category)}}
+	if q.Claim != nil {
+		query.Set("claim", "["+q.Claim.String()+"]")
+	}
 	body, err := c.remote.Do(ctx, http.MethodGet, "/diagnosis?"+query.Encode(), "", nil, 0)
 	if err != nil {
 		return nil, err
@@ -49,13 +54,29 @@ func (c *caller) diagnose(ctx context.Context, q diagnosis.Question) (d *diagnos
 	return d, err
 }
 
-func printDiagnosis(w io.Writer, d *diagnosis.Diagnosis) error {
-	if d == nil {
-		return nil
-	}
+// printReport prints the causes first, then the steps, and last the diagnosis.
+func printReport(w io.Writer, report whyReport) error {
 	table := tabwriter.NewWriter(w, len("membership  "), 0, 2, ' ', 0)
+	d := report.Diagnosis
+	if d == nil {
+		return printSteps(w, report.Steps)
+	}
+	causes := slices.Concat(d.Causes[:min(len(d.Causes), 1)], d.Delivery.Causes) // the end has the rest
+	if len(causes) > 0 {
+		printCauses(table, causes)
+		fmt.Fprintln(table)
+	}
+	err := errors.Join(table.Flush(), printSteps(w, slices.Concat(d.Delivery.Steps, report.Steps)))
 	fmt.Fprintf(table, "\ndiagnosis\t%s\n", printable(d.Summary))
-	for _, cause := range d.Causes {
+	printCauses(table, d.Causes)
+	if d.Partial {
+		fmt.Fprintln(table, "note\tOnly the newest audit records were searched.")
+	}
+	return errors.Join(err, table.Flush())
+}
+
+func printCauses(table *tabwriter.Writer, causes []diagnosis.Cause) {
+	for _, cause := range causes {
 		label := "cause"
 		if cause.Unattributed {
 			label = "unattributed"
@@ -66,8 +87,4 @@ func printDiagnosis(w io.Writer, d *diagnosis.Diagnosis) error {
 		}
 		fmt.Fprintf(table, "\t  fix: %s\n", printable(cause.Fix))
 	}
-	if d.Partial {
-		fmt.Fprintln(table, "note\tOnly the newest audit records were searched.")
-	}
-	return table.Flush()
 }

@@ -30,6 +30,9 @@ type Sender struct {
 	Token        *credential.Token `json:"token,omitempty"`
 	Key          *credential.Key   `json:"key,omitempty"`
 	PossibleKeys []credential.Key  `json:"possible_keys,omitempty"`
+	// Claim has the conversations of a user's token, if the directory has the kind token. It is nil
+	// if a key acts for the user.
+	Claim *credential.Conversations `json:"claim,omitempty"`
 	// Reader is the name of the key that gets a service's reply. It is empty if that is not known.
 	Reader string `json:"reader,omitempty"`
 	// Categories limits what the user of a read-only link may read. Empty means all.

@@ -80,7 +80,7 @@ func TestNATSCLIWorksWithGeneratedContexts(t *testing.T) {
 				"sub status.demo.* --last --count 1":              `"category":"tool"`,
 				"sub status.demo.engine --all --terminate-at-end": "hi from the command line",
 				"sub audit.admin.* --all --terminate-at-end":      `"conversation":"demo"`,
-				"stream ls --names":                               "AUDIT\nAUDIT_ADMIN\nKV_directory\nSTATUS\n",
+				"stream ls --names":                               "AUDIT\nAUDIT_ADMIN\nKV_directory\nKV_keys\nKV_revocations\nMARKS\nRUNS\nSTATUS\n",
 				"stream ls --subject status.demo.engine":          "validated statuses",
 				"stream ls --names --subject audit.admin.kicked":  "AUDIT_ADMIN\n",
 				"stream ls --subject orders.1":                    "No Streams defined",

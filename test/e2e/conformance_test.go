@@ -22,6 +22,7 @@ var conformanceCases = []struct {
 	lowLimits  bool   // run on the server with lowLimits instead of the defaults
 	websockets bool   // not for SSE, which needs a connection per conversation
 	only       string // "member" or "link", unless the case is for both
+	builtIn    bool   // not for the directory kind token
 	run        func(*conformance)
 }{
 	{name: "only subscribed categories are delivered", run: func(c *conformance) {
@@ -37,8 +38,8 @@ var conformanceCases = []struct {
 	}},
 	{name: "foreign and unknown conversations are refused alike", run: func(c *conformance) {
 		own, tab := c.conversation(), c.tab()
-		foreign := own + "-foreign"
-		c.server.run(c.t, "conversation", "create", foreign, "--owner", "owner")
+		foreign := "foreign-" + own
+		c.create(foreign)
 		c.subscribe(tab, subscribeOptions{conversation: foreign}, "not_theirs")
 		c.subscribe(tab, subscribeOptions{conversation: "unknown"}, "not_theirs")
 		c.subscribe(tab, subscribeOptions{conversation: own}, "")
@@ -51,10 +52,9 @@ var conformanceCases = []struct {
 		c.subscribe(c.tab(), subscribeOptions{conversation: id, minPriority: "highest"}, "bad_request")
 		c.subscribe(c.tab(), subscribeOptions{conversation: id, conflateMillis: 60_001}, "bad_request")
 	}},
-	{name: "each conversation allows ten categories", only: "member", run: func(c *conformance) {
+	{name: "each conversation allows ten named categories, or a wildcard", only: "member", builtIn: true, run: func(c *conformance) {
 		eleven := strings.Fields("engine tool workflow progress error info a b c d e")
 		ids := c.conversations(2, eleven[6:]...)
-		c.subscribe(c.tab(), subscribeOptions{conversation: ids[0]}, "too_many_categories")
 		c.subscribe(c.tab(), subscribeOptions{conversation: ids[0], categories: eleven}, "too_many_categories")
 		tab := c.tab()
 		for _, id := range ids {
@@ -62,6 +62,15 @@ var conformanceCases = []struct {
 			c.publish(id, "d", "", id)
 			c.expect(tab, id)
 		}
+		if c.transport != "phoenix" { // it has no wildcard
+			all := c.subscribed(subscribeOptions{conversation: ids[0]})
+			c.publish(ids[0], "e", "", "eleventh")
+			c.expect(all, "eleventh")
+		}
+	}},
+	{name: "a limit on categories that is set also applies to a wildcard", only: "member", lowLimits: true, builtIn: true, run: func(c *conformance) {
+		id := c.conversations(1, "a", "b", "c", "d", "e")[0]
+		c.subscribe(c.tab(), subscribeOptions{conversation: id}, "too_many_categories")
 	}},
 	{name: "three tabs follow 30 conversations each", only: "member", websockets: true, run: func(c *conformance) {
 		ids, tabs := c.conversations(30), []transportClient{c.tab(), c.tab(), c.tab()}
@@ -91,7 +100,7 @@ var conformanceCases = []struct {
 		}
 		c.subscribe(tab, subscribeOptions{conversation: "unknown"}, "too_many_grant_changes")
 	}},
-	{name: "loss of access ends only that conversation", only: "member", run: func(c *conformance) {
+	{name: "loss of access ends only that conversation", only: "member", builtIn: true, run: func(c *conformance) {
 		ids, tab := c.conversations(3), c.tab()
 		for _, id := range ids {
 			c.subscribe(tab, subscribeOptions{conversation: id}, "")
@@ -108,7 +117,7 @@ var conformanceCases = []struct {
 	{name: "a revoked token is disconnected and refused", only: "member", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		other := c.subscribed(o)
-		tab := newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "jti": c.user}))
+		tab := newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "jti": c.user, "conversations": []string{o.conversation}}))
 		c.subscribe(tab, o, "")
 		c.server.run(c.t, "token", "revoke", "--jti", c.user)
 		c.expectEnd(tab, "", "token_revoked")
@@ -151,7 +160,7 @@ var conformanceCases = []struct {
 		tab := c.subscribed(o)
 		c.server.run(c.t, "conversation", "delete", o.conversation)
 		c.expectEnd(tab, o.conversation, "access_ended")
-		c.server.run(c.t, "conversation", "create", o.conversation, "--owner", "owner")
+		c.create(o.conversation)
 		c.subscribe(tab, o, "not_theirs")
 	}},
 	{name: "a kicked user may reconnect", run: func(c *conformance) {
@@ -263,47 +272,79 @@ var conformanceCases = []struct {
 	}},
 }
 
-const lowLimits = "limits { queue: 256KB, connections_per_user: 5, grant_changes: 8 }"
+const lowLimits = "limits { queue: 256KB, connections_per_user: 5, grant_changes: 8, categories_per_conversation: 10 }\n"
 
 func TestTransportConformance(t *testing.T) {
 	t.Parallel()
-	testConformance(t, "member")
+	testConformance(t, false, 1)
 }
 
-func TestTransportConformanceWithLink(t *testing.T) {
+func TestTransportConformanceWithAccessInToken(t *testing.T) {
 	t.Parallel()
-	testConformance(t, "link")
+	testConformance(t, true, 1)
 }
 
-func testConformance(t *testing.T, viewer string) {
-	const enable = "phoenix { enabled: true }\n"
-	servers := map[bool]*statuswire{
-		false: startStatuswire(t, "--config", writeConfig(t, enable)),
-		true:  startStatuswire(t, "--config", writeConfig(t, enable+lowLimits)),
+func TestTransportConformanceWithAccessInTokenOnThreeNodes(t *testing.T) {
+	t.Parallel()
+	testConformance(t, true, 3)
+}
+
+// startNodes starts a single server, or a cluster.
+func startNodes(t *testing.T, size int, config string) (nodes []*statuswire) {
+	t.Helper()
+	if size == 1 {
+		return []*statuswire{startStatuswire(t, "--config", writeConfig(t, config))}
 	}
-	for transport := range transportClients {
-		for i, test := range conformanceCases {
-			if test.websockets && transport == "sse" || test.only != "" && test.only != viewer {
-				continue
+	for _, n := range startCluster(t, size, "--config", writeConfig(t, config)).Nodes {
+		nodes = append(nodes, n.statuswire)
+	}
+	return nodes
+}
+
+// testConformance publishes on another node than the clients use.
+func testConformance(t *testing.T, usesClaims bool, size int) {
+	config := "phoenix { enabled: true }\n"
+	if usesClaims {
+		config += accessInToken
+	}
+	servers := map[bool][]*statuswire{false: startNodes(t, size, config), true: startNodes(t, size, config+lowLimits)}
+	for _, viewer := range []string{"member", "link"} {
+		for transport := range transportClients {
+			for i, test := range conformanceCases {
+				isForOthers := (test.websockets && transport == "sse") || (test.only != "" && test.only != viewer)
+				if isForOthers || (test.builtIn && usesClaims) {
+					continue
+				}
+				t.Run(viewer+"/"+transport+"/"+test.name, func(t *testing.T) {
+					t.Parallel()
+					nodes := servers[test.lowLimits]
+					test.run(&conformance{
+						t: t, transport: transport, server: nodes[i%size], js: serviceJetStream(t, nodes[(i+1)%size]),
+						viewer: viewer, user: viewer + transport + strconv.Itoa(i), usesClaims: usesClaims,
+					})
+				})
 			}
-			t.Run(transport+"/"+test.name, func(t *testing.T) {
-				t.Parallel()
-				s := servers[test.lowLimits]
-				test.run(&conformance{t: t, transport: transport, server: s, js: serviceJetStream(t, s), viewer: viewer, user: transport + strconv.Itoa(i)})
-			})
 		}
 	}
 }
 
 // conformance is one case on one transport, with its own user and conversations.
 type conformance struct {
-	t         *testing.T
-	transport string
-	server    *statuswire
-	js        nats.JetStreamContext
-	user      string
-	viewer    string
-	link      sharedLink // to the first conversation, if the viewer is "link"
+	t          *testing.T
+	transport  string
+	server     *statuswire
+	js         nats.JetStreamContext
+	user       string
+	viewer     string
+	link       sharedLink // to the first conversation, if the viewer is "link"
+	usesClaims bool       // the directory has the kind token
+}
+
+// create creates a conversation without the user.
+func (c *conformance) create(id string) {
+	if !c.usesClaims {
+		c.server.run(c.t, "conversation", "create", id, "--owner", "owner")
+	}
 }
 
 // conversations creates n conversations with the user as a member.
@@ -314,7 +355,9 @@ func (c *conformance) conversations(n int, categories ...string) (ids []string) 
 		ids = append(ids, fmt.Sprintf("%s-%d", c.user, i))
 		_ = json.NewEncoder(&lines).Encode(map[string]any{"id": ids[i], "owner": "owner", "members": []string{c.user}, "categories": categories})
 	}
-	c.server.run(c.t, "conversation", "import", writeConfig(c.t, lines.String()))
+	if !c.usesClaims {
+		c.server.run(c.t, "conversation", "import", writeConfig(c.t, lines.String()))
+	}
 	if c.viewer == "link" {
 		c.link = c.server.share(c.t, ids[0])
 		c.user = string(credential.LinkUser(c.link.id))
@@ -328,7 +371,7 @@ func (c *conformance) tab() transportClient {
 	if c.viewer == "link" {
 		return newTransportClient(c.t, c.transport, c.server, c.link.token)
 	}
-	return newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user}))
+	return newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "conversations": []string{c.user + "-*"}}))
 }
 
 // subscribe checks the error code of a subscription; "" means accepted.

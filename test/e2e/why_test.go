@@ -104,7 +104,7 @@ func TestWhyMatchesActualDecision(t *testing.T) {
 		{"an unknown conversation", "alice", "", "status.nope.engine", "", false, `there is no conversation "nope"`},
 		{"an unknown category", "alice", "", "status.c1.nonsense", "", true, `"nonsense" is not one of its categories`},
 		{"a wildcard over one conversation", "alice", "", "status.c1.*", "", true, "owns"},
-		{"a wildcard over more categories than the limit", "alice", "", "status.wide.*", "", false, "categories_per_conversation limit reached"},
+		{"a wildcard over more categories than the default limit", "alice", "", "status.wide.*", "", true, "no limit reached"},
 		{"a wildcard over all conversations", "alice", "", "status.*.engine", "", false, "does not name a single conversation"},
 		{"everything", "alice", "", ">", "", false, "does not name a single conversation"},
 		{"a wildcard over all that follows", "alice", "", "status.c1.>", "", true, "owns"},

@@ -24,6 +24,8 @@ const findings: Readonly<Record<string, readonly [string, Tone]>> = {
   subscribed: ["Subscribed", "good"],
 };
 
+const notConnected = ["Not connected", "wait"] as const;
+
 export function Why({ query }: { query: URLSearchParams }): VNode {
   const [asked, setAsked] = useState(0);
   const question = { user: query.get("user") ?? "", conversation: query.get("conversation") ?? "", category: query.get("category") ?? "" };
@@ -48,8 +50,9 @@ function Answer({ url }: { url: string }): VNode {
     <Loaded from={useResource<Diagnosis>(url)}>
       {(diagnosis) => {
         const { user, conversation, finding, access, sessions, limits, refusals } = diagnosis;
-        const { causes = [], unattributed_refusals: unattributed = [] } = diagnosis;
-        const [headline, tone] = findings[finding] ?? [finding, "wait"];
+        const { delivery, unattributed_refusals: unattributed = [] } = diagnosis;
+        const causes = [...(diagnosis.causes ?? []), ...(delivery?.causes ?? [])];
+        const [headline, tone] = access.needs_token ? notConnected : (findings[finding] ?? [finding, "wait"]);
         return (
           <>
             <div class={`verdict ${tone}`} role="status">
@@ -60,10 +63,11 @@ function Answer({ url }: { url: string }): VNode {
             <Silent nodes={diagnosis.silent} />
             {causes.length > 0 && <Causes causes={causes} />}
             <Restrictions access={diagnosis} />
-            <Card title="Access decision" lead={<>For a subscription to <code>{access.subject}</code></>} actions={<Tag tone={access.allowed ? "good" : "bad"}>{access.allowed ? "allowed" : "denied"}</Tag>}>
+            <Card title="Access decision" lead={<>For a subscription to <code>{access.subject}</code></>} actions={!access.needs_token && <Tag tone={access.allowed ? "good" : "bad"}>{access.allowed ? "allowed" : "denied"}</Tag>}>
               <Steps steps={access.steps.filter(({ step }) => step !== "limits")} />
               {access.answer && <div><h3>The client receives</h3><pre>{access.answer}</pre></div>}
             </Card>
+            {delivery && <Card title="From the publisher to the user"><Steps steps={delivery.steps} /></Card>}
             <Card title="Current sessions">
               {sessions.length > 0 ? <SessionTable sessions={sessions} /> : <Empty title="Not connected">The user has no session on any node that answered.</Empty>}
             </Card>

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,7 +31,8 @@ type credentialKey struct {
 type Credential struct {
 	access      *Access
 	key         credentialKey
-	regrantLock chan struct{} // holds a value during a regrant
+	claim       credential.Conversations // of the token; empty unless the directory has the kind token
+	regrantLock chan struct{}            // holds a value during a regrant
 
 	refs int // clients and decisions in flight; guarded by Access.mu
 
@@ -66,7 +68,7 @@ const renewBefore = 5 * time.Second
 
 // credential finds or creates the token's credential and takes a reference to it. The client id
 // is used only if grants are not shared.
-func (a *Access) credential(token string, id uint64) *Credential {
+func (a *Access) credential(token string, proof session.Proof, id uint64) *Credential {
 	k := credentialKey{hash: sha256.Sum256([]byte(token))}
 	if a.opts.KeepCalloutConns {
 		k.clientID = id
@@ -76,11 +78,36 @@ func (a *Access) credential(token string, id uint64) *Credential {
 	c := a.credentials[k]
 	if c == nil {
 		c = &Credential{access: a, key: k, regrantLock: make(chan struct{}, 1), clients: map[Client]struct{}{}}
+		c.claim = session.ConversationsOf(proof)
 		a.credentials[k] = c
 	}
 	c.refs++
 	a.idle.remove(c)
 	return c
+}
+
+// Claim returns the conversations that the token lists.
+func (c *Credential) Claim() credential.Conversations { return c.claim }
+
+// WithClaim returns the context for asking the directory or the callout about this token.
+func (c *Credential) WithClaim(ctx context.Context) context.Context {
+	return credential.With(ctx, &c.claim)
+}
+
+// isTokenOf reports whether the login has this credential's token. A client that is switching tokens is
+// still attached to the old credential for a moment.
+func (c *Credential) isTokenOf(login session.Login) bool {
+	return sha256.Sum256([]byte(login.Token)) == c.key.hash
+}
+
+// anyLogin returns an attached client that has this credential's token, or nil.
+func (c *Credential) anyLogin() (Client, session.Login) {
+	for _, b := range c.attachedClients() {
+		if login := b.Login(); c.isTokenOf(login) {
+			return b, login
+		}
+	}
+	return nil, session.Login{}
 }
 
 // hasGrantFor reports whether the token has a cached grant that covers the conversation.
@@ -124,7 +151,7 @@ func (c *Credential) release() {
 		a.dropLocked(c)
 		return
 	}
-	for _, other := range a.idle.add(c, grant.User, grant.Bytes()) {
+	for _, other := range a.idle.add(c, grant.User, grant.Bytes()+len(c.claim.String())) {
 		a.dropLocked(other)
 	}
 }

@@ -45,12 +45,12 @@ func Subscribe(g *session.Grant, subject, queue string, extend ExtendFunc) clien
 
 // Publish authorizes a PUB in the same way as Subscribe. Clients may publish only requests.
 func Publish(g *session.Grant, subject string, extend ExtendFunc) clienterr.Refusal {
-	if !canPublish(g, subject) {
+	if !CanPublish(g, subject) {
 		var r clienterr.Refusal
 		if IsRequest(subject) {
 			g, r = extend(g)
 		}
-		if !canPublish(g, subject) {
+		if !CanPublish(g, subject) {
 			return r.OrPermissionDenied()
 		}
 	}
@@ -60,9 +60,9 @@ func Publish(g *session.Grant, subject string, extend ExtendFunc) clienterr.Refu
 	return clienterr.Refusal{}
 }
 
-// canPublish reports whether the grant allows publishing to subject. Run requests require
+// CanPublish reports whether the grant allows publishing to subject. Run requests require
 // access to the conversation's entire history, because a run's text may come from any category.
-func canPublish(g *session.Grant, subject string) bool {
+func CanPublish(g *session.Grant, subject string) bool {
 	if c, ok := status.ConversationOf(subject); ok && subject == status.EdgeSubject(c, status.EdgeRun) {
 		return g.ReceivesAll(c) && g.CanPublish(status.EdgeSubject(c, status.EdgeHistory))
 	}
@@ -70,8 +70,8 @@ func canPublish(g *session.Grant, subject string) bool {
 }
 
 // CheckJoin reports why the user's grant may not be extended to the conversation, or returns
-// the zero value if it may. c is nil if the client has not logged in yet. If exempt is set, the
-// grant change limit does not apply.
+// the zero value if it may. c is nil if the client has not logged in yet; ctx then carries the
+// token's claim. If exempt is set, the grant change limit does not apply.
 func (a *Access) CheckJoin(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential, exempt bool) clienterr.Refusal {
 	if v := a.checkGrantChange(user); v.Refused() && !exempt {
 		return clienterr.ByLimit(v) // skip the directory lookup
@@ -91,6 +91,9 @@ func (a *Access) RequestJoin(ctx context.Context, b Client, id status.Conversati
 
 // checkAccess is CheckJoin without the grant change limit.
 func (a *Access) checkAccess(ctx context.Context, id status.ConversationID, user status.UserID, c *Credential) clienterr.Refusal {
+	if c != nil {
+		ctx = c.WithClaim(ctx)
+	}
 	admitted, err := a.deps.Directory.Admits(ctx, id, user)
 	switch {
 	case err != nil:

@@ -36,7 +36,7 @@ func (a *Access) Login(ctx context.Context, b Client, id uint64, failures Failur
 	if proof != nil {
 		n.likely = b.LikelyConversations(proof.User())
 	}
-	c := a.credential(login.Token, id)
+	c := a.credential(login.Token, proof, id)
 	c.markChecked(generation)
 	if err := c.ensure(ctx, b, login, n); err != nil {
 		c.release()
@@ -59,7 +59,7 @@ func (a *Access) SwitchToken(ctx context.Context, b Client, id uint64, failures 
 	if err != nil {
 		return nil, recordIfBadToken(failures, err)
 	}
-	c := a.credential(login.Token, id)
+	c := a.credential(login.Token, proof, id)
 	c.markChecked(generation)
 	if c == old {
 		c.release()
@@ -76,11 +76,17 @@ func (a *Access) SwitchToken(ctx context.Context, b Client, id uint64, failures 
 	return c, nil
 }
 
+var errTokenSwitched = errors.New("the client has switched to another token")
+
 // Join extends the grant to one more conversation after CheckJoin has allowed it. If exempt is
 // set, the join does not count against the grant change limit. Errors are the same as for
 // Login. The caller must check whether the resulting grant covers the conversation.
 func (c *Credential) Join(ctx context.Context, b Client, id status.ConversationID, exempt bool) error {
-	return c.ensure(ctx, b, b.Login(), requirement{conversations: []status.ConversationID{id}, rateLimited: !exempt})
+	login := b.Login()
+	if !c.isTokenOf(login) {
+		return errTokenSwitched
+	}
+	return c.ensure(ctx, b, login, requirement{conversations: []status.ConversationID{id}, rateLimited: !exempt})
 }
 
 // recordIfBadToken counts a failed login if err is a permanent denial of an invalid token. It

@@ -77,12 +77,11 @@ var errNoClient = errors.New("no client is connected")
 
 // regrant requests a new grant for the current conversations, on behalf of any attached client.
 func (c *Credential) regrant() error {
-	clients := c.attachedClients()
-	if len(clients) == 0 {
+	b, login := c.anyLogin()
+	if b == nil {
 		return errNoClient
 	}
-	b := clients[0]
 	ctx, cancel := c.access.WithLoginTimeout(b.Context())
 	defer cancel()
-	return c.ensure(ctx, b, b.Login(), requirement{force: true})
+	return c.ensure(ctx, b, login, requirement{force: true})
 }

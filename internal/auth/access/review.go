@@ -317,7 +317,7 @@ func (c *Credential) invalidateIfUnattached() {
 // user may no longer access from the grant, even if other lookups fail. It reports whether any
 // access was lost, and which lookups failed.
 func (c *Credential) removeLostAccess(covered []status.ConversationID) (lost bool, failed []status.ConversationID) {
-	ctx, cancel := context.WithTimeout(c.access.tasks.Context(), c.access.opts.DecisionTimeout)
+	ctx, cancel := context.WithTimeout(c.WithClaim(c.access.tasks.Context()), c.access.opts.DecisionTimeout)
 	defer cancel()
 	g := c.Grant()
 	if g == nil {

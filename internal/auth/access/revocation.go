@@ -98,15 +98,15 @@ func (c *Credential) markChecked(generation uint64) {
 func (c *Credential) closeIfRevoked() {
 	a := c.access
 	generation := a.revocations.generation.Load()
-	clients := c.attachedClients()
-	if len(clients) == 0 {
+	client, login := c.anyLogin()
+	if client == nil {
 		return // new clients are checked at login
 	}
 	denial := a.blockedDenial(c.Grant())
 	if denial == nil && a.deps.Screener != nil {
 		ctx, cancel := context.WithTimeout(a.tasks.Context(), a.opts.DecisionTimeout)
 		defer cancel()
-		_, denial = a.deps.Screener.Screen(ctx, clients[0].Login().Token)
+		_, denial = a.deps.Screener.Screen(ctx, login.Token)
 	}
 	switch {
 	case denial == nil:

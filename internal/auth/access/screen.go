@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -30,7 +31,7 @@ func (a *Access) screen(ctx context.Context, b Client, failures FailureLimiter, 
 	}
 	switch {
 	case denial == nil:
-		return proof, a.screenJoin(ctx, b, token, proof.User(), join)
+		return proof, a.screenJoin(ctx, b, token, proof, join)
 	case denial.BadToken:
 		if err := checkFailureLimit(failures); err != nil {
 			return nil, err
@@ -40,10 +41,12 @@ func (a *Access) screen(ctx context.Context, b Client, failures FailureLimiter, 
 }
 
 // screenJoin rejects a login that requests a conversation that the user may not access.
-func (a *Access) screenJoin(ctx context.Context, b Client, token string, user status.UserID, join status.ConversationID) error {
+func (a *Access) screenJoin(ctx context.Context, b Client, token string, proof session.Proof, join status.ConversationID) error {
 	if join == "" {
 		return nil
 	}
+	user := proof.User()
+	ctx = credential.With(ctx, new(session.ConversationsOf(proof)))
 	cached := a.hasGrantFor(token, join)
 	if v := a.checkGrantChange(user); v.Refused() && !cached {
 		return &LimitedError{v}

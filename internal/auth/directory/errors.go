@@ -21,6 +21,8 @@ var (
 	// ErrExternal means that conversations are managed in an external directory that does not
 	// support the operation.
 	ErrExternal = errors.New("conversations are managed in an external directory")
+	// ErrNeedsToken means that only a user's token gives access, and the caller has none.
+	ErrNeedsToken = errors.New("only the user's token gives access to a conversation (directory { kind: token })")
 	// ErrUnavailable means that the directory is temporarily unavailable. A write that returns
 	// it may or may not have been applied.
 	ErrUnavailable = errors.New("the directory is not available: try again")

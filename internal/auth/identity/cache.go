@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// entryBytes estimates the size of a cache entry apart from its user id and token id: the map
+// entryBytes estimates the size of a cache entry apart from its texts: the map
 // key, the entry and the map's overhead.
 const entryBytes = 256
 
@@ -77,4 +77,6 @@ func (c *tokenCache) dropLocked(token [sha256.Size]byte, e cacheEntry) {
 	}
 }
 
-func (e cacheEntry) bytes() int { return entryBytes + len(e.identity.User) + len(e.identity.TokenID) }
+func (e cacheEntry) bytes() int {
+	return entryBytes + len(e.identity.User) + len(e.identity.TokenID) + len(e.identity.Conversations.String())
+}

@@ -30,11 +30,16 @@ type claimRules struct {
 	maxClockAhead    time.Duration // tolerance before nbf and iat
 	userClaim        string        // the claim that holds the user id
 	allowNumericUser bool          // the user id may be an integer
+	conversations    conversationsRule
 }
 
 // names returns the claims that the rules read.
 func (r claimRules) names() []string {
-	return []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.userClaim}
+	names := []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.userClaim}
+	if r.conversations.claim != "" {
+		names = append(names, r.conversations.claim)
+	}
+	return names
 }
 
 // identify validates the claims of a token with a valid signature and returns its identity. The
@@ -45,10 +50,14 @@ func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (
 	if err == nil {
 		err = r.check(c, now)
 	}
+	id := Identity{User: c.user, Expires: c.expires.Add(r.leeway), TokenID: c.id, Issued: c.issued}
+	if err == nil {
+		id.Conversations, err, _ = r.conversations.read(fields)
+	}
 	if err != nil {
 		return Identity{User: c.user}, err
 	}
-	return Identity{User: c.user, Expires: c.expires.Add(r.leeway), TokenID: c.id, Issued: c.issued}, nil
+	return id, nil
 }
 
 func (r claimRules) check(c claims, now time.Time) *TokenError {

@@ -52,7 +52,7 @@ func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Ti
 	if len(r.audiences) > 0 {
 		audience = fmt.Sprintf("the settings accept %q", r.audiences)
 	}
-	return []Finding{
+	findings := []Finding{
 		{"issuer", fmt.Sprintf("iss is %s; %s", formatClaim(claims["iss"]), issuer)},
 		{"algorithm", fmt.Sprintf("alg is %.100q, typ is %s; the settings allow %v", t.algorithm, formatClaim(t.typ), is.algorithms)},
 		{"key", fmt.Sprintf("kid is %.100q; %s", t.kid, is.describeKeys(jwk.Algorithm(t.algorithm)))},
@@ -61,6 +61,10 @@ func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Ti
 		{"audience", fmt.Sprintf("%s is %s; %s", r.audienceClaim, formatClaim(claims[r.audienceClaim]), audience)},
 		{"user", fmt.Sprintf("%s is %s", r.userClaim, formatClaim(claims[r.userClaim]))},
 	}
+	if r.conversations.claim != "" {
+		findings = append(findings, r.conversations.describe(claims))
+	}
+	return findings
 }
 
 func (is *issuer) describeKeys(a jwk.Algorithm) string {

@@ -45,3 +45,11 @@ var (
 	ErrBadUser        = &TokenError{Signed: true, Reason: "token names an unusable user: its claim must be 1 to 256 bytes of UTF-8 without control characters"}
 	ErrWrongAudience  = &TokenError{Signed: true, Reason: "token has the wrong audience: check the claim aud and the server's configuration"}
 )
+
+// Errors for the claim that lists a token's conversations.
+var (
+	ErrConversationsNotList = &TokenError{Signed: true, Reason: `token has a bad claim: its conversations must be a list of strings, such as ["c1", "alice-*"]`}
+	ErrBadConversation      = &TokenError{Signed: true, Reason: "token has a bad claim: each of its conversations must be a valid id, or the start of one followed by *"}
+	ErrTooManyConversations = &TokenError{Signed: true, Reason: "token has a bad claim: it lists more than 1000 conversations; use a prefix"}
+	ErrAllConversations     = &TokenError{Signed: true, Reason: "token has a bad claim: a bare * among its conversations needs the setting directory.allow_all"}
+)

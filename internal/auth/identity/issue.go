@@ -2,6 +2,7 @@ package identity
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -14,6 +15,11 @@ import (
 // seconds. It sets no issuer or audience. It is meant for development and tests; in production
 // the application issues its own tokens.
 func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) (string, error) {
+	return IssueWith(secret, user, ttl, now, nil)
+}
+
+// IssueWith is Issue with further claims.
+func IssueWith(secret []byte, user status.UserID, ttl time.Duration, now time.Time, further map[string]any) (string, error) {
 	if minBytes := jwk.HS256.MinSecretBytes(); len(secret) < minBytes {
 		return "", fmt.Errorf("token secret has %d bytes: use at least %d random bytes", len(secret), minBytes)
 	}
@@ -23,11 +29,11 @@ func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) 
 	if ttl < time.Second {
 		return "", fmt.Errorf("time to live %v is too short: use at least 1s", ttl)
 	}
-	claims := jwt.RegisteredClaims{
-		Subject:   string(user),
-		IssuedAt:  jwt.NewNumericDate(now),
-		ExpiresAt: jwt.NewNumericDate(now.Truncate(time.Second).Add(ttl)),
-	}
+	claims := jwt.MapClaims{}
+	maps.Copy(claims, further)
+	claims["sub"] = user
+	claims["iat"] = now.Unix()
+	claims["exp"] = now.Truncate(time.Second).Add(ttl).Unix()
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret)
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)

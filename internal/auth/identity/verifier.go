@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,6 +25,8 @@ type Identity struct {
 	// than 256 bytes is ignored.
 	TokenID string
 	Issued  time.Time
+	// Conversations is empty unless the directory has the kind token.
+	Conversations credential.Conversations
 }
 
 // Verifier verifies JSON Web Tokens (RFC 7519). Safe for concurrent use.
@@ -50,12 +53,16 @@ func New(opts Options) (*Verifier, error) {
 			return nil, err
 		}
 		v.issuers = append(v.issuers, is)
-		v.claims = slices.Compact(slices.Sorted(slices.Values(append(v.claims, is.rules.names()...))))
+		v.addClaims(is.rules.names()...)
 		if o.Name == "" {
 			v.defaultIssuer = is
 		}
 	}
 	return v, nil
+}
+
+func (v *Verifier) addClaims(names ...string) {
+	v.claims = slices.Compact(slices.Sorted(slices.Values(append(v.claims, names...))))
 }
 
 // Start starts watching key files and fetching key sets. It does not wait for the first fetch;

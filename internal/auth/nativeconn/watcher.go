@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -223,6 +224,7 @@ func (w *Watcher) lookUp(l lookup) {
 	}
 	ctx, cancel := context.WithTimeout(w.tasks.Context(), lookupTimeout)
 	defer cancel()
+	ctx = credential.With(ctx, &l.client.identity.Conversations)
 	switch admitted, err := w.deps.Directory.Admits(ctx, l.conversation, l.client.identity.User); {
 	case err != nil:
 		time.AfterFunc(retryDelay, func() { w.queue(l) })

@@ -32,6 +32,8 @@ type Grant struct {
 	// MaxCategoriesPerConversation comes from the tag categories_per_conversation:N, with the
 	// same special values.
 	MaxCategoriesPerConversation int
+	// ExemptWildcards comes from ExemptWildcardsTag.
+	ExemptWildcards bool
 	// Conversations lists the conversations in which the holder may subscribe, sorted.
 	Conversations []status.ConversationID
 
@@ -45,6 +47,9 @@ type Grant struct {
 
 	removed []status.ConversationID // removed by Without, although sub and pub still allow them
 }
+
+// ExemptWildcardsTag applies a grant's limits on categories only to those that a client names.
+const ExemptWildcardsTag = "wildcards:exempt"
 
 // grantOverheadBytes estimates a grant's memory apart from its conversations and permissions.
 const grantOverheadBytes = 512
@@ -102,6 +107,7 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 	g.linkCategories = linkCategoriesOf(claims.Tags)
 	g.MaxCategories = tagNumber(claims.Tags, "categories")
 	g.MaxCategoriesPerConversation = tagNumber(claims.Tags, "categories_per_conversation")
+	g.ExemptWildcards = slices.Contains(claims.Tags, ExemptWildcardsTag)
 	g.MaxChanges = tagNumber(claims.Tags, "changes")
 	return g, nil
 }

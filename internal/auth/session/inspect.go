@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -116,6 +117,9 @@ type Question struct {
 	// Action is Subscribe or Publish. If empty, it is Publish for the request subjects edge.…
 	// and gateway.…, and Subscribe otherwise.
 	Action string `json:"action,omitempty"`
+	// Claim, if set, limits the question to tokens that list these conversations. Set it only if
+	// the directory has the kind token.
+	Claim *credential.Conversations `json:"claim,omitempty"`
 }
 
 // Explanation is the decision for a Question, with its reasons.
@@ -125,6 +129,8 @@ type Explanation struct {
 	// Allowed is the decision for all of the user's connections, or for the next connection if
 	// there is none.
 	Allowed bool `json:"allowed"`
+	// NeedsToken is true if there is no decision, because only a token gives access and none is known.
+	NeedsToken bool `json:"needs_token,omitempty"`
 	// Answer is the text of the -ERR that the client would get; "" if allowed.
 	Answer string `json:"answer,omitempty"`
 	// Sessions holds the decision for each of the user's connections.

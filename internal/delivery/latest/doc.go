@@ -13,8 +13,11 @@
 // of the runs after a run's event or delta, and on Hub.RunsChanged (summary.go). A user with more
 // conversations than fit gets those that wait or are active (ranking.go).
 //
+// If tokens give access to conversations, a feed follows the claim of its client's current token
+// (claimed.go).
+//
 // A directory change immediately pauses the affected conversations. Their statuses are sent
 // once the directory has confirmed access, and dropped otherwise.
 //
-// Locks are taken in the order Hub.mu, Feed.mu, and then those of the Sink.
+// Locks are taken in the order Hub.mu, Feed.mu, and then those of the Sink and the storedIndex.
 package latest

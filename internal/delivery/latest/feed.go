@@ -42,14 +42,16 @@ type RunViewer interface {
 
 // Feed is one subscriber's latest feed. It is safe for concurrent use.
 type Feed struct {
-	hub     *Hub
-	req     Request
-	sink    Sink
-	ctx     context.Context // canceled by Close
-	cancel  context.CancelFunc
-	started chan struct{}
-	wake    chan struct{}                  // signals work for refresh
-	watched map[status.ConversationID]bool // see watch; used only by the feed's goroutine
+	hub      *Hub
+	req      Request
+	sink     Sink
+	ctx      context.Context // canceled by Close
+	cancel   context.CancelFunc
+	started  chan struct{}
+	wake     chan struct{}                  // signals work for refresh
+	watched  map[status.ConversationID]bool // see watch; used only by the feed's goroutine
+	named    []status.ConversationID        // the ids in the claim at the last listing; likewise
+	prefixes []string                       // see watchPrefixes; likewise
 
 	mu          sync.Mutex // guards the fields below and those of the entries
 	entries     map[status.ConversationID]*entry
@@ -159,6 +161,7 @@ func (f *Feed) reset() {
 		*a = activity{waiting: a.waiting} // its time may be that of a lost status
 		f.relist = true
 	}
+	f.relist = f.relist || f.hub.usesClaims()
 	f.signal()
 }
 
@@ -235,7 +238,7 @@ func (f *Feed) sendLocked(e *entry) {
 	if e.held || !e.summarized || e.removed || f.ctx.Err() != nil {
 		return
 	}
-	if !f.admittedByCache(e.id) { // the directory is about to report a change
+	if !f.admittedByCache(e.id) { // a change of the directory or the token is about to be reported
 		e.requestCheck(true)
 		f.signal()
 		return
@@ -277,6 +280,9 @@ func (f *Feed) sendLocked(e *entry) {
 }
 
 func (f *Feed) admittedByCache(c status.ConversationID) bool {
+	if f.hub.usesClaims() {
+		return f.req.Claim().Contains(c)
+	}
 	if f.hub.deps.Cached == nil {
 		return true
 	}

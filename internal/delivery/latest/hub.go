@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -51,6 +52,9 @@ type Deps struct {
 	// Recent returns all conversations of a user from memory, the most recently changed first, and
 	// the times of those changes. It replaces Directory.OfUser, and is nil for an external directory.
 	Recent func(status.UserID) ([]status.ConversationID, []time.Time)
+	// Stored is set if tokens give access to conversations. Feeds then list them from Request.Claim,
+	// and Directory is not used.
+	Stored StoredFunc
 	// Title returns a conversation's title from memory. It may be nil.
 	Title func(status.ConversationID) string
 	// Summaries is runs.Service.Summaries. It may be nil.
@@ -74,16 +78,18 @@ type Hub struct {
 	lists, checks *semaphore.Weighted
 	lastSequence  atomic.Uint64
 	summaries     summaries
+	stored        storedIndex
 
 	upstreamLock *semaphore.Weighted // guards upstream and upstreamRefs; held during stream requests
 	upstream     *upstream
 	upstreamRefs int
 
-	mu      sync.RWMutex // guards the fields below
-	feeds   index[string, *Feed]
-	entries index[status.ConversationID, *entry]
-	byKey   index[string, *entry]               // empty without Deps.Key
-	ranking index[status.ConversationID, *Feed] // see Feed.watch
+	mu       sync.RWMutex // guards the fields below
+	feeds    index[string, *Feed]
+	entries  index[status.ConversationID, *entry]
+	byKey    index[string, *entry]               // empty without Deps.Key
+	ranking  index[status.ConversationID, *Feed] // see Feed.watch
+	prefixes index[string, *Feed]                // see Feed.watchPrefixes
 
 	tasks lifecycle.Group
 }
@@ -97,7 +103,8 @@ func New(deps Deps) *Hub {
 		deps: deps, upstreamLock: semaphore.NewWeighted(1),
 		lists: semaphore.NewWeighted(maxDirectoryCalls), checks: semaphore.NewWeighted(maxDirectoryCalls),
 		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
-		ranking: index[status.ConversationID, *Feed]{}, summaries: summaries{wake: make(chan struct{}, 1)},
+		ranking: index[status.ConversationID, *Feed]{}, prefixes: index[string, *Feed]{},
+		summaries: summaries{wake: make(chan struct{}, 1)},
 	}
 }
 
@@ -113,7 +120,9 @@ func (h *Hub) Heard() uint64 { return h.lastSequence.Load() }
 
 // Request describes a feed.
 type Request struct {
-	User       status.UserID
+	User status.UserID
+	// Claim returns the conversations of the client's current token. It is required with Deps.Stored.
+	Claim      func() credential.Conversations
 	Categories []status.Category // empty for all
 	Limit      int               // maximum number of conversations
 }
@@ -168,6 +177,12 @@ func (h *Hub) conversationChangedLocked(c status.ConversationID) {
 	if h.deps.Key != nil {
 		affected = h.byKey[h.key(string(c))]
 	}
+	if h.usesClaims() { // the only change is a deletion, which ends nobody's access
+		for _, e := range affected {
+			e.feed.reload(e)
+		}
+		return
+	}
 	for _, e := range affected {
 		e.feed.hold(e)
 	}
@@ -198,6 +213,7 @@ func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data
 	c, _ := status.ConversationOf(subject)
 	h.mu.RLock()
 	defer h.mu.RUnlock()
+	h.noteStoredLocked(c)
 	entries := h.entries[c]
 	if len(entries) == 0 && len(h.ranking[c]) == 0 {
 		return
@@ -229,6 +245,7 @@ func (h *Hub) requestSummary(c status.ConversationID, urgent bool) {
 
 // reset makes all feeds read their statuses again, because the stream was replaced.
 func (h *Hub) reset() {
+	h.stored.reset()
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	h.eachFeedLocked((*Feed).reset)
@@ -279,6 +296,7 @@ func (h *Hub) removeFeed(f *Feed) {
 		h.entries = index[status.ConversationID, *entry]{}
 		h.byKey = index[string, *entry]{}
 		h.ranking = index[status.ConversationID, *Feed]{}
+		h.prefixes = index[string, *Feed]{}
 	}
 }
 

@@ -59,6 +59,7 @@ func (f *Feed) clear() {
 	f.mu.Unlock()
 	f.hub.unlink(entries...)
 	f.watch(nil, nil)
+	f.watchPrefixes(nil)
 }
 
 // refresh lists, checks and loads conversations as needed, until the feed is closed.
@@ -121,13 +122,7 @@ func (f *Feed) list() error {
 	f.relist = false
 	f.mu.Unlock()
 	fetchLimit := 2*f.req.Limit + 1 // a query may return a conversation twice, for owner and member
-	var ids []status.ConversationID
-	var err error
-	if recent := f.hub.deps.Recent; recent != nil {
-		ids, err = f.rank(recent(f.req.User))
-	} else {
-		ids, err = f.hub.deps.Directory.OfUser(f.ctx, f.req.User, fetchLimit)
-	}
+	ids, err := f.candidates(fetchLimit)
 	if err != nil {
 		f.mu.Lock()
 		f.relist = true
@@ -146,6 +141,22 @@ func (f *Feed) list() error {
 	f.hub.unlink(removed...)
 	f.hub.link(added)
 	return nil
+}
+
+// candidates returns the user's conversations, the most relevant first. It may stop at the limit.
+func (f *Feed) candidates(limit int) ([]status.ConversationID, error) {
+	switch deps := f.hub.deps; {
+	case f.hub.usesClaims():
+		ids, active, err := f.claimed()
+		if err != nil {
+			return nil, err
+		}
+		return f.rank(ids, active)
+	case deps.Recent != nil:
+		return f.rank(deps.Recent(f.req.User))
+	default:
+		return deps.Directory.OfUser(f.ctx, f.req.User, limit)
+	}
 }
 
 func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (added, removed []*entry) {
@@ -217,7 +228,7 @@ func (f *Feed) checkOne(e *entry) error {
 	f.mu.Unlock()
 	ctx, cancel := context.WithTimeout(f.ctx, history.DefaultTimeout)
 	defer cancel()
-	admitted, err := f.hub.deps.Directory.Admits(ctx, e.id, f.req.User)
+	admitted, err := f.admits(ctx, e.id)
 	if err != nil {
 		return err
 	}
@@ -241,6 +252,13 @@ func (f *Feed) checkOne(e *entry) error {
 	return nil
 }
 
+func (f *Feed) admits(ctx context.Context, c status.ConversationID) (bool, error) {
+	if f.hub.usesClaims() {
+		return f.admittedByCache(c), nil
+	}
+	return f.hub.deps.Directory.Admits(ctx, c, f.req.User)
+}
+
 // load reads the last stored statuses of some entries, and reports whether more remain.
 func (f *Feed) load() (more bool, err error) {
 	var ids []status.ConversationID
@@ -258,6 +276,7 @@ func (f *Feed) load() (more bool, err error) {
 	}
 	slices.Sort(ids)
 	batch := ids[:min(len(ids), loadBatch)]
+	readAt := time.Now()
 	stored, err := f.hub.deps.Stream.LastOf(f.ctx, batch)
 	if err == nil {
 		err = f.hub.deps.Await(f.ctx)
@@ -286,6 +305,9 @@ func (f *Feed) load() (more bool, err error) {
 	for _, id := range batch {
 		e := f.entries[id] // only this goroutine and its checks remove entries
 		e.loaded = true
+		if len(plain[id]) == 0 {
+			f.dropIfOnlyMatchedLocked(e, readAt)
+		}
 		for _, u := range plain[id] {
 			e.notePlain(u)
 		}

@@ -62,6 +62,7 @@ func (h *Hub) release() {
 		h.upstream.cancel()
 		<-h.upstream.done
 		h.upstream = nil
+		h.stored.reset()
 	}
 }
 

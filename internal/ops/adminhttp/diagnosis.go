@@ -3,11 +3,14 @@ package adminhttp
 import (
 	"context"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/ops/diagnosis"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,7 +34,13 @@ func diagnose(c *call) error {
 		}
 		return c.request(operation, request, reply)
 	}
-	d, err := diagnosis.Run(c.r.Context(), diagnosis.Sources{Request: request, Audit: SearchAudit(c.api.deps.Conn)}, q)
+	last := func(ctx context.Context, subject string) (*diagnosis.Stored, error) {
+		if err := c.authorize(directGet + "STATUS"); err != nil {
+			return nil, err
+		}
+		return LastStored(c.api.deps.Conn)(ctx, subject)
+	}
+	d, err := diagnosis.Run(c.r.Context(), diagnosis.Sources{Request: request, Audit: SearchAudit(c.api.deps.Conn), Last: last}, q)
 	if err != nil {
 		return err
 	}
@@ -48,7 +57,25 @@ func (c *call) diagnosisQuestion() (q diagnosis.Question, err error) {
 			return q, status.ErrBadRequest.Withf("parameter category: %v", err)
 		}
 	}
+	if entries, ok := c.query["claim"]; ok {
+		claim, err := credential.ParseConversations(strings.Fields(strings.Trim(entries, "[]")))
+		if err != nil {
+			return q, status.ErrBadRequest.Withf("parameter claim: %v", err)
+		}
+		q.Claim = &claim
+	}
 	return q, nil
+}
+
+// LastStored reads the status stream on a connection of an operator or a viewer.
+func LastStored(nc *nats.Conn) diagnosis.LastStored {
+	return func(ctx context.Context, subject string) (*diagnosis.Stored, error) {
+		found, _, err := scan{conn: nc, stream: "STATUS"}.fetch(ctx, directget.Request{LastFor: subject})
+		if len(found) == 0 {
+			return nil, err
+		}
+		return &diagnosis.Stored{Sequence: found[0].seq, Subject: found[0].subject, Time: found[0].time}, nil
+	}
 }
 
 // SearchAudit reads the audit streams on a connection of an operator or a viewer.

@@ -1,6 +1,7 @@
 package adminhttp
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -99,7 +100,7 @@ func mergeBody(data []byte, path map[string]string) (fields, error) {
 			return nil, status.ErrBadRequest.Withf("invalid request: %v", strictjson.ErrTooManyFields)
 		}
 		if err := json.Unmarshal(data, &object); err != nil {
-			return nil, status.ErrBadRequest.Withf("invalid request: the body is not valid JSON: %v", err)
+			return nil, status.ErrBadRequest.Withf("invalid request: the body is not valid JSON: %v", cmp.Or(strictjson.SyntaxError(data), err))
 		}
 		if repeatsField(data) {
 			return nil, status.ErrBadRequest.Withf("invalid request: a field appears more than once: write it once")

@@ -110,6 +110,7 @@ func (i *importer[R, E]) flush(ctx context.Context) error {
 	for _, e := range response.Errors {
 		i.total.Errors = append(i.total.Errors, E{Line: lines[e.Line-1], Err: e.Err})
 	}
+	i.total.Warnings = append(i.total.Warnings, response.Warnings...)
 	i.total.Lines = last
 	i.total.Created += response.Created
 	i.total.Updated += response.Updated

@@ -7,6 +7,9 @@
 // bypass publish permissions. No write to another stream has been observed that way, but the
 // check rules it out. Permissions cannot, because the subject is in the payload.
 //
+// The exception is the directory's bucket, which key-value clients read only with a push consumer.
+// Service writes that consumer's settings itself, and has it deliver to the requester's inbox (watch.go).
+//
 // An operator's other requests, acknowledgements included, go straight to JetStream. A
 // viewer's requests to create, delete and acknowledge arrive on consumer.viewer.<stream>.>,
 // and are passed on only for consumers that viewers created.

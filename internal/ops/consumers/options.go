@@ -12,6 +12,8 @@ import (
 type Options struct {
 	// MaxConsumers limits the number of consumers on the stream. Default 64.
 	MaxConsumers int
+	// IsBucket means that the stream is a key-value bucket, which can only be watched.
+	IsBucket bool
 	// Timeout limits the JetStream calls made for one request. Default 2 s.
 	Timeout time.Duration
 	// Logger records failures. Default: discard.

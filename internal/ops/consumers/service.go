@@ -107,6 +107,9 @@ func (s *Service) handleMessage(m *nats.Msg) {
 }
 
 func (s *Service) handle(ctx context.Context, m *nats.Msg) ([]byte, error) {
+	if s.opts.IsBucket {
+		return s.handleBucket(ctx, m)
+	}
 	if request, ok := strings.CutPrefix(m.Subject, viewerRoot+s.stream+"."); ok {
 		return s.handleViewer(ctx, request, m)
 	}

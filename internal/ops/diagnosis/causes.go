@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
@@ -18,12 +19,12 @@ const maxCauses = 5
 
 const codeNotTheirs clienterr.Code = "not_theirs"
 
-// Cause is a possible reason why the user is not subscribed.
+// Cause is a possible reason why the user is not subscribed, or gets no statuses.
 type Cause struct {
 	Code    clienterr.Code `json:"code"`
 	Problem string         `json:"problem"`
 	Fix     string         `json:"fix"`
-	// Unattributed means that the refused client may have been anybody's.
+	// Unattributed means that the refused client or status may have been anybody's.
 	Unattributed bool `json:"unattributed,omitempty"`
 	// LastSeen is zero for the server's current decision.
 	LastSeen time.Time `json:"last_seen,omitzero"`
@@ -86,13 +87,29 @@ func (d *Diagnosis) isSettled(r Record) bool {
 	switch code := r.code(); {
 	case code == "", code == "user_blocked", r.DryRun:
 		return true
-	case code == codeNotTheirs: // the current decision covers this conversation
-		return r.Conversation == d.Conversation || strings.HasPrefix(r.reason(), status.NotTheirs(string(d.Conversation)))
+	case code == codeNotTheirs: // the current decision, if there is one, covers this conversation
+		return d.isAboutConversation(r) && !d.Access.NeedsToken
 	case r.Kind == audit.KindDenied || r.User == "": // a later login has succeeded
 		return slices.ContainsFunc(d.Sessions, func(s Session) bool { return s.ConnectedAt.After(r.lastTime()) })
 	}
 	isRefusal := r.Kind == audit.KindRefused || r.Kind == audit.KindLimited
 	return !isRefusal || cmp.Or(r.Conversation, d.Conversation) != d.Conversation
+}
+
+func (d *Diagnosis) isAboutConversation(r Record) bool {
+	return r.Conversation == d.Conversation || strings.HasPrefix(r.reason(), status.NotTheirs(string(d.Conversation)))
+}
+
+func (d *Diagnosis) tokensGiveAccess() bool {
+	return slices.ContainsFunc(d.Access.Steps, func(s session.Step) bool { return s.From == session.FromClaim })
+}
+
+func (d *Diagnosis) causeOfClaim() Cause {
+	return Cause{
+		Code:    codeNotTheirs,
+		Problem: fmt.Sprintf("A token of %s does not list %q.", d.User, d.Conversation),
+		Fix:     "Add the id, or a prefix of it, to the token's conversations. Ids are case-sensitive.",
+	}
 }
 
 // isMissing is false if the directory cannot tell.
@@ -111,6 +128,8 @@ func (d *Diagnosis) causeOfDecision(from Sources) Cause {
 	switch {
 	case !d.isRefusedAsNotTheirs():
 		return Cause{Code: "refused", Problem: d.Summary, Fix: "See the code in brackets in the error reference."}
+	case d.tokensGiveAccess():
+		return d.causeOfClaim()
 	case isMissing(from, d.Conversation):
 		return Cause{
 			Code:    "conversation_not_found",
@@ -129,6 +148,11 @@ func (d *Diagnosis) causeOfRefusal(from Sources, r Record) Cause {
 	cause := Cause{Code: r.code(), Fix: fixFor(r.code()), LastSeen: r.lastTime()}
 	cause.Problem = fmt.Sprintf("A client of %s was refused: %s.", d.User, r.reason())
 	if cause.Code != codeNotTheirs {
+		return cause
+	}
+	if d.isAboutConversation(r) {
+		cause = d.causeOfClaim()
+		cause.LastSeen = r.lastTime()
 		return cause
 	}
 	cause.Code = "other_conversation"

@@ -1,6 +1,6 @@
 // Package diagnosis explains why a user does not receive a conversation's statuses. It combines
-// operations of the admin service with the audit log, for both the admin HTTP API, which serves the
-// console, and `statuswire why`.
+// operations of the admin service with the audit log and the stream, for both the admin HTTP API, which
+// serves the console, and `statuswire why`.
 package diagnosis
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
@@ -26,7 +27,8 @@ const slowBacklogBytes = 16 << 10
 type Question struct {
 	User         status.UserID
 	Conversation status.ConversationID
-	Category     status.Category // empty for all
+	Category     status.Category           // empty for all
+	Claim        *credential.Conversations // as in session.Question
 }
 
 // Subject returns what the user would subscribe to.
@@ -37,11 +39,12 @@ func (q Question) Subject() string {
 	return status.Subject(q.Conversation, q.Category)
 }
 
-// Sources are what a diagnosis reads. Both are required.
+// Sources are what a diagnosis reads. All are required.
 type Sources struct {
 	// Request calls an operation of the admin service, and decodes its reply.
 	Request func(operation string, request map[string]any, reply any) error
 	Audit   AuditSearch
+	Last    LastStored
 }
 
 // Diagnosis explains whether a user receives the statuses of a conversation.
@@ -52,6 +55,7 @@ type Diagnosis struct {
 	Summary      string                `json:"summary"`
 	Causes       []Cause               `json:"causes"`
 	Access       session.Explanation   `json:"access"`
+	Delivery     Delivery              `json:"delivery,omitzero"` // older servers leave it out
 
 	Block         *revocation.Entry `json:"block,omitempty"`
 	RevokedBefore time.Time         `json:"tokens_revoked_before,omitzero"`
@@ -74,6 +78,13 @@ type Session struct {
 	Subscribed bool `json:"subscribed"`
 }
 
+// subscriptionsTo returns the subscriptions that overlap the subject.
+func (s Session) subscriptionsTo(subject string) []session.Subscription {
+	return slices.DeleteFunc(slices.Clone(s.Subscriptions), func(sub session.Subscription) bool {
+		return !natsproto.Matches(sub.Subject, subject) && !natsproto.Matches(subject, sub.Subject)
+	})
+}
+
 // Run changes nothing. Its errors are those of Sources.Request.
 func Run(ctx context.Context, from Sources, q Question) (*Diagnosis, error) {
 	d := &Diagnosis{User: q.User, Conversation: q.Conversation, Limits: []session.Step{}}
@@ -81,7 +92,11 @@ func Run(ctx context.Context, from Sources, q Question) (*Diagnosis, error) {
 	if err := from.Request("user.show", map[string]any{"user": d.User}, d); err != nil {
 		return nil, err
 	}
-	if err := from.Request("why", map[string]any{"user": d.User, "subject": subject}, &d.Access); err != nil {
+	why := map[string]any{"user": d.User, "subject": subject}
+	if q.Claim != nil {
+		why["claim"] = q.Claim
+	}
+	if err := from.Request("why", why, &d.Access); err != nil {
 		return nil, err
 	}
 	if err := from.Request("session.list", map[string]any{"user": d.User, "limit": maxSessions}, d); err != nil {
@@ -89,9 +104,7 @@ func Run(ctx context.Context, from Sources, q Question) (*Diagnosis, error) {
 	}
 	d.Silent = slices.Compact(slices.Sorted(slices.Values(append(d.Silent, d.Access.Silent...))))
 	for i, s := range d.Sessions {
-		d.Sessions[i].Subscribed = slices.ContainsFunc(s.Subscriptions, func(sub session.Subscription) bool {
-			return natsproto.Matches(sub.Subject, subject) || natsproto.Matches(subject, sub.Subject)
-		})
+		d.Sessions[i].Subscribed = len(s.subscriptionsTo(subject)) > 0
 	}
 	for _, step := range d.Access.Steps {
 		if step.Name == "limits" {
@@ -101,6 +114,7 @@ func Run(ctx context.Context, from Sources, q Question) (*Diagnosis, error) {
 	d.findRefusals(ctx, from.Audit)
 	d.Finding, d.Summary = d.conclude()
 	d.findCauses(from)
+	d.followDelivery(ctx, from, subject)
 	if len(d.Silent) > 0 {
 		d.Summary += " Connections on " + strings.Join(d.Silent, ", ") + " are unknown, because there was no answer."
 	}
@@ -125,6 +139,8 @@ func (d *Diagnosis) conclude() (finding, summary string) {
 		return "backlog", fmt.Sprintf("%s is subscribed but reads slowly: %d bytes are queued, and low-priority statuses may be dropped.", d.User, backlog)
 	case subscribed > 0:
 		return "subscribed", fmt.Sprintf("%s is subscribed on %d of %d connections. If a status is missing, check that it is in the history and that the client's categories and priority filter include it.", d.User, subscribed, len(d.Sessions))
+	case d.Access.NeedsToken:
+		return "not_connected", fmt.Sprintf("%s is not connected, and only a token can show whether they have access. Check one with `statuswire why --token`.", d.User)
 	case !d.Access.Allowed:
 		return "refused", fmt.Sprintf("%s may not subscribe to %s: %s.", d.User, d.Access.Subject, d.whyRefused())
 	case len(d.Sessions) > 0:
@@ -138,9 +154,14 @@ func (d *Diagnosis) conclude() (finding, summary string) {
 // whyRefused explains a refusal. Clients get the same error for an unknown conversation as for one
 // without access, so in that case the membership step says more.
 func (d *Diagnosis) whyRefused() string {
-	i := slices.IndexFunc(d.Access.Steps, func(s session.Step) bool { return s.Name == "membership" })
-	if i >= 0 && d.isRefusedAsNotTheirs() {
-		return d.Access.Steps[i].Found
+	var found []string
+	for _, step := range d.Access.Steps {
+		if step.Name == "membership" && !slices.Contains(found, step.Found) {
+			found = append(found, step.Found)
+		}
+	}
+	if len(found) > 0 && d.isRefusedAsNotTheirs() {
+		return strings.Join(found, "; ")
 	}
 	return d.Access.Answer
 }

@@ -3,8 +3,10 @@ package natscli
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/platform/atomicfile"
@@ -16,9 +18,10 @@ import (
 // Omitted fields get the CLI's defaults.
 type cliContext struct {
 	Description string `json:"description"`
-	URL         string `json:"url"`
+	Access
 	NKey        string `json:"nkey"` // path of the seed
 	InboxPrefix string `json:"inbox_prefix,omitempty"`
+	APIPrefix   string `json:"jetstream_api_prefix,omitempty"`
 }
 
 // WriteContexts writes the nats CLI contexts service, operator and system into the data
@@ -26,20 +29,22 @@ type cliContext struct {
 //
 //	XDG_CONFIG_HOME=DIR nats --context service pub -J status.demo.engine '{"text":"hi"}'
 //
-// url is the engine's ClientURL. The files contain key paths rather than keys, have mode 0600,
-// and replace existing ones. In the contexts of other keys in DIR/keys, only the URL is
-// updated.
-func WriteContexts(dataDir, url string) error {
+// apiPrefixes has the JetStream API prefix of the contexts that need one. The files contain key
+// paths rather than keys, have mode 0600, and replace existing ones. In the contexts of other keys
+// in DIR/keys, only the access is updated.
+func WriteContexts(dataDir string, access Access, apiPrefixes map[string]string) error {
 	dir, err := filepath.Abs(dataDir)
 	if err != nil {
 		return fmt.Errorf("cannot write the contexts of the nats CLI: %w", err)
 	}
 	contexts := map[string]cliContext{
-		"service":  {"Statuswire: publish statuses", url, keys.ServiceFile(dir), keys.ServiceInbox},
-		"operator": {"Statuswire: inspect and administer", url, keys.OperatorFile(dir), status.InboxOperator},
-		"system":   {"Statuswire: NATS server reports", url, keys.SystemFile(dir), status.InboxSystem},
+		"service":  {Description: "Statuswire: publish statuses", NKey: keys.ServiceFile(dir), InboxPrefix: keys.ServiceInbox},
+		"operator": {Description: "Statuswire: inspect and administer", NKey: keys.OperatorFile(dir), InboxPrefix: status.InboxOperator},
+		"system":   {Description: "Statuswire: NATS server reports", NKey: keys.SystemFile(dir), InboxPrefix: status.InboxSystem},
 	}
 	for name, c := range contexts {
+		c.Access = access
+		c.APIPrefix = apiPrefixes[name]
 		if err := writeContext(dir, name, c); err != nil {
 			return err
 		}
@@ -47,7 +52,7 @@ func WriteContexts(dataDir, url string) error {
 	if err := atomicfile.Write(filepath.Join(dir, "nats", "context.txt"), []byte("operator")); err != nil {
 		return fmt.Errorf("cannot select a context of the nats CLI: %w", err)
 	}
-	return refreshContexts(dir, url, contexts)
+	return refreshContexts(dir, access, contexts)
 }
 
 // ContextFile returns the path of a nats CLI context in the data directory.
@@ -57,12 +62,12 @@ func ContextFile(dataDir, name string) string {
 
 // WriteNamedContext writes the context for a named key, whose seed is at keys.NamedFile, into
 // the data directory.
-func WriteNamedContext(dataDir, url, name, description, inboxPrefix string) error {
+func WriteNamedContext(dataDir string, access Access, name, description, inboxPrefix string) error {
 	dir, err := filepath.Abs(dataDir)
 	if err != nil {
 		return fmt.Errorf("cannot write the context %s of the nats CLI: %w", name, err)
 	}
-	return writeContext(dir, name, cliContext{description, url, keys.NamedFile(dir, name), inboxPrefix})
+	return writeContext(dir, name, cliContext{Description: description, Access: access, NKey: keys.NamedFile(dir, name), InboxPrefix: inboxPrefix})
 }
 
 func writeContext(dir, name string, c any) error {
@@ -80,9 +85,9 @@ func writeContext(dir, name string, c any) error {
 	return nil
 }
 
-// refreshContexts updates the URL in the other contexts whose key is in DIR/keys, because the
+// refreshContexts updates the access in the other contexts whose key is in DIR/keys, because the
 // server's address may have changed.
-func refreshContexts(dir, url string, skip map[string]cliContext) error {
+func refreshContexts(dir string, access Access, skip map[string]cliContext) error {
 	files, err := filepath.Glob(ContextFile(dir, "*"))
 	if err != nil {
 		return fmt.Errorf("cannot look for contexts of the nats CLI: %w", err)
@@ -97,10 +102,14 @@ func refreshContexts(dir, url string, skip map[string]cliContext) error {
 		if err != nil || json.Unmarshal(text, &c) != nil {
 			continue // not written by Statuswire
 		}
-		if key, ok := c["nkey"].(string); !ok || filepath.Dir(key) != keys.Dir(dir) || c["url"] == url {
+		if key, ok := c["nkey"].(string); !ok || filepath.Dir(key) != keys.Dir(dir) {
 			continue
 		}
-		c["url"] = url
+		before := maps.Clone(c)
+		access.applyTo(c, dir)
+		if reflect.DeepEqual(c, before) {
+			continue
+		}
 		if err := writeContext(dir, name, c); err != nil {
 			return err
 		}

@@ -19,7 +19,7 @@ func TestWrittenContextsCanConnect(t *testing.T) {
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
 	for range 2 { // the second pass simulates a restart
-		if err := natscli.WriteContexts(opts.StoreDir, e.ClientURL()); err != nil {
+		if err := natscli.WriteContexts(opts.StoreDir, natscli.Access{URL: e.ClientURL()}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,7 +65,7 @@ func TestWrittenContextsCanConnect(t *testing.T) {
 // A key's context is written only once, but the server's address may change between starts.
 func TestNamedKeyContextsGetNewServerURL(t *testing.T) {
 	dir := t.TempDir()
-	if err := natscli.WriteNamedContext(dir, "nats://127.0.0.1:1", "ci", "a service", "_INBOX_key.ci"); err != nil {
+	if err := natscli.WriteNamedContext(dir, natscli.Access{URL: "nats://127.0.0.1:1"}, "ci", "a service", "_INBOX_key.ci"); err != nil {
 		t.Fatal(err)
 	}
 	ownFile, foreignFile := natscli.ContextFile(dir, "ci"), natscli.ContextFile(dir, "theirs")
@@ -83,7 +83,7 @@ func TestNamedKeyContextsGetNewServerURL(t *testing.T) {
 	if err := os.WriteFile(natscli.ContextFile(dir, "broken"), []byte(`{`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := natscli.WriteContexts(dir, "nats://127.0.0.1:2"); err != nil {
+	if err := natscli.WriteContexts(dir, natscli.Access{URL: "nats://127.0.0.1:2"}, nil); err != nil {
 		t.Fatal(err)
 	}
 	text, err := os.ReadFile(ownFile)

@@ -29,7 +29,8 @@ func TestExemptFirstChangesAppliesOncePerConversation(t *testing.T) {
 }
 
 func TestCategoriesAreLimitedPerConversationAndPerConnection(t *testing.T) {
-	m := limit.NewMeter(limit.DefaultOptions().MeterRules)
+	set := limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 600}, CategoriesPerConversation: limit.Rule{Value: 10}}}
+	m := limit.NewMeter(set.WithDefaults().MeterRules)
 	ten := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
 	all := func(i int) limit.SubOp {
 		return limit.SubOp{Conversation: fmt.Sprint("c", i), Category: limit.Wildcard, Covered: ten}
@@ -44,5 +45,22 @@ func TestCategoriesAreLimitedPerConversationAndPerConnection(t *testing.T) {
 	}
 	if v := m.Sub(all(60)); v.Name != limit.Categories || v.Used != 600 {
 		t.Errorf("a 61st conversation: %+v", v)
+	}
+}
+
+func TestDefaultLimitsCountOnlyNamedCategories(t *testing.T) {
+	m := limit.NewMeter(limit.DefaultOptions().MeterRules)
+	twelve := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l"}
+	if v := m.Sub(limit.SubOp{Conversation: "c", Category: limit.Wildcard, Covered: twelve}); v.Hit() {
+		t.Fatalf("a wildcard: %+v", v)
+	}
+	for i, category := range twelve {
+		v := m.Sub(limit.SubOp{Conversation: "named", Category: category})
+		if refused := v.Name == limit.CategoriesPerConversation && v.Used == 10; refused != (i >= 10) {
+			t.Errorf("category %d: %+v", i+1, v)
+		}
+	}
+	if v := m.Sub(limit.SubOp{Conversation: "named", Category: limit.Wildcard, Covered: twelve}); v.Hit() {
+		t.Errorf("a wildcard beside ten named categories: %+v", v)
 	}
 }

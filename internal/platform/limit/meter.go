@@ -76,12 +76,15 @@ func (m *Meter) Sub(op SubOp) Result {
 	if op.Category == Wildcard {
 		m.SetCategories(op.Conversation, op.Covered)
 	}
-	before := len(m.pairs)
-	inConversation := m.countInConversation(op)
+	use := categoryUse{total: len(m.pairs), inConversation: m.countInConversation(op)}
 	duplicates := m.add(op)
-	v = v.merge(m.rules.Categories.check(Categories, before, len(m.pairs)-before))
+	use.added = len(m.pairs) - use.total
+	if m.rules.ExemptWildcards {
+		use = m.namedUse(op, use.added)
+	}
+	v = v.merge(m.rules.Categories.check(Categories, use.total, use.added))
 	if r := m.rules.CategoriesPerConversation; r.Value != 0 && !v.Refused() {
-		v = v.merge(r.check(CategoriesPerConversation, inConversation, len(m.pairs)-before))
+		v = v.merge(r.check(CategoriesPerConversation, use.inConversation, use.added))
 	}
 	v = v.merge(m.rules.checkDuplicates(duplicates))
 	if v.Refused() {

@@ -33,6 +33,9 @@ type MeterRules struct {
 	// CategoriesPerConversation limits the categories within each conversation. 0 means no
 	// limit.
 	CategoriesPerConversation Rule
+	// ExemptWildcards applies both limits on categories only to those that a client names.
+	// Options.WithDefaults sets it if neither limit is set.
+	ExemptWildcards bool
 }
 
 // Options configures all limits. A Value of 0 selects the default from Settings.

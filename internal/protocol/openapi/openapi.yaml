@@ -687,6 +687,15 @@ paths:
         "200": {description: The page., content: {text/html: {schema: *string}}}
         "304": {description: It matches If-None-Match.}
 
+  /statuswire.js:
+    get:
+      <<: *open
+      operationId: getScript
+      summary: Get the script of the run element, also while the server is starting
+      responses:
+        "200": {description: The script., content: {text/javascript: {schema: *string}}}
+        "304": {description: It matches If-None-Match.}
+
   /v1/admin/whoami:
     get:
       <<: *asAdmin
@@ -1317,6 +1326,7 @@ paths:
         - {name: user, in: query, required: true, schema: *userID}
         - {name: conversation, in: query, required: true, schema: *conversationID}
         - {name: category, in: query, description: "Default: all.", schema: *category}
+        - {name: claim, in: query, description: "With the directory kind token, the conversations of the user's token, such as `[c1 alice-*]`.", schema: *string}
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Diagnosis"}}}}
@@ -1806,12 +1816,14 @@ components:
           required: [connections, users, categories]
           properties: {connections: *count, users: *count, categories: *counts}
         silent: *silent
+        warnings: *strings
     PutResult:
       type: object
       required: [conversation, result]
       properties:
         conversation: {$ref: "#/components/schemas/Conversation"}
         result: {type: string, enum: [created, updated, unchanged]}
+        warnings: *strings
     ConversationPage:
       type: object
       required: [conversations]
@@ -2152,7 +2164,7 @@ components:
       if: {required: [token]}
       then: {maxProperties: 1}
       else: {required: [user, subject]}
-      properties: {user: *userID, token: {type: string, minLength: 1}, subject: *subject, queue: *subject, action: *action}
+      properties: {user: *userID, token: {type: string, minLength: 1}, subject: *subject, queue: *subject, action: *action, claim: *strings}
     Explanation:
       type: object
       required: [user, subject, steps, allowed]
@@ -2161,7 +2173,9 @@ components:
         subject: *string
         queue: *string
         action: *action
+        claim: {<<: *strings, description: "With the directory kind token, the conversations of the token in question."}
         allowed: *boolean
+        needs_token: {type: boolean, description: "There is no decision, because only a token gives access and none is known."}
         answer: {type: string, description: The error that a client would get.}
         steps: &steps
           type: array
@@ -2182,7 +2196,7 @@ components:
         causes:
           type: array
           description: Why the user may not be subscribed, most certain first.
-          items:
+          items: &cause
             type: object
             required: [code, problem, fix]
             properties:
@@ -2192,6 +2206,13 @@ components:
               unattributed: {type: boolean, description: The refused client may have been anybody's.}
               last_seen: *time
         access: {$ref: "#/components/schemas/Explanation"}
+        delivery:
+          type: object
+          description: The way of the statuses from the publisher to the user's subscriptions.
+          required: [steps, causes]
+          properties:
+            steps: *steps
+            causes: {type: array, description: Why no status may arrive even for a subscriber., items: *cause}
         block: {$ref: "#/components/schemas/Revocation"}
         tokens_revoked_before: *time
         sessions: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Session"}}

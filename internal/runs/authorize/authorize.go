@@ -32,9 +32,9 @@ type Checker struct {
 	Directory interface {
 		Categories(context.Context, status.ConversationID) ([]status.Category, error)
 	}
-	// Conversations is the built-in directory. If it is nil, ExternalDirectory is used.
-	Conversations     *kv.Directory
-	ExternalDirectory interface {
+	// Conversations is the built-in directory. If it is nil, OtherDirectory is used.
+	Conversations  *kv.Directory
+	OtherDirectory interface {
 		AdmitsUncached(context.Context, status.ConversationID, status.UserID) (bool, error)
 	}
 	Keyring     *keyring.Ring
@@ -94,13 +94,15 @@ func (a *Checker) confirmAccessCaches(ctx context.Context, c status.Conversation
 }
 
 func (a *Checker) authorizeUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
-	admitted, err := a.hasAccessNow(ctx, c, sender.User) // do this first, because it may block
+	admitted, err := a.hasAccessNow(credential.With(ctx, sender.Claim), c, sender.User) // do this first, because it may block
 	if e, blocked := a.Revocations.Blocked(sender.User); blocked {
 		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonBlocked(e.Reason))
 	}
 	switch t := sender.Token; {
 	case t != nil && !a.ExternalCallout && a.Revocations.Revoked(sender.User, t.ID, t.Issued):
 		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonRevoked)
+	case errors.Is(err, directory.ErrNeedsToken):
+		return status.ErrNotGranted.Withf("a key cannot act for a user, because %v: send the request with a token of that user", err)
 	case err != nil:
 		return errAccessUnavailable
 	case !admitted:
@@ -130,7 +132,7 @@ func (a *Checker) ActsForUsers(key *credential.Key) bool {
 
 func (a *Checker) hasAccessNow(ctx context.Context, c status.ConversationID, user status.UserID) (bool, error) {
 	if a.Conversations == nil {
-		return a.ExternalDirectory.AdmitsUncached(ctx, c, user)
+		return a.OtherDirectory.AdmitsUncached(ctx, c, user)
 	}
 	owner, members := a.Conversations.CachedUsers(c)
 	return user == owner || slices.Contains(members, user), nil

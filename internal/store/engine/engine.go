@@ -13,7 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync"
 	"sync/atomic"
 
@@ -133,23 +132,14 @@ func (e *Engine) CheckServer() error { return e.conf.CheckServer() }
 // ClientURL returns the URL for services and the nats CLI, such as "nats://127.0.0.1:4222", or
 // "" before Start or without a listener. A wildcard listen address is replaced with loopback.
 func (e *Engine) ClientURL() string {
-	srv := e.running()
-	if srv == nil {
+	address, err := e.clientAddress()
+	switch {
+	case err != nil || e.running() == nil:
 		return ""
+	case e.conf.Server.TLSConfig != nil:
+		return "tls://" + address
 	}
-	addr, ok := srv.Addr().(*net.TCPAddr)
-	if !ok {
-		return ""
-	}
-	host := addr.IP
-	if host.IsUnspecified() {
-		host = net.IPv4(127, 0, 0, 1)
-	}
-	scheme := "nats"
-	if e.conf.Server.TLSConfig != nil {
-		scheme = "tls"
-	}
-	return fmt.Sprintf("%s://%s", scheme, net.JoinHostPort(host.String(), fmt.Sprint(addr.Port)))
+	return "nats://" + address
 }
 
 // Health returns an error unless the server is running and every stream accepts writes.

@@ -93,6 +93,7 @@ func (e *Engine) boot(ctx context.Context, prepare func()) (*server.Server, erro
 		return nil, err
 	}
 	log := newServerLog(e.logger, e.errorLogged, load)
+	log.onPublishDenied = e.opts.OnPublishDenied
 	options, err := e.nextServerOptions()
 	if err != nil {
 		return nil, err

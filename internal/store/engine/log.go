@@ -16,10 +16,11 @@ import (
 // embedded server only logs it and returns, where the standalone program would exit. Errors not
 // caused by a single client may concern a stream, so they signal errorLogged.
 type serverLog struct {
-	logger      *slog.Logger
-	errorLogged chan<- struct{}
-	load        *loadWatch
-	gate        *gate
+	logger          *slog.Logger
+	errorLogged     chan<- struct{}
+	load            *loadWatch
+	gate            *gate
+	onPublishDenied func(subject string)
 
 	mu              sync.Mutex // guards the fields below
 	firstFatal      error
@@ -83,7 +84,13 @@ func (l *serverLog) Fatalf(format string, args ...any) {
 	l.logger.Error(text)
 }
 
+// publishDeniedLine ends the format with which nats-server 2.15.3 logs a denied message's subject.
+const publishDeniedLine = " - Publish Violation - Subject %q"
+
 func (l *serverLog) Errorf(format string, args ...any) {
+	if strings.HasSuffix(format, publishDeniedLine) && len(args) == 1 {
+		l.onPublishDenied(fmt.Sprintf("%s", args[0]))
+	}
 	l.gate.onError(fmt.Sprintf(format, args...))
 	l.log(slog.LevelError, format, args)
 }

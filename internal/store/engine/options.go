@@ -67,6 +67,9 @@ type Options struct {
 	// OnBoot is called once by Start, when Connect works but the listeners are not open and the
 	// streams do not exist yet. Optional.
 	OnBoot func()
+	// OnPublishDenied is called with the subject, after mapping, of each message that a client's
+	// permissions do not allow. It must not block. Optional.
+	OnPublishDenied func(subject string)
 	// Logger receives the server's warnings and errors, and its notices at Debug level.
 	// Default: discard.
 	Logger *slog.Logger
@@ -75,13 +78,14 @@ type Options struct {
 // DefaultOptions returns the defaults. Keys and StoreDir have no default.
 func DefaultOptions() Options {
 	return Options{
-		Config:       statuswire.DefaultNATSConfig(),
-		ConfigName:   "nats.conf",
-		Retention:    streams.Retention{MaxAge: 24 * time.Hour, MaxBytes: 1 << 30, MaxPerSubject: 10_000},
-		Replicas:     1,
-		ReadyTimeout: 30 * time.Second,
-		OnBoot:       func() {},
-		Logger:       slog.New(slog.DiscardHandler),
+		Config:          statuswire.DefaultNATSConfig(),
+		ConfigName:      "nats.conf",
+		Retention:       streams.Retention{MaxAge: 24 * time.Hour, MaxBytes: 1 << 30, MaxPerSubject: 10_000},
+		Replicas:        1,
+		ReadyTimeout:    30 * time.Second,
+		OnBoot:          func() {},
+		OnPublishDenied: func(string) {},
+		Logger:          slog.New(slog.DiscardHandler),
 	}
 }
 

@@ -44,6 +44,28 @@ func sharedReadCases() []permissionCase {
 	}
 }
 
+// serverReportCases returns the reports that both operators and the key system may request.
+func serverReportCases() []permissionCase {
+	return []permissionCase{
+		{"$SYS.REQ.SERVER.PING", "$SYS.REQ.SERVER.PING"},
+		{"$SYS.REQ.SERVER.*.IDZ", "$SYS.REQ.SERVER.N1.IDZ"},
+		{"$SYS.REQ.SERVER.*.STATSZ", "$SYS.REQ.SERVER.N1.STATSZ"},
+		{"$SYS.REQ.SERVER.*.VARZ", "$SYS.REQ.SERVER.N1.VARZ"},
+		{"$SYS.REQ.SERVER.*.CONNZ", "$SYS.REQ.SERVER.N1.CONNZ"},
+		{"$SYS.REQ.SERVER.*.SUBSZ", "$SYS.REQ.SERVER.N1.SUBSZ"},
+		{"$SYS.REQ.SERVER.*.ROUTEZ", "$SYS.REQ.SERVER.N1.ROUTEZ"},
+		{"$SYS.REQ.SERVER.*.ACCOUNTZ", "$SYS.REQ.SERVER.N1.ACCOUNTZ"},
+		{"$SYS.REQ.SERVER.*.ACCSTATZ", "$SYS.REQ.SERVER.N1.ACCSTATZ"},
+		{"$SYS.REQ.SERVER.*.JSZ", "$SYS.REQ.SERVER.N1.JSZ"},
+		{"$SYS.REQ.SERVER.*.HEALTHZ", "$SYS.REQ.SERVER.N1.HEALTHZ"},
+		{"$SYS.REQ.SERVER.*.LEAFZ", "$SYS.REQ.SERVER.N1.LEAFZ"},
+		{"$SYS.REQ.SERVER.*.GATEWAYZ", "$SYS.REQ.SERVER.N1.GATEWAYZ"},
+		{"$SYS.REQ.SERVER.*.RAFTZ", "$SYS.REQ.SERVER.N1.RAFTZ"},
+		{"$SYS.REQ.SERVER.*.IPQUEUESZ", "$SYS.REQ.SERVER.N1.IPQUEUESZ"},
+		{"$SYS.REQ.ACCOUNT.*.*", "$SYS.REQ.ACCOUNT.STATUS.CONNZ"},
+	}
+}
+
 // permissionCases covers every allow rule of every user. The test fails if a rule is missing
 // either here or in nats.conf.
 var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
@@ -51,6 +73,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		publish: []permissionCase{
 			{"submit.*.*.*", "status.c1.engine"}, // through the subject mapping
 			{"_INBOX.cli.>", "_INBOX.cli.abc.1"},
+			{"streams.denied.>", "streams.denied.STREAM.LIST"},
 			{"act.*.~batch.service", "act.~batch.service"}, // added by Statuswire
 		},
 		subscribe: []permissionCase{
@@ -82,7 +105,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"edge.*.*", "edge.c1.join"},
 			{"$SRV.>", "$SRV.PING.edge"},
 			{"_INBOX_operator.>", "_INBOX_operator.abc.1"},
-		}, sharedReadCases()...),
+		}, append(sharedReadCases(), serverReportCases()...)...),
 		subscribe: []permissionCase{
 			{"status.>", "ingest.c1.engine"},
 			{"presence.>", "presence.c1"},
@@ -282,22 +305,25 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$JS.ACK.STATUS.>", "$JS.ACK.STATUS.view.1.1.1.1.0"},
 			{"$JS.API.CONSUMER.CREATE.STATUS.>", "$JS.API.CONSUMER.CREATE.STATUS.view"},
 			{"_R_.>", "_R_.abc.1"},
+			{"_INBOX.cli.>", "_INBOX.cli.abc.1"},
 		},
 		subscribe: []permissionCase{
 			{"consumer.*.STATUS.>", "consumer.create.STATUS.view"},
-			{"streams.*", "streams.LIST"},
+			{"streams.>", "streams.LIST"},
 			{"_INBOX_consumers.>", "_INBOX_consumers.abc.1"},
 		},
 	},
 	"STATE_CONSUMERS_KEY": {
 		publish: []permissionCase{
-			{"$JS.API.STREAM.INFO.KV_directory", "$JS.API.STREAM.INFO.KV_directory"},
-			{"$JS.API.STREAM.INFO.AUDIT", "$JS.API.STREAM.INFO.AUDIT"},
+			{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.NAMES"},
+			{"$JS.API.STREAM.LIST", "$JS.API.STREAM.LIST"},
+			{"$JS.API.STREAM.INFO.*", "$JS.API.STREAM.INFO.RUNS"},
+			{"$JS.API.CONSUMER.CREATE.KV_directory.*", "$JS.API.CONSUMER.CREATE.KV_directory.watcher"},
+			{"$JS.API.CONSUMER.INFO.KV_directory.*", "$JS.API.CONSUMER.INFO.KV_directory.watcher"},
 			{"$JS.API.CONSUMER.INFO.AUDIT.*", "$JS.API.CONSUMER.INFO.AUDIT.view"},
 			{"$JS.API.CONSUMER.DELETE.AUDIT.*", "$JS.API.CONSUMER.DELETE.AUDIT.view"},
 			{"$JS.ACK.AUDIT.>", "$JS.ACK.AUDIT.view.1.1.1.1.0"},
 			{"$JS.API.CONSUMER.CREATE.AUDIT.>", "$JS.API.CONSUMER.CREATE.AUDIT.view.audit.>"},
-			{"$JS.API.STREAM.INFO.AUDIT_ADMIN", "$JS.API.STREAM.INFO.AUDIT_ADMIN"},
 			{"$JS.API.CONSUMER.INFO.AUDIT_ADMIN.*", "$JS.API.CONSUMER.INFO.AUDIT_ADMIN.view"},
 			{"$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.*", "$JS.API.CONSUMER.DELETE.AUDIT_ADMIN.view"},
 			{"$JS.ACK.AUDIT_ADMIN.>", "$JS.ACK.AUDIT_ADMIN.view.1.1.1.1.0"},
@@ -307,6 +333,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		subscribe: []permissionCase{
 			{"consumer.*.AUDIT.>", "consumer.create.AUDIT.view"},
 			{"consumer.*.AUDIT_ADMIN.>", "consumer.create.AUDIT_ADMIN.view"},
+			{"consumer.*.KV_directory.>", "consumer.create.KV_directory.watcher"},
 			{"_INBOX_state_consumers.>", "_INBOX_state_consumers.abc.1"},
 		},
 	},
@@ -429,30 +456,15 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		subscribe: []permissionCase{{"$SYS.REQ.USER.AUTH", loginPlaceholder}},
 	},
 	"SYSTEM_KEY": {
-		publish: []permissionCase{
+		publish: append([]permissionCase{
 			{"$SYS.REQ.USER.INFO", "$SYS.REQ.USER.INFO"},
-			{"$SYS.REQ.SERVER.PING", "$SYS.REQ.SERVER.PING"},
 			{"$SYS.REQ.SERVER.PING.*", "$SYS.REQ.SERVER.PING.CONNZ"},
 			{"$SYS.REQ.SERVER.PING.*", "$SYS.REQ.SERVER.PING.JSZ"},
-			{"$SYS.REQ.SERVER.*.IDZ", "$SYS.REQ.SERVER.N1.IDZ"},
-			{"$SYS.REQ.SERVER.*.STATSZ", "$SYS.REQ.SERVER.N1.STATSZ"},
-			{"$SYS.REQ.SERVER.*.VARZ", "$SYS.REQ.SERVER.N1.VARZ"},
-			{"$SYS.REQ.SERVER.*.CONNZ", "$SYS.REQ.SERVER.N1.CONNZ"},
-			{"$SYS.REQ.SERVER.*.SUBSZ", "$SYS.REQ.SERVER.N1.SUBSZ"},
-			{"$SYS.REQ.SERVER.*.ROUTEZ", "$SYS.REQ.SERVER.N1.ROUTEZ"},
-			{"$SYS.REQ.SERVER.*.ACCOUNTZ", "$SYS.REQ.SERVER.N1.ACCOUNTZ"},
-			{"$SYS.REQ.SERVER.*.ACCSTATZ", "$SYS.REQ.SERVER.N1.ACCSTATZ"},
-			{"$SYS.REQ.SERVER.*.JSZ", "$SYS.REQ.SERVER.N1.JSZ"},
-			{"$SYS.REQ.SERVER.*.HEALTHZ", "$SYS.REQ.SERVER.N1.HEALTHZ"},
 			{"$SYS.REQ.SERVER.*.KICK", "$SYS.REQ.SERVER.N1.KICK"},
-			{"$SYS.REQ.SERVER.*.LEAFZ", "$SYS.REQ.SERVER.N1.LEAFZ"},
-			{"$SYS.REQ.SERVER.*.GATEWAYZ", "$SYS.REQ.SERVER.N1.GATEWAYZ"},
-			{"$SYS.REQ.SERVER.*.RAFTZ", "$SYS.REQ.SERVER.N1.RAFTZ"},
-			{"$SYS.REQ.SERVER.*.IPQUEUESZ", "$SYS.REQ.SERVER.N1.IPQUEUESZ"},
-			{"$SYS.REQ.ACCOUNT.*.*", "$SYS.REQ.ACCOUNT.STATUS.CONNZ"},
 			{"$JS.API.INFO", "$JS.API.INFO"},
 			{"_INBOX_system.>", "_INBOX_system.abc.1"},
-		},
+			{"streams.denied.>", "streams.denied.STREAM.LIST"},
+		}, serverReportCases()...),
 		subscribe: []permissionCase{
 			{"$SYS.ACCOUNT.>", "$SYS.ACCOUNT.STATUS.CONNECT"},
 			{"$SYS.SERVER.>", "$SYS.SERVER.N1.STATSZ"},

@@ -198,6 +198,7 @@ func (e *Engine) nextServerOptions() (*server.Options, error) {
 		return nil, err
 	}
 	o := conf.Server
+	o.TLSConfig = e.conf.Server.TLSConfig // local commands depend on it: see OpenLocalAccess
 	if p.client != 0 {
 		o.Port = p.client
 	}

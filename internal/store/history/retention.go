@@ -34,6 +34,7 @@ type streamState struct {
 // infoRequest is a STREAM.INFO request.
 type infoRequest struct {
 	SubjectsFilter string `json:"subjects_filter,omitempty"`
+	Offset         int    `json:"offset,omitempty"`
 }
 
 // infoReply holds the needed fields of a STREAM.INFO reply.
@@ -41,6 +42,7 @@ type infoReply struct {
 	Error *struct {
 		Description string `json:"description"`
 	} `json:"error"`
+	Total   int                    `json:"total"` // subjects that match the filter
 	Created time.Time              `json:"created"`
 	Cluster *jetstream.ClusterInfo `json:"cluster"` // nil on a standalone server
 	Config  struct {
@@ -80,7 +82,7 @@ func (r *Reader) State(ctx context.Context) (State, error) {
 // streamState requests the stream's state, with message counts for the matching subjects unless
 // subjects is "".
 func (r *Reader) streamState(ctx context.Context, subjects string) (streamState, error) {
-	body, err := json.Marshal(infoRequest{subjects})
+	body, err := json.Marshal(infoRequest{SubjectsFilter: subjects})
 	if err != nil {
 		return streamState{}, fmt.Errorf("read the stream's state: %w", err)
 	}

@@ -71,3 +71,17 @@ func (c *checker) checkRoleTemplates() {
 		c.checkAuthUser(variable)
 	}
 }
+
+// LacksJetStream reports whether the key "service" or "system" has no permission for the JetStream API,
+// apart from the account's information. An operator's nats.conf may have added one.
+func (c *Config) LacksJetStream(name string) bool {
+	mayUseAPI := func(subject string) bool {
+		return subject != "$JS.API.INFO" && server.SubjectsCollide(subject, "$JS.API.>")
+	}
+	for _, u := range c.Server.Nkeys {
+		if u.Nkey == c.public[strings.ToUpper(name)+"_KEY"] {
+			return hasAllowLists(u.Permissions) && !slices.ContainsFunc(u.Permissions.Publish.Allow, mayUseAPI)
+		}
+	}
+	return false
+}

@@ -30,7 +30,8 @@ func (s *Session) SubscribeLatest(sub *Subscription, to latest.Sink) (*latest.Fe
 	categories, _ := session.LatestCategories(sub.subject) // already validated by Admit
 	ctx, cancel := s.hub.deps.Access.WithLoginTimeout(s.ctx)
 	defer cancel()
-	feed, err := s.hub.deps.Latest.Open(ctx, latest.Request{User: s.Grant().User, Categories: categories, Limit: s.hub.opts.MaxLatest}, to)
+	request := latest.Request{User: s.Grant().User, Claim: s.Claim, Categories: categories, Limit: s.hub.opts.MaxLatest}
+	feed, err := s.hub.deps.Latest.Open(ctx, request, to)
 	if err != nil {
 		s.refundLimits(sub)
 		if errors.Is(err, latest.ErrCannotList) {

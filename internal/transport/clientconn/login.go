@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -67,6 +68,14 @@ func (s *Session) Login() session.Login {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.login
+}
+
+// Claim returns the conversations that the client's current token lists.
+func (s *Session) Claim() credential.Conversations {
+	if c := s.currentCredential(); c != nil {
+		return c.Claim()
+	}
+	return credential.Conversations{}
 }
 
 // RefreshToken switches to a new token of the same user and returns its grant. Errors are those

@@ -126,7 +126,10 @@ func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.De
 
 // withLimits returns a fixture option that changes the limits.
 func withLimits(set func(*limit.Options)) func(*clientconn.Options, *clientconn.Deps) {
-	return func(o *clientconn.Options, _ *clientconn.Deps) { set(&o.Limits) }
+	return func(o *clientconn.Options, _ *clientconn.Deps) {
+		set(&o.Limits)
+		o.Limits = o.Limits.WithDefaults()
+	}
 }
 
 // set calls f with the fixture's lock held.

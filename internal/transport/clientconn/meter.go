@@ -22,6 +22,12 @@ func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes 
 	meter.Categories.Value = cmp.Or(grant.MaxCategories, meter.Categories.Value)
 	meter.CategoriesPerConversation.Value = cmp.Or(grant.MaxCategoriesPerConversation,
 		limit.PerConversation(meter.CategoriesPerConversation.Value, grant.MaxCategories))
+	switch { // wildcards are exempt only if each source of a limit says so
+	case grant.MaxCategories != 0:
+		meter.ExemptWildcards = grant.ExemptWildcards
+	case grant.MaxCategoriesPerConversation != 0:
+		meter.ExemptWildcards = meter.ExemptWildcards && grant.ExemptWildcards
+	}
 	changes.Value = cmp.Or(grant.MaxChanges, changes.Value)
 	return meter, changes
 }

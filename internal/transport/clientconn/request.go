@@ -35,6 +35,9 @@ func (s *Session) CheckRequestLimit() clienterr.Refusal {
 // Forward sends an authorized edge.<c>.<verb> request to the edge under the user's name. The
 // reply is passed to to, or discarded if to is nil.
 func (s *Session) Forward(subject string, body []byte, to relay.Receiver) error {
+	if to != nil {
+		to = &grantedReply{Receiver: to, session: s, subject: subject}
+	}
 	err := s.hub.deps.Relay.Forward(s, s.Grant().User, subject, s.requestHeader(subject), body, to)
 	if err != nil {
 		s.hub.opts.Logger.Error("failed to forward request", "subject", subject, "error", err)

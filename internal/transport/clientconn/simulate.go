@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -26,6 +27,9 @@ type PreviewFunc func(context.Context, status.UserID, session.AccessRequest) (*s
 // Simulate evaluates a SUB or PUB under the given grant, using the real checks but without side
 // effects. The session is nil for a future connection. Errors come from preview.
 func (h *Hub) Simulate(ctx context.Context, q session.Question, grant *session.Grant, s *Session, preview PreviewFunc) (o Outcome, previewErr error) {
+	if s != nil {
+		ctx = credential.With(ctx, new(s.Claim()))
+	}
 	o.Grant = grant
 	var v limit.Result
 	v, o.Usage = h.simulateLimits(ctx, q, grant, s)

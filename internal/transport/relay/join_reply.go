@@ -2,10 +2,8 @@ package relay
 
 import (
 	"encoding/json"
-	"strconv"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/micro"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -22,11 +20,7 @@ func FilterJoinReply(g *session.Grant, c status.ConversationID, header nats.Head
 	}
 	filtered, err := filterSnapshot(body, c, func(subject string) bool { return g.CanSubscribe(subject, "") })
 	if err != nil {
-		refused := status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
-		return nats.Header{
-			micro.ErrorHeader:     {refused.Description},
-			micro.ErrorCodeHeader: {strconv.Itoa(refused.Code)},
-		}, refused.Response()
+		return ErrorReply(status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable))
 	}
 	return header, filtered
 }

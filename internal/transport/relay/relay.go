@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -80,6 +81,12 @@ func ReplyError(header nats.Header, data []byte) *status.Error {
 		return status.ErrUnavailable.Withf("%s", clienterr.ReasonUnavailable)
 	}
 	return refused.Error
+}
+
+// ErrorReply returns the reply with which the edge would report the error.
+func ErrorReply(e *status.Error) (nats.Header, []byte) {
+	header := nats.Header{micro.ErrorHeader: {e.Description}, micro.ErrorCodeHeader: {strconv.Itoa(e.Code)}}
+	return header, e.Response()
 }
 
 // New creates a relay to the edge of the given node, without starting it. timeout applies to

@@ -32,6 +32,7 @@ type Source interface {
 // Directory is a cached external directory. It is safe for concurrent use.
 type Directory struct {
 	*cache.Directory
+	directory.ReadOnly
 	kind    Kind
 	source  Source
 	monitor *monitor // nil for an HTTP source
@@ -40,7 +41,7 @@ type Directory struct {
 	Deletions Deletions
 }
 
-// New returns a directory of the configured kind, which must not be KV. It sends no requests.
+// New returns a directory of the configured kind, which must not be KV or Token. It sends no requests.
 func New(opts Options, log *slog.Logger) (*Directory, error) {
 	source, err := opts.newSource(log)
 	if err != nil {
@@ -48,6 +49,7 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 	}
 	opts.Cache.Timeout = cmp.Or(opts.Cache.Timeout, opts.lookupTimeout())
 	d := &Directory{kind: opts.Kind, source: source}
+	d.Reason = status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
 	if s, ok := source.(pingSource); ok {
 		d.monitor = &monitor{pingSource: s}
 		source = d.monitor
@@ -60,14 +62,6 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 
 // Check connects to the directory and reports configuration errors.
 func (d *Directory) Check(ctx context.Context) error { return d.source.Check(ctx) }
-
-// MayFindCategory reports false, because no other node knows more than the source.
-func (*Directory) MayFindCategory(status.ConversationID, status.Category) bool { return false }
-
-// FindCategory reports false; see MayFindCategory.
-func (*Directory) FindCategory(context.Context, status.ConversationID, status.Category) bool {
-	return false
-}
 
 // WebhookHandler returns the function that handles posted change notifications
 // (httpsource.Source.HandleWebhook). It returns nil for other kinds of source and for a nil

@@ -12,11 +12,6 @@ import (
 // maxListedConversations limits how many of a user's conversations are fetched for a listing.
 const maxListedConversations = 10_000
 
-// readOnlyError returns the error for writes, which must be made in the external directory.
-func (d *Directory) readOnlyError() error {
-	return status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
-}
-
 // Conversation returns the conversation's id and categories. The owner and members are known
 // only to the external directory.
 func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) (directory.Conversation, error) {
@@ -48,15 +43,6 @@ func (d *Directory) Page(ctx context.Context, user status.UserID, after status.C
 	return list, nil
 }
 
-// WasDeleted implements admin.Directory. It always returns false, because Delete can be
-// repeated.
-func (d *Directory) WasDeleted(context.Context, status.ConversationID) (bool, error) {
-	return false, nil
-}
-
-// Create implements admin.Directory.
-func (d *Directory) Create(context.Context, directory.Conversation) error { return d.readOnlyError() }
-
 // Delete implements admin.Directory, so that the statuses of an externally deleted conversation
 // can be purged. It bypasses and invalidates the cache, and fails if the conversation still
 // exists in the external directory.
@@ -83,33 +69,4 @@ func (d *Directory) Generation(id status.ConversationID) string {
 		return ""
 	}
 	return d.Deletions.Generation(id)
-}
-
-// AddMember implements admin.Directory.
-func (d *Directory) AddMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
-	return directory.Conversation{}, d.readOnlyError()
-}
-
-// RemoveMember implements admin.Directory.
-func (d *Directory) RemoveMember(context.Context, status.ConversationID, ...status.UserID) (directory.Conversation, error) {
-	return directory.Conversation{}, d.readOnlyError()
-}
-
-// AddCategory implements admin.Directory.
-func (d *Directory) AddCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
-	return directory.Conversation{}, d.readOnlyError()
-}
-
-// RetireCategory implements admin.Directory.
-func (d *Directory) RetireCategory(context.Context, status.ConversationID, ...status.Category) (directory.Conversation, error) {
-	return directory.Conversation{}, d.readOnlyError()
-}
-
-// Import implements admin.Directory.
-func (d *Directory) Import(_ context.Context, list []directory.Conversation) []directory.Outcome {
-	outcomes := make([]directory.Outcome, len(list))
-	for i := range outcomes {
-		outcomes[i].Err = d.readOnlyError()
-	}
-	return outcomes
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/auth/directory/natssource"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
 )
 
 // Kind selects where conversations and their members are stored.
@@ -23,6 +24,7 @@ const (
 	Postgres Kind = "postgres" // an external PostgreSQL database
 	HTTP     Kind = "http"     // an application backend, queried over HTTP
 	NATS     Kind = "nats"     // an application backend, queried over NATS
+	Token    Kind = "token"    // a claim in each user's token; see package tokenclaim
 )
 
 // Options configures the directory.
@@ -35,11 +37,12 @@ type Options struct {
 	Postgres postgres.Options
 	HTTP     httpsource.Options
 	NATS     natssource.Options
+	Token    tokenclaim.Options
 	// Connect opens the connection for querying the backend. Required if Kind is NATS.
 	Connect func() (*nats.Conn, error)
 }
 
-// Elsewhere reports whether the directory is external.
+// Elsewhere reports whether the built-in directory is replaced.
 func (o Options) Elsewhere() bool { return o.Kind != "" && o.Kind != KV }
 
 // Warnings reports settings that are valid but unsafe. It does not connect.
@@ -53,6 +56,9 @@ func (o Options) Warnings() []error {
 // Answers returns a summary of the settings that affect lookup results. It should be the same
 // on all nodes.
 func (o Options) Answers() string {
+	if o.Kind == Token {
+		return fmt.Sprintf("%s %q %v %v", o.Kind, o.Token.ClaimName(), o.Token.AllowAll, o.Token.AllCategories())
+	}
 	return fmt.Sprintf("%s %+v", cmp.Or(o.Kind, KV), o.Cache)
 }
 

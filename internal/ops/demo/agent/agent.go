@@ -19,6 +19,7 @@ import (
 // Agent plays runs until it is stopped.
 type Agent struct {
 	url, seedFile string
+	tls           []nats.Option
 	prepareJob    func(context.Context) error
 	log           *slog.Logger
 	nc            *nats.Conn
@@ -27,8 +28,8 @@ type Agent struct {
 
 // New returns an agent that logs in to the NATS server at url with a service key. The jobs begin
 // when prepareJob has returned, which must create their conversation.
-func New(url, seedFile string, prepareJob func(context.Context) error, log *slog.Logger) *Agent {
-	return &Agent{url: url, seedFile: seedFile, prepareJob: prepareJob, log: log}
+func New(url, seedFile string, prepareJob func(context.Context) error, log *slog.Logger, tls ...nats.Option) *Agent {
+	return &Agent{url: url, seedFile: seedFile, tls: tls, prepareJob: prepareJob, log: log}
 }
 
 // Start connects and begins the first run. The demo conversation must exist.
@@ -37,10 +38,11 @@ func (a *Agent) Start(context.Context) error {
 	if err != nil {
 		return err
 	}
-	nc, err := nats.Connect(a.url, option, nats.Name("statuswire demo"), nats.MaxReconnects(-1), nats.Timeout(engine.HandshakeTimeout),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			a.log.Warn("the demo's connection failed", "error", err)
-		}))
+	onError := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		a.log.Warn("the demo's connection failed", "error", err)
+	})
+	options := []nats.Option{option, onError, nats.Name("statuswire demo"), nats.MaxReconnects(-1), nats.Timeout(engine.HandshakeTimeout)}
+	nc, err := nats.Connect(a.url, append(options, a.tls...)...)
 	if err != nil {
 		return fmt.Errorf("connect the demo publisher: %w", err)
 	}

@@ -1,0 +1,104 @@
+package natscli
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/atomicfile"
+	"github.com/statuswire/statuswire/internal/platform/localtls"
+)
+
+// Access is how a local program reaches the server. Its JSON fields are those of a context. The files are
+// set only if the listener has TLS settings that need them.
+type Access struct {
+	URL string `json:"url"`
+	// TLSFirst is true if the listener expects the TLS handshake before it sends INFO.
+	TLSFirst bool   `json:"tls_first,omitempty"`
+	CA       string `json:"ca,omitempty"`
+	Cert     string `json:"cert,omitempty"`
+	Key      string `json:"key,omitempty"`
+}
+
+func tlsDir(dataDir string) string { return filepath.Join(dataDir, "nats", "tls") }
+
+// listenerFile has what differs from a plain connection to the listener.
+const listenerFile = "listener.json"
+
+// WriteAccess replaces the files that ReadAccess reads. relayURL may be empty.
+func WriteAccess(dataDir, relayURL string, tlsFirst bool, identity localtls.Identity) error {
+	files := map[string][]byte{"ca.pem": identity.CA, "cert.pem": identity.Cert, "key.pem": identity.Key}
+	if relayURL != "" || tlsFirst {
+		files[listenerFile], _ = json.Marshal(Access{URL: relayURL, TLSFirst: tlsFirst}) // it always encodes
+	}
+	err := os.RemoveAll(tlsDir(dataDir))
+	for name, text := range files {
+		if len(text) > 0 {
+			err = errors.Join(err, os.MkdirAll(tlsDir(dataDir), 0o700), atomicfile.Write(filepath.Join(tlsDir(dataDir), name), text))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write the certificates for local commands: %w", err)
+	}
+	return nil
+}
+
+// ReadAccess returns the access to the server of a data directory, whose listener has the URL.
+func ReadAccess(dataDir, url string) (Access, error) {
+	dir, err := filepath.Abs(tlsDir(dataDir))
+	if err != nil {
+		return Access{}, err
+	}
+	existing := func(name string) string {
+		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
+			return ""
+		}
+		return filepath.Join(dir, name)
+	}
+	a := Access{CA: existing("ca.pem"), Cert: existing("cert.pem"), Key: existing("key.pem")}
+	text, err := os.ReadFile(filepath.Join(dir, listenerFile))
+	if err == nil {
+		err = json.Unmarshal(text, &a)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return a, fmt.Errorf("cannot read the address for local commands: %w", err)
+	}
+	a.URL = cmp.Or(a.URL, url)
+	return a, nil
+}
+
+// Options returns the TLS options for connecting to URL.
+func (a Access) Options() (options []nats.Option) {
+	if a.TLSFirst {
+		options = append(options, nats.TLSHandshakeFirst())
+	}
+	if a.CA != "" {
+		options = append(options, nats.RootCAs(a.CA))
+	}
+	if a.Cert != "" {
+		options = append(options, nats.ClientCert(a.Cert, a.Key))
+	}
+	return options
+}
+
+// applyTo updates a decoded context. It keeps the user's own files unless it has replacements.
+func (a Access) applyTo(context map[string]any, dataDir string) {
+	context["url"] = a.URL
+	if _, isSet := context["tls_first"]; isSet || a.TLSFirst {
+		context["tls_first"] = a.TLSFirst
+	}
+	for field, file := range map[string]string{"ca": a.CA, "cert": a.Cert, "key": a.Key} {
+		switch old, _ := context[field].(string); {
+		case file != "":
+			context[field] = file
+		case filepath.Dir(old) == tlsDir(dataDir):
+			delete(context, field)
+		}
+	}
+}
