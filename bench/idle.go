@@ -18,7 +18,7 @@ type IdleOptions struct {
 	// Rounds is the number of measurements of each row.
 	Rounds int
 	// Servers lists the servers to measure in addition to Before, in the order of the report:
-	// Centrifugo, Statuswire or both.
+	// Centrifugo, Statuswire, or "claim" for Statuswire with access in the token.
 	Servers []string
 	// Statuswire and Centrifugo are the paths of the binaries. Before is the optional path of a
 	// second Statuswire binary to compare with.
@@ -75,14 +75,15 @@ func (o IdleOptions) Validate() error {
 		}
 	}
 	for _, name := range o.Servers {
-		if name != Statuswire && name != Centrifugo {
-			return fmt.Errorf("unknown server %q: use %s or %s", name, Statuswire, Centrifugo)
+		if name != Statuswire && name != tokenClaim && name != Centrifugo {
+			return fmt.Errorf("unknown server %q: use %s, %s or %s", name, Statuswire, tokenClaim, Centrifugo)
 		}
 	}
 	return cmp.Or(
 		require(len(o.Rows) > 0, "no workload selected"),
 		require(len(o.Servers) > 0, "no server selected"),
 		requireStatuswire(o.Statuswire != "" || !slices.Contains(o.Servers, Statuswire)),
+		requireStatuswire(o.Statuswire != "" || !slices.Contains(o.Servers, tokenClaim)),
 		requireCentrifugo(o.Centrifugo != "" || !slices.Contains(o.Servers, Centrifugo)),
 		require(o.Self != "", "no executable for the client process (Self is empty)"),
 		checkRounds(o.Rounds))

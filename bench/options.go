@@ -31,6 +31,9 @@ const externalNATS = "external-nats"
 // httpBatches names a Statuswire that is published to with POST /v1/statuses.
 const httpBatches = "batches"
 
+// tokenClaim names a Statuswire without a directory, whose users' tokens list their conversations.
+const tokenClaim = "claim"
+
 // Row is a workload.
 //
 // Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".

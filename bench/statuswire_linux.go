@@ -51,7 +51,11 @@ func (e *env) newStatuswire(name, binary string, subjects int) *statuswireServer
 func (e *env) startStatuswire(ctx context.Context, name string, opts Options) (_ *statuswireServer, err error) {
 	row := opts.Row
 	s := e.newStatuswire(name, opts.binary(name), row.Subjects)
-	settings := map[string]string{Compressed: "compression: true\n", Phoenix: "phoenix { enabled: true }\n"}[name]
+	settings := map[string]string{
+		Compressed: "compression: true\n",
+		Phoenix:    "phoenix { enabled: true }\n",
+		tokenClaim: "directory { kind: token }\n",
+	}[name]
 	var cert certificate
 	if opts.TLS {
 		if cert, err = newCertificate(s.dir); err != nil {
@@ -66,6 +70,9 @@ func (e *env) startStatuswire(ctx context.Context, name string, opts Options) (_
 		if s.tunnel, err = openTunnel(strings.TrimPrefix(s.endpoints.WS, "wss://"), cert.roots); err != nil {
 			return nil, err
 		}
+	}
+	if name == tokenClaim {
+		return s, nil
 	}
 	return s, s.importConversations(ctx, conversations(row.Subjects, func(c int) []string {
 		users := []string{"owner"}
@@ -224,8 +231,25 @@ func (s *statuswireServer) wsAddress() string {
 }
 
 func (s *statuswireServer) socketSpec(row Row) (socketSpec, error) {
-	tokens, err := issueTokens(s.token, row.users(), userName)
+	issue := s.token
+	if s.name == tokenClaim {
+		issue = s.claimIssuer(row)
+	}
+	tokens, err := issueTokens(issue, row.users(), userName)
 	return socketSpec{Server: s.name, Address: s.wsAddress(), Row: row, Tokens: tokens}, err
+}
+
+// claimIssuer returns a function that signs a token for the conversations of the user's sockets.
+func (s *statuswireServer) claimIssuer(row Row) func(user string) (string, error) {
+	conversationsOf := map[string][]string{}
+	for i := range row.Sockets {
+		user := userName(i / maxPerUser)
+		conversationsOf[user] = append(conversationsOf[user], conversationOf(i%row.Subjects))
+	}
+	return func(user string) (string, error) {
+		claims := map[string]any{"conversations": conversationsOf[user]}
+		return identity.IssueWith(s.secret, status.UserID(user), 24*time.Hour, time.Now(), claims)
+	}
 }
 
 func (s *statuswireServer) token(user string) (string, error) { return signToken(s.secret, user) }

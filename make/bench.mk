@@ -20,7 +20,7 @@ bench-capacity: build client/dist/mod.js $(TOOLS)/centrifugo redis ## find how m
 
 .PHONY: bench-login
 bench-login: build $(TOOLS)/centrifugo redis $(BENCH_RELEASE) ## compare first logins that open their own conversation with Centrifugo (about 2 minutes)
-	go run ./bench/cmd idle -statuswire $(BIN) $(WITH_REDIS) -before $(BENCH_RELEASE) -row each -hold 20s -after 1s
+	go run ./bench/cmd idle -statuswire $(BIN) $(WITH_REDIS) -before $(BENCH_RELEASE) -row each -hold 20s -after 1s -only centrifugo,statuswire,claim
 
 .PHONY: bench-tokens
 bench-tokens: build client/dist/mod.js $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare CPU per token, with and without merging (about 2 minutes)

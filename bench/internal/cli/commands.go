@@ -153,7 +153,7 @@ func runIdle(ctx context.Context, f *flags) error {
 	subjects := f.Int("subjects", 0, "override the workload's number of subjects")
 	hold := f.Duration("hold", 0, "override how long the sockets stay open")
 	after := f.Duration("after", 0, "override the delay between closing the sockets and the last memory reading")
-	only := f.String("only", "all", "server to measure: statuswire, centrifugo or all")
+	only := f.String("only", "all", "servers to measure, separated by commas: statuswire, claim (access in the token) and centrifugo; all is the first and the last")
 	rows, err := selectRows(f, opts.Rows, func(r bench.IdleRow) string { return r.Name })
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ func runIdle(ctx context.Context, f *flags) error {
 	opts.Rows = rows
 	opts.Self = f.self
 	if *only != "all" {
-		opts.Servers = []string{*only}
+		opts.Servers = strings.Split(*only, ",")
 	}
 	return runAndPrint(ctx, f, &opts, bench.RunIdle, bench.IdleReport.Print)
 }
