@@ -21,18 +21,18 @@ import (
 // TestDistTutorials follows each tutorial with the binary from dist/. Every worker runs twice:
 // Chromium approves the first run and cancels the second.
 func TestDistTutorials(t *testing.T) {
-	for name, wantWorkers := range map[string]int{"quickstart.md": 4, "nats-clients.md": 1} {
+	for name, wantWorkers := range map[string]int{"quickstart.md": 4, "nats-clients.md": 0} {
 		t.Run(name, func(t *testing.T) {
 			page, port := tutorialDir+name, freePortNumber(t)
 			clone, err := filepath.Abs("../..")
 			testkit.Must(t, err)
-			run, reader := newInstalledRun(t, "5173", port, "=../statuswire", "="+clone), startReader(t)
+			run, reader := newInstalledRun(t, "5173", port, "localhost:3000", "localhost:"+port, "listen(3000", "listen("+port, "=../statuswire", "="+clone), startReader(t)
 			run.Env = append(run.Env, offlineGo(t)...)
 			variables, workers := "", 0
 			for _, s := range docstest.ReadSnippets(t, page) {
 				if strings.HasPrefix(s.Directive, "run") {
 					// No flag or variable moves the metrics listener.
-					s.Text = variables + strings.Replace(s.Text, "\nstatuswire serve", "\necho '"+freeListeners+"' >> statuswire.conf\nstatuswire serve", 1)
+					s.Text = variables + strings.Replace("\n"+s.Text, "\nstatuswire serve", "\necho '"+freeListeners+"' >> statuswire.conf\nstatuswire serve", 1)
 				}
 				switch {
 				case s.Directive == "run, worker":

@@ -71,12 +71,10 @@ func TestEveryREADMEBlockWorksInFreshClone(t *testing.T) {
 		})
 	}
 	awaitSubscription("the first status")
-	for i, tool := range []string{"the nats CLI", "curl"} {
-		c.shell(t, page.take(t, "sh"), strings.TrimSpace(page.take(t, "text")))
-		testkit.Eventually(t, "nats.ws receives the status of "+tool, func() bool {
-			return printed.Count("status.demo.engine hello from the shell") == i+1
-		})
-	}
+	c.shell(t, page.take(t, "sh"), strings.TrimSpace(page.take(t, "text")))
+	testkit.Eventually(t, "nats.ws receives the status of the nats CLI", func() bool {
+		return printed.Count("status.demo.engine hello from the shell") == 1
+	})
 
 	program := filepath.Join(t.TempDir(), "main.go")
 	testkit.Must(t, os.WriteFile(program, fmt.Appendf(nil, jobProgram, page.take(t, "go")), 0o600))

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
 import { listen, open } from "./browser.mjs";
 import { clients } from "./clients.mjs";
@@ -118,3 +119,22 @@ for (const client of clients) {
     });
   });
 }
+
+test("the manual's example prints a history that needs two requests", async (t) => {
+  const manual = await readFile(new URL("../../docs/reference/protocol.md", import.meta.url), "utf8");
+  const example = manual.split("```").find((block) => block.startsWith("js\n") && block.includes("requestMany"));
+  const service = await startService();
+  t.after(() => service.close());
+  const alice = await newUser("alice");
+  const c = await newConversation(alice.user);
+  const texts = Array.from({ length: 1201 }, (_, i) => `status ${i}`);
+  const categories = ["engine", "tool"];
+  for (const [i, text] of texts.entries()) await service.publish(c, categories[i % 2], text);
+
+  const { nc } = await open(t, clients[0], alice.token);
+  const printed = [];
+  const output = { log: (_, text) => printed.push(text), warn: assert.fail };
+  const AsyncFunction = history.constructor;
+  await new AsyncFunction("nc", "console", example.slice("js\n".length).replace("edge.demo.", `edge.${c}.`))(nc, output);
+  assert.deepEqual(printed.slice(0, -1), texts);
+});

@@ -40,6 +40,7 @@ function requestToken(cookie, options) {
 async function subjectOf(response) {
   assert.equal(response.status, 200);
   const { payload } = await jwtVerify(await response.text(), Buffer.from(appSecret), { issuer: "app", algorithms: ["HS256"], requiredClaims: ["exp"] });
+  assert.deepEqual(payload.conversations, [`user-${payload.sub}-*`]);
   return payload.sub;
 }
 

@@ -13,13 +13,12 @@ const [page] = tabs;
 const click = (name) => page.getByRole("button", { name, exact: true }).click();
 const allShow = (selector, pattern) => Promise.all(tabs.map((tab) => shows(tab.locator(selector), pattern, 240_000)));
 
-/** One tutorial's page draws the run itself. The other has the element, whose first run is the newest. */
+/** The element's first run is the newest. */
 async function decide(button, state, text) {
   const newest = "article:first-child";
-  const [heading, output, actions] = (await page.locator("statuswire-run").count()) > 0
-    ? [`${newest} .head`, `${newest} .text`, `${newest} .button:not(.tool):visible`] // a log keeps its tools
-    : ["#state", "#text", "#actions"];
-  await allShow(heading, /^Deploy(: w|W)aiting/);
+  const [heading, output] = [`${newest} .head`, `${newest} .text`];
+  const actions = `${newest} .button:not(.tool):visible`; // a log keeps its tools
+  await allShow(heading, /^DeployWaiting/);
   await page.reload();
   await allShow(output, /^Checks passed\.\n$/);
   await click(button);
@@ -43,8 +42,8 @@ const steps = {
   },
   seeInDemo: (text) => entries(page).filter({ hasText: text }).waitFor(),
   seeStatus: () => allShow("#status", /^It works$/),
-  approve: () => decide("yes", /^Deploy(: c|C)ompleted/, /^Checks passed\.\nDeployed\.\n$/),
-  cancel: () => decide("Cancel", /^Deploy(: c|C)ancelled/, /^Checks passed\.\n(?!.*Deployed)/s),
+  approve: () => decide("yes", /^DeployCompleted/, /^Checks passed\.\nDeployed\.\n$/),
+  cancel: () => decide("Cancel", /^DeployCancelled/, /^Checks passed\.\n(?!.*Deployed)/s),
   async useExample(url) {
     await page.goto(url);
     await click("Sign in as alice");
