@@ -347,3 +347,25 @@ func TestKeySetStateChangesAreLoggedOnce(t *testing.T) {
 		}
 	})
 }
+
+// The fetch may end between any two steps of a verification.
+func TestTokenIsAcceptedWhileItsKeyArrives(t *testing.T) {
+	t.Parallel()
+	signer := jwktest.New(t, jwk.EdDSA, "k")
+	set := jwktest.Set(t, signer.JWK(t))
+	token := signer.Sign(t, unexpiredClaims, nil)
+	for range 200 {
+		v := newVerifierOf(t, identity.Issuer{Algorithms: []jwk.Algorithm{jwk.EdDSA}, JWKS: identity.JWKS{URL: "https://id.example.com"}})
+		v.SetFetch(func(context.Context) ([]byte, error) { return set, nil })
+		v.Start()
+		var logins sync.WaitGroup
+		for range 4 {
+			logins.Go(func() {
+				if _, err := v.Verify(t.Context(), token); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		logins.Wait()
+	}
+}

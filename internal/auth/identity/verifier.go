@@ -197,25 +197,25 @@ func (is *issuer) verifySignature(ctx context.Context, t jws) (*activeKey, error
 	if !slices.ContainsFunc(is.algorithms, func(allowed jwk.Algorithm) bool { return jwk.Canonical(allowed) == a }) {
 		return nil, ErrWrongAlgorithm
 	}
+	// A fetch may end at any moment, so whether a failure is final is decided before each lookup.
+	isFinal := is.remote == nil || a.Symmetric() || is.remote.hasKey(t.kid)
 	key, tokenErr := is.findSigningKey(a, t)
 	if tokenErr == nil {
 		return key, nil
 	}
-	if is.remote == nil || a.Symmetric() || is.remote.hasKey(t.kid) {
+	if isFinal {
 		return nil, tokenErr
 	}
-	conclusive, err := is.remote.awaitFetch(ctx)
-	if err != nil {
-		return nil, err
-	}
+	conclusive, fetchErr := is.remote.awaitFetch(ctx)
+	isFinal = conclusive || is.remote.hasKey(t.kid)
 	key, tokenErr = is.findSigningKey(a, t)
 	switch {
 	case tokenErr == nil:
 		return key, nil
-	case conclusive || is.remote.hasKey(t.kid):
+	case isFinal:
 		return nil, tokenErr
 	}
-	return nil, errNotYetKnown
+	return nil, cmp.Or(fetchErr, errNotYetKnown)
 }
 
 // findSigningKey returns the currently loaded key that signed the token.
