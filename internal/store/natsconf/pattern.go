@@ -38,8 +38,16 @@ func (c *Config) Pattern(name string) (account string, p jwt.Permissions, err er
 	return "", p, fmt.Errorf("nats.conf has no user $%s_KEY, which defines the permissions of such keys: copy it from the built-in nats.conf", strings.ToUpper(name))
 }
 
+// deniedAPISubjects is where the context of a built-in key sends JetStream requests, to have them refused.
+const deniedAPISubjects = "streams.denied.>"
+
+// isBuiltInOnly reports whether named keys do not inherit the permission to publish to a subject.
+func isBuiltInOnly(subject string) bool {
+	return subject == serviceBatchSubject || subject == deniedAPISubjects
+}
+
 func permissionsOf(p *server.Permissions) jwt.Permissions {
-	inherited := slices.DeleteFunc(slices.Clone(p.Publish.Allow), func(subject string) bool { return subject == serviceBatchSubject })
+	inherited := slices.DeleteFunc(slices.Clone(p.Publish.Allow), isBuiltInOnly)
 	out := jwt.Permissions{
 		Pub: jwt.Permission{Allow: inherited, Deny: p.Publish.Deny},
 		Sub: jwt.Permission{Allow: p.Subscribe.Allow, Deny: p.Subscribe.Deny},
