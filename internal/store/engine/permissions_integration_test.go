@@ -186,9 +186,9 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 			publish: []string{
 				"status.c1.engine", "submit.statuswire.c1.engine", "ingest.c1.engine", "edge.c1.join.alice.statuswire", "presence.c1", "audit.denied", "$KV.directory.c1",
 				"consumer.create.STATUS.view", "$JS.API.CONSUMER.CREATE",
-				"$JS.API.STREAM.SNAPSHOT.AUDIT", "$JS.API.STREAM.CREATE.X", "$JS.API.ACCOUNT.PURGE.STATUS", "$SYS.REQ.SERVER.PING",
+				"$JS.API.STREAM.SNAPSHOT.AUDIT", "$JS.API.STREAM.CREATE.X", "$JS.API.ACCOUNT.PURGE.STATUS", "$SYS.REQ.SERVER.N1.KICK",
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.STATUS", "$JS.API.STREAM.DELETE.AUDIT",
-				"$JS.API.STREAM.UPDATE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD",
+				"$JS.API.STREAM.UPDATE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD", "$SYS.REQ.SERVER.PING.PROFILEZ",
 			},
 			subscribe: []string{">", "submit.*.*.*", "ingest.*.*", "edge.*.*", "edge.*.*.*.*", "admin.>", "_INBOX.>", "_INBOX_gateway.>", "_INBOX_system.>", "_R_.>", "$SYS.>", "$KV.>"},
 		},
@@ -303,7 +303,7 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 			subscribe: []string{">", "status.*.*", "submit.*.*.*", "_INBOX.>"},
 		},
 		"STATE_CONSUMERS_KEY": {
-			publish:   []string{"audit.admin", "marks.node", "$KV.directory.c1", "_INBOX.abc.1", "$JS.API.CONSUMER.CREATE.KV_directory.view", "$JS.API.CONSUMER.CREATE.MARKS.view", "$JS.API.CONSUMER.CREATE.AUDIT"},
+			publish:   []string{"audit.admin", "marks.node", "$KV.directory.c1", "_INBOX.abc.1", "$JS.API.CONSUMER.CREATE.KV_keys.view", "$JS.API.CONSUMER.CREATE.MARKS.view", "$JS.API.CONSUMER.CREATE.AUDIT"},
 			subscribe: []string{">", "audit.>", "_INBOX.>"},
 		},
 		"CALLOUT_KEY": {
