@@ -45,7 +45,7 @@ func settingsFile(t *testing.T, content string) string {
 
 func TestHTTPPublish(t *testing.T) {
 	t.Parallel()
-	natsConf := strings.Replace(string(root.DefaultNATSConfig()), `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"] }`, `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"], deny: ["submit.*.denied.*"] }`, 1)
+	natsConf := strings.Replace(string(root.DefaultNATSConfig()), `publish: { allow: ["submit.*.*.*", "_INBOX.cli.>"`, `publish: { deny: ["submit.*.denied.*"], allow: ["submit.*.*.*", "_INBOX.cli.>"`, 1)
 	s := startStatuswire(t, "--nats", settingsFile(t, natsConf))
 	a, b, wrong := toolStatus("a"), toolStatus("b"), `{"category":"nope","text":"x"}`
 

@@ -59,7 +59,7 @@ for (const client of clients) {
       assert.deepEqual([...heard, again].flatMap(({ failures }) => failures.list), []);
     });
 
-    test("a wildcard counts all that it covers, in each conversation, now and later", async (t) => {
+    test("a wildcard covers any number of categories, now and later", async (t) => {
       const { user, token } = await newUser("wildcards");
       const [c1, c2] = [await newConversation(user), await withOwn(user)];
       const browser = await open(t, client, token);
@@ -67,24 +67,18 @@ for (const client of clients) {
       const some = [];
       for (const name of defaults.slice(0, 4)) some.push(await listen(browser, `status.${c2}.${name}`));
 
-      const refusals = [
-        [`status.${c2}.*`, "it covers 8 more categories, and this connection has 4 of 10: subscribe to single ones, or unsubscribe first"],
-      ];
-      for (const [subject, reason] of refusals) {
-        await refused(await listen(browser, subject), subject, reason);
-        expectAudit({ kind: "limited", user, limit: "categories_per_conversation", subject });
-      }
+      const twelve = await listen(browser, `status.${c2}.*`);
       await listen(browser, `status.${c1}.tool`); // covered by the wildcard: costs nothing
 
       await service.publish(c1, "info", "of the first");
-      await service.publish(c2, "error", "not let in");
+      await service.publish(c2, "own6", "of the twelfth");
       await service.publish(c2, "tool", "of the second");
       assert.deepEqual(await all.texts.atLeast(1), ["of the first"]);
       assert.deepEqual(await some[1].texts.atLeast(1), ["of the second"]);
+      assert.deepEqual(await twelve.texts.atLeast(2), ["of the twelfth", "of the second"]);
 
-      // A category that the conversation gets counts as well: 7 of 10 now.
-      all.subscription.unsubscribe();
-      for (const { subscription } of some) subscription.unsubscribe();
+      // The listing also shows a category that the conversation gets: 7 of 10 now.
+      for (const { subscription } of [all, twelve, ...some]) subscription.unsubscribe();
       const grown = await listen(browser, `status.${c1}.*`);
       await statuswire("conversation", "category", "add", c1, "--category", "later");
       await service.publish(c1, "later", "grown");

@@ -1326,7 +1326,7 @@ paths:
         - {name: user, in: query, required: true, schema: *userID}
         - {name: conversation, in: query, required: true, schema: *conversationID}
         - {name: category, in: query, description: "Default: all.", schema: *category}
-        - {name: claim, in: query, description: "With the directory kind token, the conversations of the user's token, such as `[c1 alice-*]`.", schema: *string}
+        - {name: claim, in: query, description: "With the directory kind token, the conversations of the user's token, such as `[c1 alice-*]`.", schema: {type: string, pattern: "^\\[[A-Za-z0-9_* -]*\\]$"}}
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/Diagnosis"}}}}
@@ -2164,7 +2164,7 @@ components:
       if: {required: [token]}
       then: {maxProperties: 1}
       else: {required: [user, subject]}
-      properties: {user: *userID, token: {type: string, minLength: 1}, subject: *subject, queue: *subject, action: *action, claim: *strings}
+      properties: {user: *userID, token: {type: string, minLength: 1}, subject: *subject, queue: *subject, action: *action, claim: {type: array, maxItems: 1000, items: {type: string, pattern: "^([A-Za-z0-9_-]{1,128}\\*?|\\*)$"}}}
     Explanation:
       type: object
       required: [user, subject, steps, allowed]
