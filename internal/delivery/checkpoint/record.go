@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -59,7 +60,7 @@ type wireCheckpoint struct {
 	Epoch          string            `json:"e,omitempty"`
 	After          uint64            `json:"a,omitempty"`
 	Seen           map[string]uint64 `json:"s,omitempty"`
-	Subscriptions  int32             `json:"n,omitempty"`
+	Subscriptions  int               `json:"n,omitempty"`
 	ExpiresAt      int64             `json:"t,omitempty"`
 	MinPriority    string            `json:"p,omitempty"`
 	Conflate       int64             `json:"c,omitempty"`
@@ -102,7 +103,7 @@ func appendRecord(dst []byte, r record) ([]byte, error) {
 		m.LongLived = cp.longLived
 		m.AtHistoryStart = cp.AtHistoryStart
 		if cp.Subscriptions > 1 {
-			m.Subscriptions = cp.Subscriptions
+			m.Subscriptions = int(cp.Subscriptions)
 		}
 		if !cp.expiresAt.IsZero() {
 			m.ExpiresAt = cp.expiresAt.UnixMilli()
@@ -160,7 +161,8 @@ func readRecord(line []byte) (record, error) {
 			if _, _, err := splitSubject(subject); err != nil {
 				return record{}, err
 			}
-			cp := timedCheckpoint{Checkpoint: Checkpoint{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: max(1, m.Subscriptions)}}
+			subscriptions := int32(min(max(1, m.Subscriptions), math.MaxInt32))
+			cp := timedCheckpoint{Checkpoint: Checkpoint{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: subscriptions}}
 			cp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
 			cp.longLived = m.LongLived
 			cp.AtHistoryStart = m.AtHistoryStart
