@@ -170,9 +170,9 @@ func (o Options) MinQueueBytes() int {
 // withDefaults fills the zero fields.
 func (o Options) withDefaults() Options {
 	d := DefaultOptions()
-	d.Limits = o.Limits.WithDefaults()
+	limits := o.Limits.WithDefaults()
 	o = options.Fill(o, d)
-	o.Limits = d.Limits
+	o.Limits = limits // Fill would take a false ExemptWildcards for unset
 	o.MaxControlLineBytes = min(o.MaxControlLineBytes, MaxLineBytes)
 	if o.MaxVerdicts == d.MaxVerdicts {
 		o.MaxVerdicts = o.MaxLinks

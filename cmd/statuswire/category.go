@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"io"
 
 	"github.com/statuswire/statuswire/admin/adminclient"
@@ -64,11 +63,5 @@ func (a adminFlags) changeCategories(ctx context.Context, out io.Writer, id idAr
 // warnOfCategories prints the server's warnings about a conversation whose categories have just changed.
 func warnOfCategories(ctx context.Context, std streams, client *adminclient.Client, id status.ConversationID) {
 	found, _ := client.Subscribers(ctx, id) // the change has succeeded even if this fails
-	printWarnings(std, found.Warnings)
-}
-
-func printWarnings(std streams, warnings []string) {
-	for _, warning := range warnings {
-		std.warn(errors.New(warning))
-	}
+	std.warnAll(found.Warnings)
 }

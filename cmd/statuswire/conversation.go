@@ -156,7 +156,7 @@ func (c *showCommand) Run(ctx context.Context, std streams) error {
 			return err
 		}
 		warnMissingNodes(std.err, found.Silent)
-		printWarnings(std, found.Warnings)
+		std.warnAll(found.Warnings)
 		if c.JSON {
 			return printJSON(std.out, showOutput{found.Conversation, found.Subscribers})
 		}

@@ -34,6 +34,13 @@ func (s streams) warn(err error) {
 	fmt.Fprintf(s.err, "statuswire: warning: %s\n", termtext.Line(redact.Credentials(err.Error())))
 }
 
+// warnAll prints the warnings of a server's reply.
+func (s streams) warnAll(warnings []string) {
+	for _, warning := range warnings {
+		s.warn(errors.New(warning))
+	}
+}
+
 // commands defines the command line for kong.
 type commands struct {
 	Serve   serveCommand   `cmd:"" group:"Get started:" help:"Run the server."`

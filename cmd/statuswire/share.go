@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -45,9 +44,7 @@ func (f linkFlags) create(ctx context.Context, std streams, target shellTarget, 
 		scope = fmt.Sprintf("but only in the key's categories %v", link.Categories)
 	}
 	fmt.Fprintf(std.err, "statuswire: anyone with the link can read the whole conversation %s, %s, until %s\n", c, scope, link.ExpiresAt.Format(time.RFC3339))
-	for _, warning := range link.Warnings {
-		std.warn(errors.New(warning))
-	}
+	std.warnAll(link.Warnings)
 	fmt.Fprintf(std.err, "statuswire: to revoke it: statuswire share %s --revoke %s\n", c, link.ID)
 	return strings.TrimSuffix(cmp.Or(f.PublicURL, base), "/") + link.PathTo(run), nil
 }
