@@ -27,6 +27,9 @@ type probeCounts struct {
 func (o *Outbox) SetProbe(p *Probe) { o.probe = p }
 
 // ProbeAnswered records a reply to a probe. It returns false if none was expected.
+//
+// The reply extends a blocked write: a proxy empties its buffer to a slow client for a long time
+// before it accepts more data.
 func (o *Outbox) ProbeAnswered() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -34,6 +37,9 @@ func (o *Outbox) ProbeAnswered() bool {
 		return false
 	}
 	o.pacer.probes.unanswered--
+	if o.writing && !o.closed {
+		_ = o.conn.SetWriteDeadline(time.Now().Add(o.limits.WriteTimeout))
+	}
 	return true
 }
 

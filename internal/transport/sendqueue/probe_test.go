@@ -38,6 +38,33 @@ func TestWriteTimeoutEndsOnlyStalledReader(t *testing.T) {
 	})
 }
 
+func TestAnsweredProbesExtendBlockedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		proxy, server := net.Pipe()
+		out := newOutbox(server, 1<<20, 35*time.Second)
+		out.SetProbe(&sendqueue.Probe{Frame: []byte("?")})
+		frame := make([]byte, 64<<10)
+		for range 3 {
+			out.Put(frame)
+		}
+		_, err := io.CopyN(io.Discard, proxy, 2*int64(len(frame)+1))
+		testkit.Must(t, err)
+
+		// The proxy reads no more, while its client works through what the proxy holds.
+		stalledAt := time.Now()
+		for range 2 {
+			time.Sleep(30 * time.Second)
+			if !out.ProbeAnswered() {
+				t.Fatal("no probe was expected")
+			}
+		}
+		<-out.Finished()
+		if took := time.Since(stalledAt); took != 95*time.Second {
+			t.Errorf("the client was closed after %v, want 35 s after its last reply", took)
+		}
+	})
+}
+
 func TestProbesAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, server := net.Pipe()
