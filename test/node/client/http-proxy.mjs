@@ -21,6 +21,8 @@ export async function startProxy(t, port, { holdsBack = false, isMute = false } 
     answer.on("close", () => onward.destroy());
     asked.pipe(onward);
   });
+  // Unlike a browser, Node's fetch fails a request on a connection that the proxy is just closing.
+  web.keepAliveTimeout = 0;
   const proxy = { upgrades: 0, cut: () => open.forEach((socket) => socket.destroy()) };
   web.on("upgrade", (asked, socket, head) => {
     proxy.upgrades++;
@@ -29,6 +31,7 @@ export async function startProxy(t, port, { holdsBack = false, isMute = false } 
   });
   web.on("connection", (socket) => {
     open.add(socket);
+    socket.on("error", () => {}); // after an upgrade, the HTTP server no longer handles a reset
     socket.on("close", () => open.delete(socket));
   });
   await new Promise((resolve) => web.listen(0, "127.0.0.1", resolve));
