@@ -153,6 +153,12 @@ export class RunCard implements View {
     return summary;
   }
 
+  /** The list can learn of a completion first. It is not shown above a partial text, or that of an earlier attempt. */
+  #awaitsText(view: TailView | undefined): boolean {
+    const isFollowing = view?.state === "live" || view?.state === "catching up";
+    return isFollowing && view.run !== undefined && this.#summary?.state === "completed";
+  }
+
   readonly #draw = (): void => {
     if (this.#isStopped) return;
     if (isLinked(this.#id)) this.#isExpanded ??= true;
@@ -162,7 +168,8 @@ export class RunCard implements View {
       else if (!this.#followed) this.#follow();
       const { body, view } = this.#followed ?? {};
       const run = view?.run ?? view?.preview;
-      const newest = run && run.rev >= (this.#summary?.rev ?? 0) ? run : this.#entry();
+      const isCurrent = run && (run.rev >= (this.#summary?.rev ?? 0) || this.#awaitsText(view));
+      const newest = isCurrent ? run : this.#entry();
       this.#shown = newest;
       this.#drawTimes();
       this.element.hidden = !newest;

@@ -69,3 +69,31 @@ test("the element and the commands agree on a retry and its cause", async (t) =>
   await page.locator("statuswire-run").evaluate((element) => (element.labels = { retries: "Retry {retries}" }));
   await shows(page.locator(".attempt"), /^Retry 1$/);
 });
+
+test("a list does not show a completion before the run's text has arrived", async (t) => {
+  const { tag, start } = await host.team();
+  const job = await start("r");
+  await job.append("answer", "Do ");
+  const asksForText = /\.history |\{"op":"get","run":"r"\}/;
+  const held = [];
+  let isHolding = false;
+  const intercept = (page) => page.routeWebSocket(/\/ws/, (socket) => {
+    const server = socket.connectToServer();
+    socket.onMessage((frame) => (isHolding && asksForText.test(`${frame}`) ? held.push(() => server.send(frame)) : server.send(frame)));
+  });
+  const page = await openPage(t, browser, { url: host.page(tag("")), before: intercept });
+  await shows(page.locator(".text"), /^Do $/);
+
+  isHolding = true;
+  await job.send({ op: "start", attempt: 2 });
+  await job.publish("engine", "Do not deploy.", { append: "answer", attempt: 2 });
+  await job.end("completed", { attempt: 2 });
+  await until(() => page.locator("statuswire-run").evaluate(({ runs }) => runs[0].state === "completed"), "the list to know of the end");
+  await until(() => held.length > 0, "a request for the text");
+  assert.deepEqual(await page.locator(".state").allTextContents(), ["Running"]);
+
+  isHolding = false;
+  for (const send of held) send();
+  await shows(page.locator(".state"), /^Completed$/);
+  assert.deepEqual(await page.locator(".text").allTextContents(), ["Do not deploy."]);
+});
