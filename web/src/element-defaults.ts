@@ -2,7 +2,7 @@
 // It attaches them to the element's class, where the page of a read-only link finds them.
 
 import type { RunElement } from "@statuswire/client/element";
-import type { defaults } from "../../client/src/element/settings.ts";
+import type { defaults } from "../../client/src/element/defaults.ts";
 
 type Defaults = typeof defaults;
 

@@ -2,6 +2,7 @@
 // in the page's address, so that a reload, a bookmark and the back button bring it back.
 
 import { addressOf, type Watched, readWatched, webSocketUrl } from "./address.ts";
+import { showApplicationPathsAsText } from "./application-paths.ts";
 import { Connection } from "./connection.ts";
 import { loadDemo, noDemo } from "./demo.ts";
 import { keepStart, keepToken, keptToken, takeStart } from "./kept.ts";
@@ -132,6 +133,7 @@ async function start(): Promise<void> {
   go();
 }
 
+showApplicationPathsAsText();
 scheduleDraw();
 setInterval(scheduleDraw, 1_000);
 addEventListener("popstate", go);

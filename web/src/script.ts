@@ -2,7 +2,7 @@
 // The built-in pages load it too.
 
 import { RunElement } from "@statuswire/client/element";
-import { defaults } from "../../client/src/element/settings.ts";
+import { defaults } from "../../client/src/element/defaults.ts";
 import { attachDefaults } from "./element-defaults.ts";
 
 export * from "@statuswire/client";

@@ -1,6 +1,7 @@
 // Links whose address a worker has chosen.
 
 import { fieldsOf } from "../status.ts";
+import { defaults } from "./defaults.ts";
 
 /**
  * The absolute address, if it has http or https, or the page's own origin, as in a packaged app.
@@ -14,6 +15,13 @@ export function webUrlOf(text: unknown): string | undefined {
   return isOwnOrigin ? href : undefined;
 }
 
+/** Like `webUrlOf`, but without the paths that lead nowhere from this page. */
+export function workerUrlOf(text: unknown): string | undefined {
+  const href = webUrlOf(text);
+  const isDead = href !== undefined && !URL.canParse(text as string) && defaults.isDeadPath?.(href);
+  return isDead ? undefined : href;
+}
+
 /** Another origin opens in a new tab, and does not learn the page's address. */
 export function setUrl(link: HTMLAnchorElement, href: string): HTMLAnchorElement {
   const isOwn = new URL(href).origin === location.origin;
@@ -24,7 +32,7 @@ export function setUrl(link: HTMLAnchorElement, href: string): HTMLAnchorElement
 export function linkOf(result: unknown): { readonly href: string; readonly text: string } | undefined {
   const { link } = fieldsOf(result);
   const { url = link, text } = fieldsOf(link);
-  const href = webUrlOf(url);
+  const href = workerUrlOf(url);
   if (href === undefined) return undefined;
   return { href, text: typeof text === "string" ? text.trim() : "" };
 }

@@ -14,6 +14,7 @@ export interface Kit {
   readonly keepKeys: typeof keepKeys;
   readonly fill: typeof fill;
   readonly shownAttempt: typeof shownAttempt;
+  readonly opensAtError?: boolean | undefined;
 }
 
 export class LogBar {
@@ -28,6 +29,7 @@ export class LogBar {
   #run: Run;
   /** The fragment that was last looked at. */
   #hash = "";
+  #hasFailed = false;
 
   constructor(log: Log, run: Run, labels: AllLabels, kit: Kit) {
     this.#kit = kit;
@@ -59,6 +61,7 @@ export class LogBar {
     this.#run = run;
     this.#errors.hidden = run.state !== "failed" && run.error === undefined;
     this.#numbers.hidden = isWhole;
+    this.#noteFailure(run);
     if (this.#hash === location.hash) return;
     this.#hash = location.hash;
     const link = linkTo(run.id, this.#log.name);
@@ -75,6 +78,13 @@ export class LogBar {
     number.setAttribute("aria-hidden", "true");
     if (url) number.href = url + line;
     return number;
+  }
+
+  /** A link to a line comes before the first error. */
+  #noteFailure(run: Run): void {
+    const isNew = run.state === "failed" && !this.#hasFailed;
+    this.#hasFailed = run.state === "failed";
+    if (isNew && this.#kit.opensAtError && !linkTo(run.id, this.#log.name)) this.#use((tools) => tools.openAtError());
   }
 
   /** Puts a line into the page's address, without the navigation that a page may react to. */

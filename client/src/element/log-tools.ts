@@ -18,6 +18,8 @@ export interface Log {
   /** Scrolls to a row, and stays there while text arrives. */
   reveal(row: number): void;
   followEnd(): void;
+  /** False once the user has scrolled up. A page of release 0.7 lacks it. */
+  followsEnd?(): boolean;
 }
 
 export interface Controls {
@@ -87,6 +89,13 @@ export class LogTools {
   findErrors(): void {
     this.#controls.field.value = "";
     this.#find(errorPattern);
+  }
+
+  /** Like `findErrors`, unless the user has begun to read elsewhere or the log has no error. */
+  openAtError(): void {
+    this.#refresh();
+    const isUntouched = this.#isIdle && this.#controls.field.value === "" && this.#log.followsEnd?.();
+    if (isUntouched && this.#index.find(errorPattern).length > 0) this.findErrors();
   }
 
   select(line: number): void {

@@ -2,7 +2,7 @@
 
 import { make } from "./dom.ts";
 import { fill, type Labels } from "./labels.ts";
-import { setUrl, webUrlOf } from "./links.ts";
+import { setUrl, workerUrlOf } from "./links.ts";
 import { untilLoaded } from "./loading.ts";
 import type { MakeLink } from "./markdown-dom.ts";
 import { extendStyles } from "./styles.ts";
@@ -46,6 +46,6 @@ export class MarkdownView {
 }
 
 function makeLink(address: unknown): HTMLAnchorElement | undefined {
-  const href = webUrlOf(address);
+  const href = workerUrlOf(address);
   return href ? setUrl(make("a", ""), href) : undefined;
 }

@@ -5,6 +5,7 @@ import type { Client } from "../client.ts";
 import { checkId } from "../runs/ids.ts";
 import { isConversationId, isObject, parseJson } from "../status.ts";
 import type { Source } from "./connections.ts";
+import { defaults } from "./defaults.ts";
 import { type AllLabels, defaultLabels, fill } from "./labels.ts";
 import { webUrlOf } from "./links.ts";
 
@@ -21,13 +22,6 @@ export const attributeNames = [
   "markdown",
   "tail",
 ];
-
-export const defaults: {
-  /** The script that the server serves sets its own address here. */
-  server?: string;
-  /** With `tail`, so much earlier text is loaded without a request. The page of a read-only link sets it. */
-  eagerBytes?: number;
-} = {};
 
 export interface Properties {
   readonly client: Client | undefined;

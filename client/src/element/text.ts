@@ -2,6 +2,7 @@
 // text is parsed and drawn, so a selection and the scroll position survive.
 
 import { entryOf, type Run, shownAttempt } from "../runs/run.ts";
+import { defaults } from "./defaults.ts";
 import { arrange, keepKeys, make, makeButton, setNames, setText } from "./dom.ts";
 import { type AllLabels, fill } from "./labels.ts";
 import { untilLoaded } from "./loading.ts";
@@ -9,7 +10,6 @@ import type { LogBar } from "./log-bar.ts";
 import type { Log } from "./log-tools.ts";
 import { RowView } from "./row-view.ts";
 import type { Screen } from "./screen.ts";
-import { defaults } from "./settings.ts";
 import { firstBytes } from "./tail.ts";
 import { Terminal } from "./terminal.ts";
 
@@ -124,6 +124,11 @@ export class PartView implements Log {
     this.#keepEnd();
   }
 
+  followsEnd(): boolean {
+    this.#noteScroll(); // its event may be yet to come
+    return this.#followsEnd;
+  }
+
   /** Until the module has loaded, the log has no controls. */
   async #drawBar(newest: Run): Promise<void> {
     const isWaiting = this.#barRun;
@@ -133,7 +138,8 @@ export class PartView implements Log {
     const run = this.#barRun;
     this.#barRun = undefined;
     if (!this.#bar) {
-      this.#bar = new loaded.LogBar(this, run, this.#labels, { make, makeButton, keepKeys, fill, shownAttempt });
+      const kit = { make, makeButton, keepKeys, fill, shownAttempt, opensAtError: defaults.opensAtError };
+      this.#bar = new loaded.LogBar(this, run, this.#labels, kit);
       this.redraw();
     }
     this.#bar.draw(run, !this.#omitted);

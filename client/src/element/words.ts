@@ -94,8 +94,11 @@ function resultOf({ result, error }: Run, labels: AllLabels, hasLink: boolean): 
     typeof code === "number" && "exit_code",
     isIncomplete === true && "output_incomplete",
   ];
+  const { url } = fieldsOf(fieldsOf(result).link);
+  const address = typeof url === "string" && { link: url }; // without a button, only its address is shown
+  const fields = Object.entries({ ...fieldsOf(result), ...address });
   const rest = isObject(result)
-    ? pairsOf(Object.fromEntries(Object.entries(result).filter(([name]) => !known.includes(name))))
+    ? pairsOf(Object.fromEntries(fields.filter(([name]) => !known.includes(name))))
     : plain(result);
   return [
     typeof code === "number" && code !== 0 && error !== `exit code ${code}` && fill(labels.exitCode, { code }),

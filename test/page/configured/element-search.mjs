@@ -55,13 +55,12 @@ test("a shared go test of 20,000 lines leads to its first failure", async (t) =>
   assert.ok(printed.length > 20_000, stderr);
   const first = printed.findIndex((line) => line.includes("--- FAIL: TestPrices/")) + 1;
 
-  const requests = [];
-  const record = (opened) => opened.on("request", (request) => requests.push(request.url()));
-  const page = await openPage(t, browser, { url: /http\S+\/share#\S+/.exec(stderr)[0], before: record });
+  const page = await openPage(t, browser, { url: /http\S+\/share#\S+/.exec(stderr)[0] });
   await button(page, "Find errors").waitFor();
   assert.equal(await page.title(), "Failed: go test");
-  assert.doesNotMatch(requests.join(), /log-tools/);
-  await showsLine(page, printed.length - 1, printed.at(-2));
+  await shows(note(page), /^1 of 7$/);
+  const summary = printed.findIndex((line) => line.startsWith("--- FAIL: TestPrices ")) + 1;
+  await showsLine(page, summary, printed[summary - 1]);
   await page.getByRole("searchbox").fill("--- fail: TestPrices/");
   await shows(note(page), /^1 of 4$/);
   await showsLine(page, first, printed[first - 1]);
@@ -81,6 +80,37 @@ test("a shared go test of 20,000 lines leads to its first failure", async (t) =>
   await shows(note(other), /^1 of 7$/);
   await button(other, "End").click();
   await showsLine(other, printed.length - 1, printed.at(-2));
+});
+
+test("a shared log goes to its first error when its run fails, unless it has none or the user has scrolled up", async (t) => {
+  const { c, start } = await host.team();
+  const open = async (run) => openPage(t, browser, { url: /http\S+\/share#\S+/.exec(await host.server.run("share", c, run))[0] });
+  const workers = { broken: await start("broken"), silent: await start("silent") };
+  await workers.broken.append("log", `${lines(300)}error: no such file\n${lines(300)}`);
+  await workers.silent.append("log", lines(601));
+  const [watching, reading, silent] = [await open("broken"), await open("broken"), await open("silent")];
+  for (const page of [watching, reading, silent]) await until(() => isInView(numberOf(page, 601)), "the log's end");
+  await reading.locator(".log").evaluate((box) => (box.scrollTop = 0));
+  for (const worker of Object.values(workers)) await worker.end("failed");
+  await showsLine(watching, 301, "error: no such file");
+  for (const [page, line] of [[reading, 1], [silent, 601]]) {
+    await page.locator(".log-tools .link").waitFor({ state: "attached" }); // the tools have loaded
+    assert.equal(await note(page).textContent(), "");
+    await showsLine(page, line, `line ${line}`);
+  }
+});
+
+test("an application's page leaves a failed log at its end, and loads no tools", async (t) => {
+  const { tag, start } = await host.team();
+  const worker = await start("r");
+  await worker.append("log", `error: no such file\n${lines(300)}`);
+  await worker.end("failed");
+  const requests = [];
+  const record = (opened) => opened.on("request", (request) => requests.push(request.url()));
+  const page = await openPage(t, browser, { url: host.page(tag('run="r"')), before: record });
+  await button(page, "Find errors").waitFor();
+  await showsLine(page, 301, "line 300");
+  assert.doesNotMatch(requests.join(), /log-tools/);
 });
 
 test("search reads what is shown, and stays at its match while the log grows", async (t) => {

@@ -67,6 +67,22 @@ test("a link without a run lists the runs, and offers no answer", async (t) => {
   await shows(page.locator("article"), /^TestCompleted.*$/);
 });
 
+test("a path of the application is shown as text, and a whole address as a link", async (t) => {
+  const { c, start } = await host.team();
+  const address = `${host.origin}/exports/7.csv`;
+  for (const [id, url] of [["path", "/exports/7.csv"], ["address", address]]) {
+    const worker = await start(id);
+    await worker.append("answer", `See [the rows](${url}).`);
+    await worker.end("completed", { result: { link: { url, text: "Download the export" } } });
+    const page = await openPage(t, browser, { url: await share(c, id) });
+    await shows(page.locator(".markdown p"), /the rows/);
+    await shows(page.locator("article"), id === "path" ? /link: \/exports\/7\.csv/ : /Download the export/);
+    await checkLooks(page, `shared-${id}`);
+    const links = await page.locator("article").getByRole("link").evaluateAll((all) => all.map(({ href }) => href));
+    assert.deepEqual(links, id === "path" ? [] : [address, address]);
+  }
+});
+
 test("a deleted conversation ends the pages of its links", async (t) => {
   const { c, start } = await host.team();
   await (await start("r")).end("completed");

@@ -1,0 +1,12 @@
+// What the server's script and its built-in pages set for all elements. It is not public.
+
+export const defaults: {
+  /** The script that the server serves sets its own address here. */
+  server?: string;
+  /** With `tail`, so much earlier text is loaded without a request. The page of a read-only link sets it. */
+  eagerBytes?: number;
+  /** A failed run's log goes to its first error by itself. The page of a read-only link sets it. */
+  opensAtError?: boolean;
+  /** Whether a worker's relative link, with this absolute address, leads nowhere. The built-in pages set it. */
+  isDeadPath?: (href: string) => boolean;
+} = {};
