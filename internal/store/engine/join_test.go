@@ -21,10 +21,10 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// replicaCount returns the configured replicas of STATUS, as seen by e.
-func replicaCount(t *testing.T, e *engine.Engine) int {
+// replicaCount returns the stream's configured replicas.
+func replicaCount(t *testing.T, stream jetstream.Stream) int {
 	t.Helper()
-	info, err := statusStream(t, e).Info(t.Context())
+	info, err := stream.Info(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,20 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 		<-done
 	})
 
-	parent := t // for a server that outlives the subtest
+	// A restarted node must outlive its subtest, because the later ones need all three.
+	parent := t
+	start := func(t *testing.T, opts engine.Options) *engine.Engine {
+		t.Helper()
+		e, done := startAsync(parent, opts)
+		select {
+		case err := <-done:
+			testkit.Must(t, err)
+		case <-time.After(time.Minute):
+			t.Fatalf("still waiting for %s", e.Waits())
+		}
+		return e
+	}
+
 	t.Run("node starts after losing in-memory consumers", func(t *testing.T) {
 		js, err := jetstream.New(enginetest.Connect(t, n0, natsconf.ComponentConsumers), jetstream.WithDefaultTimeout(testkit.WaitLimit))
 		if err != nil {
@@ -112,16 +125,7 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 			on = c.CachedInfo().Cluster.Leader
 		}
 		enginetest.Stop(t, n2)
-		e, done := startAsync(parent, options[2])
-		select {
-		case err := <-done:
-			if err != nil {
-				t.Fatal(err)
-			}
-		case <-time.After(time.Minute):
-			t.Fatalf("still waiting for %s", e.Waits())
-		}
-		n2 = e
+		n2 = start(t, options[2])
 	})
 
 	t.Run("node with an empty data directory catches up during Start", func(t *testing.T) {
@@ -130,7 +134,7 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 		if err := os.RemoveAll(options[2].StoreDir); err != nil {
 			t.Fatal(err)
 		}
-		n2 = enginetest.Start(t, options[2])
+		n2 = start(t, options[2])
 		s, err := n2.Stats()
 		if err != nil {
 			t.Fatal(err)
@@ -154,9 +158,10 @@ func TestClusterNodesJoinAndLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		enginetest.Stop(t, n1)
-		n1 = enginetest.Start(t, options[1])
-		if !testkit.Poll(func() bool { return replicaCount(t, n1) == 3 }) {
-			t.Fatalf("got %d replicas, want 3", replicaCount(t, n1))
+		n1 = start(t, options[1])
+		stream := statusStream(t, n1)
+		if !testkit.Poll(func() bool { return replicaCount(t, stream) == 3 }) {
+			t.Fatalf("got %d replicas, want 3", replicaCount(t, stream))
 		}
 	})
 

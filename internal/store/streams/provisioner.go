@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
 
 // updateTimeout limits an update of an existing stream in a cluster. After that, the stream is
@@ -96,17 +98,25 @@ func (p *Provisioner) ensure(ctx context.Context, js jetstream.JetStream, name s
 // update applies this node's settings to a cluster stream, but never lowers its replicas.
 // Failures are only logged. needsRetry is true if a later attempt may succeed.
 func (p *Provisioner) update(ctx context.Context, existing jetstream.StreamConfig, put func(context.Context, int) error) (needsRetry bool) {
+	rejected := false
 	try := func(replicas int) error {
 		ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 		defer cancel()
-		return retry(ctx, func(ctx context.Context) error { return put(ctx, replicas) })
+		return retry(ctx, func(ctx context.Context) error {
+			err := put(ctx, replicas)
+			rejected = rejected || (err != nil && !leader.IsTransient(err))
+			return err
+		})
 	}
 	err := try(max(existing.Replicas, p.Replicas))
 	if err != nil && existing.Replicas < p.Replicas {
 		p.Logger.Warn("a stream has fewer replicas than configured; retrying until enough nodes are available",
 			"stream", existing.Name, "servers", existing.Replicas, "wanted", p.Replicas, "error", err)
 		needsRetry = true
-		err = try(existing.Replicas)
+		// Without a reply, the cluster may have added the replicas. The old number would remove them.
+		if rejected {
+			err = try(existing.Replicas)
+		}
 	}
 	if err != nil {
 		// This can happen if a newer version created the stream with settings that this one
