@@ -84,6 +84,16 @@ func (d *Directory) Stats() (httpsource.Stats, bool) {
 	return httpsource.Stats{}, false
 }
 
+// AnswersLookups reports whether the source answers for at least one id. It may send a probe, and is
+// false for a nil Directory.
+func (d *Directory) AnswersLookups() bool {
+	stats, ok := d.Stats()
+	if !ok || stats.Down {
+		return false
+	}
+	return d.monitor == nil || stats.Answered > 0 // until then, a monitor only pings
+}
+
 // Polling returns the result of postgres.Source.Polling. ok is false for other kinds and for a
 // nil Directory.
 func (d *Directory) Polling() (polling, ok bool) {

@@ -39,7 +39,15 @@ func TestStatsReportMissingResponder(t *testing.T) {
 	t.Cleanup(nc.Close)
 	d := startDirectory(t, external.Options{Kind: external.NATS, Connect: func() (*nats.Conn, error) { return nc, nil }})
 	awaitDown(t, d, true)
-	_, err = nc.Subscribe("directory.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"ok":false}`)) })
+	_, err = nc.Subscribe("directory.check", func(m *nats.Msg) { _ = m.Respond([]byte(`{"allowed":false}`)) })
 	testkit.Must(t, err)
 	awaitDown(t, d, false)
+
+	if d.AnswersLookups() {
+		t.Error("a ping counts as a lookup")
+	}
+	testkit.Eventually(t, "the directory answers", func() bool {
+		_, _ = d.AdmitsUncached(t.Context(), "c1", "alice")
+		return d.AnswersLookups()
+	})
 }

@@ -2,6 +2,7 @@ package httpsource
 
 import (
 	"errors"
+	"net/http"
 	"sync"
 	"time"
 
@@ -34,6 +35,7 @@ type backendHealth struct {
 	failures      int        // consecutive
 	probing       bool
 	unreachable   bool // a probe has failed and none has succeeded since
+	isNotFound    bool // the last probe got status 404
 	missedChanges bool // changes may have been lost since the last recheck
 	rechecks      recheckBackoff
 	stats         Stats
@@ -51,14 +53,15 @@ func (b *backendHealth) markStarting() {
 	b.missedChanges = true
 }
 
-// isDown reports whether the backend is down. If so, it keeps q as the fallback probe query.
+// isDown reports whether lookups should fail at once. If the backend is down, it keeps q as the fallback
+// probe query. Status 404 stops no lookups, because it may only mean that every probed id is unknown.
 func (b *backendHealth) isDown(q directory.Query) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.stats.Down {
 		b.fallback = q
 	}
-	return b.stats.Down
+	return b.stats.Down && !b.isNotFound
 }
 
 func (b *backendHealth) recordSuccess(q directory.Query) {
@@ -78,9 +81,11 @@ func (b *backendHealth) recordFailure() {
 
 // recordProbeFailure counts a failed probe and reports whether the backend has just become
 // down.
-func (b *backendHealth) recordProbeFailure() bool {
+func (b *backendHealth) recordProbeFailure(err error) bool {
+	reply, _ := errors.AsType[*statusError](err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.isNotFound = reply != nil && reply.code == http.StatusNotFound
 	b.unreachable = true
 	b.missedChanges = true
 	b.failures++
@@ -147,7 +152,7 @@ func (s *Source) probeUntilHealthy() {
 		if err == nil {
 			break
 		}
-		if s.health.recordProbeFailure() {
+		if s.health.recordProbeFailure(err) {
 			s.opts.Logger.Warn("directory backend is not responding; no new access is granted until it recovers", "host", httpclient.Host(s.opts.URL), "error", err)
 		}
 		if !backoff.Wait(s.tasks.Done()) {

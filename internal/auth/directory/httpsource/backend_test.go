@@ -77,6 +77,29 @@ func TestFailingQueryDoesNotMarkBackendDown(t *testing.T) {
 	}
 }
 
+// After a start, no query is known to succeed, and those for unknown ids may outnumber the others.
+func TestUnknownIDsDoNotKeepBackendDown(t *testing.T) {
+	t.Parallel()
+	b := newFakeBackend(t)
+	b.setHandler(func(w http.ResponseWriter, r *http.Request) {
+		if body, _ := io.ReadAll(r.Body); !strings.Contains(string(body), "alice") {
+			http.NotFound(w, r)
+			return
+		}
+		_, _ = io.WriteString(w, `{"allowed":true}`)
+	})
+	s := b.newSource()
+	testkit.Must(t, s.Start(t.Context(), make(changeRecorder, 100)))
+	testkit.Eventually(t, "the backend is marked down", func() bool { return s.Stats().Down })
+	if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {
+		t.Fatalf("got %+v, %v", a, err)
+	}
+	testkit.Eventually(t, "the backend has recovered", func() bool {
+		_, _ = s.Lookup(t.Context(), bobC1)
+		return !s.Stats().Down
+	})
+}
+
 // The last successful query may itself start to fail.
 func TestProbeFallsBackToLatestQuery(t *testing.T) {
 	t.Parallel()
