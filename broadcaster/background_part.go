@@ -38,13 +38,14 @@ type backgroundPart struct {
 	tailBytes int
 
 	// Only the sender uses these.
-	unmeasured bool   // earlier workers may have written to the part
-	inLine     bool   // the part does not end with a line feed
-	notice     string // to be sent before more text
-	showsCut   bool
-	ids        deltaid.Writer
-	replaces   bool              // the next delta replaces the part
-	unsettled  *apiclient.Status // the last delta, if it has had only temporary errors
+	unmeasured   bool   // earlier workers may have written to the part
+	inLine       bool   // the part does not end with a line feed
+	notice       string // to be sent before more text
+	showsCut     bool
+	lacksStorage bool // full run storage has rejected text
+	ids          deltaid.Writer
+	replaces     bool              // the next delta replaces the part
+	unsettled    *apiclient.Status // the last delta, if it has had only temporary errors
 
 	mu         sync.Mutex // guards the fields below
 	pending    []byte
@@ -231,6 +232,8 @@ func (p *backgroundPart) store(ctx context.Context, m apiclient.Status) error {
 	p.unsettled = nil
 	p.replaces = false
 	switch {
+	case errors.Is(err, jobclaim.ErrStorageFull):
+		p.lacksStorage = true
 	case err == nil:
 		p.inLine = m.Text != "" && m.Text[len(m.Text)-1] != '\n'
 	case apiclient.Temporary(err), errors.Is(err, context.Canceled):
@@ -258,25 +261,33 @@ func (p *backgroundPart) finish(ctx context.Context) {
 	if isComplete {
 		return
 	}
-	var err error
+	err := p.appendTail(ctx, tail, cutBytes)
+	if errors.Is(err, jobclaim.ErrMayBeStored) {
+		err = p.append(ctx, jobclaim.GapNotice, nil)
+	}
+	lacksNotice := errors.Is(err, status.ErrRunLimit) || errors.Is(err, jobclaim.ErrMayBeStored)
+	if lacksNotice || p.lacksStorage {
+		m := status.Message{Category: "info", Text: "The " + p.noun + " is incomplete, because the run has reached its limit of text."}
+		err = p.target.report(ctx, apiclient.Status{Message: m})
+	}
+	if err != nil {
+		p.target.logger().Warn("a part of a run is incomplete", "part", p.name, "error", err)
+	}
+}
+
+// appendTail stores a notice and the end of the cutBytes that were cut. It halves the tail until it fits.
+func (p *backgroundPart) appendTail(ctx context.Context, tail []byte, cutBytes int) error {
 	for size := p.tailBytes - 2*len(jobclaim.GapNotice); ; size = len(tail) / 2 {
 		tail = lastLines(tail, size, len(tail) == cutBytes)
 		notice := p.notice
 		if omitted := cutBytes - len(tail); omitted > 0 {
 			notice += fmt.Sprintf("[… %d bytes of output omitted]\n", omitted)
 		}
-		err = p.append(ctx, notice, tail)
+		err := p.append(ctx, notice, tail)
 		isTooLong := errors.Is(err, status.ErrRunLimit) || errors.Is(err, status.ErrTooLarge)
 		if !isTooLong || len(tail) == 0 {
-			break
+			return err
 		}
-	}
-	if errors.Is(err, status.ErrRunLimit) { // not even the notice fits
-		m := status.Message{Category: "info", Text: "The " + p.noun + " is incomplete, because the run has reached its limit of text."}
-		err = p.target.report(ctx, apiclient.Status{Message: m})
-	}
-	if err != nil {
-		p.target.logger().Warn("a part of a run is incomplete", "part", p.name, "error", err)
 	}
 }
 

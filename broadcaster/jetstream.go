@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/internal/protocol/jobconsumer"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,9 +38,11 @@ type ConsumeOptions struct {
 //     consumer's BackOff, or else doubles from a second to ten minutes.
 //   - An error from Delivery.GiveUp, or for a question that has expired, terminates it.
 //   - While another worker holds its run, it stays in progress here, and so uses up no delivery.
+//   - If it will not return, for example because MaxDeliver was lowered, a run that is queued for it fails.
 //
 // When ctx ends, so do the handlers' contexts. ConsumeJobs waits for the handlers, hands the unfinished
-// messages back, and returns nil. It returns an error if the consumer is deleted or its connection is
+// messages back, and returns nil once the server has them. Another worker gets them after a second,
+// whatever the BackOff. ConsumeJobs returns an error if the consumer is deleted or its connection is
 // closed. Other errors go to the default slog logger.
 func (p *Publisher) ConsumeJobs(ctx context.Context, consumer jetstream.Consumer, handle func(context.Context, *Delivery) error, opts ConsumeOptions) error {
 	if err := options.ZeroOrAtLeast("consume jobs: concurrency", opts.Concurrency, 1); err != nil {
@@ -73,8 +76,17 @@ func (d *Delivery) Job(ctx context.Context, c status.ConversationID, id string, 
 	}
 	o.Timeout = cmp.Or(o.Timeout, deliveryTimeout)
 	o.Queue = Queue{Retry: d.retry, Postpone: d.Postpone}
-	call := jobCall{publisher: d.publisher, conversation: c, id: id, opts: o, hasWaited: d.message.WasPostponed}
-	return call.deliverJob(ctx, work)
+	var attempt status.Attempt
+	client := d.publisher.client(c)
+	name := string(c) + " " + id
+	// It is set first, because the work may panic.
+	d.message.SetUnfinished(name, func(ctx context.Context) error { return jobclaim.FailUndelivered(ctx, client, id, attempt) })
+	call := jobCall{publisher: d.publisher, conversation: c, id: id, opts: o, hasWaited: d.message.WasPostponed, lastAttempt: &attempt}
+	if err := call.deliverJob(ctx, work); err != nil {
+		return err
+	}
+	d.message.SetUnfinished(name, nil)
+	return nil
 }
 
 // Postpone returns an error for the work or the handler to return. The handler is then called again
@@ -86,5 +98,5 @@ func (d *Delivery) GiveUp(err error) error { return jobconsumer.Permanent(err) }
 
 func (d *Delivery) retry(err error) Retry {
 	action, wait := d.message.After(err)
-	return Retry{Follows: action == jobconsumer.Retry, Postponed: action == jobconsumer.Postpone, After: wait}
+	return Retry{Follows: action.Redelivers(), Postponed: action == jobconsumer.Postpone, After: wait}
 }

@@ -57,12 +57,14 @@ func (s scenario) awaitEmpty(q queuetest.Queue, redeliveries int) {
 	}
 }
 
-func TestConsumeJobs(t *testing.T) {
+func TestConsumeJobs(t *testing.T) { runConsumeScenarios(t, consumeScenarios) }
+
+func runConsumeScenarios(t *testing.T, scenarios map[string]func(scenario)) {
 	t.Parallel()
 	server := startServer(app.Options{})
 	t.Cleanup(server.stop)
 	var cases sync.WaitGroup // they mostly wait, so they do not each take a slot of -parallel
-	for name, run := range consumeScenarios {
+	for name, run := range scenarios {
 		cases.Go(func() {
 			t.Run(name, func(t *testing.T) { run(scenario{t, server.app.Publisher(), "Jobs", server, waitContext(t)}) })
 		})

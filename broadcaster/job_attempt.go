@@ -27,6 +27,8 @@ type jobCall struct {
 	parent       *Job // nil unless it is from Job.Step
 	// hasWaited means that another worker has held the run. Only the server can say that this is over.
 	hasWaited bool
+	// lastAttempt, unless nil, gets the number of the attempt that the call has made, if any.
+	lastAttempt *status.Attempt
 }
 
 // deliverJob is deliver with the error for the queue.
@@ -95,6 +97,9 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 		deps.Parent = j.parent.claim
 	}
 	j.claim = jobclaim.Start(ctx, deps, j.opts.startRequest(j.id))
+	if j.lastAttempt != nil {
+		defer func() { *j.lastAttempt = j.Attempt() }()
+	}
 	j.reports.init(j)
 	if j.hasWaited {
 		j.claim.AwaitReply(ctx)

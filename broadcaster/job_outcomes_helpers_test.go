@@ -1,6 +1,7 @@
 package broadcaster_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -70,11 +72,11 @@ type delivery struct {
 	shutDown context.CancelFunc
 	commits  int
 
-	deadline  *deadlineContext
-	proxyCode atomic.Int32 // 0 while requests reach the server
-	other     *broadcaster.Run
-	flooded   int
-	logStart  int
+	deadline *deadlineContext
+	fault    atomic.Pointer[proxyFault] // nil while requests reach the server
+	other    *broadcaster.Run
+	flooded  int
+	logStart int
 }
 
 // deadlineContext turns its cancellation into a deadline that has passed.
@@ -92,24 +94,48 @@ func (c *deadlineContext) Err() error {
 	return c.Context.Err()
 }
 
-// proxyTransport replies with a page of its own while it has a status code.
+// proxyFault replies to a request in the server's place. It may pass the request on to next.
+type proxyFault func(r *http.Request, next http.RoundTripper) (*http.Response, error)
+
+// proxyTransport applies its fault while it has one.
 type proxyTransport struct {
 	http.RoundTripper
-	code *atomic.Int32
+	fault *atomic.Pointer[proxyFault]
 }
 
 func (t proxyTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if code := t.code.Load(); code != 0 {
-		return &http.Response{StatusCode: int(code), Body: http.NoBody}, nil
+	if fault := t.fault.Load(); fault != nil {
+		return (*fault)(r, t.RoundTripper)
 	}
 	return t.RoundTripper.RoundTrip(r)
 }
 
-func (d *delivery) setProxy(code int32) {
-	d.proxyCode.Store(code)
-	if d.form == "NATS" {
-		d.network.setDown(code != 0)
+func errorResponse(err *status.Error) *http.Response {
+	return &http.Response{StatusCode: err.Code, Body: io.NopCloser(bytes.NewReader(err.Response()))}
+}
+
+func rejectWrites(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+	if r.Method == http.MethodGet {
+		return next.RoundTrip(r)
 	}
+	return errorResponse(status.ErrUnavailable.Withf("no space left on device")), nil
+}
+
+func loseReplies(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+	response, err := next.RoundTrip(r)
+	if err != nil || !strings.HasSuffix(r.URL.Path, "/statuses") {
+		return response, err
+	}
+	return errorResponse(status.ErrUnavailable.Withf("the status may not be stored")), response.Body.Close()
+}
+
+func (d *delivery) injectFault(fault proxyFault, seconds string) {
+	d.fault.Store(&fault)
+	d.network.setDown(d.form == "NATS")
+	time.AfterFunc(get(time.ParseDuration(seconds+"s")), func() {
+		d.fault.Store(nil)
+		d.network.setDown(false)
+	})
 }
 
 // libraryLog has what the default logger has got since the first call.
@@ -147,7 +173,7 @@ func (d *delivery) connect(token string) *broadcaster.Publisher {
 		return get(broadcaster.NewPublisher(nc, opts))
 	}
 	dial := func(_ context.Context, kind, address string) (net.Conn, error) { return d.network.Dial(kind, address) }
-	opts.HTTPClient = &http.Client{Transport: proxyTransport{recordingTransport{&http.Transport{DialContext: dial}, d.sent}, &d.proxyCode}}
+	opts.HTTPClient = &http.Client{Transport: proxyTransport{recordingTransport{&http.Transport{DialContext: dial}, d.sent}, &d.fault}}
 	return get(broadcaster.ConnectWith(d.server.app.Endpoints().HTTP, token, opts))
 }
 
@@ -275,10 +301,14 @@ func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string)
 			get(d.work(actionsIn(argument))(ctx, job))
 		}))
 	case "proxy":
-		var code, seconds int32
-		get(fmt.Sscan(argument, &code, &seconds))
-		d.setProxy(code)
-		time.AfterFunc(time.Duration(seconds)*time.Second, func() { d.setProxy(0) })
+		code, seconds, _ := strings.Cut(argument, " ")
+		d.injectFault(func(*http.Request, http.RoundTripper) (*http.Response, error) {
+			return &http.Response{StatusCode: get(strconv.Atoi(code)), Body: http.NoBody}, nil
+		}, seconds)
+	case "fill_disk":
+		d.injectFault(rejectWrites, argument)
+	case "lose_replies":
+		d.injectFault(loseReplies, argument)
 	case "notice_stop":
 		<-ctx.Done()
 	case "deadline":

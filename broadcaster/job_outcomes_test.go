@@ -3,16 +3,24 @@
 package broadcaster_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/testutil/runstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 func TestJobOutcomes(t *testing.T) {
@@ -54,4 +62,46 @@ func TestJobCompletesWhenRunStorageIsFull(t *testing.T) {
 			return len(runs) == 1
 		})
 	}})
+}
+
+// A try whose reply was lost can be stored after a later one was rejected.
+func TestRejectedTextThatMayBeStoredIsNotSentAgain(t *testing.T) {
+	t.Parallel()
+	server := startServer(app.Options{})
+	t.Cleanup(server.stop)
+	token := server.newToken("worker")
+	for name, rejections := range map[string][]*status.Error{
+		"storage":              {runop.StorageFullError("c1", 1)},
+		"limit":                {status.ErrRunLimit},
+		"limit after a rejoin": {status.ErrRunEnded, status.ErrRunLimit},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var firstBody []byte
+			var reject proxyFault = func(r *http.Request, next http.RoundTripper) (*http.Response, error) {
+				if !strings.HasSuffix(r.URL.Path, "/statuses") {
+					return next.RoundTrip(r)
+				}
+				switch body := get(io.ReadAll(get(r.GetBody()))); {
+				case firstBody == nil:
+					firstBody = body
+					return loseReplies(r, next)
+				case bytes.Equal(body, firstBody):
+					rejection := rejections[0]
+					if len(rejections) > 1 {
+						rejections = rejections[1:]
+					}
+					return errorResponse(rejection), nil
+				}
+				return next.RoundTrip(r)
+			}
+			transport := proxyTransport{http.DefaultTransport, new(atomic.Pointer[proxyFault])}
+			transport.fault.Store(&reject)
+			opts := broadcaster.PublisherOptions{Timeout: 3 * time.Second, AttemptTimeout: testkit.WaitLimit, HTTPClient: &http.Client{Transport: transport}}
+			s := scenario{t, get(broadcaster.ConnectWith(server.app.Endpoints().HTTP, token, opts)), "Again", server, waitContext(t)}
+			testkit.Must(t, s.job(func(_ context.Context, job *broadcaster.Job) (any, error) {
+				return fmt.Fprint(job.Part("answer"), "Deploy.\n")
+			}))
+			s.wantPart(s.awaitState("job", status.RunCompleted), "answer", "Deploy.\n"+jobclaim.GapNotice)
+		})
+	}
 }

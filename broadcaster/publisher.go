@@ -135,7 +135,7 @@ func (p *Publisher) Publish(ctx context.Context, c status.ConversationID, m stat
 func (p *Publisher) send(ctx context.Context, out *apiclient.Prepared) (Ack, error) {
 	deadline := time.Now().Add(p.opts.Timeout)
 	var aloneErr error // described while its context still says why it has ended
-	ack, err := p.sender.Publish(ctx, out, func() (apiclient.Ack, error) {
+	ack, err := p.sender.Publish(ctx, out, func(error) (apiclient.Ack, error) {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		ack, err := p.client(out.Conversation).Publish(ctx, out)

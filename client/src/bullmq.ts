@@ -22,7 +22,21 @@ interface BullJob {
   getState?(): Promise<string>;
 }
 
+/** At most `max` jobs in `duration` milliseconds. */
+interface RateLimit {
+  readonly max?: unknown;
+  readonly duration?: unknown;
+}
+
+/** In a processor, the job's protected field `queue` is its worker. */
+interface BullWorker {
+  readonly name?: string;
+  readonly opts?: WorkerSettings;
+  getBackend?(): { getQueueMetaFields(fields: string[]): Promise<unknown[]> };
+}
+
 interface WorkerSettings {
+  readonly limiter?: RateLimit;
   readonly lockDuration?: number;
   readonly maxStartedAttempts?: number;
   readonly settings?: {
@@ -30,11 +44,16 @@ interface WorkerSettings {
   };
 }
 
+/** A waiting job takes one in so many of the deliveries that a rate limit allows. */
+const turnsPerLook = 30;
+const maxLimitedLookMillis = 600_000;
+const warnedWorkers = new WeakSet<BullWorker>();
+
 /** Returns the option `queue` of `publisher.job`. Pass the first two arguments of your processor. */
 export function bullmq(job: BullJob, token: string | undefined = job?.token): JobQueue {
   if (typeof job?.moveToDelayed !== "function") bad("bullmq needs the job that BullMQ passed to the processor");
   return {
-    successors: successorsOf(job),
+    successors: successorsOf(job, token),
     async retry(error) {
       const { name, message } = fieldsOf(error);
       if (name === "DelayedError") return { postponed: true, afterMillis: job.delay };
@@ -43,30 +62,57 @@ export function bullmq(job: BullJob, token: string | undefined = job?.token): Jo
       }
       return (await plannedRetry(job, error)) || isRedelivered(job, token);
     },
-    async postpone(millis) {
-      // If the move fails, the lock is lost or will expire, and BullMQ delivers the job again as stalled.
-      await job.moveToDelayed(Date.now() + millis, token).catch(() => {});
-      return Object.assign(new Error("bullmq:movedToDelayed"), { name: "DelayedError" });
-    },
+    postpone: (millis) => postpone(job, token, millis),
   };
 }
 
+async function postpone(job: BullJob, token: string | undefined, millis: number): Promise<Error> {
+  // If the move fails, the lock is lost or will expire, and BullMQ delivers the job again as stalled.
+  await job.moveToDelayed(Date.now() + millis, token).catch(() => {});
+  return Object.assign(new Error("bullmq:movedToDelayed"), { name: "DelayedError" });
+}
+
 /** In a flow, the parent starts when its children have completed. */
-function successorsOf(job: BullJob): Successors | undefined {
+function successorsOf(job: BullJob, token: string | undefined): Successors | undefined {
   if (!hasParent(job)) return undefined;
   return {
     wasPostponed: (job.attemptsStarted ?? Infinity) > job.attemptsMade + 1,
     drop: () => Object.assign(new Error("the job was cancelled"), { name: "UnrecoverableError" }),
+    postponeLook: async (millis) => postpone(job, token, await limitedLookMillis(workerOf(job), millis)),
   };
+}
+
+/** A rate limit counts each look as a job, so frequent looks would leave nothing for the other jobs. */
+async function limitedLookMillis(worker: BullWorker, millis: number): Promise<number> {
+  const millisPerJob = Math.max(millisPerJobOf(worker.opts?.limiter), millisPerJobOf(await globalLimitOf(worker)));
+  if (millisPerJob > 0 && !warnedWorkers.has(worker)) {
+    warnedWorkers.add(worker);
+    console.warn(
+      `statuswire: a job waits for an answer in the queue ${worker.name}, and uses up some of its rate limit: ` +
+        "ask in a queue without one",
+    );
+  }
+  return Math.max(millis, Math.min(Math.ceil(millisPerJob * turnsPerLook), maxLimitedLookMillis));
+}
+
+const millisPerJobOf = (limit: RateLimit | undefined): number => Number(limit?.duration) / Number(limit?.max) || 0;
+
+/** The limit of `queue.setGlobalRateLimit`. Workers before BullMQ 6 have no method that reads it. */
+async function globalLimitOf(worker: BullWorker): Promise<RateLimit | undefined> {
+  try {
+    const [max, duration] = (await worker.getBackend?.().getQueueMetaFields(["max", "duration"])) ?? [];
+    return { max, duration };
+  } catch {
+    return undefined; // the job must still be postponed
+  }
 }
 
 const hasParent = (job: unknown): boolean => Boolean(fieldsOf(job).parentKey);
 
-/** In a processor, the job's protected field `queue` is its worker. */
-const workerOf = (job: BullJob): WorkerSettings => fieldsOf(fieldsOf(fieldsOf(job).queue).opts);
+const workerOf = (job: BullJob): BullWorker => fieldsOf(fieldsOf(job).queue);
 
 async function plannedRetry(job: BullJob, error: unknown): Promise<Retry> {
-  const { maxStartedAttempts, settings } = workerOf(job);
+  const { maxStartedAttempts, settings } = workerOf(job).opts ?? {};
   const { attempts = 1, backoff = 0 } = job.opts;
   const made = job.attemptsMade + 1;
   if (made >= attempts || fieldsOf(error).name === "UnrecoverableError" || fieldsOf(job).discarded === true) {
@@ -83,7 +129,7 @@ async function plannedRetry(job: BullJob, error: unknown): Promise<Retry> {
 /** BullMQ ignores the error of a worker that has lost its lock, even on the last try. */
 async function isRedelivered(job: BullJob, token: string | undefined): Promise<boolean> {
   if (token === undefined || !job.extendLock || !job.getState) return false;
-  if (await job.extendLock(token, workerOf(job).lockDuration ?? 30_000)) return false;
+  if (await job.extendLock(token, workerOf(job).opts?.lockDuration ?? 30_000)) return false;
   return !["completed", "failed", "unknown"].includes(await job.getState());
 }
 

@@ -1,10 +1,10 @@
 """The job call with real Celery and RQ workers on Redis. Run by `make check-python`."""
 
-import gc
 import os
 import signal
 import sys
 from contextlib import ExitStack, suppress
+from unittest.mock import ANY
 
 import pytest
 import rq
@@ -65,7 +65,11 @@ def site(tmp_path_factory):
         site = Site(tmp_path_factory.mktemp("site"), stack)
         stack.enter_context(site.worker())
         yield site
-        gc.collect()  # the finalizer of a task's result needs Redis
+        # Celery keeps the results that nobody has awaited. Their finalizers would unsubscribe during a
+        # later test, and retry for 20 s because Redis is gone.
+        consumer = site.app.backend.result_consumer
+        consumer.stop()
+        consumer._pubsub = None
 
 
 @pytest.mark.parametrize(
@@ -226,6 +230,69 @@ def test_successors_wait_for_the_answer_and_never_follow_a_cancel(site):
         assert ended(site, f"after {shape} cancelled").state == "cancelled"
         until(results[f"{shape} cancelled"].ready)
         assert not results[f"{shape} cancelled"].successful()
+
+
+def test_a_chord_continues_after_its_results_would_have_expired(site):
+    def task(id, action=None):
+        return site.app.signature("plain", [id, action], immutable=True)
+
+    def collect(id):
+        return site.app.signature("collect", [id])
+
+    headers = {
+        "flat": [task("flat", "ask"), task("flat 2")],
+        "chained": [task("chained", "ask") | task("chained 1"), task("chained 2")],
+        "nested": [chord([task("nested", "ask"), task("nested 1")], collect("inner"), app=site.app), task("nested 2")],
+        "grouped": [task("grouped", "ask"), task("grouped 1") | group(task("grouped 2"), task("3"), app=site.app)],
+    }
+    for id, header in headers.items():
+        chord(header, collect(f"after {id}"), app=site.app).delay()
+    for id in [*(f"{id} 2" for id in headers), "nested 1", "3"]:
+        site.after(id)
+
+    def look_again():
+        for id, deliveries in [(id, site.count(f"{id}.left")) for id in headers]:
+            site.after(id, deliveries + 2)
+
+    # A day passes, apart from a few minutes. What the next deliveries do not renew then expires.
+    for key in site.redis.keys("celery-task*"):
+        site.redis.expire(key, 600)
+    look_again()
+    site.redis.delete(*[key for key in site.redis.keys("celery-task*") if site.redis.ttl(key) <= 600])
+
+    for id in headers:
+        site.sw.answer_run("c", id, question="q", value="yes", user="alice")
+    assert {id: until(lambda id=id: (run := site.run(f"after {id}")) and run.result) for id in headers} == {
+        "flat": ["flat", "flat 2"],
+        "chained": ["chained 1", "chained 2"],
+        "nested": [["nested", "nested 1"], "nested 2"],
+        "grouped": [ANY, ["grouped 2", "3"]],  # Celery gives None for a task beside a group, also without a wait
+    }
+
+
+@pytest.mark.parametrize(
+    "backend, expires, rate_limit, seconds, warns",
+    [
+        ("cache+memory://", 86_400, None, 2, False),
+        ("cache+memory://", 3, None, 1, False),
+        ("cache+memory://", 86_400, "1/s", 30, False),
+        ("cache+memory://", 86_400, "1/h", 600, False),
+        ("file://{directory}", 86_400, None, 2, True),
+    ],
+)
+def test_a_waiting_task_respects_the_expiry_and_the_rate_limit(
+    tmp_path, caplog, backend, expires, rate_limit, seconds, warns
+):
+    app = Celery(broker="memory://", set_as_current=False)
+    app.conf.update(result_expires=expires)
+    app.backend_cls = backend.format(directory=tmp_path)
+
+    @app.task(rate_limit=rate_limit, shared=False)
+    def task():
+        pass
+
+    task.push_request(id="t", called_directly=False, args=[], kwargs={}, group="g", chord=task.s())
+    assert (CeleryQueue(task).postpone_look(2).when, "result_expires" in caplog.text) == (seconds, warns)
 
 
 @pytest.mark.parametrize("shape", ["chain", "group", "link", "chord"])

@@ -2,13 +2,15 @@
 
 import asyncio
 import json
+from contextlib import nullcontext, suppress
 
 import openai
 import pytest
 from proxy import Proxy
 from server import until
+from test_job_stream import events_of
 
-from statuswire import AsyncClient
+from statuswire import AsyncClient, StreamError
 
 REQUEST = {"model": "mock", "messages": [], "stream": True}
 
@@ -47,3 +49,42 @@ def test_a_cancel_closes_the_stream(sw, c, model):
         stream = sdk.chat.completions.create(**REQUEST)
         sw.job(c, "j", work)
         assert (sw.get_run(c, "j").state, stream.response.is_closed) == ("cancelled", True)
+
+
+@pytest.fixture(scope="module")
+def gateway():
+    """The model's name is its ending in model-streams.json."""
+
+    def reply(request):
+        ending = json.loads(request.body)["model"]
+        events = [] if ending == "empty" else events_of(request.path, ending)
+        chunks = [{"object": "chat.completion.chunk", **one} if "choices" in one else one for one in events]
+        return 200, "".join(f"data: {json.dumps(one)}\n\n" for one in chunks).encode()
+
+    with Proxy() as mock, openai.OpenAI(base_url=mock.url, api_key="none") as sdk:
+        mock.intercept = reply
+        yield sdk
+
+
+CALLS = {
+    "chat": lambda sdk, model: nullcontext(sdk.chat.completions.create(model=model, messages=[], stream=True)),
+    "chat helper": lambda sdk, model: sdk.chat.completions.stream(model=model, messages=[]),
+    "responses": lambda sdk, model: nullcontext(sdk.responses.create(model=model, input="Go", stream=True)),
+    "responses helper": lambda sdk, model: sdk.responses.stream(model=model, input="Go"),
+}
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_the_ending_decides_the_outcome(sw, c, gateway, caplog, call):
+    def streamed(model, require_end):
+        id = f"{model} {require_end}"
+        with suppress(StreamError, openai.APIError), CALLS[call](gateway, model) as stream:
+            sw.job(c, id, lambda job: job.stream(stream, require_end=require_end))
+        return sw.get_run(c, id)
+
+    assert (streamed("whole", True).result, caplog.text) == ("aaaa", "")
+    assert [streamed(model, False).state for model in ("gives up", "fails")] == ["failed"] * 2
+    for model in ("cut", "empty"):
+        caplog.clear()
+        assert "before its ending" in streamed(model, True).error
+        assert (streamed(model, False).state, "require_end" in caplog.text) == ("completed", True)

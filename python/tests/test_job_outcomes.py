@@ -53,10 +53,24 @@ def actions_in(text):
     return [action.replace("+", ",") for action in text.split(",")]
 
 
+def unavailable(description):
+    return 503, json.dumps({"error": {"code": 503, "err_code": 20030, "description": description}}).encode()
+
+
+def reject_writes(request):
+    return None if request.command == "GET" else unavailable("no space left on device")
+
+
+def lose_replies(request):
+    reply = request.forward()
+    return unavailable("the status may not be stored") if request.path.endswith("/statuses") else reply
+
+
 class Script:
     def __init__(self, server, proxy, sw, c, is_async, caplog):
         self.caplog = caplog
         self.outcomes = []
+        self.fault_end = None
         self.server, self.proxy, self.sw, self.c, self.is_async = server, proxy, sw, c, is_async
         self.commits, self.raised, self.mistakes = [], None, []
 
@@ -81,6 +95,11 @@ class Script:
         if got != want:
             self.mistakes.append((got, want))
 
+    def inject_fault(self, intercept, seconds):
+        self.proxy.intercept = intercept
+        self.fault_end = threading.Timer(seconds, self.proxy.reconnect)
+        self.fault_end.start()
+
     def act(self, action):
         match action:
             case "queue":
@@ -101,8 +120,11 @@ class Script:
                 self.sw.cancel_run(self.c, "j.s", user="alice")
             case _ if action.startswith("proxy "):
                 code, seconds = map(int, action.split()[1:])
-                self.proxy.intercept = lambda request: (code, b"")
-                threading.Timer(seconds, self.proxy.reconnect).start()
+                self.inject_fault(lambda request: (code, b""), seconds)
+            case _ if action.startswith("fill_disk "):
+                self.inject_fault(reject_writes, int(action.split()[1]))
+            case _ if action.startswith("lose_replies "):
+                self.inject_fault(lose_replies, int(action.split()[1]))
             case "take_label":
                 self.sw.run(self.c, id="other", exclusive="label")
             case "disconnect":
@@ -220,6 +242,8 @@ class Script:
             assert delivery.get("outcome") in (None, *self.outcomes)
             assert delivery.get("logs", "") in self.caplog.text
             if is_impatient:
+                if self.fault_end:
+                    self.fault_end.join()
                 self.proxy.reconnect()
                 until(lambda: (run := self.stored()) and run.ended)
             assert self.differences("j", delivery["run"]) == {}

@@ -10,19 +10,21 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/statuswire/statuswire/status"
 )
 
 // jobDirector steers the workers in queue/scenario.*. They all do the same job: write "a", do the
-// step "s", commit, write "b" and return "ok". On the way, they report these points:
+// step "s", commit, write "b" and "c", and return "ok". The step writes "x" and "y". On the way, they
+// report these points:
 //
 //	delivered         before the job call; the reply is the run's timeout
 //	approval, begin   before the step
-//	step              inside the step
+//	step              inside the step, between "x" and "y"
 //	commit            inside the function of commit
-//	committed         before the work returns
+//	committed         between "b" and "c"
 //	returned, raised  after the job call; ending a chain for a cancel counts as returned
 //	successor         in the next task of a chain or flow; wrong-successor if the job is not completed
 //
@@ -75,8 +77,9 @@ type jobGate struct {
 }
 
 type directedJob struct {
-	id   string
-	asks bool
+	id     string
+	asks   bool
+	writes atomic.Int32 // see countWrite
 
 	mu      sync.Mutex // guards the fields below, and the gates' actions
 	timeout string

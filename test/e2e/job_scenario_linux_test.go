@@ -35,6 +35,8 @@ var jobFaults = []jobFault{
 	{"takeover", shortJobTimeout, (*jobScenario).replaceStalledWorker, true},
 	{"worker-kill", shortJobTimeout, (*jobScenario).killWorkers, true},
 	{"server-kill", longJobTimeout, (*jobScenario).killServer, false},
+	{"full-disk", longJobTimeout, (*jobScenario).fillDisk, false},
+	{"lost-replies", longJobTimeout, (*jobScenario).loseReplies, false},
 }
 
 // jobMishaps happen to single jobs. A cancel comes before the round's fault, and a late one during it.
@@ -57,6 +59,7 @@ type jobScenario struct {
 	t        *testing.T
 	server   *shellRig
 	flags    []string
+	proxy    *requestProxy // between the workers and the server
 	queue    jobQueue
 	director *jobDirector
 	random   *rand.Rand
@@ -71,23 +74,33 @@ func TestJobScenario(t *testing.T) {
 	for name, startQueue := range scenarioQueues {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := &jobScenario{t: t, director: startJobDirector(t), random: rand.New(rand.NewPCG(*jobSeed, 0))}
-			s.flags = withFreeListeners(t, []string{"--http", freeAddress(t)})
-			s.server = newShellRig(t, s.flags...)
-			s.queue = startQueue(t, s.server.statuswire)
-			s.startWorker()
+			s := startJobScenario(t, startQueue)
 			var all []*scenarioJob
 			for _, i := range s.random.Perm(len(jobFaults)) {
+				begin := time.Now()
 				all = append(all, s.playRound(jobFaults[i])...)
+				t.Logf("the round %s took %s", jobFaults[i].name, time.Since(begin).Round(time.Second))
 			}
 			for _, j := range all {
 				s.checkOutcome(j)
+				s.checkText(j)
 				s.checkCommits(j)
 				s.checkSuccessors(j)
 			}
 			s.server.wantRunReply(t, "", "GET runs?state=running,waiting", "", `"runs":[]`)
 		})
 	}
+}
+
+func startJobScenario(t *testing.T, startQueue func(*testing.T, *statuswire) jobQueue) *jobScenario {
+	s := &jobScenario{t: t, director: startJobDirector(t), random: rand.New(rand.NewPCG(*jobSeed, 0))}
+	s.flags = withFreeListeners(t, []string{"--http", freeAddress(t)})
+	s.proxy = &requestProxy{onHTTP: s.director.countWrite}
+	s.server = newShellRig(t, s.flags...)
+	s.proxy.server.Store(s.server.statuswire) // it keeps its address in a restart
+	s.queue = startQueue(t, &statuswire{DataDir: s.server.DataDir, HTTP: s.proxy.listenHTTP(t)})
+	s.startWorker()
+	return s
 }
 
 func (s *jobScenario) startWorker() {
@@ -292,8 +305,8 @@ func (s *jobScenario) checkOutcome(j *scenarioJob) {
 		return
 	case run.State != status.RunCompleted || step.State != status.RunCompleted:
 		problem = "the queue has finished the job, but the run or its step is not completed"
-	case run.Parts["answer"] != "ab" || string(run.Result) != `"ok"` || run.Error != nil:
-		problem = "the text, result or error is wrong"
+	case string(run.Result) != `"ok"` || run.Error != nil:
+		problem = "the result or error is wrong"
 	case run.Attempt < attempts:
 		problem = "a fault did not happen"
 	case run.Attempt > attempts && !(j.mishap == "duplicate" && j.fault.timeout == shortJobTimeout):
@@ -302,6 +315,15 @@ func (s *jobScenario) checkOutcome(j *scenarioJob) {
 		return
 	}
 	s.t.Errorf("%s: %s", problem, s.describe(j))
+}
+
+// checkText includes the completed step of a cancelled job.
+func (s *jobScenario) checkText(j *scenarioJob) {
+	for id, want := range map[string]string{j.id: "abc", j.id + ".s": "xy"} {
+		if run := s.run(id); run.State == status.RunCompleted && run.Parts["answer"] != want {
+			s.t.Errorf("%s is completed with %q, want %q: %s", id, run.Parts["answer"], want, s.describe(j))
+		}
+	}
 }
 
 // checkCommits allows a repeat only for each fault after the point of no return.

@@ -29,6 +29,7 @@ type requestFault struct {
 	op        string        // "start", "delta", "status", "ask", "update", "release", "end" or "get"
 	rejection *status.Error // nil loses the reply
 	repeats   bool          // until it is lifted; otherwise once
+	lostAs    *status.Error // optional, and only over HTTP; takes the place of the lost reply
 	onLoss    func()        // optional; called before the worker can notice the loss
 
 	lifted   atomic.Bool
@@ -45,8 +46,9 @@ func (f *requestFault) recordLoss() {
 // requestProxy injects faults into single requests, over HTTP or NATS. faultProxy, in contrast,
 // acts on whole connections.
 type requestProxy struct {
-	server      atomic.Pointer[statuswire] // nil while it is down
-	unreachable atomic.Int32               // requests and connections that found it down
+	server      atomic.Pointer[statuswire]         // nil while it is down
+	unreachable atomic.Int32                       // requests and connections that found it down
+	onHTTP      func(r *http.Request, body []byte) // optional; sees each request
 
 	mu     sync.Mutex // guards faults
 	faults []*requestFault
@@ -112,6 +114,9 @@ func (p *requestProxy) forwardHTTP(w http.ResponseWriter, r *http.Request, op st
 	if err != nil {
 		return false
 	}
+	if p.onHTTP != nil {
+		p.onHTTP(r, body)
+	}
 	f := p.faultFor(op, body)
 	if f != nil && f.rejection != nil {
 		f.injected.Add(1)
@@ -130,7 +135,10 @@ func (p *requestProxy) forwardHTTP(w http.ResponseWriter, r *http.Request, op st
 	defer reply.Body.Close()
 	if f != nil && reply.StatusCode == http.StatusOK {
 		f.recordLoss()
-		return false
+		if f.lostAs != nil {
+			httpapi.Fail(w, r, f.lostAs)
+		}
+		return f.lostAs != nil
 	}
 	maps.Copy(w.Header(), reply.Header)
 	w.WriteHeader(reply.StatusCode)

@@ -167,13 +167,13 @@ for (const [name, finish, wanted] of [["returns", () => "first", { state: "compl
 }
 
 /** Queues the job `j` and its parent `next`, and starts their worker. Returns what that has seen. */
-async function startFlow(t, { app, c, worker: publisher }, work, opts) {
+async function startFlow(t, { app, c, worker: publisher }, work, opts, workerOptions) {
   const { connection } = redis;
   const seen = { deliveries: 0, calls: [] };
   const worker = new Worker(c, (task, token) => {
     seen.deliveries++;
     return publisher.job(c, task.name, (job) => seen.calls.push(job.id) && job.id === "j" && work(job), { queue: bullmq(task, token) });
-  }, { connection });
+  }, { connection, ...workerOptions });
   worker.on("failed", endDroppedRuns(publisher, ({ name }) => ({ conversation: c, id: name })));
   const flows = new FlowProducer({ connection });
   t.after(() => Promise.all([worker.close(true), flows.close()]));
@@ -193,6 +193,25 @@ queueTest("a flow waits for a step's answer, also in an outage, without repeatin
   await world.reaches(({ state }) => state === "completed", "next");
   assert.deepEqual(seen.calls, ["j", "j", "next"]);
 });
+
+for (const kind of ["a worker's", "a global"]) {
+  queueTest(`a waiting child takes little of ${kind} rate limit, and says so`, async (world, t) => {
+    const warn = t.mock.method(console, "warn", () => {});
+    if (kind === "a global") await world.queue.setGlobalRateLimit(1, 1_000);
+    const workerOptions = kind === "a global" ? {} : { limiter: { max: 1, duration: 1_000 } };
+    await startFlow(t, world, ({ askAndRelease }) => askAndRelease("Deploy?"), { jobId: "child" }, workerOptions);
+    const child = await world.queue.getJob("child");
+    for (const look of [1, 2]) {
+      await becomes(child, "delayed");
+      const { delay, attemptsStarted } = await world.queue.getJob("child");
+      assert.ok(attemptsStarted === look && delay > 20_000 && delay <= 30_000, `delivery ${attemptsStarted} is put off by ${delay} ms`);
+      if (look === 2) await world.answer();
+      await child.promote();
+    }
+    await world.reaches(({ state }) => state === "completed", "next");
+    assert.equal(warn.mock.calls.filter((call) => /rate limit/.test(call.arguments[0])).length, 1);
+  });
+}
 
 queueTest("the parent of a cancelled job neither runs nor stays queued", async (world, t) => {
   const seen = await startFlow(t, world, ({ askAndRelease }) => askAndRelease("Deploy?"), { attempts: 5, backoff: hour });

@@ -1,25 +1,30 @@
-// job.stream with the openai and ai SDKs, on a mock model.
+// job.stream with the OpenAI, Anthropic and AI SDKs, on a mock gateway.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
-import { streamText } from "ai";
+import Anthropic from "@anthropic-ai/sdk";
+import { isStepCount, streamText, tool } from "ai";
+import { MockLanguageModelV4 } from "ai/test";
 import OpenAI from "openai";
+import { z } from "zod";
 import { jobsOn } from "../node/client/job-fixture.mjs";
 import { Server } from "../node/client/statuswire.mjs";
 import { MAY_HANG } from "../node/until.mjs";
 
-/** The model `whole` sends 60 tokens. The others send 4, and then hang or fail. */
+const apis = JSON.parse(readFileSync(new URL("model-streams.json", import.meta.url)));
+
+/** The model's name is its ending in model-streams.json. `whole` sends 60 tokens first, and the others 4. */
 const mock = createServer(async (request, response) => {
   const { model } = await json(request);
-  const send = (chunk) => response.write(`data: ${JSON.stringify(chunk)}\n\n`);
+  const { start, token, endings } = apis[request.url.replace("/v1", "")];
+  const events = model === "empty" ? [] : [...start, ...Array(model === "whole" ? 60 : 4).fill(token), ...(endings[model] ?? [])];
   response.writeHead(200, { "Content-Type": "text/event-stream" });
-  for (let i = 0; i < (model === "whole" ? 60 : 4); i++) send({ choices: [{ index: 0, delta: { content: "a" } }] });
-  if (model === "hangs") return;
-  send(model === "fails" ? { error: { message: "overloaded" } } : { choices: [{ index: 0, delta: {}, finish_reason: "stop" }] });
-  response.end("data: [DONE]\n\n");
+  for (const event of events) response.write(`${event.type ? `event: ${event.type}\n` : ""}data: ${JSON.stringify(event)}\n\n`);
+  if (model !== "hangs") response.end();
 });
 await once(mock.listen(0, "127.0.0.1"), "listening");
 const settings = { name: "mock", baseURL: `http://127.0.0.1:${mock.address().port}`, apiKey: "none" };
@@ -27,7 +32,13 @@ const messages = [{ role: "user", content: "Go" }];
 
 const sdks = {
   openai: (model, signal) => new OpenAI(settings).chat.completions.create({ model, messages, stream: true }, { signal }),
+  responses: (model, signal) => new OpenAI(settings).responses.create({ model, input: "Go", stream: true }, { signal }),
+  anthropic: (model, signal) => new Anthropic(settings).messages.create({ model, messages, max_tokens: 99, stream: true }, { signal }),
   ai: (model, abortSignal) => streamText({ model: createOpenAICompatible(settings)(model), messages, abortSignal, onError() {} }),
+};
+const helpers = {
+  "responses.stream": (model) => new OpenAI(settings).responses.stream({ model, input: "Go" }),
+  "messages.stream": (model) => new Anthropic(settings).messages.stream({ model, messages, max_tokens: 99 }),
 };
 
 let server;
@@ -35,8 +46,21 @@ let begin;
 before(async () => (begin = await jobsOn((server = await Server.start()))));
 after(() => Promise.all([server.close(), mock.close().closeAllConnections()]));
 
+/** Does a job that streams, and returns the run with the call's error and the warnings. */
+async function streamed(t, sourceOf, options, earlier = "") {
+  const { job, get } = await begin(t);
+  const warn = t.mock.method(console, "warn", () => {});
+  const work = (running) => {
+    running.part("answer").write(earlier);
+    return running.stream(sourceOf(), options);
+  };
+  const thrown = await job(work).then(() => undefined, (error) => error);
+  warn.mock.restore();
+  return { ...(await get()), thrown, warnings: warn.mock.calls.map((call) => call.arguments[0]).join() };
+}
+
 for (const [name, generate] of Object.entries(sdks)) {
-  const answerOf = (model) => (job) => job.stream(generate(model, job.signal));
+  const answerOf = (model) => (job) => job.stream(generate(model, job.signal), { requireEnd: true });
 
   test(`${name}: an answer that a deploy has cut is written again, even if the work catches the error`, MAY_HANG, async (t) => {
     const { job, get, reaches } = await begin(t);
@@ -57,11 +81,97 @@ for (const [name, generate] of Object.entries(sdks)) {
     const { state, error } = await get();
     assert.deepEqual([state, error], ["cancelled", undefined]);
   });
+}
 
-  test(`${name}: an error of the model fails the job`, MAY_HANG, async (t) => {
-    const { job, get } = await begin(t);
-    await assert.rejects(job(answerOf("fails")));
-    const { state, error } = await get();
-    assert.deepEqual([state, error], ["failed", "overloaded"]);
+for (const [name, generate] of Object.entries({ ...sdks, ...helpers })) {
+  test(`${name}: an answer with an ending is completed, with a warning if a limit has stopped it`, MAY_HANG, async (t) => {
+    const whole = await streamed(t, () => generate("whole"), { requireEnd: true });
+    assert.deepEqual([whole.state, whole.parts.answer, whole.warnings], ["completed", "a".repeat(60), ""]);
+    const limited = await streamed(t, () => generate("limited"), { requireEnd: true });
+    assert.deepEqual([limited.state, limited.parts.answer], ["completed", "aaaa"]);
+    assert.match(limited.warnings, /stopped its answer early/);
+  });
+
+  test(`${name}: a stream that says that it failed fails the job, also with the option text`, MAY_HANG, async (t) => {
+    for (const options of [{}, { text: () => "b" }]) {
+      const { state, thrown } = await streamed(t, () => generate("gives up"), options);
+      assert.deepEqual([state, thrown?.code], ["failed", "stream_failed"]);
+    }
+    const { state, error } = await streamed(t, () => generate("fails"));
+    assert.equal(state, "failed");
+    assert.match(error, /overloaded/);
+  });
+
+  test(`${name}: with requireEnd, a stream that a gateway has closed fails the job`, MAY_HANG, async (t) => {
+    for (const model of ["cut", "empty"]) {
+      assert.equal((await streamed(t, () => generate(model), { requireEnd: true })).state, "failed", model);
+    }
   });
 }
+
+const usage = { inputTokens: {}, outputTokens: {} };
+const says = (delta) => [{ type: "text-start", id: "t" }, { type: "text-delta", id: "t", delta }];
+const finish = (unified, raw) => [{ type: "text-end", id: "t" }, { type: "finish", finishReason: { unified, raw }, usage }];
+
+/** The AI SDK on a provider whose calls send these parts. */
+function scripted(calls, options) {
+  const doStream = async () => ({ stream: ReadableStream.from(calls.shift()), response: { headers: { "retry-after-ms": "1" } } });
+  return streamText({ model: new MockLanguageModelV4({ doStream }), messages, onError() {}, ...options });
+}
+
+const cutStreams = {
+  openai: () => sdks.openai("cut"),
+  "openai without a chunk": () => sdks.openai("empty"),
+  responses: () => sdks.responses("cut"),
+  anthropic: () => sdks.anthropic("cut"),
+  ai: () => scripted([says("aaaa")]),
+  "ai with the reason interrupted": () => scripted([[...says("aaaa"), ...finish("interrupted")]]),
+  "ai's fullStream": () => scripted([says("aaaa")]).fullStream,
+  async *"an answer before a whole one"() {
+    yield* await sdks.anthropic("cut");
+    yield* await sdks.anthropic("whole");
+  },
+};
+
+for (const [name, sourceOf] of Object.entries(cutStreams)) {
+  test(`${name}: a missing ending only warns, unless requireEnd is set`, MAY_HANG, async (t) => {
+    const lenient = await streamed(t, sourceOf);
+    assert.equal(lenient.state, "completed");
+    assert.match(lenient.warnings, /before its ending.*requireEnd/);
+    const strict = await streamed(t, sourceOf, { requireEnd: true });
+    assert.deepEqual([strict.state, strict.thrown.code], ["failed", "stream_cut"]);
+  });
+}
+
+test("strings and an application's own items need no ending", MAY_HANG, async (t) => {
+  const own = [{ type: "error", message: "a" }, { type: "finish", message: "b" }];
+  for (const [items, options] of [[["a", "b"], {}], [["a", "b"], { requireEnd: true }], [own, { text: ({ message }) => message }]]) {
+    const { state, result, warnings } = await streamed(t, () => items, options);
+    assert.deepEqual([state, result, warnings], ["completed", "ab", ""]);
+  }
+  assert.equal((await streamed(t, () => [])).warnings, "");
+});
+
+test("ai: the text of a try that the SDK has repeated is removed", MAY_HANG, async (t) => {
+  const overloaded = { type: "error", error: new Error("overloaded") };
+  const call = { type: "tool-call", toolCallId: "1", toolName: "look", input: "{}" };
+  const tools = { look: tool({ inputSchema: z.object({}), execute: () => "found" }) };
+  const sourceOf = () => scripted([
+    [...says("I wi"), overloaded],
+    [...says("I look. "), call, ...finish("tool-calls", "tool_use")],
+    [...says("Do "), overloaded],
+    [...says("Do dep"), overloaded],
+    [...says("Do not "), { type: "text-end", id: "t" }, ...says("deploy."), ...finish("stop", "stop")],
+  ], { streamRetries: 2, tools, stopWhen: isStepCount(2) });
+  const plain = await streamed(t, sourceOf, { requireEnd: true }, "Hello. ");
+  assert.deepEqual([plain.parts.answer, plain.result, plain.warnings], ["Hello. I look. Do not deploy.", "I look. Do not deploy.", ""]);
+  const changed = await streamed(t, sourceOf, { text: ({ text }) => text?.replaceAll(" ", "") });
+  assert.equal(changed.parts.answer, "Ilook.Donotdeploy.");
+});
+
+test("ai: a step that a UI message stream resets is removed", MAY_HANG, async (t) => {
+  const delta = (text) => ({ type: "text-delta", id: "t", delta: text });
+  const chunks = [{ type: "start-step" }, delta("Do "), { type: "reset-step" }, delta("Do not."), { type: "finish-step" }, { type: "finish" }];
+  const { parts, warnings } = await streamed(t, () => chunks, { requireEnd: true });
+  assert.deepEqual([parts.answer, warnings], ["Do not.", ""]);
+});

@@ -30,7 +30,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-var publisher = must(broadcaster.Connect("", ""))
+// The timeout outlasts the scenario's outages, also on a slow machine.
+var publisher = must(broadcaster.ConnectWith("", "", broadcaster.PublisherOptions{Timeout: 90 * time.Second}))
 
 func must[T any](value T, err error) T {
 	if err != nil {
@@ -79,15 +80,25 @@ func (a args) work(ctx context.Context, job *broadcaster.Job) (any, error) {
 			return nil, err
 		}
 	}
-	step := func(ctx context.Context, step *broadcaster.Job) (any, error) { return nil, a.reach(ctx, "step", step) }
+	step := func(ctx context.Context, step *broadcaster.Job) (any, error) {
+		return nil, a.writeAround(ctx, "step", step, "x", "y")
+	}
 	if err := job.Step(ctx, "s", step); err != nil {
 		return nil, err
 	}
 	if err := job.Commit(ctx, func(ctx context.Context) error { return a.reach(ctx, "commit", job) }); err != nil {
 		return nil, err
 	}
-	fmt.Fprint(job.Part("answer"), "b")
-	return "ok", a.reach(ctx, "committed", job)
+	return "ok", a.writeAround(ctx, "committed", job, "b", "c")
+}
+
+func (a args) writeAround(ctx context.Context, point string, job *broadcaster.Job, before, after string) error {
+	fmt.Fprint(job.Part("answer"), before)
+	if err := a.reach(ctx, point, job); err != nil {
+		return err
+	}
+	fmt.Fprint(job.Part("answer"), after)
+	return nil
 }
 
 // deliver reports the points around a job call.

@@ -6,7 +6,8 @@ import { createPublisher } from "../../client/dist/server.js";
 
 const { DIRECTOR, QUEUE_URL, STATUSWIRE_URL, STATUSWIRE_TOKEN, SUCCESSORS } = process.env;
 const connection = { url: QUEUE_URL };
-const publisher = createPublisher({ url: STATUSWIRE_URL, token: STATUSWIRE_TOKEN });
+// The retries outlast the scenario's outages, also on a slow machine.
+const publisher = createPublisher({ url: STATUSWIRE_URL, token: STATUSWIRE_TOKEN, retryMillis: 90_000 });
 
 async function deliver(task, token) {
   async function reach(point, job) {
@@ -24,14 +25,19 @@ async function deliver(task, token) {
     return action;
   }
 
+  async function writeAround(point, job, before, after) {
+    job.part("answer").write(before);
+    await reach(point, job);
+    job.part("answer").write(after);
+  }
+
   async function work(job) {
     job.part("answer").write("a");
     await reach("approval", job);
     await reach("begin", job);
-    await job.step("s", (step) => reach("step", step));
+    await job.step("s", (step) => writeAround("step", step, "x", "y"));
     await job.commit(() => reach("commit", job));
-    job.part("answer").write("b");
-    await reach("committed", job);
+    await writeAround("committed", job, "b", "c");
     return "ok";
   }
 

@@ -11,7 +11,7 @@ from statuswire import Client
 from statuswire.celery import CeleryQueue
 
 app = Celery("scenario", broker=os.environ["QUEUE_URL"])
-sw = Client()
+sw = Client(retry_for=90)  # outlasts the scenario's outages, also on a slow machine
 director = build_opener(ProxyHandler({}))
 
 
@@ -31,14 +31,18 @@ def deliver(self, id):
             time.sleep(0.02)
         return action
 
+    def write_around(point, job, before, after):
+        job.write(before)
+        reach(point, job)
+        job.write(after)
+
     def work(job):
         job.write("a")
         reach("approval", job)
         reach("begin", job)
-        job.step("s", lambda step: reach("step", step))
+        job.step("s", lambda step: write_around("step", step, "x", "y"))
         job.commit(lambda: reach("commit", job))
-        job.write("b")
-        reach("committed", job)
+        write_around("committed", job, "b", "c")
         return "ok"
 
     timeout = reach("delivered")

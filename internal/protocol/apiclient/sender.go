@@ -65,19 +65,21 @@ func NewSender(transport BatchTransport, timeout time.Duration) *Sender {
 
 // Publish stores a status. A merged delta first gets one try in a batch, unless it is the only one. In
 // all other cases, and after a temporary failure, it returns the result of alone, which can retry.
-func (s *Sender) Publish(ctx context.Context, p *Prepared, alone func() (Ack, error)) (Ack, error) {
+// alone gets the failure of the try in a batch, or nil if there was none.
+func (s *Sender) Publish(ctx context.Context, p *Prepared, alone func(batchErr error) (Ack, error)) (Ack, error) {
 	if !p.isMerged {
-		return alone()
+		return alone(nil)
 	}
 	hasCompany := s.underWay.Add(1) > 1
 	defer s.underWay.Add(-1)
 	var ack Ack
-	err := errSendAlone
-	if hasCompany && ctx.Err() == nil && s.mayShare(p) {
+	var err error
+	isShared := hasCompany && ctx.Err() == nil && s.mayShare(p)
+	if isShared {
 		ack, err = s.share(ctx, p)
 	}
-	if Temporary(err) {
-		ack, err = alone()
+	if !isShared || Temporary(err) {
+		ack, err = alone(err)
 	}
 	if err == nil && !ack.Duplicate {
 		s.Pace.Set(ack.FlushInterval)

@@ -36,7 +36,7 @@ func publishTogether(t *testing.T, s *Sender) []string {
 		testkit.Must(t, err)
 		all.Go(func() {
 			outcomes[i] = "shared"
-			_, err := s.Publish(t.Context(), p, func() (Ack, error) {
+			_, err := s.Publish(t.Context(), p, func(error) (Ack, error) {
 				outcomes[i] = "alone"
 				time.Sleep(gatherTime / 2)
 				return Ack{Duplicate: true}, nil

@@ -55,10 +55,11 @@ type Claim struct {
 	run       atomic.Pointer[status.Run]
 	rewrites  bool // earlier attempts may have written what this one writes again; set before started
 
-	cancelled, leaving, refusesText atomic.Bool
-	storedAt                        atomic.Int64 // Unix nanoseconds of the last stored status
-	parts                           sync.Map     // the category of each part that this worker has written
-	steps                           sync.Map     // the claims of the steps that are still reporting
+	cancelled atomic.Bool
+	leftAt    atomic.Pointer[time.Time] // nil until Leave is called
+	storedAt  atomic.Int64              // Unix nanoseconds of the last stored status
+	parts     sync.Map                  // the category of each part that this worker has written
+	steps     sync.Map                  // the claims of the steps that are still reporting
 }
 
 // Start sends the start in the background until the server replies. ctx only provides values. Call

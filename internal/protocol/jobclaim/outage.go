@@ -76,7 +76,7 @@ func (c *Claim) AwaitReply(ctx context.Context) {
 // Leave calls flush, and then sends request, an end or a release. If the server takes too long, the
 // error is apiclient.ErrNoReply, and that goes on in the background.
 func (c *Claim) Leave(flush func(context.Context), request status.RunRequest) (status.Run, error) {
-	c.leaving.Store(true)
+	c.leftAt.Store(new(time.Now()))
 	replies := make(chan status.Run, 1)
 	go func() {
 		flush(c.ctx)
@@ -102,7 +102,7 @@ func (c *Claim) Leave(flush func(context.Context), request status.RunRequest) (s
 // awaitSteps lets the steps that are over report first, because a completed run takes no new step.
 func (c *Claim) awaitSteps() {
 	for key := range c.steps.Range {
-		if step := key.(*Claim); step.leaving.Load() {
+		if step := key.(*Claim); step.leftAt.Load() != nil {
 			<-step.ctx.Done()
 		}
 	}

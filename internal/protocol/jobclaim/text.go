@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -22,37 +23,50 @@ const (
 	GapNotice = "[… output may be missing here]\n"
 )
 
-// maxRefusals is how often a working server may refuse a status before the run ends without it.
-const maxRefusals = 5
+// maxStorageWait is how long the end of a run waits for run storage at most.
+const maxStorageWait = 10 * time.Second
 
-var errTextRefused = status.ErrRunLimit.Withf("the server takes no more text of the run")
+var (
+	// ErrStorageFull is the status.ErrRunLimit of a status that full run storage has kept out.
+	ErrStorageFull = fmt.Errorf("the storage for runs is full: %w", status.ErrRunLimit)
+	// ErrMayBeStored means that a limit has rejected a status, but that an earlier try of it has an
+	// unknown outcome. Its text must not be sent again under another id.
+	ErrMayBeStored = errors.New("the run takes no more text, and the last of it may not be stored")
+)
 
-// Publish returns when a status of the run is stored, however long that takes.
+// Publish returns when a status of the run is stored or rejected, however long an outage lasts.
 func (c *Claim) Publish(ctx context.Context, s apiclient.Status) error {
 	s.ID = cmp.Or(s.ID, nuid.Next())
+	var tries tryHistory // it outlasts a rejoin
 	_, err := c.send(ctx, func(attempt status.Attempt) (status.Run, error) {
 		_, written := c.parts.Load(s.Append)
 		beginsPart := s.Append != "" && !written
 		if c.rewrites && beginsPart && s.Append != LogPart {
 			s.Replace = true
 		}
-		return status.Run{}, c.store(ctx, s, attempt)
+		return status.Run{}, c.store(ctx, s, attempt, &tries)
 	})
+	if errors.Is(err, status.ErrRunLimit) && tries.mayBeStored.Load() {
+		return ErrMayBeStored
+	}
 	if err == nil && s.Append != "" {
 		c.parts.Store(s.Append, s.Category)
 	}
 	return err
 }
 
-func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.Attempt) error {
+func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.Attempt, tries *tryHistory) error {
 	s.Run = c.start.Run
 	s.Attempt = attempt
 	prepared, err := apiclient.Prepare(c.deps.Client.Conversation, s)
 	if err != nil {
 		return err
 	}
-	_, err = c.deps.Sender.Publish(ctx, prepared, func() (apiclient.Ack, error) {
-		return c.storeAlone(ctx, prepared, s.Append != "")
+	_, err = c.deps.Sender.Publish(ctx, prepared, func(batchErr error) (apiclient.Ack, error) {
+		if batchErr != nil {
+			tries.record(batchErr)
+		}
+		return c.storeAlone(ctx, prepared, tries)
 	})
 	if err == nil {
 		c.storedAt.Store(time.Now().UnixNano())
@@ -60,30 +74,35 @@ func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.At
 	return err
 }
 
-// storeAlone retries a status. Once the work is over, it gives up if the server replies to other
-// requests: full storage refuses text, and only the end of runs frees it.
-func (c *Claim) storeAlone(ctx context.Context, prepared *apiclient.Prepared, isDelta bool) (apiclient.Ack, error) {
-	var refusals atomic.Int32
+// storeAlone retries a status under its id. The only temporary error at which it gives up is full run
+// storage, because it may take the end of this run to free that.
+func (c *Claim) storeAlone(ctx context.Context, prepared *apiclient.Prepared, tries *tryHistory) (apiclient.Ack, error) {
 	return apiclient.Retry(ctx, c.deps.Client.Retries, func(ctx context.Context) (apiclient.Ack, error) {
-		if isDelta && c.refusesText.Load() {
-			return apiclient.Ack{}, errTextRefused
-		}
 		ack, err := c.deps.Client.Transport.Publish(ctx, prepared)
-		delaysEnd := errors.Is(err, status.ErrUnavailable) && c.leaving.Load()
-		if !delaysEnd || !c.serverReplies(ctx) {
-			return ack, err
-		}
-		if refusals.Add(1) >= maxRefusals {
-			c.refusesText.Store(true)
-			return ack, errTextRefused
+		tries.record(err)
+		if runop.IsStorageFull(err) && c.hasWaitedForStorage() {
+			return ack, ErrStorageFull
 		}
 		return ack, err
 	})
 }
 
-func (c *Claim) serverReplies(ctx context.Context) bool {
-	_, err := c.deps.Client.Try(ctx, apiclient.GetState(c.start.Run))
-	return err == nil
+// tryHistory is what the tries of one status have shown. They can overlap.
+type tryHistory struct{ mayBeStored atomic.Bool }
+
+func (h *tryHistory) record(err error) {
+	refusal, isRefusal := errors.AsType[*status.Error](err)
+	isRejected := isRefusal && !refusal.Retryable() || runop.IsStorageFull(err)
+	if !isRejected {
+		h.mayBeStored.Store(true)
+	}
+}
+
+// hasWaitedForStorage reports whether the work has been over for so long that the run should end. Most
+// of the patience is left for that end.
+func (c *Claim) hasWaitedForStorage() bool {
+	leftAt := c.leftAt.Load()
+	return leftAt != nil && time.Since(*leftAt) >= min(c.deps.Patience/3, maxStorageWait)
 }
 
 // markLostText begins each part of a new attempt with a notice.
@@ -91,7 +110,8 @@ func (c *Claim) markLostText(ctx context.Context, attempt status.Attempt) error 
 	for part, category := range c.parts.Range {
 		id := fmt.Sprintf("gap-%.16x", sha256.Sum256([]byte(part.(string)))) // the same in a repeated rejoin
 		notice := status.Message{ID: id, Category: category.(status.Category), Text: GapNotice}
-		if err := c.store(ctx, apiclient.Status{Append: part.(string), Message: notice}, attempt); apiclient.Temporary(err) {
+		err := c.store(ctx, apiclient.Status{Append: part.(string), Message: notice}, attempt, new(tryHistory))
+		if apiclient.Temporary(err) {
 			return err
 		}
 	}

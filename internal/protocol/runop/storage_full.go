@@ -1,12 +1,14 @@
 package runop
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/statuswire/statuswire/status"
 )
 
-// The error has the code of any other outage, which released clients retry.
+// storageFull begins the error's description, and must not change. The error shares its code with
+// outages, because released clients retry only that code, so the libraries match this text as well.
 const storageFull = "the storage for runs is full (runs.storage)"
 
 // StorageFullError rejects a write of a conversation that holds too much of the storage for runs.
@@ -14,5 +16,9 @@ func StorageFullError(c status.ConversationID, heldBytes int64) *status.Error {
 	return status.ErrUnavailable.Withf("%s, and conversation %q holds %d bytes: end its runs, or retry later with the same id", storageFull, c, heldBytes)
 }
 
-// IsStorageFull recognizes a StorageFullError.
-func IsStorageFull(e *status.Error) bool { return strings.HasPrefix(e.Description, storageFull) }
+// IsStorageFull recognizes a StorageFullError. Unlike other errors with its code, it says that the write
+// was not applied.
+func IsStorageFull(err error) bool {
+	e, ok := errors.AsType[*status.Error](err)
+	return ok && e.Is(status.ErrUnavailable) && strings.HasPrefix(e.Description, storageFull)
+}

@@ -63,6 +63,14 @@ func (q Queue) Consumer() jetstream.Consumer {
 	return consumer
 }
 
+// SetMaxDeliver changes the consumer's limit.
+func (q Queue) SetMaxDeliver(limit int) {
+	settings := q.Consumer().CachedInfo().Config
+	settings.MaxDeliver = limit
+	_, err := q.JetStream.UpdateConsumer(q.t.Context(), Name, settings)
+	testkit.Must(q.t, err)
+}
+
 // Redeliveries counts the deliveries after each message's first.
 func (q Queue) Redeliveries() int {
 	delivered := q.Consumer().CachedInfo().Delivered

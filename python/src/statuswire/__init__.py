@@ -19,6 +19,7 @@ from ._errors import (
     RunReplacedError,
     RunStoppedError,
     StatuswireError,
+    StreamError,
     TurnRefusedError,
     UnavailableError,
 )
@@ -71,6 +72,7 @@ __all__ = [
     "StatuswireError",
     "StepCounts",
     "StoredRun",
+    "StreamError",
     "Subscription",
     "Turn",
     "TurnRefusedError",

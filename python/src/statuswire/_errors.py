@@ -97,6 +97,13 @@ class AgentError(StatuswireError):
     code = "agent_failed"
 
 
+class StreamError(StatuswireError):
+    """A model's stream said that it failed, or was closed before its ending. The latter has the code `stream_cut`."""
+
+    code = "stream_failed"
+    retryable = True
+
+
 class RunStoppedError(StatuswireError):
     """The run needs no more work from this job, which should not be retried."""
 

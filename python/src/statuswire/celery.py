@@ -5,8 +5,10 @@ from datetime import datetime
 from typing import Any
 
 from celery import current_task, exceptions, signals, states  # type: ignore[import-untyped]
+from celery.utils.time import rate  # type: ignore[import-untyped]
 
 from ._errors import BadRequestError, log
+from ._job.celery_chords import keep_chords, warn_of_expiry
 from ._job.celery_drops import cancel_successors, end_dropped_runs, successors_of
 from ._job.queue import ChainingQueue, Retry
 
@@ -14,6 +16,8 @@ __all__ = ["CeleryQueue", "end_dropped_runs"]
 
 _POSTPONED_HEADER = "statuswire_postponed"  # its value is the count of retries, because a retry copies the headers
 _CLOCK_SLACK_SECONDS = 0.5  # the pool starts its timer shortly before the task starts
+_TURNS_PER_LOOK = 30  # a waiting job takes one in so many of the deliveries that a rate limit allows
+_MAX_LIMITED_LOOK_SECONDS = 600
 
 
 def _record_start(task: Any, **_: object) -> None:
@@ -53,6 +57,7 @@ class CeleryQueue(ChainingQueue):
         """Sends the task again, with the same id, count of retries, chain and chord."""
         if self._request.called_directly or self._request.is_eager:
             return None
+        seconds = keep_chords(self._task.backend, self._request, seconds)
         signature = self._task.signature_from_request(self._request, countdown=seconds)
         signature.set(headers={**(signature.options.get("headers") or {}), _POSTPONED_HEADER: self._request.retries})
         if self.has_successors:
@@ -64,6 +69,13 @@ class CeleryQueue(ChainingQueue):
             return None
         signal: BaseException = exceptions.Retry("the job has to wait", when=seconds, sig=signature)
         return signal
+
+    def postpone_look(self, seconds: float) -> BaseException | None:
+        """Like `postpone`, but later if the task has a `rate_limit`, which counts each delivery."""
+        warn_of_expiry(self._task.backend, self._request)
+        if per_second := rate(self._task.rate_limit):
+            seconds = max(seconds, min(_TURNS_PER_LOOK / per_second, _MAX_LIMITED_LOOK_SECONDS))
+        return self.postpone(seconds)
 
     @property
     def was_postponed(self) -> bool:

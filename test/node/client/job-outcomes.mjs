@@ -15,6 +15,15 @@ const logOf = (c) => warn.mock.calls.map((call) => call.arguments[0]).filter((te
 const floodLines = (first, count) => Array.from({ length: count }, (_, i) => `${`${first + i}`.padStart(999, "0")}\n`);
 const actionsIn = (list) => list.split(",").map((action) => action.replaceAll("+", ","));
 
+const unavailable = (description) => Response.json({ error: { code: 503, err_code: 20030, description } }, { status: 503 });
+
+async function loseReplies(url, init) {
+  const response = await fetch(url, init);
+  if (!url.endsWith("/statuses")) return response;
+  await response.arrayBuffer();
+  return unavailable("the status may not be stored");
+}
+
 const queueOf = (kind) =>
   kind && {
     retry: (error) => (error === later ? { postponed: true, afterMillis: 60_000 } : kind === "retries" && { afterMillis: 60_000 }),
@@ -37,6 +46,10 @@ const matching = (wanted, seen) => (run) => Object.entries(wanted).every(([field
 function performerOf(t, world, seen, shutdown) {
   const { app, c } = world;
   const started = () => world.reaches(() => true);
+  function injectFault(seconds, faultyFetch) {
+    seen.faultyFetch = faultyFetch;
+    setTimeout(() => (seen.faultyFetch = undefined), 1_000 * seconds);
+  }
   const actions = {
     queue: () => app.queueRun(c, { id: "j", title: "Queued" }),
     cancel: () => started().then(() => world.cancel()),
@@ -50,10 +63,11 @@ function performerOf(t, world, seen, shutdown) {
     finish: () => seen.other.end({ result: "ok" }),
     cancel_step: () => world.cancel("j.s"),
     proxy(_job, words) {
-      const [code, seconds] = words.split(" ").map(Number);
-      seen.proxyCode = code;
-      setTimeout(() => (seen.proxyCode = undefined), 1_000 * seconds);
+      const [status, seconds] = words.split(" ").map(Number);
+      injectFault(seconds, async () => new Response("", { status }));
     },
+    fill_disk: (_job, seconds) => injectFault(seconds, async (url, init) => (init.method === "GET" ? fetch(url, init) : unavailable("no space left on device"))),
+    lose_replies: (_job, seconds) => injectFault(seconds, loseReplies),
     async take_label() {
       const run = await app.startRun(c, { id: "other", exclusive: "label" });
       t.after(() => run.end());
@@ -111,7 +125,7 @@ function performerOf(t, world, seen, shutdown) {
 async function deliver(t, world, delivery) {
   const [seen, shutdown] = [{ commits: 0 }, new AbortController()];
   const perform = performerOf(t, world, seen, shutdown);
-  const throughProxy = async (url, init) => (seen.proxyCode ? new Response("", { status: seen.proxyCode }) : fetch(url, init));
+  const throughProxy = (url, init) => (seen.faultyFetch ?? fetch)(url, init);
   const worker = createPublisher({ ...world.service, fetch: throughProxy, retryMillis: delivery.impatient && 200 });
   const earlierLines = logOf(world.c).length;
   const hasLogged = (text) => logOf(world.c).slice(earlierLines).join("\n").includes(text);

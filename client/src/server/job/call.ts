@@ -34,7 +34,7 @@ export async function runJob<T>(
   const hasWaited = queue?.successors?.wasPostponed;
   const look = hasWaited ? await lookAt(link.api, path) : undefined;
   if (look?.isWaiting) onOutcome?.("waiting");
-  if (look) throw await queue?.postpone?.(look.againInMillis);
+  if (look) throw await postponeLook(queue, look.againInMillis);
 
   const target = {
     requests: new Requests(link),
@@ -59,6 +59,9 @@ function checkOptions({ queue, signal, onOutcome }: JobOptions): void {
   if (queue?.successors && !queue.postpone) bad("an adapter with successors needs postpone, to keep them waiting");
 }
 
+const postponeLook = (queue: JobQueue | undefined, millis: number): Error | Promise<Error> | undefined =>
+  queue?.successors?.postponeLook ? queue.successors.postponeLook(millis) : queue?.postpone?.(millis);
+
 /** Returns the queue's own error for a job that has not finished, if it has one. */
 async function tellQueue(
   queue: JobQueue | undefined,
@@ -69,7 +72,7 @@ async function tellQueue(
     case "cancelled":
       return queue?.successors?.drop();
     case "waiting":
-      return queue?.postpone?.(minLookMillis);
+      return postponeLook(queue, minLookMillis);
     case "held":
       return queue?.postpone?.(heldMillisOf(error));
     case "replaced":
@@ -158,6 +161,14 @@ async function deliver(target: Target, work: Work<unknown>): Promise<Verdict> {
 function jobOf(delivery: Delivery): Job {
   const { attempt, output } = delivery;
   const guards = new Guards(delivery);
+  const get: Job["get"] = async ({ parts = true } = {}) => {
+    const path = parts ? attempt.path : `${attempt.path}?parts=false`;
+    const run = await delivery.need((signal) =>
+      attempt.write((api) => api.call("GET", path), { prepare: () => output.flush(), signal }),
+    );
+    if (run.cancel_requested === true) attempt.noteCancel();
+    return readStoredRun(run);
+  };
   return {
     id: attempt.id,
     conversation: attempt.conversation,
@@ -169,20 +180,13 @@ function jobOf(delivery: Delivery): Job {
     },
     signal: delivery.signal,
     part: (name) => ({ write: (text) => output.write(name, text ?? "") }),
-    stream: (source, options = {}) => delivery.track(writeStream(delivery, source, options)),
+    stream: (source, options = {}) => delivery.track(writeStream(delivery, get, source, options)),
     flush: () => delivery.target.requests.unlessDown(output.flush(), graceMillis).catch(() => {}),
     replace: (name, text) => output.write(name, text, true),
     log: (line) => output.log(line),
     progress: (text, done, total) => output.progress(text, done, total),
     publish: (status) => output.publish(status),
-    async get({ parts = true } = {}) {
-      const path = parts ? attempt.path : `${attempt.path}?parts=false`;
-      const run = await delivery.need((signal) =>
-        attempt.write((api) => api.call("GET", path), { prepare: () => output.flush(), signal }),
-      );
-      if (run.cancel_requested === true) attempt.noteCancel();
-      return readStoredRun(run);
-    },
+    get,
     ask: (text, options = {}) => guards.ask(text, options, false),
     askAndRelease: (text, options = {}) => guards.ask(text, options, true),
     commit: (action) => delivery.track(guards.commit(action)),

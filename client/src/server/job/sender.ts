@@ -1,6 +1,6 @@
 // Stores a job's statuses without ever failing. Where the server rejects or has lost text, the part says so.
 
-import { RequestError } from "../../errors.ts";
+import { RequestError, type StatuswireError } from "../../errors.ts";
 import { randomId } from "../../id.ts";
 import { type Api, isTemporary, type OutgoingStatus, type Reply, type RunFields } from "../api.ts";
 import type { Attempt } from "./attempt.ts";
@@ -8,6 +8,13 @@ import { logPart } from "./log.ts";
 
 export const gapNotice = "[… text is missing here]\n";
 const cutNotice = "\n[… the text is cut here]\n";
+
+const unavailable = 20030;
+/** Full run storage shares its code with outages. The server keeps this text fixed, to tell them apart. */
+const storageFull = "the storage for runs is full (runs.storage)";
+
+const isStorageFull = (error: unknown): error is StatuswireError =>
+  isTemporary(error) && error.errCode === unavailable && error.message.includes(storageFull);
 
 type Outgoing = OutgoingStatus & RunFields;
 
@@ -24,7 +31,7 @@ export class Sender {
   #number = 0;
   #marking: Promise<void> = Promise.resolve();
   #hasWarned = false;
-  /** Since when the server has rejected statuses although it serves the run. */
+  /** Since when full run storage has rejected statuses. */
   #rejectedSince: number | undefined;
 
   constructor(attempt: Attempt, retryMillis: number) {
@@ -91,15 +98,14 @@ export class Sender {
     }
   }
 
-  /** Full storage is a temporary error, but waiting for it would hold up the end that frees it. */
+  /** Full run storage is the only temporary error that is given up: waiting would hold up the end that frees it. */
   async #try(api: Api, status: Outgoing, batchMillis: number | undefined): Promise<Reply> {
     const since = this.#rejectedSince ?? Date.now();
     this.#rejectedSince = undefined;
     try {
       return await api.store(this.#attempt.conversation, status, undefined, batchMillis);
     } catch (error) {
-      if (!isTemporary(error) || error.errCode === undefined) throw error;
-      await api.call("GET", `${this.#attempt.path}?parts=false`); // throws during an outage
+      if (!isStorageFull(error)) throw error;
       this.#rejectedSince = since;
       throw Date.now() - since < this.#retryMillis ? error : new RequestError("refused", error.message);
     }

@@ -1,66 +1,96 @@
-// Writes a whole stream to a part. Models' SDKs end a stream without an error when its signal aborts,
-// so only its reader can tell that the text was cut.
+// Writes a whole stream to a part. Models' SDKs end a stream without an error when its signal aborts or a gateway
+// closes it, so only its reader can tell that the text was cut.
 
 import { bad } from "../../checks.ts";
 import { unlessAborted } from "../../deferred.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Delivery } from "./delivery.ts";
-import type { StreamOptions, TextSource } from "./types.ts";
+import { Ending } from "./ending.ts";
+import { readAiPart, streamError } from "./model-events.ts";
+import { ModelRetries } from "./model-retries.ts";
+import type { Job, StreamOptions, TextSource } from "./types.ts";
+
+const cutMessage = "the model's stream was closed before its ending";
+
+/** What is known of a stream when it has ended. */
+interface Summary {
+  /** All pieces, without those of the tries that the SDK has repeated. */
+  readonly text: string;
+  readonly isCut: boolean;
+  readonly limit: string | undefined;
+}
 
 export async function writeStream<T>(
   delivery: Delivery,
+  getRun: Job["get"],
   source: TextSource<T> | PromiseLike<TextSource<T>>,
   options: StreamOptions<T>,
 ): Promise<string> {
-  const pieces = piecesOf(source, options.text);
-  let whole = "";
+  const { attempt, output, signal } = delivery;
+  const part = options.part ?? "answer";
+  const pieces = piecesOf(source, options);
+  let written = "";
   try {
     for (;;) {
-      const next = await unlessAborted(pieces.next(), delivery.signal);
-      if (next.done || delivery.signal.aborted) return whole;
-      delivery.output.write(options.part ?? "answer", next.value);
-      whole += next.value;
+      const next = await unlessAborted(pieces.next(), signal);
+      if (signal.aborted) return written;
+      if (!next.done) {
+        output.write(part, next.value);
+        written += next.value;
+        continue;
+      }
+      const { text, isCut, limit } = next.value;
+      if (isCut && options.requireEnd) throw streamError("stream_cut", cutMessage);
+      if (isCut) attempt.warn(`${cutMessage}, so the text may be cut: with requireEnd, that is an error`);
+      if (limit) attempt.warn(`the model has stopped its answer early, with the reason ${limit}`);
+      if (text !== written) output.write(part, corrected((await getRun()).parts[part] ?? "", written, text), true);
+      return text;
     }
   } finally {
-    pieces.return().catch(() => {}); // not awaited, because a stream may ignore the signal
+    pieces.return(undefined as never).catch(() => {}); // not awaited, because a stream may ignore the signal
     delivery.checkFinished();
   }
 }
 
+/** The part may also have text from before the stream, or from an earlier attempt. */
+function corrected(stored: string, written: string, text: string): string {
+  const start = stored.lastIndexOf(written);
+  if (start < 0) throw streamError("stream_failed", "the model has begun again, and its first text cannot be removed");
+  return stored.slice(0, start) + text + stored.slice(start + written.length);
+}
+
 async function* piecesOf<T>(
   given: TextSource<T> | PromiseLike<TextSource<T>>,
-  textOf: StreamOptions<T>["text"],
-): AsyncGenerator<string, void> {
+  options: StreamOptions<T>,
+): AsyncGenerator<string, Summary> {
   const source = await given;
-  const { fullStream } = fieldsOf(source);
-  const read = textOf ?? (fullStream ? textOfPart : textOfChunk);
+  const { fullStream, controller } = fieldsOf(source);
+  const ending = new Ending(fullStream ? readAiPart : undefined);
+  const retries = new ModelRetries();
   const decoder = new TextDecoder();
+  let written = "";
   for await (const item of (fullStream ?? source) as AsyncIterable<T>) {
-    if (fullStream) checkPart(item);
-    const piece = read(item) ?? "";
-    if (typeof piece === "string") yield piece;
-    else if (ArrayBuffer.isView(piece)) yield decoder.decode(piece as Uint8Array, { stream: true });
-    else bad("the stream has items that are not text: pass the option text, a function that returns an item's text");
+    const ownText = ending.read(item);
+    retries.note(item, written.length);
+    const piece = decoded(options.text ? options.text(item) : ownText, decoder);
+    written += piece;
+    yield piece;
   }
-  yield decoder.decode();
+  const rest = decoder.decode();
+  yield rest;
+  const steps = fullStream && (await Promise.resolve(fieldsOf(source).steps).catch(() => {}));
+  // Without an item, only the controller shows that the stream is OpenAI's or Anthropic's.
+  const isModels = controller instanceof AbortController || options.requireEnd === true;
+  return {
+    text: retries.withoutFailedTries(written + rest, steps),
+    isCut: ending.isMissing || (ending.isEmpty && isModels),
+    limit: ending.limit,
+  };
 }
 
-/** The AI SDK reports a failure as a part of `fullStream`, and leaves it out of `textStream`. */
-function checkPart(part: unknown): void {
-  const { type, error } = fieldsOf(part);
-  if (type === "error") throw error;
-  if (type === "abort") throw new Error("the model's stream was aborted");
-}
-
-function textOfPart(part: unknown): unknown {
-  const { type, text } = fieldsOf(part);
-  return type === "text-delta" ? text : "";
-}
-
-/** Reads a chunk of OpenAI's completions, and returns any other item as it is. */
-function textOfChunk(item: unknown): unknown {
-  const { choices } = fieldsOf(item);
-  if (!Array.isArray(choices)) return item;
-  const { delta, text } = fieldsOf(choices.find((choice) => !fieldsOf(choice).index));
-  return fieldsOf(delta).content ?? text;
+function decoded(piece: unknown, decoder: InstanceType<typeof TextDecoder>): string {
+  if (piece === undefined || piece === null) return "";
+  if (typeof piece === "string") return piece;
+  if (ArrayBuffer.isView(piece)) return decoder.decode(piece as Uint8Array, { stream: true });
+  return bad("the stream has items that are not text: pass the option text, a function that returns an item's text");
 }

@@ -36,6 +36,8 @@ export interface Successors {
   readonly wasPostponed: boolean;
   /** Returns the error with which the queue gives the job up, without a retry and without its successors. */
   drop(): Error | Promise<Error>;
+  /** Takes the place of `postpone` for a delivery that will only look for the answer. It may choose a longer time. */
+  readonly postponeLook?: ((millis: number) => Error | Promise<Error>) | undefined;
 }
 
 /** `skipped` means that another call has completed the job. */
@@ -56,14 +58,19 @@ export type TextSource<T> =
 export interface StreamOptions<T> {
   /** Default `answer`. */
   readonly part?: string | number | undefined;
-  /** Returns an item's text. Strings, UTF-8 bytes, OpenAI's completion chunks and the AI SDK's result need none. */
+  /** Returns an item's text. Strings, UTF-8 bytes and the streams of the OpenAI, Anthropic and AI SDKs need none. */
   readonly text?: ((item: T) => string | null | undefined) | undefined;
+  /**
+   * Rejects if a model's stream closes before its ending, or if the stream has no item. By default, a missing ending
+   * is only a warning, because some hosts never send one. Strings and bytes have no ending to check.
+   */
+  readonly requireEnd?: boolean | undefined;
 }
 
 interface OutputCalls {
   /**
    * Writes a whole stream to a part, and resolves with its text.
-   * Rejects if the job was told to stop, even if the stream has simply ended.
+   * Rejects if the stream says that it failed, or if the job was told to stop, even if the stream has simply ended.
    */
   stream<T>(source: TextSource<T> | PromiseLike<TextSource<T>>, options?: StreamOptions<T>): Promise<string>;
   /**

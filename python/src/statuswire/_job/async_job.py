@@ -19,6 +19,7 @@ from .._scope import uninterrupted
 from .base import BaseJob, check_function
 from .delivery import Attempt, Delivery
 from .outcome import check_finished
+from .stream import StreamReader
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
@@ -45,15 +46,22 @@ class AsyncJob(BaseJob[Awaitable[None]]):
         self._commits = 0
 
     async def stream(
-        self, items: AsyncIterable[T], *, part: Id = "answer", text: Callable[[T], str | None] | None = None
+        self,
+        items: AsyncIterable[T],
+        *,
+        part: Id = "answer",
+        text: Callable[[T], str | None] | None = None,
+        require_end: bool = False,
     ) -> str:
         """See Job.stream."""
+        reader = StreamReader(items, text, require_end)
         try:
-            whole = "".join([self._write_item(item, part, text) async for item in items])
+            whole = "".join([self._write_item(item, part, reader) async for item in items])
         finally:
             if close := getattr(items, "aclose", None) or getattr(items, "close", None):
                 await _awaited(close())
         self._check("stream")
+        reader.check_ending(self.id)
         return whole
 
     async def ask(

@@ -4,7 +4,7 @@ import hashlib
 import json
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
@@ -12,12 +12,13 @@ from typing import Any, Generic, TypeVar
 
 from .._arguments import Id, Priority, id_of, status_of
 from .._errors import BadRequestError, StatuswireError
-from .._json import Object, given, is_text, text_of
+from .._json import Object, given, text_of
 from .._models import Question
 from .._run import TrackingScope
 from .._worker import current_worker
 from .delivery import Attempt
 from .outcome import Waiting
+from .stream import StreamReader
 from .worker import JobWorker
 
 Q = TypeVar("Q")
@@ -79,10 +80,10 @@ class BaseJob(TrackingScope, Generic[Q]):
         self._core.publish_later(partial(status_of, category, text, metadata, priority, id, timestamp))
         return self._queued
 
-    def _write_item(self, item: Any, part: Id, text: Callable[[Any], str | None] | None) -> str:
+    def _write_item(self, item: object, part: Id, reader: StreamReader) -> str:
         """Writes one item of a stream, and returns its text."""
         self._check("stream")
-        piece = text_of((text or _text_of_chunk)(item))
+        piece = reader.read(item)
         self._core.write(piece, part)
         return piece
 
@@ -152,15 +153,6 @@ class BaseJob(TrackingScope, Generic[Q]):
             self._attempt.is_waiting = True
             raise Waiting
         return self._core.questions.answer_of(question)
-
-
-def _text_of_chunk(item: Any) -> object:
-    """Reads text, or a chunk of OpenAI's chat completions."""
-    if hasattr(item, "choices"):
-        return next((choice.delta.content for choice in item.choices or () if not choice.index and choice.delta), None)
-    if item is not None and not is_text(item):
-        raise TypeError(f"the stream has a {type(item).__name__}: pass `text`, a function that returns an item's text")
-    return item
 
 
 def check_function(method: str, value: object) -> None:

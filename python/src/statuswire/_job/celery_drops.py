@@ -77,22 +77,23 @@ def _end_with_successors(name: str, args: Any, kwargs: Any, request: Any, drop: 
 
 def _end_successors(request: Any, drop: _Drop) -> list[Ending]:
     endings = []
-    for signature in _tasks_in(successors_of(request)):
+    for signature in signatures_in(successors_of(request)):
+        if signature.get("subtask_type"):
+            continue
         missing_result = [] if signature.get("immutable") else [None]
         endings += _end_runs(signature["task"], [*missing_result, *signature["args"]], signature["kwargs"], drop)
     return endings
 
 
-def _tasks_in(signatures: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """Yields the single tasks of chains, groups and chords, and those that follow them."""
+def signatures_in(signatures: Iterable[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
+    """Yields each signature, those inside it if it is a chain, group or chord, and those that follow it."""
     for signature in signatures:
+        yield signature
         if signature.get("subtask_type"):
             for field in ("tasks", "header", "body"):
-                yield from _tasks_in(_listed(signature["kwargs"].get(field)))
-        else:
-            yield signature
+                yield from signatures_in(_listed(signature["kwargs"].get(field)))
         for option in ("link", "chain", "chord"):
-            yield from _tasks_in(_listed(signature.get("options", {}).get(option)))
+            yield from signatures_in(_listed(signature.get("options", {}).get(option)))
 
 
 def _listed(signatures: Any) -> list[Any]:

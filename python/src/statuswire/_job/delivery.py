@@ -74,14 +74,16 @@ class Delivery:
     def after_look(self, look: Look) -> float:
         if look.is_waiting:
             self.announce("waiting")
-        return self.postpone(look.again_in)
+        return self.postpone(look.again_in, for_answer=look.is_waiting)
 
-    def postpone(self, seconds: float) -> float:
+    def postpone(self, seconds: float, *, for_answer: bool = False) -> float:
         """Raises the queue's exception, or else returns how long to wait in place."""
         if self.parent:
             self.parent.worker.check()
-        elif self.queue and (signal := self.queue.postpone(seconds)):
-            raise signal
+        elif self.queue:
+            postpone = self.chain.postpone_look if for_answer and self.chain else self.queue.postpone
+            if signal := postpone(seconds):
+                raise signal
         self.has_waited = True
         return seconds
 
@@ -275,4 +277,4 @@ class Attempt:
             self._parent.is_waiting = True
             raise Waiting
         self._delivery.announce("waiting")
-        return self._delivery.postpone(MIN_LOOK_SECONDS) if self._delivery.chain else None
+        return self._delivery.postpone(MIN_LOOK_SECONDS, for_answer=True) if self._delivery.chain else None

@@ -13,6 +13,7 @@ from .._questions import question_of
 from .base import BaseJob, check_function
 from .delivery import Delivery
 from .outcome import check_finished
+from .stream import StreamReader
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack  # typing has it from Python 3.11
@@ -25,18 +26,33 @@ class Job(BaseJob[None]):
 
     _queued = None
 
-    def stream(self, items: Iterable[T], *, part: Id = "answer", text: Callable[[T], str | None] | None = None) -> str:
+    def stream(
+        self,
+        items: Iterable[T],
+        *,
+        part: Id = "answer",
+        text: Callable[[T], str | None] | None = None,
+        require_end: bool = False,
+    ) -> str:
         """Writes a whole stream to a part, closes it, and returns its text.
 
-        It raises if the work was told to stop, even if the stream has simply ended. `text` returns an item's
-        text. Strings and the chunks of OpenAI's chat completions need none.
+        It raises if the work was told to stop, even if the stream has simply ended. It raises StreamError if a
+        model's stream says that it failed.
+
+        Args:
+            text: Returns an item's text. Strings and the streams of OpenAI's and Anthropic's SDKs need none.
+            require_end: Raises StreamError if a model's stream closes before its ending, or if the stream has no
+                item. By default, a missing ending is only a warning, because some hosts never send one. Strings
+                have no ending to check.
         """
+        reader = StreamReader(items, text, require_end)
         try:
-            whole = "".join([self._write_item(item, part, text) for item in items])
+            whole = "".join([self._write_item(item, part, reader) for item in items])
         finally:
             if hasattr(items, "close"):
                 items.close()
         self._check("stream")
+        reader.check_ending(self.id)
         return whole
 
     def ask(

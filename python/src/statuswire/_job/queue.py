@@ -45,6 +45,10 @@ class ChainingQueue(JobQueue, ABC):
     def was_postponed(self) -> bool:
         """Whether `postpone` has caused this delivery. Its work then never begins without the server."""
 
+    def postpone_look(self, seconds: float) -> BaseException | None:
+        """Like `postpone`, for a delivery that will only look whether the job has its answer. It may come later."""
+        return self.postpone(seconds)
+
     @abstractmethod
     def drop_successors(self) -> BaseException:
         """Returns the exception that ends the task without a retry and without its successors."""

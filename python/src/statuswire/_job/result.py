@@ -13,6 +13,7 @@ _OMITTED = {"result_omitted": True}
 _MAX_TYPED_BYTES = 4 * MAX_RESULT_BYTES
 _NOT_STORED = "the result of the run %r is not stored: %s. A step's options encode and decode can store a reference"
 _NOT_RESTORED = "a later attempt gets the result of the run %r as JSON: %s. A step's option decode can convert that"
+_RETURNED_AS_JSON = "the run %r returns its result as JSON: %s. A step's option decode can convert that"
 
 
 @dataclass(frozen=True)
@@ -47,7 +48,7 @@ class ResultCodec:
             value, error = _tried(lambda: from_typed(fields_of(typed)["python"]))
             if not error:
                 return value
-            log.warning("the run %r returns its result as JSON: %s. Import the class before the call", self.run, error)
+            log.warning(_RETURNED_AS_JSON, self.run, error)
         if self.is_step and result == _OMITTED:
             raise StatuswireError(
                 f"the step {self.run!r} is completed, but its result was too large or not JSON: "

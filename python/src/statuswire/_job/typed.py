@@ -13,7 +13,7 @@ import re
 import sys
 from base64 import b64decode, b64encode
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from datetime import date, datetime, time, timedelta, timezone, tzinfo
 from decimal import Decimal
 from enum import Enum
@@ -23,6 +23,8 @@ from pathlib import PosixPath, PurePosixPath, PureWindowsPath, WindowsPath
 from typing import Any, NamedTuple
 from uuid import UUID
 from zoneinfo import ZoneInfo
+
+from .classes import dataclass_of, model_of, named_tuple_of
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _FACTORIES = {kind.__name__: kind for kind in (list, dict, set, int, float, str, bool, Decimal, Counter)}
@@ -91,41 +93,23 @@ _BY_NAME = {kind.__name__: codec for kind, codec in _CODECS.items()}
 
 
 def _codec_of_class(kind: Any) -> _Codec | None:
-    """For an application's own class. Neither `__init__` nor a validator runs again, or it could change the value."""
+    """For an application's own class."""
     if not isinstance(kind, type):
         return None
     if issubclass(kind, Enum):
         return _Codec(lambda member: [member.value], kind)
     if issubclass(kind, tuple) and hasattr(kind, "_fields"):
-        return _Codec(lambda value: [value._asdict()], lambda fields: _named_tuple(kind, fields))
+        return _Codec(lambda value: [value._asdict()], lambda fields: named_tuple_of(kind, fields))
     if dataclasses.is_dataclass(kind):
-        return _Codec(lambda value: [_attributes_of(value)], lambda fields: _dataclass(kind, fields))
+        return _Codec(lambda value: [_attributes_of(value)], lambda fields: dataclass_of(kind, fields))
     if issubclass(kind, getattr(sys.modules.get("pydantic"), "BaseModel", ())):
-        return _Codec(lambda model: [model.__getstate__()], lambda state: _model(kind, state))
+        return _Codec(lambda model: [model.__getstate__()], lambda state: model_of(kind, state))
     return None
-
-
-def _named_tuple(kind: Any, fields: Mapping[str, Any]) -> object:
-    known = {**kind._field_defaults, **fields}
-    return kind._make(known[name] for name in kind._fields)
 
 
 def _attributes_of(value: Any) -> dict[str, Any]:
     fields = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     return fields | getattr(value, "__dict__", {})
-
-
-def _dataclass(kind: type, attributes: Mapping[str, Any]) -> object:
-    value: object = object.__new__(kind)
-    for name, attribute in attributes.items():
-        object.__setattr__(value, name, attribute)
-    return value
-
-
-def _model(kind: Any, state: Mapping[str, Any]) -> object:
-    model = object.__new__(kind)
-    model.__setstate__(state)
-    return model
 
 
 def _loaded_class(name: str) -> object:
@@ -137,9 +121,14 @@ def _loaded_class(name: str) -> object:
 
 
 def _codec_named(name: str) -> _Codec:
-    codec = _BY_NAME.get(name) or _codec_of_class(_loaded_class(name))
+    if name in _BY_NAME:
+        return _BY_NAME[name]
+    kind = _loaded_class(name)
+    codec = _codec_of_class(kind)
     if not codec:
-        raise TypeError(f"the type {name} cannot be restored")
+        raise TypeError(
+            f"the type {name} cannot be restored" + (", because it is not imported" if kind is None else "")
+        )
     return codec
 
 
