@@ -1,5 +1,8 @@
 // A server in memory, for an application's own tests. It speaks the protocol of the
 // real one, with which it is compared by the same session against both.
+//
+// This entry point and testing/ are frozen: they keep working, and gain no rule, field or method.
+// Tests of anything newer use the real server, through node-testing.ts.
 
 import { checkCategories } from "./checks.ts";
 import type { Added } from "./compatible.ts";

@@ -21,3 +21,15 @@ test("an application without the optional peers can type-check the entries that 
   }
   assert.ok(packagesOfEntry("ai").includes("ai"));
 });
+
+test("only testing/node imports Node's modules", () => {
+  const { exports } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as {
+    exports: object;
+  };
+  const entries = Array.from(
+    JSON.stringify(exports).matchAll(/"\.\/dist\/(?!cjs\/)([^"]+)\.js"/g),
+    ([, name = ""]) => name,
+  );
+  const needingNode = entries.filter((entry) => packagesOfEntry(entry).some((name) => name.startsWith("node:")));
+  assert.deepEqual(needingNode, ["node-testing"]);
+});

@@ -38,6 +38,7 @@ function send(runs: MemoryRuns, run: string, { op, user, parent, want: _want, ..
 }
 
 for (const [name, rows] of Object.entries(table)) {
+  if (name.endsWith("(real server only)")) continue; // the server in memory gains no new rule
   test(name, () => {
     const events: Metadata[] = [];
     const runs = new MemoryRuns({

@@ -19,7 +19,8 @@ func TestClient(t *testing.T) {
 func TestClientDetails(t *testing.T) {
 	t.Parallel() // mostly idle
 	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
-		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs", "job-call.mjs", "job-results.mjs")
+		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs", "job-call.mjs", "job-results.mjs",
+		"real-server.mjs")
 }
 
 func runClientTests(t *testing.T, files ...string) {

@@ -1,5 +1,6 @@
 // The rules of runs for the server in memory: a record and a request give the next record and its event. Pure.
-// They repeat internal/runs/state, and internal/testutil/runstest/transitions.json keeps the two equal.
+// They repeat internal/runs/state as of release 0.7, which internal/testutil/runstest/transitions.json checks.
+// They are frozen: a new rule or field goes only into the real server.
 
 import { millisOf } from "../server/durations.ts";
 import { cancel, endAfterSteps, endWithoutWorker, inheritedCancel, isReachedBy, passNoReturn } from "./cancel.ts";

@@ -2,6 +2,7 @@
 export const inJest = `
 const { createClient } = require("@statuswire/client");
 const { createTestServer } = require("@statuswire/client/testing");
+const { startServer } = require("@statuswire/client/testing/node");
 
 test("a status arrives", async () => {
   const server = createTestServer();
@@ -15,4 +16,12 @@ test("a status arrives", async () => {
   }
   await client.close();
 });
+
+test("a job completes on the real server", async () => {
+  const server = await startServer();
+  await server.publisher.putConversation("demo", { owner: "alice" });
+  await server.publisher.job("demo", "j", () => "done");
+  expect((await server.waitForEnd("demo", "j")).result).toBe("done");
+  await server.stop();
+}, 120000);
 `;

@@ -50,6 +50,7 @@ import { httpFallback } from "@statuswire/client/http";
 import { type Run, runsOf } from "@statuswire/client/runs";
 import { sharedWebSocket } from "@statuswire/client/shared";
 import { createTestServer, type TestServer } from "@statuswire/client/testing";
+import { type RunningServer, startServer } from "@statuswire/client/testing/node";
 
 export async function use(): Promise<void> {
   const client: Client = await connect({
@@ -94,6 +95,9 @@ export async function use(): Promise<void> {
   createClient({ ...server.optionsFor("alice"), token: async () => "alice" });
   // @ts-expect-error there is no such priority
   server.publish("demo", "tool", "text", { priority: "loud" });
+  const real: RunningServer = await startServer({ config: "" });
+  createClient(await real.optionsFor("alice"));
+  await real.publisher.job("demo", 1, async () => (await real.waitFor("demo", 1, ({ parts }) => parts.answer)).state);
 }
 `;
 
