@@ -50,6 +50,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/authorize"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
@@ -473,7 +474,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		//lint:ignore SA1019 deprecated only for other modules
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
 		//lint:ignore SA1019 deprecated only for other modules
-		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.intake.Local(), Audit: a.audit,
+		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: ingest.SinkOf(a.intake.Local()), Audit: a.audit,
 		Members:            clusteradmin.NewRemover(a.peers, a.engine),
 		SyncPurges:         a.syncPurges,
 		DeleteRuns:         a.runs.Delete,

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/externalnats"
 	"github.com/statuswire/statuswire/internal/transport/externalstream"
+	"github.com/statuswire/statuswire/status"
 )
 
 // ExternalNATS configures the connection to a NATS system whose services publish statuses there.
@@ -38,11 +39,13 @@ func (a *App) openExternalNATS(context.Context) error {
 		},
 		Barrier: func(ctx context.Context) error { return a.intake.Barrier(ctx) },
 		Stream: externalstream.Deps{
-			Sink:       func() ingest.BatchSink { return a.intake.Local() },
-			History:    func() externalstream.History { return a.runs },
-			Clustered:  a.engine.Clustered(),
-			OnRejected: func(r ingest.Rejection) { a.recordRejectionOfKey("service", r) },
-			Logger:     a.log,
+			Sink:          func() ingest.Intake { return a.intake.Local() },
+			Store:         func() externalstream.Store { return a.runs },
+			DeletedUntil:  func(c status.ConversationID) time.Time { return a.directoryBucket.DeletedUntil(c) },
+			DirectoryIsUp: func() bool { return a.externalDirectory.AnswersLookups() },
+			Clustered:     a.engine.Clustered(),
+			OnRejected:    func(r ingest.Rejection) { a.recordRejectionOfKey("service", r) },
+			Logger:        a.log,
 		},
 		Logger: a.log,
 	})
@@ -57,11 +60,11 @@ func (a *App) startExternalNATS(ctx context.Context) error {
 	return a.steps.start(ctx, a.externalNATS, "hand over the subscription to the external NATS")
 }
 
-func (a *App) externalStreamLag() time.Duration {
+func (a *App) externalStreamLag(c status.ConversationID) time.Duration {
 	if a.externalNATS == nil {
 		return 0
 	}
-	return a.externalNATS.StreamLag()
+	return a.externalNATS.StreamLagOf(c)
 }
 
 func (a *App) externalNATSStats() (metrics.ExternalNATSStats, bool) {
@@ -71,7 +74,7 @@ func (a *App) externalNATSStats() (metrics.ExternalNATSStats, bool) {
 	s := a.externalNATS.Stats()
 	return metrics.ExternalNATSStats{
 		Connected: s.State != externalnats.StateDisconnected, Active: s.State == externalnats.StateActive,
-		Received: s.Received, Dropped: s.Dropped, StreamLag: a.externalStreamLag(),
+		Received: s.Received, Dropped: s.Dropped, StreamLag: s.StreamLag, WaitingConversations: s.WaitingConversations,
 	}, true
 }
 

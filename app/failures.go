@@ -9,13 +9,14 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
 // recordRejection records a rejected NATS message.
 func (a *App) recordRejection(r ingest.Rejection) {
-	a.recordRejectionOfKey(a.runAccess.RequesterKey(&nats.Msg{Reply: publisherInbox(r.Reply), Header: r.Header}), r)
+	a.recordRejectionOfKey(a.runAccess.RequesterKey(&nats.Msg{Reply: replysubject.Publisher(r.Reply), Header: r.Header}), r)
 }
 
 func (a *App) recordRejectionOfKey(key string, r ingest.Rejection) {
@@ -49,14 +50,6 @@ func (a *App) recordDeniedPublish(subject string) {
 	}
 	c, _ := status.ParseConversationID(tokens[1]) // empty if it is invalid
 	a.rejections.Record(failures.Kind{Transport: failures.NATS, Operation: failures.Publish, Code: status.ErrNotGranted.ErrCode}, c, reason)
-}
-
-// publisherInbox removes the prefixes with which the intake redirects an acknowledgement.
-func publisherInbox(reply string) string {
-	if strings.HasPrefix(reply, "_INBOX_broadcaster.") {
-		return reply[strings.LastIndex(reply, "."+status.ReplyDefault)+1:]
-	}
-	return reply
 }
 
 // Failures returns this node's part of Fleet.CollectFailures.

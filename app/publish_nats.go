@@ -89,7 +89,7 @@ func (b *natsBatches) start(keyName string, m *nats.Msg) *status.Error {
 	}
 	started := b.tasks.Go(func() {
 		defer b.memory.Release(size)
-		_ = b.nc.Publish(m.Reply, b.app.publishAPI.PublishBatch(from, m.Data))
+		b.app.publishAPI.PublishBatch(from, m.Data, func(reply []byte) { _ = b.nc.Publish(m.Reply, reply) })
 	})
 	if !started {
 		return status.ErrUnavailable.Withf("the server is shutting down: publish again with the same ids")

@@ -21,7 +21,7 @@ type runNodes struct {
 	delays *liveness.Tracker
 	latest *latest.Hub
 
-	streamLag func() time.Duration
+	streamLag func(status.ConversationID) time.Duration
 }
 
 // newRunNodes also serves the calls of an owner on another node.
@@ -49,11 +49,16 @@ func (a *App) awaitSubmissions(ctx context.Context) error {
 	return a.intake.Barrier(ctx)
 }
 
-// localDelays includes the backlog of an external stream, in which any worker's messages may wait.
+// localDelays includes what the workers' conversations have waiting in an external stream.
 func (n runNodes) localDelays(ctx context.Context, workers []liveness.Worker) liveness.Report {
-	lag := n.streamLag()
+	lags := make([]time.Duration, len(workers))
+	for i, w := range workers {
+		lags[i] = n.streamLag(w.Conversation)
+	}
 	report := n.delays.Report(ctx, workers)
-	report.Lag = max(report.Lag, lag)
+	for i, lag := range lags {
+		report.AddLag(i, lag)
+	}
 	return report
 }
 

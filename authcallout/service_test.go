@@ -186,6 +186,8 @@ func TestOnVerdictReceivesGrantsAndDenials(t *testing.T) {
 	var decisions decisionRecorder
 	r := start(t, fixtureOptions{opts: authcallout.Options{OnVerdict: decisions.add}})
 	r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "alice", time.Hour)})
+	// A decision is reported after its reply, so the next login could overtake it.
+	testkit.Eventually(t, "the first decision", func() bool { return len(decisions.all()) == 1 })
 	r.connect(t, session.AccessRequest{Join: "c1"}, map[string]string{"auth_token": token(t, "bob", time.Hour)})
 	testkit.Eventually(t, "two decisions", func() bool { return len(decisions.all()) == 2 })
 

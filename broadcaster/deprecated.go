@@ -60,7 +60,7 @@ func (b *Broadcaster) AdmitRunRequest(ctx context.Context, c status.Conversation
 // Local returns the entry point for Statuswire's own transports.
 //
 // Deprecated: Use a Publisher.
-func (b *Broadcaster) Local() ingest.Sink { return b.intake.Local() }
+func (b *Broadcaster) Local() ingest.Sink { return ingest.SinkOf(b.intake.Local()) }
 
 // StreamFailed notifies the publishers of statuses forwarded since the given time that these may
 // not have been stored. Call it only after Options.Storable has begun to return an error.

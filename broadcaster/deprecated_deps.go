@@ -1,7 +1,9 @@
 package broadcaster
 
 import (
+	"bytes"
 	"context"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -20,10 +22,10 @@ func (o Options) intakeDeps(dir Directory) intake.Deps {
 		Runs:      intake.NoRuns,
 		Senders:   sendersAdapter{o},
 		Deletions: intake.NoDeletions,
-		Delays:    runsAdapter{o.Runs},
+		Delays:    runsAdapter{Runs: o.Runs},
 	}
 	if o.Runs != nil {
-		deps.Runs = runsAdapter{o.Runs}
+		deps.Runs = runsAdapter{Runs: o.Runs, directory: directoryAdapter{dir}}
 	}
 	return deps
 }
@@ -57,9 +59,38 @@ func (a directoryAdapter) FindCategory(ctx context.Context, id status.Conversati
 	return ok && d.FindCategory(ctx, id, cat)
 }
 
-type runsAdapter struct{ Runs }
+// runsAdapter is also its own ingest.RunBatch, which sends each status at once.
+type runsAdapter struct {
+	Runs
+	directory directoryAdapter
+}
 
-func (a runsAdapter) NewBatch() ingest.RunBatch { return intake.Unbatched{Submitter: a} }
+// Wants asks the program only where the releases did, and with a normalized payload. They submitted
+// every other status.
+func (a runsAdapter) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
+	looksLikeDelta := bytes.Contains(payload, []byte(`append":`)) && bytes.Contains(payload, []byte(`"run":`))
+	if looksLikeDelta || !a.directory.KnowsCategory(c, cat) {
+		return true
+	}
+	normalized, err := status.Normalize(payload, cat, time.Now())
+	return err != nil || a.Runs.Wants(c, cat, normalized.Data)
+}
+
+func (a runsAdapter) NewBatch(ingest.Order) ingest.RunBatch { return a }
+
+func (a runsAdapter) Submit(valid *ingest.Status) ingest.Verdict {
+	m := valid.Msg()
+	switch taken, refusal := a.Runs.Submit(valid.Conversation, valid.Category, m); {
+	case refusal != nil:
+		return ingest.Rejected(refusal)
+	case taken:
+		return ingest.Taken
+	}
+	valid.SetMsg(m) // the program may have changed it
+	return ingest.Ordinary
+}
+
+func (runsAdapter) Flush() {}
 
 func (a runsAdapter) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
 	r, ok := a.Runs.(interface {
@@ -72,12 +103,12 @@ func (a runsAdapter) RequestMsg(c status.ConversationID, m *nats.Msg, reply func
 	}
 }
 
-func (a runsAdapter) Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error) {
+func (a runsAdapter) Lost(valid *ingest.Status, reason *status.Error) {
 	r, ok := a.Runs.(interface {
 		Lost(status.ConversationID, status.Category, *nats.Msg, *status.Error)
 	})
 	if ok {
-		r.Lost(c, cat, m, reason)
+		r.Lost(valid.Conversation, valid.Category, valid.Msg(), reason)
 	}
 }
 

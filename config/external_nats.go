@@ -25,6 +25,7 @@ func externalNATSSettings() []setting {
 		{"external_nats.stream", checkedText(externalnats.CheckName, func(o *o) *string { return &o.ExternalNATS.Stream })},
 		{"external_nats.stream_prefix", checkedText(externalnats.CheckPrefix, func(o *o) *string { return &o.ExternalNATS.StreamPrefix })},
 		{"external_nats.consumer", checkedText(externalnats.CheckName, func(o *o) *string { return &o.ExternalNATS.Consumer })},
+		{"external_nats.jetstream_domain", checkedText(externalnats.CheckDomain, func(o *o) *string { return &o.ExternalNATS.JetStreamDomain })},
 	}
 }
 

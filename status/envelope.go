@@ -26,6 +26,7 @@ var fieldNames = [numFields]string{"category", "text", "metadata", "timestamp", 
 type envelope struct {
 	body   int // offset just after the opening brace
 	fields [numFields]span
+	run    RunFields // incomplete: see RunFields.of
 }
 
 // value returns the raw JSON of a field, or nil if it is absent.
@@ -65,7 +66,10 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 	}
 	env.body = s.pos + 1
 	err := s.object(1, func(key, value span) *Error {
-		f, known := knownField(data[key.start:key.end])
+		var buf nameBuffer
+		name := buf.decode(data[key.start:key.end])
+		env.run.note(name, data[value.start:value.end])
+		f, known := knownField(name)
 		if !known {
 			return nil
 		}
@@ -85,16 +89,20 @@ func parseEnvelope(data []byte) (envelope, *Error) {
 	return env, nil
 }
 
-// knownField looks up a raw key, which includes its quotes and may contain escapes.
-func knownField(key []byte) (field, bool) {
+// nameBuffer has room for the name of every field that Statuswire interprets.
+type nameBuffer [len("timestamp")]byte
+
+// decode returns the name in a raw key, which includes its quotes and may contain escapes. It may
+// return nil for a name that Statuswire does not interpret.
+func (b *nameBuffer) decode(key []byte) []byte {
 	name := key[1 : len(key)-1]
-	var buf [len("timestamp")]byte
 	if bytes.IndexByte(name, '\\') >= 0 {
-		var ok bool
-		if name, ok = unescapeASCII(buf[:0], name); !ok {
-			return 0, false
-		}
+		name, _ = unescapeASCII(b[:0], name)
 	}
+	return name
+}
+
+func knownField(name []byte) (field, bool) {
 	for f, known := range fieldNames {
 		if string(name) == known {
 			return field(f), true

@@ -47,6 +47,8 @@ func Normalize(payload []byte, cat Category, now time.Time) (Normalized, error) 
 type Normalizer struct {
 	id       []byte // id of the last payload
 	priority Priority
+	parsed   []byte // the last payload, before its missing fields were filled in
+	run      RunFields
 
 	data, text  []byte
 	own, fields []HeaderField
@@ -56,6 +58,7 @@ type Normalizer struct {
 func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byte, error) {
 	n.id = nil
 	n.priority = ""
+	n.run = RunFields{}
 	if len(payload) > MaxMessageBytes {
 		return nil, ErrTooLarge.Withf("status has %d bytes, at most %d are allowed: shorten it", len(payload), MaxMessageBytes)
 	}
@@ -87,6 +90,8 @@ func (n *Normalizer) Payload(payload []byte, cat Category, now time.Time) ([]byt
 	if statusErr != nil {
 		return nil, statusErr
 	}
+	n.parsed = payload
+	n.run = env.run
 	if inUTC == nil && env.value(payload, fieldCategory) != nil && env.value(payload, fieldTimestamp) != nil {
 		return payload, nil
 	}

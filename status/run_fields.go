@@ -23,27 +23,44 @@ func RunFieldsOf(data []byte) (f RunFields) {
 	if !mentionsRun(data) {
 		return f
 	}
-	forEachMember(data, func(name, value []byte) {
-		switch string(name) {
-		case "run":
-			f.ambiguous = f.ambiguous || f.run != nil
-			f.run = value
-		case "append":
-			f.part = value
-		case "text":
-			f.text = value
-		case "attempt":
-			f.attempt = value
-		case "replace":
-			f.replace = value
-		case "category":
-		default:
-			f.ambiguous = f.ambiguous || isName(name, "run") || isName(name, "category")
-		}
-	})
+	forEachMember(data, f.note)
+	return f.of(data)
+}
+
+// note records the next member of a status.
+func (f *RunFields) note(name, value []byte) {
+	switch string(name) {
+	case "run":
+		f.ambiguous = f.ambiguous || f.run != nil
+		f.run = value
+	case "append":
+		f.part = value
+	case "text":
+		f.text = value
+	case "attempt":
+		f.attempt = value
+	case "replace":
+		f.replace = value
+	case "category":
+	default:
+		f.ambiguous = f.ambiguous || isName(name, "run") || isName(name, "category")
+	}
+}
+
+// of completes the fields, after note has seen all members of data.
+func (f RunFields) of(data []byte) RunFields {
 	f.data = data
 	f.Run = runID(f.run)
 	return f
+}
+
+// RunFields returns the run fields of the status that was last passed to Payload, without parsing it
+// again. They are empty if it was invalid.
+func (n *Normalizer) RunFields() RunFields {
+	if n.run.run == nil && !n.run.ambiguous {
+		return RunFields{}
+	}
+	return n.run.of(n.parsed)
 }
 
 // Raw returns the JSON of the field "run", "append", "text", "attempt" or "replace". It is nil if

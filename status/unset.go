@@ -44,7 +44,8 @@ func canonical(payload []byte, env envelope) []byte {
 	s := scanner{data: payload, pos: env.body - 1}
 	_ = s.object(1, func(key, value span) *Error { // cannot fail: it was parsed before
 		raw := payload[value.start:value.end]
-		f, known := knownField(payload[key.start:key.end])
+		var buf nameBuffer
+		f, known := knownField(buf.decode(payload[key.start:key.end]))
 		if known && isUnset(f, raw) {
 			return nil
 		}
@@ -65,7 +66,7 @@ func canonical(payload []byte, env envelope) []byte {
 // asEmptyDelta returns the payload with "text":"" if it is a delta without text. Models send such
 // chunks with "", with null and without the field. A replacement must spell its text out.
 func asEmptyDelta(payload []byte, env envelope) ([]byte, bool) {
-	f := RunFieldsOf(payload)
+	f := env.run.of(payload)
 	text := env.fields[fieldText]
 	switch raw := string(env.value(payload, fieldText)); {
 	case f.Run == "" || f.Raw("append") == nil:

@@ -4,18 +4,19 @@ import (
 	"bytes"
 	"encoding/json"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/status"
 )
 
-// At most maxBursts calls of Store with more than smallBurst statuses may wait for the stream
+// At most maxBursts calls of StoreInOrder with more than smallBurst statuses may wait for the stream
 // at a time. JetStream drops messages when its input queue is full, which would leave a gap in
 // a burst.
 const (
@@ -25,17 +26,15 @@ const (
 
 var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
 
-// ackRouter passes JetStream's replies to publishers in this process. The reply to status i of
-// waiter n arrives on <prefix><n>.<i>, and for a batch as ingest.ItemReply describes.
+// ackRouter passes JetStream's replies to publishers in this process, and observes those on a detour.
 // It is safe for concurrent use.
 type ackRouter struct {
-	prefix string
-	subs   []*nats.Subscription
-	bursts chan struct{} // semaphore for waiters with more than smallBurst statuses
-	// redirected handles the replies to sampled statuses and markers, by the token after
-	// redirectPrefix.
-	redirectPrefix string
-	redirected     map[string]func(number uint64, reply []byte)
+	local   replysubject.Inbox // each waiter is a call
+	detours replysubject.Inbox
+	// observers get the replies to sampled statuses and markers.
+	observers map[replysubject.Kind]func(number uint64, reply []byte)
+	subs      []*nats.Subscription
+	bursts    chan struct{} // semaphore for waiters with more than smallBurst statuses
 
 	outMu sync.Mutex // guards out
 	out   *inproc.Writer
@@ -55,23 +54,23 @@ type waiter struct {
 
 func newAckRouter(nc *nats.Conn) *ackRouter {
 	return &ackRouter{
-		prefix:         nc.NewInbox() + ".",
-		redirectPrefix: nc.NewInbox() + ".",
-		bursts:         make(chan struct{}, maxBursts),
-		waiters:        map[uint64]*waiter{},
+		local:   replysubject.Inbox(nc.NewInbox()),
+		detours: replysubject.Inbox(nc.NewInbox()),
+		bursts:  make(chan struct{}, maxBursts),
+		waiters: map[uint64]*waiter{},
 	}
 }
 
 // start subscribes. The connection's read loop wakes the waiters itself, which saves a hand-off
 // per request. Relaying may block, so it has its own goroutine.
 func (a *ackRouter) start(nc *nats.Conn) error {
-	own, err := inproc.Subscribe(nc, a.prefix+">", "", inproc.Handler{Message: func(m *inproc.Msg) {
-		a.deliver(unsafeString(m.Subject), m.Data)
+	own, err := inproc.Subscribe(nc, a.local.All(), "", inproc.Handler{Message: func(m *inproc.Msg) {
+		a.deliver(borrow.String(m.Subject), m.Data)
 	}})
 	if err != nil {
 		return err
 	}
-	redirected, err := nc.Subscribe(a.redirectPrefix+">", func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
+	redirected, err := nc.Subscribe(a.detours.All(), func(m *nats.Msg) { a.deliver(m.Subject, m.Data) })
 	if err != nil {
 		_ = own.Unsubscribe()
 		return err
@@ -88,22 +87,15 @@ func (a *ackRouter) stop() {
 
 // register adds a waiter for n statuses, which the caller must pass to finish. It returns nil
 // if no burst slot becomes free before the timeout.
-func (a *ackRouter) register(n int, timeout <-chan time.Time) *waiter {
-	if n > smallBurst {
+func (a *ackRouter) register(n int, needsSlot bool, timeout <-chan time.Time) *waiter {
+	if needsSlot {
 		select {
 		case a.bursts <- struct{}{}:
 		case <-timeout:
 			return nil
 		}
 	}
-	w := a.registerBatch(n)
-	w.hasSlot = n > smallBurst
-	return w
-}
-
-// registerBatch needs no slot, because a lost status leaves no gap in a batch.
-func (a *ackRouter) registerBatch(n int) *waiter {
-	w := &waiter{outcomes: make([]ingest.Outcome, n), remaining: n, done: make(chan struct{})}
+	w := &waiter{outcomes: make([]ingest.Outcome, n), remaining: n, hasSlot: needsSlot, done: make(chan struct{})}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.lastID++
@@ -112,40 +104,17 @@ func (a *ackRouter) registerBatch(n int) *waiter {
 	return w
 }
 
-func (a *ackRouter) inbox(w *waiter) string { return a.prefix + strconv.FormatUint(w.id, 10) }
-
-// deliver records a reply. It reports whether the subject has one of this router's prefixes, and
+// deliver records a reply. It reports whether the subject is in one of this router's inboxes, and
 // retains neither argument.
 func (a *ackRouter) deliver(subject string, reply []byte) bool {
-	if rest, ok := strings.CutPrefix(subject, a.redirectPrefix); ok {
-		token, suffix, _ := strings.Cut(rest, ".")
-		if handle := a.redirected[token]; handle != nil {
-			a.relay(suffix, reply, handle)
-		}
+	if detour, ok := a.detours.ParseDetour(subject); ok {
+		a.relay(detour, reply)
 		return true
 	}
-	rest, ok := strings.CutPrefix(subject, a.prefix)
-	if !ok {
-		return false
-	}
-	first, second, _ := strings.Cut(rest, ".")
-	id, _ := strconv.ParseUint(first, 10, 64)
-	index, _, _ := strings.Cut(second, ".")
-	if index != ingest.RepliesToken {
-		a.record(id, index, reply)
-		return true
-	}
-	for index, reply := range ingest.Replies(reply) {
-		a.record(id, unsafeString(index), reply)
-	}
-	return true
+	return a.local.ReadReplies(subject, reply, a.record)
 }
 
-func (a *ackRouter) record(id uint64, index string, reply []byte) {
-	i, err := strconv.Atoi(index)
-	if err != nil || i < 0 {
-		return
-	}
+func (a *ackRouter) record(id uint64, i int, reply []byte) {
 	outcome := parseOutcome(reply)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -154,10 +123,13 @@ func (a *ackRouter) record(id uint64, index string, reply []byte) {
 	}
 }
 
-// relay passes a redirected reply to its publisher, however late it is, and then to handle. suffix
-// is a number, followed by the publisher's reply subject if there is one.
-func (a *ackRouter) relay(suffix string, reply []byte, handle func(uint64, []byte)) {
-	first, publisher, _ := strings.Cut(suffix, ".")
+// relay passes a reply to its publisher, however late it is, and then to its observer.
+func (a *ackRouter) relay(detour replysubject.Detour, reply []byte) {
+	observe := a.observers[detour.Kind]
+	if observe == nil {
+		return
+	}
+	publisher := detour.Publisher
 	if len(reply) == 0 { // no responders
 		reply = errUnacknowledged.Response()
 	}
@@ -170,9 +142,7 @@ func (a *ackRouter) relay(suffix string, reply []byte, handle func(uint64, []byt
 		}
 		a.outMu.Unlock()
 	}
-	if number, err := strconv.ParseUint(first, 10, 64); err == nil {
-		handle(number, reply)
-	}
+	observe(detour.Number, reply)
 }
 
 func (a *ackRouter) fail(w *waiter, i int, err *status.Error) {

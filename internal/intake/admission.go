@@ -2,11 +2,12 @@ package intake
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 )
 
 // waitingOverhead is about the memory that a waiting submission takes beyond its bytes.
@@ -15,7 +16,7 @@ const waitingOverhead = 192
 // admission is the part of the receiver that holds submissions back while the window is full. It is
 // guarded by receiver.mu.
 type admission struct {
-	backlog                   flow.Backlog[waitingSubmission]
+	backlog                   flow.Backlog[heldStatus]
 	waitingRequests           int // entries of the backlog with a reply subject
 	conversations, publishers flow.Meter
 
@@ -23,97 +24,74 @@ type admission struct {
 	drained chan struct{} // closed when serveBacklog has returned
 }
 
-// waitingSubmission is a compact copy of a rawSubmission.
-type waitingSubmission struct {
-	*target
-	bytes               []byte // reply, header and data
-	replyEnd, headerEnd int32
-	check               senderCheck
-	delay               delay
-}
-
-func (w *waitingSubmission) raw() rawSubmission {
-	return rawSubmission{
-		target: w.target,
-		reply:  w.bytes[:w.replyEnd],
-		header: w.bytes[w.replyEnd:w.headerEnd],
-		data:   w.bytes[w.headerEnd:],
-	}
-}
-
-// admit reports whether r may be dispatched now. Otherwise r has been added to the backlog,
+// admit reports whether p may be dispatched now. Otherwise p has been added to the backlog,
 // rejected or dropped.
-func (in *receiver) admit(r *rawSubmission) bool {
-	if in.stopping && r.canReply() {
-		in.service.reject(r, errStopping)
+func (in *receiver) admit(p *ingest.Published) bool {
+	if in.stopping && canReply(p) {
+		in.service.reject(p, errStopping)
 		return false
 	}
-	in.detectOutageLocked(r)
+	in.detectOutageLocked(p)
 	if in.outage.cause != nil {
-		return in.admitDuringOutageLocked(r)
+		return in.admitDuringOutageLocked(p)
 	}
 	if in.backlog.Len() == 0 && in.service.window.Open() {
 		return true
 	}
 	now := time.Now()
 	isLight := true
-	if r.isStatus() {
-		isLight = in.meter(r, now)
+	if isStatus(p.Target) {
+		isLight = in.meter(p, now)
 	}
-	if in.mayOvertake(r, isLight) {
+	if in.mayOvertake(p, isLight) {
 		return true
 	}
 	switch {
-	case in.hasSpace(r, isLight):
-		in.addToBacklog(r, isLight, now)
-	case r.canReply():
-		in.rejectOverload(r)
+	case in.hasSpace(p, isLight):
+		in.addToBacklog(p, isLight, now)
+	case canReply(p):
+		in.rejectOverload(p)
 	default:
-		in.drop(r)
+		in.dropLocked(p)
 	}
 	return false
 }
 
-// mayOvertake reports whether r may go ahead of the backlog of other conversations.
-func (in *receiver) mayOvertake(r *rawSubmission, isLight bool) bool {
-	if in.backlog.Has(string(r.conversation)) {
+// mayOvertake reports whether p may go ahead of the backlog of other conversations.
+func (in *receiver) mayOvertake(p *ingest.Published, isLight bool) bool {
+	if in.backlog.Has(string(p.Conversation)) {
 		return false
 	}
-	if !r.isStatus() {
+	if !isStatus(p.Target) {
 		return true
 	}
 	return isLight && in.service.window.OpenForLight()
 }
 
-// hasSpace reports whether the backlog can take r. A light submission gets more space, and so does
-// one whose publisher gets no reply and therefore cannot retry.
-func (in *receiver) hasSpace(r *rawSubmission, isLight bool) bool {
+// hasSpace reports whether the backlog can take p.
+func (in *receiver) hasSpace(p *ingest.Published, isLight bool) bool {
 	used := in.backlog.Bytes()
-	if !r.canReply() || isLight {
-		used /= 2
+	switch limits := in.service.limits; {
+	case isLight:
+		return used <= limits.light
+	case canReply(p):
+		return used <= limits.retryable
+	default:
+		return used <= limits.droppable
 	}
-	if isLight {
-		used -= used / 8
-	}
-	return used <= in.service.opts.MaxPendingBytes
 }
 
-func (in *receiver) addToBacklog(r *rawSubmission, isLight bool, now time.Time) {
-	waiting := waitingSubmission{
-		target:    r.target,
-		bytes:     slices.Concat(r.reply, r.header, r.data),
-		replyEnd:  int32(len(r.reply)),
-		headerEnd: int32(len(r.reply) + len(r.header)),
-	}
-	waiting.check = in.service.hold(waiting.raw())
-	waiting.delay = in.service.beginDelay(r.conversation, r.category, r.data)
-	in.backlog.Push(string(r.conversation), &flow.Entry[waitingSubmission]{
+func (in *receiver) addToBacklog(p *ingest.Published, isLight bool, now time.Time) {
+	waiting, _ := hold(p, nil)
+	waiting.check = in.service.newSenderCheck(waiting.published())
+	waiting.delay = in.service.beginDelay(p.Conversation, p.Category, p.Data)
+	in.backlog.Push(string(p.Conversation), &flow.Entry[heldStatus]{
 		Value:   waiting,
 		Bytes:   len(waiting.bytes) + waitingOverhead,
 		Arrived: now,
 		Light:   isLight,
 	})
-	if r.canReply() {
+	if canReply(p) {
 		in.waitingRequests++
 	}
 	if in.backlog.Len() == 1 {
@@ -123,33 +101,32 @@ func (in *receiver) addToBacklog(r *rawSubmission, isLight bool, now time.Time) 
 }
 
 // countRemovalLocked is called for each entry that leaves the backlog.
-func (in *receiver) countRemovalLocked(w *waitingSubmission) {
+func (in *receiver) countRemovalLocked(w *heldStatus) {
 	if w.replyEnd > 0 {
 		in.waitingRequests--
 	}
 }
 
-func (in *receiver) rejectOverload(r *rawSubmission) {
+func (in *receiver) rejectOverload(p *ingest.Published) {
 	s := in.service
-	s.reportRawLoss(r)
-	s.rejecter.add(r.target, r.reply, s.beginDelay(r.conversation, r.category, r.data))
+	s.reportLoss(p, errOverloaded)
+	s.rejecter.add(p.Target, p.Reply, s.beginDelay(p.Conversation, p.Category, p.Data))
 	s.overload.Report(1, 0, in.backlog.Longest)
 }
 
 // meter counts a status. It is light if its conversation or its publisher sends much less than others.
 // A NATS message does not name its sender, but the reply subjects of one client share a prefix.
-func (in *receiver) meter(r *rawSubmission, now time.Time) (isLight bool) {
-	inbox := r.reply[:bytes.LastIndexByte(r.reply, '.')+1]
-	lightPublisher := in.publishers.Add(unsafeString(inbox), r.cost(), now)
-	lightConversation := in.conversations.Add(string(r.conversation), r.cost(), now)
+func (in *receiver) meter(p *ingest.Published, now time.Time) (isLight bool) {
+	inbox := p.Reply[:bytes.LastIndexByte(p.Reply, '.')+1]
+	lightPublisher := in.publishers.Add(borrow.String(inbox), costOf(p), now)
+	lightConversation := in.conversations.Add(string(p.Conversation), costOf(p), now)
 	return lightConversation || lightPublisher
 }
 
-// backlogChanged lets statuses that might otherwise be lost go ahead of delivery. Only
-// those without a reply subject fill the backlog to 5/4 of the limit.
+// backlogChanged lets statuses that might otherwise be lost go ahead of delivery.
 func (in *receiver) backlogChanged() {
 	in.service.counts.waiting.Store(int64(in.backlog.Len()))
-	isNearlyFull := in.backlog.Bytes()/5 > in.service.opts.MaxPendingBytes/4
+	isNearlyFull := in.backlog.Bytes() > in.service.limits.nearlyFull
 	in.service.window.IgnoreDelivery(in.stopping || in.closed || isNearlyFull)
 }
 
@@ -187,12 +164,10 @@ func (in *receiver) releaseTurn() {
 	now := time.Now()
 	in.activeAt = now
 	delayed := false
-	in.backlog.Take(func(e *flow.Entry[waitingSubmission]) {
-		r := e.Value.raw()
-		r.check = e.Value.check
+	in.backlog.Take(func(e *flow.Entry[heldStatus]) {
 		delayed = delayed || now.Sub(e.Arrived) > flow.LongWait
 		in.countRemovalLocked(&e.Value)
-		in.enqueue(r)
+		in.enqueueLocked(e.Value.published(), e.Value.check)
 		e.Value.delay.end()
 	})
 	if delayed && now.Sub(in.outage.endedAt) > flow.LongWait {

@@ -30,9 +30,9 @@ func TestLargeLocalBurstWaitsForDelivery(t *testing.T) {
 	store := func(n int) (int, *status.Error) {
 		msgs := make([]*nats.Msg, n)
 		for i := range msgs {
-			msgs[i], _ = c.intake.Local().Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
+			msgs[i], _ = ingest.SinkOf(c.intake.Local()).Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
 		}
-		acks, refusal := c.intake.Local().Store(msgs)
+		acks, refusal := ingest.SinkOf(c.intake.Local()).Store(msgs)
 		return len(acks), refusal
 	}
 	if n, refusal := store(1); n != 1 {

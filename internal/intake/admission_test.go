@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -135,18 +136,20 @@ func TestLongReplySubjectsStoreNothingElse(t *testing.T) {
 
 // stalledRuns blocks every status until resume is closed, and counts the lost deltas.
 type stalledRuns struct {
-	intake.Runs
+	greedyRuns
 	resume chan struct{}
 	lost   atomic.Uint64
 }
 
-func (r *stalledRuns) Lost(status.ConversationID, status.Category, *nats.Msg, *status.Error) {
+func (r *stalledRuns) Lost(*ingest.Status, *status.Error) {
 	r.lost.Add(1)
 }
 
-func (r *stalledRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
-	<-r.resume
-	return true, nil
+func (r *stalledRuns) NewBatch(ingest.Order) ingest.RunBatch {
+	return submitFunc(func(*ingest.Status) ingest.Verdict {
+		<-r.resume
+		return ingest.Taken
+	})
 }
 
 func TestDroppedDeltasAreLoggedAndReportedToRuns(t *testing.T) {

@@ -1,8 +1,7 @@
 package intake
 
 import (
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,8 +22,6 @@ func (s *Service) beginDelay(c status.ConversationID, cat status.Category, paylo
 }
 
 // reportTurnedAway reports a message that gets a temporary error as a sign of life.
-func (s *Service) reportTurnedAway(m *nats.Msg) {
-	if c, cat, err := s.parse(m.Subject); err == nil {
-		s.beginDelay(c, cat, m.Data).end()
-	}
+func (s *Service) reportTurnedAway(p *ingest.Published) {
+	s.beginDelay(p.Conversation, p.Category, p.Data).end()
 }

@@ -30,7 +30,7 @@ func (s *Service) Discard(ctx context.Context, c status.ConversationID, exists f
 		return err
 	}
 	s.receiver.discardBacklog(c, arrivedBy)
-	w := s.workers[shard("submit."+s.node+"."+string(c)+".", len(s.workers))]
+	w := s.workerOf("submit." + s.node + "." + string(c) + ".")
 	if err := w.awaitQueue(ctx); err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (in *receiver) discardBacklog(c status.ConversationID, arrivedBy time.Time)
 	refusal := ingest.Deleted(c)
 	for _, e := range waiting {
 		e.Value.delay.end()
-		in.service.reject(new(e.Value.raw()), refusal)
+		in.service.reject(e.Value.published(), refusal)
 	}
 }
 

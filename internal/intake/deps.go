@@ -40,8 +40,8 @@ type Directory interface {
 	// Remembers reports whether Categories can answer from memory. It is called before Categories,
 	// so that a slow lookup does not delay other conversations.
 	Remembers(id status.ConversationID) bool
-	// KnowsCategory reports whether Categories would return the category from memory, which permits
-	// the fast path. It must not block.
+	// KnowsCategory reports whether Categories would return the category from memory, which saves
+	// the lookup. It must not block.
 	KnowsCategory(id status.ConversationID, cat status.Category) bool
 	// Generation tells apart the conversations that have had an id. It is empty for the first, and
 	// must not block.
@@ -52,19 +52,16 @@ type Directory interface {
 
 // Runs handles run requests, and the statuses that belong to runs.
 type Runs interface {
-	// Wants reports whether Submit could take, reject or delay a status with this normalized
-	// payload. It does not block, and keeps no reference to the payload.
+	// Wants reports whether a RunBatch could take, reject or delay a status. The payload may not be
+	// validated yet. Wants does not block, and keeps no reference to it.
 	Wants(c status.ConversationID, cat status.Category, payload []byte) bool
-	// Submit is called for every valid status. If it neither takes nor rejects the status, the
-	// status is stored as usual.
-	Submit(c status.ConversationID, cat status.Category, m *nats.Msg) (taken bool, refusal *status.Error)
-	// NewBatch returns the same as Submit, for statuses that can be sent on together.
-	NewBatch() ingest.RunBatch
+	// NewBatch returns a batch for the valid statuses that Wants has selected.
+	NewBatch(ingest.Order) ingest.RunBatch
 	// RequestMsg executes a service's status.RunRequest in the background.
 	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
-	// Lost takes a valid NATS status that may be a delta, as Submit would have got it, and the
-	// temporary error that kept it from being stored. It must not wait for storage.
-	Lost(c status.ConversationID, cat status.Category, m *nats.Msg, reason *status.Error)
+	// Lost takes a valid NATS status that may be a delta, and the temporary error that kept it from
+	// being stored. It must not wait for storage.
+	Lost(valid *ingest.Status, reason *status.Error)
 }
 
 // NoRuns disables runs: run requests and empty deltas are rejected, and no status is submitted.
@@ -72,7 +69,9 @@ var NoRuns Runs = noRuns{}
 
 type noRuns struct{ Runs }
 
-func (n noRuns) NewBatch() ingest.RunBatch { return Unbatched{n} }
+func (noRuns) Wants(status.ConversationID, status.Category, []byte) bool { return false }
+
+func (noRuns) NewBatch(ingest.Order) ingest.RunBatch { return nil }
 
 // Senders keeps a key from writing through messages that were still waiting when it was revoked.
 type Senders interface {

@@ -1,7 +1,6 @@
 package intake
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"log/slog"
@@ -12,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
@@ -44,8 +44,8 @@ type Entrance struct {
 }
 
 type keptStatus struct {
-	msg       inproc.Msg
-	arrivedAt time.Time
+	heldStatus // only its subject is set in its target
+	arrivedAt  time.Time
 }
 
 // OpenEntrance subscribes on nc, which needs the same permissions as for New. The caller flushes
@@ -89,7 +89,7 @@ func (e *Entrance) receiveEarly(m *inproc.Msg) bool {
 	if e.receiver.Load() != nil {
 		return false
 	}
-	isFull := e.keptBytes/2 > e.opts.MaxPendingBytes
+	isFull := e.keptBytes > newWaitLimits(e.opts.MaxPendingBytes).droppable
 	reason := e.opts.Refusal()
 	rejectsRequests := isFull || reason != ""
 	switch reply := string(m.Reply); {
@@ -105,13 +105,9 @@ func (e *Entrance) receiveEarly(m *inproc.Msg) bool {
 }
 
 func (e *Entrance) keepLocked(m *inproc.Msg) {
-	msg := inproc.Msg{
-		Subject: bytes.Clone(m.Subject),
-		Reply:   bytes.Clone(m.Reply),
-		Header:  bytes.Clone(m.Header),
-		Data:    bytes.Clone(m.Data),
-	}
-	e.kept = append(e.kept, keptStatus{msg: msg, arrivedAt: time.Now()})
+	target := &ingest.Target{Subject: string(m.Subject)}
+	held, _ := hold(&ingest.Published{Target: target, Reply: m.Reply, Header: m.Header, Data: m.Data}, nil)
+	e.kept = append(e.kept, keptStatus{heldStatus: held, arrivedAt: time.Now()})
 	e.keptBytes += len(m.Subject) + len(m.Reply) + len(m.Header) + len(m.Data) + waitingOverhead
 }
 
@@ -128,7 +124,8 @@ func (e *Entrance) handOver(in *receiver) {
 	defer e.mu.Unlock()
 	for i := range e.kept {
 		in.setKeptSince(e.kept[i].arrivedAt)
-		in.receive(&e.kept[i].msg)
+		p := e.kept[i].published()
+		in.receive(&inproc.Msg{Subject: []byte(p.Subject), Reply: p.Reply, Header: p.Header, Data: p.Data})
 		e.kept[i] = keptStatus{} // the receiver has its own copy
 	}
 	in.setKeptSince(time.Time{})

@@ -1,127 +1,137 @@
 package intake
 
 import (
-	"bytes"
 	"time"
-	"unsafe"
 
-	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/status"
 )
 
-// forwarder is the fast path: it validates and forwards ordinary statuses without allocating,
-// and blocks only on the connection. Invalid statuses, sampled statuses, statuses of runs and
-// statuses that need a directory lookup take the slow path through submit, which uses the same
-// validator. A forwarder is not safe for concurrent use.
+// forwarder sends valid statuses to the stream, directly or through their runs. It buffers them
+// until flush, and keeps their order. It is not safe for concurrent use.
 type forwarder struct {
 	service *Service
-	out     *inproc.Writer
+	// At most one of these holds unsent statuses.
+	out  *inproc.Writer
+	runs ingest.RunBatch // nil if the caller has ruled out that the runs want a status
 
-	normalizer status.Normalizer
-	fields     []status.HeaderField
-	header     natsproto.Header
+	valid          ingest.Status // the NATS status in progress
+	subject, reply []byte        // buffers
 }
 
-func newForwarder(s *Service) *forwarder {
-	return &forwarder{service: s, out: inproc.NewWriter(s.nc)}
+func newForwarder(s *Service, runs ingest.RunBatch) *forwarder {
+	return &forwarder{service: s, out: inproc.NewWriter(s.nc), runs: runs}
 }
 
-// tryForward reports whether it handled r, by rejecting it or by buffering it for the next
-// flush. If not, the caller must flush and then pass r to submit.
-func (f *forwarder) tryForward(r *rawSubmission) bool {
+// forward validates and stores a NATS status, or rejects it.
+func (f *forwarder) forward(p *ingest.Published, lookup lookupFunc) {
 	s := f.service
-	if r.needsSlowPath || !r.isStatus() || !s.deps.Directory.KnowsCategory(r.conversation, r.category) {
-		return false
+	refusal := s.checkSubjects(p)
+	if refusal == nil {
+		refusal = s.validate(&f.valid, p, lookup)
 	}
-	if s.hasRuns && looksLikeDelta(r.data) {
-		return false
+	if refusal == nil {
+		refusal = f.store(&f.valid)
 	}
-	data, valid := f.normalize(r)
-	if !valid || f.belongsToRun(r, data) {
-		r.needsSlowPath = true
-		return false
-	}
-	r.span = f.startSpan()
-	if r.span != nil {
-		r.needsSlowPath = true
-		return false
-	}
-	refusal := s.markers.send(r.ingest, unsafeString(r.reply), len(f.header)+len(data), false, func(reply string) *status.Error {
-		return s.send(r.ingest, reply, func(reply string) error { return f.out.Publish(r.ingest, reply, f.header, data) })
-	})
 	if refusal != nil {
-		s.reject(r, refusal)
+		s.reject(p, refusal)
 	}
-	return true
 }
 
-// belongsToRun reports whether Deps.Runs wants a normalized status, or it is invalid without runs.
-func (f *forwarder) belongsToRun(r *rawSubmission, data []byte) bool {
-	if !f.service.hasRuns {
-		return isEmptyDelta(data)
+// store sends a status from any transport on its way. It may redirect the status's reply subject.
+func (f *forwarder) store(valid *ingest.Status) *status.Error {
+	s := f.service
+	isForRuns := f.runs != nil && s.deps.Runs.Wants(valid.Conversation, valid.Category, valid.Data)
+	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
+	mayRedirect := !isForRuns || len(valid.Reply) > 0
+	marker := s.markers.count(f, valid, mayRedirect)
+	sp := s.beginStoreSpan(valid, mayRedirect)
+	verdict := ingest.Ordinary
+	if isForRuns {
+		verdict = f.submit(valid)
 	}
-	return f.service.deps.Runs.Wants(r.conversation, r.category, data)
+	refusal := verdict.Refusal()
+	if verdict == ingest.Ordinary {
+		refusal = f.send(valid)
+	}
+	if sp != nil {
+		s.noteSent(sp, refusal)
+	}
+	if refusal != nil && marker != 0 {
+		s.markers.confirm(marker)
+	}
+	return refusal
 }
 
-// normalize returns the payload to store. It leaves the publisher's headers in f.fields and the
-// headers to store in f.header.
-func (f *forwarder) normalize(r *rawSubmission) (data []byte, valid bool) {
-	published, ok := natsproto.ParseHeader(r.header)
-	if !ok {
-		return nil, false
+// submit offers a status to the runs.
+func (f *forwarder) submit(valid *ingest.Status) ingest.Verdict {
+	f.flushDirect()
+	verdict := f.runs.Submit(valid)
+	if verdict != ingest.Taken {
+		return verdict
 	}
-	if r.canReply() && !isAllowedReplySubject(unsafeString(r.reply)) {
-		return nil, false
+	if len(valid.Reply) > 0 {
+		f.service.recent.record(sendRecord{reply: borrow.String(valid.Reply), sentAt: time.Now()})
 	}
-	f.fields = f.fields[:0]
-	f.header = f.header[:0]
-	for name, value := range published.All() {
-		if len(f.fields) > status.MaxHeaders {
-			return nil, false
-		}
-		f.fields = append(f.fields, status.HeaderField{Name: name, Value: value})
-	}
-	data, err := f.normalizer.Payload(r.data, r.category, time.Now())
-	if err != nil {
-		return nil, false
-	}
-	stored, err := f.normalizer.Header(f.fields, r.conversation, f.service.idScope(r.conversation, r.category))
-	for _, field := range stored {
-		f.header = natsproto.AppendField(f.header, field.Name, bytes.Trim(field.Value, " \t")) // as nats.go does
-	}
-	return data, err == nil
+	f.service.counts.forwarded.Add(1)
+	return verdict
 }
 
-// startSpan starts the validation span of the status that was normalized last. It returns nil if the
-// status is not sampled.
-func (f *forwarder) startSpan() span.Span {
-	if f.service.opts.Tracer == nil {
+// send buffers a status for the stream, which replies to the publisher. If that is in another
+// account, the reply is relayed.
+func (f *forwarder) send(valid *ingest.Status) *status.Error {
+	s := f.service
+	reply := borrow.String(valid.Reply)
+	relayed := replysubject.IsImported(reply)
+	if reply != "" {
+		s.recent.record(sendRecord{reply, relayed, time.Now()})
+	}
+	// Check after recording the send, so that StreamFailed notifies every publisher that passes
+	// this check.
+	if err := s.opts.Storable(); err != nil {
+		return unavailable(err.Error())
+	}
+	if relayed {
+		s.relay.acquire()
+		reply = s.relay.inbox.Imported(reply)
+	}
+	s.counts.forwarded.Add(1) // count before the acknowledgement can arrive
+	err := f.publish(valid, reply, valid.Header, valid.Data)
+	if err == nil {
 		return nil
 	}
-	var parent span.Parent
-	for _, field := range f.fields {
-		switch {
-		case bytes.EqualFold(field.Name, []byte("traceparent")):
-			if parent.Traceparent == "" {
-				parent.Traceparent = unsafeString(field.Value)
-			}
-		case !bytes.EqualFold(field.Name, []byte("tracestate")):
-		case parent.Tracestate == "":
-			parent.Tracestate = unsafeString(field.Value)
-		default:
-			parent.Tracestate += "," + string(field.Value)
-		}
+	s.counts.forwarded.Add(^uint64(0)) // subtracts 1
+	if relayed {
+		s.relay.release()
 	}
-	return f.service.opts.Tracer.Validate(parent)
+	s.opts.Logger.Warn("failed to forward status to the stream", "subject", string(f.subject), "error", err)
+	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")
+}
+
+// publish buffers a message for the subject of a status.
+func (f *forwarder) publish(of *ingest.Status, reply string, header natsproto.Header, data []byte) error {
+	f.flushRuns()
+	f.subject = ingest.AppendSubject(f.subject[:0], of.Conversation, of.Category)
+	return f.out.Publish(borrow.String(f.subject), reply, header, data)
 }
 
 func (f *forwarder) flush() {
+	f.flushRuns()
+	f.flushDirect()
+}
+
+func (f *forwarder) flushRuns() {
+	if f.runs != nil {
+		f.runs.Flush()
+	}
+}
+
+func (f *forwarder) flushDirect() {
 	if err := f.out.Flush(); err != nil { // the publishers get no acknowledgement and retry
 		f.service.opts.Logger.Warn("failed to forward statuses to the stream", "error", err)
 	}
 }
-
-// unsafeString converts b to a string without copying. The result must not be retained.
-func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

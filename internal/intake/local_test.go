@@ -27,7 +27,7 @@ func TestLocalStoreStopsAtFirstFailure(t *testing.T) {
 		}
 		return nil
 	}})
-	sink := h.intake.Local()
+	sink := ingest.SinkOf(h.intake.Local())
 	var burst []*nats.Msg
 	for range 5 {
 		m, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: "deploy", Payload: []byte(`{"text":"a"}`)})
@@ -65,7 +65,7 @@ func (d *fakeDirectory) FindCategory(_ context.Context, id status.ConversationID
 func TestAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	nc, sink := h.service(t), h.intake.Local()
+	nc, sink := h.service(t), ingest.SinkOf(h.intake.Local())
 	replies, err := nc.SubscribeSync(nc.NewInbox())
 	testkit.Must(t, err)
 	for _, cat := range []string{"never", "engine", "late", "never", "engine"} {
@@ -102,7 +102,7 @@ func TestStreamFailedNotifiesLocalPublishers(t *testing.T) {
 		h.intake.StreamFailed(time.Time{})
 		return nil
 	}})
-	acks, refusal := h.intake.Local().Store([]*nats.Msg{{Subject: status.IngestSubject("c1", "tool"), Data: []byte(`{"text":"a"}`)}})
+	acks, refusal := ingest.SinkOf(h.intake.Local()).Store([]*nats.Msg{{Subject: status.IngestSubject("c1", "tool"), Data: []byte(`{"text":"a"}`)}})
 	if len(acks) != 0 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
 		t.Fatalf("got %v, %v", acks, refusal)
 	}

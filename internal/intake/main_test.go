@@ -77,6 +77,18 @@ func (s fakeSenders) HoldFrom(status.ConversationID, status.Category, ingest.Ori
 
 func (fakeSenders) AwaitRevocation(context.Context, *status.Error) bool { return false }
 
+// submitFunc is a batch of fake runs, which sends nothing.
+type submitFunc func(*ingest.Status) ingest.Verdict
+
+func (submit submitFunc) Submit(valid *ingest.Status) ingest.Verdict { return submit(valid) }
+
+func (submitFunc) Flush() {}
+
+// greedyRuns wants every status.
+type greedyRuns struct{ intake.Runs }
+
+func (greedyRuns) Wants(status.ConversationID, status.Category, []byte) bool { return true }
+
 type ignoredDelays struct{}
 
 func (ignoredDelays) Hold(status.ConversationID, status.Category, []byte) func() { return nil }

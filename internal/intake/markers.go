@@ -2,7 +2,6 @@ package intake
 
 import (
 	"context"
-	"strconv"
 	"sync"
 	"time"
 
@@ -10,16 +9,13 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/status"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 )
 
-const (
-	// markerToken starts the reply subject of a marker: <ackRouter.redirectPrefix>marker.<number>,
-	// followed by the publisher's reply subject if there is one.
-	markerToken = "marker"
-	// maxMarkedReply keeps that subject within what the owner of the runs can relay.
-	maxMarkedReply = 160
-)
+// maxMarkedReply keeps a marker's reply subject within what the owner of the runs can relay.
+const maxMarkedReply = 160
 
 // markers reports the stream's progress to the window. JetStream replies directly to publishers,
 // so the reply to about every 64th status is redirected through here. It is safe for concurrent
@@ -31,35 +27,30 @@ type markers struct {
 	pending map[int64]time.Time // markers with a reply that a publisher waits for
 }
 
-// send counts a status against the window, and calls publish with the reply subject to use. If
-// keepReply is true, that is always the publisher's.
-func (m *markers) send(subject, reply string, bytes int, keepReply bool, publish func(reply string) *status.Error) *status.Error {
-	marker := m.service.window.Sent(flow.Cost(bytes))
+// count counts a status against the window. If a marker is due, it redirects the status's reply
+// and returns the marker, or sends a probe before the status. Otherwise it returns 0.
+func (m *markers) count(f *forwarder, valid *ingest.Status, mayRedirect bool) int64 {
+	marker := m.service.window.Sent(flow.Cost(len(valid.Header) + len(valid.Data)))
 	if marker == 0 {
-		return publish(reply)
+		return 0
 	}
-	inbox := m.service.acks.redirectPrefix + markerToken + "." + strconv.FormatInt(marker, 10)
+	detours := m.service.acks.detours
+	detour := replysubject.Detour{Kind: replysubject.Marker, Number: uint64(marker)}
 	switch {
-	case keepReply || len(reply) > maxMarkedReply:
-		m.probe(subject, inbox)
-		return publish(reply)
-	case reply != "":
-		inbox += "." + reply
+	case !mayRedirect || len(valid.Reply) > maxMarkedReply:
+		_ = f.publish(valid, detours.Detour(detour), probeHeader, nil) // if this fails, the window times out
+		return 0
+	case len(valid.Reply) > 0:
+		detour.Publisher = string(valid.Reply)
 		m.expect(marker)
 	}
-	refusal := publish(inbox)
-	if refusal != nil {
-		m.confirm(marker)
-	}
-	return refusal
+	valid.Reply = []byte(detours.Detour(detour))
+	return marker
 }
 
-// probe sends a message that the stream rejects when its turn comes. Unlike an acknowledgement,
+// probeHeader makes the stream reject a message when its turn comes. Unlike an acknowledgement,
 // the reply does not wait for replication.
-func (m *markers) probe(subject, inbox string) {
-	header := nats.Header{nats.ExpectedStreamHdr: {"none"}}
-	_ = m.service.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: inbox, Header: header}) // the window times out
-}
+var probeHeader = natsproto.AppendField(nil, nats.ExpectedStreamHdr, "none")
 
 func (m *markers) expect(marker int64) {
 	m.mu.Lock()

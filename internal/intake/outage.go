@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,10 +37,10 @@ func unavailable(reason string) *status.Error {
 	return status.ErrUnavailable.Withf("%s: publish again with the same id", reason)
 }
 
-// detectOutageLocked pauses the backlog if r would be lost.
-func (in *receiver) detectOutageLocked(r *rawSubmission) {
+// detectOutageLocked pauses the backlog if p would be lost.
+func (in *receiver) detectOutageLocked(p *ingest.Published) {
 	switch {
-	case r.canReply() || in.outage.cause != nil:
+	case canReply(p) || in.outage.cause != nil:
 	case !in.outage.keptSince.IsZero():
 		in.setOutageLocked(errCheckingDeletions)
 	case !in.outage.checked:
@@ -94,18 +95,18 @@ func (in *receiver) setOutageLocked(cause error) {
 
 // admitDuringOutageLocked is admit for a paused backlog. A request must not overtake the statuses of
 // its conversation, and waits behind them only for ErrRecovering.
-func (in *receiver) admitDuringOutageLocked(r *rawSubmission) bool {
+func (in *receiver) admitDuringOutageLocked(p *ingest.Published) bool {
 	endsSoon := errors.Is(in.outage.cause, ErrRecovering)
-	mayWait := endsSoon || !r.canReply()
+	mayWait := endsSoon || !canReply(p)
 	switch {
-	case r.canReply() && !in.backlog.Has(string(r.conversation)):
+	case canReply(p) && !in.backlog.Has(string(p.Conversation)):
 		return true
-	case mayWait && in.hasSpace(r, false):
-		in.addToBacklog(r, false, cmp.Or(in.outage.keptSince, time.Now()))
-	case r.canReply():
-		in.service.reject(r, unavailable(in.outage.cause.Error()))
+	case mayWait && in.hasSpace(p, false):
+		in.addToBacklog(p, false, cmp.Or(in.outage.keptSince, time.Now()))
+	case canReply(p):
+		in.service.reject(p, unavailable(in.outage.cause.Error()))
 	default:
-		in.drop(r)
+		in.dropLocked(p)
 	}
 	return false
 }

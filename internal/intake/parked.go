@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -40,10 +41,9 @@ type parkedStatuses struct {
 
 // parkedSubmission is a submission that waits for a directory lookup.
 type parkedSubmission struct {
-	submission
+	heldStatus
 	parkedAt  time.Time
-	discarded bool // its conversation was deleted
-	delay     delay
+	discarded bool            // its conversation was deleted
 	waiters   []chan struct{} // closed when it is forwarded or rejected
 }
 
@@ -73,35 +73,27 @@ func newParkedStatuses() *parkedStatuses {
 	}
 }
 
-// processOrPark processes a submission, or adds it to its conversation's queue if it has to
-// wait for a directory lookup.
-func (s *Service) processOrPark(p *parkedStatuses, r *rawSubmission) {
-	m := r.copy()
-	id, cat, err := s.parse(m.Subject)
-	waiting, isWaiting := p.queues[id]
-	mustWait := err == nil && (isWaiting || s.needsLookup(id, cat))
-	if !mustWait {
-		if cat == status.RunRequests && !s.opts.HoldPerWait {
-			m.check = s.holdAgain(*r)
-		}
-		s.process(m, s.deps.Directory.Categories)
+// park adds a submission to its conversation's queue, where it waits for a directory lookup.
+func (w *worker) park(held *heldStatus) {
+	s := w.service
+	p := held.published()
+	waiting, isWaiting := w.parked.queues[p.Conversation]
+	if !s.canPark(w.parked, sizeOf(p), isWaiting) {
+		s.reject(p, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
 		return
 	}
-	if !s.canPark(p, m.size, isWaiting) {
-		s.rejectMsg(m.Msg, status.ErrOverloaded.Withf("too many statuses are waiting for a directory lookup: publish again with the same id"))
-		return
-	}
-	m.check = s.holdAgain(*r)
-	p.queues[id] = append(waiting, parkedSubmission{submission: m, parkedAt: time.Now(), delay: s.beginDelay(id, cat, m.Data)})
-	p.count++
-	p.bytes += m.size
+	parked := parkedSubmission{heldStatus: s.keep(held), parkedAt: time.Now()}
+	parked.delay = s.beginDelay(p.Conversation, p.Category, p.Data)
+	w.parked.queues[p.Conversation] = append(waiting, parked)
+	w.parked.count++
+	w.parked.bytes += sizeOf(p)
 	if !isWaiting {
-		s.startLookup(p, id, 0)
+		s.startLookup(w.parked, p.Conversation, 0)
 	}
 }
 
-func (s *Service) needsLookup(id status.ConversationID, cat status.Category) bool {
-	return !s.deps.Directory.Remembers(id) || s.mayFindCategory(id, cat)
+func (s *Service) needsLookup(t *ingest.Target) bool {
+	return !s.deps.Directory.Remembers(t.Conversation) || s.mayFindCategory(t.Conversation, t.Category)
 }
 
 // canPark reports whether the limits allow one more submission. hasQueue says that its conversation
@@ -124,8 +116,8 @@ func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID, after
 	waiting := p.queues[id]
 	var wanted []status.Category
 	for _, m := range waiting {
-		if _, cat, _ := s.parse(m.Subject); s.mayFindCategory(id, cat) {
-			wanted = append(wanted, cat)
+		if s.mayFindCategory(id, m.Category) {
+			wanted = append(wanted, m.Category)
 		}
 	}
 	numCovered := len(waiting)
@@ -142,11 +134,14 @@ func (s *Service) startLookup(p *parkedStatuses, id status.ConversationID, after
 // finishLookup processes a conversation's queue. A status that was queued during the lookup may
 // use a category that is newer than the result. In that case it and the statuses behind it wait
 // for another lookup.
-func (s *Service) finishLookup(p *parkedStatuses, result lookupResult) {
+func (w *worker) finishLookup(result lookupResult) {
+	defer w.forwarder.flush()
+	s := w.service
+	p := w.parked
 	waiting := p.queues[result.id]
 	var kept []parkedSubmission
 	for i, m := range waiting {
-		if _, cat, _ := s.parse(m.Subject); i >= result.numCovered && result.lacks(cat) {
+		if i >= result.numCovered && result.lacks(m.Category) {
 			p.queues[result.id] = slices.Clone(waiting[i:])
 			s.startLookup(p, result.id, 0)
 			return
@@ -154,7 +149,7 @@ func (s *Service) finishLookup(p *parkedStatuses, result lookupResult) {
 		if result.failed() && s.waitsForDirectory(m) {
 			kept = append(kept, m)
 		} else {
-			s.unpark(p, m, result)
+			w.unpark(m, result)
 		}
 	}
 	if len(kept) == 0 {
@@ -167,24 +162,32 @@ func (s *Service) finishLookup(p *parkedStatuses, result lookupResult) {
 
 // waitsForDirectory reports whether a submission stays parked after a failed lookup.
 func (s *Service) waitsForDirectory(m parkedSubmission) bool {
-	if m.Reply != "" || m.discarded || s.tasks.Closed() {
+	if canReply(m.published()) || m.discarded || s.tasks.Closed() {
 		return false
 	}
 	return time.Since(m.parkedAt) < s.opts.DirectoryWait
 }
 
 // unpark forwards or rejects a parked submission.
-func (s *Service) unpark(p *parkedStatuses, m parkedSubmission, result lookupResult) {
-	p.count--
-	p.bytes -= m.size
-	if refusal := m.check.refusal(); refusal != nil {
-		s.rejectHeld(m.Msg, refusal)
-	} else {
-		s.process(m.submission, func(context.Context, status.ConversationID) ([]status.Category, error) {
-			return result.categories, result.err
-		})
+func (w *worker) unpark(m parkedSubmission, result lookupResult) {
+	p := m.published()
+	w.parked.count--
+	w.parked.bytes -= sizeOf(p)
+	lookup := func(context.Context, status.ConversationID) ([]status.Category, error) {
+		return result.categories, result.err
+	}
+	switch refusal := m.check.refusal(); {
+	case refusal != nil:
+		w.service.rejectHeld(p, refusal)
+	case isRunRequest(p.Target):
+		w.requestRun(m.heldStatus, lookup)
+	default:
+		w.forwarder.forward(p, lookup)
 	}
 	m.delay.end()
+	if m.waiters != nil {
+		w.forwarder.flush()
+	}
 	for _, done := range m.waiters {
 		close(done)
 	}

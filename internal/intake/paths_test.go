@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -26,8 +27,8 @@ func (slowPathRuns) Wants(_ status.ConversationID, _ status.Category, payload []
 	return bytes.Contains(payload, []byte("detour"))
 }
 
-func (slowPathRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
-	return false, nil
+func (slowPathRuns) NewBatch(ingest.Order) ingest.RunBatch {
+	return submitFunc(func(*ingest.Status) ingest.Verdict { return ingest.Ordinary })
 }
 
 // slowPathDirectory never permits the fast path.

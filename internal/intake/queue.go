@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 )
 
 // chunkBytes is the capacity of a chunk, unless one submission needs more.
@@ -12,20 +13,13 @@ const chunkBytes = 32 << 10
 
 // chunk holds consecutive submissions and their bytes.
 type chunk struct {
-	items []rawSubmission
+	items []heldStatus
 	bytes []byte
 	next  *chunk
 	began time.Time // when the first submission was added
 }
 
 var chunks = sync.Pool{New: func() any { return &chunk{bytes: make([]byte, 0, chunkBytes)} }}
-
-// appendBytes copies b into the chunk and returns the copy.
-func (c *chunk) appendBytes(b []byte) []byte {
-	start := len(c.bytes)
-	c.bytes = append(c.bytes, b...)
-	return c.bytes[start:len(c.bytes):len(c.bytes)]
-}
 
 // recycle returns the chunk to the pool. Its submissions must not be used afterwards.
 func (c *chunk) recycle() {
@@ -50,19 +44,20 @@ type queue struct {
 
 func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
 
-// push adds a copy of r.
-func (q *queue) push(r rawSubmission) {
-	need := len(r.reply) + len(r.header) + len(r.data)
+// push adds a copy of p.
+func (q *queue) push(p *ingest.Published, check senderCheck, d delay) {
+	need := bytesOf(p)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.last == nil || cap(q.last.bytes)-len(q.last.bytes) < need {
 		q.growLocked(need)
 	}
 	c := q.last
-	r.reply = c.appendBytes(r.reply)
-	r.header = c.appendBytes(r.header)
-	r.data = c.appendBytes(r.data)
-	c.items = append(c.items, r)
+	var held heldStatus
+	held, c.bytes = hold(p, c.bytes)
+	held.check = check
+	held.delay = d
+	c.items = append(c.items, held)
 }
 
 func (q *queue) growLocked(need int) {

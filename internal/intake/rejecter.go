@@ -4,7 +4,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
@@ -28,15 +30,15 @@ type rejecter struct {
 }
 
 // add queues the reply errOverloaded. If too many are queued, the publisher times out instead.
-func (j *rejecter) add(t *target, reply []byte, d delay) {
+func (j *rejecter) add(t *ingest.Target, reply []byte, d delay) {
 	if j.pendingBytes.Load() > maxRejectionBytes {
 		j.service.counts.dropped.Add(1)
 		d.end()
 		return
 	}
-	r := rawSubmission{target: t, reply: reply, delay: d}
-	j.pendingBytes.Add(int64(r.size()))
-	j.queue.push(r)
+	p := &ingest.Published{Target: t, Reply: reply}
+	j.pendingBytes.Add(int64(sizeOf(p)))
+	j.queue.push(p, nil, d)
 }
 
 // run sends replies until the queue is closed.
@@ -52,15 +54,15 @@ func (j *rejecter) run() {
 		}
 		pause.For(j.service.tasks.Closing(), time.Until(c.began.Add(rejectionDelay)))
 		for i := range c.items {
-			r := &c.items[i]
-			r.delay.end()
-			j.pendingBytes.Add(-int64(r.size()))
-			if reply := unsafeString(r.reply); isAllowedReplySubject(reply) {
+			c.items[i].delay.end()
+			p := c.items[i].published()
+			j.pendingBytes.Add(-int64(sizeOf(p)))
+			if reply := borrow.String(p.Reply); isAllowedReplySubject(reply) {
 				j.service.counts.countRejection(errOverloaded)
-				j.service.reportOverload(r)
+				j.service.reportOverload(p)
 				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out
 			} else {
-				j.service.reject(r, errOverloaded)
+				j.service.reject(p, errOverloaded)
 			}
 		}
 		_ = out.Flush()

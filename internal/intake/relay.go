@@ -2,31 +2,24 @@ package intake
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/status"
 )
-
-// importReplyPrefix is the prefix of the reply subjects of messages that arrive through a
-// service import from another account. A client may publish to such a subject, but may not use
-// it as its own reply subject (nats-server 2.15.2).
-const importReplyPrefix = status.ReplyImport + "."
-
-func fromOtherAccount(reply string) bool { return strings.HasPrefix(reply, importReplyPrefix) }
 
 // maxRelayWait is how long Stop waits for acknowledgements that still have to be relayed.
 const maxRelayWait = 5 * time.Second
 
 // relay forwards JetStream's replies to publishers in other accounts. It needs no lookup table,
-// because each reply arrives on prefix + the publisher's reply subject.
+// because the subject of each reply contains the publisher's.
 type relay struct {
-	nc     *nats.Conn
-	prefix string
-	sub    *nats.Subscription
+	nc    *nats.Conn
+	inbox replysubject.Inbox
+	sub   *nats.Subscription
 
 	mu          sync.Mutex // guards the fields below
 	outstanding int
@@ -34,11 +27,11 @@ type relay struct {
 }
 
 func newRelay(nc *nats.Conn) *relay {
-	return &relay{nc: nc, prefix: nc.NewInbox() + "."}
+	return &relay{nc: nc, inbox: replysubject.Inbox(nc.NewInbox())}
 }
 
 func (r *relay) start() (err error) {
-	r.sub, err = r.nc.Subscribe(r.prefix+">", r.forwardReply)
+	r.sub, err = r.nc.Subscribe(r.inbox.All(), r.forwardReply)
 	return err
 }
 
@@ -47,9 +40,6 @@ func (r *relay) stop() {
 		_ = r.sub.Unsubscribe()
 	}
 }
-
-// inbox returns the subject to which JetStream should send the reply for a publisher.
-func (r *relay) inbox(reply string) string { return r.prefix + reply }
 
 // acquire counts one outstanding reply, until release.
 func (r *relay) acquire() {
@@ -76,7 +66,7 @@ func (r *relay) forwardReply(m *nats.Msg) {
 	if m.Header.Get("Status") == "503" {
 		data = status.ErrUnavailable.Withf("the stream is not responding: publish again with the same id").Response()
 	}
-	_ = r.nc.Publish(strings.TrimPrefix(m.Subject, r.prefix), data)
+	_ = r.nc.Publish(r.inbox.ParseImported(m.Subject), data)
 }
 
 // waitIdle waits until no replies are outstanding.

@@ -1,10 +1,6 @@
 package intake
 
 import (
-	"bytes"
-
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -20,40 +16,49 @@ func (c senderCheck) refusal() *status.Error {
 	return c()
 }
 
-// hold returns the check for a submission that begins to wait. It keeps r.header.
-func (s *Service) hold(r rawSubmission) senderCheck {
-	origin := ingest.Origin{Known: s.deps.SubjectsShowAccount, Limited: r.limited}
-	if r.limited {
-		origin.Header = r.header
+// newSenderCheck returns the check for a submission that begins to wait. It keeps p.Header.
+func (s *Service) newSenderCheck(p *ingest.Published) senderCheck {
+	origin := ingest.Origin{Known: s.deps.SubjectsShowAccount, Limited: spellsConversation(p.Target)}
+	if origin.Limited {
+		origin.Header = p.Header
 	}
-	return s.deps.Senders.HoldFrom(r.conversation, r.category, origin)
+	return s.deps.Senders.HoldFrom(p.Conversation, p.Category, origin)
 }
 
-// holdAgain is like hold, for a submission in a worker's buffer.
-func (s *Service) holdAgain(r rawSubmission) senderCheck {
-	if r.check != nil && !s.opts.HoldPerWait {
-		return r.check
+// keep copies a submission out of a worker's queue, for another wait.
+func (s *Service) keep(held *heldStatus) heldStatus {
+	kept := held.clone()
+	if kept.check == nil || s.opts.HoldPerWait {
+		kept.check = s.newSenderCheck(kept.published())
 	}
-	r.header = bytes.Clone(r.header)
-	return s.hold(r)
+	return kept
+}
+
+// keepRunRequest is keep for a request that is executed at once. For Options.HoldPerWait, that is no wait.
+func (s *Service) keepRunRequest(held *heldStatus) heldStatus {
+	if !s.opts.HoldPerWait {
+		return s.keep(held)
+	}
+	kept := held.clone()
+	kept.check = nil
+	return kept
 }
 
 // rejectHeld rejects a message that has failed its senderCheck. Its publisher may have sent more
 // without waiting for the reply, as under overload, so a delta is lost even if it has no id.
-func (s *Service) rejectHeld(m *nats.Msg, refusal *status.Error) {
-	s.reportLoss(m, errOverloaded)
-	s.rejectMsg(m, refusal)
+func (s *Service) rejectHeld(p *ingest.Published, refusal *status.Error) {
+	s.reportLoss(p, errOverloaded)
+	s.reject(p, refusal)
 }
 
 // discard is rejectHeld for the backlog, whose losses are logged together.
-func (s *Service) discard(r *rawSubmission, refusal *status.Error) {
-	m := r.copy().Msg
-	s.overload.Discarded(m.Reply != "", string(r.conversation), refusal.Description)
-	if m.Reply != "" {
-		s.rejectHeld(m, refusal)
+func (s *Service) discard(p *ingest.Published, refusal *status.Error) {
+	s.overload.Discarded(canReply(p), string(p.Conversation), refusal.Description)
+	if canReply(p) {
+		s.rejectHeld(p, refusal)
 		return
 	}
 	s.counts.dropped.Add(1)
-	s.reportRejection(m, refusal)
-	s.reportLoss(m, refusal)
+	s.reportRejection(p, refusal)
+	s.reportLoss(p, refusal)
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
-	"github.com/statuswire/statuswire/status"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 )
 
 // Service validates and stores the statuses that services publish. It cannot be restarted
@@ -26,6 +26,7 @@ type Service struct {
 	node   string
 	deps   Deps
 	opts   Options
+	limits waitLimits
 	counts *counters
 	relay  *relay
 	acks   *ackRouter
@@ -47,7 +48,8 @@ type Service struct {
 	pendingBytes atomic.Int64    // bytes in the workers' queues
 	tasks        lifecycle.Group // the workers; its context bounds directory lookups
 
-	runRequests sync.Map // the *nats.Msg that wait for a reply from Deps.Runs, as keys
+	forwarders  sync.Pool // for the transports in this process
+	runRequests sync.Map  // the *nats.Msg that wait for a reply from Deps.Runs, as keys
 
 	done chan struct{} // closed when Stop has finished
 
@@ -69,6 +71,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		deps:        deps,
 		opts:        opts,
 		hasRuns:     deps.Runs != NoRuns,
+		limits:      newWaitLimits(opts.MaxPendingBytes),
 		counts:      newCounters(),
 		relay:       newRelay(nc),
 		acks:        newAckRouter(nc),
@@ -81,15 +84,16 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 	}
 	s.markers = &markers{service: s, pending: map[int64]time.Time{}}
 	s.rejecter = &rejecter{service: s, queue: newQueue()}
-	s.acks.redirected = map[string]func(uint64, []byte){
-		tracedToken: func(number uint64, reply []byte) { s.endStoreSpan(number, parseOutcome(reply)) },
-		markerToken: func(marker uint64, _ []byte) { s.markers.confirm(int64(marker)) },
+	s.acks.observers = map[replysubject.Kind]func(uint64, []byte){
+		replysubject.Traced: func(number uint64, reply []byte) { s.endStoreSpan(number, parseOutcome(reply)) },
+		replysubject.Marker: func(marker uint64, _ []byte) { s.markers.confirm(int64(marker)) },
 	}
 	s.acks.out = inproc.NewWriter(nc)
 	s.receiver.wake = make(chan struct{}, 1)
 	s.receiver.drained = make(chan struct{})
 	s.receiver.service = s
-	s.receiver.forwarder = newForwarder(s)
+	s.receiver.forwarder = newForwarder(s, nil)
+	s.forwarders.New = func() any { return newForwarder(s, nil) }
 	for i := range s.workers {
 		s.workers[i] = newWorker(s)
 	}
@@ -209,12 +213,3 @@ func (s *Service) flush(ctx context.Context) error {
 
 // flushTimeout bounds a flush when the caller's context has no deadline.
 const flushTimeout = 10 * time.Second
-
-// lookupFunc returns the categories of a conversation, like Directory.Categories.
-type lookupFunc func(context.Context, status.ConversationID) ([]status.Category, error)
-
-func (s *Service) process(m submission, lookup lookupFunc) {
-	if refusal := s.submit(m, lookup); refusal != nil {
-		s.rejectMsg(m.Msg, refusal)
-	}
-}

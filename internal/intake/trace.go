@@ -1,23 +1,21 @@
 package intake
 
 import (
-	"strconv"
+	"bytes"
+	"cmp"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	// tracedToken marks the reply subject of a sampled status:
-	// <ackRouter.redirectPrefix>traced.<number>, followed by the publisher's reply subject if there is
-	// one.
-	tracedToken = "traced"
 	// A store span does not wait for the acknowledgement if maxStoreSpans spans are already
 	// waiting, or if the reply subject is longer than maxTracedReply bytes.
 	maxStoreSpans  = 16 << 10
@@ -34,75 +32,94 @@ type storeSpans struct {
 type storeSpan struct {
 	span    span.Span
 	outcome span.Outcome
+	number  uint64 // 0 if it does not wait for the acknowledgement
 	timeout *time.Timer
 }
 
-// checkTraced calls validate, inside a span if the status is sampled.
-func (s *Service) checkTraced(submitted ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	if sp := s.opts.Tracer.Validate(span.ParentOf(submitted.Header)); sp != nil {
-		return s.validateInSpan(sp, submitted, lookup)
-	}
-	return s.validate(submitted, lookup)
-}
-
-// validateInSpan validates a status, marks it as sampled and ends the span.
-func (s *Service) validateInSpan(sp span.Span, submitted ingest.Submission, lookup lookupFunc) (*nats.Msg, *status.Error) {
-	m, refusal := s.validate(submitted, lookup)
-	if refusal == nil {
-		if m.Header == nil {
-			m.Header = nats.Header{}
+// parentOf returns the trace context in a header, whose bytes it borrows.
+func parentOf(header natsproto.Header) (parent span.Parent) {
+	for name, value := range header.All() {
+		switch {
+		case bytes.EqualFold(name, []byte("traceparent")):
+			parent.Traceparent = cmp.Or(parent.Traceparent, borrow.String(value))
+		case !bytes.EqualFold(name, []byte("tracestate")):
+		case parent.Tracestate == "":
+			parent.Tracestate = borrow.String(value)
+		default:
+			parent.Tracestate += "," + string(value)
 		}
-		m.Header[span.Header] = []string{sp.Traceparent()}
 	}
-	sp.End(span.Outcome{Conversation: submitted.Conversation, Category: submitted.Category, Err: refusal})
-	return m, refusal
+	return parent
 }
 
-// storeTraced is like route, for a sampled status. JetStream replies to the Service instead
-// of the publisher, so that the span can record the duration and the result of the write.
-func (s *Service) storeTraced(runs ingest.Submitter, c status.ConversationID, cat status.Category, m *nats.Msg) *status.Error {
-	parent := span.ParentOf(m.Header)
-	parent.Traceparent = m.Header.Get(span.Header)
-	sp := s.opts.Tracer.Store(parent)
+// beginValidateSpan returns nil if the status with this published header is not sampled.
+func (s *Service) beginValidateSpan(header natsproto.Header) span.Span {
+	if s.opts.Tracer == nil {
+		return nil
+	}
+	return s.opts.Tracer.Validate(parentOf(header))
+}
+
+// endValidateSpan also marks the status as sampled.
+func endValidateSpan(sp span.Span, valid *ingest.Status, refusal *status.Error) {
+	if refusal == nil {
+		valid.Header = natsproto.AppendField(valid.Header, span.Header, sp.Traceparent())
+	}
+	sp.End(span.Outcome{Conversation: valid.Conversation, Category: valid.Category, Err: refusal})
+}
+
+// beginStoreSpan returns nil if the status is not sampled. If it may, it redirects JetStream's reply
+// to the Service, so that the span can record the duration and the result of the write.
+func (s *Service) beginStoreSpan(valid *ingest.Status, mayRedirect bool) *storeSpan {
+	if s.opts.Tracer == nil || valid.Header.Value(span.Header) == nil {
+		return nil
+	}
+	sp := s.opts.Tracer.Store(span.Parent{
+		Traceparent: valid.Header.Get(span.Header),
+		Tracestate:  strings.Clone(parentOf(valid.Header).Tracestate),
+	})
 	if sp == nil {
-		return s.route(runs, c, cat, m)
+		return nil
 	}
-	m.Header[span.Header] = []string{sp.Traceparent()}
-	pending := &storeSpan{span: sp, outcome: span.Outcome{Conversation: c, Category: cat}}
-	number, registered := s.expectAck(pending, m)
-	refusal := s.route(runs, c, cat, m)
-	switch {
-	case !registered:
-		pending.outcome.Err = refusal
-		sp.End(pending.outcome)
-	case refusal != nil:
-		s.endStoreSpan(number, ingest.Outcome{Err: refusal})
+	valid.Header = valid.Header.With(span.Header, sp.Traceparent())
+	pending := &storeSpan{span: sp, outcome: span.Outcome{Conversation: valid.Conversation, Category: valid.Category}}
+	if mayRedirect && len(valid.Reply) <= maxTracedReply {
+		s.expectAck(pending, valid)
 	}
-	return refusal
+	return pending
 }
 
-// expectAck registers the span and redirects m's reply subject to the Service, unless a
-// limit is reached or m may be a delta without one (see store).
-func (s *Service) expectAck(pending *storeSpan, m *nats.Msg) (number uint64, registered bool) {
+// noteSent ends a store span, unless an acknowledgement will.
+func (s *Service) noteSent(pending *storeSpan, refusal *status.Error) {
+	switch {
+	case pending.number == 0:
+		pending.outcome.Err = refusal
+		pending.span.End(pending.outcome)
+	case refusal != nil:
+		s.endStoreSpan(pending.number, ingest.Outcome{Err: refusal})
+	}
+}
+
+// expectAck registers the span and redirects the status's reply to the Service, unless too many
+// spans wait already.
+func (s *Service) expectAck(pending *storeSpan, valid *ingest.Status) {
 	spans := &s.storeSpans
 	spans.mu.Lock()
 	defer spans.mu.Unlock()
-	if len(spans.open) >= maxStoreSpans || len(m.Reply) > maxTracedReply {
-		return 0, false
-	}
-	if m.Reply == "" && mayBeDelta(m.Data) {
-		return 0, false
+	if len(spans.open) >= maxStoreSpans {
+		return
 	}
 	if spans.open == nil {
 		spans.open = map[uint64]*storeSpan{}
 	}
 	spans.lastID++
-	number = spans.lastID
+	number := spans.lastID
+	pending.number = number
 	spans.open[number] = pending
 	s.relay.acquire() // makes Stop wait until the reply is relayed
 	pending.timeout = time.AfterFunc(ackTimeout, func() { s.endStoreSpan(number, ingest.Outcome{Err: errUnacknowledged}) })
-	m.Reply = strings.TrimSuffix(s.acks.redirectPrefix+tracedToken+"."+strconv.FormatUint(number, 10)+"."+m.Reply, ".")
-	return number, true
+	detour := replysubject.Detour{Kind: replysubject.Traced, Number: number, Publisher: string(valid.Reply)}
+	valid.Reply = []byte(s.acks.detours.Detour(detour))
 }
 
 // endStoreSpan ends a span with the given outcome, unless it has already ended.

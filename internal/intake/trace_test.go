@@ -7,8 +7,8 @@ import (
 
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/observability/span"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
-	"github.com/statuswire/statuswire/status"
 )
 
 // sampleAll is a tracer, and its only span.
@@ -23,13 +23,15 @@ func (sampleAll) Traceparent() string {
 
 // recordingRuns takes every status.
 type recordingRuns struct {
-	intake.Runs
+	greedyRuns
 	taken chan *nats.Msg
 }
 
-func (r recordingRuns) Submit(_ status.ConversationID, _ status.Category, m *nats.Msg) (bool, *status.Error) {
-	r.taken <- m
-	return true, nil
+func (r recordingRuns) NewBatch(ingest.Order) ingest.RunBatch {
+	return submitFunc(func(valid *ingest.Status) ingest.Verdict {
+		r.taken <- valid.Msg()
+		return ingest.Taken
+	})
 }
 
 // With a reply subject, the run would assume that its worker learns of a rejection.

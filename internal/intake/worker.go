@@ -2,6 +2,8 @@ package intake
 
 import (
 	"sync/atomic"
+
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 )
 
 // worker processes the submissions of its share of the conversations, in order.
@@ -18,7 +20,7 @@ type worker struct {
 }
 
 func newWorker(s *Service) *worker {
-	return &worker{service: s, queue: newQueue(), forwarder: newForwarder(s), parked: newParkedStatuses()}
+	return &worker{service: s, queue: newQueue(), forwarder: newForwarder(s, s.deps.Runs.NewBatch(ingest.InOrder)), parked: newParkedStatuses()}
 }
 
 // run processes submissions until the queue is closed and no statuses are parked.
@@ -34,7 +36,7 @@ func (w *worker) run() {
 				w.process(c)
 			}
 		case result := <-w.parked.results:
-			w.service.finishLookup(w.parked, result)
+			w.finishLookup(result)
 		case waiter := <-w.parked.waiters:
 			w.parked.addWaiter(waiter)
 		}
@@ -46,10 +48,10 @@ func (w *worker) process(c *chunk) {
 	s := w.service
 	cost := 0
 	for i := range c.items {
-		r := &c.items[i]
-		w.handle(r)
-		s.pendingBytes.Add(-int64(r.size()))
-		cost += r.cost()
+		w.handle(&c.items[i])
+		p := c.items[i].published()
+		s.pendingBytes.Add(-int64(sizeOf(p)))
+		cost += costOf(p)
 	}
 	s.window.Queued(-cost)
 	w.forwarder.flush()
@@ -58,23 +60,33 @@ func (w *worker) process(c *chunk) {
 }
 
 // handle forwards, parks or rejects a submission.
-func (w *worker) handle(r *rawSubmission) {
+func (w *worker) handle(held *heldStatus) {
 	s := w.service
-	refusal := r.check.refusal()
+	p := held.published()
+	refusal := held.check.refusal()
 	switch {
 	case s.tasks.Context().Err() != nil: // Stop timed out
-		return
 	case refusal != nil:
-		s.discard(r, refusal)
-		return
-	case s.pendingBytes.Load() > int64(s.opts.MaxPendingBytes):
-		s.reject(r, errOverloaded)
-		return
+		s.discard(p, refusal)
+	case s.pendingBytes.Load() > int64(s.limits.retryable):
+		s.reject(p, errOverloaded)
+	case w.parked.queues[p.Conversation] != nil:
+		w.park(held)
+	case s.knows(p.Target):
+		w.forwarder.forward(p, noLookup)
+	case isValid(p.Target) && s.needsLookup(p.Target):
+		w.park(held)
+	case isRunRequest(p.Target):
+		w.requestRun(s.keepRunRequest(held), s.deps.Directory.Categories)
+	default:
+		w.forwarder.forward(p, s.deps.Directory.Categories)
 	}
-	isBehindParked := w.parked.queues[r.conversation] != nil
-	if !isBehindParked && w.forwarder.tryForward(r) {
-		return
-	}
+}
+
+// requestRun passes on a run request, which must own its bytes, after the statuses before it.
+func (w *worker) requestRun(request heldStatus, lookup lookupFunc) {
 	w.forwarder.flush()
-	s.processOrPark(w.parked, r)
+	if refusal := w.service.handleRunRequest(request, lookup); refusal != nil {
+		w.service.reject(request.published(), refusal)
+	}
 }

@@ -1,25 +1,18 @@
 package runs
 
 import (
-	"maps"
 	"strconv"
-	"time"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
-)
-
-// Header values, shared by all messages.
-var (
-	kindDelta  = []string{status.RunHeaderDelta}
-	kindStatus = []string{status.RunHeaderStatus}
 )
 
 // headerHalf marks a delta whose text the owner has changed because of a split surrogate pair. Its
@@ -43,66 +36,83 @@ type acceptor struct {
 	pipeline *pipeline
 	writer   *writer
 	relay    *relay
+
+	// Buffers for the status in progress, guarded by table.mu.
+	id     []byte
+	header natsproto.Header
 }
 
-// submit is Service.Submit on the owner. The caller must flush the pipeline.
-func (a *acceptor) submit(s *submission) (bool, *status.Error) {
-	taken, statusErr := a.take(s)
-	if statusErr == errNoRun {
-		return a.relay.storeWithoutRun(s)
+// submit is batch.Submit on the owner. The caller must flush the pipeline.
+func (a *acceptor) submit(valid *ingest.Status) ingest.Verdict {
+	verdict := a.take(valid)
+	if verdict.Refusal() == errNoRun {
+		a.pipeline.flush() // it must not overtake the statuses before it
+		return a.relay.storeWithoutRun(valid)
 	}
-	return taken, statusErr
+	return verdict
 }
 
 // take is submit for a status of a run that exists. Otherwise it returns errNoRun.
-func (a *acceptor) take(sub *submission) (bool, *status.Error) {
+func (a *acceptor) take(valid *ingest.Status) ingest.Verdict {
 	a.table.mu.Lock()
 	defer a.table.mu.Unlock()
-	entry, run := a.awaitRun(sub.conversation, sub.fields.Run)
-	if statusErr := a.checkTarget(sub, entry, run); statusErr != nil {
-		return false, statusErr
+	entry, run := a.awaitRunLocked(valid.Conversation, valid.Run.Run)
+	if statusErr := a.checkTargetLocked(valid, entry, run); statusErr != nil {
+		return ingest.Rejected(statusErr)
 	}
 
-	id := sub.msg.Header.Get(status.HeaderMsgID)
-	if id != "" && sub.msg.Header[status.HeaderRun] == nil { // with that header, an earlier Submit has scoped it
-		id = run.scopedID(sub.category, id)
-	}
-	delta, parseErr := text.Parse(sub.category, sub.fields, id, sub.msg.Data, run.rec.Replace)
-	pending := &pendingStatus{Delta: delta, attempt: run.rec.LaterAttempt(), reply: sub.msg.Reply, sent: time.Now()}
-	a.table.recordHeartbeat(run, pending.sent)
-	a.noteWriter(run, pending, id)
+	id := a.scopedIDLocked(valid, run)
+	delta, parseErr := text.Parse(valid.Category, valid.Run, id, valid.Data, run.rec.Replace)
+	pending := a.pipeline.newPendingLocked(delta, valid.Reply)
+	pending.attempt = run.rec.LaterAttempt()
+	a.table.recordHeartbeatLocked(run, pending.sent)
+	a.noteWriterLocked(run, pending, id)
 
 	storedSeq, reuseErr := run.text.RetryOf(&pending.Delta)
 	switch {
 	case storedSeq != 0:
-		a.pipeline.replyAfterJournal(run, pending, journal.DuplicateAck(storedSeq))
-		return true, nil
+		a.pipeline.replyAfterJournalLocked(run, pending, journal.DuplicateAck(storedSeq))
+		return ingest.Taken
 	case entry.State.Ended(), run.interruption != "":
-		return false, state.EndedError(entry.ID)
+		return ingest.Rejected(state.EndedError(entry.ID))
 	case parseErr != nil:
-		return false, parseErr
+		return ingest.Rejected(parseErr)
 	case reuseErr != nil:
-		return false, reuseErr
+		return ingest.Rejected(reuseErr)
 	case run.closing:
-		a.pipeline.track(pending)
+		a.pipeline.trackLocked(pending)
 		run.deferred = append(run.deferred, pending)
-		return true, nil
-	case pending.Writer != 0 && run.text.IsReserved(pending.ID):
-		return false, errInFlight
-	case pending.Part != "" && !pending.ChangesText():
-		a.pipeline.replyAfterJournal(run, pending, journal.StoredAck(max(run.seq, 1)))
-		return true, nil
+		return ingest.Taken
+	case pending.OwnerDetectsDuplicates() && run.text.IsReserved(pending.ID):
+		return ingest.Rejected(errInFlight)
+	case pending.HasPart() && !pending.ChangesText():
+		a.pipeline.replyAfterJournalLocked(run, pending, journal.StoredAck(max(run.seq, 1)))
+		return ingest.Taken
 	}
-	statusErr := a.sendNew(sub, run, pending, id)
-	return statusErr == nil, statusErr
+	if statusErr := a.sendNewLocked(valid, run, pending, id); statusErr != nil {
+		return ingest.Rejected(statusErr)
+	}
+	return ingest.Taken
 }
 
-// checkTarget returns an error unless the status is for the current attempt of a run in memory, and
-// cannot be mistaken for an event. entry and run may be nil. The caller must hold table.mu.
-func (a *acceptor) checkTarget(sub *submission, entry *catalog.Entry, run *run) *status.Error {
+// scopedIDLocked returns the message id under which a status of the run is stored, or "". The result is
+// valid until table.mu is released.
+func (a *acceptor) scopedIDLocked(valid *ingest.Status, r *run) string {
+	id := borrow.String(valid.Header.Value(status.HeaderMsgID))
+	isScoped := valid.Header.Value(status.HeaderRun) != nil // by a former owner of release 0.7 or earlier
+	if id == "" || isScoped {
+		return id
+	}
+	a.id = r.appendScopedID(a.id[:0], valid.Category, id)
+	return borrow.String(a.id)
+}
+
+// checkTargetLocked returns an error unless the status is for the current attempt of a run in memory,
+// and cannot be mistaken for an event. entry and run may be nil.
+func (a *acceptor) checkTargetLocked(valid *ingest.Status, entry *catalog.Entry, run *run) *status.Error {
 	if entry == nil || !entry.State.Ended() {
-		for _, id := range sub.claims {
-			if a.table.catalog.Lookup(sub.conversation, id) != nil {
+		for _, id := range valid.Impersonates {
+			if a.table.catalog.Lookup(valid.Conversation, id) != nil {
 				return errReserved
 			}
 		}
@@ -110,81 +120,91 @@ func (a *acceptor) checkTarget(sub *submission, entry *catalog.Entry, run *run) 
 	switch {
 	case entry == nil:
 		return errNoRun
-	case entry.State == "" || a.ctx.Err() != nil:
+	case !entry.HasStarted() || a.ctx.Err() != nil:
 		return errUnavailable
 	case entry.Tombstone:
 		return deletedError(entry.ID)
 	case run == nil:
 		return state.EndedError(entry.ID)
 	}
-	return run.rec.CheckStatusAttempt(sub.fields)
+	return run.rec.CheckStatusAttempt(valid.Run)
 }
 
-// sendNew passes a status that the run does not have yet to the pipeline, if its key and the limits
-// allow it. id is its scoped message id, if it has one. The caller must hold table.mu.
-func (a *acceptor) sendNew(sub *submission, run *run, pending *pendingStatus, id string) *status.Error {
-	msg := run.canonicalize(pending, sub.fields, sub.msg)
-	if statusErr := a.checkPart(run, pending, sub.key); statusErr != nil {
+// sendNewLocked passes a status that the run does not have yet to the pipeline, if its key and the
+// limits allow it. id is its scoped message id, if it has one.
+func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendingStatus, id string) *status.Error {
+	data, isJoined := run.text.Canonicalize(&pending.Delta, valid.Run, run.rec.Attempt, valid.Data)
+	if data == nil {
+		data = valid.Data
+	}
+	if statusErr := a.checkPartLocked(run, pending, valid.Key); statusErr != nil {
 		return statusErr
 	}
-	if statusErr := a.checkLimits(run, pending); statusErr != nil {
-		if pending.reply == "" { // the worker gets no error, and would continue after the gap
-			run.interrupt(state.ReasonRejected + statusErr.Description)
-			a.writer.scheduleMaintenance(run)
+	if statusErr := a.checkLimitsLocked(run, pending); statusErr != nil {
+		if !pending.hasReplySubject() { // the worker gets no error, and would continue after the gap
+			run.interruptLocked(state.ReasonRejected + statusErr.Description)
+			a.writer.scheduleMaintenanceLocked(run)
 		}
 		return statusErr
 	}
-	pending.setHeaders(msg, id)
-	a.table.reserve(run, &pending.Delta)
-	a.pipeline.send(run, pending, msg)
-	if run.rec.Queued && run.rec.IsTakenByStatus(pending.Part != "", run.Family()) {
+	a.header = pending.appendHeader(a.header[:0], valid.Header, id)
+	if isJoined {
+		a.header = natsproto.AppendField(a.header, headerHalf, strconv.FormatInt(int64(pending.Half), 16))
+	}
+	a.table.reserveLocked(run, &pending.Delta)
+	a.pipeline.sendLocked(run, pending, a.header, data)
+	if run.rec.Queued && run.rec.IsTakenByStatus(pending.HasPart(), run.Family()) {
 		run.written = true
-		a.writer.checkRun(run.Entry)
+		a.writer.checkRunLocked(run.Entry)
 	}
 	return nil
 }
 
-// noteWriter recognizes a library's delta. A standalone owner knows all that STATUS has stored, so it
-// recognizes the duplicates by itself. In a cluster, a deposed owner's write can arrive after the
-// next one's recovery, and only JetStream sees both. The caller must hold table.mu.
-func (a *acceptor) noteWriter(r *run, pending *pendingStatus, id string) {
+// noteWriterLocked recognizes a library's delta. A standalone owner knows all that STATUS has stored, so
+// it recognizes the duplicates by itself. In a cluster, a deposed owner's write can arrive after the
+// next one's recovery, and only JetStream sees both.
+func (a *acceptor) noteWriterLocked(r *run, pending *pendingStatus, id string) {
 	writer, number := deltaid.Parse(id)
-	pending.followsPace = number != 0 && pending.Part != ""
+	pending.followsPace = number != 0 && pending.HasPart()
 	if pending.followsPace && !a.deps.Clustered {
-		r.pruneMissing() // while the text still knows the writer's last id
+		r.pruneMissingLocked() // while the text still knows the writer's last id
 		pending.Writer = text.HashID(writer)
 		pending.Number = number
 	}
 }
 
-// setHeaders marks the message as one of a run. id is its scoped message id, if it has one.
-func (ps *pendingStatus) setHeaders(m *nats.Msg, id string) {
-	if m.Header == nil {
-		m.Header = nats.Header{}
+// appendHeader appends a status's header, and marks it as one of a run. id is its scoped message id, if
+// it has one.
+func (ps *pendingStatus) appendHeader(dst, header natsproto.Header, id string) natsproto.Header {
+	for name, value := range header.All() {
+		if string(name) != status.HeaderMsgID && string(name) != status.HeaderRun {
+			dst = natsproto.AppendField(dst, name, value)
+		}
 	}
-	m.Header[status.HeaderRun] = kindStatus
-	if ps.Part != "" {
-		m.Header[status.HeaderRun] = kindDelta
+	kind := status.RunHeaderStatus
+	if ps.HasPart() {
+		kind = status.RunHeaderDelta
 	}
+	dst = natsproto.AppendField(dst, status.HeaderRun, kind)
 	switch {
-	case ps.Writer != 0:
-		delete(m.Header, status.HeaderMsgID)
-		m.Header[headerOwnID] = []string{id}
+	case ps.OwnerDetectsDuplicates():
+		return natsproto.AppendField(dst, headerOwnID, id)
 	case id != "":
-		m.Header[status.HeaderMsgID] = []string{id}
+		return natsproto.AppendField(dst, status.HeaderMsgID, id)
 	}
+	return dst
 }
 
-// awaitRun returns the entry and the run, if any, once its text is loaded and it may send another
-// status. The caller must hold table.mu, which is released while waiting.
-func (a *acceptor) awaitRun(c status.ConversationID, id string) (*catalog.Entry, *run) {
+// awaitRunLocked returns the entry and the run, if any, once its text is loaded and it may send another
+// status. It releases the lock while it waits.
+func (a *acceptor) awaitRunLocked(c status.ConversationID, id string) (*catalog.Entry, *run) {
 	for {
 		e := a.table.catalog.Lookup(c, id)
 		r := a.table.loaded[e]
 		if r == nil {
 			return e, nil
 		}
-		isReady := !r.unloaded && a.pipeline.hasRoom(r)
+		isReady := !r.unloaded && a.pipeline.hasRoomLocked(r)
 		if isReady || a.ctx.Err() != nil {
 			return e, r
 		}
@@ -200,39 +220,24 @@ func (a *acceptor) awaitRun(c status.ConversationID, id string) (*catalog.Entry,
 	}
 }
 
-func (a *acceptor) checkLimits(r *run, pending *pendingStatus) *status.Error {
+func (a *acceptor) checkLimitsLocked(r *run, pending *pendingStatus) *status.Error {
 	switch _, known := r.text.Parts[pending.Part]; {
-	case pending.Part == "":
+	case !pending.HasPart():
 		return nil
 	case !known && len(r.text.Parts) >= a.opts.Parts:
 		return status.ErrRunLimit.Withf("run %q has %d parts, which is the limit (runs.parts)", r.ID, len(r.text.Parts))
 	case r.text.BytesWith(&pending.Delta) > a.opts.TextBytes:
 		return status.ErrRunLimit.Withf("the text of run %q would exceed %d bytes (runs.text)", r.ID, a.opts.TextBytes)
 	}
-	return a.table.admit(r.Conversation, len(pending.Text))
+	return a.table.admitLocked(r.Conversation, len(pending.Text))
 }
 
-// checkPart rejects a delta for a text part that its key may not extend. The caller must hold
-// table.mu.
-func (a *acceptor) checkPart(r *run, pending *pendingStatus, key string) *status.Error {
+// checkPartLocked rejects a delta for a text part that its key may not extend.
+func (a *acceptor) checkPartLocked(r *run, pending *pendingStatus, key string) *status.Error {
 	for _, cat := range r.text.Parts[pending.Part] {
 		if cat != pending.Category && !a.deps.MayPublish(key, r.Conversation, pending.Category, cat) {
 			return status.ErrNotGranted.Withf("part %q has text of another category: keep each part in one category", pending.Part)
 		}
 	}
 	return nil
-}
-
-// canonicalize applies text.Text.Canonicalize. It does not modify m. The caller must hold table.mu.
-func (r *run) canonicalize(pending *pendingStatus, fields status.RunFields, m *nats.Msg) *nats.Msg {
-	data, joined := r.text.Canonicalize(&pending.Delta, fields, r.rec.Attempt, m.Data)
-	if data == nil {
-		return m
-	}
-	out := &nats.Msg{Subject: m.Subject, Header: nats.Header{}, Data: data}
-	maps.Copy(out.Header, m.Header)
-	if joined {
-		out.Header[headerHalf] = []string{strconv.FormatInt(int64(pending.Half), 16)}
-	}
-	return out
 }

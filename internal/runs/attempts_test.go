@@ -31,7 +31,7 @@ func (s *server) wantText(run, part, want string) {
 
 func TestRetryReplacesTextAndReusesIDs(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
-	s.PostponeCheckpoints()
+	s.PostponeRollovers()
 	s.do("", nil, `{"op":"start","run":"r","title":"Capital","cancelable":false}`)
 	s.append(nil, "r", "a", "1", "The capital of")
 	s.check("progress", s.publish("progress", `{"run":"r","text":"half","attempt":7}`), nil) // the publisher's own field

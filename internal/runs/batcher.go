@@ -11,7 +11,7 @@ import (
 
 // Retention can remove a delta from STATUS at any time, also while no node owns the runs. So a
 // delta is acknowledged only when RUNS has it too. The journal makes that one write for the
-// waiting deltas of all runs. A checkpoint moves them into their runs' chunks.
+// waiting deltas of all runs. A rollover moves them into their runs' chunks.
 
 const (
 	// batchBytes is the size at which a journal message is full.
@@ -26,10 +26,10 @@ const (
 	crowdedBatch  = 8
 	crowdedWindow = 4 * time.Millisecond
 
-	checkpointInterval = 2 * time.Second
+	rolloverInterval = 2 * time.Second
 )
 
-// batcher writes the journal and its checkpoints.
+// batcher writes the journal and its rollovers.
 type batcher struct {
 	*term
 	table    *table
@@ -37,20 +37,24 @@ type batcher struct {
 	pipeline *pipeline
 	running  sync.WaitGroup
 
-	writeMu sync.Mutex // held during a write or a purge, and guards last
+	writeMu sync.Mutex // held during a write or a purge, and guards the fields below
 	last    uint64     // sequence in RUNS; 0 if the journal is empty
+	// Buffers for the next write.
+	spare   []*pendingStatus
+	entries []journal.Entry
+	encoded []byte
 
 	// Guarded by table.mu.
-	dirty          bool // it was written after the latest checkpoint began
-	checkpointing  bool
-	checkpointedAt time.Time
+	dirty        bool // it was written after the latest rollover began
+	rollingOver  bool
+	rolledOverAt time.Time
 }
 
 // start continues the journal after the sequence last. It precedes the first tick.
 func (b *batcher) start(last uint64) {
 	b.last = last
 	b.dirty = last != 0
-	b.checkpointedAt = time.Now()
+	b.rolledOverAt = time.Now()
 	b.running.Go(b.writeJournal)
 }
 
@@ -78,9 +82,12 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	batch, entries, more := b.takeBatch()
 	if len(entries) > 0 {
 		var err error
-		if b.last, err = b.store.WriteEntries(b.ctx, b.last, entries); err != nil {
+		b.encoded = journal.AppendEntries(b.encoded[:0], entries)
+		if b.last, err = b.store.WriteEntries(b.ctx, b.last, b.encoded); err != nil {
 			b.fail(err)
 		}
+		clear(entries)
+		b.entries = entries
 	}
 	active := b.confirmActive()
 	defer b.pipeline.flush()
@@ -90,9 +97,17 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	for _, pending := range batch {
 		pending.run.awaitingJournal--
 		if !active {
-			pending.response = errUnavailable.Response()
+			pending.setResponse(errUnavailable.Response())
 		}
-		b.pipeline.finish(pending, pending.response)
+		b.pipeline.finishLocked(pending, pending.response)
+		if pending.IsAppended() { // the sender of an event still reads its response
+			b.pipeline.recycleLocked(pending)
+		}
+	}
+	clear(batch)
+	b.spare = nil
+	if !more { // otherwise the rest of its array still waits
+		b.spare = batch[:0]
 	}
 	switch streaming := len(b.table.busy); {
 	case streaming >= crowdedRuns && len(entries) >= crowdedBatch:
@@ -107,15 +122,15 @@ func (b *batcher) takeBatch() (batch []*pendingStatus, entries []journal.Entry, 
 	b.table.mu.Lock()
 	defer b.table.mu.Unlock()
 	batch = b.pipeline.waiting
-	b.pipeline.waiting = nil
+	b.pipeline.waiting = b.spare
 	size := 0
-	entries = make([]journal.Entry, 0, min(len(batch), batchBytes/journal.EntryOverhead))
+	entries = b.entries[:0]
 	for i, pending := range batch {
 		if size >= batchBytes {
 			b.pipeline.waiting = batch[i:]
 			return batch[:i], entries, true
 		}
-		if r := pending.run; pending.Seq != 0 && !r.Deleted {
+		if r := pending.run; pending.IsAppended() && !r.Deleted {
 			entries = append(entries, journal.NewEntry(r.key(), r.Started, pending.attempt, &pending.Delta))
 			size += pending.Size + journal.EntryOverhead
 		}
@@ -123,25 +138,25 @@ func (b *batcher) takeBatch() (batch []*pendingStatus, entries []journal.Entry, 
 	return batch, entries, false
 }
 
-// startCheckpoint starts a checkpoint in the background if one is due. The caller must hold table.mu.
-func (b *batcher) startCheckpoint(now time.Time) {
-	if !b.dirty || b.checkpointing || now.Sub(b.checkpointedAt) < checkpointInterval {
+// startRolloverLocked starts a rollover in the background if one is due.
+func (b *batcher) startRolloverLocked(now time.Time) {
+	if !b.dirty || b.rollingOver || now.Sub(b.rolledOverAt) < rolloverInterval {
 		return
 	}
 	b.dirty = false
-	b.checkpointing = true
+	b.rollingOver = true
 	b.running.Go(func() {
-		_ = b.checkpoint() // a failure has ended the term
+		_ = b.rollOver() // a failure has ended the term
 		b.table.mu.Lock()
 		defer b.table.mu.Unlock()
-		b.checkpointing = false
-		b.checkpointedAt = time.Now()
+		b.rollingOver = false
+		b.rolledOverAt = time.Now()
 	})
 }
 
-// checkpoint saves the text of all runs, and then purges the journal entries that existed when
+// rollOver saves the text of all runs, and then purges the journal entries that existed when
 // it began.
-func (b *batcher) checkpoint() error {
+func (b *batcher) rollOver() error {
 	b.writeMu.Lock()
 	upTo := b.last
 	b.writeMu.Unlock()

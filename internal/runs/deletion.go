@@ -55,7 +55,7 @@ func (d *Deps) isReused(ctx context.Context, c status.ConversationID) (bool, err
 func (s *sweeper) deleteAll(ctx context.Context, c status.ConversationID) error {
 	inJournal, err := s.deleteUnlessReused(ctx, c)
 	if err == nil && inJournal {
-		err = s.batcher.checkpoint()
+		err = s.batcher.rollOver()
 	}
 	if err != nil || !s.deps.Clustered {
 		return err
@@ -78,7 +78,7 @@ func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationI
 			return false, err
 		}
 	}
-	if err := s.forget(all, s.writer.remove); err != nil {
+	if err := s.forget(all, s.writer.removeLocked); err != nil {
 		return inJournal, err
 	}
 	return inJournal, s.failOn(s.store.PurgeConversation(s.ctx, c))

@@ -69,7 +69,7 @@ func (s *sweeper) replaceWithTombstones(
 	}
 	err := s.forget(entries, func(e *catalog.Entry) {
 		keepsParent := e == root && e.Parent() != nil
-		s.writer.remove(e)
+		s.writer.removeLocked(e)
 		startedAt := s.table.catalog.StartTime(time.Now())
 		records[e] = new(records[e].AsTombstone(keepsParent, startedAt))
 		s.table.catalog.Add(catalog.NewEntry(records[e], 0))
@@ -119,7 +119,7 @@ func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, 
 		return nil, status.ErrRunOpen.Withf("run %q is open: end it before you delete it", id)
 	case e.HasOpenSteps():
 		return nil, status.ErrRunOpen.Withf("run %q has open steps: end them before you delete it", id)
-	case s.table.awaitsSteps(e): // its last event is about to be published
+	case s.table.awaitsStepsLocked(e): // its last event is about to be published
 		return nil, errUnavailable
 	}
 	entries := append(slices.Clone(e.Steps()), e)

@@ -96,7 +96,7 @@ func TestStatusThatOutlivedItsDeletionIsDeletedAtStart(t *testing.T) {
 	}
 	s.do("", nil, `{"op":"start","run":"reused"}`)
 	s.append(nil, "reused", "a", "1", "new text")
-	leftover := s.message("engine", `{"run":"deleted","append":"a","id":"1","text":"secret","metadata":{"run_event":"deleted"}}`, "")
+	leftover := s.message("engine", `{"run":"deleted","append":"a","id":"1","text":"secret","metadata":{"run_event":"deleted"}}`, "").Msg()
 	leftover.Header.Set(status.HeaderRun, status.RunHeaderDelta)
 	_, err := s.client.RequestMsg(leftover, testkit.WaitLimit)
 	testkit.Must(t, err)

@@ -25,14 +25,14 @@ func TestReplacedTextDoesNotAddUp(t *testing.T) {
 	long := strings.Repeat("é\n", 15_000)
 	for i := range 4 {
 		s.append(nil, "r", "long", fmt.Sprint("long", i), long)
-		testkit.Must(t, s.Checkpoint()) // a chunk each: a page ends with a whole chunk, so larger ones could fit in one
+		testkit.Must(t, s.RollOver()) // a chunk each: a page ends with a whole chunk, so larger ones could fit in one
 	}
 	first := s.do("", nil, `{"op":"get","run":"r"}`)
 	snapshot := func(i int) string { return strings.Repeat(fmt.Sprintf("%05d", i), 8000) }
 	for i := range 60 {
 		s.replace(nil, "table", fmt.Sprint(i), snapshot(i))
 		s.append(nil, "r", "table", fmt.Sprint("row", i), "+")
-		testkit.Must(t, s.Checkpoint())
+		testkit.Must(t, s.RollOver())
 		if i%7 == 0 {
 			s.wantText("r", "table", snapshot(i)+"+")
 			s.restart()

@@ -53,7 +53,7 @@ func TestTextCutAtAnyUTF16Unit(t *testing.T) {
 				case 0:
 					s.restart()
 				case 1:
-					testkit.Must(t, s.Checkpoint())
+					testkit.Must(t, s.RollOver())
 				}
 			}
 		}

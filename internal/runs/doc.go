@@ -25,5 +25,6 @@
 //
 // Locks are taken in this order: table.deletions or watermarker.moveMu, run.writeMu or
 // batcher.writeMu, storage.textReads, table.mu or outbox.flushMu, and then lossQueue.mu or
-// outbox.queueMu.
+// outbox.queueMu. The suffix Locked means that the caller holds table.mu, or the receiver's own mu if
+// it has one. A function that needs run.writeMu says so.
 package runs

@@ -31,8 +31,8 @@ func (s *Service) Elapse(d time.Duration) {
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
 	o.table.clock.Elapsed += d
-	o.table.checkAllSoon()
-	o.table.archive(time.Now().Add(d))
+	o.table.checkAllSoonLocked()
+	o.table.archiveLocked(time.Now().Add(d))
 }
 
 // ShortenQueueTimeout makes a queued run time out soon. Elapse does not affect that timeout.
@@ -44,20 +44,20 @@ func (s *Service) ShortenQueueTimeout(c status.ConversationID, run string) {
 		rec := r.rec
 		rec.QueueTimeout = "100ms"
 		r.timer.SetTimeout(&rec)
-		o.table.checkSoon(r.Entry)
+		o.table.checkSoonLocked(r.Entry)
 	}
 }
 
-// PostponeCheckpoints leaves the text of this term in the journal.
-func (s *Service) PostponeCheckpoints() {
+// PostponeRollovers leaves the text of this term in the journal.
+func (s *Service) PostponeRollovers() {
 	o := s.owner.Load()
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
-	o.batcher.checkpointedAt = time.Now().Add(time.Hour)
+	o.batcher.rolledOverAt = time.Now().Add(time.Hour)
 }
 
-// Checkpoint moves the journal into chunks.
-func (s *Service) Checkpoint() error { return s.owner.Load().batcher.checkpoint() }
+// RollOver moves the journal into chunks.
+func (s *Service) RollOver() error { return s.owner.Load().batcher.rollOver() }
 
 // AwaitsWatermark reports whether the watermark lies before a sequence of STATUS.
 func (s *Service) AwaitsWatermark(seq uint64) bool {
@@ -111,6 +111,14 @@ func (s *Service) HoldWrites(c status.ConversationID, run string) (resume func()
 	o.table.mu.Unlock()
 	r.writeMu.Lock()
 	return r.writeMu.Unlock
+}
+
+// SuspendMaintenance keeps the run from being changed in the background, as a long queue would.
+func (s *Service) SuspendMaintenance(c status.ConversationID, run string) {
+	o := s.owner.Load()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	o.table.loaded[o.table.catalog.Lookup(c, run)].maintenanceQueued = true
 }
 
 // InMemory counts the runs whose records are in memory.

@@ -3,15 +3,16 @@ package runs
 import (
 	"encoding/json"
 	"errors"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
@@ -35,6 +36,7 @@ type forwarded struct {
 	service *Service
 
 	mu               sync.Mutex // guards the fields below; held while a status is submitted
+	valid            ingest.Status
 	bursts           failedBursts
 	overloadLoggedAt time.Time
 }
@@ -74,74 +76,74 @@ func (f *forwarded) handleRequest(m *nats.Msg) {
 
 func (f *forwarded) handleLost(m *nats.Msg) {
 	if f.service.owner.Load() == f.owner {
-		f.service.Lost(status.ConversationID(m.Header.Get(headerSubject)), "", &nats.Msg{Data: m.Data}, errUnavailable)
+		var lost ingest.Status
+		lost.SetValidated(status.ConversationID(m.Header.Get(headerSubject)), "", m.Data)
+		f.service.Lost(&lost, errUnavailable)
 	}
 }
 
 // handleStatus handles a status forwarded by another node.
 func (f *forwarded) handleStatus(m *nats.Msg) {
 	defer f.pipeline.flush()
-	f.submit(m)
+	f.submit(m.Sub, natsproto.AppendFields(nil, m.Header), m.Data)
 }
 
 func (f *forwarded) handleBatch(m *nats.Msg) {
 	defer f.pipeline.flush()
 	for header, data := range unpack(m.Data) {
-		f.submit(&nats.Msg{Sub: m.Sub, Header: header, Data: data})
+		f.submit(m.Sub, header, data)
 	}
 }
 
-func (f *forwarded) submit(m *nats.Msg) {
+// submit handles a status from the subscription queue.
+func (f *forwarded) submit(queue *nats.Subscription, header natsproto.Header, data []byte) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	conversation, cat, err := status.ParseSubject(m.Header.Get(headerSubject))
-	if err != nil || !f.isLeader() { // the new owner receives it too
+	valid := &f.valid
+	if !setForwarded(valid, header, data) || !f.isLeader() { // the new owner receives it too
 		return
 	}
-	reply := m.Header.Get(headerReply)
-	out := &nats.Msg{Subject: status.IngestSubject(conversation, cat), Reply: reply, Header: m.Header, Data: m.Data}
-	m.Header[ingest.HeaderKey] = m.Header[headerSubject][1:]
-	delete(m.Header, headerSubject)
-	delete(m.Header, headerReply)
-	sub := newSubmission(conversation, cat, out)
-	taken := false
+	verdict := f.decide(queue, valid)
+	switch statusErr := verdict.Refusal(); {
+	case statusErr != nil:
+		f.bursts.fail(string(valid.Reply), statusErr)
+		f.service.Lost(valid, statusErr)
+		f.pipeline.reject(valid.Conversation, &pendingStatus{Delta: text.Delta{Category: valid.Category}, reply: valid.Reply}, statusErr)
+	case verdict == ingest.Ordinary:
+		f.service.relay.storeAndRelay(valid, replysubject.Outside{Publisher: string(valid.Reply)})
+	}
+}
+
+func (f *forwarded) decide(queue *nats.Subscription, valid *ingest.Status) ingest.Verdict {
 	f.bursts.dropExpired()
-	statusErr := f.bursts.failure(reply)
-	switch {
-	case statusErr != nil:
-	case f.service.owner.Load() == f.owner && f.ctx.Err() == nil:
-		if statusErr = f.shed(m.Sub, &sub); statusErr == nil {
-			taken, statusErr = f.acceptor.submit(&sub)
-		}
-	default:
-		taken, statusErr = f.service.submitWithoutOwner(&sub)
+	if statusErr := f.bursts.failure(borrow.String(valid.Reply)); statusErr != nil {
+		return ingest.Rejected(statusErr)
 	}
-	switch {
-	case statusErr != nil:
-		f.bursts.fail(reply, statusErr)
-		f.service.Lost(conversation, cat, out, statusErr)
-		f.pipeline.reject(conversation, &pendingStatus{Delta: text.Delta{Category: cat}, reply: reply}, statusErr)
-	case !taken:
-		f.service.relay.storeAndRelay(out, relayToken)
+	if f.service.owner.Load() != f.owner || f.ctx.Err() != nil {
+		return f.service.submitWithoutOwner(valid)
 	}
+	if statusErr := f.shed(queue, valid); statusErr != nil {
+		return ingest.Rejected(statusErr)
+	}
+	return f.acceptor.submit(valid)
 }
 
 // shed returns an error for a forwarded status if too many wait behind it.
-func (f *forwarded) shed(queue *nats.Subscription, s *submission) *status.Error {
+func (f *forwarded) shed(queue *nats.Subscription, valid *ingest.Status) *status.Error {
 	count, bytes, _ := queue.Pending() // negative once it is closed
 	if bytes+count*statusOverhead <= maxForwardedBytes {
 		return nil
 	}
-	canBeRetried := s.msg.Reply != ""
+	canBeRetried := len(valid.Reply) > 0
 	if !canBeRetried && count <= maxQueuedStatuses && bytes <= maxQueuedBytes {
 		return nil
 	}
 	if time.Since(f.overloadLoggedAt) > logInterval {
 		f.overloadLoggedAt = time.Now()
 		f.deps.Logger.Warn("statuses of runs arrive from other nodes faster than they are stored; rejecting some",
-			"conversation", string(s.conversation))
+			"conversation", string(valid.Conversation))
 	}
-	f.table.recordRejectedAsHeartbeat(s.conversation, s.fields)
+	f.table.recordRejectedAsHeartbeat(valid.Conversation, valid.Run)
 	return errOverloaded
 }
 
@@ -150,20 +152,6 @@ func (f *forwarded) shed(queue *nats.Subscription, s *submission) *status.Error 
 type failedBursts struct {
 	failures map[string]*status.Error
 	last     time.Time
-}
-
-// burstOf returns what the reply subjects of one burst share, and "" for other subjects. They end
-// with _INBOX_broadcaster.<connection>.<burst>.<index>. Each status of a batch is a burst of its own.
-func burstOf(reply string) string {
-	i := strings.LastIndex(reply, "_INBOX_broadcaster.")
-	if i < 0 {
-		return ""
-	}
-	tokens := strings.Split(reply[i:], ".")
-	if _, err := strconv.ParseUint(tokens[len(tokens)-2], 10, 64); err != nil {
-		return ""
-	}
-	return strings.Join(tokens[:len(tokens)-1], ".")
 }
 
 func (b *failedBursts) dropExpired() {
@@ -177,12 +165,12 @@ func (b *failedBursts) failure(reply string) *status.Error {
 	if b.failures == nil {
 		return nil
 	}
-	return b.failures[burstOf(reply)]
+	return b.failures[replysubject.BurstOf(reply)]
 }
 
 func (b *failedBursts) fail(reply string, reason *status.Error) {
 	const maxEntries = 1 << 12
-	burst := burstOf(reply)
+	burst := replysubject.BurstOf(reply)
 	if burst == "" {
 		return
 	}

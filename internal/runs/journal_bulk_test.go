@@ -20,7 +20,7 @@ func TestDeltasOfManyRunsAreJournaledInBoundedMessages(t *testing.T) {
 	for i := range n {
 		s.do("", nil, `{"op":"start","run":"r%d"}`, i)
 	}
-	s.PostponeCheckpoints()
+	s.PostponeRollovers()
 	resume := s.HoldJournal()
 	for i := range n {
 		s.check("a delta", s.submit("engine", delta("r"+strconv.Itoa(i), "a", "1", text), acks.Subject), nil)

@@ -26,7 +26,7 @@ func TestAcknowledgedDeltaSurvivesRetentionDuringOutage(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, streams.Retention{}, runs.Options{})
-			s.PostponeCheckpoints()
+			s.PostponeRollovers()
 			s.do("", nil, `{"op":"start","run":"r"}`)
 			s.append(nil, "r", "a", "1", "Do ")
 			s.get("r") // the first delta is now in a chunk too
@@ -45,14 +45,14 @@ func TestAcknowledgedDeltaSurvivesRetentionDuringOutage(t *testing.T) {
 	}
 }
 
-func TestCheckpointEmptiesJournal(t *testing.T) {
+func TestRolloverEmptiesJournal(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	for chunks := range 2 {
 		s.append(nil, "r", "a", strconv.Itoa(chunks), "x")
 		testkit.Eventually(t, "the journal is empty", func() bool { return s.count("run.*.*.journal") == 0 })
 		if n := s.count("run.c.r.text"); n != chunks+1 {
-			t.Errorf("%d chunks after %d checkpoints", n, chunks+1)
+			t.Errorf("%d chunks after %d rollovers", n, chunks+1)
 		}
 	}
 }
@@ -60,10 +60,10 @@ func TestCheckpointEmptiesJournal(t *testing.T) {
 func TestRunWithTextGapFails(t *testing.T) {
 	start := func(t *testing.T) *server {
 		s := newServer(t, streams.Retention{MaxPerSubject: 2}, runs.Options{TextBytes: 20})
-		s.PostponeCheckpoints()
+		s.PostponeRollovers()
 		s.do("", nil, `{"op":"start","run":"r"}`)
 		s.append(nil, "r", "a", "1", "Do ")
-		testkit.Must(t, s.Checkpoint())
+		testkit.Must(t, s.RollOver())
 		return s
 	}
 	t.Run("retention removed the first of the deltas in flight", func(t *testing.T) {

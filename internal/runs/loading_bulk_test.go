@@ -14,7 +14,7 @@ import (
 
 func TestRecoveryMakesNoRequestPerRun(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
-	s.PostponeCheckpoints()
+	s.PostponeRollovers()
 	const conversations = 70
 	each := func(f func(text string)) {
 		for i := range conversations {
@@ -28,16 +28,16 @@ func TestRecoveryMakesNoRequestPerRun(t *testing.T) {
 		s.do("", nil, `{"op":"start","run":"running"}`)
 		s.append(nil, "running", "a", "1", text)
 	})
-	testkit.Must(t, s.Checkpoint())
+	testkit.Must(t, s.RollOver())
 	each(func(string) { s.append(nil, "running", "a", "2", " in the journal") })
 	before := s.Stats().Bytes
 	// A lookup that is slow on a busy machine falls back to a request per run.
 	testkit.Eventually(t, "a recovery makes few requests", func() bool { return s.requestsDuring(s.restart) < conversations/2 })
-	s.PostponeCheckpoints()
+	s.PostponeRollovers()
 	if s.Stats().Bytes != before {
 		t.Errorf("%d bytes are counted, and were %d", s.Stats().Bytes, before)
 	}
-	testkit.Must(t, s.Checkpoint())
+	testkit.Must(t, s.RollOver())
 	s.dropHistory()
 	s.restart()
 	each(func(text string) {

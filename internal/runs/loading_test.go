@@ -34,7 +34,7 @@ func TestFirstUseAfterRestartSeesEarlierText(t *testing.T) {
 		s.leaveWaiting(id, "Do ")
 	}
 	s.append(nil, "later", "a", "2", "it")
-	testkit.Must(t, s.Checkpoint())
+	testkit.Must(t, s.RollOver())
 	before := s.Stats().Bytes
 	s.restart()
 	if s.Stats().Bytes != before {
@@ -66,7 +66,7 @@ func TestFirstUseAfterRestartSeesEarlierText(t *testing.T) {
 func TestUnloadedRunHasPreviewAndExpires(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.leaveWaiting("r", "The plan is ready")
-	testkit.Must(t, s.Checkpoint()) // recovery loads the runs that are in the journal
+	testkit.Must(t, s.RollOver()) // recovery loads the runs that are in the journal
 	s.restart()
 	all, err := s.Summaries(t.Context(), []status.ConversationID{s.c}, true)
 	if err != nil || all[0].Preview != "The plan is ready" {
@@ -89,7 +89,7 @@ func TestDamageFoundOnFirstUseFailsRun(t *testing.T) {
 	for _, id := range ids {
 		s.leaveWaiting(id, "Do NOT ")
 	}
-	testkit.Must(t, s.Checkpoint()) // recovery loads the runs that are in the journal
+	testkit.Must(t, s.RollOver()) // recovery loads the runs that are in the journal
 	s.restart()
 	testkit.Must(t, purge(t.Context(), s.state, "run.c.*.text"))
 	s.append(status.ErrRunEnded, "delta", "a", "2", "delete")

@@ -4,13 +4,15 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -43,24 +45,23 @@ type loss struct {
 // countsAsLoss reports whether the rejection of a delta keeps its run from completing. The sender of
 // an HTTP request waits for the error. A delta without an id may be retried unrecognized, so it
 // counts only under overload, which is where its publisher has not waited for replies.
-func countsAsLoss(reply string, hasID bool, reason *status.Error) bool {
-	if reason == nil || !reason.Retryable() || burstOf(reply) != "" {
+func countsAsLoss(reply []byte, hasID bool, reason *status.Error) bool {
+	if reason == nil || !reason.Retryable() || replysubject.BurstOf(borrow.String(reply)) != "" {
 		return false
 	}
-	return hasID || reply == "" || reason.Is(status.ErrOverloaded)
+	return hasID || len(reply) == 0 || reason.Is(status.ErrOverloaded)
 }
 
-// Lost takes a status that was rejected or dropped, in the form that Submit takes. It does not wait
-// for storage.
-func (s *Service) Lost(conversation status.ConversationID, cat status.Category, msg *nats.Msg, reason *status.Error) {
-	fields := status.RunFieldsOf(msg.Data)
-	lost := loss{Category: cat, ID: msg.Header.Get(status.HeaderMsgID), Unanswered: msg.Reply == ""}
+// Lost takes a validated status that was rejected or dropped. It does not wait for storage.
+func (s *Service) Lost(valid *ingest.Status, reason *status.Error) {
+	fields := valid.Run
+	lost := loss{Category: valid.Category, ID: valid.Header.Get(status.HeaderMsgID), Unanswered: len(valid.Reply) == 0}
 	part, text, _ := fields.Delta()
 	if fields.Run == "" || part == "" {
 		return
 	}
 	changesText := text != "" || string(fields.Raw("replace")) == "true"
-	if !changesText || !countsAsLoss(msg.Reply, lost.ID != "", reason) {
+	if !changesText || !countsAsLoss(valid.Reply, lost.ID != "", reason) {
 		return
 	}
 	if _, number := deltaid.Parse(lost.ID); number != 0 && !lost.Unanswered { // its writer waits for the error
@@ -69,7 +70,7 @@ func (s *Service) Lost(conversation status.ConversationID, cat status.Category, 
 	if raw := fields.Raw("attempt"); raw != nil && lost.Attempt.UnmarshalJSON(raw) != nil {
 		lost.Attempt = 0 // it is the publisher's own data
 	}
-	key := journal.Key{Conversation: conversation, Run: strings.Clone(fields.Run)}
+	key := journal.Key{Conversation: valid.Conversation, Run: fields.Run}
 	if o := s.owner.Load(); o != nil && o.ctx.Err() == nil {
 		o.writer.recordLosses(key, lost)
 		return
@@ -78,8 +79,8 @@ func (s *Service) Lost(conversation status.ConversationID, cat status.Category, 
 	if lost.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 0.4 reads it
 		_ = s.deps.State.PublishMsg(&nats.Msg{
 			Subject: lostSubject,
-			Header:  nats.Header{headerSubject: {string(conversation)}},
-			Data:    msg.Data,
+			Header:  nats.Header{headerSubject: {string(valid.Conversation)}},
+			Data:    valid.Data,
 		})
 	}
 }

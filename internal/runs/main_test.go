@@ -16,6 +16,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -151,22 +152,24 @@ func (s *server) get(id string) status.Run {
 }
 
 // message returns a status as intake passes it on.
-func (s *server) message(cat status.Category, payload, reply string) *nats.Msg {
-	n, err := status.Normalize([]byte(payload), cat, time.Now())
-	testkit.Must(s.t, err)
-	header, err := status.NormalizeHeader(nil, n, s.c, cat)
-	testkit.Must(s.t, err)
-	return &nats.Msg{Subject: status.IngestSubject(s.c, cat), Reply: reply, Header: header, Data: n.Data}
+func (s *server) message(cat status.Category, payload, reply string) *ingest.Status {
+	valid := ingest.NewStatus()
+	target := &ingest.Target{Conversation: s.c, Category: cat}
+	s.check(payload, valid.SetPayload(&ingest.Published{Target: target, Reply: []byte(reply), Data: []byte(payload)}, time.Now()), nil)
+	s.check(payload, valid.SetHeader(nil, "", cat), nil)
+	return valid
 }
 
 // submit passes a status on as intake does.
 func (s *server) submit(cat status.Category, payload, reply string) *status.Error {
-	m := s.message(cat, payload, reply)
-	taken, statusErr := s.Submit(s.c, cat, m)
-	if !taken && statusErr == nil {
-		testkit.Must(s.t, s.deps.Ingest.PublishMsg(m))
+	valid := s.message(cat, payload, reply)
+	batch := s.NewBatch(ingest.InOrder)
+	verdict := batch.Submit(valid)
+	batch.Flush()
+	if verdict == ingest.Ordinary {
+		testkit.Must(s.t, s.deps.Ingest.PublishMsg(valid.Msg()))
 	}
-	return statusErr
+	return verdict.Refusal()
 }
 
 func (s *server) inbox() *nats.Subscription {

@@ -18,7 +18,7 @@ import (
 
 // lose reports a delta that intake has rejected with a reply.
 func (s *server) lose(payload string, reason *status.Error) {
-	s.Lost(s.c, "engine", s.message("engine", payload, "_INBOX.worker.1"), reason)
+	s.Lost(s.message("engine", payload, "_INBOX.worker.1"), reason)
 }
 
 func (s *server) endAsCompleted(run string, want *status.Error) {

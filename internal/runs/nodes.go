@@ -25,11 +25,10 @@ type Nodes interface {
 	Changed([]status.ConversationID)
 }
 
-// noteChange records that a run or its text is gone, or that its preview was found. The
-// caller must hold mu.
-func (t *table) noteChange(c status.ConversationID) { t.changes = append(t.changes, c) }
+// noteChangeLocked records that a run or its text is gone, or that its preview was found.
+func (t *table) noteChangeLocked(c status.ConversationID) { t.changes = append(t.changes, c) }
 
-// announceChanges passes on what noteChange has recorded. A new term announces all runs,
+// announceChanges passes on what noteChangeLocked has recorded. A new term announces all runs,
 // because it may have found others in storage, as after a restore.
 func (t *table) announceChanges() {
 	t.mu.Lock()

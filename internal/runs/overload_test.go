@@ -29,7 +29,7 @@ func TestFloodOfDeltasIsBoundedAndNeverDroppedSilently(t *testing.T) {
 		}}))
 		testkit.Must(t, s.deps.Ingest.FlushTimeout(testkit.WaitLimit)) // keeps the connection below max_pending
 	}
-	s.PostponeCheckpoints()
+	s.PostponeRollovers()
 	resume := sync.OnceFunc(s.HoldJournal())
 	defer resume()
 	// Statuses wait behind their run's delta, and count by their size.
@@ -69,7 +69,7 @@ func TestRunFailsIfIntakeDropsItsDelta(t *testing.T) {
 	deps.Clustered = true
 	for id, node := range map[string]*runs.Service{"here": s.Service, "elsewhere": runs.New(deps, runs.Options{})} {
 		s.do("", nil, `{"op":"start","run":%q}`, id)
-		node.Lost("c", "engine", s.message("engine", delta(id, "a", "1", "lost"), ""), status.ErrOverloaded)
+		node.Lost(s.message("engine", delta(id, "a", "1", "lost"), ""), status.ErrOverloaded)
 		testkit.Eventually(t, "the run ends", func() bool { return s.get(id).State.Ended() })
 		s.wantFailed(id, "", "overloaded")
 	}

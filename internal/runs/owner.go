@@ -32,7 +32,7 @@ func newOwner(s *Service) *owner {
 	t := newTable(tm)
 	o := &owner{term: tm, table: t}
 	o.storage = &storage{term: tm, table: t, textReads: semaphore.NewWeighted(maxTextReads)}
-	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenance(r) })
+	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenanceLocked(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
 	o.writer = newWriter(t, o.storage, o.pipeline)
 	o.acceptor = &acceptor{term: tm, table: t, pipeline: o.pipeline, writer: o.writer, relay: &s.relay}
@@ -127,25 +127,25 @@ func (o *owner) tick() {
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
 	now := time.Now()
-	o.table.advanceClock(now, disrupted, contact)
+	o.table.advanceClockLocked(now, disrupted, contact)
 	for r := range o.table.busy {
 		if len(r.queue) > 0 {
-			o.pipeline.checkAckTimeout(r.queue[0], now)
+			o.pipeline.checkAckTimeoutLocked(r.queue[0], now)
 		}
 		if len(r.queue) == 0 && r.text.Drafts() == 0 && !r.isBeingWritten() {
 			delete(o.table.busy, r)
 		}
 	}
 	o.pipeline.pace.update(now, o.pipeline.token)
-	o.batcher.startCheckpoint(now)
-	o.marker.startMove(now)
-	o.writer.checkTimeouts()
-	o.table.startSilenceCheck(now)
-	o.table.archive(now)
+	o.batcher.startRolloverLocked(now)
+	o.marker.startMoveLocked(now)
+	o.writer.checkTimeoutsLocked()
+	o.table.startSilenceCheckLocked(now)
+	o.table.archiveLocked(now)
 	economize(len(o.table.open))
-	o.reader.expirePages(now)
-	o.reader.expireTails(now)
-	o.sweeper.startSweep(now)
+	o.reader.expirePagesLocked(now)
+	o.reader.expireTailsLocked(now)
+	o.sweeper.startSweepLocked(now)
 	if o.deps.Clustered && now.Sub(o.table.retentionReadAt) > time.Minute { // another node may change it
 		o.table.retentionReadAt = now
 		go func() { _, _ = o.table.readRetention() }()

@@ -1,14 +1,13 @@
 package runs
 
 import (
-	"bytes"
 	"runtime"
 	"strconv"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
@@ -38,7 +37,9 @@ type pipeline struct {
 
 	// Guarded by table.mu.
 	pending       map[string]*pendingStatus // by ackSubject, until STATUS replies
-	freeSubjects  []string                  // see reuseAckSubject
+	freeSubjects  []string                  // see reuseAckSubjectLocked
+	freePending   []*pendingStatus          // see recycleLocked
+	subject       []byte                    // a buffer
 	pace          pace
 	token         uint64           // of the last status sent
 	waiting       []*pendingStatus // deltas for the journal, and the replies that must not overtake them
@@ -57,9 +58,41 @@ type pendingStatus struct {
 	begins      bool           // it reports the start of an attempt
 	tracked     int            // its share of pipeline.inFlightBytes
 	sent        time.Time
-	reply       string        // the publisher's reply subject
-	response    []byte        // nil until known
+	reply       []byte        // the publisher's reply subject
+	response    []byte        // empty until known
 	settled     chan struct{} // closed when it leaves the queue; nil if nobody waits
+}
+
+func (ps *pendingStatus) hasReplySubject() bool { return len(ps.reply) > 0 }
+
+func (ps *pendingStatus) hasResponse() bool { return len(ps.response) > 0 }
+
+// setResponse copies the response, because recycleLocked keeps the buffer.
+func (ps *pendingStatus) setResponse(response []byte) {
+	ps.response = append(ps.response[:0], response...)
+}
+
+// newPendingLocked copies the reply subject.
+func (p *pipeline) newPendingLocked(delta text.Delta, reply []byte) *pendingStatus {
+	var pending *pendingStatus
+	if last := len(p.freePending) - 1; last >= 0 {
+		pending = p.freePending[last]
+		p.freePending = p.freePending[:last]
+	} else {
+		pending = new(pendingStatus)
+	}
+	pending.Delta = delta
+	pending.reply = append(pending.reply, reply...)
+	pending.sent = time.Now()
+	return pending
+}
+
+// recycleLocked lets newPendingLocked reuse a delta that has its reply, and to which nothing refers any more.
+func (p *pipeline) recycleLocked(pending *pendingStatus) {
+	if len(p.freePending) < maxSpareBytes/statusOverhead {
+		*pending = pendingStatus{reply: pending.reply[:0], response: pending.response[:0]}
+		p.freePending = append(p.freePending, pending)
+	}
 }
 
 func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
@@ -83,7 +116,7 @@ func (p *pipeline) start() error {
 	return err
 }
 
-func (p *pipeline) hasRoom(r *run) bool {
+func (p *pipeline) hasRoomLocked(r *run) bool {
 	n := len(r.queue) + len(r.deferred) + r.awaitingJournal
 	if n == 0 {
 		return true
@@ -91,32 +124,31 @@ func (p *pipeline) hasRoom(r *run) bool {
 	return n < maxInFlight && p.inFlightBytes < maxInFlightBytes
 }
 
-// track counts a status as in flight until finish. The caller must hold table.mu.
-func (p *pipeline) track(pending *pendingStatus) {
+// trackLocked counts a status as in flight until finishLocked.
+func (p *pipeline) trackLocked(pending *pendingStatus) {
 	if pending.tracked == 0 {
 		pending.tracked = pending.Size + statusOverhead
 		p.inFlightBytes += pending.tracked
 	}
 }
 
-// send passes a status to the outbox. The caller must hold table.mu, so that the run's queue has the
-// same order as the stream.
-func (p *pipeline) send(r *run, pending *pendingStatus, m *nats.Msg) {
-	p.track(pending)
+// sendLocked passes a status to the outbox. The lock gives the run's queue the same order as the stream.
+func (p *pipeline) sendLocked(r *run, pending *pendingStatus, header natsproto.Header, data []byte) {
+	p.trackLocked(pending)
 	p.token++
 	pending.run = r
 	pending.token = p.token
 	if len(r.queue) == 0 && !r.Deleted {
 		p.table.busy[r] = struct{}{}
 	}
-	pending.ackSubject = p.takeAckSubject()
+	pending.ackSubject = p.takeAckSubjectLocked()
 	p.pending[pending.ackSubject] = pending
 	r.queue = append(r.queue, pending)
-	m.Reply = pending.ackSubject
-	p.outbox.add(*m)
+	p.subject = ingest.AppendSubject(p.subject[:0], r.Conversation, pending.Category)
+	p.outbox.add(outgoing{subject: p.subject, reply: pending.ackSubject, header: header, data: data})
 }
 
-func (p *pipeline) takeAckSubject() string {
+func (p *pipeline) takeAckSubjectLocked() string {
 	last := len(p.freeSubjects) - 1
 	if last < 0 {
 		return p.inbox + strconv.FormatUint(p.token, 10)
@@ -126,9 +158,9 @@ func (p *pipeline) takeAckSubject() string {
 	return subject
 }
 
-// reuseAckSubject lets nats-server find a later status's subject in its caches. In a cluster, two
+// reuseAckSubjectLocked lets nats-server find a later status's subject in its caches. In a cluster, two
 // leaders may reply to one status, and the second reply would be taken for that of the later one.
-func (p *pipeline) reuseAckSubject(subject string) {
+func (p *pipeline) reuseAckSubjectLocked(subject string) {
 	if !p.deps.Clustered {
 		p.freeSubjects = append(p.freeSubjects, subject)
 	}
@@ -138,7 +170,7 @@ func (p *pipeline) reuseAckSubject(subject string) {
 // It runs in the read loop of Deps.Ingest, so no goroutine may wait for a reply while holding
 // table.mu.
 func (p *pipeline) handleAck(m *inproc.Msg) {
-	response := bytes.Clone(m.Data)
+	response := m.Data
 	if len(response) == 0 { // no responders
 		response = errUnavailable.Response()
 	}
@@ -150,43 +182,43 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 		return
 	}
 	delete(p.pending, pending.ackSubject)
-	p.reuseAckSubject(pending.ackSubject)
-	pending.response = response
-	p.applyAcknowledged(pending.run)
+	p.reuseAckSubjectLocked(pending.ackSubject)
+	pending.setResponse(response)
+	p.applyAcknowledgedLocked(pending.run)
 }
 
-// applyAcknowledged removes the statuses that STATUS has replied to from the head of a run's queue, and
-// applies them in order. The caller must hold table.mu.
-func (p *pipeline) applyAcknowledged(run *run) {
-	for len(run.queue) > 0 && run.queue[0].response != nil {
+// applyAcknowledgedLocked removes the statuses that STATUS has replied to from the head of a run's
+// queue, and applies them in order.
+func (p *pipeline) applyAcknowledgedLocked(run *run) {
+	for len(run.queue) > 0 && run.queue[0].hasResponse() {
 		pending := run.queue[0]
 		ack := journal.ParseAck(pending.response)
 		if ack.Error != nil && ack.Error.Code >= 500 {
 			p.fail(ack.Error)
 			return
 		}
-		run.dequeue()
+		run.dequeueLocked()
 		if p.deps.OnSequence != nil {
 			p.deps.OnSequence(ack.Seq)
 		}
 		// If the run does not know a duplicate, a deposed owner stored it late, so it is
 		// appended now.
 		if ack.Error == nil && (ack.Seq > run.seq || run.text.Lacks(&pending.Delta, ack.Seq)) {
-			p.applyStored(run, pending, ack.Seq)
+			p.applyStoredLocked(run, pending, ack.Seq)
 		} else {
-			p.release(run, pending)
-			p.reportUnstored(run, pending, ack.Error)
+			p.releaseLocked(run, pending)
+			p.reportUnstoredLocked(run, pending, ack.Error)
 		}
 		if run.text.Drafts() > 1 { // a chunk is complete
 			p.onFullChunk(run)
 		}
 		pending.settle()
-		p.replyAfterJournal(run, pending, pending.response)
+		p.replyAfterJournalLocked(run, pending, pending.response)
 	}
 }
 
-// dequeue removes the first status from the run's queue. The caller must hold table.mu.
-func (r *run) dequeue() {
+// dequeueLocked removes the first status from the run's queue.
+func (r *run) dequeueLocked() {
 	r.queue[0] = nil
 	if len(r.queue) == 1 {
 		r.queue = r.queue[:0] // keeps its capacity for the next status
@@ -195,14 +227,14 @@ func (r *run) dequeue() {
 	}
 }
 
-// applyStored adds a status that STATUS has stored at seq to its run. The caller must hold table.mu.
-func (p *pipeline) applyStored(r *run, pending *pendingStatus, seq uint64) {
-	r.append(&pending.Delta, seq)
+// applyStoredLocked adds a status that STATUS has stored at seq to its run.
+func (p *pipeline) applyStoredLocked(r *run, pending *pendingStatus, seq uint64) {
+	r.appendLocked(&pending.Delta, seq)
 	if pending.begins {
 		r.text.Begin(seq)
 	}
 	previewsTitle := pending.begins && r.rec.Title != ""
-	if pending.Part != "" || previewsTitle {
+	if pending.HasPart() || previewsTitle {
 		p.table.catalog.NoteOutput(r.Entry, seq)
 	}
 	if seq > p.table.lastSeq {
@@ -212,9 +244,8 @@ func (p *pipeline) applyStored(r *run, pending *pendingStatus, seq uint64) {
 	}
 }
 
-// release undoes reserve for a status that has left the queue without being stored. The caller
-// must hold table.mu.
-func (p *pipeline) release(r *run, pending *pendingStatus) {
+// releaseLocked undoes reserveLocked for a status that has left the queue without being stored.
+func (p *pipeline) releaseLocked(r *run, pending *pendingStatus) {
 	r.text.Release(&pending.Delta, func(yield func(*text.Delta) bool) {
 		for _, later := range r.queue {
 			if !yield(&later.Delta) {
@@ -255,7 +286,7 @@ func (p *pipeline) drain(r *run) error {
 	return p.ctx.Err()
 }
 
-// closeAttempt is drain, and defers later statuses until replyToDeferred.
+// closeAttempt is drain, and defers later statuses until replyToDeferredLocked.
 func (p *pipeline) closeAttempt(r *run) error {
 	p.table.mu.Lock()
 	r.closing = true

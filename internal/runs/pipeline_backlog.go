@@ -27,9 +27,8 @@ type backlog struct {
 	probing  bool
 }
 
-// checkAckTimeout ends the term if the status's acknowledgement is lost. The caller must hold
-// table.mu.
-func (p *pipeline) checkAckTimeout(pending *pendingStatus, now time.Time) {
+// checkAckTimeoutLocked ends the term if the status's acknowledgement is lost.
+func (p *pipeline) checkAckTimeoutLocked(pending *pendingStatus, now time.Time) {
 	waited := now.Sub(pending.sent)
 	silence := now.Sub(p.storedAt)
 	isOverdue := waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second

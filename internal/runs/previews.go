@@ -27,8 +27,8 @@ type previewLoader struct {
 	wanted map[*catalog.Entry]struct{} // nil unless work is running
 }
 
-// request schedules the runs. The caller must hold table.mu.
-func (l *previewLoader) request(entries []*catalog.Entry) {
+// requestLocked schedules the runs.
+func (l *previewLoader) requestLocked(entries []*catalog.Entry) {
 	if l.wanted == nil {
 		l.wanted = map[*catalog.Entry]struct{}{}
 		go l.work() // exits when the term ends, at the latest
@@ -48,7 +48,7 @@ func (l *previewLoader) work() {
 		switch {
 		case errors.Is(err, status.ErrRunNotFound): // it has just expired
 		case e.Preview == nil:
-			l.table.noteChange(e.Conversation)
+			l.table.noteChangeLocked(e.Conversation)
 			if err == nil { // after an error, the feeds ask again
 				e.Preview = &preview
 			}

@@ -41,7 +41,7 @@ func (s *server) fillInbox() (inbox []status.ConversationID, want []string) {
 	add("word done", end, append(long, "done")...)
 	add("word ready", ask, append(long, "ready")...)
 	add("Report", end, append([]string{`{"data":"`}, long...)...)
-	testkit.Must(s.t, s.Checkpoint())
+	testkit.Must(s.t, s.RollOver())
 	return inbox, want
 }
 

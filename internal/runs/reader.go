@@ -54,8 +54,8 @@ func (rd *reader) keptUntil(r *run, c call) time.Time {
 func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
 	wait, _ := state.ParseWait(req.Wait)
 	rd.table.mu.Lock()
-	done := r.endsLongPoll(req.Rev)
-	changed := r.nextChange()
+	done := r.endsLongPollLocked(req.Rev)
+	changed := r.nextChangeLocked()
 	rd.table.mu.Unlock()
 	if wait == 0 || done {
 		return
@@ -68,9 +68,9 @@ func (rd *reader) await(ctx context.Context, r *run, req status.RunRequest) {
 	}
 }
 
-// endsLongPoll reports whether a long poll has nothing to wait for. With knownRev it waits for any
-// change, and without for a cancel. The caller must hold table.mu.
-func (r *run) endsLongPoll(knownRev *uint64) bool {
+// endsLongPollLocked reports whether a long poll has nothing to wait for. With knownRev it waits for any
+// change, and without for a cancel.
+func (r *run) endsLongPollLocked(knownRev *uint64) bool {
 	switch {
 	case r.Deleted, r.State.Ended():
 		return true
@@ -130,6 +130,9 @@ func (rd *reader) snapshot(ctx context.Context, run *run, call call, withText bo
 	if withText && run.rec.Evicted {
 		return reply, view, status.ErrRunNotFound.Withf("run %q was deleted to free storage (runs.storage)", run.ID)
 	}
+	if err := rd.writer.catchUp(run); err != nil {
+		return reply, view, err
+	}
 	if withText && run.unloaded {
 		if err := rd.writer.failIfInterrupted(run); err != nil {
 			return reply, view, err
@@ -153,7 +156,7 @@ func (rd *reader) snapshot(ctx context.Context, run *run, call call, withText bo
 	}
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
-	reply = run.viewFor(call)
+	reply = run.viewForLocked(call)
 	reply.Progress = run.text.Progress
 	// An ended run may be older than STATUS, if that was re-created.
 	reply.UpToSeq = max(min(seq, rd.table.lastSeq), last)

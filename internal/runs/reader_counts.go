@@ -23,7 +23,7 @@ func (rd *reader) countRuns() (n runCounts) {
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
 	for r := range rd.table.open {
-		rd.table.yield()
+		rd.table.yieldLocked()
 		switch {
 		case r.State == status.RunWaiting:
 			n.Waiting++

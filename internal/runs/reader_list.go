@@ -19,7 +19,7 @@ type listing struct {
 func (rd *reader) list(ctx context.Context, call call) (any, error) {
 	query, err := catalog.ParseQuery(call.Request)
 	if err == nil {
-		err = query.Inspect(call.Inspection, time.Now(), rd.isSilent)
+		err = query.Inspect(call.Inspection, time.Now(), rd.isSilentLocked)
 	}
 	if err != nil {
 		return nil, err
@@ -50,8 +50,8 @@ func (rd *reader) list(ctx context.Context, call call) (any, error) {
 	return reply, nil
 }
 
-// isSilent reports whether a run's worker has missed a heartbeat. The caller must hold table.mu.
-func (rd *reader) isSilent(e *catalog.Entry) bool {
+// isSilentLocked reports whether a run's worker has missed a heartbeat.
+func (rd *reader) isSilentLocked(e *catalog.Entry) bool {
 	r := rd.table.loaded[e]
 	return r != nil && rd.table.clock.Silent(&r.rec, r.timer)
 }

@@ -98,8 +98,8 @@ func (rd *reader) sharedPage(ctx context.Context, r *run, view textView, after u
 	return p, err
 }
 
-// expirePages drops old pages from the cache. The caller must hold table.mu.
-func (rd *reader) expirePages(now time.Time) {
+// expirePagesLocked drops old pages from the cache.
+func (rd *reader) expirePagesLocked(now time.Time) {
 	maps.DeleteFunc(rd.pages, func(_ pageKey, p textPage) bool { return now.Sub(p.readAt) > pageCacheTime })
 }
 

@@ -65,10 +65,10 @@ func (rd *reader) summarize(c status.ConversationID, previews bool) catalog.Summ
 	rd.table.mu.Lock()
 	defer rd.table.mu.Unlock()
 	recordOf := func(e *catalog.Entry) *state.Record { return &rd.table.loaded[e].rec }
-	previewOf := func(e *catalog.Entry) (text.Preview, bool) { return rd.table.loaded[e].preview() }
+	previewOf := func(e *catalog.Entry) (text.Preview, bool) { return rd.table.loaded[e].previewLocked() }
 	s, unknown := rd.table.catalog.Summarize(c, recordOf, previewOf)
 	if previews && unknown != nil {
-		rd.previews.request(unknown)
+		rd.previews.requestLocked(unknown)
 	}
 	return s
 }

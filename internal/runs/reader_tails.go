@@ -110,8 +110,8 @@ func (rd *reader) chunkSource(ctx context.Context, r *run, generation string) te
 	}
 }
 
-// expireTails drops unused ends from the cache. The caller must hold table.mu.
-func (rd *reader) expireTails(now time.Time) {
+// expireTailsLocked drops unused ends from the cache.
+func (rd *reader) expireTailsLocked(now time.Time) {
 	maps.DeleteFunc(rd.sharedTails, func(key tailKey, s *sharedTails) bool {
 		return key.Deleted || now.Sub(s.usedAt) > tailCacheTime
 	})

@@ -67,10 +67,10 @@ func (rc *recovery) finish(unfinished []*run) {
 	rc.table.mu.Lock()
 	defer rc.table.mu.Unlock()
 	for _, r := range unfinished {
-		if p, known := r.preview(); p.Text != "" || !known {
+		if p, known := r.previewLocked(); p.Text != "" || !known {
 			rc.table.catalog.NoteOutput(r.Entry, p.Seq)
 		}
-		rc.table.yield()
+		rc.table.yieldLocked()
 	}
 	rc.table.catalog.StatusMaxAge = rc.stream.MaxAge
 	rc.table.retentionReadAt = time.Now()
@@ -130,7 +130,7 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	rc.table.mu.Lock()
 	defer rc.table.mu.Unlock()
 	for _, e := range sorted {
-		rc.table.yield()
+		rc.table.yieldLocked()
 		rc.table.catalog.Add(e)
 		if e.Tombstone {
 			rc.tombstones = append(rc.tombstones, journal.Key{Conversation: e.Conversation, Run: e.ID})
@@ -139,7 +139,7 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 		if r == nil {
 			continue
 		}
-		rc.table.keep(r)
+		rc.table.keepLocked(r)
 		if e.State.Ended() && r.rec.Pending == nil {
 			r.deferText(0)
 		} else {

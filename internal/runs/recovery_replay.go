@@ -73,8 +73,8 @@ func (rc *recovery) applyJournal(r *run, entries []journal.Entry) (length int) {
 		d := e.Delta()
 		length = e.Offset + d.Length()
 		if e.Offset == r.text.Length {
-			rc.table.reserve(r, d)
-			r.append(d, e.Seq)
+			rc.table.reserveLocked(r, d)
+			r.appendLocked(d, e.Seq)
 		}
 	}
 	return length
@@ -136,14 +136,14 @@ func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []
 	cat, _ := status.CategoryOf(data)
 	id := cmp.Or(h.Get(status.HeaderMsgID), h.Get(headerOwnID))
 	delta, _ := text.Parse(cat, fields, id, data, p.rec.Replace)
-	if delta.Part != "" && seq <= p.seq { // it was in the journal
+	if delta.HasPart() && seq <= p.seq { // it was in the journal
 		return
 	}
 	if half, err := strconv.ParseInt(h.Get(headerHalf), 16, 32); err == nil {
 		delta.Half = rune(half)
 		delta.Sum = 0 // the text that the publisher sent is unknown
 	}
-	if delta.Part != "" {
+	if delta.HasPart() {
 		p.missing -= delta.Length()
 	}
 	p.found = append(p.found, replayedStatus{Delta: delta, seq: seq})
@@ -161,20 +161,20 @@ func (rc *recovery) finishReplay(replay *replay) error {
 	damaged := replay.missing > 0 || replay.interruption != "" // set while its text was loaded
 	switch lost := replay.next.LostWrites(rc.stream.WritesLostAt); {
 	case replay.outdated:
-		replay.interrupt(state.ReasonRestored)
+		replay.interruptLocked(state.ReasonRestored)
 	case lost != "":
-		replay.interrupt(lost)
+		replay.interruptLocked(lost)
 	case damaged:
-		replay.interrupt(state.ReasonDamaged)
+		replay.interruptLocked(state.ReasonDamaged)
 	case gap:
-		replay.interrupt(state.ReasonExpired)
+		replay.interruptLocked(state.ReasonExpired)
 	}
 	journaled := replay.text.Length
 	for _, m := range replay.found {
-		rc.applyReplayed(replay, m, gap || damaged || replay.outdated)
+		rc.applyReplayedLocked(replay, m, gap || damaged || replay.outdated)
 	}
 	if replay.text.Drafts() > 0 {
-		rc.table.busy[replay.run] = struct{}{} // the next checkpoint saves what the journal has
+		rc.table.busy[replay.run] = struct{}{} // the next rollover saves what the journal has
 	}
 	mustSave := replay.text.Length > journaled
 	interrupted := replay.interruption != ""
@@ -191,21 +191,20 @@ func (rc *recovery) finishReplay(replay *replay) error {
 	return rc.writer.failIfInterrupted(replay.run)
 }
 
-// applyReplayed applies a status, unless it would continue the run after a gap. The caller must
-// hold table.mu.
-func (rc *recovery) applyReplayed(p *replay, m replayedStatus, gap bool) {
+// applyReplayedLocked applies a status, unless it would continue the run after a gap.
+func (rc *recovery) applyReplayedLocked(p *replay, m replayedStatus, gap bool) {
 	switch e := m.change; {
 	case e != nil && e.Rev == p.next.Rev:
 		p.next.Pending = nil
-	case gap, m.Part != "" && p.next.State.Ended(): // the latter is a late write of a deposed owner
+	case gap, m.HasPart() && p.next.State.Ended(): // the latter is a late write of a deposed owner
 		return
 	case e != nil && e.Rev == p.next.Rev+1:
 		p.next.Pending = nil
 		p.next = p.next.Apply(*e)
 		p.changed = true
 	}
-	rc.table.reserve(p.run, &m.Delta)
-	p.append(&m.Delta, m.seq)
+	rc.table.reserveLocked(p.run, &m.Delta)
+	p.appendLocked(&m.Delta, m.seq)
 }
 
 // mayHaveGap reports whether STATUS has later statuses of the run than RUNS, but retention has
@@ -217,7 +216,7 @@ func (rc *recovery) mayHaveGap(p *replay) (bool, error) {
 		if m.change != nil && m.change.Rev > p.next.Rev {
 			events = true
 		}
-		if subject := status.Subject(p.Conversation, m.Category); m.Part != "" && !slices.Contains(subjects, subject) {
+		if subject := status.Subject(p.Conversation, m.Category); m.HasPart() && !slices.Contains(subjects, subject) {
 			subjects = append(subjects, subject)
 		}
 	}

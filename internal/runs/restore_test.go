@@ -16,10 +16,10 @@ func TestWorkerCannotCompleteRunDuringRestore(t *testing.T) {
 	b := s.startBackups()
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.append(nil, "r", "a", "1", "Do ")
-	testkit.Must(t, s.Checkpoint())
+	testkit.Must(t, s.RollOver())
 	file := b.take()
 	s.append(nil, "r", "a", "2", "NOT ")
-	testkit.Must(t, s.Checkpoint())
+	testkit.Must(t, s.RollOver())
 	b.replaced = func() {
 		if _, statusErr := s.try("", `{"op":"end","run":"r","state":"completed"}`); statusErr == nil {
 			t.Error("the run was completed")

@@ -32,8 +32,8 @@ type run struct {
 	lastHeartbeat         time.Time     // zero if there was none in this term
 	changed               chan struct{} // closed by the next event; nil if nobody waits
 	written               bool          // see state.Facts.Written
-	maintenanceQueued     bool          // writer.scheduleMaintenance waits for a slot or for writeMu
-	timeoutQueued         bool          // the same, for writer.scheduleTimeout
+	maintenanceQueued     bool          // writer.scheduleMaintenanceLocked waits for a slot or for writeMu
+	timeoutQueued         bool          // the same, for writer.scheduleTimeoutLocked
 	interruption          string        // if set, why it must end as failed
 	missing, savedMissing text.Missing  // the latter as in the stored record
 
@@ -77,31 +77,27 @@ func scopeOf(rec *state.Record) string {
 
 func (r *run) key() journal.Key { return journal.Key{Conversation: r.Conversation, Run: r.ID} }
 
-// scopedID returns the message id under which a status of the run is stored.
-func (r *run) scopedID(cat status.Category, id string) string {
+// appendScopedID appends the message id under which a status of the run is stored. It is unique to the
+// attempt, because a retried job sends the same ids again.
+func (r *run) appendScopedID(dst []byte, cat status.Category, id string) []byte {
 	prefix := min(len(r.Conversation)+1+len(cat), len(id)) // publisher IDs never have a colon at this position
-	return id[:prefix] + r.statusScope() + id[prefix:]
-}
-
-// statusScope makes the message ids of statuses unique to the attempt. A retried job sends the
-// same ids again.
-func (r *run) statusScope() string {
+	dst = append(append(dst, id[:prefix]...), r.scope...)
 	if attempt := r.rec.LaterAttempt(); attempt != 0 {
-		return r.scope + "#" + strconv.Itoa(int(attempt))
+		dst = strconv.AppendInt(append(dst, '#'), int64(attempt), 10)
 	}
-	return r.scope
+	return append(dst, id[prefix:]...)
 }
 
-// nextChange returns a channel that the next wakeReaders closes. The caller must hold table.mu.
-func (r *run) nextChange() <-chan struct{} {
+// nextChangeLocked returns a channel that the next wakeReadersLocked closes.
+func (r *run) nextChangeLocked() <-chan struct{} {
 	if r.changed == nil {
 		r.changed = make(chan struct{})
 	}
 	return r.changed
 }
 
-// wakeReaders ends the run's long polls. The caller must hold table.mu.
-func (r *run) wakeReaders() {
+// wakeReadersLocked ends the run's long polls.
+func (r *run) wakeReadersLocked() {
 	if r.changed != nil {
 		close(r.changed)
 		r.changed = nil
@@ -117,18 +113,18 @@ func (r *run) isBeingWritten() bool {
 	return false
 }
 
-// interrupt marks the run to be failed by the next failIfInterrupted. The caller must hold table.mu.
-func (r *run) interrupt(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
+// interruptLocked marks the run to be failed by the next failIfInterrupted.
+func (r *run) interruptLocked(reason string) { r.interruption = cmp.Or(r.interruption, reason) }
 
-// append applies a status that STATUS has stored. The caller must hold table.mu.
-func (r *run) append(d *text.Delta, seq uint64) {
+// appendLocked applies a status that STATUS has stored.
+func (r *run) appendLocked(d *text.Delta, seq uint64) {
 	r.seq = max(r.seq, seq)
 	r.text.Append(d, seq, r.seq)
 }
 
-// preview returns the preview of an open run. It is not known if the run's text is not loaded, and its
-// record is of release 0.3 or 0.4. The caller must hold table.mu.
-func (r *run) preview() (p text.Preview, known bool) {
+// previewLocked returns the preview of an open run. It is not known if the run's text is not loaded, and
+// its record is of release 0.3 or 0.4.
+func (r *run) previewLocked() (p text.Preview, known bool) {
 	if r.unloaded && r.Preview != nil {
 		return *r.Preview, true
 	}
@@ -143,14 +139,13 @@ func (r *run) ends() *text.Ends {
 	return cmp.Or(r.index.Ends(r.textSeq), r.rec.Ends)
 }
 
-// pruneMissing forgets the missing deltas that have been stored since, and returns the others.
-// The caller must hold table.mu.
-func (r *run) pruneMissing() text.Missing { return r.missing.Prune(&r.text) }
+// pruneMissingLocked forgets the missing deltas that have been stored since, and returns the others.
+func (r *run) pruneMissingLocked() text.Missing { return r.missing.Prune(&r.text) }
 
-// viewFor returns the run as the caller may see it. The caller must hold table.mu.
-func (r *run) viewFor(c call) status.Run { return r.view(r.rec, c) }
+// viewForLocked returns the run as the caller may see it.
+func (r *run) viewForLocked(c call) status.Run { return r.view(r.rec, c) }
 
-// view is viewFor with a given record of the run.
+// view is viewForLocked with a given record of the run.
 func (r *run) view(rec state.Record, c call) status.Run {
 	v := rec.View(c.Role, c.User, r.Family())
 	if c.Role == RoleOperator {

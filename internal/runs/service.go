@@ -12,6 +12,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/status"
@@ -81,8 +82,8 @@ func (s *Service) Start(context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
 	}
-	s.relay = relay{nc: s.deps.Ingest, store: s.store, inbox: s.deps.Ingest.NewInbox() + "."}
-	if _, err := inproc.Subscribe(s.deps.Ingest, s.relay.inbox+"*", "", inproc.Handler{Message: s.relay.handleAck}); err != nil {
+	s.relay = relay{nc: s.deps.Ingest, store: s.store, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
+	if _, err := inproc.Subscribe(s.deps.Ingest, s.relay.inbox.All(), "", inproc.Handler{Message: s.relay.handleAck}); err != nil {
 		return err
 	}
 	if !s.deps.Clustered {
@@ -99,7 +100,7 @@ func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil {
 		deadline := time.AfterFunc(maxStall, o.resign)
 		defer deadline.Stop()
-		_ = o.batcher.checkpoint() // after a failure, the next owner reads the journal
+		_ = o.batcher.rollOver() // after a failure, the next owner reads the journal
 		o.marker.move(0, lagPerRecordAtShutdown)
 	}
 	s.tasks.Stop()

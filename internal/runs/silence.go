@@ -19,8 +19,8 @@ type silenceCheck struct {
 	askedAt time.Duration // a reading of the clock
 }
 
-// startSilenceCheck checks the runs of table.unconfirmed in the background. The caller must hold table.mu.
-func (t *table) startSilenceCheck(now time.Time) {
+// startSilenceCheckLocked checks the runs of table.unconfirmed in the background.
+func (t *table) startSilenceCheckLocked(now time.Time) {
 	if t.checkingSilence || len(t.unconfirmed) == 0 {
 		return
 	}
@@ -28,11 +28,11 @@ func (t *table) startSilenceCheck(now time.Time) {
 	overdue := t.unconfirmed
 	t.unconfirmed = map[*run]struct{}{}
 	for r := range overdue {
-		t.yield()
+		t.yieldLocked()
 		switch {
 		case !t.clock.Unconfirmed(&r.rec, r.timer):
 		case len(r.queue) > 0: // its worker waits for storage
-			t.restartTimeout(r, now)
+			t.restartTimeoutLocked(r, now)
 		default:
 			c.runs = append(c.runs, r)
 			c.workers = append(c.workers, liveness.Worker{Conversation: r.Conversation, Run: r.ID, Attempt: r.rec.Attempt})
@@ -57,8 +57,8 @@ func (c silenceCheck) run() {
 		if silence, delayed := report.Silence[i%itemsPerMessage]; delayed {
 			c.table.clock.Heard(&r.timer, time.Now(), silence)
 		}
-		r.timer.Confirm(c.askedAt - report.Lag)
-		c.table.yield()
+		r.timer.Confirm(c.askedAt - max(report.Lag, report.Lags[i%itemsPerMessage]))
+		c.table.yieldLocked()
 	}
 }
 
@@ -88,6 +88,6 @@ func (t *table) recordRejectedAsHeartbeat(c status.ConversationID, fields status
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r := t.loaded[t.catalog.Lookup(c, fields.Run)]; r != nil && r.rec.CheckStatusAttempt(fields) == nil {
-		t.recordHeartbeat(r, time.Now())
+		t.recordHeartbeatLocked(r, time.Now())
 	}
 }

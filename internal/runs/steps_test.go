@@ -32,6 +32,22 @@ func TestFailedParentWaitsForItsStepHoweverLong(t *testing.T) {
 	s.awaitArchived(0)
 }
 
+func TestGetAppliesWhatFollowsFromParentAndSteps(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"job","queued":true}`)
+	s.do("", nil, `{"op":"start","run":"step","parent":"job"}`)
+	s.SuspendMaintenance("c", "job")
+	s.SuspendMaintenance("c", "step")
+	s.do("alice", nil, `{"op":"cancel","run":"job"}`)
+	if got := s.do("", nil, `{"op":"get","run":"step","parts":false}`); !got.CancelRequested {
+		t.Errorf("after its parent's cancel, the step is %+v", got)
+	}
+	s.do("", nil, `{"op":"end","run":"step","state":"cancelled"}`)
+	if got := s.get("job"); got.State != status.RunCancelled {
+		t.Errorf("after the end of its last step, the job is %+v", got)
+	}
+}
+
 func TestParentIsNotCancelledWhileStepStarts(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{Open: 200})
 	for i := range 100 {

@@ -71,7 +71,7 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	rec.Ends = run.ends()
 	rec.Missing = nil
 	if rec.CurrentAttempt() == run.rec.CurrentAttempt() {
-		rec.Missing = maps.Clone(run.pruneMissing())
+		rec.Missing = maps.Clone(run.pruneMissingLocked())
 	}
 	run.savedMissing = rec.Missing
 	s.table.mu.Unlock()
@@ -90,7 +90,7 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 // saveMissing stores the record if the missing deltas have changed. The caller must hold r.writeMu.
 func (s *storage) saveMissing(r *run) error {
 	s.table.mu.Lock()
-	saved := r.State.Ended() || maps.Equal(r.pruneMissing(), r.savedMissing)
+	saved := r.State.Ended() || maps.Equal(r.pruneMissingLocked(), r.savedMissing)
 	rec := r.rec
 	s.table.mu.Unlock()
 	if saved {

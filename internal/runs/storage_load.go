@@ -35,7 +35,7 @@ func (s *storage) ensureText(run *run) error {
 	}
 	s.table.catalog.ResizeText(run.Entry, loaded.chunkBytes-run.chunkBytes)
 	run.content = loaded.content
-	run.interrupt(loaded.interruption)
+	run.interruptLocked(loaded.interruption)
 	return nil
 }
 

@@ -25,8 +25,8 @@ type sweeper struct {
 	evictionLoggedAt  time.Time
 }
 
-// startSweep deletes expired or evicted runs in the background. The caller must hold table.mu.
-func (s *sweeper) startSweep(now time.Time) {
+// startSweepLocked deletes expired or evicted runs in the background.
+func (s *sweeper) startSweepLocked(now time.Time) {
 	if !s.readingDeliveries && s.table.catalog.WantsDeliveries(now) {
 		s.readingDeliveries = true
 		go s.readDeliveries()
@@ -94,7 +94,7 @@ func (s *sweeper) deleteWithSteps(lock *deletionLock, e *catalog.Entry) error {
 	s.table.mu.Lock()
 	entries := append(slices.Clone(e.Steps()), e)
 	s.table.mu.Unlock()
-	if err := s.forget(entries, s.writer.remove); err != nil {
+	if err := s.forget(entries, s.writer.removeLocked); err != nil {
 		return err
 	}
 	lock.narrowTo(entries...)
@@ -130,7 +130,7 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	r.chunkBytes = 0
 	s.table.catalog.Update(e, &r.rec)
 	s.table.catalog.DropText(e)
-	s.table.noteChange(e.Conversation)
+	s.table.noteChangeLocked(e.Conversation)
 	rec := r.rec
 	s.table.mu.Unlock()
 	if err := s.storage.writeRecord(r, &rec, nil); err != nil {
@@ -168,7 +168,7 @@ func (s *sweeper) forget(entries []*catalog.Entry, remove func(*catalog.Entry)) 
 	for _, e := range entries {
 		s.table.mu.Lock()
 		remove(e)
-		s.table.noteChange(e.Conversation)
+		s.table.noteChangeLocked(e.Conversation)
 		s.table.mu.Unlock()
 	}
 	s.writer.pipeline.flush()

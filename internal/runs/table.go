@@ -24,16 +24,16 @@ type table struct {
 	warnFull  rate.Sometimes
 
 	// mu guards the fields below, and those of every entry and run. Every delta needs it, so its holder
-	// does no I/O (see outbox), and calls yield in a loop over many runs.
+	// does no I/O (see outbox), and calls yieldLocked in a loop over many runs.
 	mu              sync.Mutex
-	visits          int // see yield
+	visits          int // see yieldLocked
 	catalog         *catalog.Catalog
 	loaded          map[*catalog.Entry]*run // all but the archived runs
 	open            map[*run]struct{}
 	busy            map[*run]struct{} // may have statuses in flight, or unsaved text
 	clock           state.Clock
 	checks          checkQueue
-	unconfirmed     map[*run]struct{} // see startSilenceCheck
+	unconfirmed     map[*run]struct{} // see startSilenceCheckLocked
 	checkingSilence bool
 	changes         []status.ConversationID // see announceChanges
 	announced       bool
@@ -59,14 +59,13 @@ func newTable(tm *term) *table {
 		MaxAge:       tm.opts.MaxAge,
 		Webhooks:     tm.deps.DeliveredUpTo != nil,
 		LinkedUntil:  tm.deps.LinkedUntil,
-		Yield:        t.yield,
+		Yield:        t.yieldLocked,
 	})
 	return t
 }
 
-// yield releases mu for a moment in every visitsPerHold calls, and reports whether it did. The caller
-// must hold mu.
-func (t *table) yield() bool {
+// yieldLocked releases mu for a moment in every visitsPerHold calls, and reports whether it did.
+func (t *table) yieldLocked() bool {
 	const visitsPerHold = 500
 	t.visits++
 	if t.visits%visitsPerHold != 0 {
@@ -78,43 +77,42 @@ func (t *table) yield() bool {
 	return true
 }
 
-// keep puts a run of the catalog into memory. The caller must hold mu.
-func (t *table) keep(r *run) {
+// keepLocked puts a run of the catalog into memory.
+func (t *table) keepLocked(r *run) {
 	t.loaded[r.Entry] = r
 	if r.State.Ended() {
 		t.catalog.Unarchive(r.Entry)
 	} else {
 		t.open[r] = struct{}{}
 	}
-	t.checkSoon(r.Entry)
+	t.checkSoonLocked(r.Entry)
 }
 
-// awaitsSteps is state.Record.AwaitsSteps for an entry. Such a run is not archived. The caller must
-// hold mu.
-func (t *table) awaitsSteps(e *catalog.Entry) bool {
+// awaitsStepsLocked is state.Record.AwaitsSteps for an entry. Such a run is not archived.
+func (t *table) awaitsStepsLocked(e *catalog.Entry) bool {
 	r := t.loaded[e]
 	return r != nil && r.rec.AwaitsSteps(t.stream.WritesLostAt)
 }
 
-// archive drops the runs from memory that ended a while ago. The caller must hold mu.
-func (t *table) archive(now time.Time) {
+// archiveLocked drops the runs from memory that ended a while ago.
+func (t *table) archiveLocked(now time.Time) {
 	t.catalog.Archive(now, func(e *catalog.Entry) bool {
 		if r := t.loaded[e]; r != nil && r.isBeingWritten() { // a copy from RUNS would be outdated
 			return false
 		}
-		if !t.awaitsSteps(e) {
+		if !t.awaitsStepsLocked(e) {
 			delete(t.loaded, e)
 		}
 		return true
 	})
 }
 
-// archiveIfAbandoned drops a run from memory whose first attempt has timed out without any output. Any
-// number of them can end together. After a later attempt, the run stays to tell earlier workers that
-// they were replaced. The caller must hold r.writeMu and mu.
-func (t *table) archiveIfAbandoned(r *run) {
+// archiveIfAbandonedLocked drops a run from memory whose first attempt has timed out without any output.
+// Any number of them can end together. After a later attempt, the run stays to tell earlier workers that
+// they were replaced. The caller must also hold r.writeMu.
+func (t *table) archiveIfAbandonedLocked(r *run) {
 	abandoned := r.State == status.RunTimedOut && r.rec.LaterAttempt() == 0 && !r.unloaded && r.text.IsUnused()
-	if abandoned && !r.IsHeld() && !t.awaitsSteps(r.Entry) {
+	if abandoned && !r.IsHeld() && !t.awaitsStepsLocked(r.Entry) {
 		delete(t.loaded, r.Entry)
 	}
 }
@@ -133,13 +131,13 @@ func economize(runs int) {
 func (t *table) find(ctx context.Context, c call) (*run, error) {
 	t.mu.Lock()
 	e := t.catalog.Lookup(c.Conversation, c.Request.Run)
-	if e == nil || e.State == "" || e.Tombstone {
+	if e == nil || !e.HasStarted() || e.Tombstone {
 		t.mu.Unlock()
 		return nil, state.NotFoundError(c.Request.Run)
 	}
 	isFromWorker := c.Role == RoleService && !c.has(runop.Reads)
 	if r := t.loaded[e]; r != nil && isFromWorker && state.CheckAttempt(r.rec.Run, c.Request.Attempt) == nil {
-		t.recordHeartbeat(r, time.Now())
+		t.recordHeartbeatLocked(r, time.Now())
 	}
 	t.mu.Unlock()
 	return t.load(ctx, e)
@@ -192,29 +190,29 @@ func (t *table) hold(ctx context.Context, entry *catalog.Entry) (r *run, release
 	defer t.mu.Unlock()
 	switch {
 	case err != nil:
-		t.unhold(entry)
+		t.unholdLocked(entry)
 		return nil, nil, err
 	case t.loaded[entry] != nil:
 		r = t.loaded[entry]
 	case !entry.Deleted:
-		t.keep(r)
+		t.keepLocked(r)
 	}
 	return r, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.unhold(entry)
+		t.unholdLocked(entry)
 	}, nil
 }
 
-func (t *table) unhold(e *catalog.Entry) {
+func (t *table) unholdLocked(e *catalog.Entry) {
 	t.catalog.Hold(e, -1)
-	t.checkSoon(e.Parent()) // it may have been the last open step
+	t.checkSoonLocked(e.Parent()) // it may have been the last open step
 }
 
 func (t *table) view(r *run, c call) status.Run {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return r.viewFor(c)
+	return r.viewForLocked(c)
 }
 
 // knows reports whether the term is running and its index has the run.
@@ -229,59 +227,57 @@ func (t *table) hasAttempt(c status.ConversationID, run string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.catalog.Lookup(c, run)
-	if t.ctx.Err() != nil || e == nil || e.State == "" {
+	if t.ctx.Err() != nil || e == nil || !e.HasStarted() {
 		return false
 	}
 	r := t.loaded[e]
 	return r != nil && r.rec.Attempt != 0
 }
 
-// recordHeartbeat records that the run's worker is alive. The caller must hold mu.
-func (t *table) recordHeartbeat(r *run, now time.Time) {
+// recordHeartbeatLocked records that the run's worker is alive.
+func (t *table) recordHeartbeatLocked(r *run, now time.Time) {
 	r.lastHeartbeat = now
-	t.restartTimeout(r, now)
+	t.restartTimeoutLocked(r, now)
 }
 
-// restartTimeout begins the run's timeout again. The caller must hold mu.
-func (t *table) restartTimeout(r *run, now time.Time) {
+// restartTimeoutLocked begins the run's timeout again.
+func (t *table) restartTimeoutLocked(r *run, now time.Time) {
 	t.checks.add(r, now.Add(t.clock.Restart(&r.timer, now)))
 }
 
-// advanceClock is state.Clock.Advance. Checks are planned by the monotonic clock, but deadlines are times
-// of day, so all runs are checked after a suspension or a change of the time. The caller must hold mu.
-func (t *table) advanceClock(now time.Time, disrupted bool, contact time.Time) {
+// advanceClockLocked is state.Clock.Advance. Checks are planned by the monotonic clock, but deadlines
+// are times of day, so all runs are checked after a suspension or a change of the time.
+func (t *table) advanceClockLocked(now time.Time, disrupted bool, contact time.Time) {
 	before := t.clock.TickedAt
 	t.clock.Advance(now, disrupted, contact)
 	wallElapsed := now.Round(0).Sub(before.Round(0)) // Round(0) strips the monotonic reading
 	if wallElapsed-now.Sub(before) > time.Second {
-		t.checkAllSoon()
+		t.checkAllSoonLocked()
 	}
 }
 
-func (t *table) checkAllSoon() {
+func (t *table) checkAllSoonLocked() {
 	for r := range t.open {
-		t.checkSoon(r.Entry)
-		t.yield()
+		t.checkSoonLocked(r.Entry)
+		t.yieldLocked()
 	}
 }
 
-// checkSoon makes the next tick check whether a run needs an event. e may be nil. The caller must
-// hold mu.
-func (t *table) checkSoon(e *catalog.Entry) {
+// checkSoonLocked makes the next tick check whether a run needs an event. e may be nil.
+func (t *table) checkSoonLocked(e *catalog.Entry) {
 	if r := t.loaded[e]; r != nil {
 		t.checks.add(r, t.clock.TickedAt)
 	}
 }
 
-// reserve counts a delta towards the limits. The caller must hold mu.
-func (t *table) reserve(r *run, d *text.Delta) {
+// reserveLocked counts a delta towards the limits.
+func (t *table) reserveLocked(r *run, d *text.Delta) {
 	r.text.Reserve(d)
 	t.catalog.ResizeText(r.Entry, len(d.Text))
 }
 
-// admit returns an error unless the conversation may store the additional bytes. The caller
-// must hold mu.
-func (t *table) admit(c status.ConversationID, bytes int) *status.Error {
+// admitLocked returns an error unless the conversation may store the additional bytes.
+func (t *table) admitLocked(c status.ConversationID, bytes int) *status.Error {
 	held, ok := t.catalog.Admit(c, bytes)
 	if ok {
 		return nil

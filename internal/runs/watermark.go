@@ -40,8 +40,8 @@ type watermarker struct {
 	dueAt  time.Time
 }
 
-// startMove moves the watermark in the background if that may be due. The caller must hold table.mu.
-func (w *watermarker) startMove(now time.Time) {
+// startMoveLocked moves the watermark in the background if that may be due.
+func (w *watermarker) startMoveLocked(now time.Time) {
 	obsolete := w.table.watermark != 0 && w.table.catalog.Bytes() == 0
 	hasWork := len(w.table.open) > 0 || obsolete
 	if w.moving || now.Before(w.dueAt) || !hasWork {
@@ -110,7 +110,7 @@ func (w *watermarker) runsBehind() (behind []*run, recordKiB uint64) {
 		if r.seq > r.recordedSeq {
 			found[r] = struct{}{}
 		}
-		w.table.yield()
+		w.table.yieldLocked()
 	}
 	for r := range found {
 		behind = append(behind, r)

@@ -146,7 +146,7 @@ func TestChunkLostBeforeWatermarkFailsRun(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	s.append(nil, "r", "a", "1", "Do NOT ")
-	testkit.Must(t, s.Checkpoint())
+	testkit.Must(t, s.RollOver())
 	s.MoveWatermark()
 	s.Crash()
 	testkit.Must(t, purge(t.Context(), s.state, "run.c.r.text"))

@@ -39,33 +39,33 @@ func newWriter(t *table, s *storage, p *pipeline) *writer {
 	}
 }
 
-// facts returns what the rules need besides a record. The caller must hold table.mu.
-func (w *writer) facts(f state.Family, now time.Time) state.Facts {
+// factsLocked returns what the rules need besides a record.
+func (w *writer) factsLocked(f state.Family, now time.Time) state.Facts {
 	return state.Facts{Now: now, MaxQuestions: w.opts.Questions, PowerCut: w.stream.WritesLostAt, Family: f}
 }
 
-// factsAt is facts for a run of the catalog. The caller must hold table.mu.
-func (w *writer) factsAt(r *run, now time.Time) state.Facts {
-	facts := w.facts(r.Family(), now)
+// factsAtLocked is factsLocked for a run of the catalog.
+func (w *writer) factsAtLocked(r *run, now time.Time) state.Facts {
+	facts := w.factsLocked(r.Family(), now)
 	facts.Written = r.written
 	facts.TimeoutIn = w.table.clock.UntilSilent(r.timer)
 	facts.HasOutput = r.text.Length > 0 || r.text.Progress != nil
 	return facts
 }
 
-// factsOf is factsAt for a caller that does not hold table.mu.
+// factsOf is factsAtLocked for a caller that does not hold table.mu.
 func (w *writer) factsOf(r *run) state.Facts {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	return w.factsAt(r, time.Now())
+	return w.factsAtLocked(r, time.Now())
 }
 
 // heartbeat replies without waiting for the run's writes, unless it takes a released run. table.find
 // has recorded it.
 func (w *writer) heartbeat(ctx context.Context, r *run, c call) (status.Run, error) {
 	w.table.mu.Lock()
-	out, err := state.Decide(r.rec, c.request(), w.factsAt(r, time.Now()))
-	reply := r.viewFor(c)
+	out, err := state.Decide(r.rec, c.request(), w.factsAtLocked(r, time.Now()))
+	reply := r.viewForLocked(c)
 	w.table.mu.Unlock()
 	if out.Changed {
 		return w.change(ctx, r, c)
@@ -141,7 +141,7 @@ func (w *writer) followUpAndView(r *run, rec state.Record, c call) (_ status.Run
 	}
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
-	w.checkRun(r.Entry)
+	w.checkRunLocked(r.Entry)
 	return r.view(rec, c), err
 }
 
@@ -180,11 +180,11 @@ func (w *writer) prepare(run *run, next *state.Record, req status.RunRequest) er
 	var refusal *status.Error
 	switch {
 	case e.Kind == state.EventAsked:
-		refusal = w.table.admit(run.Conversation, len(e.Text)+len(e.Metadata))
-	case e.Resume && run.pruneMissing().HasGap(&run.text), e.State == status.RunCompleted && len(run.pruneMissing()) > 0:
+		refusal = w.table.admitLocked(run.Conversation, len(e.Text)+len(e.Metadata))
+	case e.Resume && run.pruneMissingLocked().HasGap(&run.text), e.State == status.RunCompleted && len(run.pruneMissingLocked()) > 0:
 		return errTextIncomplete
 	case e.Kind == state.EventRestarted, next.Exclusive != run.rec.Exclusive:
-		refusal = w.reserveStart(run, next.Exclusive, req)
+		refusal = w.reserveStartLocked(run, next.Exclusive, req)
 	}
 	if refusal != nil {
 		return refusal
@@ -192,16 +192,16 @@ func (w *writer) prepare(run *run, next *state.Record, req status.RunRequest) er
 	return nil
 }
 
-// remove drops a run from memory. The caller must hold table.mu, and flush the pipeline afterwards.
-func (w *writer) remove(e *catalog.Entry) {
+// removeLocked drops a run from memory. The caller must flush the pipeline afterwards.
+func (w *writer) removeLocked(e *catalog.Entry) {
 	if r := w.table.loaded[e]; r != nil {
-		w.pipeline.abandon(r, deletedError(e.ID))
-		r.wakeReaders()
+		w.pipeline.abandonLocked(r, deletedError(e.ID))
+		r.wakeReadersLocked()
 		delete(w.table.open, r)
 		delete(w.table.unconfirmed, r)
 		delete(w.table.busy, r)
 		delete(w.table.loaded, e)
 	}
 	w.table.catalog.Remove(e)
-	w.table.checkSoon(e.Parent())
+	w.table.checkSoonLocked(e.Parent())
 }

@@ -5,8 +5,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/internal/runs/text"
 )
 
 // commit stores a record, and publishes its pending event if it has one. Once the record is stored,
@@ -63,13 +65,14 @@ func (w *writer) publishPending(run *run, rec state.Record) (err error) {
 			return err
 		}
 	}
-	pending := &pendingStatus{sent: time.Now(), begins: msg != nil && rec.Pending.BeginsAttempt()}
+	pending := &pendingStatus{Delta: text.Delta{Category: "workflow"}, sent: time.Now()}
+	pending.begins = msg != nil && rec.Pending.BeginsAttempt()
 	rec.Pending = nil
 	rec.PendingKey = ""
 	w.table.mu.Lock()
-	w.setRecord(run, rec)
+	w.setRecordLocked(run, rec)
 	if msg != nil && w.ctx.Err() == nil {
-		w.pipeline.send(run, pending, msg)
+		w.pipeline.sendLocked(run, pending, natsproto.AppendFields(nil, msg.Header), msg.Data)
 	}
 	w.table.mu.Unlock()
 	w.pipeline.flush()
@@ -85,39 +88,39 @@ func (w *writer) publishPending(run *run, rec state.Record) (err error) {
 	return w.storage.writeRecord(run, &rec, nil)
 }
 
-// setRecord replaces the run's record in memory. The caller must hold run.writeMu and table.mu.
-func (w *writer) setRecord(run *run, rec state.Record) {
+// setRecordLocked replaces the run's record in memory. The caller must also hold run.writeMu.
+func (w *writer) setRecordLocked(run *run, rec state.Record) {
 	before := run.State
 	reopened := run.State.Ended() && !rec.State.Ended()
 	restarted := rec.CurrentAttempt() != run.rec.CurrentAttempt() || reopened
 	newTimeout := rec.Timeout != run.rec.Timeout || rec.Queued != run.rec.Queued
 	wasCancelled := run.AsParent().Cancelled
-	awaitedSteps := w.table.awaitsSteps(run.Entry)
+	awaitedSteps := w.table.awaitsStepsLocked(run.Entry)
 	if restarted && (!rec.Job || rec.Attempt != run.rec.Attempt) { // a job that goes on still owes these deltas
 		run.missing = nil
 	}
-	run.wakeReaders()
+	run.wakeReadersLocked()
 	run.rec = rec
 	run.written = run.written && rec.Queued
 	run.timer.SetTimeout(&run.rec)
 	w.table.catalog.Update(run.Entry, &run.rec)
-	if awaitedSteps && !w.table.awaitsSteps(run.Entry) {
+	if awaitedSteps && !w.table.awaitsStepsLocked(run.Entry) {
 		w.table.catalog.Unarchive(run.Entry)
 	}
 	if (run.State != before || restarted || newTimeout) && !w.recovering() { // after recovery, every run has a grace period
-		w.table.restartTimeout(run, time.Now())
+		w.table.restartTimeoutLocked(run, time.Now())
 	}
-	w.table.checkSoon(run.Entry)
-	w.checkRun(run.Parent())
+	w.table.checkSoonLocked(run.Entry)
+	w.checkRunLocked(run.Parent())
 	hasNewEndState := run.State != before && run.State.Ended()
 	if run.AsParent().Cancelled != wasCancelled || hasNewEndState {
 		for _, step := range run.Steps() {
-			w.checkRun(step)
+			w.checkRunLocked(step)
 		}
 	}
 	switch {
 	case restarted:
-		w.pipeline.replyToDeferred(run)
+		w.pipeline.replyToDeferredLocked(run)
 		run.closing = false
 		run.interruption = ""
 		if before.Ended() {
@@ -125,7 +128,7 @@ func (w *writer) setRecord(run *run, rec state.Record) {
 			w.table.open[run] = struct{}{}
 		}
 	case run.State.Ended() && !before.Ended():
-		w.pipeline.replyToDeferred(run)
+		w.pipeline.replyToDeferredLocked(run)
 		delete(w.table.open, run)
 		run.Preview = new(run.text.Preview(rec.Title))
 		run.text.Close()

@@ -38,40 +38,39 @@ func newMaintenanceQueue[K comparable]() *fairqueue.Queue[K] {
 	})
 }
 
-// checkTimeouts checks the runs whose planned time has passed. The caller must hold table.mu, which is
-// released in between.
-func (w *writer) checkTimeouts() {
+// checkTimeoutsLocked checks the runs whose planned time has passed. It releases the lock in between.
+func (w *writer) checkTimeoutsLocked() {
 	for range checksPerTick {
 		r := w.table.checks.takeBefore(w.table.clock.TickedAt)
 		if r == nil {
 			return
 		}
-		w.checkRun(r.Entry)
-		w.table.yield()
+		w.checkRunLocked(r.Entry)
+		w.table.yieldLocked()
 	}
 }
 
-// checkRun schedules maintenance if a run needs an event. e may be nil. After recovery, checkTimeouts
-// does that. The caller must hold table.mu.
-func (w *writer) checkRun(e *catalog.Entry) {
+// checkRunLocked schedules maintenance if a run needs an event. e may be nil. After recovery,
+// checkTimeoutsLocked does that.
+func (w *writer) checkRunLocked(e *catalog.Entry) {
 	r := w.table.loaded[e]
 	if r == nil || w.recovering() {
 		return
 	}
-	event, isTimeout := w.planNextEvent(r)
+	event, isTimeout := w.planNextEventLocked(r)
 	switch {
 	case isTimeout:
-		w.scheduleTimeout(r)
+		w.scheduleTimeoutLocked(r)
 	case event != nil:
-		w.scheduleMaintenance(r)
+		w.scheduleMaintenanceLocked(r)
 	}
 }
 
-// planNextEvent returns the event that the run needs without a request. If an open run needs none yet,
-// it plans the run's next check and returns nil. The caller must hold table.mu.
-func (w *writer) planNextEvent(r *run) (e *state.Event, isTimeout bool) {
+// planNextEventLocked returns the event that the run needs without a request. If an open run needs none
+// yet, it plans the run's next check and returns nil.
+func (w *writer) planNextEventLocked(r *run) (e *state.Event, isTimeout bool) {
 	clock := &w.table.clock
-	facts := w.factsAt(r, clock.TickedAt)
+	facts := w.factsAtLocked(r, clock.TickedAt)
 	if e = r.rec.FollowUp(facts); e != nil || r.State.Ended() {
 		return e, false
 	}
@@ -87,18 +86,18 @@ func (w *writer) planNextEvent(r *run) (e *state.Event, isTimeout bool) {
 	return nil, false
 }
 
-// scheduleMaintenance calls maintain in the background. Jobs take turns, so that the steps of one
-// do not delay the others. The caller must hold table.mu.
-func (w *writer) scheduleMaintenance(r *run) {
+// scheduleMaintenanceLocked calls maintain in the background. Jobs take turns, so that the steps of one
+// do not delay the others.
+func (w *writer) scheduleMaintenanceLocked(r *run) {
 	if !r.maintenanceQueued {
 		r.maintenanceQueued = true
 		inTurn(w.maintenance, r.Job(), func() { w.maintain(r, &r.maintenanceQueued) })
 	}
 }
 
-// scheduleTimeout is scheduleMaintenance for a timeout. Any number of them can be due together, so they
-// have a queue of their own, in which conversations take turns.
-func (w *writer) scheduleTimeout(r *run) {
+// scheduleTimeoutLocked is scheduleMaintenanceLocked for a timeout. Any number of them can be due
+// together, so they have a queue of their own, in which conversations take turns.
+func (w *writer) scheduleTimeoutLocked(r *run) {
 	if !r.timeoutQueued {
 		r.timeoutQueued = true
 		inTurn(w.timeouts, r.Conversation, func() {
@@ -144,14 +143,31 @@ func (w *writer) maintain(run *run, queued *bool) {
 	}
 	for err == nil { // a failure has ended the term
 		w.table.mu.Lock()
-		e, _ := w.planNextEvent(run)
-		w.table.archiveIfAbandoned(run)
+		e, _ := w.planNextEventLocked(run)
+		w.table.archiveIfAbandonedLocked(run)
 		w.table.mu.Unlock()
 		if e == nil {
 			return
 		}
 		err = w.commit(run, run.rec.After(*e, time.Now()), nil)
 	}
+}
+
+// catchUp applies the follow-ups that still wait for maintain. A worker that knows of its parent's
+// cancel must find it in the step too, or it reports the step as failed. The caller must hold r.writeMu.
+func (w *writer) catchUp(r *run) error {
+	w.table.mu.Lock()
+	current := w.table.loaded[r.Entry] == r
+	isDue := current && r.rec.FollowUp(w.factsAtLocked(r, time.Now())) != nil
+	w.table.mu.Unlock()
+	if !isDue {
+		return nil
+	}
+	if err := w.failIfInterrupted(r); err != nil {
+		return err
+	}
+	_, err := w.followUp(r, r.rec)
+	return err
 }
 
 // failIfInterrupted ends an open run if interrupt was called, or if its text turns out to be
@@ -189,26 +205,26 @@ func (w *writer) recordLosses(key journal.Key, losses ...loss) {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
 	e := w.table.catalog.Lookup(key.Conversation, key.Run)
-	if e == nil || e.State == "" || e.State.Ended() {
+	if e == nil || !e.HasStarted() || e.State.Ended() {
 		return
 	}
 	r := w.table.loaded[e]
 	for _, l := range losses {
 		if l.ID != "" {
-			l.Hash = text.HashID(r.scopedID(l.Category, l.ID))
+			l.Hash = text.HashID(string(r.appendScopedID(nil, l.Category, l.ID)))
 		}
 		isOfOtherAttempt := r.rec.Attempt != 0 && max(l.Attempt, 1) != r.rec.Attempt
 		if isOfOtherAttempt || r.text.Has(l.Hash) {
 			continue
 		}
 		if l.Unanswered { // the worker would continue after the gap
-			r.interrupt(state.ReasonRejected + "the server was overloaded or unavailable")
-			w.scheduleMaintenance(r)
+			r.interruptLocked(state.ReasonRejected + "the server was overloaded or unavailable")
+			w.scheduleMaintenanceLocked(r)
 			continue
 		}
 		added := r.missing.Add(&r.text, l.Hash)
 		if added {
-			w.scheduleMaintenance(r)
+			w.scheduleMaintenanceLocked(r)
 		}
 	}
 }
@@ -222,9 +238,9 @@ func (w *writer) failIfIncomplete(r *run) error {
 	key := r.key()
 	w.recordLosses(key, w.losses.peek(key, maxQueuedLosses)...)
 	w.table.mu.Lock()
-	missing := r.pruneMissing()
+	missing := r.pruneMissingLocked()
 	if len(missing) > 0 {
-		r.interrupt(state.ReasonMissing)
+		r.interruptLocked(state.ReasonMissing)
 	}
 	reason := r.interruption
 	w.table.mu.Unlock()

@@ -22,7 +22,7 @@ func (w *writer) start(ctx context.Context, call call) (status.Run, error) {
 		w.table.mu.Unlock()
 		return w.startAgain(ctx, e, call)
 	}
-	r, out, err := w.add(call)
+	r, out, err := w.addLocked(call)
 	w.table.mu.Unlock()
 	if err != nil {
 		return status.Run{}, err
@@ -31,9 +31,9 @@ func (w *writer) start(ctx context.Context, call call) (status.Run, error) {
 	err = w.commit(r, out.Record, w.permitFor(ctx, call))
 	w.table.mu.Lock()
 	if r.rec.Rev == 0 {
-		w.remove(r.Entry)
+		w.removeLocked(r.Entry)
 	} else if !r.rec.Queued {
-		w.table.recordHeartbeat(r, time.Now())
+		w.table.recordHeartbeatLocked(r, time.Now())
 	}
 	w.table.mu.Unlock()
 	if err != nil {
@@ -43,16 +43,16 @@ func (w *writer) start(ctx context.Context, call call) (status.Run, error) {
 	return w.followUpAndView(r, out.Record, call)
 }
 
-// add reserves the id of a new run. It returns the run with writeMu locked, so that other starts
-// wait for this one. The caller must hold table.mu.
-func (w *writer) add(call call) (*run, state.Outcome, error) {
+// addLocked reserves the id of a new run. It returns the run with writeMu locked, so that other starts
+// wait for this one.
+func (w *writer) addLocked(call call) (*run, state.Outcome, error) {
 	parent := w.table.catalog.Lookup(call.Conversation, call.Request.Parent)
 	if parent != nil && parent.Deleting {
 		return nil, state.Outcome{}, deletingError(parent.ID)
 	}
 	family := state.Family{Parent: parent.AsParent()}
 	startedAt := w.table.catalog.StartTime(time.Now())
-	out, err := state.Decide(state.Record{}, call.request(), w.facts(family, startedAt))
+	out, err := state.Decide(state.Record{}, call.request(), w.factsLocked(family, startedAt))
 	if err != nil {
 		return nil, out, err
 	}
@@ -61,7 +61,7 @@ func (w *writer) add(call call) (*run, state.Outcome, error) {
 		w.table.catalog.CheckNewRun(&out.Record),
 	)
 	if refusal == nil {
-		refusal = w.table.admit(call.Conversation, catalog.RunOverhead)
+		refusal = w.table.admitLocked(call.Conversation, catalog.RunOverhead)
 	}
 	if refusal != nil {
 		return nil, out, refusal
@@ -77,7 +77,7 @@ func (w *writer) add(call call) (*run, state.Outcome, error) {
 	r := newRun(catalog.NewEntry(&unstarted, 0), unstarted)
 	r.writeMu.Lock() // cannot block, so the lock order does not matter
 	w.table.catalog.Add(r.Entry)
-	w.table.keep(r)
+	w.table.keepLocked(r)
 	return r, out, nil
 }
 
@@ -98,17 +98,17 @@ func (w *writer) startAgain(ctx context.Context, e *catalog.Entry, c call) (stat
 	defer w.table.mu.Unlock()
 	skipsWork := c.Request.Attempt != 0 && r.rec.CancelRequested
 	if err == nil && !c.Request.Queued && !skipsWork {
-		w.table.recordHeartbeat(r, time.Now())
+		w.table.recordHeartbeatLocked(r, time.Now())
 	}
 	return reply, err
 }
 
-// reserveStart checks the storage and the label for another start of the run, and keeps other runs from
-// taking that label until releaseLabel. The caller must hold table.mu.
-func (w *writer) reserveStart(r *run, label string, req status.RunRequest) *status.Error {
+// reserveStartLocked checks the storage and the label for another start of the run, and keeps other runs
+// from taking that label until releaseLabel.
+func (w *writer) reserveStartLocked(r *run, label string, req status.RunRequest) *status.Error {
 	refusal := w.table.catalog.CheckExclusive(r.Conversation, label, req)
 	if refusal == nil && r.State.Ended() {
-		refusal = w.table.admit(r.Conversation, 0)
+		refusal = w.table.admitLocked(r.Conversation, 0)
 	}
 	if refusal == nil {
 		r.ReservedLabel = label

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -36,7 +37,7 @@ func TestLibraryDeltaIsStoredOnceAcrossCrash(t *testing.T) {
 		"in the journal": func(s *server, id string) { s.append(nil, "r", "a", id, "B") },
 		"in a chunk": func(s *server, id string) {
 			s.append(nil, "r", "a", id, "B")
-			testkit.Must(s.t, s.Checkpoint())
+			testkit.Must(s.t, s.RollOver())
 		},
 		"only in STATUS": func(s *server, id string) {
 			s.FailWrites()
@@ -46,7 +47,7 @@ func TestLibraryDeltaIsStoredOnceAcrossCrash(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, streams.Retention{}, runs.Options{})
 			s.do("", nil, `{"op":"start","run":"r"}`)
-			s.PostponeCheckpoints()
+			s.PostponeRollovers()
 			var writer deltaid.Writer
 			s.append(nil, "r", "a", writer.Next(), "A")
 			id := writer.Next()
@@ -67,9 +68,9 @@ func TestOverlappingAndLateTriesOfLibraryDeltaAreNotStored(t *testing.T) {
 	s.do("", nil, `{"op":"start","run":"r"}`)
 	var writer deltaid.Writer
 	id := writer.Next()
-	batch := s.NewBatch()
+	batch := s.NewBatch(ingest.AnyOrder)
 	for _, want := range []*status.Error{nil, status.ErrUnavailable} {
-		_, refusal := batch.Submit(s.c, "engine", s.message("engine", delta("r", "a", id, "A"), s.inbox().Subject))
+		refusal := batch.Submit(s.message("engine", delta("r", "a", id, "A"), s.inbox().Subject)).Refusal()
 		if refusal != nil { // without one, it has already been stored and is a duplicate
 			s.check("a try", refusal, want)
 		}

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A release keeps its position in an external stream in two places: in its consumer there, and in the
+// Release 0.7 keeps its position in an external stream in two places: in its consumer there, and in the
 // statuses that it has stored. The second is enough to store nothing twice.
 func TestExternalStreamContinuesAtReleasedPosition(t *testing.T) {
 	t.Parallel()
@@ -58,4 +59,52 @@ func checkExternalStream(t *testing.T, before, after string) {
 	readWith(before, "back again")
 	testkit.Must(t, stream.DeleteConsumer(t.Context(), "statuswire"))
 	readWith(after, "with a new consumer")
+}
+
+func TestReleasedDataBoundsExternalStream(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "0bd1ad42", func(t *testing.T, r *release) {
+		external := queuetest.StartServer(t)
+		stream, err := external.CreateStream(t.Context(), jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*"}})
+		testkit.Must(t, err)
+		n := newNode(t).start(t, r.Binary(t))
+		n.cli(t, "conversation", "create", "c1", "--owner", "alice")
+		n.cli(t, "conversation", "create", "c2", "--owner", "alice")
+		n.stop(t)
+		start := func(bin string) {
+			n.start(t, bin, "--config", tempFile(t, "statuswire.conf", freeListeners(bin)+
+				fmt.Sprintf(`external_nats { urls: [%q], stream: QUEUE, stream_prefix: queue }`, external.Conn().ConnectedUrl())))
+		}
+		publishAndWant := func(subject string, want ...string) {
+			t.Helper()
+			publishText(t, external, subject, want[len(want)-1])
+			var stored []string
+			operator := n.operator(t)
+			testkit.Eventually(t, "the last status is stored", func() bool {
+				stored = nil
+				for _, m := range storedMessages(t, operator, "STATUS") {
+					stored = append(stored, textOf(m.Data))
+				}
+				return slices.Contains(stored, want[len(want)-1])
+			})
+			if !slices.Equal(stored, want) {
+				t.Fatalf("stored %q, want %q", stored, want)
+			}
+		}
+
+		start(r.Binary(t))
+		publishAndWant("queue.c2.engine", "saved")
+		publishAndWant("queue.c1.engine", "saved", "for alice")
+		n.cli(t, "conversation", "delete", "c1")
+		n.cli(t, "conversation", "create", "c1", "--owner", "carol")
+		file := filepath.Join(t.TempDir(), "backup")
+		n.cli(t, "backup", file)
+		n.stop(t)
+
+		testkit.Must(t, stream.DeleteConsumer(t.Context(), "statuswire"))
+		start(currentBinary(t))
+		publishAndWant("queue.c1.engine", "saved", "for carol")
+		n.cli(t, "restore", file, "--replace")
+		publishAndWant("queue.c2.engine", "saved", "for carol", "after the restore")
+	})
 }

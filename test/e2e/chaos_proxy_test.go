@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -15,6 +16,8 @@ import (
 // targets can change while it runs.
 type faultProxy struct {
 	listener *net.TCPListener
+	// bytesPerSecond limits each direction of each connection, unless it is 0.
+	bytesPerSecond atomic.Int64
 
 	mu      sync.Mutex   // guards the fields below
 	targets []string     // server addresses; empty while no server is up
@@ -99,8 +102,8 @@ func (n *faultProxy) forward(client *net.TCPConn) {
 	}
 	defer n.remove(l)
 	var both sync.WaitGroup
-	both.Go(func() { l.copy(l.server, l.client) })
-	both.Go(func() { l.copy(l.client, l.server) })
+	both.Go(func() { l.copy(l.server, l.client, &n.bytesPerSecond) })
+	both.Go(func() { l.copy(l.client, l.server, &n.bytesPerSecond) })
 	both.Wait()
 	l.client.Close()
 	l.server.Close()
@@ -123,10 +126,13 @@ func (n *faultProxy) remove(l *proxyConn) {
 }
 
 // copy forwards data in one direction, including the close.
-func (l *proxyConn) copy(to, from *net.TCPConn) {
+func (l *proxyConn) copy(to, from *net.TCPConn, bytesPerSecond *atomic.Int64) {
 	buf := make([]byte, 16<<10)
 	for {
 		count, err := from.Read(buf)
+		if rate := bytesPerSecond.Load(); rate > 0 {
+			time.Sleep(time.Duration(count) * time.Second / time.Duration(rate))
+		}
 		if !l.gate.wait() {
 			return
 		}

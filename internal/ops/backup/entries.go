@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
@@ -47,12 +48,35 @@ type entry struct {
 	at     time.Time
 	header []byte
 	value  []byte
+
+	deletedUntil time.Time // if set, it is added to the cutoff
 }
 
 func (e entry) deleted() bool { return bytes.Contains(e.header, []byte(operationHeader)) }
 
 func (e entry) generation() string { return e.headerValue(kvcache.GenerationHeader) }
-func (e entry) cutoff() string     { return e.headerValue(kvcache.CutoffHeader) }
+
+func (e entry) cutoff() string {
+	stored := e.headerValue(kvcache.CutoffHeader)
+	if e.deletedUntil.IsZero() {
+		return stored
+	}
+	return cutoff.WithDeletedUntil(stored, e.deletedUntil)
+}
+
+// replacing returns a saved entry that remembers a later deletion of its id. An external stream must not
+// bring back the deleted messages, nor give those of the id's next conversation to the restored one.
+func (e entry) replacing(current entry) entry {
+	deletedUntil := cutoff.DeletedUntil(current.cutoff())
+	switch {
+	case deletedUntil.Unix() <= 0 || !deletedUntil.After(cutoff.DeletedUntil(e.cutoff())):
+	case !e.deleted() && e.generation() != current.generation():
+		e.deletedUntil = time.Now()
+	default:
+		e.deletedUntil = deletedUntil
+	}
+	return e
+}
 
 func (e entry) headerValue(name string) string {
 	header, _ := natsproto.ParseHeader(e.header) // a damaged one has no values
@@ -89,7 +113,7 @@ func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, err
 // collectEntries returns a callback that stores the last message of each key in the map.
 func collectEntries(all map[string]entry) func(snapshot.Message) error {
 	return func(m snapshot.Message) error {
-		all[m.Subject] = entry{m.Time, m.Header, m.Data}
+		all[m.Subject] = entry{at: m.Time, header: m.Header, value: m.Data}
 		return nil
 	}
 }
@@ -121,7 +145,9 @@ func (b *bucket) merge(ctx context.Context, saved map[string]entry) error {
 // overwrite writes and deletes entries until the bucket holds exactly the saved ones.
 func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
 	for subject, e := range saved {
-		if current, ok := b.current[subject]; ok && current.equal(e) {
+		current, ok := b.current[subject]
+		e = e.replacing(current)
+		if ok && current.equal(e) {
 			continue
 		}
 		if err := b.write(ctx, subject, e); err != nil {
@@ -136,7 +162,7 @@ func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
 		if current.deleted() && current.cutoff() == "" {
 			continue
 		}
-		if err := b.write(ctx, subject, entry{header: []byte(operationHeader)}); err != nil {
+		if err := b.write(ctx, subject, entry{header: []byte(operationHeader)}.replacing(current)); err != nil {
 			return err
 		}
 	}

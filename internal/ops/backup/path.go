@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"github.com/statuswire/statuswire/internal/store/durable"
 )
@@ -27,6 +28,9 @@ func Save(ctx context.Context, path string, write func(io.Writer) error, fallbac
 		return m, fmt.Errorf("%q is not a file: name a file or a pipe to write the backup to", path)
 	}
 	file, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // mode 0600
+	if errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) {
+		return m, fmt.Errorf("cannot write the backup: %w: name a file in another directory, or - for standard output", err)
+	}
 	if err != nil {
 		return m, fmt.Errorf("cannot write the backup: %w", err)
 	}

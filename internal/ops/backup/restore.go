@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/status"
@@ -51,6 +53,8 @@ type restorer struct {
 	unloadRuns   func() // Deps.UnloadRuns
 	keepRunsOpen bool
 	closedRuns   *swap // nil unless RUNS is to be replaced
+
+	hasExternalStatuses bool // the file has statuses from an external stream
 }
 
 // conns holds a connection to each account that has streams.
@@ -125,7 +129,7 @@ func (c conns) describeExisting(ctx context.Context) (string, error) {
 	statuses := info.State.Msgs
 	conversations := b.countLive()
 	if statuses == 0 && conversations == 0 { // with an external directory, there may still be runs
-		if found, err := c.hasRuns(ctx); !found {
+		if found, err := c.hasMoreThanBookmark(ctx); !found {
 			return "", err
 		}
 		return "the runs", nil
@@ -212,7 +216,13 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 		if state.Messages == 0 {
 			state.First = last + 1
 		}
-		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error { return r.each(s.Name, w.Write) })
+		sourceHeader := []byte("\n" + ingest.HeaderSource + ":")
+		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error {
+			return r.each(s.Name, func(m snapshot.Message) error {
+				r.hasExternalStatuses = r.hasExternalStatuses || bytes.Contains(m.Header, sourceHeader)
+				return w.Write(m)
+			})
+		})
 	})
 }
 

@@ -2,10 +2,15 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	runjournal "github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
@@ -19,6 +24,20 @@ func (c conns) hasRuns(ctx context.Context) (bool, error) {
 		return false, nil
 	}
 	return err == nil && info.State.Msgs > 0, err
+}
+
+// hasMoreThanBookmark ignores the position in an external stream, which a new server has at once.
+func (c conns) hasMoreThanBookmark(ctx context.Context) (bool, error) {
+	if found, err := c.hasRuns(ctx); !found {
+		return false, err
+	}
+	request, _ := json.Marshal(map[string]string{"subjects_filter": runjournal.BookmarkSubject}) // it always encodes
+	reply, err := leader.Request(ctx, c.state, "$JS.API.STREAM.INFO."+engine.StreamRuns, request)
+	var info jetstream.StreamInfo
+	if err == nil {
+		err = json.Unmarshal(reply, &info)
+	}
+	return info.State.Msgs > info.State.Subjects[runjournal.BookmarkSubject], err
 }
 
 // restoreStatuses replaces STATUS while RUNS is closed. RUNS stays closed until restoreRuns has
@@ -40,6 +59,7 @@ func (r *restorer) restoreStatuses(ctx context.Context, s Stream) error {
 	if r.unloadRuns != nil {
 		r.unloadRuns()
 	}
+	pause.For(ctx.Done(), 2*ingest.BookmarkValidity) // the reader of an external stream stops
 	if err := r.replaceStatusStream(ctx, s); err != nil {
 		return errors.Join(err, r.closedRuns.reopen(ctx), r.closedRuns.End())
 	}
@@ -47,25 +67,61 @@ func (r *restorer) restoreStatuses(ctx context.Context, s Stream) error {
 }
 
 // restoreRuns replaces RUNS with the stream in the file, or empties it if the file has none.
-func (r *restorer) restoreRuns(ctx context.Context, s Stream) error {
-	if r.closedRuns == nil {
+func (r *restorer) restoreRuns(ctx context.Context, s Stream) (err error) {
+	if r.closedRuns == nil && !r.hasExternalStatuses {
 		return nil
 	}
 	r.onReplacing(engine.StreamRuns)
 	defer r.onReplacing("")
+	if r.closedRuns == nil {
+		if r.closedRuns, err = beginSwap(ctx, r.conns.state, engine.StreamRuns, r.dir); err != nil {
+			return err
+		}
+	}
 	return errors.Join(r.putRuns(ctx, r.closedRuns, s), r.closedRuns.End())
 }
 
 func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
-	if s.Name == "" {
-		empty := snapshot.State{First: sw.State.Last + 1, Last: sw.State.Last}
-		return sw.Put(ctx, "", empty, func(*snapshot.Writer) error { return nil })
+	state := snapshot.State{First: sw.State.Last + 1, Last: sw.State.Last}
+	each := func(func(snapshot.Message) error) error { return nil }
+	var err error
+	if s.Name != "" {
+		each = func(f func(snapshot.Message) error) error { return r.each(s.Name, f) }
+		state, err = r.stateOf(s.Name)
 	}
-	state, err := r.stateOf(s.Name)
+	if err == nil && r.hasExternalStatuses {
+		state, each, err = withBookmark(state, each)
+	}
 	if err != nil {
 		return errors.Join(err, sw.reopen(ctx))
 	}
-	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error {
-		return runjournal.Restore(func(f func(snapshot.Message) error) error { return r.each(s.Name, f) }, r.keepRunsOpen, w.Write)
+	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error { return runjournal.Restore(each, r.keepRunsOpen, w.Write) })
+}
+
+type eachMessage = func(func(snapshot.Message) error) error
+
+// withBookmark adds an empty bookmark to a backup of release 0.7, which has none. It tells the reader of the
+// external stream that there was a restore.
+func withBookmark(state snapshot.State, each eachMessage) (snapshot.State, eachMessage, error) {
+	var hasBookmark bool
+	err := each(func(m snapshot.Message) error {
+		hasBookmark = hasBookmark || m.Subject == runjournal.BookmarkSubject
+		return nil
 	})
+	if err != nil || hasBookmark {
+		return state, each, err
+	}
+	state.Last++
+	state.LastTime = time.Now()
+	if state.Messages == 0 {
+		state.First = state.Last
+		state.FirstTime = state.LastTime
+	}
+	state.Messages++
+	return state, func(f func(snapshot.Message) error) error {
+		if err := each(f); err != nil {
+			return err
+		}
+		return f(snapshot.Message{Subject: runjournal.BookmarkSubject, Sequence: state.Last, Time: state.LastTime})
+	}, nil
 }

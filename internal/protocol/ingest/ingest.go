@@ -1,5 +1,7 @@
-// Package ingest defines how a transport in the same process hands statuses to the
-// intake, which validates and stores them like those published over NATS.
+// Package ingest defines how statuses pass from a transport to the intake, and on to their runs.
+//
+// A transport lends the intake a Published, which it parses once into a Status. All later steps take
+// that Status, whether it came over NATS, over HTTP or from another stream, alone or in a batch.
 package ingest
 
 import (
@@ -10,27 +12,16 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// MaxBurst is the maximum number of statuses in one call of Sink.Store.
-const MaxBurst = 256
-
-// HeaderKey names the key that published a delta of a run. A transport that knows the key adds it
-// to the checked message, and the run service removes it. No publisher can send it.
-const HeaderKey = "Status-Key"
+const (
+	// MaxBurst is the maximum number of statuses that are stored with one call.
+	MaxBurst = 256
+	// MaxBatchBytes limits a publisher's batch, which has at most MaxBurst statuses.
+	MaxBatchBytes = 1 << 20
+)
 
 // ErrMalformedHeader rejects a status whose headers cannot be decoded. Its id would be lost, so a
 // retry would be stored twice.
 var ErrMalformedHeader = status.ErrBadHeader.Withf(`malformed headers: send NATS/1.0, one "name: value" line per header, then an empty line`)
-
-// Submission is a status as its publisher sent it.
-type Submission struct {
-	Conversation status.ConversationID
-	Category     status.Category
-	Payload      []byte
-	// Header holds the publisher's headers. It is not modified.
-	Header nats.Header
-	// DefaultID is the deduplication id if the payload has none. It may be empty.
-	DefaultID string
-}
 
 // Ack confirms that a status is stored.
 type Ack struct {
@@ -59,21 +50,36 @@ type Reply struct {
 // Unjoined reports whether the status is a delta whose run does not exist.
 func (r Reply) Unjoined() bool { return r.Joined != nil && !*r.Joined }
 
-// Sink validates and stores statuses. It is safe for concurrent use.
-type Sink interface {
-	// Check validates a submission and returns the message to store, which may share the
-	// payload's bytes.
-	Check(context.Context, Submission) (*nats.Msg, *status.Error)
-	// Admit returns an error unless the conversation exists. Check performs this test too.
+// Intake validates and stores statuses for a transport in the same process. It is safe for
+// concurrent use.
+type Intake interface {
+	// Validate returns the status to store.
+	Validate(context.Context, Published) (*Status, *status.Error)
+	// Knows reports whether Validate would find the category in memory. It does not block.
+	Knows(status.ConversationID, status.Category) bool
+	// Admit returns an error unless the conversation exists. Validate performs this test too.
 	Admit(context.Context, status.ConversationID) *status.Error
-	// Store sends checked messages to the stream in order and waits for it. It returns the
-	// acknowledgements up to the first failure. Messages after that may be stored too.
-	Store([]*nats.Msg) ([]Ack, *status.Error)
-	// StoreIf is like Store, for a publisher that can lose access. It calls authorize after
-	// each wait, just before it sends, and fails with its error.
-	StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]Ack, *status.Error)
-	// Rejected counts a status that was refused before Store.
+	// StoreInOrder sends statuses to the stream, and waits for the outcome of each. It calls authorize
+	// after each wait, just before it sends. Statuses that are not sent because of an earlier error
+	// have that error too.
+	StoreInOrder(statuses []*Status, authorize func() *status.Error) []Outcome
+	// StoreEach is like StoreInOrder, for statuses that do not depend on each other.
+	StoreEach([]*Status, Authorizer) []Outcome
+	// Rejected counts a status that was refused before it was passed on to be stored.
 	Rejected(*status.Error)
+}
+
+// Authorizer is called after each wait, just before statuses of a batch are sent.
+type Authorizer interface {
+	// AuthorizeSender decides on all of them, and AuthorizeItem on the one with an index.
+	AuthorizeSender() *status.Error
+	AuthorizeItem(index int) *status.Error
+}
+
+// Outcome is the reply to one status. The zero value means none yet.
+type Outcome struct {
+	Ack Ack
+	Err *status.Error
 }
 
 // Origin is what nats-server guarantees about the sender of a message. The reply subject is not part

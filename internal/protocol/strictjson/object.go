@@ -116,7 +116,9 @@ func Text(raw json.RawMessage) (s string, ok bool) {
 	if isUnescapedASCII(raw) {
 		return string(raw[1 : len(raw)-1]), true
 	}
-	return s, json.Unmarshal(raw, &s) == nil
+	var decoded string // unlike the result, it is allocated only here
+	ok = json.Unmarshal(raw, &decoded) == nil
+	return decoded, ok
 }
 
 // isUnescapedASCII reports whether raw is a JSON string of printable ASCII without escapes.

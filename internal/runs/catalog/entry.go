@@ -56,6 +56,9 @@ type Entry struct {
 	asParent      state.Parent
 }
 
+// HasStarted is false while the entry only reserves its id for a start in progress.
+func (e *Entry) HasStarted() bool { return e.State != "" }
+
 // NewEntry returns the entry for a record of the given encoded size.
 func NewEntry(rec *state.Record, recordBytes int) *Entry {
 	e := &Entry{

@@ -183,7 +183,7 @@ func newestOpenQuestion(rec *state.Record) (newest status.Question) {
 // representative returns the open run that stands for a job, or nil if none has started. After
 // the parent's end, that is one of its steps.
 func (e *Entry) representative() *Entry {
-	if e.State != "" && !e.State.Ended() {
+	if e.HasStarted() && !e.State.Ended() {
 		return e
 	}
 	if step := e.waitingStep(); step != nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/statuswire/statuswire/status"
@@ -18,13 +17,14 @@ type Ack struct {
 }
 
 // ParseAck reads a reply. One that is unreadable has ErrUnavailable.
-func ParseAck(data []byte) (a Ack) {
+func ParseAck(data []byte) Ack {
 	const usual = `{"stream":"STATUS","seq":`
 	if len(data) > len(usual) && string(data[:len(usual)]) == usual {
 		if seq, err := strconv.ParseUint(string(data[len(usual):len(data)-1]), 10, 64); err == nil {
 			return Ack{Seq: seq}
 		}
 	}
+	var a Ack
 	if err := json.Unmarshal(data, &a); err != nil {
 		return Ack{Error: ErrUnavailable}
 	}
@@ -44,7 +44,8 @@ func StoredAck(seq uint64) []byte {
 	return fmt.Appendf(nil, `{"stream":%q,"seq":%d}`, streamStatus, seq)
 }
 
-// WithField returns a copy of a reply with another member, given as JSON.
-func WithField(ack []byte, member string) []byte {
-	return slices.Concat(bytes.TrimSuffix(ack, []byte("}")), []byte(","), []byte(member), []byte("}"))
+// AppendField adds a member, given as JSON, to a reply. Like append, it may modify the reply.
+func AppendField(ack []byte, member string) []byte {
+	ack = append(bytes.TrimSuffix(ack, []byte("}")), ',')
+	return append(append(ack, member...), '}')
 }

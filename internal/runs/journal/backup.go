@@ -1,7 +1,9 @@
 package journal
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// OpenRecords returns the records that events may still replace. A backup reads them before its
-// snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
+// OpenRecords returns the records that events may still replace, and the bookmark. A backup reads them before
+// its snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
 func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
 	err = s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok && rec.MayChange() {
@@ -26,6 +28,14 @@ func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err e
 		}
 		return true
 	})
+	if err != nil {
+		return nil, err
+	}
+	bookmark, err := s.bookmarkForBackup(ctx)
+	if bookmark.Sequence != 0 {
+		open = append(open, bookmark)
+		slices.SortFunc(open, func(a, b snapshot.Message) int { return cmp.Compare(a.Sequence, b.Sequence) })
+	}
 	return open, err
 }
 
@@ -50,6 +60,8 @@ func Restore(each func(func(snapshot.Message) error) error, keepOpen bool, write
 		switch run, kind := splitSubject(m.Subject); {
 		case strings.HasPrefix(kind, kindText) && !recorded[run], m.Subject == watermarkSubject:
 			return nil
+		case m.Subject == BookmarkSubject:
+			m.Header = newRestoreHeader()
 		case kind == kindState:
 			if m.Data, err = markRestored(m.Data, keepOpen, chunkBytes); err != nil {
 				return err

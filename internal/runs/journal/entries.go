@@ -3,9 +3,11 @@ package journal
 import (
 	"context"
 	"encoding/json"
+	"strconv"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
@@ -66,11 +68,50 @@ func (e Entry) Delta() *text.Delta {
 	}
 }
 
-// WriteEntries stores a message after the one at the sequence last, and returns its sequence.
+// AppendEntries appends a message of the journal. It is the JSON of the entries.
+func AppendEntries(dst []byte, entries []Entry) []byte {
+	dst = append(dst, '[')
+	for i := range entries {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = entries[i].appendJSON(dst)
+	}
+	return append(dst, ']')
+}
+
+// appendJSON saves the cost of reflection for each delta.
+func (e *Entry) appendJSON(dst []byte) []byte {
+	dst = strictjson.AppendText(append(dst, `{"c":`...), string(e.Conversation))
+	dst = strictjson.AppendText(append(dst, `,"run":`...), e.Run)
+	dst = strconv.AppendInt(append(dst, `,"started":`...), e.Started, 10)
+	dst = strconv.AppendInt(append(dst, `,"offset":`...), int64(e.Offset), 10)
+	dst = strictjson.AppendText(append(dst, `,"category":`...), string(e.Category))
+	dst = strictjson.AppendText(append(dst, `,"part":`...), e.Part)
+	dst = strictjson.AppendText(append(dst, `,"text":`...), e.Text)
+	dst = strconv.AppendUint(append(dst, `,"seq":`...), e.Seq, 10)
+	if e.ID != 0 {
+		dst = strconv.AppendUint(append(dst, `,"id":`...), e.ID, 10)
+	}
+	if e.Sum != 0 {
+		dst = strconv.AppendUint(append(dst, `,"sum":`...), uint64(e.Sum), 10)
+	}
+	if e.Attempt != 0 {
+		dst = strconv.AppendInt(append(dst, `,"attempt":`...), int64(e.Attempt), 10)
+	}
+	if e.Replace {
+		dst = append(dst, `,"replace":true`...)
+	}
+	if e.Half != 0 {
+		dst = strconv.AppendInt(append(dst, `,"half":`...), int64(e.Half), 10)
+	}
+	return append(dst, '}')
+}
+
+// WriteEntries stores a result of AppendEntries after the one at the sequence last, and returns its sequence.
 // After an error the outcome is unknown.
-func (s *Store) WriteEntries(ctx context.Context, last uint64, entries []Entry) (uint64, error) {
-	seq, _, err := s.write(ctx, journalSubject, last, entries, nil)
-	return seq, err
+func (s *Store) WriteEntries(ctx context.Context, last uint64, entries []byte) (uint64, error) {
+	return s.writeMsg(ctx, &nats.Msg{Subject: journalSubject, Header: nats.Header{}, Data: entries}, last, nil)
 }
 
 // Entries visits the messages of the journal, and returns the sequence of the last, or 0.

@@ -89,14 +89,21 @@ func (s *Store) write(
 	if err != nil {
 		return 0, 0, err
 	}
-	id := nuid.Next()
-	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{
-		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
-		headerWriteID:                       {id},
-	}}
+	m := &nats.Msg{Subject: subject, Header: nats.Header{}, Data: data}
 	if _, ok := value.(*state.Record); ok {
 		m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
 	}
+	if seq, err = s.writeMsg(ctx, m, last, mayRetry); err != nil {
+		return 0, 0, err
+	}
+	return seq, len(data), nil
+}
+
+// writeMsg is write for an encoded value. It adds to the message's header.
+func (s *Store) writeMsg(ctx context.Context, m *nats.Msg, last uint64, mayRetry func() *status.Error) (seq uint64, err error) {
+	id := nuid.Next()
+	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(last, 10))
+	m.Header.Set(headerWriteID, id)
 	ctx, cancel := context.WithTimeout(ctx, 2*requestTimeout)
 	defer cancel()
 	tries := 0
@@ -114,21 +121,22 @@ func (s *Store) write(
 		switch a := ParseAck(reply.Data); {
 		case a.Error == nil:
 			return a.Seq, nil
-		case tries > 1 && hasCode(a.Error, errCodeSubjectInFlight):
+		case hasCode(a.Error, errCodeSubjectInFlight):
 			return 0, ErrUnavailable // the next try finds the outcome
 		case tries > 1 && hasCode(a.Error, jetstream.JSErrCodeStreamWrongLastSequence):
-			return s.findEarlierTry(ctx, subject, id, a.Error)
+			return s.findEarlierTry(ctx, m.Subject, id, a.Error)
 		default:
 			return 0, a.Error
 		}
 	})
 	if err != nil {
-		return 0, 0, fmt.Errorf("write %s: %w", subject, err)
+		return 0, fmt.Errorf("write %s: %w", m.Subject, err)
 	}
-	return seq, len(data), nil
+	return seq, nil
 }
 
 // errCodeSubjectInFlight is a cluster's reply while another write to the subject is being replicated.
+// nats-server 2.15.3 also sends it for a moment after it has acknowledged that write.
 const errCodeSubjectInFlight jetstream.ErrorCode = 10164
 
 // findEarlierTry returns the sequence of a write whose retry has met a conflict, if an earlier try

@@ -3,6 +3,10 @@ package journal
 import (
 	"log/slog"
 	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -15,6 +19,31 @@ import (
 func TestRepeatedWriteRecognizesOnlyItself(t *testing.T) {
 	t.Parallel()
 	checkRepeatedWrite(t, enginetest.StartAll(t, []engine.Options{enginetest.Options(t)})[0])
+}
+
+// The moment between a cluster's acknowledgement and its next accepted write cannot be held open, so a
+// responder plays the stream.
+func TestWriteIsRetriedWhileClusterFinishesPreviousOne(t *testing.T) {
+	t.Parallel()
+	bare, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true})
+	testkit.Must(t, err)
+	bare.Start()
+	defer bare.Shutdown()
+	testkit.Eventually(t, "the server is ready", func() bool { return bare.ReadyForConnections(time.Second) })
+	nc, err := nats.Connect("", nats.InProcessServer(bare))
+	testkit.Must(t, err)
+	defer nc.Close()
+	reply := `{"error":{"code":400,"err_code":10164,"description":"wrong last sequence"}}`
+	_, err = nc.Subscribe("run.>", func(m *nats.Msg) {
+		_ = m.Respond([]byte(reply))
+		reply = `{"stream":"RUNS","seq":8}`
+	})
+	testkit.Must(t, err)
+
+	seq, err := New(nil, nil, nc, slog.Default()).WriteEntries(t.Context(), 7, AppendEntries(nil, nil))
+	if seq != 8 || err != nil {
+		t.Errorf("got %d, %v; want 8", seq, err)
+	}
 }
 
 func checkRepeatedWrite(t *testing.T, e *engine.Engine) {

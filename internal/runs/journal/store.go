@@ -5,6 +5,7 @@
 //	run.<c>.<run>.text[-<generation>]  the run's text.Chunk messages
 //	run.~.~.journal                    recent deltas of all runs, until their chunks have them
 //	run.~.~.watermark                  the sequence of STATUS up to which the records are complete
+//	run.~.~.bookmark                   the position in an external stream
 //
 // The package keeps nothing in memory. Package runs decides what is written, and in which order.
 package journal

@@ -63,13 +63,29 @@ func isHeartbeat(body []byte) bool {
 type Report struct {
 	// Lag means that messages which had arrived this long before the question may still be unread.
 	Lag time.Duration `json:"lag,omitempty"`
+	// Lags has the longer lags of single workers, by their index.
+	Lags map[int]time.Duration `json:"lags,omitempty"`
 	// Silence is the time since a message was last held or rejected, by the worker's index.
 	Silence map[int]time.Duration `json:"silence,omitempty"`
+}
+
+// AddLag records the lag of the worker with an index.
+func (r *Report) AddLag(i int, lag time.Duration) {
+	if lag <= max(r.Lag, r.Lags[i]) {
+		return
+	}
+	if r.Lags == nil {
+		r.Lags = map[int]time.Duration{}
+	}
+	r.Lags[i] = lag
 }
 
 // Merge adds another node's report on the same workers to a result of Tracker.Report.
 func (r *Report) Merge(other Report) {
 	r.Lag = max(r.Lag, other.Lag)
+	for i, lag := range other.Lags {
+		r.AddLag(i, lag)
+	}
 	for i, silence := range other.Silence {
 		if known, ok := r.Silence[i]; !ok || silence < known {
 			r.Silence[i] = silence

@@ -32,6 +32,8 @@ type Parent struct {
 	Steps         int
 }
 
+func (p Parent) isMissing() bool { return p.State == "" }
+
 // AsParent describes the run to its steps. The caller counts them.
 func (r Record) AsParent() Parent {
 	if r.State == "" || r.Tombstone {
@@ -71,7 +73,7 @@ func CountStep(c *status.StepCounts, s status.RunState, queued bool, n int) {
 func checkNewStep(req status.RunRequest, p Parent) error {
 	switch {
 	case req.Parent == "":
-	case p.State == "":
+	case p.isMissing():
 		return status.ErrRunNotFound.Withf("parent run %q is not found: start or queue it first, in the same conversation",
 			req.Parent)
 	case p.IsStep:
@@ -102,7 +104,7 @@ func (r Record) ControllersIn(f Family) []status.UserID {
 	switch {
 	case r.Controllers != nil || r.Parent == "":
 		return r.Controllers
-	case f.Parent.State == "":
+	case f.Parent.isMissing():
 		return []status.UserID{}
 	}
 	return f.Parent.Controllers

@@ -3,6 +3,7 @@ package text
 import (
 	"encoding/binary"
 	"encoding/json"
+	"slices"
 )
 
 // ChunkBytes is the encoded size at which a chunk is full.
@@ -55,6 +56,7 @@ type Draft struct {
 	hasEmpty   bool // one of its deltas is empty
 	size       int  // an upper bound, as JSON
 	progress   json.RawMessage
+	spareText  []byte // capacity for its first part
 
 	Reserved int // bytes of text in its deltas, current or not
 }
@@ -66,10 +68,31 @@ type draftPart struct {
 	half     rune
 }
 
+// draftSize is how much a draft has held. A run's next draft is likely to hold about as much.
+type draftSize struct{ textBytes, ids int }
+
+func newDraft(expected draftSize) *Draft {
+	return &Draft{
+		parts:      map[string]*draftPart{},
+		categories: Parts{},
+		ids:        slices.Grow([]byte(nil), expected.ids*pairBytes),
+		sums:       slices.Grow([]byte(nil), expected.ids*sumBytes),
+		spareText:  slices.Grow([]byte(nil), expected.textBytes),
+	}
+}
+
+// expectedNext has some room to spare, because growing would double a buffer.
+func (c *Draft) expectedNext() draftSize {
+	ids := len(c.ids) / pairBytes
+	textBytes := min(c.Reserved, ChunkBytes)
+	return draftSize{textBytes: textBytes + textBytes/8, ids: ids + ids/8}
+}
+
 func (c *Draft) add(d *Delta) {
 	p := c.parts[d.Part]
 	if p == nil {
-		p = &draftPart{}
+		p = &draftPart{text: c.spareText}
+		c.spareText = nil
 		c.parts[d.Part] = p
 	}
 	if d.Replace {
@@ -83,7 +106,7 @@ func (c *Draft) add(d *Delta) {
 	c.Reserved += len(d.Text)
 	c.hasEmpty = c.hasEmpty || d.Text == ""
 	c.categories.add(d.Part, d.Category)
-	if d.ID != 0 {
+	if d.HasID() {
 		c.ids = binary.BigEndian.AppendUint64(c.ids, d.ID)
 		c.ids = binary.BigEndian.AppendUint64(c.ids, d.Seq)
 		c.sums = binary.BigEndian.AppendUint32(c.sums, d.Sum)

@@ -36,6 +36,19 @@ type Delta struct {
 	Offset int    // Text.Length before it
 }
 
+// HasPart reports whether the status belongs to the run's text.
+func (d *Delta) HasPart() bool { return d.Part != "" }
+
+// HasID reports whether the status has a message id.
+func (d *Delta) HasID() bool { return d.ID != 0 }
+
+// OwnerDetectsDuplicates reports whether the status is stored without its id, so that JetStream
+// cannot recognize a retry.
+func (d *Delta) OwnerDetectsDuplicates() bool { return d.Writer != 0 }
+
+// IsAppended reports whether Text.Append has added the delta to the text.
+func (d *Delta) IsAppended() bool { return d.Seq != 0 }
+
 // Parse reads a status with the given message id. mayReplace is the run's setting "replace".
 // The delta has its ID even if it is invalid.
 func Parse(cat status.Category, fields status.RunFields, id string, data []byte, mayReplace bool) (d Delta, statusErr *status.Error) {
@@ -43,21 +56,21 @@ func Parse(cat status.Category, fields status.RunFields, id string, data []byte,
 	d.Part, d.Text, statusErr = fields.Delta()
 	switch replace := string(fields.Raw("replace")); {
 	case !mayReplace: // the field is the publisher's own data
-	case d.Part == "", replace == "", replace == "false":
+	case !d.HasPart(), replace == "", replace == "false":
 	case replace == "true":
 		d.Replace = true
 	default:
 		statusErr = status.ErrBadRequest.Withf("replace is %s: use true or false", status.Quote(replace))
 	}
 	d.identify(id, data)
-	if cat == "progress" && d.Part == "" {
+	if cat == "progress" && !d.HasPart() {
 		d.Progress = shorten.Progress(data)
 	}
 	return d, statusErr
 }
 
 // ChangesText reports whether the delta appends something to a part, or replaces it.
-func (d *Delta) ChangesText() bool { return d.Part != "" && (d.Text != "" || d.Replace) }
+func (d *Delta) ChangesText() bool { return d.HasPart() && (d.Text != "" || d.Replace) }
 
 // Length returns what a delta with a Part adds to Text.Length.
 func (d *Delta) Length() int { return max(len(d.Text), 1) }
@@ -67,8 +80,8 @@ func (d *Delta) Length() int { return max(len(d.Text), 1) }
 // if the run uses none. joined reports whether delta.Text and delta.Half may have changed.
 func (t *Text) Canonicalize(delta *Delta, fields status.RunFields, attempt status.Attempt, data []byte) (out []byte, joined bool) {
 	isString := func(name string) bool { return bytes.HasPrefix(fields.Raw(name), []byte(`"`)) }
-	joined = delta.Part != "" && strings.Contains(delta.Text, replacementCharacter)
-	hasStringIDs := isString("run") && (delta.Part == "" || isString("append"))
+	joined = delta.HasPart() && strings.Contains(delta.Text, replacementCharacter)
+	hasStringIDs := isString("run") && (!delta.HasPart() || isString("append"))
 	hasStringAttempt := attempt != 0 && isString("attempt")
 	if !joined && hasStringIDs && !hasStringAttempt {
 		return nil, false
@@ -77,7 +90,7 @@ func (t *Text) Canonicalize(delta *Delta, fields status.RunFields, attempt statu
 	if hasStringAttempt {
 		changes["attempt"] = attempt
 	}
-	if delta.Part != "" {
+	if delta.HasPart() {
 		changes["append"] = delta.Part
 	}
 	if joined {

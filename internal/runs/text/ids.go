@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"hash/fnv"
 
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -97,7 +98,7 @@ func (t *Text) RetryOf(d *Delta) (uint64, *status.Error) {
 	if used.sum != 0 && used.sum != d.Sum {
 		return 0, errIDReused
 	}
-	if used.seq == 0 && d.Writer != 0 && d.Number <= t.ids.writers[d.Writer].number {
+	if used.seq == 0 && d.OwnerDetectsDuplicates() && d.Number <= t.ids.writers[d.Writer].number {
 		return 0, errOvertaken
 	}
 	return used.seq, nil
@@ -125,22 +126,27 @@ func (d *Delta) identify(id string, payload []byte) {
 	if id == "" {
 		return
 	}
-	content := []byte(d.Part + " " + d.Text)
+	separator := " "
 	if d.Replace {
-		content[len(d.Part)] = '='
+		separator = "="
 	}
-	if d.Part == "" {
+	content := d.Text
+	if !d.HasPart() {
 		var s struct{ Text string }
 		_ = json.Unmarshal(payload, &s) // already validated
-		content = append(content, s.Text...)
+		content = s.Text
+	}
+	var sum uint32
+	for _, piece := range [...]string{d.Part, separator, content} {
+		sum = crc32.Update(sum, crc32.IEEETable, borrow.Bytes(piece))
 	}
 	d.ID = HashID(id)
-	d.Sum = max(crc32.ChecksumIEEE(content), 1)
+	d.Sum = max(sum, 1)
 }
 
 // HashID returns the Delta.ID of a message id.
 func HashID(id string) uint64 {
 	h := fnv.New64a()
-	h.Write([]byte(id))
+	h.Write(borrow.Bytes(id))
 	return h.Sum64()
 }

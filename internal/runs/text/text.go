@@ -22,6 +22,7 @@ type Text struct {
 	newProgress     bool // Progress is not in any chunk yet
 	ids             recentIDs
 	drafts          []*Draft
+	nextDraft       draftSize
 	previewer       previewer
 
 	// Seal uses only these, so it may run while deltas are added.
@@ -62,7 +63,7 @@ func (t *Text) BytesWith(d *Delta) int {
 // same order.
 func (t *Text) Reserve(d *Delta) {
 	t.ids.add(d.ID, usedID{sum: d.Sum})
-	if d.Part != "" {
+	if d.HasPart() {
 		t.Parts.add(d.Part, d.Category)
 		t.plan(d.Part, t.planned[d.Part].after(d))
 	}
@@ -71,7 +72,7 @@ func (t *Text) Reserve(d *Delta) {
 // Release undoes Reserve for a delta that was not stored. later yields those still reserved.
 func (t *Text) Release(d *Delta, later iter.Seq[*Delta]) {
 	t.ids.release(d.ID)
-	if d.Part == "" {
+	if !d.HasPart() {
 		return
 	}
 	s := t.stored[d.Part]
@@ -90,14 +91,14 @@ func (t *Text) Append(delta *Delta, seq, upTo uint64) {
 		t.newProgress = true
 	}
 	t.ids.add(delta.ID, usedID{seq, delta.Sum})
-	if delta.Writer != 0 {
+	if delta.OwnerDetectsDuplicates() {
 		t.ids.advance(delta)
 	}
-	if delta.Part == "" {
+	if !delta.HasPart() {
 		return
 	}
 	if n := len(t.drafts); n == 0 || t.drafts[n-1].size >= ChunkBytes {
-		t.drafts = append(t.drafts, &Draft{parts: map[string]*draftPart{}, categories: Parts{}})
+		t.drafts = append(t.drafts, newDraft(t.nextDraft))
 	}
 	delta.Seq = seq
 	delta.Offset = t.Length
@@ -108,6 +109,7 @@ func (t *Text) Append(delta *Delta, seq, upTo uint64) {
 	draft.seq = upTo
 	draft.length = t.Length
 	draft.add(delta)
+	t.nextDraft = draft.expectedNext()
 }
 
 // Load applies the next stored chunk, except for its progress. No delta may be reserved.

@@ -52,6 +52,23 @@ func Parse(text string) Cutoff {
 	return Cutoff{statuses, runs, time.Unix(0, nanos)}
 }
 
+// DeletedUntil returns the time up to which the id of a stored cutoff belonged to other conversations. That is
+// later than Cutoff.Time if a restore has undone a deletion.
+func DeletedUntil(text string) time.Time {
+	until := Parse(text).Time
+	if fields := strings.Fields(text); len(fields) > 3 {
+		if nanos, err := strconv.ParseInt(fields[3], 10, 64); err == nil && time.Unix(0, nanos).After(until) {
+			return time.Unix(0, nanos)
+		}
+	}
+	return until
+}
+
+// WithDeletedUntil returns a stored cutoff that covers the same messages, and has another DeletedUntil.
+func WithDeletedUntil(text string, until time.Time) string {
+	return fmt.Sprintf("%s %d", Parse(text), until.UnixNano())
+}
+
 // Stream is a stream whose subjects have a conversation's id as their second token.
 type Stream string
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,7 +20,7 @@ import (
 )
 
 const (
-	// A server that does not reply to two pings in a row counts as lost.
+	// pingInterval keeps an idle connection from being silent; see silenceAwareDialer.
 	pingInterval = 2 * time.Second
 	// retryDelay is the pause after every URL has failed, or the subscription was refused.
 	retryDelay = time.Second
@@ -171,7 +172,8 @@ func (l *Link) connect() (*nats.Conn, error) {
 	return l.dial(
 		nats.NoEcho(), // a reply to status.*.* is no status
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryDelay),
-		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(2), nats.FlusherTimeout(flushTimeout),
+		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(math.MaxInt), nats.SetCustomDialer(silenceAwareDialer{}),
+		nats.FlusherTimeout(flushTimeout),
 		nats.DisconnectErrHandler(lost), nats.ReconnectErrHandler(lost),
 		nats.ReconnectHandler(func(nc *nats.Conn) {
 			l.denials.noteConnection()

@@ -38,12 +38,15 @@ type Options struct {
 	StreamPrefix string
 	// Consumer names the durable consumer of Stream. Default "statuswire".
 	Consumer string
+	// JetStreamDomain is the domain of Stream, if that is not the domain of the servers in URLs.
+	JetStreamDomain string
 }
 
 func (o Options) streamOptions() externalstream.Options {
 	return externalstream.Options{
 		Stream:       o.Stream,
 		Consumer:     cmp.Or(o.Consumer, "statuswire"),
+		Domain:       o.JetStreamDomain,
 		Prefix:       natslink.PrefixOf(cmp.Or(o.StreamPrefix, o.SubjectPrefix)),
 		DirectPrefix: natslink.PrefixOf(o.SubjectPrefix),
 	}
@@ -57,6 +60,14 @@ func CheckName(name string) error {
 	isForbidden := func(r rune) bool { return strings.ContainsRune(` .*>/\`, r) || !unicode.IsPrint(r) }
 	if len(name) > 255 || strings.ContainsFunc(name, isForbidden) {
 		return errors.New("the name of a stream or a consumer has up to 255 bytes, without spaces, dots, wildcards or slashes")
+	}
+	return nil
+}
+
+// CheckDomain returns an error unless the text is empty, or can name a JetStream domain.
+func CheckDomain(domain string) error {
+	if CheckName(domain) != nil {
+		return errors.New(`write only the name of the JetStream domain, such as "hub"`)
 	}
 	return nil
 }
@@ -103,8 +114,10 @@ func (o Options) Validate() error {
 		return errors.New("cert_file and key_file must be set together")
 	case o.Stream == "" && (o.StreamPrefix != "" || o.Consumer != ""):
 		return errors.New("stream_prefix and consumer need a stream")
+	case o.Stream == "" && o.JetStreamDomain != "":
+		return errors.New("jetstream_domain needs a stream")
 	}
-	if err := cmp.Or(CheckPrefix(o.SubjectPrefix), CheckPrefix(o.StreamPrefix), CheckName(o.Stream), CheckName(o.Consumer)); err != nil {
+	if err := cmp.Or(CheckPrefix(o.SubjectPrefix), CheckPrefix(o.StreamPrefix), CheckName(o.Stream), CheckName(o.Consumer), CheckDomain(o.JetStreamDomain)); err != nil {
 		return err
 	}
 	var webSockets int

@@ -37,6 +37,9 @@ type Stats struct {
 
 	Received uint64 // statuses and run requests
 	Dropped  uint64 // messages that were neither passed on nor answered
+
+	StreamLag            time.Duration // see externalstream.Reader
+	WaitingConversations int
 }
 
 // Stats returns the current state, and totals since the start.
@@ -44,6 +47,8 @@ func (l *Link) Stats() Stats {
 	s := l.state.snapshot()
 	if l.stream != nil {
 		s.Received, s.Dropped = l.stream.Totals()
+		s.StreamLag = l.stream.Lag()
+		s.WaitingConversations = l.stream.Waiting()
 	}
 	s.Received += l.received.Load()
 	s.Dropped += l.dropped.Load()

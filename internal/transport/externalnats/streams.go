@@ -42,12 +42,13 @@ func (l *Link) requestLocally(ctx context.Context, c status.ConversationID, body
 	return errNotForwarded.Response()
 }
 
-// StreamLag returns for how long the next message in the stream has waited, on the node that reads it.
-func (l *Link) StreamLag() time.Duration {
+// StreamLagOf returns for how long a conversation's messages may have waited in the stream, on the node
+// that reads it.
+func (l *Link) StreamLagOf(c status.ConversationID) time.Duration {
 	if l.stream == nil {
 		return 0
 	}
-	return l.stream.Lag()
+	return l.stream.LagOf(c)
 }
 
 // warnOfOtherStreams names the streams whose acknowledgements publishers could take for Statuswire's.
@@ -60,7 +61,7 @@ func (l *Link) warnOfOtherStreams(ctx context.Context) {
 		return
 	}
 	defer nc.Close()
-	js, err := jetstream.New(nc)
+	js, err := externalstream.JetStream(nc, l.opts.JetStreamDomain)
 	if err != nil {
 		return
 	}

@@ -2,186 +2,152 @@ package externalstream
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
-	"github.com/statuswire/statuswire/internal/protocol/natslink"
 )
-
-const (
-	// pullMessages are requested ahead, while earlier ones are stored.
-	pullMessages = 1024
-	// pullExpiry limits how long a stalled node's request can still take messages.
-	pullExpiry = 4 * time.Second
-)
-
-// errDeliveryLost is usual after a reconnect or a takeover. A new consumer gets the messages again.
-var errDeliveryLost = errors.New("a delivery has not arrived: check that nothing else reads this consumer")
 
 // consumer returns a durable consumer's messages in the order of the stream. JetStream itself delivers
 // new messages before it repeats unacknowledged ones. It is not safe for concurrent use.
 type consumer struct {
-	nc     *nats.Conn
-	info   *jetstream.ConsumerInfo // at the start
-	prefix natslink.Prefix
-	skew   time.Duration // by which this node's clock is ahead
+	*puller
+	info *jetstream.ConsumerInfo // at the start
 
-	arrivals     chan *message
-	lastDelivery uint64
-	queue        []*message // in order, and not acknowledged
-	hasNewest    bool       // nothing waited behind the last delivery
-	lastQueued   uint64     // stream sequence
+	queue      []*message // in order, and not applied
+	held       []*message // in order, and passed but not acknowledged; without their payloads
+	hasNewest  bool       // nothing waited behind the last delivery
+	lastQueued uint64     // stream sequence
 }
 
-// consume pulls messages until ctx ends. It passes an error of the consumer to fail, which must end ctx.
-func consume(ctx context.Context, nc *nats.Conn, durable jetstream.Consumer, prefix natslink.Prefix, fail func(error)) (*consumer, error) {
-	info := durable.CachedInfo()
-	c := &consumer{nc: nc, info: info, prefix: prefix, arrivals: make(chan *message, pullMessages), lastDelivery: info.Delivered.Consumer}
-	if !info.TimeStamp.IsZero() {
-		c.skew = time.Since(info.TimeStamp)
-	}
-	handle := func(delivered jetstream.Msg) {
-		m, err := c.parse(delivered)
-		if err != nil {
-			fail(err)
-			return
-		}
-		select {
-		case c.arrivals <- m:
-		case <-ctx.Done():
-		}
-	}
-	batch := pullMessages
-	if limit := info.Config.MaxRequestBatch; limit > 0 {
-		batch = min(batch, limit)
-	}
-	pulls, err := durable.Consume(handle, jetstream.PullMaxMessages(batch), jetstream.PullExpiry(pullExpiry),
-		jetstream.ConsumeErrHandler(func(_ jetstream.ConsumeContext, err error) { fail(err) }))
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, pulls.Stop)
-	return c, nil
-}
-
-func (c *consumer) parse(delivered jetstream.Msg) (*message, error) {
-	meta, err := delivered.Metadata()
-	if err != nil {
-		return nil, err
-	}
-	m := &message{
-		Msg:         delivered,
-		position:    position{c.info.Stream, meta.Sequence.Stream, meta.Timestamp.UnixNano()},
-		delivery:    meta.Sequence.Consumer,
-		publishedAt: meta.Timestamp.Add(c.skew),
-		isNewest:    meta.NumPending == 0,
-	}
-	m.conversation, m.category, _ = c.prefix.Split(delivered.Subject()) // checkSubject rejects empty ones
-	return m, nil
+// consume pulls messages in tasks until ctx ends. It passes an error to fail, which must end ctx.
+func consume(ctx context.Context, tasks *sync.WaitGroup, from remote, info *jetstream.ConsumerInfo, fail func(error)) *consumer {
+	c := &consumer{puller: newPuller(from, info, newClaims(from.nc)), info: info}
+	tasks.Go(func() { fail(c.run(ctx)) })
+	tasks.Go(func() { c.claims.renew(ctx, max(info.Config.AckWait/4, 100*time.Millisecond)) })
+	return c
 }
 
 // acknowledgedUpTo returns the stream sequence that earlier readers had reached.
-func (c *consumer) acknowledgedUpTo() uint64 {
-	if c.info.NumAckPending == 0 {
-		return c.info.Delivered.Stream
+func acknowledgedUpTo(info *jetstream.ConsumerInfo) uint64 {
+	if info.NumAckPending == 0 {
+		return info.Delivered.Stream
 	}
-	return c.info.AckFloor.Stream
-}
-
-// receive returns the next delivery, unless one is missing before it.
-func (c *consumer) receive(ctx context.Context) (*message, error) {
-	select {
-	case m := <-c.arrivals:
-		c.lastDelivery++
-		if m.delivery != c.lastDelivery {
-			return nil, errDeliveryLost
-		}
-		c.hasNewest = m.isNewest
-		return m, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
+	return info.AckFloor.Stream
 }
 
 // awaitRedeliveries fills the queue, once all that earlier readers left unacknowledged has arrived.
 func (c *consumer) awaitRedeliveries(ctx context.Context) error {
-	// One never arrives if it has been acknowledged or deleted since the start.
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	patience := c.info.Config.AckWait + pullExpiry
-	timeout := time.AfterFunc(patience, func() { cancel(errDeliveryLost) })
-	defer timeout.Stop()
-	held := map[uint64]*message{}
+	arrived := map[uint64]*message{}
+	progressAt := time.Now()
 	for missing := c.info.NumAckPending; missing > 0; {
-		m, err := c.receive(ctx)
-		if err != nil {
-			return err
+		select {
+		case m := <-c.arrivals:
+			c.noteArrival(m)
+			if m.position.seq <= c.info.Delivered.Stream && arrived[m.position.seq] == nil {
+				missing--
+				progressAt = time.Now()
+			}
+			arrived[m.position.seq] = m
+		case <-c.expired: // one never arrives if it has been acknowledged or deleted since the start
+			if len(c.arrivals) == 0 && time.Since(progressAt) > c.info.Config.AckWait+time.Second {
+				return errDeliveryLost
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
-		if m.position.seq <= c.info.Delivered.Stream && held[m.position.seq] == nil {
-			missing--
-			timeout.Reset(patience)
-		}
-		held[m.position.seq] = m
 	}
-	for _, seq := range slices.Sorted(maps.Keys(held)) {
-		c.enqueue(held[seq])
+	for _, seq := range slices.Sorted(maps.Keys(arrived)) {
+		c.enqueue(arrived[seq])
 	}
 	return nil
 }
 
+func (c *consumer) noteArrival(m *message) {
+	c.took(m)
+	c.hasNewest = m.isNewest
+}
+
+// accept queues a message from arrivals.
+func (c *consumer) accept(m *message) {
+	c.noteArrival(m)
+	c.enqueue(m)
+}
+
 func (c *consumer) enqueue(m *message) {
+	isSame := func(other *message) bool { return other.position.seq == m.position.seq }
 	switch {
 	case m.position.seq > c.lastQueued:
 		c.lastQueued = m.position.seq
 		c.queue = append(c.queue, m)
-	case len(c.queue) == 0 || m.position.seq < c.queue[0].position.seq:
-		_ = m.Ack() // the first one was late or lost; if this fails too, the message comes again
+	case !slices.ContainsFunc(c.queue, isSame) && !slices.ContainsFunc(c.held, isSame):
+		c.settle(m, true) // the first acknowledgement was late or lost
 	}
 }
 
-// next waits for a round, which must be acknowledged before the next call.
-func (c *consumer) next(ctx context.Context) ([]*message, error) {
-	for len(c.queue) == 0 || c.canTakeMore() {
-		m, err := c.receive(ctx)
-		if err != nil {
-			return nil, err
-		}
-		c.enqueue(m)
+// next returns a round of what has arrived, which may be empty. Call pass before the next call.
+func (c *consumer) next() []*message {
+	for len(c.queue) < ingest.MaxBurst && len(c.arrivals) > 0 {
+		c.accept(<-c.arrivals)
 	}
-	return nextRound(c.queue), nil
+	return nextRound(c.queue)
+}
+
+// pass ends a round.
+func (c *consumer) pass(round []*message) {
+	for _, m := range round {
+		m.Data = nil
+	}
+	c.held = append(c.held, round...)
+	c.queue = slices.Delete(c.queue, 0, len(round))
+}
+
+// passedUpTo returns the stream sequence up to which no message is still to come in a round.
+func (c *consumer) passedUpTo() uint64 {
+	if len(c.queue) > 0 {
+		return c.queue[0].position.seq - 1
+	}
+	return max(c.lastQueued, c.info.Delivered.Stream)
 }
 
 func (c *consumer) isIdle() bool { return c.hasNewest && len(c.queue) == 0 }
 
-func (c *consumer) canTakeMore() bool { return len(c.queue) < ingest.MaxBurst && len(c.arrivals) > 0 }
+// isCongested reports whether their server will soon deliver nothing more, because of the held messages.
+func (c *consumer) isCongested() bool { return 4*len(c.held) >= 3*c.info.Config.MaxAckPending }
 
-// acknowledge ends a round. If it had run requests, it waits for the server, because they must not be
-// repeated after later messages.
-func (c *consumer) acknowledge(ctx context.Context, round []*message) error {
-	last := round[len(round)-1]
-	for _, m := range round {
-		// If one of these fails, the message is delivered again.
-		switch {
-		case m.rejected != nil:
-			_ = m.TermWithReason(m.rejected.Error()) // the server publishes an advisory
-		case m == last || c.info.Config.AckPolicy == jetstream.AckExplicitPolicy:
-			_ = m.Ack()
-		}
+// acknowledge settles the passed messages, except those that their stream must keep.
+func (c *consumer) acknowledge(mustKeep func(*message) bool) {
+	if c.info.Config.AckPolicy == jetstream.AckExplicitPolicy {
+		c.held = slices.DeleteFunc(c.held, func(m *message) bool {
+			if mustKeep(m) {
+				return false
+			}
+			c.settle(m, true)
+			return true
+		})
+		return
 	}
-	if slices.ContainsFunc(round, (*message).isRequest) {
-		ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-		defer cancel()
-		if _, err := c.nc.RequestWithContext(ctx, last.Reply(), nil); err != nil { // DoubleAck cannot follow Term
-			return fmt.Errorf("acknowledge: %w", err)
-		}
+	count := slices.IndexFunc(c.held, mustKeep) // an acknowledgement covers all earlier messages
+	if count < 0 {
+		count = len(c.held)
 	}
-	c.queue = slices.Delete(c.queue, 0, len(round))
-	return nil
+	for i, m := range c.held[:count] {
+		c.settle(m, i == count-1)
+	}
+	c.held = slices.Delete(c.held, 0, count)
+}
+
+// settle ignores errors, because the message is then delivered again.
+func (c *consumer) settle(m *message, needsAck bool) {
+	c.claims.remove(m)
+	switch {
+	case m.rejected != nil: // their server publishes an advisory
+		_ = c.nc.Publish(m.Reply, []byte("+TERM "+m.rejected.Error()))
+	case needsAck:
+		_ = c.nc.Publish(m.Reply, []byte("+ACK"))
+	}
 }

@@ -2,8 +2,6 @@ package externalstream
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -55,24 +53,16 @@ func (r *Reader) AwaitEarlier(ctx context.Context, nc *nats.Conn, c status.Conve
 	if _, invalid := status.ParseConversationID(string(c)); invalid != nil || operationOf(request) == runop.Heartbeat {
 		return nil
 	}
-	query := fmt.Appendf(nil, `{"last_by_subj":%q}`, r.opts.Prefix.External(status.ConversationSubjects(c)))
-	// Stream.GetLastMsgForSubject would accept the reply of a replica that lags.
-	reply, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET."+r.opts.Stream, query)
-	if err != nil {
-		return err
+	var seq uint64
+	var err error
+	if _, isWaiting := r.progress.waitingSince(c); !isWaiting {
+		seq, err = r.lastSequenceOf(ctx, r.remoteOn(nc), c)
 	}
-	var last struct {
-		Error   *jetstream.APIError
-		Message struct{ Seq uint64 }
+	if err == nil {
+		err = r.progress.await(ctx, seq)
 	}
-	if err := json.Unmarshal(reply.Data, &last); err != nil {
-		return err
+	if _, isWaiting := r.progress.waitingSince(c); isWaiting {
+		return errLookupFailed
 	}
-	if last.Error == nil {
-		return r.progress.await(ctx, last.Message.Seq)
-	}
-	if code := last.Error.ErrorCode; code == jetstream.JSErrCodeMessageNotFound || code == jetstream.JSErrCodeStreamNotFound {
-		return nil
-	}
-	return last.Error
+	return err
 }

@@ -4,8 +4,12 @@
 //
 //	their stream ─▶ consumer ─▶ round ─▶ 1. statuses ─▶ intake ─▶ STATUS
 //	      ▲         in order             2. run requests
-//	      └───────────────────────────── 3. acknowledgement
+//	      │                              3. bookmark ─▶ RUNS
+//	      └───────────────────────────── 4. acknowledgement
 //
-// A round that was not acknowledged is delivered again. Its statuses are then recognized by a header in
-// STATUS. Its requests are repeated, which is harmless because each is the last message of its conversation.
+// A round without a bookmark is applied again. Its statuses are then recognized by a header in STATUS. Its
+// requests are repeated, which is harmless because each is the last message of its conversation.
+//
+// Two kinds of message are fetched by their sequences instead: those that a restore has undone
+// (resume.go), and those of a conversation for which the directory had failed (backlog.go).
 package externalstream

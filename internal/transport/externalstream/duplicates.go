@@ -31,9 +31,12 @@ type duplicates struct {
 
 // suspect makes isStored look up at least the next n statuses.
 func (d *duplicates) suspect(n uint64) {
-	d.suspects = max(d.suspects, n)
+	d.suspectMore(n)
 	d.newest = nil
 }
+
+// suspectMore is suspect, if no write has failed since the last lookup.
+func (d *duplicates) suspectMore(n uint64) { d.suspects = max(d.suspects, n) }
 
 func (d *duplicates) isStored(ctx context.Context, m *message) (bool, error) {
 	if d.suspects == 0 || m.checkSubject() != nil {
@@ -47,7 +50,7 @@ func (d *duplicates) isStored(ctx context.Context, m *message) (bool, error) {
 	if !newest.covers(m.position) {
 		return false, nil
 	}
-	d.suspects = max(d.suspects, ingest.MaxBurst) // their server may have lost more acknowledgements
+	d.suspectMore(ingest.MaxBurst) // their server may have lost more acknowledgements
 	return true, nil
 }
 
@@ -62,7 +65,7 @@ func (d *duplicates) newestOn(ctx context.Context, m *message) (position, error)
 	if known, ok := d.newest[subject]; ok {
 		return known, nil
 	}
-	header, err := d.history.LastHeader(ctx, subject, headerSource, m.publishedAt.Add(-clockMargin))
+	header, err := d.history.LastHeader(ctx, subject, ingest.HeaderSource, m.publishedAt.Add(-clockMargin))
 	if err != nil {
 		return position{}, err
 	}

@@ -3,18 +3,17 @@ package externalstream
 import (
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natslink"
 	"github.com/statuswire/statuswire/status"
 )
 
-// message is one delivery of a message in the other stream.
+// message is a message of the other stream. It has a reply subject if the consumer has delivered it.
 type message struct {
-	jetstream.Msg
+	*nats.Msg
 	position    position
-	delivery    uint64    // the consumer's sequence
 	publishedAt time.Time // on this node's clock
 	isNewest    bool      // nothing else waited in the stream
 
@@ -24,13 +23,14 @@ type message struct {
 	ack             *ingest.Ack // once this node has stored it
 	hasPublishersID bool
 	isPassed        bool          // see markPassed
+	isSetAside      bool          // it belongs to its conversation's backlog
 	rejected        *status.Error // permanently
 }
 
 func (m *message) isRequest() bool { return m.category == status.RunRequests }
 
 // isDirect reports whether the subscription has taken the message, or its sender has got an error.
-func (m *message) isDirect() bool { return m.Headers().Get(natslink.HeaderDirect) != "" }
+func (m *message) isDirect() bool { return m.Header.Get(natslink.HeaderDirect) != "" }
 
 func (m *message) localSubject() string { return status.Subject(m.conversation, m.category) }
 
@@ -40,7 +40,7 @@ func (m *message) hasOwnSequence() bool {
 	if m.ack == nil || (m.ack.Duplicate && m.hasPublishersID) {
 		return false
 	}
-	fields := status.RunFieldsOf(m.Data())
+	fields := status.RunFieldsOf(m.Data)
 	_, text, _ := fields.Delta()
 	return fields.Raw("append") == nil || text != ""
 }
@@ -52,7 +52,7 @@ func (m *message) checkSubject() *status.Error {
 		_, err = status.ParseCategory(string(m.category))
 	}
 	if err != nil {
-		return status.ErrBadSubject.Withf("subject %s does not end with <conversation>.<category>: %v", status.Quote(m.Subject()), err)
+		return status.ErrBadSubject.Withf("subject %s does not end with <conversation>.<category>: %v", status.Quote(m.Subject), err)
 	}
 	return nil
 }

@@ -5,9 +5,6 @@ import (
 	"strconv"
 )
 
-// headerSource has the position that a stored status had in the other stream. No publisher can send it.
-const headerSource = "Status-Source"
-
 // position identifies a message. Its time tells apart the streams that have had one name.
 type position struct {
 	stream   string
@@ -38,4 +35,12 @@ func parsePosition(text string) (p position) {
 		return position{}
 	}
 	return p
+}
+
+// MarshalText and UnmarshalText give a position the same form in the bookmark.
+func (p position) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
+
+func (p *position) UnmarshalText(text []byte) error {
+	*p = parsePosition(string(text))
+	return nil
 }

@@ -18,29 +18,40 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	// apiTimeout limits a request to the other system's JetStream.
-	apiTimeout = 5 * time.Second
-	// retryDelay is the pause after the consumer has failed.
-	retryDelay = time.Second
-	// refreshInterval is how soon a change of the stream's subjects is noticed.
-	refreshInterval = 5 * time.Second
-)
+// retryDelay is the pause after the consumer has failed.
+const retryDelay = time.Second
 
-// Options names what to read. All fields are required.
+// Options names what to read. All fields but Domain are required.
 type Options struct {
 	Stream, Consumer string
+	// Domain is the JetStream domain of the stream, if that is not the domain of the connection's server.
+	Domain string
 	// Prefix is that of the subjects in the stream, and DirectPrefix that of the subscription.
 	Prefix, DirectPrefix natslink.Prefix
 }
 
-// Deps connects a Reader to its node. All fields are required. The functions are called only during Run.
+// Store reads STATUS, keeps the bookmark, and reaches runs without the directory. *runs.Service implements
+// and describes it.
+type Store interface {
+	History
+	RecentHeaders(ctx context.Context, name string, visit func(value string)) error
+	LoadBookmark(context.Context) (ingest.Bookmark, error)
+	SaveBookmark(ctx context.Context, last uint64, data []byte) (seq uint64, err error)
+	Inspect(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error)
+	End(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error)
+}
+
+// Deps connects a Reader to its node. All fields are required. The functions are first called during Run.
 type Deps struct {
-	Sink       func() ingest.BatchSink
-	History    func() History
-	Clustered  bool
-	OnRejected func(ingest.Rejection)
-	Logger     *slog.Logger
+	Sink  func() ingest.Intake
+	Store func() Store
+	// DeletedUntil returns the time up to which an id belonged to deleted conversations. It must not block.
+	DeletedUntil func(status.ConversationID) time.Time
+	// DirectoryIsUp reports whether an external directory answers for any conversation.
+	DirectoryIsUp func() bool
+	Clustered     bool
+	OnRejected    func(ingest.Rejection)
+	Logger        *slog.Logger
 }
 
 // Link is what Run needs of the node that holds the lease. All fields are required.
@@ -62,13 +73,17 @@ type Reader struct {
 
 	config   atomic.Pointer[jetstream.StreamConfig] // nil until the stream was found
 	progress progress
-	applied  position // of this node's last round, in case their server forgets the acknowledgement
+	survey   survey
+	clock    remoteClock
+	limits   string // the last result of limitsThatLose
 
 	received, rejected atomic.Uint64
 }
 
 // New returns a Reader that reads nothing yet.
-func New(opts Options, deps Deps) *Reader { return &Reader{opts: opts, deps: deps} }
+func New(opts Options, deps Deps) *Reader {
+	return &Reader{opts: opts, deps: deps, survey: survey{entries: map[status.ConversationID]*surveyEntry{}}}
+}
 
 // Totals returns how many messages were read, and how many of them were rejected.
 func (r *Reader) Totals() (received, rejected uint64) { return r.received.Load(), r.rejected.Load() }
@@ -76,15 +91,26 @@ func (r *Reader) Totals() (received, rejected uint64) { return r.received.Load()
 // Lag returns for how long the next message has waited. It is 0 if none waits, or the stream cannot be read.
 func (r *Reader) Lag() time.Duration { return r.progress.lag() }
 
+// Waiting returns the number of conversations that wait for the directory, apart from the others.
+func (r *Reader) Waiting() int { return r.progress.countWaiting() }
+
 // Run reads the stream until ctx ends.
 func (r *Reader) Run(ctx context.Context, link Link) {
-	defer r.progress.setOldest(time.Time{})
+	defer r.progress.reset()
+	var surveyor sync.WaitGroup
+	defer surveyor.Wait()
+	surveyor.Go(func() { r.runSurvey(ctx, r.remoteOn(link.Conn)) })
 	for {
 		err := r.read(ctx, link)
-		if ctx.Err() != nil {
+		switch {
+		case ctx.Err() != nil:
 			return
-		}
-		if errors.Is(err, context.DeadlineExceeded) {
+		case errors.Is(err, errBookmarkReplaced):
+			r.progress.reach(0)
+			if link.HoldsLease() {
+				continue
+			}
+		case errors.Is(err, context.DeadlineExceeded):
 			err = fmt.Errorf("%w: check that JetStream is available, and this user's permissions", err)
 		}
 		link.OnState(fmt.Errorf("stream %s: %w", r.opts.Stream, err))
@@ -92,149 +118,33 @@ func (r *Reader) Run(ctx context.Context, link Link) {
 	}
 }
 
-// read applies one round after another, until there is an error.
-func (r *Reader) read(ctx context.Context, link Link) error {
-	durable, err := r.open(ctx, link.Conn)
-	if err != nil {
-		r.progress.setOldest(time.Time{}) // runs must still time out
-		return err
+func (r *Reader) remoteOn(nc *nats.Conn) remote { return remote{nc: nc, opts: r.opts, clock: &r.clock} }
+
+func (r *Reader) findStream(ctx context.Context, from remote) (jetstream.Stream, error) {
+	stream, err := from.findStream(ctx)
+	if err == nil {
+		r.config.Store(&stream.CachedInfo().Config)
 	}
-	var refresher sync.WaitGroup
-	defer refresher.Wait()
-	pulling, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	source, err := consume(pulling, link.Conn, durable, r.opts.Prefix, fail)
-	if err != nil {
-		return err
-	}
-	refresher.Go(func() {
-		for pause.For(pulling.Done(), refreshInterval) {
-			r.refresh(pulling, link.Conn)
-		}
-	})
-	r.begin(source)
-	link.OnState(nil)
-	if err := source.awaitRedeliveries(pulling); err != nil {
-		return err
-	}
-	w := r.newWriter(link, source.info)
-	for pulling.Err() == nil {
-		round, err := source.next(pulling)
-		if err != nil {
-			return err
-		}
-		if err := r.apply(ctx, w, round); err != nil {
-			return err
-		}
-		last := round[len(round)-1]
-		if err := source.acknowledge(ctx, round); err != nil {
-			return err
-		}
-		r.progress.reach(last.position.seq)
-		if source.isIdle() {
-			r.progress.setOldest(time.Time{})
-		}
-	}
-	return context.Cause(pulling)
+	return stream, err
 }
 
-func (r *Reader) open(ctx context.Context, nc *nats.Conn) (jetstream.Consumer, error) {
-	stream, err := r.findStream(ctx, nc)
-	if err != nil {
-		return nil, err
-	}
-	if config := stream.CachedInfo().Config; !mayHold(config, r.opts.Prefix.Subjects()) {
-		return nil, fmt.Errorf("its subjects %v do not include %s: set external_nats.stream_prefix", config.Subjects, r.opts.Prefix.Subjects())
-	}
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	return openDurable(ctx, stream, r.opts)
+func (r *Reader) subjectsOf(c status.ConversationID) string {
+	return r.opts.Prefix.External(status.ConversationSubjects(c))
 }
 
-func (r *Reader) findStream(ctx context.Context, nc *nats.Conn) (jetstream.Stream, error) {
-	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	js, err := jetstream.New(nc)
-	if err != nil {
-		return nil, err
+// lastSequenceOf returns 0 if the stream has no message of the conversation.
+func (r *Reader) lastSequenceOf(ctx context.Context, from remote, c status.ConversationID) (uint64, error) {
+	last, err := from.fetch(ctx, query{Last: r.subjectsOf(c)})
+	if last == nil {
+		return 0, err
 	}
-	stream, err := js.Stream(ctx, r.opts.Stream)
-	switch {
-	case errors.Is(err, jetstream.ErrStreamNotFound):
-		return nil, fmt.Errorf("it does not exist: create it with the subjects %s", r.opts.Prefix.Subjects())
-	case errors.Is(err, nats.ErrNoResponders):
-		return nil, errors.New("JetStream is not enabled for this user's account")
-	case err != nil:
-		return nil, err
-	}
-	r.config.Store(&stream.CachedInfo().Config)
-	return stream, nil
+	return last.position.seq, nil
 }
 
-// refresh notices a change of the stream's subjects, and a backlog that was purged or has expired. The
-// consumer reports a lasting failure.
-func (r *Reader) refresh(ctx context.Context, nc *nats.Conn) {
-	stream, err := r.findStream(ctx, nc)
-	if err != nil || r.Lag() < refreshInterval {
-		return
+// warnOfLimits logs the limits unless they are the same as before.
+func (r *Reader) warnOfLimits(limits string) {
+	if limits != "" && limits != r.limits {
+		r.deps.Logger.Warn("limits of the external stream or its consumer can lose statuses that Statuswire has not read", "stream", r.opts.Stream, "limits", limits)
 	}
-	if durable, err := stream.Consumer(ctx, r.opts.Consumer); err == nil && !hasBacklog(durable.CachedInfo()) {
-		r.progress.setOldest(time.Time{})
-	}
-}
-
-func hasBacklog(info *jetstream.ConsumerInfo) bool {
-	return info.NumAckPending > 0 || info.NumPending > 0
-}
-
-// begin takes over the progress of earlier readers.
-func (r *Reader) begin(source *consumer) {
-	r.progress.reach(source.acknowledgedUpTo())
-	switch {
-	case !hasBacklog(source.info):
-		r.progress.setOldest(time.Time{})
-	case r.progress.lag() == 0:
-		r.progress.setOldest(time.Now())
-	}
-}
-
-func (r *Reader) newWriter(link Link, info *jetstream.ConsumerInfo) *writer {
-	w := &writer{Deps: r.deps, Link: link, duplicates: duplicates{history: r.deps.History()}, burst: 1}
-	w.duplicates.suspect(uint64(info.NumAckPending) + ingest.MaxBurst)
-	if info.Delivered.Consumer == 0 { // it may replace one that was deleted
-		w.duplicates.suspect(info.NumPending)
-	}
-	return w
-}
-
-// apply stores a round's statuses, and then executes its requests.
-func (r *Reader) apply(ctx context.Context, w *writer, round []*message) error {
-	r.progress.setOldest(round[0].publishedAt)
-	statuses := make([]*message, 0, len(round))
-	var requests []*message
-	for _, m := range round {
-		switch {
-		case m.isDirect() || r.applied.covers(m.position):
-		case m.isRequest():
-			requests = append(requests, m)
-		default:
-			statuses = append(statuses, m)
-		}
-	}
-	if err := w.storeAll(ctx, statuses); err != nil {
-		return err
-	}
-	if err := w.executeAll(ctx, requests); err != nil {
-		return err
-	}
-	if last := round[len(round)-1].position; !r.applied.covers(last) {
-		r.applied = last
-	}
-	r.received.Add(uint64(len(statuses) + len(requests)))
-	for _, m := range round {
-		if m.rejected != nil {
-			r.rejected.Add(1)
-		}
-	}
-	return nil
+	r.limits = limits
 }

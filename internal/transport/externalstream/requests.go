@@ -2,9 +2,9 @@ package externalstream
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -25,64 +25,126 @@ func isRead(request []byte) bool {
 }
 
 // executeAll executes the run requests of different conversations.
-func (w *writer) executeAll(ctx context.Context, requests []*message) error {
-	errs := make([]error, len(requests))
-	var all sync.WaitGroup
-	for i, m := range requests {
-		all.Go(func() { errs[i] = w.execute(ctx, m) })
-	}
-	all.Wait()
-	return errors.Join(errs...)
+func (w *writer) executeAll(ctx context.Context, pending []*message) error {
+	return w.retry(ctx, func() error {
+		pending = w.admit(ctx, pending)
+		errs := make([]error, len(pending))
+		var all sync.WaitGroup
+		for i, m := range pending {
+			all.Go(func() { errs[i] = w.execute(ctx, m) })
+		}
+		all.Wait()
+		var failed []*message
+		for i, m := range pending {
+			if errs[i] != nil {
+				failed = append(failed, m)
+				continue
+			}
+			w.noteStart(m)
+		}
+		pending = failed
+		return cmp.Or(errs...)
+	})
 }
 
+// execute returns only temporary errors.
 func (w *writer) execute(ctx context.Context, m *message) error {
-	if isRead(m.Data()) { // nobody would get the reply
+	if isRead(m.Data) { // nobody would get the reply
 		return nil
 	}
-	m.rejected = m.checkSubject()
-	if m.rejected == nil {
-		reply, err := w.request(ctx, m.conversation, m.Data())
+	refusal := m.checkSubject()
+	if refusal == nil {
+		reply, err := w.request(ctx, m.conversation, m.Data, m)
 		if err != nil {
 			return err
 		}
-		m.rejected = status.ErrorOf(reply)
+		refusal = status.ErrorOf(reply)
 	}
-	if m.rejected != nil {
-		w.report(m, m.rejected)
+	if refusal != nil {
+		w.reject(m, refusal)
 	}
 	return nil
 }
 
-// request returns a reply that is no temporary error.
-func (w *writer) request(ctx context.Context, c status.ConversationID, body []byte) (reply []byte, err error) {
-	err = w.retry(ctx, func() error {
-		if refusal := w.checkTerm(); refusal != nil {
-			return refusal
-		}
-		reply = w.Request(ctx, c, body)
-		if refusal := status.ErrorOf(reply); refusal != nil && isTemporary(refusal) {
-			return refusal
-		}
+// request returns a reply, or a temporary error. cause is the message for which it is sent, if any.
+func (w *writer) request(ctx context.Context, c status.ConversationID, body []byte, cause ...*message) ([]byte, error) {
+	if refusal := w.authorize(ctx, cause...); refusal != nil {
+		return nil, refusal
+	}
+	reply := w.Request(ctx, c, body)
+	if refusal := status.ErrorOf(reply); refusal != nil && isTemporary(refusal) {
+		return nil, refusal
+	}
+	return reply, nil
+}
+
+type runKey struct {
+	conversation status.ConversationID
+	run          string
+}
+
+// noteStart remembers a run that starts while its statuses may be stored already. A backup has the
+// statuses of a later moment than the runs.
+func (w *writer) noteStart(m *message) {
+	if w.duplicates.suspects == 0 || w.started == nil || len(w.started) >= maxSubjects {
+		w.started = map[runKey]bool{}
+	}
+	if w.duplicates.suspects > 0 && m.rejected == nil && operationOf(m.Data) == runop.Start {
+		w.started[runKey{m.conversation, status.RunFieldsOf(m.Data).Run}] = true
+	}
+}
+
+// failIfRestarted takes a status that is skipped because it is stored. Its run may not have it.
+func (w *writer) failIfRestarted(ctx context.Context, m *message) error {
+	if len(w.started) == 0 || !w.started[runKey{m.conversation, status.RunFieldsOf(m.Data).Run}] {
 		return nil
-	})
-	return reply, err
+	}
+	return w.failRunOf(ctx, m, status.ErrInternal.Withf("the run started while the restored backup was taken"))
 }
 
 // failRunOf keeps a run from completing without a delta that the other stream has acknowledged.
 func (w *writer) failRunOf(ctx context.Context, m *message, reason *status.Error) error {
-	fields := runFieldsOfInvalid(m.Data())
+	fields := runFieldsOfInvalid(m.Data)
 	_, invalid := status.ParseConversationID(string(m.conversation))
-	if invalid != nil || fields.Run == "" || fields.Raw("append") == nil {
+	if invalid != nil || fields.Run == "" || fields.Raw("append") == nil || w.isDeleted(m) {
 		return nil
 	}
-	run, err := w.do(ctx, m.conversation, status.RunRequest{Op: runop.Get, Run: fields.Run, Parts: new(false)})
-	if err != nil || !canComplete(run) || isOfEarlierAttempt(fields, run) {
+	var run status.Run
+	err := w.do(ctx, m.conversation, status.RunRequest{Op: runop.Get, Run: fields.Run, Parts: new(false)}, &run)
+	if err != nil || isOfEarlierAttempt(fields, run) {
 		return err
+	}
+	return w.fail(ctx, m.conversation, run, reason)
+}
+
+// failOpenRuns is failRunOf for messages that are gone.
+func (w *writer) failOpenRuns(ctx context.Context, c status.ConversationID, reason *status.Error) error {
+	for cursor := ""; ; {
+		var page struct {
+			Runs []status.Run
+			Next string
+		}
+		if err := w.do(ctx, c, status.RunRequest{Op: runop.List, Cursor: cursor}, &page); err != nil {
+			return err
+		}
+		for _, run := range page.Runs {
+			if err := w.fail(ctx, c, run, reason); err != nil {
+				return err
+			}
+		}
+		if cursor = page.Next; cursor == "" {
+			return nil
+		}
+	}
+}
+
+func (w *writer) fail(ctx context.Context, c status.ConversationID, run status.Run, reason *status.Error) error {
+	if !canComplete(run) {
+		return nil
 	}
 	cause, _ := json.Marshal("text from the external stream was rejected: " + reason.Description) // a string always encodes
 	end := status.RunRequest{Op: runop.End, Run: run.ID, Attempt: run.Attempt, State: status.RunFailed, Error: cause}
-	_, err = w.do(ctx, m.conversation, end)
-	return err
+	return w.do(ctx, c, end, new(status.Run))
 }
 
 // runFieldsOfInvalid also reads past the usual mistakes in a text: a raw line break, or half a character.
@@ -105,16 +167,15 @@ func isOfEarlierAttempt(delta status.RunFields, run status.Run) bool {
 	return max(attempt, 1) < run.Attempt
 }
 
-// do returns the run, which has no id if the request is rejected.
-func (w *writer) do(ctx context.Context, c status.ConversationID, request status.RunRequest) (run status.Run, err error) {
+// do decodes the reply into result, which stays empty if the request is rejected.
+func (w *writer) do(ctx context.Context, c status.ConversationID, request status.RunRequest, result any) error {
 	body, err := strictjson.Encode(request)
 	if err != nil {
-		return run, err
+		return err
 	}
 	reply, err := w.request(ctx, c, body)
 	if err != nil {
-		return run, err
+		return err
 	}
-	err = json.Unmarshal(reply, &run)
-	return run, err
+	return json.Unmarshal(reply, result)
 }

@@ -6,10 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
@@ -18,16 +17,21 @@ import (
 const idLifetime = time.Minute
 
 var (
-	errTermEnded = status.ErrUnavailable.Withf("another node may be reading the stream")
-	errOvertaken = status.ErrInternal.Withf("it was stored after a later status, because its first try failed")
+	errTermEnded   = status.ErrUnavailable.Withf("another node may be reading the stream")
+	errJustDeleted = status.ErrUnavailable.Withf("a conversation has just been deleted")
+	errOvertaken   = status.ErrInternal.Withf("it was stored after a later status, because its first try failed")
 )
 
-// writer passes rounds to this server. Its methods retry until they succeed or their context ends.
+// writer passes rounds to this server. It retries until each message is applied, rejected or set aside,
+// or the context ends.
 type writer struct {
 	Deps
 	Link
 	duplicates duplicates
-	burst      int // how many statuses to send at once; a failure resets it
+	confirm    func(context.Context) error    // see bookmarkStore.confirm
+	failing    map[status.ConversationID]bool // whose lookup has failed in this round
+	started    map[runKey]bool                // see noteStart
+	burst      int                            // how many statuses to send at once; a failure resets it
 }
 
 // isTemporary reports whether everything else should wait for a retry. That cannot help a
@@ -50,11 +54,36 @@ func (w *writer) retry(ctx context.Context, try func() error) error {
 	}
 }
 
-func (w *writer) checkTerm() *status.Error {
-	if !w.HoldsLease() {
+// authorize is called just before messages are sent, however long they have waited.
+func (w *writer) authorize(ctx context.Context, messages ...*message) *status.Error {
+	if err := w.confirm(ctx); err != nil {
+		return status.ErrUnavailable.Withf("the position in the stream cannot be confirmed: %v", err)
+	}
+	switch {
+	case !w.HoldsLease():
 		return errTermEnded
+	case slices.ContainsFunc(messages, w.isDeleted):
+		return errJustDeleted
 	}
 	return nil
+}
+
+// apply stores a round's statuses, and then executes its requests. It sets some aside instead.
+func (w *writer) apply(ctx context.Context, round []*message) error {
+	w.failing = map[status.ConversationID]bool{}
+	round = slices.DeleteFunc(slices.Clone(round), func(m *message) bool { return m.isSetAside || m.rejected != nil || m.isDirect() })
+	var statuses, requests []*message
+	for _, m := range w.admit(ctx, round) {
+		if m.isRequest() {
+			requests = append(requests, m)
+		} else {
+			statuses = append(statuses, m)
+		}
+	}
+	if err := w.storeAll(ctx, statuses); err != nil {
+		return err
+	}
+	return w.executeAll(ctx, requests)
 }
 
 // storeAll returns when each status is stored or rejected.
@@ -63,6 +92,9 @@ func (w *writer) storeAll(ctx context.Context, statuses []*message) error {
 	began := time.Now()
 	var hasFailed bool
 	return w.retry(ctx, func() (err error) {
+		if hasFailed {
+			pending = w.admit(ctx, pending)
+		}
 		pending, err = w.withoutStored(ctx, pending)
 		for err == nil && len(pending) > 0 {
 			pending, err = w.storeBurst(ctx, pending)
@@ -87,9 +119,9 @@ func (w *writer) storeAll(ctx context.Context, statuses []*message) error {
 func markPassed(statuses []*message) {
 	hasLater := map[string]bool{}
 	for _, m := range slices.Backward(statuses) {
-		m.isPassed = m.ack == nil && hasLater[m.Subject()]
+		m.isPassed = m.ack == nil && hasLater[m.Subject]
 		if m.ack != nil {
-			hasLater[m.Subject()] = true
+			hasLater[m.Subject] = true
 		}
 	}
 }
@@ -98,6 +130,9 @@ func (w *writer) withoutStored(ctx context.Context, statuses []*message) ([]*mes
 	rest := make([]*message, 0, len(statuses))
 	for i, m := range statuses {
 		isStored, err := w.duplicates.isStored(ctx, m)
+		if isStored {
+			err = w.failIfRestarted(ctx, m)
+		}
 		if err != nil {
 			w.duplicates.suspect(w.duplicates.suspects + uint64(i))
 			return statuses, err
@@ -122,7 +157,9 @@ func (w *writer) storeBurst(ctx context.Context, pending []*message) ([]*message
 		return w.rejectFirst(ctx, pending, refusal)
 	}
 	var failures []*status.Error
-	for i, outcome := range w.Sink().StoreInOrder(checked, w.checkTerm) {
+	authorize := func() *status.Error { return w.authorize(ctx, pending[:len(checked)]...) }
+	for i, outcome := range w.Sink().StoreInOrder(checked, authorize) {
+		checked[i].Release()
 		if outcome.Err != nil {
 			failures = append(failures, outcome.Err)
 			continue
@@ -164,8 +201,8 @@ func (w *writer) noteStored(m *message, ack ingest.Ack) {
 }
 
 // checkAll returns the messages to store, up to the first error.
-func (w *writer) checkAll(ctx context.Context, statuses []*message) ([]*nats.Msg, *status.Error) {
-	all := make([]*nats.Msg, 0, len(statuses))
+func (w *writer) checkAll(ctx context.Context, statuses []*message) ([]*ingest.Status, *status.Error) {
+	all := make([]*ingest.Status, 0, len(statuses))
 	for _, m := range statuses {
 		checked, refusal := w.check(ctx, m)
 		if refusal != nil {
@@ -179,28 +216,26 @@ func (w *writer) checkAll(ctx context.Context, statuses []*message) ([]*nats.Msg
 	return all, nil
 }
 
-func (w *writer) check(ctx context.Context, m *message) (*nats.Msg, *status.Error) {
+func (w *writer) check(ctx context.Context, m *message) (*ingest.Status, *status.Error) {
 	if refusal := m.checkSubject(); refusal != nil {
 		return nil, refusal
 	}
-	s := ingest.Submission{Conversation: m.conversation, Category: m.category, Payload: m.Data(), Header: m.Headers()}
-	if len(s.Header) > 0 {
-		s.Header.Set("Nats-Stream-Source", m.position.stream) // so its other Nats-* headers were for that stream
+	p := ingest.Published{Target: &ingest.Target{Conversation: m.conversation, Category: m.category}, Data: m.Data}
+	if len(m.Header) > 0 {
+		m.Header.Set("Nats-Stream-Source", m.position.stream) // so its other Nats-* headers were for that stream
+		p.Header = natsproto.AppendFields(nil, m.Header).AppendBlock(nil)
 	}
 	// STATUS keeps each id in memory for two minutes. A cluster needs them against a former reader's late
 	// writes, and a run because its text outlives its statuses.
-	if w.Clustered || status.RunFieldsOf(s.Payload).Run != "" {
-		s.DefaultID = m.position.id()
+	if w.Clustered || status.RunFieldsOf(p.Data).Run != "" {
+		p.DefaultID = m.position.id()
 	}
-	checked, refusal := w.Sink().Check(ctx, s)
+	checked, refusal := w.Sink().Validate(ctx, p)
 	if refusal != nil {
 		return nil, refusal
 	}
-	if checked.Header == nil {
-		checked.Header = nats.Header{}
-	}
-	m.hasPublishersID = !strings.HasSuffix(checked.Header.Get(status.HeaderMsgID), s.DefaultID)
-	checked.Header.Set(headerSource, m.position.String())
+	m.hasPublishersID = !strings.HasSuffix(checked.Header.Get(status.HeaderMsgID), p.DefaultID)
+	checked.Header = natsproto.AppendField(checked.Header, ingest.HeaderSource, m.position.String())
 	return checked, nil
 }
 
@@ -213,9 +248,13 @@ func (w *writer) rejectFirst(ctx context.Context, pending []*message, reason *st
 	if err := w.failRunOf(ctx, m, reason); err != nil {
 		return pending, err
 	}
+	w.reject(m, reason)
+	return pending[1:], nil
+}
+
+func (w *writer) reject(m *message, reason *status.Error) {
 	m.rejected = reason
 	w.report(m, reason)
-	return pending[1:], nil
 }
 
 // reportOvertaken covers a burst of which only the end was stored, for example by a disk that was briefly full.
@@ -225,8 +264,8 @@ func (w *writer) reportOvertaken(ctx context.Context, statuses []*message) error
 		if !m.hasOwnSequence() {
 			continue
 		}
-		if later, ok := next[m.Subject()]; !ok || m.ack.Sequence < later {
-			next[m.Subject()] = m.ack.Sequence
+		if later, ok := next[m.Subject]; !ok || m.ack.Sequence < later {
+			next[m.Subject] = m.ack.Sequence
 			continue
 		}
 		if err := w.failRunOf(ctx, m, errOvertaken); err != nil {
@@ -240,7 +279,7 @@ func (w *writer) reportOvertaken(ctx context.Context, statuses []*message) error
 // report tells operators what the publisher cannot be told.
 func (w *writer) report(m *message, reason *status.Error) {
 	w.Logger.Warn("cannot apply a message from the external stream", "stream", m.position.stream, "sequence", m.position.seq,
-		"subject", m.Subject(), "reason", reason.Description, "err_code", reason.ErrCode)
+		"subject", m.Subject, "reason", reason.Description, "err_code", reason.ErrCode)
 	if !m.isRequest() { // the intake reports those
 		c, _ := status.ParseConversationID(string(m.conversation))
 		w.OnRejected(ingest.Rejection{Conversation: c, Category: m.category, Err: reason})

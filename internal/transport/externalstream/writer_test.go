@@ -11,21 +11,11 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
-
-type delivered struct {
-	jetstream.Msg
-	data string
-}
-
-func (d delivered) Data() []byte       { return []byte(d.data) }
-func (delivered) Headers() nats.Header { return nil }
-func (delivered) Subject() string      { return "queue.c.engine" }
 
 // fault hits the first try of a status.
 type fault struct {
@@ -35,19 +25,19 @@ type fault struct {
 
 // faultyStore has the failures that no test can time in a real server. It knows no ids.
 type faultyStore struct {
-	ingest.BatchSink
+	ingest.Intake
 	faults map[uint64]fault
 	stored []uint64
 	newest string
 }
 
-func (*faultyStore) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
-	return &nats.Msg{Data: s.Payload}, nil
+func (*faultyStore) Validate(_ context.Context, p ingest.Published) (*ingest.Status, *status.Error) {
+	return &ingest.Status{Data: p.Data}, nil
 }
 
-func (s *faultyStore) StoreInOrder(msgs []*nats.Msg, _ func() *status.Error) (outcomes []ingest.Outcome) {
+func (s *faultyStore) StoreInOrder(msgs []*ingest.Status, _ func() *status.Error) (outcomes []ingest.Outcome) {
 	for _, m := range msgs {
-		source := m.Header.Get(headerSource)
+		source := m.Header.Get(ingest.HeaderSource)
 		seq := parsePosition(source).seq
 		f := s.faults[seq]
 		delete(s.faults, seq)
@@ -59,6 +49,8 @@ func (s *faultyStore) StoreInOrder(msgs []*nats.Msg, _ func() *status.Error) (ou
 	}
 	return outcomes
 }
+
+func (*faultyStore) Knows(status.ConversationID, status.Category) bool { return true }
 
 func (*faultyStore) AwaitEarlierWrites(context.Context) error { return nil }
 
@@ -85,8 +77,9 @@ func TestFailuresWithinBurst(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			store := &faultyStore{faults: tt.faults}
 			var hasFailed bool
-			w := &writer{duplicates: duplicates{history: store}, burst: ingest.MaxBurst}
-			w.Deps = Deps{Sink: func() ingest.BatchSink { return store }, Clustered: tt.clustered, OnRejected: func(ingest.Rejection) {}, Logger: slog.New(slog.DiscardHandler)}
+			w := &writer{duplicates: duplicates{history: store}, confirm: func(context.Context) error { return nil }, burst: ingest.MaxBurst}
+			w.Deps = Deps{Sink: func() ingest.Intake { return store }, Clustered: tt.clustered, OnRejected: func(ingest.Rejection) {}, Logger: slog.New(slog.DiscardHandler)}
+			w.DeletedUntil = func(status.ConversationID) time.Time { return time.Time{} }
 			w.Link = Link{HoldsLease: func() bool { return true }, OnDelayed: func(error) {}}
 			w.Request = func(_ context.Context, _ status.ConversationID, body []byte) []byte {
 				hasFailed = hasFailed || strings.Contains(string(body), `"failed"`)
@@ -94,7 +87,7 @@ func TestFailuresWithinBurst(t *testing.T) {
 			}
 			var round []*message
 			for seq := range uint64(3) {
-				delta := delivered{data: fmt.Sprintf(`{"run":"r","append":"a","text":"%d"}`, seq)}
+				delta := &nats.Msg{Subject: "queue.c.engine", Data: fmt.Appendf(nil, `{"run":"r","append":"a","text":"%d"}`, seq)}
 				round = append(round, &message{Msg: delta, position: position{"QUEUE", seq + 1, 1}, conversation: "c", category: "engine"})
 			}
 			if err := w.storeAll(t.Context(), round); err != nil || !slices.Equal(store.stored, tt.want) || hasFailed != tt.failsRun {

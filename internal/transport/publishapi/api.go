@@ -75,7 +75,7 @@ type Options struct {
 // API is the routes' handler. It is safe for concurrent use.
 type API struct {
 	auth    *bearer.Authenticator
-	sink    ingest.BatchSink
+	sink    ingest.Intake
 	history History
 	opts    Options
 	burst   int // maximum statuses per burst
@@ -86,7 +86,7 @@ type API struct {
 }
 
 // New returns an API that is ready to serve.
-func New(auth *bearer.Authenticator, sink ingest.BatchSink, history History, opts Options) *API {
+func New(auth *bearer.Authenticator, sink ingest.Intake, history History, opts Options) *API {
 	opts.BodyTimeout = cmp.Or(opts.BodyTimeout, 20*time.Second)
 	opts.IdleTimeout = cmp.Or(opts.IdleTimeout, 60*time.Second)
 	if opts.Permits == nil {

@@ -16,7 +16,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
@@ -24,6 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -39,40 +39,36 @@ const line = `{"category":"tool","text":"a"}` + "\n"
 
 // fakeStream is an in-memory stream without deduplication.
 type fakeStream struct {
-	ingest.BatchSink // batches are tested with the real stream
+	ingest.Intake // batches are tested with the real stream
 
 	mu     sync.Mutex
 	stored []Stored
 	failAt int // fail once at this many stored statuses; 0 for never
 }
 
-func (*fakeStream) Check(_ context.Context, s ingest.Submission) (*nats.Msg, *status.Error) {
-	m := nats.NewMsg("")
-	for name, values := range s.Header {
-		m.Header[name] = values
-	}
-	return m, nil
+func (*fakeStream) Validate(_ context.Context, p ingest.Published) (*ingest.Status, *status.Error) {
+	header, _ := natsproto.ParseHeader(p.Header)
+	return &ingest.Status{Header: slices.Clone(header)}, nil
 }
 
-func (s *fakeStream) StoreIf(msgs []*nats.Msg, authorize func() *status.Error) ([]ingest.Ack, *status.Error) {
-	if refusal := authorize(); refusal != nil {
-		return nil, refusal
-	}
-	return s.Store(msgs)
-}
-
-func (s *fakeStream) Store(msgs []*nats.Msg) (acks []ingest.Ack, _ *status.Error) {
+func (s *fakeStream) StoreInOrder(statuses []*ingest.Status, authorize func() *status.Error) (outcomes []ingest.Outcome) {
+	refusal := authorize()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, m := range msgs {
+	for _, valid := range statuses {
 		if s.failAt > 0 && len(s.stored) == s.failAt {
 			s.failAt = 0
-			return acks, &status.Error{Code: 503, ErrCode: 10023, Description: "insufficient resources"}
+			refusal = &status.Error{Code: 503, ErrCode: 10023, Description: "insufficient resources"}
+		}
+		if refusal != nil {
+			outcomes = append(outcomes, ingest.Outcome{Err: refusal})
+			continue
 		}
 		seq := uint64(len(s.stored) + 1)
-		s.stored, acks = append(s.stored, Stored{seq, m.Header}), append(acks, ingest.Ack{Sequence: seq})
+		s.stored = append(s.stored, Stored{seq, valid.Header.Map()})
+		outcomes = append(outcomes, ingest.Outcome{Ack: ingest.Ack{Sequence: seq}})
 	}
-	return acks, nil
+	return outcomes
 }
 
 func (*fakeStream) Admit(context.Context, status.ConversationID) *status.Error { return nil }

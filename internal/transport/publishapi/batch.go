@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -26,12 +26,13 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 		return errBatchWithAKey
 	}
 	r.Timeout = a.opts.BodyTimeout
-	var check batchCheck
-	body, err := r.ReadCheckedBody(maxBatchBytes, &check)
+	b := spareBatches.Get().(*batch)
+	defer b.release()
+	body, err := r.ReadCheckedBody(maxBatchBytes, &b.check)
 	var items []batchItem
-	refusal := check.refusal
+	refusal := b.check.refusal
 	if err == nil {
-		items, refusal = check.parse(body)
+		items, refusal = b.check.parse(body)
 	}
 	if refusal != nil {
 		a.sink.Rejected(refusal)
@@ -40,26 +41,41 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 	if err != nil {
 		return err
 	}
-	b := batch{sender: a.httpSender(ctx, r, id), waitsForLookups: r.Header.Get("Prefer") != "wait=0"}
+	b.sender = a.httpSender(ctx, r, id)
+	b.waitsForLookups = r.Header.Get("Prefer") != "wait=0"
 	return r.ReplyRaw(http.StatusOK, b.publish(items))
 }
 
-// PublishBatch serves a batch that has arrived over NATS, and returns the reply.
-func (a *API) PublishBatch(from Publisher, body []byte) []byte {
-	items, refusal := parseWholeBatch(body)
+// PublishBatch serves a batch that has arrived over NATS. reply must not retain its argument.
+func (a *API) PublishBatch(from Publisher, body []byte, reply func([]byte)) {
+	b := spareBatches.Get().(*batch)
+	defer b.release()
+	items, refusal := b.check.parseWhole(body)
 	if refusal != nil {
 		a.sink.Rejected(refusal)
 		a.record(from.Key.Name, failures.NATS, "", refusal)
-		return refusal.Response()
+		reply(refusal.Response())
+		return
 	}
-	b := batch{sender: &sender{Publisher: from, api: a, ctx: a.running, transport: failures.NATS}}
-	return b.publish(items)
+	b.sender = &sender{Publisher: from, api: a, ctx: a.running, transport: failures.NATS}
+	reply(b.publish(items))
 }
 
 // batch gives each item the checks of a request of its own, and stores them together.
 type batch struct {
 	*sender
 	waitsForLookups bool
+	check           batchCheck
+	out             []byte // a buffer for the reply
+}
+
+var spareBatches = sync.Pool{New: func() any { return new(batch) }}
+
+// release keeps the buffers of b for another batch.
+func (b *batch) release() {
+	clear(b.check.items)
+	*b = batch{check: batchCheck{items: b.check.items[:0]}, out: b.out[:0]}
+	spareBatches.Put(b)
 }
 
 // batchEntry is an item on its way.
@@ -71,14 +87,32 @@ type batchEntry struct {
 	isAlone  bool // see resultAlone
 }
 
+var spareEntries = sync.Pool{New: func() any { return new(batchEntry) }}
+
+func newBatchEntries(n int) []*batchEntry {
+	entries := make([]*batchEntry, n)
+	for i := range entries {
+		entries[i] = spareEntries.Get().(*batchEntry)
+	}
+	return entries
+}
+
+func releaseBatchEntries(entries []*batchEntry) {
+	for _, e := range entries {
+		*e = batchEntry{}
+		spareEntries.Put(e)
+	}
+}
+
 // publish returns the reply.
 func (b *batch) publish(items []batchItem) []byte {
-	entries := make([]batchEntry, len(items))
+	entries := newBatchEntries(len(items))
+	defer releaseBatchEntries(entries)
 	ready := make([]*batchEntry, 0, len(items))
 	ofAll := b.readEpoch()
 	var lookups sync.WaitGroup
 	for i, item := range items {
-		e := &entries[i]
+		e := entries[i]
 		e.sender = b.sender
 		e.item = item
 		e.refusal = cmp.Or(e.checkRights(), ofAll)
@@ -108,20 +142,21 @@ func (e *batchEntry) checkRights() (refusal *status.Error) {
 // store validates the entries, and waits until the valid ones have their outcomes.
 func (b *batch) store(entries []*batchEntry) {
 	valid := entries[:0]
-	msgs := make([]*nats.Msg, 0, len(entries))
+	statuses := make([]*ingest.Status, 0, len(entries))
 	for _, e := range entries {
-		m, refusal := e.check(e.category, e.item.payload, e.item.id)
+		checked, refusal := e.check(e.category, e.item.payload, e.item.id)
 		if refusal != nil {
 			e.refusal = refusal
 			b.api.sink.Rejected(e.refusal)
 			continue
 		}
 		valid = append(valid, e)
-		msgs = append(msgs, m)
+		statuses = append(statuses, checked)
 	}
-	for i, outcome := range b.api.sink.StoreEach(msgs, batchAuthorizer{b.sender, valid}) {
+	for i, outcome := range b.api.sink.StoreEach(statuses, batchAuthorizer{b.sender, valid}) {
 		valid[i].refusal = outcome.Err
 		valid[i].count(outcome.Ack)
+		statuses[i].Release()
 	}
 }
 
@@ -134,14 +169,14 @@ func (a batchAuthorizer) AuthorizeItem(index int) *status.Error {
 	return a.entries[index].checkGeneration()
 }
 
-func (b *batch) reply(entries []batchEntry) []byte {
+func (b *batch) reply(entries []*batchEntry) []byte {
 	const usualResultBytes = 80
-	out := append(make([]byte, 0, usualResultBytes*(len(entries)+1)), `{"results":[`...)
-	for i := range entries {
+	out := append(slices.Grow(b.out, usualResultBytes*(len(entries)+1)), `{"results":[`...)
+	for i, e := range entries {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		switch e := &entries[i]; {
+		switch {
 		case e.isAlone:
 			out = append(out, resultAlone...)
 		case e.refusal != nil:
@@ -150,7 +185,8 @@ func (b *batch) reply(entries []batchEntry) []byte {
 			out = e.appendResult(out)
 		}
 	}
-	return append(out, "]}"...)
+	b.out = append(out, "]}"...)
+	return b.out
 }
 
 // reportRefusal records the entry's error, and returns it as its transport would for a single status.

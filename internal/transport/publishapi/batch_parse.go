@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"unicode/utf8"
 
+	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
@@ -35,6 +36,7 @@ type batchItem struct {
 type batchCheck struct {
 	shape   strictjson.Shape
 	refusal *status.Error
+	items   []batchItem // an empty buffer for parse
 }
 
 func (c *batchCheck) Write(piece []byte) (int, error) {
@@ -49,15 +51,15 @@ func (c *batchCheck) Write(piece []byte) (int, error) {
 	return 0, c.refusal
 }
 
-func parseWholeBatch(body []byte) ([]batchItem, *status.Error) {
+// parseWhole checks and parses a body that has arrived in one piece.
+func (c *batchCheck) parseWhole(body []byte) ([]batchItem, *status.Error) {
 	if len(body) > maxBatchBytes {
 		return nil, status.ErrTooLarge.Withf("the batch has %d bytes, at most %d are allowed: split it", len(body), maxBatchBytes)
 	}
-	var check batchCheck
-	if _, err := check.Write(body); err != nil {
-		return nil, check.refusal
+	if _, err := c.Write(body); err != nil {
+		return nil, c.refusal
 	}
-	return check.parse(body)
+	return c.parse(body)
 }
 
 // parse splits the body that has passed the check. The items alias it.
@@ -69,15 +71,17 @@ func (c *batchCheck) parse(body []byte) ([]batchItem, *status.Error) {
 		}
 		return nil, errNotBatch
 	}
-	items := make([]batchItem, 0, c.shape.Entries)
+	if c.items == nil || cap(c.items) < c.shape.Entries {
+		c.items = make([]batchItem, 0, c.shape.Entries)
+	}
 	for _, element := range strictjson.Entries(list) {
 		item, ok := parseBatchItem(element)
 		if !ok {
-			return nil, errNotBatch.Withf("index %d: %s", len(items), errNotBatch.Description)
+			return nil, errNotBatch.Withf("index %d: %s", len(c.items), errNotBatch.Description)
 		}
-		items = append(items, item)
+		c.items = append(c.items, item)
 	}
-	return items, nil
+	return c.items, nil
 }
 
 func parseBatchItem(element []byte) (item batchItem, ok bool) {
@@ -86,7 +90,8 @@ func parseBatchItem(element []byte) (item batchItem, ok bool) {
 	}
 	hasConversation := false
 	for rawName, value := range strictjson.Entries(element) {
-		switch name, _ := strictjson.Text(rawName); {
+		decodedName, _ := strictjson.BorrowText(rawName)
+		switch name := borrow.String(decodedName); {
 		case name == "status" && item.payload == nil:
 			item.payload = value
 		case name == "conversation" && !hasConversation && value[0] != '[':
@@ -94,7 +99,8 @@ func parseBatchItem(element []byte) (item batchItem, ok bool) {
 				return item, false
 			}
 		case name == "id" && item.id == "":
-			item.id, _ = strictjson.Text(value)
+			id, _ := strictjson.BorrowText(value)
+			item.id = borrow.String(id)
 			if item.id == "" {
 				return item, false
 			}

@@ -16,7 +16,7 @@ func FuzzParseBatch(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		items, refusal := parseWholeBatch(body)
+		items, refusal := new(batchCheck).parseWhole(body)
 		if (items == nil) == (refusal == nil) || len(items) > maxBatchLength {
 			t.Fatalf("%d items, error %v", len(items), refusal)
 		}

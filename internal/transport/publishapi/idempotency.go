@@ -9,10 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -60,13 +59,13 @@ func (p *publication) statusID(ordinal int) string {
 }
 
 // setProgressHeaders sets headerProgress on each status of the next burst.
-func (p *publication) setProgressHeaders(burst []*nats.Msg) {
+func (p *publication) setProgressHeaders(burst []*ingest.Status) {
 	if p.key == "" || p.format == formatSingle {
 		return
 	}
 	acknowledged := "." + strconv.Itoa(p.stored)
-	for i, m := range burst { // Header is non-nil, because it holds the id
-		m.Header[headerProgress] = []string{p.statusID(p.stored+i) + acknowledged}
+	for i, valid := range burst {
+		valid.Header = natsproto.AppendField(valid.Header, headerProgress, p.statusID(p.stored+i)+acknowledged)
 	}
 }
 

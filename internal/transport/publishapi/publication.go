@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
@@ -36,15 +34,16 @@ type publication struct {
 	key          string          // hash of the Idempotency-Key; empty without one
 	keyScoped    bool            // scopeKey has seen the first status
 	permitted    status.Category // the last category that passed the permission check
+	target       ingest.Target   // of the status that is being validated
 	generation   string          // of the conversation, when the request began
 
 	ownAttempt map[string]bool // by run: Options.UsesAttempts has returned false
 	lookupErr  *status.Error
 
-	statusesRead int         // statuses read so far
-	runSum       uint32      // checksum of the statuses that name a run
-	pending      []*nats.Msg // checked, but not sent yet
-	positions    []int       // index or line of each pending status
+	statusesRead int              // statuses read so far
+	runSum       uint32           // checksum of the statuses that name a run
+	pending      []*ingest.Status // checked, but not sent yet
+	positions    []int            // index or line of each pending status
 
 	stored      int    // number of leading statuses that are stored
 	duplicates  int    // how many of those were duplicates
@@ -127,12 +126,12 @@ func (p *publication) add(payload []byte, position int) *status.Error {
 		return refusal
 	}
 	p.scopeKey(payload)
-	m, refusal := p.check(category, payload, p.statusID(p.statusesRead))
+	valid, refusal := p.check(category, payload, p.statusID(p.statusesRead))
 	if refusal != nil {
 		return refusal
 	}
 	p.statusesRead++
-	p.pending = append(p.pending, m)
+	p.pending = append(p.pending, valid)
 	p.positions = append(p.positions, position)
 	return nil
 }
@@ -155,23 +154,22 @@ func (p *publication) permit(payload []byte) (status.Category, *status.Error) {
 	return category, nil
 }
 
-// check validates a permitted status, and returns the message to store.
-func (p *publication) check(category status.Category, payload []byte, defaultID string) (*nats.Msg, *status.Error) {
-	m, refusal := p.api.sink.Check(p.ctx, ingest.Submission{
-		Conversation: p.conversation, Category: category, Payload: payload, Header: p.header, DefaultID: defaultID,
-	})
+// check validates a permitted status.
+func (p *publication) check(category status.Category, payload []byte, defaultID string) (*ingest.Status, *status.Error) {
+	p.target = ingest.Target{Conversation: p.conversation, Category: category}
+	valid, refusal := p.api.sink.Validate(p.ctx, ingest.Published{Target: &p.target, Header: p.header, Data: payload, DefaultID: defaultID})
 	if refusal != nil {
 		return nil, refusal
 	}
 	if check := p.api.opts.CheckRun; check != nil && p.format == formatArray {
-		if refusal := check(p.ctx, p.conversation, category, m.Data); refusal != nil {
+		if refusal := check(p.ctx, p.conversation, category, valid.Data); refusal != nil {
 			return nil, refusal
 		}
 	}
 	if p.transport == failures.HTTP { // a single NATS status does not name its key either
-		p.setRunHeaders(m)
+		p.markRunStatus(valid)
 	}
-	return m, p.lookupErr
+	return valid, p.lookupErr
 }
 
 func (p *publication) authorize() *status.Error {
@@ -210,12 +208,12 @@ func (p *publication) flush() *failure {
 			size += len(pending[n].Data)
 		}
 		p.setProgressHeaders(pending[:n])
-		acks, err := p.api.sink.StoreIf(pending[:n], p.authorize)
-		for _, ack := range acks {
-			p.count(ack)
-		}
-		if err != nil {
-			return &failure{err, positions[len(acks)]}
+		for i, outcome := range p.api.sink.StoreInOrder(pending[:n], p.authorize) {
+			if outcome.Err != nil {
+				return &failure{outcome.Err, positions[i]}
+			}
+			p.count(outcome.Ack)
+			pending[i].Release()
 		}
 		pending = pending[n:]
 		positions = positions[n:]

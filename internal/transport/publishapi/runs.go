@@ -6,10 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -60,18 +59,14 @@ func (p *publication) hasOwnAttempt(run string) bool {
 	return !uses
 }
 
-// setRunHeaders adds the run headers to a validated status that names a run.
-func (p *publication) setRunHeaders(m *nats.Msg) {
-	fields := status.RunFieldsOf(m.Data)
-	if fields.Run == "" {
+// markRunStatus adds the key and headerRunSum to a validated status that names a run.
+func (p *publication) markRunStatus(valid *ingest.Status) {
+	if valid.Run.Run == "" {
 		return
 	}
-	if m.Header == nil {
-		m.Header = nats.Header{}
-	}
-	m.Header.Set(ingest.HeaderKey, string(p.Key.Name))
+	valid.Key = string(p.Key.Name)
 	if p.key != "" && p.format != formatSingle {
-		m.Header.Set(headerRunSum, p.addToRunSum(fields))
+		valid.Header = natsproto.AppendField(valid.Header, headerRunSum, p.addToRunSum(valid.Run))
 	}
 }
 
@@ -82,7 +77,7 @@ func (p *publication) addToRunSum(fields status.RunFields) string {
 	return strconv.FormatUint(uint64(p.runSum), 36)
 }
 
-// runSumOf returns the headerRunSum that setRunHeaders would give a skipped payload.
+// runSumOf returns the headerRunSum that markRunStatus would give a skipped payload.
 func (p *publication) runSumOf(payload []byte, category status.Category) string {
 	if n, err := status.Normalize(payload, category, time.Now()); err == nil {
 		if fields := status.RunFieldsOf(n.Data); fields.Run != "" {

@@ -4,12 +4,11 @@ import (
 	"context"
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,7 +27,7 @@ type sender struct {
 	api       *API
 	ctx       context.Context // ends on shutdown, and over HTTP on revocation
 	transport string          // as in failures.Kind
-	header    nats.Header     // added to every status
+	header    []byte          // a header block that is added to every status
 	epoch     string
 }
 
@@ -39,10 +38,11 @@ func (a *API) httpSender(ctx context.Context, r *httpapi.Request, id bearer.Iden
 		Forbidden: func(reason string) { a.auth.Forbid(r.Request, id, reason) },
 	}}
 	if parent := r.Header.Get("Traceparent"); parent != "" {
-		s.header = nats.Header{"traceparent": {parent}}
+		header := natsproto.AppendField(nil, "traceparent", parent)
 		if state := r.Header.Values("Tracestate"); len(state) > 0 {
-			s.header["tracestate"] = []string{strings.Join(state, ",")}
+			header = natsproto.AppendField(header, "tracestate", strings.Join(state, ","))
 		}
+		s.header = header.AppendBlock(nil)
 	}
 	return s
 }

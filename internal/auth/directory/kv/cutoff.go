@@ -2,6 +2,7 @@ package kv
 
 import (
 	"context"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
@@ -24,6 +25,11 @@ func (d *Directory) Cutoff(id status.ConversationID) cutoff.Cutoff {
 		return cutoff.Cutoff{}
 	}
 	return cutoff.Parse(d.bucket.Get(string(id)).Cutoff)
+}
+
+// DeletedUntil returns cutoff.DeletedUntil for an id, or the zero time. It does not block.
+func (d *Directory) DeletedUntil(id status.ConversationID) time.Time {
+	return cutoff.DeletedUntil(d.bucket.Get(string(id)).Cutoff)
 }
 
 // Cutoffs returns the cutoff of every id that was ever deleted.

@@ -1,0 +1,73 @@
+package intake
+
+import (
+	"context"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/status"
+)
+
+// AdmitRunRequest checks the conversation of a run request that did not arrive over NATS. It
+// works between Start and Stop.
+func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
+	return s.checkCategory(localIntake{s}.newLookupFunc(ctx), c, status.RunRequests)
+}
+
+// handleRunRequest checks that the conversation exists and passes the request to Deps.Runs.
+func (s *Service) handleRunRequest(request heldStatus, lookup lookupFunc) *status.Error {
+	p := request.published()
+	if refusal := s.checkSubjects(p); refusal != nil {
+		return refusal
+	}
+	if refusal := s.checkCategory(lookup, p.Conversation, status.RunRequests); refusal != nil {
+		return refusal
+	}
+	m := &nats.Msg{Subject: p.Subject, Reply: string(p.Reply), Header: headerMap(p), Data: p.Data}
+	if canReply(p) {
+		s.runRequests.Store(m, nil)
+	}
+	s.requestRun(request, m, maxRunRepeats)
+	return nil
+}
+
+// maxRunRepeats is how many revocations one run request may be repeated for.
+const maxRunRepeats = 3
+
+// requestRun passes a request to Deps.Runs, which rejects it if any key that may publish to the
+// conversation is revoked meanwhile. It repeats the request if that key cannot have sent it.
+func (s *Service) requestRun(request heldStatus, m *nats.Msg, repeats int) {
+	respond := func(reply []byte) {
+		if refusal := status.ErrorOf(reply); refusal != nil {
+			if repeats > 0 && s.deps.Senders.AwaitRevocation(s.tasks.Context(), refusal) && request.check.refusal() == nil {
+				s.requestRun(request, m, repeats-1)
+				return
+			}
+			s.reportRejection(request.published(), refusal)
+			if refusal.Retryable() {
+				s.reportTurnedAway(request.published())
+			}
+		}
+		s.replyToRunRequest(m, reply)
+	}
+	s.deps.Runs.RequestMsg(request.Conversation, m, respond)
+}
+
+// replyToRunRequest does nothing unless the request still waits for its reply.
+func (s *Service) replyToRunRequest(m *nats.Msg, reply []byte) {
+	if _, isWaiting := s.runRequests.LoadAndDelete(m); isWaiting {
+		response := &nats.Msg{Subject: m.Reply, Header: s.batchOffer(m), Data: reply}
+		_ = s.nc.PublishMsg(response) // if this fails, the service retries
+	}
+}
+
+// batchOffer returns the header for a run request that has asked for a batch subject, if it has one.
+func (s *Service) batchOffer(request *nats.Msg) nats.Header {
+	nkey, serverID, hasAsked := strings.Cut(request.Header.Get(runop.HeaderBatchQuery), " ")
+	if !hasAsked || serverID != s.nc.ConnectedServerId() { // another NATS system has passed it on
+		return nil
+	}
+	return nats.Header{runop.HeaderBatchSubject: {s.opts.BatchSubject(nkey)}}
+}

@@ -1,0 +1,245 @@
+package externalstream
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+)
+
+const (
+	// refreshInterval is how soon a change of the stream's subjects, or a paused consumer, is noticed.
+	refreshInterval = 2 * time.Second
+	// restoreInterval is how soon a restore is noticed while no messages arrive.
+	restoreInterval = 500 * time.Millisecond
+)
+
+// session reads the stream until the first error. The next one begins at the stored bookmark.
+type session struct {
+	*Reader
+	remote    remote
+	store     Store
+	stream    *jetstream.StreamInfo // at the start
+	writer    *writer
+	bookmarks *bookmarkStore
+	bookmark  bookmark
+	probes    chan probe
+	tasks     sync.WaitGroup
+}
+
+func (r *Reader) read(ctx context.Context, link Link) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	s := &session{Reader: r, remote: r.remoteOn(link.Conn), store: r.deps.Store(), probes: make(chan probe)}
+	defer s.tasks.Wait()
+	defer stop(nil)
+	s.bookmarks = &bookmarkStore{store: s.store, onReplaced: stop}
+	s.writer = &writer{Deps: r.deps, Link: link, duplicates: duplicates{history: s.store}, confirm: s.bookmarks.confirm, burst: 1}
+	info, err := s.open(ctx)
+	if err == nil {
+		err = s.consume(ctx, info)
+	} else {
+		r.progress.reset() // runs must still time out
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+// open returns the consumer's state, once this server's data has what the consumer has passed.
+func (s *session) open(ctx context.Context) (*jetstream.ConsumerInfo, error) {
+	var isRestored, isNew bool
+	err := s.writer.retry(ctx, func() (err error) {
+		isRestored, isNew, err = s.loadBookmark(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	stream, err := s.findStream(ctx, s.remote)
+	if err != nil {
+		return nil, err
+	}
+	s.stream = stream.CachedInfo()
+	if !mayHold(s.stream.Config, s.opts.Prefix.Subjects()) {
+		return nil, fmt.Errorf("its subjects %v do not include %s: set external_nats.stream_prefix", s.stream.Config.Subjects, s.opts.Prefix.Subjects())
+	}
+	info, err := openDurable(ctx, stream, s.opts, s.firstUnread)
+	if err != nil {
+		return nil, err
+	}
+	s.warnOfLimits(limitsThatLose(s.stream.Config, info.Config))
+	if err := s.reconcile(ctx, info, isRestored, isNew); err != nil {
+		return nil, err
+	}
+	if err := s.save(ctx); err != nil { // a former reader can no longer move it
+		return nil, err
+	}
+	s.writer.duplicates.suspect(uint64(info.NumAckPending) + ingest.MaxBurst)
+	if info.Delivered.Consumer == 0 && (isRestored || isNew) { // it may replace one that was deleted
+		s.writer.duplicates.suspect(info.NumPending)
+	}
+	for c, b := range s.bookmark.Waiting {
+		s.startProbe(ctx, c, b)
+	}
+	s.writer.OnState(nil)
+	if s.bookmark.ReplayTo == 0 {
+		return info, nil
+	}
+	if err := s.replay(ctx); err != nil {
+		return nil, err
+	}
+	return openDurable(ctx, stream, s.opts, s.firstUnread)
+}
+
+// consume applies one round after another. An error of the consumer does not interrupt a round.
+func (s *session) consume(ctx context.Context, info *jetstream.ConsumerInfo) error {
+	pulling, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	s.progress.begin(acknowledgedUpTo(info), info.NumAckPending > 0 || info.NumPending > 0)
+	source := consume(pulling, &s.tasks, s.remote, info, fail)
+	s.tasks.Go(func() {
+		for pause.For(pulling.Done(), refreshInterval) {
+			s.refresh(pulling)
+		}
+	})
+	s.tasks.Go(func() {
+		for pause.For(pulling.Done(), restoreInterval) {
+			_ = s.bookmarks.confirm(pulling) // it ends the session after a restore
+		}
+	})
+	if err := source.awaitRedeliveries(pulling); err != nil {
+		return err
+	}
+	for pulling.Err() == nil {
+		if err := s.step(ctx, pulling.Done(), source); err != nil {
+			return err
+		}
+		if err := s.relieve(ctx, source); err != nil {
+			return err
+		}
+	}
+	return context.Cause(pulling)
+}
+
+// step applies a round, and handles a probe if one has ended. It waits if there is neither.
+func (s *session) step(ctx context.Context, done <-chan struct{}, source *consumer) error {
+	var round []*message
+	var arrivals <-chan *message
+	if len(s.bookmark.Waiting) < maxWaiting {
+		round = source.next()
+		arrivals = source.arrivals
+	}
+	if len(round) == 0 {
+		select {
+		case m := <-arrivals:
+			source.accept(m)
+		case p := <-s.probes:
+			return s.handleProbe(ctx, p)
+		case <-done:
+		}
+		return nil
+	}
+	if err := s.advance(ctx, round); err != nil {
+		return err
+	}
+	source.pass(round)
+	s.progress.reach(source.passedUpTo())
+	if source.isIdle() {
+		s.progress.setOldest(time.Time{})
+	}
+	select {
+	case p := <-s.probes:
+		return s.handleProbe(ctx, p)
+	default:
+		return nil
+	}
+}
+
+// advance applies the messages of a round that follow the bookmark, and moves it past them.
+func (s *session) advance(ctx context.Context, round []*message) error {
+	s.progress.setOldest(round[0].publishedAt)
+	unread := make([]*message, 0, len(round))
+	for _, m := range round {
+		b := s.bookmark.Waiting[m.conversation]
+		switch {
+		case m.isDirect() || s.bookmark.Position.covers(m.position):
+			continue
+		case b != nil && b.IsGivenUp:
+			s.writer.reject(m, errGivenUp)
+		case b != nil:
+			m.isSetAside = true
+		}
+		unread = append(unread, m)
+	}
+	last := round[len(round)-1].position
+	if s.bookmark.Position.covers(last) {
+		return nil
+	}
+	if err := s.apply(ctx, unread); err != nil {
+		return err
+	}
+	s.noteSetAside(ctx, unread)
+	s.bookmark.Position = last
+	return s.save(ctx)
+}
+
+func (s *session) apply(ctx context.Context, round []*message) error {
+	if err := s.writer.apply(ctx, round); err != nil {
+		return err
+	}
+	for _, m := range round {
+		if !m.isSetAside && !m.isDirect() {
+			s.received.Add(1)
+		}
+		if m.rejected != nil {
+			s.rejected.Add(1)
+		}
+	}
+	return nil
+}
+
+// save retries until the bookmark is stored, or ctx ends.
+func (s *session) save(ctx context.Context) error {
+	if err := s.writer.retry(ctx, func() error { return s.bookmarks.save(ctx, s.bookmark) }); err != nil {
+		return err
+	}
+	s.progress.setWaiting(s.bookmark.Waiting)
+	return nil
+}
+
+// refresh notices a change of the stream's subjects, a backlog that is not delivered, and one that was
+// purged or has expired. The consumer reports a lasting failure.
+func (s *session) refresh(ctx context.Context) {
+	passed := s.progress.passed()
+	stream, err := s.findStream(ctx, s.remote)
+	if err != nil {
+		return
+	}
+	if stream.CachedInfo().State.LastSeq <= passed && s.Lag() == 0 {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	durable, err := stream.Consumer(limited, s.opts.Consumer)
+	if err != nil {
+		return
+	}
+	info := durable.CachedInfo()
+	hasBacklog := info.NumPending > 0 || (info.NumAckPending > 0 && info.Delivered.Stream > passed)
+	if !hasBacklog {
+		s.progress.setOldestAt(passed, time.Time{})
+		return
+	}
+	if s.progress.passed() != passed { // the rounds report the lag
+		return
+	}
+	if next, err := s.remote.fetch(ctx, query{Seq: passed + 1, Next: s.opts.Prefix.Subjects()}); err == nil && next != nil {
+		s.progress.setOldestAt(passed, next.publishedAt)
+	}
+}
