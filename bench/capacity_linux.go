@@ -35,6 +35,11 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 	if opts.NPM != "" {
 		workers = append(workers, viaNPM)
 	}
+	if opts.Before != "" {
+		if err := report.measure(ctx, Before, 1, viaBufferedPart); err != nil {
+			return report, fmt.Errorf("%s: %w", Before, err)
+		}
+	}
 	for _, nodes := range opts.Nodes {
 		if err := report.measure(ctx, Statuswire, nodes, workers...); err != nil {
 			return report, fmt.Errorf("%d nodes: %w", nodes, err)
@@ -51,7 +56,7 @@ func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityRepo
 	return report, nil
 }
 
-// measure adds a row for each worker. Every row has new servers, whose store it fills first.
+// measure adds a row for each worker.
 func (r *CapacityReport) measure(ctx context.Context, name string, nodes int, workers ...string) error {
 	for _, via := range workers {
 		if !strings.Contains(name+" "+via, r.opts.Only) {
@@ -59,7 +64,7 @@ func (r *CapacityReport) measure(ctx context.Context, name string, nodes int, wo
 		}
 		t := &capacityTarget{capacityRow: capacityRow{server: name, nodes: nodes, via: via}, opts: r.opts}
 		// More nodes on the same cores carry less, so their search begins lower.
-		if i := slices.IndexFunc(r.rows, func(row capacityRow) bool { return row.via == via && row.nodes < nodes }); i >= 0 {
+		if i := slices.IndexFunc(r.rows, func(row capacityRow) bool { return row.server == name && row.via == via && row.nodes < nodes }); i >= 0 {
 			t.opts.First = max(1, r.rows[i].carried.answers/2)
 		}
 		if err := t.run(ctx); err != nil {
@@ -70,7 +75,7 @@ func (r *CapacityReport) measure(ctx context.Context, name string, nodes int, wo
 	return nil
 }
 
-// capacityTarget is a row with its servers, which all of its trials share.
+// capacityTarget is a row with its current servers.
 type capacityTarget struct {
 	capacityRow
 	opts       CapacityOptions
@@ -79,7 +84,25 @@ type capacityTarget struct {
 	trials     int
 }
 
-func (c *capacityTarget) run(ctx context.Context) (err error) {
+// run gives each confirming trial new servers, so that its memory does not include that of earlier trials.
+func (c *capacityTarget) run(ctx context.Context) error {
+	err := c.withFullServers(ctx, func() error {
+		return c.search(c.opts, func(answers int) (capacityTrial, error) { return c.try(ctx, answers, c.opts.Duration) })
+	})
+	if err != nil {
+		return err
+	}
+	return c.confirm(c.opts, func(answers int) (trial capacityTrial, err error) {
+		err = c.withFullServers(ctx, func() (err error) {
+			trial, err = c.try(ctx, answers, c.opts.Confirm)
+			return err
+		})
+		return trial, err
+	})
+}
+
+// withFullServers starts the servers and fills their store, for the duration of work.
+func (c *capacityTarget) withFullServers(ctx context.Context, work func() error) (err error) {
 	e, err := newEnv(c.opts.Validate, c.opts.Log)
 	if err != nil {
 		return err
@@ -91,24 +114,20 @@ func (c *capacityTarget) run(ctx context.Context) (err error) {
 	if err := fillSubjects(ctx, c.servers[0], c.opts.Full, fullSubject); err != nil {
 		return err
 	}
-	lasting := func(d time.Duration) func(int) (capacityTrial, error) {
-		return func(answers int) (capacityTrial, error) { return c.try(ctx, answers, d) }
-	}
-	if err := c.search(c.opts, lasting(c.opts.Duration)); err != nil {
-		return err
-	}
-	return c.confirm(c.opts, lasting(c.opts.Confirm))
+	return work()
 }
 
 func (c *capacityTarget) start(ctx context.Context, e *env) (err error) {
 	n := max(c.opts.Max, c.opts.Full)
-	if c.server != Statuswire {
+	binary := map[string]string{Statuswire: c.opts.Statuswire, Before: c.opts.Before}[c.server]
+	if binary == "" {
 		s, err := e.startCentrifugo(c.server, Options{Row: Row{Sockets: n, Subjects: n, Rate: batchRate}, Centrifugo: c.opts.Centrifugo, Redis: c.opts.Redis})
 		c.servers = []server{s}
 		return err
 	}
 	all := conversations(n, func(i int) []string { return []string{userName(i / maxPerUser)} })
-	c.statuswire, err = e.startClusterWith(ctx, c.opts.Statuswire, c.nodes, limitsBlock(raisedLimits()), all)
+	c.statuswire, err = e.startClusterWith(ctx, binary, c.nodes, limitsBlock(raisedLimits()), all)
+	c.servers = nil
 	for _, s := range c.statuswire {
 		c.servers = append(c.servers, s)
 	}

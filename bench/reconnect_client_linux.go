@@ -65,23 +65,44 @@ func newClientGroup(n, subjects int, protocol recoveryProtocol) *clientGroup {
 // connect starts all connections at once. sent is the number of statuses published to each
 // subject so far.
 func (g *clientGroup) connect(ctx context.Context, url string, sent int) {
-	g.connectAcross(ctx, []string{url}, sent)
+	g.closing.Store(false)
+	for i := range g.list {
+		g.start(ctx, i, url, sent)
+	}
 }
 
-// connectAcross is like connect, but the clients take the URLs in turn.
-func (g *clientGroup) connectAcross(ctx context.Context, urls []string, sent int) {
-	g.closing.Store(false)
-	for i, c := range g.list {
-		c.backlogEnd = int64(sent)
-		c.caughtUp.Store(0)
-		c.lost.Store(false)
-		g.connected.Go(func() {
-			err := c.runConn(ctx, urls[i%len(urls)])
-			if !g.closing.Load() {
-				g.failure.Record(fmt.Errorf("client %d: %w", i, err))
-			}
-		})
+// loginsAtOnce is below the defaults of limits.handshakes and callout.queue.
+const loginsAtOnce = 1000
+
+// connectAcross connects the clients for the first time, and waits until they are subscribed. They
+// take the URLs in turn. They log in in groups, because they do not retry after a refusal.
+func (g *clientGroup) connectAcross(ctx context.Context, urls []string) error {
+	for first := 0; first < len(g.list); first += loginsAtOnce {
+		end := min(first+loginsAtOnce, len(g.list))
+		for i := first; i < end; i++ {
+			g.start(ctx, i, urls[i%len(urls)], 0)
+		}
+		limited, cancel := context.WithTimeout(ctx, requestTimeout)
+		err := g.waitFor(limited, g.list[first:end], "are subscribed", (*reconnectClient).hasReconnected)
+		cancel()
+		if err != nil {
+			return err
+		}
 	}
+	return nil
+}
+
+func (g *clientGroup) start(ctx context.Context, i int, url string, sent int) {
+	c := g.list[i]
+	c.backlogEnd = int64(sent)
+	c.caughtUp.Store(0)
+	c.lost.Store(false)
+	g.connected.Go(func() {
+		err := c.runConn(ctx, url)
+		if !g.closing.Load() {
+			g.failure.Record(fmt.Errorf("client %d: %w", i, err))
+		}
+	})
 }
 
 // disconnect resets every TCP connection and waits until their goroutines have returned.
@@ -98,18 +119,23 @@ func (g *clientGroup) disconnect() {
 
 // wait waits until ok is true for every client. condition describes ok in an error.
 func (g *clientGroup) wait(ctx context.Context, condition string, ok func(*reconnectClient) bool) error {
+	return g.waitFor(ctx, g.list, condition, ok)
+}
+
+// waitFor is wait for some of the clients.
+func (g *clientGroup) waitFor(ctx context.Context, clients []*reconnectClient, condition string, ok func(*reconnectClient) bool) error {
 	for {
 		done := 0
-		for _, c := range g.list {
+		for _, c := range clients {
 			if ok(c) {
 				done++
 			}
 		}
-		if err := g.failure.Err(); err != nil || done == len(g.list) {
+		if err := g.failure.Err(); err != nil || done == len(clients) {
 			return err
 		}
 		if err := sleep(ctx, 2*time.Millisecond); err != nil {
-			return fmt.Errorf("%d of %d clients %s: %w", done, len(g.list), condition, err)
+			return fmt.Errorf("%d of %d clients %s: %w", done, len(clients), condition, err)
 		}
 	}
 }

@@ -38,10 +38,7 @@ func (e *env) startTextReaders(ctx context.Context, row Row, latency *tokenLaten
 	}
 	r.clients = newClientGroup(row.Sockets, row.Subjects, r)
 	e.onStop(r.clients.disconnect)
-	r.clients.connectAcross(ctx, urls, 0)
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	return r, r.clients.wait(ctx, "are subscribed", (*reconnectClient).hasReconnected)
+	return r, r.clients.connectAcross(ctx, urls)
 }
 
 // await waits until every socket has received count more tokens.

@@ -4,7 +4,7 @@
 bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
-BENCH_RELEASE = $(TOOLS)/statuswire-118e086e
+BENCH_RELEASE = $(TOOLS)/statuswire-0bd1ad42
 WITH_REDIS = -centrifugo $(TOOLS)/centrifugo -redis redis-server
 OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
@@ -17,6 +17,17 @@ bench-overload: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure delivered 
 .PHONY: bench-capacity
 bench-capacity: build client/dist/mod.js $(TOOLS)/centrifugo redis ## find how many answers of 50 tokens a second a full server carries for five minutes, and compare with Centrifugo (about 80 minutes)
 	go run ./bench/cmd capacity -statuswire $(BIN) $(WITH_REDIS) -npm client/dist/server.js
+
+.PHONY: bench-answers
+bench-answers: build $(TOOLS)/centrifugo redis $(BENCH_RELEASE) ## compare p99 and CPU at a fixed load of 1,100 answers on a full server (about 8 minutes)
+	go run ./bench/cmd capacity -statuswire $(BIN) $(WITH_REDIS) -before $(BENCH_RELEASE) \
+		-nodes 1 -first 1100 -max 1100 -duration 45s -budget 1s -confirm 0
+
+# The server sets this GOMEMLIMIT in a container of 1Gi, the Helm chart's limit.
+.PHONY: bench-memory-limit
+bench-memory-limit: build ## run three nodes at twice their capacity, with the Helm chart's memory limit (about 6 minutes)
+	GOMEMLIMIT=768MiB go run ./bench/cmd capacity -statuswire $(BIN) \
+		-nodes 3 -first 1734 -max 1734 -duration 5m -budget 1s -confirm 0
 
 .PHONY: bench-login
 bench-login: build $(TOOLS)/centrifugo redis $(BENCH_RELEASE) ## compare first logins that open their own conversation with Centrifugo (about 2 minutes)
@@ -31,7 +42,7 @@ bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover wi
 	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
 .PHONY: bench-costs
-bench-costs: build $(BENCH_RELEASE) ## compare with release 0.6: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
+bench-costs: build $(BENCH_RELEASE) ## compare with release 0.7: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
 	go run ./bench/cmd costs -statuswire $(BIN) -before $(BENCH_RELEASE) $(if $(ROW),-row $(ROW))
 
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
@@ -57,7 +68,7 @@ bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (
 	go run ./bench/cmd deliver -statuswire $(BIN)
 
 .PHONY: bench-allocs
-bench-allocs: ## count allocations per status from publisher to socket (about 30 seconds)
+bench-allocs: ## count allocations per status and per delta, from publisher to socket (about 30 seconds)
 	go run ./bench/cmd allocs
 
 .PHONY: bench-phoenix

@@ -1,5 +1,5 @@
-// Package allocs counts Statuswire's own allocations per status, from a NATS publisher to a
-// WebSocket. Unlike package bench, it runs the server in this process, with a memory profile
+// Package allocs counts Statuswire's own allocations per status and per delta, from a NATS publisher
+// to a WebSocket. Unlike package bench, it runs the server in this process, with a memory profile
 // that records every allocation. That is slow, and the count includes periodic work such as
 // presence, which therefore weighs more with many sockets.
 package allocs
@@ -17,13 +17,10 @@ import (
 	"github.com/statuswire/statuswire/config"
 )
 
-// target is the most allocations per status that Run accepts.
-const target = 2
-
 // settings let all sockets connect from one address at once.
 const settings = "limits { connections_per_address: 1000000, upgrades: 1000000, upgrades_per_address: 1000000 }"
 
-// Run prints the allocations per status to w, and fails if they exceed the target.
+// Run prints the allocations per status to w, and fails if they exceed a target.
 func Run(ctx context.Context, w io.Writer, sockets, statuses int) (err error) {
 	if sockets < 1 || statuses < 1 {
 		return errors.New("-sockets and -statuses must be at least 1")
@@ -55,25 +52,35 @@ func Run(ctx context.Context, w io.Writer, sockets, statuses int) (err error) {
 	}
 	runtime.MemProfileRate = 1
 	defer func() { runtime.MemProfileRate = 0 }()
+	var missed error
 	for _, kind := range statusKinds {
-		if err := measure(ctx, w, l, kind, statuses); err != nil {
+		used, err := measure(ctx, w, l, kind, statuses)
+		if err != nil {
 			return err
 		}
+		missed = errors.Join(missed, kind.check(used))
 	}
-	return nil
+	return missed
 }
 
-func measure(ctx context.Context, w io.Writer, l *load, kind statusKind, statuses int) error {
-	if err := l.publish(ctx, kind, max(5*len(l.subjects), 5000)); err != nil { // fills caches and buffers
-		return err
+func measure(ctx context.Context, w io.Writer, l *load, kind statusKind, statuses int) (usage, error) {
+	if err := l.publish(ctx, kind, max(5*len(l.conversations), 5000)); err != nil { // fills caches and buffers
+		return usage{}, err
 	}
 	before := takeProfile()
 	if err := l.publish(ctx, kind, statuses); err != nil {
-		return err
+		return usage{}, err
 	}
-	perStatus := takeProfile().report(w, kind.name, before, statuses)
-	if perStatus > target {
-		return fmt.Errorf("%s: %.2f allocations per status, the target is at most %d", kind.name, perStatus, target)
+	return takeProfile().perStatus(before, statuses).report(w, kind.name), nil
+}
+
+// check returns an error if the allocations per status exceed the kind's target.
+func (k statusKind) check(used usage) error {
+	switch {
+	case k.target.objects != 0 && used.objects > k.target.objects:
+		return fmt.Errorf("%s: %.2f allocations, the target is at most %.0f", k.name, used.objects, k.target.objects)
+	case k.target.bytes != 0 && used.bytes > k.target.bytes:
+		return fmt.Errorf("%s: %.0f bytes, the target is at most %.0f", k.name, used.bytes, k.target.bytes)
 	}
 	return nil
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,29 +37,14 @@ const (
 	marker = "Processing the query"
 )
 
-// statusKind is a variant of the published status.
-type statusKind struct {
-	name   string
-	header string
-	fields func(n int) string
-}
-
-var statusKinds = []statusKind{
-	{"plain status", "", func(int) string { return "" }},
-	{
-		"status with id, priority and traceparent",
-		"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00\r\n",
-		func(n int) string { return fmt.Sprintf(`"id":"status-%d","priority":"high",`, n) },
-	},
-}
-
 // load is a publisher and the sockets. They implement the protocol without nats.go, so that
 // every allocation in nats.go during a measurement is the server's.
 type load struct {
 	publisher        net.Conn
 	conns            []net.Conn
-	subjects         []string
+	conversations    []status.ConversationID
 	sent             int
+	batch            [][]byte // items that are not sent yet
 	acked, delivered chan struct{}
 }
 
@@ -104,9 +90,36 @@ func (l *load) connect(ctx context.Context, endpoints app.Endpoints, dir string,
 		if err := l.openSocket(ctx, endpoints.WS, token, status.ConversationSubjects(c)); err != nil {
 			return fmt.Errorf("socket %d: %w", i, err)
 		}
-		l.subjects = append(l.subjects, status.Subject(c, "engine"))
+		l.conversations = append(l.conversations, c)
+	}
+	if err := l.startRuns(ctx, endpoints.NATS, set); err != nil {
+		return err
 	}
 	return l.openPublisher(strings.TrimPrefix(endpoints.NATS, "nats://"), set)
+}
+
+// startRuns starts one run in each conversation.
+func (l *load) startRuns(ctx context.Context, url string, set *keys.Set) error {
+	public, err := set.Service.PublicKey()
+	if err != nil {
+		return err
+	}
+	service, err := nats.Connect(url, nats.Nkey(public, set.Service.Sign))
+	if err != nil {
+		return err
+	}
+	defer service.Close()
+	start := fmt.Appendf(nil, `{"op":"start","run":%q,"timeout":"1h"}`, runID)
+	for _, c := range l.conversations {
+		reply, err := service.RequestWithContext(ctx, status.Subject(c, status.RunRequests), start)
+		if err != nil {
+			return fmt.Errorf("start a run: %w", err)
+		}
+		if refusal := status.ErrorOf(reply.Data); refusal != nil {
+			return refusal
+		}
+	}
+	return nil
 }
 
 func (l *load) openSocket(ctx context.Context, url, token, subject string) error {
@@ -179,10 +192,10 @@ func (l *load) openPublisher(address string, set *keys.Set) (err error) {
 	}
 	go func() { // returns when the connection is closed
 		for lines.Scan() {
-			switch line := lines.Bytes(); {
-			case string(line) == "PING":
+			if string(lines.Bytes()) == "PING" {
 				_, _ = l.publisher.Write([]byte(natsproto.PongLine))
-			case bytes.HasPrefix(line, []byte(`{"stream":"STATUS"`)):
+			}
+			for range bytes.Count(lines.Bytes(), []byte(`"seq":`)) {
 				l.acked <- struct{}{}
 			}
 		}
@@ -210,16 +223,34 @@ func (l *load) publish(ctx context.Context, kind statusKind, n int) error {
 				}
 			}
 		}
-		if i < n {
-			l.sent++
-			payload := fmt.Appendf(nil, `{%s"text":%q,"metadata":{"step":3,"total_steps":12,"tool":"search"}}`, kind.fields(l.sent), marker)
-			reply := fmt.Sprintf("_INBOX.load.%028d", l.sent)
-			if _, err := l.publisher.Write(natsproto.AppendPub(nil, l.subjects[l.sent%len(l.subjects)], reply, []byte(kind.header), payload)); err != nil {
-				return err
-			}
+		if i >= n {
+			continue
+		}
+		if err := l.send(kind, i == n-1); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// send publishes the next status, or adds it to a batch. The last status ends its batch.
+func (l *load) send(kind statusKind, isLast bool) error {
+	l.sent++
+	c := l.conversations[l.sent%len(l.conversations)]
+	subject := status.Subject(c, "engine")
+	payload := kind.payload(l.sent)
+	if kind.isBatched {
+		l.batch = append(l.batch, fmt.Appendf(nil, `{"conversation":%q,"status":%s,"id":%q}`, c, payload, deltaID(l.sent, len(l.conversations))))
+		if len(l.batch) < batchLength && !isLast {
+			return nil
+		}
+		subject = runop.ActSubject(runop.BatchToken, "service")
+		payload = fmt.Appendf(nil, "[%s]", bytes.Join(l.batch, []byte(",")))
+		l.batch = nil
+	}
+	reply := fmt.Sprintf("_INBOX.load.%028d", l.sent)
+	_, err := l.publisher.Write(natsproto.AppendPub(nil, subject, reply, []byte(kind.header), payload))
+	return err
 }
 
 // readFrame reads a frame from the benchmark's own server, so it trusts the length.

@@ -21,7 +21,14 @@ const module = "github.com/statuswire/statuswire/"
 // profile counts the allocations so far by owner: natsServer, generator, or the Statuswire
 // function that made them. The runtime counts pointer-free objects under 16 bytes once per
 // 16-byte block.
-type profile map[string]int64
+type profile map[string]usage
+
+// usage is an amount of allocations.
+type usage struct{ objects, bytes float64 }
+
+func (u usage) plus(other usage) usage {
+	return usage{u.objects + other.objects, u.bytes + other.bytes}
+}
 
 func takeProfile() profile {
 	runtime.GC() // the profile lags behind by up to two collections
@@ -34,7 +41,8 @@ func takeProfile() profile {
 	}
 	p := profile{}
 	for _, r := range records[:n] {
-		p[ownerOf(r.Stack())] += r.AllocObjects
+		owner := ownerOf(r.Stack())
+		p[owner] = p[owner].plus(usage{float64(r.AllocObjects), float64(r.AllocBytes)})
 	}
 	return p
 }
@@ -60,20 +68,29 @@ func ownerOf(stack []uintptr) (owner string) {
 	return cmp.Or(owner, "nats.go and the runtime")
 }
 
-// report prints the allocations per status since before, and returns Statuswire's total.
-func (p profile) report(w io.Writer, name string, before profile, statuses int) (total float64) {
-	perStatus := map[string]float64{}
-	for owner, n := range p {
-		if owner != natsServer && owner != generator {
-			perStatus[owner] = float64(n-before[owner]) / float64(statuses)
-			total += perStatus[owner]
-		}
+// perStatus returns the allocations since before, divided by the number of statuses.
+func (p profile) perStatus(before profile, statuses int) profile {
+	n := float64(statuses)
+	divided := profile{}
+	for owner, used := range p {
+		divided[owner] = usage{(used.objects - before[owner].objects) / n, (used.bytes - before[owner].bytes) / n}
 	}
-	fmt.Fprintf(w, "%s: %.2f allocations per status (target: at most %d); nats-server makes %.1f\n",
-		name, total, target, float64(p[natsServer]-before[natsServer])/float64(statuses))
-	for _, owner := range slices.SortedFunc(maps.Keys(perStatus), func(a, b string) int { return cmp.Compare(perStatus[b], perStatus[a]) }) {
-		if perStatus[owner] >= 0.01 {
-			fmt.Fprintf(w, "  %5.2f  %s\n", perStatus[owner], owner)
+	return divided
+}
+
+// report prints the profile, and returns Statuswire's total.
+func (p profile) report(w io.Writer, name string) (total usage) {
+	own := maps.Clone(p)
+	delete(own, natsServer)
+	delete(own, generator)
+	for _, used := range own {
+		total = total.plus(used)
+	}
+	fmt.Fprintf(w, "%s: %.2f allocations of %.0f bytes; nats-server makes %.1f of %.0f bytes\n",
+		name, total.objects, total.bytes, p[natsServer].objects, p[natsServer].bytes)
+	for _, owner := range slices.SortedFunc(maps.Keys(own), func(a, b string) int { return cmp.Compare(own[b].bytes, own[a].bytes) }) {
+		if used := own[owner]; used.objects >= 0.01 || used.bytes >= 5 {
+			fmt.Fprintf(w, "  %5.2f %5.0f B  %s\n", used.objects, used.bytes, owner)
 		}
 	}
 	return total
