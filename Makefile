@@ -112,10 +112,10 @@ check: ## run what must also pass before a merge: linters, the race detector, li
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
-test-release: ## run what must also pass before a release: other platforms, all releases' programs, stress, frameworks, packages, the full race run
+test-release: ## run what must also pass before a release: other platforms, all releases' programs, stress, frameworks, packages, virtual machines, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(STAGES) lint-systems test-python test-python-versions test-jobs-guide test-compat-all test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-race
+	@$(STAGES) lint-systems test-python test-python-versions test-jobs-guide test-compat-all test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-machine test-race
 
 .PHONY: lint
 lint: lint-js lint-go lint-python lint-workflows lint-systems ## run all linters

@@ -1,5 +1,6 @@
 # One node:    docker compose up --detach --wait
 # Three nodes: docker compose --profile cluster up --detach --wait
+# Stop either: docker compose --profile '*' down
 #
 # Only the public listener is published. Containers on this network reach the admin API on
 # port 8081 and NATS on port 4222.

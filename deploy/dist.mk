@@ -36,9 +36,21 @@ test-deploy: test-monitoring build curl systemd prometheus $(DEPLOY_TOOLS)/bin/h
 	$(DEPLOY_ENV) $(GO_TEST) -tags deploy ./test/dist
 	$(DEPLOY_ENV) $(GO_TEST) -tags compat,deploy -run '^TestHelm' ./test/compat
 
-# The tests change root and user, so they run as root of a user namespace unless they are root already.
+# Runs a command as root of a user namespace. It is empty for root.
+AS_ROOT = $(if $(filter 0,$(shell id -u)),,$(DIST_TOOLS)/bin/buildah unshare)
+
+# The tests change root and user.
 .PHONY: test-dist
 test-dist: dist build curl systemd prometheus chromium $(STAMP)/test-page $(TOOLS)/nats $(DIST_TEST_TOOLS)/bin/kube-apiserver ## install and run the files in dist/, follow the tutorials with them, and apply the chart to a kube-apiserver
-	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(GO_TEST) -tags dist ./test/dist -v -timeout 20m $(if $(filter 0,$(shell id -u)),,-exec '$(DIST_TOOLS)/bin/buildah unshare')
+	NATS_CLI=$(TOOLS)/nats $(DEPLOY_ENV) $(GO_TEST) -tags dist ./test/dist -v -timeout 20m $(if $(AS_ROOT),-exec '$(AS_ROOT)')
 	NATS_CLI=$(TOOLS)/nats $(GO_TEST) -tags dist ./test/e2e -v -timeout 20m
 	$(MAKE) test-python-install WHEEL_DIR=$(CURDIR)/dist
+
+.tools/guest/root.img: test/machine/build-guest.sh $(wildcard test/machine/testdata/agent.*) | $(DEPLOY_TOOLS)/bin/helm $(DIST_TOOLS)/bin/goreleaser
+	@$(REQUIRE) $(MACHINE_NEEDS)
+	$(AS_ROOT) test/machine/build-guest.sh $(@D) $(DEPLOY_TOOLS)/bin/docker-compose
+
+.PHONY: test-machine
+test-machine: dist .tools/guest/root.img ## follow the systemd and Docker guides in virtual machines, cut their power, and restore their backups
+	@$(REQUIRE) $(MACHINE_NEEDS)
+	$(GO_TEST) -tags machine ./test/machine -v -timeout 90m

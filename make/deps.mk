@@ -19,7 +19,8 @@ BROWSER_NEEDS := node chromium
 E2E_NEEDS     := $(BROWSER_NEEDS) namespaces $(PYTHON_NEEDS) python3-requests curl less redis-server ruby strace
 CHECK_NEEDS   := go $(E2E_NEEDS) postgresql pgbouncer gcc libc6-dev history conda prometheus
 ENGINE_NEEDS  := firefox-esr webkit2gtk-driver xvfb
-RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd uidmap $(ENGINE_NEEDS)
+MACHINE_NEEDS := qemu-system-x86 mmdebstrap e2fsprogs uidmap
+RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd $(ENGINE_NEEDS) $(MACHINE_NEEDS)
 
 .PHONY: setup-go
 setup-go: build $(TOOLS)/nats

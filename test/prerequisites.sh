@@ -35,10 +35,12 @@ equivalent_of() {
 
 installed() {
 	case $1 in
+	e2fsprogs) has mke2fs ;;
 	libc6-dev) gcc -E -include stdlib.h -xc /dev/null &>/dev/null ;;
 	postgresql) has initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
 	prometheus) has prometheus && has promtool ;;
 	python3-*) "${STATUSWIRE_PYTHON:-/usr/bin/python3}" -c "import ${1#python3-}" &>/dev/null ;;
+	qemu-system-x86) has qemu-system-x86_64 ;;
 	strace) [[ $OSTYPE != linux* ]] || has strace ;;
 	systemd) has systemd-analyze ;;
 	# Without root, buildah needs newuidmap to give files to the image's user.

@@ -10,8 +10,9 @@ data:
   replicas: 1
   storage: 10Gi
   storageClass: ""
+  # A busy node uses most of its limit. If you lower only the memory limit, the request follows it.
   resources:
-    requests: { cpu: 250m, memory: 512Mi }
+    requests: { cpu: 250m, memory: 1Gi }
     limits: { memory: 1Gi }
 
 # Edge nodes serve clients and store nothing. They need three data nodes.

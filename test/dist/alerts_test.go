@@ -45,6 +45,7 @@ var faults = []struct{ alert, series, values string }{
 	{"RunStorageFull", `storage_refusals`, grows},
 	{"RunStorageFull", `runs_evicted`, grows},
 	{"HistoryCutShort", `stream_bytes\{stream="STATUS"`, isHuge},
+	{"MemoryNearLimit", `resident_memory`, isHuge},
 	{"ConnectionsNearLimit", `http_connections$`, isHuge},
 	{"SubscriptionsNearLimit", `fanout_subscriptions$`, isHuge},
 	{"CheckpointsFull", `marks_refused`, grows},
@@ -53,6 +54,8 @@ var faults = []struct{ alert, series, values string }{
 	{"WebhooksDelayed", `backlog_age`, isHuge},
 	{"WebhooksDropped", `webhook_dropped`, grows},
 	{"ExternalNATSDown", `external_nats_active`, isZero},
+	{"ExternalStreamBehind", `stream_lag`, isHuge},
+	{"ExternalStreamWaiting", `waiting_conversations`, isHuge},
 	{"CertificateExpiring", `certificate_end`, "86400x20 8640000x20"},
 }
 
@@ -106,7 +109,7 @@ func scrapeNodeWithAllFeatures(t *testing.T) map[string]float64 {
 	samples := map[string]float64{}
 	for line := range strings.SplitSeq(run(t, "curl", "--fail", "--silent", at.Metrics), "\n") {
 		i := strings.LastIndexByte(line, ' ')
-		if strings.HasPrefix(line, "statuswire_") {
+		if !strings.HasPrefix(line, "#") {
 			value, err := strconv.ParseFloat(line[i+1:], 64)
 			testkit.Must(t, err)
 			samples[line[:i]] = value

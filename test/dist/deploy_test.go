@@ -66,6 +66,30 @@ func TestChartAppliesValues(t *testing.T) {
 	}
 }
 
+func TestChartRequestsMemoryWithinItsLimit(t *testing.T) {
+	t.Parallel()
+	for resources, want := range map[string]string{
+		`{}`:                                "1Gi",
+		`{ limits: { memory: 4Gi } }`:       "1Gi",
+		`{ limits: { memory: 1100M } }`:     "1Gi",
+		`{ limits: null }`:                  "1Gi",
+		`{ limits: { memory: 768Mi } }`:     "768Mi",
+		`{ limits: { memory: 1G } }`:        "1G",
+		`{ limits: { memory: 0.5Gi } }`:     "0.5Gi",
+		`{ limits: { memory: "8e8" } }`:     "8e8",
+		`{ limits: { memory: 800000000 } }`: "800000000",
+		`{ requests: { memory: 256Mi } }`:   "256Mi",
+		`{ requests: null }`:                "",
+		`null`:                              "",
+	} {
+		values := write(t, t.TempDir()+"/values.yaml", "data: { resources: "+resources+" }")
+		pod := render(t, "a", "--values", values)["StatefulSet"].Spec.Template.Spec
+		if got := pod.Containers[0].Resources.Requests.Memory; got != want {
+			t.Errorf("with %s, the request is %q, want %q", resources, got, want)
+		}
+	}
+}
+
 func TestChartAppliesPodValues(t *testing.T) {
 	t.Parallel()
 	objects := render(t, "a", append([]string{"--values=testdata/pod-values.yaml"}, allFeatureFlags...)...)

@@ -75,6 +75,7 @@ type object struct {
 					Startup   probe `yaml:"startupProbe"`
 					Liveness  probe `yaml:"livenessProbe"`
 					Readiness probe `yaml:"readinessProbe"`
+					Resources struct{ Requests struct{ Memory string } }
 				}
 			}
 		}

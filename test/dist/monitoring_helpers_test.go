@@ -19,4 +19,4 @@ type ruleFile struct {
 	}
 }
 
-var selectedMetric = regexp.MustCompile(`\b(up|statuswire_\w+?)(?:_bucket)?\b(\{[^}]*\})?`)
+var selectedMetric = regexp.MustCompile(`\b(up|go_\w+|process_\w+|statuswire_\w+?)(?:_bucket)?\b(\{[^}]*\})?`)

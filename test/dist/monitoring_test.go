@@ -28,6 +28,9 @@ func TestAlertUnitTests(t *testing.T) {
 	run(t, "promtool", "test", "rules", alertTestsFile)
 }
 
+// standardMetrics come from Prometheus and its Go client, so the reference has no row for them.
+var standardMetrics = []string{"up", "go_gc_gomemlimit_bytes", "process_resident_memory_bytes"}
+
 func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 	t.Parallel()
 	var alerts ruleFile
@@ -47,7 +50,7 @@ func TestAlertsHaveTestsRunbookEntriesAndKnownMetrics(t *testing.T) {
 			t.Errorf("%s has no unit test", rule.Alert)
 		}
 		for _, m := range selectedMetric.FindAllStringSubmatch(rule.Expr, -1) {
-			if m[1] != "up" && !strings.Contains(reference, "\n| `"+m[1]+"` |") && !strings.Contains(reference, "\n| `"+m[1]+"{") {
+			if !slices.Contains(standardMetrics, m[1]) && !strings.Contains(reference, "\n| `"+m[1]+"` |") && !strings.Contains(reference, "\n| `"+m[1]+"{") {
 				t.Errorf("%s uses the unknown metric %s", rule.Alert, m[1])
 			}
 		}

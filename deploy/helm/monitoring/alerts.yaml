@@ -139,6 +139,17 @@ groups:
           summary: "On {{ $labels.instance }}, retention.max_bytes keeps less than half of retention.max_age."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirehistorycutshort
 
+      # Go's limit is three quarters of the container's or machine's memory, so this is 90% of that.
+      - alert: StatuswireMemoryNearLimit
+        expr: >-
+          process_resident_memory_bytes{job!=""} > 1.2 * go_gc_gomemlimit_bytes{job!=""}
+          and on (job, instance) statuswire_build_info{job!=""}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of memory."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirememorynearlimit
+
       - alert: StatuswireConnectionsNearLimit
         expr: statuswire_http_connections{job!=""} / (statuswire_http_connections_limit{job!=""} > 0) > 0.8
         for: 10m
@@ -197,6 +208,22 @@ groups:
         annotations:
           summary: "No node receives statuses from the external NATS."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalnatsdown
+
+      - alert: StatuswireExternalStreamBehind
+        expr: max without (instance, pod) (statuswire_external_nats_stream_lag_seconds{job!=""}) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages have waited in the external stream for more than a minute."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalstreambehind
+
+      - alert: StatuswireExternalStreamWaiting
+        expr: max without (instance, pod) (statuswire_external_nats_stream_waiting_conversations{job!=""}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Messages in the external stream wait for the directory."
+          runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalstreamwaiting
 
       - alert: StatuswireCertificateExpiring
         expr: statuswire_certificate_end_timestamp_seconds{job!=""} - time() < 14 * 86400

@@ -351,3 +351,50 @@ tests:
             exp_annotations:
               summary: No node receives statuses from the external NATS.
               runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalnatsdown
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_external_nats_stream_lag_seconds{job="bad", instance="a"}', values: 0x10 120x20 }
+      - { series: 'statuswire_external_nats_stream_lag_seconds{job="bad", instance="b"}', values: 0x30 }
+      - { series: 'statuswire_external_nats_stream_lag_seconds{job="good", instance="a"}', values: 0x10 120x2 1x18 }
+    alert_rule_test:
+      - alertname: StatuswireExternalStreamBehind
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bad }
+            exp_annotations:
+              summary: Messages have waited in the external stream for more than a minute.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalstreambehind
+
+  - interval: 1m
+    input_series:
+      - { series: 'statuswire_external_nats_stream_waiting_conversations{job="bad", instance="a"}', values: 0x10 1x20 }
+      - { series: 'statuswire_external_nats_stream_waiting_conversations{job="bad", instance="b"}', values: 0x30 }
+      - { series: 'statuswire_external_nats_stream_waiting_conversations{job="good", instance="a"}', values: 0x10 1x2 0x18 }
+    alert_rule_test:
+      - alertname: StatuswireExternalStreamWaiting
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bad }
+            exp_annotations:
+              summary: Messages in the external stream wait for the directory.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswireexternalstreamwaiting
+
+  - interval: 1m
+    input_series:
+      - { series: 'process_resident_memory_bytes{job="j", instance="bad"}', values: 930x10 }
+      - { series: 'go_gc_gomemlimit_bytes{job="j", instance="bad"}', values: 768x10 }
+      - { series: 'statuswire_build_info{job="j", instance="bad", version="1"}', values: 1x10 }
+      - { series: 'process_resident_memory_bytes{job="j", instance="good"}', values: 900x10 }
+      - { series: 'go_gc_gomemlimit_bytes{job="j", instance="good"}', values: 768x10 }
+      - { series: 'statuswire_build_info{job="j", instance="good", version="1"}', values: 1x10 }
+      - { series: 'process_resident_memory_bytes{job="another program", instance="good"}', values: 930x10 }
+      - { series: 'go_gc_gomemlimit_bytes{job="another program", instance="good"}', values: 768x10 }
+    alert_rule_test:
+      - alertname: StatuswireMemoryNearLimit
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: j, instance: bad }
+            exp_annotations:
+              summary: bad is running out of memory.
+              runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirememorynearlimit

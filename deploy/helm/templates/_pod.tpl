@@ -107,7 +107,7 @@ template:
           preStop:
             sleep: { seconds: 5 }
         {{- end }}
-        resources: {{ toJson (get $v $role).resources }}
+        resources: {{ include "statuswire.resources" (get $v $role) }}
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true

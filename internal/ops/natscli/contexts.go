@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/platform/atomicfile"
+	"github.com/statuswire/statuswire/internal/platform/fileowner"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -74,7 +75,7 @@ func writeContext(dir, name string, c any) error {
 	path := ContextFile(dir, name)
 	text, err := json.MarshalIndent(c, "", "  ")
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(path), 0o700)
+		err = fileowner.MkdirAll(dir, filepath.Dir(path))
 	}
 	if err == nil {
 		err = atomicfile.Write(path, append(text, '\n'))

@@ -1,10 +1,13 @@
-// Package atomicfile creates files that appear complete or not at all, with mode 0600.
+// Package atomicfile creates files that appear complete or not at all, with mode 0600. If root
+// creates one, it belongs to the owner of its directory.
 package atomicfile
 
 import (
 	"cmp"
 	"os"
 	"path/filepath"
+
+	"github.com/statuswire/statuswire/internal/platform/fileowner"
 )
 
 // Write replaces the file at path.
@@ -18,6 +21,7 @@ func Install(path string, text []byte, install func(tmp, path string) error) err
 		return err
 	}
 	defer os.Remove(tmp.Name()) // fails if it was renamed
+	fileowner.Inherit(tmp)
 	_, err = tmp.Write(text)
 	if err = cmp.Or(err, tmp.Sync(), tmp.Close()); err != nil {
 		return err

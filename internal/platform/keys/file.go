@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"github.com/statuswire/statuswire/internal/platform/atomicfile"
+	"github.com/statuswire/statuswire/internal/platform/fileowner"
 )
 
 // worldBits are the permission bits for users other than the owner and the group. Group access
@@ -145,6 +146,7 @@ func writeNew(path string, text []byte) error {
 	if err != nil {
 		return fmt.Errorf("cannot write a key: %w", err)
 	}
+	fileowner.Inherit(f)
 	_, err = f.Write(append(bytes.Clone(text), '\n'))
 	if err == nil {
 		err = f.Sync()

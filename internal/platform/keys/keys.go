@@ -19,6 +19,8 @@ import (
 	"path/filepath"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/statuswire/statuswire/internal/platform/fileowner"
 )
 
 // MinTokenSecretBytes is the minimum length of a token secret: the output size of SHA-256 (RFC
@@ -113,8 +115,8 @@ func NamedFile(dataDir, name string) string { return filepath.Join(Dir(dataDir),
 // CreateNamed generates a user key, writes its seed to NamedFile with mode 0600, and returns
 // it. If the file exists, it is left alone and the error wraps os.ErrExist.
 func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
-	if err := os.MkdirAll(Dir(dataDir), 0o700); err != nil {
-		return nil, fmt.Errorf("cannot create the keys directory: %w", err)
+	if err := makeDir(dataDir); err != nil {
+		return nil, err
 	}
 	if err := checkDir(Dir(dataDir)); err != nil {
 		return nil, err
@@ -128,6 +130,14 @@ func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
 		return nil, fmt.Errorf("cannot generate a key: %w", err)
 	}
 	return kp, writeNew(NamedFile(dataDir, name), seed)
+}
+
+// makeDir creates Dir, unless it exists.
+func makeDir(dataDir string) error {
+	if err := fileowner.MkdirAll(dataDir, Dir(dataDir)); err != nil {
+		return fmt.Errorf("cannot create the keys directory: %w", err)
+	}
+	return nil
 }
 
 // ReadNamed reads the seed of a named key without creating it.

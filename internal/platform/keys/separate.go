@@ -28,6 +28,9 @@ func Load(dataDir string) (*Set, error) {
 	if dir := Location(dataDir); dir != Dir(dataDir) {
 		return readMounted(dir)
 	}
+	if err := makeDir(dataDir); err != nil {
+		return nil, err
+	}
 	return Create(Dir(dataDir))
 }
 
