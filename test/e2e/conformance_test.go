@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -174,6 +175,7 @@ var conformanceCases = []struct {
 	{name: "resume delivers what was missed", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		c.publish(o.conversation, "engine", "", "earlier")
+		c.awaitNodeCaughtUp()
 		tab := c.subscribed(o)
 		c.publish(o.conversation, "engine", "", "1", "2")
 		c.expect(tab, "1", "2")
@@ -401,6 +403,19 @@ func (c *conformance) publish(conversation, category, priority string, texts ...
 			c.t.Fatal(err)
 		}
 	}
+}
+
+// awaitNodeCaughtUp waits until the clients' node has seen the statuses published so far. Another
+// node may acknowledge a status before that, and a new subscription would then still receive it.
+func (c *conformance) awaitNodeCaughtUp() {
+	c.t.Helper()
+	witness := *c // with its own conversation, so that the case's subscriber is still the first
+	witness.viewer = "member"
+	witness.user = "witness-" + rand.Text()
+	id := witness.conversation()
+	tab := witness.subscribed(subscribeOptions{conversation: id})
+	witness.publish(id, "info", "", "later")
+	witness.expect(tab, "later")
 }
 
 func (c *conformance) expect(tab transportClient, texts ...string) {
