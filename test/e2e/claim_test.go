@@ -158,11 +158,14 @@ func TestRunsPresenceAndDeletionWithAccessInToken(t *testing.T) {
 		s.wantReply(t, own, "GET "+base+"/runs/r1", "", http.StatusNotFound)
 		s.wantReply(t, link, "GET "+base+"/history", "", http.StatusNotFound)
 		publishTexts(t, s, "status."+id+".info", "later")
+		if _, history := s.send(t, own, "GET "+base+"/history", ""); strings.Contains(history, "secret") {
+			t.Errorf("the history right after the deletion is %s", history)
+		}
+		if got := nextText(t, tab); got != "later" { // until then, the history may lack it
+			t.Errorf("the open subscription got %q", got)
+		}
 		if _, history := s.send(t, own, "GET "+base+"/history", ""); strings.Contains(history, "secret") || !strings.Contains(history, "later") {
 			t.Errorf("the history after the deletion is %s", history)
-		}
-		if got := nextText(t, tab); got != "later" {
-			t.Errorf("the open subscription got %q", got)
 		}
 	}
 }

@@ -265,7 +265,7 @@ func TestHTTPPublishOnEdgeNode(t *testing.T) {
 		t.Fatalf("got %s and %s", a, b)
 	}
 	onEdge.post(t, body, ndjsonType, "Idempotency-Key: k").want(t, "200 stored 3000 duplicates 3000 true")
-	onEdge.wantTexts(t, texts...)
+	onEdge.awaitTexts(t, texts...)
 
 	alice := edge.run(t, "token", "--user", "alice")
 	edge.appendToRun(t, alice, "a", "a")
