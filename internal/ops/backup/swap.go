@@ -26,7 +26,6 @@ const (
 	putAttempts   = 20
 	sendAttempts  = 3 // each sends the whole snapshot
 	putRetryDelay = 250 * time.Millisecond
-	pollInterval  = 10 * time.Millisecond
 )
 
 // swap replaces a JetStream stream with another of the same name. beginSwap closes the old
@@ -205,35 +204,10 @@ func (s *swap) replace(ctx context.Context, config jetstream.StreamConfig, state
 // update, and that marker makes a server that joins with an empty data directory panic
 // (nats-server 2.15.2, monitorStream).
 func (s *swap) finalize(ctx context.Context, config jetstream.StreamConfig) error {
-	err := s.awaitGroup(ctx, config)
-	if err == nil {
-		err = s.updateStream(ctx, config)
-	}
-	if err != nil {
+	if err := s.updateStream(ctx, config); err != nil {
 		return fmt.Errorf("settle the stream %s: %w", config.Name, err)
 	}
 	return nil
-}
-
-// awaitGroup waits until a replicated stream reports its Raft group. nats-server replies to a
-// restore earlier, and then changes the stream's assignment without the lock under which an
-// update reads it (nats-server 2.15.2, monitorStream).
-func (s *swap) awaitGroup(ctx context.Context, config jetstream.StreamConfig) error {
-	if config.Replicas <= 1 {
-		return nil
-	}
-	for {
-		info, err := snapshot.StreamInfo(ctx, s.nc, config.Name)
-		if err != nil {
-			return err
-		}
-		if info.Cluster != nil && info.Cluster.RaftGroup != "" {
-			return nil
-		}
-		if !pause.For(ctx.Done(), pollInterval) {
-			return ctx.Err()
-		}
-	}
 }
 
 // sendSnapshot pipes the output of write to the server as a snapshot.

@@ -31,19 +31,30 @@ var ErrNotCreated = &status.Error{Code: 500, ErrCode: 10062, Description: "the s
 // ErrNotStarted is returned by Put if no node of a cluster offered to receive the snapshot. The
 // cluster picks one at random, and for minutes after a crash it may pick the node that is down
 // (nats-server 2.15.3, setPreferred).
+//
+// Any error reply at that stage is wrapped in it, because it may be the late failure of an earlier
+// restore, which the cluster matches only by name (processStreamAssignmentResults).
 var ErrNotStarted = errors.New("no node accepted the stream")
 
-// interestTimeout is how long a new subscription may take to propagate through a cluster.
-const interestTimeout = 3 * time.Second
+const (
+	// interestTimeout is how long a new subscription may take to propagate through a cluster.
+	interestTimeout = 3 * time.Second
+	// groupPollInterval is how often awaitGroup asks for the stream's Raft group.
+	groupPollInterval = 10 * time.Millisecond
+)
 
 // Put creates a stream from a snapshot. No stream with that name may exist. The stream cannot
 // be read or written until it is complete, and messages beyond its limits are dropped at once.
 // After an error, a partial stream may exist and should be deleted.
 //
-// The connection must be allowed to publish to $JS.API.STREAM.RESTORE.<stream> and
-// $JS.SNAPSHOT.RESTORE.<stream>.>.
+// The connection must be allowed to publish to $JS.API.STREAM.RESTORE.<stream>,
+// $JS.SNAPSHOT.RESTORE.<stream>.> and $JS.API.STREAM.INFO.<stream>.
 func Put(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig, state State, r io.Reader) error {
-	if err := put(ctx, nc, config, state, r); err != nil {
+	err := put(ctx, nc, config, state, r)
+	if err == nil && config.Replicas > 1 {
+		err = awaitGroup(ctx, nc, config.Name)
+	}
+	if err != nil {
 		return fmt.Errorf("restore stream %s: %w", config.Name, err)
 	}
 	return nil
@@ -91,7 +102,29 @@ func beginPut(ctx context.Context, nc *nats.Conn, config jetstream.StreamConfig,
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
+	if _, isReply := errors.AsType[*status.Error](err); isReply && config.Replicas > 1 {
+		err = fmt.Errorf("%w: %w", ErrNotStarted, err)
+	}
 	return response, err
+}
+
+// awaitGroup waits until a replicated stream reports its Raft group. nats-server replies to a
+// restore earlier, and then changes the stream's assignment without the lock under which an
+// update reads it. A deletion before then makes the restore fail late (nats-server 2.15.3,
+// monitorStream).
+func awaitGroup(ctx context.Context, nc *nats.Conn, stream string) error {
+	for {
+		info, err := StreamInfo(ctx, nc, stream)
+		if err != nil {
+			return err
+		}
+		if info.Cluster != nil && info.Cluster.RaftGroup != "" {
+			return nil
+		}
+		if !pause.For(ctx.Done(), groupPollInterval) {
+			return ctx.Err()
+		}
+	}
 }
 
 // sendChunk sends one chunk and waits for its acknowledgement. It retries on "no responders",
