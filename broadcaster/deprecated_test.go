@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -35,7 +36,7 @@ func TestDeprecatedBroadcasterUsesWhatProgramSupplies(t *testing.T) {
 	t.Parallel()
 	known := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1"}}}
 	request := func(t *testing.T, dir broadcaster.Directory, opts broadcaster.Options, category, body string) []byte {
-		nc := connectWithoutStream(t)
+		nc := enginetest.ConnectWithoutStream(t)
 		b, err := broadcaster.New(nc, "n1", dir, opts)
 		testkit.Must(t, err)
 		testkit.Must(t, b.Start(t.Context()))

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
@@ -118,20 +117,6 @@ func (h *fixture) storedCount(t testing.TB) uint64 {
 	s, err := js.Stream(waitContext(t), engine.StreamStatus)
 	testkit.Must(t, err)
 	return s.CachedInfo().State.Msgs
-}
-
-// connectWithoutStream connects to a new nats-server that has no stream, so that the test decides
-// when a status is acknowledged.
-func connectWithoutStream(t *testing.T) *nats.Conn {
-	t.Helper()
-	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
-	testkit.Must(t, err)
-	s.Start()
-	t.Cleanup(s.Shutdown)
-	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
-	return nc
 }
 
 func ackOf(sequence int) []byte { return fmt.Appendf(nil, `{"stream":"STATUS","seq":%d}`, sequence) }

@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -120,7 +121,7 @@ func TestPublisherRetriesWhileUnavailable(t *testing.T) {
 func TestPublisherRetryAfterLostAckStoresOnce(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	relay, service, first := connectWithoutStream(t), h.service(t), true
+	relay, service, first := enginetest.ConnectWithoutStream(t), h.service(t), true
 	_, err := relay.Subscribe("status.>", func(m *nats.Msg) { // drops the first acknowledgement
 		reply, err := service.RequestMsgWithContext(t.Context(), &nats.Msg{Subject: m.Subject, Header: m.Header, Data: m.Data})
 		if err == nil && !first {

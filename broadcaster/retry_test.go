@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,7 +38,7 @@ func TestPublisherAcceptsLateAcknowledgements(t *testing.T) {
 	t.Parallel()
 	start := func(t *testing.T) *broadcaster.Publisher {
 		t.Parallel()
-		nc := connectWithoutStream(t)
+		nc := enginetest.ConnectWithoutStream(t)
 		var previous *nats.Msg
 		_, err := nc.Subscribe("status.>", func(m *nats.Msg) {
 			if previous != nil {

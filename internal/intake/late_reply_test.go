@@ -8,35 +8,19 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-// connectWithoutStream connects to a new nats-server that has no stream, so that the test decides
-// when a status is acknowledged.
-func connectWithoutStream(t *testing.T) *nats.Conn {
-	t.Helper()
-	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoLog: true})
-	testkit.Must(t, err)
-	s.Start()
-	t.Cleanup(s.Shutdown)
-	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
-	return nc
-}
 
 func ackOf(sequence int) []byte { return fmt.Appendf(nil, `{"stream":"STATUS","seq":%d}`, sequence) }
 
 func TestStopRelaysAcknowledgementsOfSlowStream(t *testing.T) {
 	t.Parallel()
 	const count = 100 // more than the distance between markers
-	nc := connectWithoutStream(t)
+	nc := enginetest.ConnectWithoutStream(t)
 	stream, err := nc.SubscribeSync(status.IngestSubject("c1", "engine"))
 	testkit.Must(t, err)
 	acks, err := nc.SubscribeSync(nc.NewInbox())

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -23,14 +23,7 @@ type scriptedAPI struct {
 
 func startScriptedAPI(t *testing.T) scriptedAPI {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{DontListen: true, NoSigs: true, NoSystemAccount: true})
-	testkit.Must(t, err)
-	s.Start()
-	t.Cleanup(s.Shutdown)
-	nc, err := nats.Connect("", nats.InProcessServer(s), nats.Timeout(testkit.WaitLimit))
-	testkit.Must(t, err)
-	t.Cleanup(nc.Close)
-	return scriptedAPI{t, nc}
+	return scriptedAPI{t, enginetest.ConnectWithoutStream(t)}
 }
 
 func (a scriptedAPI) reply(subject string, body func() string) {
