@@ -376,6 +376,9 @@ func TestOwnNATSGuideEndsInBrowser(t *testing.T) {
 	}
 	reader := startReader(t)
 	for _, s := range docstest.ReadSnippets(t, ownNATSGuide) {
+		if strings.Contains(s.Text, "--start-sequence") {
+			run.Execute(t, ownNATSGuide, rejectedForGuide)
+		}
 		if !run.Execute(t, ownNATSGuide, s) {
 			return
 		}
@@ -384,4 +387,22 @@ func TestOwnNATSGuideEndsInBrowser(t *testing.T) {
 		}
 	}
 	reader.do(t, "seeInDemo Hello")
+	run.Execute(t, ownNATSGuide, docstest.Snippet{
+		Directive: "run",
+		Text:      awaitGuideStream + "statuswire tail orders --last 10 --no-follow",
+		Want:      []string{"Order {{ID}} shipped"},
+	})
+}
+
+// awaitGuideStream uses a direct request, which waits for the conversation's messages.
+const awaitGuideStream = `export NATS_URL=nats://app:app-password@127.0.0.1:4222
+nats req --timeout 1m statuswire.orders._run '{"op":"list"}'
+`
+
+// rejectedForGuide leaves the guide's stream with a rejected fourth message, and removes the cause.
+var rejectedForGuide = docstest.Snippet{
+	Directive: "run",
+	Text: `nats -s nats://app:app-password@127.0.0.1:4222 pub -J --no-templates statuswire.queue.orders.info '{"text":"Order {{ID}} shipped"}'
+` + awaitGuideStream + "statuswire conversation create orders --owner alice",
+	Want: []string{"Sequence: 4", "unknown conversation"},
 }

@@ -51,9 +51,13 @@ func startPatchyDirectory(t *testing.T) *patchyDirectory {
 
 // flags returns those of a server with this directory that reads the stream QUEUE at an address.
 func (d *patchyDirectory) flags(t *testing.T, address string) []string {
+	return d.flagsWith(t, address, readQueue)
+}
+
+func (d *patchyDirectory) flagsWith(t *testing.T, address, settings string) []string {
 	return []string{"--config", writeConfig(t, fmt.Sprintf(
 		"directory { kind: http, url: %q, timeout: 10s, secret_file: %q }\nexternal_nats { urls: [%q], %s }\n",
-		d.url, writeConfig(t, backendSecret), "nats://statuswire:statuswire@"+address, readQueue))}
+		d.url, writeConfig(t, backendSecret), "nats://statuswire:statuswire@"+address, settings))}
 }
 
 // slowLink returns a proxy to their server.

@@ -3,13 +3,11 @@
 package e2e
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -241,12 +239,9 @@ func TestExternalStreamAdaptsToTheirLimits(t *testing.T) {
 	config := queueConfig(jetstream.LimitsPolicy)
 	config.ConsumerLimits.InactiveThreshold = time.Hour
 	theirs := startTheirStream(t, config)
-	theirs.kill()
-	theirs.configure(t, fmt.Sprintf("jetstream { store_dir: %q, limits { max_ack_pending: 300, max_request_batch: 7 } }\n%s", theirs.storeDir, theirUsers(`publish: ">"`)))
-	theirs.start(t)
+	theirs.crashAndConfigure(t, "max_ack_pending: 300, max_request_batch: 7", `publish: ">"`)
 	s := theirs.link(t, readQueue)
 	s.awaitLog(t, "inactive_threshold: 1h")
-	testkit.Eventually(t, "the service has reconnected", theirs.nc.IsConnected)
 	texts := numbered("", 400)
 	theirs.publishTexts(t, "c1", texts...)
 	s.awaitTexts(t, "c1", texts...)
@@ -261,29 +256,4 @@ func TestExternalStreamAdaptsToTheirLimits(t *testing.T) {
 	more := numbered(strings.Repeat("x", 1000), 20)
 	theirs.publishTexts(t, "c1", more...)
 	s.awaitTexts(t, "c1", append(texts, more...)...)
-}
-
-func TestExternalStreamInAnotherDomain(t *testing.T) {
-	t.Parallel()
-	leafAddress := freeAddress(t)
-	hub := startTheirServer(t, fmt.Sprintf("server_name: hub\njetstream { store_dir: %q, domain: hub }\nleafnodes { listen: %q }", t.TempDir(), leafAddress))
-	leaf := startTheirServer(t, fmt.Sprintf("server_name: leaf\njetstream { store_dir: %q, domain: leaf }\nleafnodes { remotes: [{ url: \"nats://%s\" }] }", t.TempDir(), leafAddress))
-	theirs := &theirStream{theirServer: hub, name: "QUEUE", nc: connectToTheirs(t, urlsOf(hub))}
-	var err error
-	theirs.js, err = jetstream.New(theirs.nc, longJetStreamTimeout)
-	testkit.Must(t, err)
-	_, err = theirs.js.CreateStream(t.Context(), queueConfig(jetstream.LimitsPolicy))
-	testkit.Must(t, err)
-	s := startStatuswire(t, externalNATSFlags(t, urlsOf(leaf), readQueue+", jetstream_domain: hub")...)
-	s.run(t, "conversation", "create", "c1", "--owner", "alice")
-	awaitLink(t, theirs.nc)
-
-	theirs.publish(t, "queue.c1._run", `{"op":"start","run":"r"}`)
-	theirs.publish(t, "queue.c1.engine", slices.Repeat([]string{queuedDelta("r", "A")}, 100)...)
-	var reply *nats.Msg
-	testkit.Eventually(t, "the direct end succeeds", func() bool {
-		reply, err = theirs.nc.Request("status.c1._run", []byte(`{"op":"end","run":"r","state":"completed"}`), testkit.WaitLimit)
-		return err == nil && status.ErrorOf(reply.Data) == nil
-	})
-	s.awaitEndedRun(t, "c1", "r", status.RunCompleted, strings.Repeat("A", 100))
 }

@@ -3,8 +3,11 @@
 package e2e
 
 import (
+	"cmp"
 	"context"
+	"flag"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,9 +17,13 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// theirStream is a team's server with a stream, and the connection of one of its services.
+var streamReplicas = flag.Int("stream.replicas", 1, "on how many servers the external stream's tests keep their stream")
+
+// theirStream is a team's servers with a stream, and the connection of one of its services.
 type theirStream struct {
-	*theirServer
+	*theirServer   // the one to which Statuswire connects
+	servers        []*theirServer
+	routes         []string // empty for a single server
 	name, storeDir string
 	nc             *nats.Conn
 	js             jetstream.JetStream
@@ -26,35 +33,99 @@ func theirUsers(permissions string) string {
 	return `authorization { users: [{ user: app, password: app }, { user: statuswire, password: statuswire, permissions: { ` + permissions + ` } }] }`
 }
 
+// startTheirStream starts a server for each replica. The default is -stream.replicas.
 func startTheirStream(t *testing.T, config jetstream.StreamConfig) *theirStream {
 	t.Helper()
+	config.Replicas = cmp.Or(config.Replicas, *streamReplicas)
 	s := &theirStream{name: config.Name, storeDir: t.TempDir()}
-	s.theirServer = startTheirServer(t, s.confWith(`publish: ">"`))
-	s.nc = connectToTheirs(t, urlsOf(s.theirServer), nats.UserInfo("app", "app"))
-	var err error
-	s.js, err = jetstream.New(s.nc, longJetStreamTimeout)
-	testkit.Must(t, err)
-	_, err = s.js.CreateStream(t.Context(), config)
-	testkit.Must(t, err)
+	for config.Replicas > 1 && len(s.routes) < config.Replicas {
+		s.routes = append(s.routes, freeAddress(t))
+	}
+	for i := range config.Replicas {
+		s.servers = append(s.servers, startTheirServer(t, s.confOf(i, "", `publish: ">"`)))
+	}
+	s.theirServer = s.servers[0]
+	s.connect(t, nats.UserInfo("app", "app"))
+	s.create(t, config)
 	return s
 }
 
-func (s *theirStream) confWith(permissions string) string {
-	return fmt.Sprintf("jetstream { store_dir: %q }\n%s", s.storeDir, theirUsers(permissions))
+func (s *theirStream) connect(t *testing.T, options ...nats.Option) {
+	t.Helper()
+	s.nc = connectToTheirs(t, urlsOf(s.theirServer), options...)
+	var err error
+	s.js, err = jetstream.New(s.nc, longJetStreamTimeout)
+	testkit.Must(t, err)
 }
 
-// crashAndPermit restarts their server with other permissions for Statuswire.
-func (s *theirStream) crashAndPermit(t *testing.T, permissions string) {
+// create waits until a new cluster has a leader.
+func (s *theirStream) create(t *testing.T, config jetstream.StreamConfig) {
 	t.Helper()
-	s.kill()
-	s.configure(t, s.confWith(permissions))
-	s.start(t)
-	testkit.Eventually(t, "their stream is back", func() bool {
+	var err error
+	isCreated := testkit.Poll(func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err := s.js.Stream(ctx, s.name)
+		_, err = s.js.CreateStream(ctx, config)
 		return err == nil
 	})
+	if !isCreated {
+		t.Fatal(err)
+	}
+}
+
+func (s *theirStream) confOf(server int, limits, permissions string) string {
+	conf := fmt.Sprintf("jetstream { store_dir: \"%s/%d\", limits { %s } }\n%s\n", s.storeDir, server, limits, theirUsers(permissions))
+	if len(s.routes) == 0 {
+		return conf
+	}
+	// Clients must not learn a way around a test's proxy.
+	return conf + fmt.Sprintf("server_name: theirs%d\ncluster { name: theirs, no_advertise: true, listen: %q, routes: [\"nats://%s\"] }",
+		server, s.routes[server], strings.Join(s.routes, `", "nats://`))
+}
+
+// crashAndPermit restarts their servers with other permissions for Statuswire.
+func (s *theirStream) crashAndPermit(t *testing.T, permissions string) {
+	t.Helper()
+	s.crashAndConfigure(t, "", permissions)
+}
+
+func (s *theirStream) crashAndConfigure(t *testing.T, limits, permissions string) {
+	t.Helper()
+	for _, server := range s.servers {
+		server.kill()
+	}
+	for i, server := range s.servers {
+		server.configure(t, s.confOf(i, limits, permissions))
+		server.start(t)
+	}
+	s.awaitLeader(t)
+}
+
+// awaitLeader returns the stream's state, once it has a leader.
+func (s *theirStream) awaitLeader(t *testing.T) (info *jetstream.StreamInfo) {
+	t.Helper()
+	testkit.Eventually(t, "their stream has a leader", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		stream, err := s.js.Stream(ctx, s.name)
+		if err != nil {
+			return false
+		}
+		info = stream.CachedInfo()
+		return info.Cluster.Leader != ""
+	})
+	return info
+}
+
+// consumerInfo returns nil while the consumer is missing, or has no leader.
+func (s *theirStream) consumerInfo(t *testing.T) *jetstream.ConsumerInfo {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	consumer, err := s.js.Consumer(ctx, s.name, "statuswire")
+	if err != nil {
+		return nil
+	}
+	return consumer.CachedInfo()
 }
 
 func (s *theirStream) flags(t *testing.T, settings string) []string {
@@ -85,15 +156,13 @@ func (s *theirStream) awaitDrained(t *testing.T) {
 	for isDrained := false; !isDrained; {
 		before := acknowledged
 		testkit.Eventually(t, "more of the stream is read", func() bool {
-			stream, err := s.js.Stream(t.Context(), s.name)
-			testkit.Must(t, err)
-			consumer, err := stream.Consumer(t.Context(), "statuswire")
-			if err != nil {
+			last := s.awaitLeader(t).State.LastSeq
+			info := s.consumerInfo(t)
+			if info == nil {
 				return false
 			}
-			info := consumer.CachedInfo()
 			acknowledged = info.AckFloor.Stream
-			isDrained = info.Delivered.Stream >= stream.CachedInfo().State.LastSeq && info.NumAckPending == 0
+			isDrained = info.Delivered.Stream >= last && info.NumAckPending == 0
 			return isDrained || acknowledged > before
 		})
 	}

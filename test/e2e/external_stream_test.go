@@ -251,8 +251,8 @@ func TestExternalStreamAndConsumerCanBeReplaced(t *testing.T) {
 
 	testkit.Must(t, theirs.js.DeleteStream(t.Context(), "QUEUE"))
 	s.awaitLog(t, "it does not exist")
-	_, err = theirs.js.CreateStream(t.Context(), config)
-	testkit.Must(t, err)
+	config.Replicas = len(theirs.servers)
+	theirs.create(t, config)
 	theirs.publish(t, "queue.c1.info", `{"text":"sequence 1 again"}`)
 	theirs.awaitDrained(t)
 	if got := s.storedTexts(t, "info"); !slices.Equal(got, []string{"1", "2", "direct", "sequence 1 again"}) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -29,11 +30,14 @@ const (
 	catchUpTurn = 100 * time.Millisecond
 	// maxKnownSequences bounds backlog.known.
 	maxKnownSequences = 8192
+	// maxGaps bounds backlog.Gaps. Beyond it, the last gap grows.
+	maxGaps = 8
 )
 
 var (
-	errGivenUp = status.ErrUnavailable.Withf("the directory keeps failing for this conversation, whose messages would stop the external stream")
-	errMissing = status.ErrUnavailable.Withf("messages of its conversation were lost while the directory failed for it")
+	errGivenUp     = status.ErrUnavailable.Withf("the directory keeps failing for this conversation, whose messages would stop the external stream")
+	errUnfetchable = status.ErrTooLarge.Withf("its conversation waits for the directory, and it is too large to be fetched through a leaf node later")
+	errMissing     = status.ErrUnavailable.Withf("messages of its conversation were lost while the directory failed for it")
 )
 
 // backlog is the part of the stream that one conversation has missed.
@@ -45,11 +49,40 @@ type backlog struct {
 	Since time.Time `json:"since"`
 	// IsGivenUp means that its messages are rejected until a lookup succeeds.
 	IsGivenUp bool `json:"given_up,omitempty"`
+	// Gaps are in order.
+	Gaps []gap `json:"gaps,omitempty"`
 
 	known       []uint64 // see cursor.known
 	probedSince time.Time
 	aloneSince  time.Time // since when every probe has failed while the directory was up
 	isHopeless  bool      // that has lasted for giveUpAfter
+}
+
+// gap is a message that must not be fetched: see remote.canFetch.
+type gap struct {
+	After uint64 `json:"after"` // the sequence of the conversation's previous message, or 0
+	Seq   uint64 `json:"seq"`
+}
+
+// addGap must be called before Last is moved.
+func (b *backlog) addGap(seq uint64) {
+	b.Gaps = slices.DeleteFunc(b.Gaps, func(g gap) bool { return g.Seq < b.First })
+	if len(b.Gaps) < maxGaps {
+		b.Gaps = append(b.Gaps, gap{After: b.Last})
+	}
+	b.Gaps[len(b.Gaps)-1].Seq = seq
+}
+
+// nextPart returns the sequences to fetch, and the gap that follows them, or 0.
+func (b *backlog) nextPart() (first, last, nextGap uint64) {
+	first = b.First
+	for _, g := range b.Gaps {
+		if g.Seq > first {
+			return first, g.After, g.Seq
+		}
+		first = max(first, g.Seq+1)
+	}
+	return first, b.Last, 0
 }
 
 // probe is the outcome of a lookup for a waiting conversation.
@@ -74,6 +107,11 @@ func (s *session) noteSetAside(ctx context.Context, round []*message) {
 			s.startProbe(ctx, m.conversation, b)
 		}
 		b.First = min(b.First, m.position.seq) // the stream may have been replaced
+		if !s.remote.canFetch(m) {
+			s.writer.reject(m, errUnfetchable)
+			s.rejected.Add(1)
+			b.addGap(m.position.seq)
+		}
 		b.Last = m.position.seq
 		if len(b.known) < maxKnownSequences {
 			b.known = append(b.known, m.position.seq)
@@ -85,7 +123,6 @@ func (s *session) noteSetAside(ctx context.Context, round []*message) {
 func (s *session) startProbe(ctx context.Context, c status.ConversationID, b *backlog) {
 	b.probedSince = cmp.Or(b.probedSince, time.Now())
 	delay := min(max(time.Since(b.probedSince)/4, minProbeDelay), maxProbeDelay)
-	first := b.First
 	go func() { // exits when ctx has ended, and the lookup has timed out
 		if !pause.For(ctx.Done(), delay) {
 			return
@@ -95,7 +132,7 @@ func (s *session) startProbe(ctx context.Context, c status.ConversationID, b *ba
 			p.err = refusal
 			p.isAlone = s.deps.DirectoryIsUp()
 		} else { // nobody else should wait for a fetch that fails
-			_, p.err = s.remote.fetch(ctx, query{Seq: first})
+			_, p.err = s.remote.fetch(ctx, query{Seq: math.MaxInt64}) // it finds nothing
 		}
 		s.report(ctx, p)
 	}()
@@ -137,7 +174,8 @@ func (s *session) handleProbe(ctx context.Context, p probe) error {
 // catchUp applies the next part of a backlog, and removes the backlog at its end.
 func (s *session) catchUp(ctx context.Context, id status.ConversationID, b *backlog) error {
 	b.known = slices.DeleteFunc(b.known, func(seq uint64) bool { return seq < b.First })
-	c := cursor{remote: s.remote, subjects: s.subjectsOf(id), next: b.First, last: b.Last, width: 2, known: b.known}
+	first, last, nextGap := b.nextPart()
+	c := cursor{remote: s.remote, subjects: s.subjectsOf(id), next: first, last: last, width: 2, known: b.known}
 	var messages []*message
 	for began := time.Now(); !b.IsGivenUp && !c.isDone() && (len(messages) < 2 || time.Since(began) < catchUpTurn); {
 		more, err := c.read(ctx)
@@ -147,7 +185,7 @@ func (s *session) catchUp(ctx context.Context, id status.ConversationID, b *back
 		messages = append(messages, more...)
 	}
 	messages = slices.DeleteFunc(messages, func(m *message) bool { return !s.bookmark.Position.covers(m.position) })
-	if len(messages) == 0 || messages[0].position.seq != b.First { // it was given up, or their stream's limits have applied
+	if len(messages) == 0 || messages[0].position.seq != b.First { // it was given up, begins with a gap, or their stream's limits have applied
 		s.deps.Logger.Warn("messages of a conversation were lost while they waited in the external stream; failing its open runs", "conversation", string(id))
 		if err := s.writer.failOpenRuns(ctx, id, errMissing); err != nil {
 			return err
@@ -177,7 +215,11 @@ func (s *session) catchUp(ctx context.Context, id status.ConversationID, b *back
 			}
 		}
 	}
-	if kept == 0 {
+	switch {
+	case kept > 0:
+	case nextGap > 0 && !b.IsGivenUp:
+		b.First = nextGap
+	default:
 		delete(s.bookmark.Waiting, id)
 	}
 	return s.save(ctx)

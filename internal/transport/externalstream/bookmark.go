@@ -19,6 +19,8 @@ var errBookmarkReplaced = errors.New("a restore or another node has replaced the
 type bookmark struct {
 	Subjects string   `json:"subjects"`
 	Position position `json:"position"`
+	// Delivery is the consumer's sequence of the last round's last message, or 0 if that is unknown.
+	Delivery uint64 `json:"delivery,omitempty"`
 	// ReplayTo is the last sequence that the consumer will not deliver again, while the data lacks it.
 	ReplayTo uint64 `json:"replay_to,omitempty"`
 	// Waiting has the exceptions: conversations whose messages up to Position are not all applied.

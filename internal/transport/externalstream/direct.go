@@ -31,8 +31,8 @@ func (r *Reader) Takes(m *nats.Msg, category status.Category) bool {
 	if r.opts.Prefix != r.opts.DirectPrefix {
 		return false
 	}
-	config := r.config.Load()
-	return config == nil || copiesStreams(*config) || listensTo(*config, m.Subject)
+	info := r.info.Load()
+	return info == nil || copiesStreams(info.Config) || listensTo(info.Config, m.Subject)
 }
 
 func copiesStreams(config jetstream.StreamConfig) bool {
@@ -53,13 +53,14 @@ func (r *Reader) AwaitEarlier(ctx context.Context, nc *nats.Conn, c status.Conve
 	if _, invalid := status.ParseConversationID(string(c)); invalid != nil || operationOf(request) == runop.Heartbeat {
 		return nil
 	}
+	from := r.remoteOn(nc)
 	var seq uint64
 	var err error
 	if _, isWaiting := r.progress.waitingSince(c); !isWaiting {
-		seq, err = r.lastSequenceOf(ctx, r.remoteOn(nc), c)
+		seq, err = r.lastSequenceOf(ctx, from, c)
 	}
 	if err == nil {
-		err = r.progress.await(ctx, seq)
+		err = r.awaitSequence(ctx, from, c, seq)
 	}
 	if _, isWaiting := r.progress.waitingSince(c); isWaiting {
 		return errLookupFailed

@@ -14,6 +14,7 @@ import (
 type message struct {
 	*nats.Msg
 	position    position
+	delivery    uint64    // the consumer's sequence, or 0 if it was fetched
 	publishedAt time.Time // on this node's clock
 	isNewest    bool      // nothing else waited in the stream
 

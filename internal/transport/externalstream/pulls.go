@@ -63,7 +63,7 @@ type pullResult struct {
 	messages, bytes int
 	firstAt         time.Time
 	hasCaughtUp     bool // the pull has also waited for publishers
-	hasExpired      bool
+	hasExpired      bool // or its consumer has a new leader
 }
 
 func newPuller(from remote, info *jetstream.ConsumerInfo, claims *claims) *puller {
@@ -182,15 +182,23 @@ func (p *puller) nextReply(ctx context.Context) (*nats.Msg, error) {
 }
 
 // parseEnd reads the status with which their server has ended a pull. No code tells its conflicts apart.
+// The other statuses of nats-server 2.15.3 say that the consumer is gone, changed or used by others, or
+// need an option that these pulls lack.
 func parseEnd(header nats.Header, missing int) (unsent int, hasExpired bool, err error) {
 	code := header.Get("Status")
 	description := header.Get("Description")
-	hasExpired = code == "408"
-	if !hasExpired && !strings.HasSuffix(description, "Exceeds MaxBytes") {
-		return 0, false, fmt.Errorf("pull: %s %s", code, description)
+	pending, _ := strconv.Atoi(header.Get("Nats-Pending-Messages"))
+	switch {
+	case description == "Batch Completed": // with replicas, it arrives before the last deliveries
+		return 0, false, nil
+	case description == "Message Size Exceeds MaxBytes":
+		return cmp.Or(pending, missing), false, nil
+	case code == "408":
+		return cmp.Or(pending, missing), true, nil
+	case description == "Leadership Change": // the next delivery shows whether the former leader lost any
+		return missing, true, nil
 	}
-	unsent, _ = strconv.Atoi(header.Get("Nats-Pending-Messages"))
-	return cmp.Or(unsent, missing), hasExpired, nil
+	return 0, false, fmt.Errorf("pull: %s %s", code, description)
 }
 
 func (p *puller) deliver(ctx context.Context, delivered *nats.Msg, result *pullResult) error {
@@ -203,6 +211,7 @@ func (p *puller) deliver(ctx context.Context, delivered *nats.Msg, result *pullR
 		return errDeliveryLost
 	}
 	m := p.newMessage(delivered, meta.Sequence.Stream, meta.Timestamp)
+	m.delivery = meta.Sequence.Consumer
 	m.isNewest = meta.NumPending == 0
 	if result.messages == 0 {
 		result.firstAt = time.Now()

@@ -71,7 +71,7 @@ type Reader struct {
 	opts Options
 	deps Deps
 
-	config   atomic.Pointer[jetstream.StreamConfig] // nil until the stream was found
+	info     atomic.Pointer[jetstream.StreamInfo] // see remote.info
 	progress progress
 	survey   survey
 	clock    remoteClock
@@ -118,22 +118,20 @@ func (r *Reader) Run(ctx context.Context, link Link) {
 	}
 }
 
-func (r *Reader) remoteOn(nc *nats.Conn) remote { return remote{nc: nc, opts: r.opts, clock: &r.clock} }
-
-func (r *Reader) findStream(ctx context.Context, from remote) (jetstream.Stream, error) {
-	stream, err := from.findStream(ctx)
-	if err == nil {
-		r.config.Store(&stream.CachedInfo().Config)
-	}
-	return stream, err
+func (r *Reader) remoteOn(nc *nats.Conn) remote {
+	return remote{nc: nc, opts: r.opts, clock: &r.clock, info: &r.info}
 }
 
 func (r *Reader) subjectsOf(c status.ConversationID) string {
 	return r.opts.Prefix.External(status.ConversationSubjects(c))
 }
 
-// lastSequenceOf returns 0 if the stream has no message of the conversation.
+// lastSequenceOf returns 0 if the stream has no message of the conversation. Across a leaf node, it may
+// return a later sequence than the conversation's last.
 func (r *Reader) lastSequenceOf(ctx context.Context, from remote, c status.ConversationID) (uint64, error) {
+	if from.mayCrossLeaf() {
+		return from.sequenceAfter(ctx, r.subjectsOf(c))
+	}
 	last, err := from.fetch(ctx, query{Last: r.subjectsOf(c)})
 	if last == nil {
 		return 0, err

@@ -25,6 +25,7 @@ type remote struct {
 	nc    *nats.Conn
 	opts  Options
 	clock *remoteClock
+	info  *atomic.Pointer[jetstream.StreamInfo] // nil until the stream was found
 }
 
 func (r remote) apiSubject(operation string) string {
@@ -60,7 +61,24 @@ func (r remote) findStream(ctx context.Context) (jetstream.Stream, error) {
 		return nil, err
 	}
 	r.clock.compare(askedAt, stream.CachedInfo().TimeStamp)
+	r.info.Store(stream.CachedInfo())
 	return stream, nil
+}
+
+// hasBacklog reports whether the consumer has messages after a sequence.
+func (r remote) hasBacklog(ctx context.Context, passed uint64) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
+	defer cancel()
+	js, err := JetStream(r.nc, r.opts.Domain)
+	if err != nil {
+		return false, err
+	}
+	durable, err := js.Consumer(ctx, r.opts.Stream, r.opts.Consumer)
+	if err != nil {
+		return false, err
+	}
+	info := durable.CachedInfo()
+	return info.NumPending > 0 || (info.NumAckPending > 0 && info.Delivered.Stream > passed), nil
 }
 
 // awaitTransfer returns when everything that their server had sent has arrived.
@@ -90,7 +108,7 @@ type query struct {
 }
 
 // fetch returns one message, or nil if there is none. Stream.GetMsg would accept the reply of a replica
-// that lags.
+// that lags. See leaf.go before fetching a message whose size is unknown.
 func (r remote) fetch(ctx context.Context, q query) (*message, error) {
 	body, _ := json.Marshal(q) // it always encodes
 	reply, err := r.request(ctx, r.apiSubject("STREAM.MSG.GET."+r.opts.Stream), body)

@@ -39,7 +39,7 @@ func (s *session) loadBookmark(ctx context.Context) (isRestored, isNew bool, err
 // have the bookmark's message, because another stream's sequences mean nothing.
 func (s *session) firstUnread(ctx context.Context) uint64 {
 	at := s.bookmark.Position
-	if at.seq == 0 {
+	if at.seq == 0 || s.remote.mayCrossLeaf() {
 		return 0
 	}
 	if m, err := s.remote.fetch(ctx, query{Seq: at.seq}); err != nil || m == nil || m.position != at {
@@ -52,7 +52,9 @@ func (s *session) firstUnread(ctx context.Context) uint64 {
 func (s *session) reconcile(ctx context.Context, info *jetstream.ConsumerInfo, isRestored, isNew bool) error {
 	b := &s.bookmark
 	acknowledged := position{s.opts.Stream, acknowledgedUpTo(info), cmp.Or(info.TimeStamp, time.Now()).UnixNano()}
-	isAhead := acknowledged.seq > b.Position.seq
+	// With replicas, the consumer's position also moves past other subjects.
+	hasOnlySkipped := b.Delivery > 0 && b.Delivery == info.AckFloor.Consumer
+	isAhead := acknowledged.seq > b.Position.seq && !hasOnlySkipped
 	switch {
 	case isNew && (isRestored || info.Delivered.Consumer == 0): // release 0.7 has only the headers
 		if err := s.advanceToStoredStatuses(ctx, math.MaxUint64); err != nil {

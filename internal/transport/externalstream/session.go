@@ -1,6 +1,7 @@
 package externalstream
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -61,7 +62,7 @@ func (s *session) open(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	stream, err := s.findStream(ctx, s.remote)
+	stream, err := s.remote.findStream(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -186,6 +187,7 @@ func (s *session) advance(ctx context.Context, round []*message) error {
 	}
 	s.noteSetAside(ctx, unread)
 	s.bookmark.Position = last
+	s.bookmark.Delivery = round[len(round)-1].delivery
 	return s.save(ctx)
 }
 
@@ -217,26 +219,26 @@ func (s *session) save(ctx context.Context) error {
 // purged or has expired. The consumer reports a lasting failure.
 func (s *session) refresh(ctx context.Context) {
 	passed := s.progress.passed()
-	stream, err := s.findStream(ctx, s.remote)
+	stream, err := s.remote.findStream(ctx)
 	if err != nil {
 		return
 	}
 	if stream.CachedInfo().State.LastSeq <= passed && s.Lag() == 0 {
 		return
 	}
-	limited, cancel := context.WithTimeout(ctx, apiTimeout)
-	defer cancel()
-	durable, err := stream.Consumer(limited, s.opts.Consumer)
+	hasBacklog, err := s.remote.hasBacklog(ctx, passed)
 	if err != nil {
 		return
 	}
-	info := durable.CachedInfo()
-	hasBacklog := info.NumPending > 0 || (info.NumAckPending > 0 && info.Delivered.Stream > passed)
 	if !hasBacklog {
 		s.progress.setOldestAt(passed, time.Time{})
 		return
 	}
 	if s.progress.passed() != passed { // the rounds report the lag
+		return
+	}
+	if s.remote.mayCrossLeaf() { // the previous refresh has found no backlog, unless there is a lag
+		s.progress.setOldestAt(passed, time.Now().Add(-cmp.Or(s.Lag(), refreshInterval)))
 		return
 	}
 	if next, err := s.remote.fetch(ctx, query{Seq: passed + 1, Next: s.opts.Prefix.Subjects()}); err == nil && next != nil {

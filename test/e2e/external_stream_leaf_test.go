@@ -1,0 +1,135 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// releasedPermissions are those in the manuals of 0.7 and 0.8, for a stream in the domain hub.
+const releasedPermissions = `subscribe: ["status.*.*", "_INBOX.statuswire.>"], allow_responses: true, publish: [
+	"$JS.hub.API.STREAM.NAMES", "$JS.hub.API.STREAM.INFO.QUEUE", "$JS.hub.API.STREAM.MSG.GET.QUEUE",
+	"$JS.hub.API.CONSUMER.INFO.QUEUE.statuswire", "$JS.hub.API.CONSUMER.CREATE.QUEUE.statuswire.>",
+	"$JS.hub.API.CONSUMER.MSG.NEXT.QUEUE.statuswire", "$JS.ACK.QUEUE.statuswire.>", "$JS.ACK.*.*.QUEUE.statuswire.>"]`
+
+// largeText fits into the default max_payload, but not in base64.
+var largeText = strings.Repeat("x", 900_000)
+
+// hubAndLeaf has the stream and the services on the hub. Statuswire connects to the leaf.
+type hubAndLeaf struct {
+	*theirStream
+	leaf      *theirServer
+	directory *patchyDirectory
+	ours      *clusterNode
+}
+
+func startHubAndLeaf(t *testing.T) *hubAndLeaf {
+	t.Helper()
+	leafAddress := freeAddress(t)
+	hub := startTheirServer(t, fmt.Sprintf("server_name: hub\njetstream { store_dir: %q, domain: hub }\nleafnodes { listen: %q }", t.TempDir(), leafAddress))
+	h := &hubAndLeaf{theirStream: &theirStream{theirServer: hub, name: "QUEUE"}, directory: startPatchyDirectory(t)}
+	h.leaf = startTheirServer(t, fmt.Sprintf("server_name: leaf\njetstream { store_dir: %q, domain: leaf }\nleafnodes { remotes: [{ url: \"nats://%s\" }] }\n%s",
+		t.TempDir(), leafAddress, theirUsers(releasedPermissions)))
+	h.connect(t)
+	h.create(t, jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*", "other"}})
+	h.ours = startAlone(t, h.directory.flagsWith(t, h.leaf.Address, readQueue+", jetstream_domain: hub")).Nodes[0]
+	h.ours.awaitLog(t, "reading a stream")
+	awaitLink(t, h.nc)
+	return h
+}
+
+// await fails as soon as the leaf has lost its hub, or Statuswire lacks a permission.
+func (h *hubAndLeaf) await(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	testkit.Eventually(t, what, func() bool {
+		isMet := condition()
+		if log := h.leaf.log.String(); strings.Contains(log, "maximum payload exceeded") || strings.Contains(log, "Violation") {
+			t.Fatalf("until %s, the leaf has logged an error", what)
+		}
+		return isMet
+	})
+}
+
+func (h *hubAndLeaf) requestDirectly(t *testing.T, c, body string) {
+	t.Helper()
+	h.await(t, body+" succeeds", func() bool {
+		reply, err := h.nc.Request("status."+c+"._run", []byte(body), 5*time.Second)
+		return err == nil && status.ErrorOf(reply.Data) == nil
+	})
+}
+
+func (h *hubAndLeaf) awaitMetric(t *testing.T, name string, isRight func(float64) bool) {
+	t.Helper()
+	h.await(t, name+" is right", func() bool { return isRight(parseMetrics(t, metricsText(t, h.ours.statuswire))[name]) })
+}
+
+func TestDirectRequestAfterLargeMessageKeepsLeafNode(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t)
+	for run, lastSubject := range map[string]string{"own": "queue.c1.info", "foreign": "other"} {
+		h.publish(t, "queue.c1._run", `{"op":"start","run":"`+run+`"}`)
+		h.publish(t, "queue.c1.engine", slices.Repeat([]string{queuedDelta(run, "A")}, 100)...)
+		h.publishTexts(t, "c1", largeText)
+		h.publish(t, lastSubject, largeText)
+		h.requestDirectly(t, "c1", `{"op":"end","run":"`+run+`","state":"completed"}`)
+		h.ours.awaitEndedRun(t, "c1", run, status.RunCompleted, strings.Repeat("A", 100))
+	}
+
+	h.deleteConsumer(t) // the bookmark's message is large
+	h.publishTexts(t, "c1", "after")
+	h.requestDirectly(t, "c1", `{"op":"list"}`)
+	h.ours.awaitTexts(t, "c1", "after")
+}
+
+func TestLargeMessageInPausedExternalStreamKeepsLeafNode(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t)
+	_, err := h.js.PauseConsumer(t.Context(), "QUEUE", "statuswire", time.Now().Add(time.Hour))
+	testkit.Must(t, err)
+	h.publishTexts(t, "c1", largeText)
+	h.publish(t, "queue.c1.engine", queuedDelta("queued", "A"))
+	h.publishTexts(t, "c1", largeText)
+	h.awaitMetric(t, lagMetric, func(v float64) bool { return v > 3 })
+
+	h.ours.startRunDirectly(t, "c1", "queued", "100ms")
+	h.requestDirectly(t, "c2", `{"op":"start","run":"silent","timeout":"500ms"}`)
+	h.ours.awaitEndedRun(t, "c2", "silent", status.RunTimedOut, "")
+	if reply, err := h.nc.Request("status.c1._run", []byte(`{"op":"list"}`), testkit.WaitLimit); err != nil || status.ErrorOf(reply.Data) == nil {
+		t.Fatalf("a direct request has overtaken the stream: %v, %v", reply, err)
+	}
+	h.publish(t, "queue.c1._run", `{"op":"end","run":"queued","state":"completed"}`)
+	_, err = h.js.ResumeConsumer(t.Context(), "QUEUE", "statuswire")
+	testkit.Must(t, err)
+	h.ours.awaitEndedRun(t, "c1", "queued", status.RunCompleted, "A")
+	h.awaitMetric(t, lagMetric, func(v float64) bool { return v == 0 })
+}
+
+func TestLargeMessageOfWaitingConversationKeepsLeafNode(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t)
+	h.directory.failing.Store("bad", true)
+	h.publishTexts(t, "bad", largeText, "first")
+	h.publishRun(t, "bad", "cut", "A", largeText, "C")
+	h.publishTexts(t, "bad", largeText, largeText, "second")
+	h.publishRun(t, "bad", "whole", "A", "B")
+	h.publishTexts(t, "bad", largeText)
+	h.awaitDrained(t)
+	h.ours.Kill()
+	h.ours.restart(t)
+	h.awaitMetric(t, waitingMetric, func(v float64) bool { return v == 1 })
+
+	h.directory.failing.Clear()
+	h.awaitMetric(t, waitingMetric, func(v float64) bool { return v == 0 })
+	h.ours.awaitTexts(t, "bad", "first", "second")
+	h.ours.awaitEndedRun(t, "bad", "cut", status.RunFailed, "A")
+	h.ours.awaitEndedRun(t, "bad", "whole", status.RunCompleted, "AB")
+}
