@@ -40,18 +40,7 @@ func checkExternalStream(t *testing.T, before, after string) {
 		t.Helper()
 		publishText(t, external, "queue.c1.engine", text)
 		published = append(published, text)
-		operator := n.start(t, bin, "--config", settings).operator(t)
-		var stored []string
-		testkit.Eventually(t, "the status "+text, func() bool {
-			stored = nil
-			for _, m := range storedMessages(t, operator, "STATUS") {
-				stored = append(stored, textOf(m.Data))
-			}
-			return slices.Contains(stored, text)
-		})
-		if !slices.Equal(stored, published) {
-			t.Fatalf("stored %q, want %q", stored, published)
-		}
+		n.start(t, bin, "--config", settings).awaitStored(t, published...)
 		n.stop(t)
 	}
 	readWith(before, "first")
@@ -78,18 +67,7 @@ func TestReleasedDataBoundsExternalStream(t *testing.T) {
 		publishAndWant := func(subject string, want ...string) {
 			t.Helper()
 			publishText(t, external, subject, want[len(want)-1])
-			var stored []string
-			operator := n.operator(t)
-			testkit.Eventually(t, "the last status is stored", func() bool {
-				stored = nil
-				for _, m := range storedMessages(t, operator, "STATUS") {
-					stored = append(stored, textOf(m.Data))
-				}
-				return slices.Contains(stored, want[len(want)-1])
-			})
-			if !slices.Equal(stored, want) {
-				t.Fatalf("stored %q, want %q", stored, want)
-			}
+			n.awaitStored(t, want...)
 		}
 
 		start(r.Binary(t))
@@ -107,4 +85,64 @@ func TestReleasedDataBoundsExternalStream(t *testing.T) {
 		n.cli(t, "restore", file, "--replace")
 		publishAndWant("queue.c2.engine", "saved", "for carol", "after the restore")
 	})
+}
+
+// Since 0.8, the position is a record of its own. It also covers rejected messages, which leave no status.
+func TestExternalStreamContinuesAtReleasedBookmark(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "01cf7da5", func(t *testing.T, r *release) {
+		t.Run("upgrade", func(t *testing.T) { checkBookmark(t, r.Binary(t), currentBinary(t)) })
+		t.Run("rollback", func(t *testing.T) { checkBookmark(t, currentBinary(t), r.Binary(t)) })
+	})
+}
+
+func checkBookmark(t *testing.T, before, after string) {
+	external := queuetest.StartServer(t)
+	stream, err := external.CreateStream(t.Context(), jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*"}})
+	testkit.Must(t, err)
+	settings := tempFile(t, "statuswire.conf", freeListeners(before)+
+		fmt.Sprintf(`external_nats { urls: [%q], stream: QUEUE, stream_prefix: queue }`, external.Conn().ConnectedUrl()))
+
+	n := newNode(t).start(t, before, "--config", settings)
+	n.cli(t, "conversation", "create", "c1", "--owner", "alice")
+	publishText(t, external, "queue.c1.engine", "saved")
+	rejected := publishText(t, external, "queue.later.engine", "rejected")
+	testkit.Eventually(t, "the acknowledgement of the rejected message", func() bool {
+		consumer, err := stream.Consumer(t.Context(), "statuswire")
+		return err == nil && consumer.CachedInfo().AckFloor.Stream == rejected
+	})
+	n.cli(t, "conversation", "create", "later", "--owner", "alice")
+	backup := filepath.Join(t.TempDir(), "backup")
+	n.cli(t, "backup", backup)
+	n.stop(t)
+
+	testkit.Must(t, stream.DeleteConsumer(t.Context(), "statuswire"))
+	publishText(t, external, "queue.later.engine", "since the backup")
+	n.start(t, after, "--config", settings).awaitStored(t, "saved", "since the backup")
+	n.stop(t)
+
+	// The consumer is past that message, so only the backup's position brings it back.
+	replacement := newNode(t)
+	replacement.copyKeys(t, n)
+	replacement.start(t, after).cli(t, "restore", backup)
+	replacement.stop(t)
+	replacement.start(t, after, "--config", settings).awaitStored(t, "saved", "since the backup")
+}
+
+// awaitStored waits until the last of the texts is stored, and requires that the statuses have exactly them.
+func (n *node) awaitStored(t *testing.T, want ...string) {
+	t.Helper()
+	operator := n.operator(t)
+	last := want[len(want)-1]
+	var stored []string
+	testkit.Eventually(t, "the status "+last, func() bool {
+		stored = nil
+		for _, m := range storedMessages(t, operator, "STATUS") {
+			stored = append(stored, textOf(m.Data))
+		}
+		return slices.Contains(stored, last)
+	})
+	if !slices.Equal(stored, want) {
+		t.Fatalf("stored %q, want %q", stored, want)
+	}
 }

@@ -58,13 +58,14 @@ func TestReleasedManualProgramsStillRun(t *testing.T) {
 }
 
 // runsProgram reports whether a page saves a program and runs a script after that. It is false for
-// tutorials with workers, which start their own server and download packages.
+// tutorials that start their own server and download packages.
 func runsProgram(snippets []docstest.Snippet) bool {
 	first := slices.IndexFunc(snippets, func(s docstest.Snippet) bool { return programFile.MatchString(s.Directive) })
 	has := func(directive string) bool {
 		return slices.ContainsFunc(snippets[first:], func(s docstest.Snippet) bool { return strings.HasPrefix(s.Directive, directive) })
 	}
-	return first >= 0 && has("run") && !has("run, worker")
+	startsServer := slices.ContainsFunc(snippets, func(s docstest.Snippet) bool { return strings.TrimSpace(s.Text) == "statuswire serve" })
+	return first >= 0 && has("run") && !has("run, worker") && !startsServer
 }
 
 // mergedPages maps pages of 0.6 to those that have their programs since 0.7.

@@ -68,7 +68,7 @@ func TestReleasedTypeScriptProgramsStillRun(t *testing.T) {
 func runBackEnd(t *testing.T, server string, command ...string) {
 	n := newNode(t).start(t, server)
 	n.cli(t, "conversation", "create", "c1", "--owner", "alice")
-	variables := []string{"STATUSWIRE_URL=http://" + n.httpAddr, "STATUSWIRE_TOKEN=" + n.backEndKey(t), "USER_TOKEN=" + n.token(t, "alice")}
+	variables := []string{"STATUSWIRE_URL=http://" + n.httpAddr, "STATUSWIRE_TOKEN=" + n.backEndKey(t), "USER_TOKEN=" + n.token(t, "alice"), "STATUSWIRE_BIN=" + server}
 	out, err := output(".", "env", append(variables, command...)...)
 	testkit.Must(t, err)
 	if strings.TrimSpace(out) != "ok" {

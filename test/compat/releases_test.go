@@ -25,6 +25,7 @@ var releases = []*release{
 	{Name: "5a9b1c9", Commit: "5a9b1c901d461ae8acc0e51312677d6a41e996e9", Format: 2},  // 0.5
 	{Name: "118e086e", Commit: "118e086e50d5145e580ab202dd55c5355738f8ee", Format: 2}, // 0.6
 	{Name: "0bd1ad42", Commit: "0bd1ad42fe452a8c7f9661f09c9b5b627c917e89", Format: 2}, // 0.7
+	{Name: "01cf7da5", Commit: "01cf7da5d8d8ed70e7bc8af2fe6e2f0ed3cb5f4d", Format: 2}, // 0.8
 }
 
 // release is a released commit.

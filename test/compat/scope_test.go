@@ -13,7 +13,7 @@ var allPrograms = flag.Bool("all-programs", false, "also run the programs and te
 // leftToTestRelease names the releases whose slower programs CI does not run, so that it stays within an
 // hour: those of their manuals, examples, npm clients and test suites. CI checks the data and the APIs
 // of every release.
-var leftToTestRelease = []string{"3b1b47a", "db59649", "59c6670", "5a9b1c9"}
+var leftToTestRelease = []string{"3b1b47a", "db59649", "59c6670", "5a9b1c9", "118e086e"}
 
 // releasesInScope is releasesSince without leftToTestRelease, unless -all-programs is set.
 func releasesInScope(first string) []*release {

@@ -39,16 +39,17 @@ var (
 		{"exec", expand("test/e2e/shell_%s_linux_test.go", "ask cancel exec output publish queue secrets")},
 		{"npm", slices.Concat(expand("client/test/%s.test.ts", "ai publisher worker"), expand("test/node/client/%s.mjs", "attempts backend jobs late"))},
 		{"python", expand("python/tests/test_%s.py", "async best_effort logs outcome process queue run testing")},
-		{"go-jobs", expand("broadcaster/%s_test.go", "forms_job handlers jetstream job_outcomes")},
+		{"go-jobs", expand("broadcaster/%s_test.go", "forms_job handlers jetstream jetstream_undelivered job_outcomes")},
 		{"npm-jobs", expand("test/node/client/%s.mjs", "job-call job-outcomes job-results")},
-		{"python-jobs", expand("python/tests/test_%s.py", "job job_outcomes job_results")},
+		{"python-jobs", expand("python/tests/test_%s.py", "job job_deploy job_outcomes job_results job_stream")},
 		{"links", expand("test/e2e/%s_test.go", "share share_ends share_secrets")},
-		{"external-nats", expand("test/e2e/external_%s_test.go", "nats nats_neighbours stream")},
+		{"external-nats", expand("test/e2e/external_%s_test.go", "nats nats_neighbours stream stream_faults")},
+		{"token-access", expand("test/e2e/%s_test.go", "claim claim_isolation")},
 	}
 	// backEndSuites would double the time of workerSuites, so only `make test-release` runs them.
 	backEndSuites = []suite{
 		{"go", []string{"app/runs_jobs_test.go", "test/e2e/shell_server_linux_test.go"}},
-		{"npm", expand("test/node/client/%s.mjs", "batch released runs")},
+		{"npm", expand("test/node/client/%s.mjs", "batch real-server released runs")},
 		{"npm-chats", expand("test/node/client/%s.mjs", "ag-ui ai before-turns chat-guards controllers saving turns")},
 		{"python", expand("python/tests/test_%s.py", "chat client pace")},
 	}
@@ -143,10 +144,13 @@ func (s suite) changedIn(t *testing.T, r *release) (files []string) {
 // goPreamble matches the build tags and the package clause, which change when a test moves.
 var goPreamble = regexp.MustCompile(`\A(//.*\n|\n)*package \w+\n`)
 
-// jobOutcomeTests matches the test files that take their cases from jobOutcomes.
-var jobOutcomeTests = regexp.MustCompile(`job[_-]outcomes`)
+const modelStreams = "test/queue/model-streams.json"
 
-const jobOutcomes = "internal/testutil/runstest/job_outcomes.json"
+// caseTables maps each table of cases to the test files that read it.
+var caseTables = map[string]*regexp.Regexp{
+	"internal/testutil/runstest/job_outcomes.json": regexp.MustCompile(`job[_-]outcomes`),
+	modelStreams: regexp.MustCompile(`job_stream`),
+}
 
 // testCode returns what a test file of a source tree checks, or "" if the tree lacks the file.
 func testCode(t *testing.T, source, file string) string {
@@ -157,8 +161,10 @@ func testCode(t *testing.T, source, file string) string {
 	}
 	testkit.Must(t, err)
 	code := goPreamble.ReplaceAllString(string(text), "")
-	if jobOutcomeTests.MatchString(file) {
-		code += readFile(t, source, jobOutcomes)
+	for table, readers := range caseTables {
+		if readers.MatchString(file) {
+			code += readFile(t, source, table)
+		}
 	}
 	return code
 }
@@ -179,6 +185,11 @@ func (r *release) stage(t *testing.T) string {
 		testkit.Must(t, os.CopyFS(filepath.Join(root, dir), os.DirFS(filepath.Join(r.Source(t), dir))))
 	}
 	writeFile(t, filepath.Join(root, "python", "pyproject.toml"), r.file(t, "python/pyproject.toml"))
+	if r.atLeast("01cf7da5") {
+		for _, file := range []string{modelStreams, "client/README.md"} {
+			writeFile(t, filepath.Join(root, file), r.file(t, file))
+		}
+	}
 	for link, target := range map[string]string{
 		"client/package.json":    "client/package.json",
 		"client/dist":            "client/dist",

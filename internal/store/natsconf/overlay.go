@@ -29,6 +29,8 @@ var (
 	released118E086E []byte
 	//go:embed released/0bd1ad42.conf
 	released0BD1AD42 []byte
+	//go:embed released/01cf7da5.conf
+	released01CF7DA5 []byte
 )
 
 // original is a file that an operator may have copied.
@@ -45,6 +47,7 @@ var builtIn = parseOnce(statuswire.DefaultNATSConfig())
 // built-in one causes no warning.
 var originals = []original{
 	{tree: builtIn},
+	{release: "0.8", tree: parseOnce(released01CF7DA5)},
 	{release: "0.7", tree: parseOnce(released0BD1AD42)},
 	{release: "0.6", tree: parseOnce(released118E086E)},
 	{release: "0.5", tree: parseOnce(released5A9B1C9)},

@@ -60,3 +60,23 @@
   tests:
     - test: 118e086e test/node/client/job-call.mjs the job call > a result that cannot be stored is omitted, and a skipped step says so
       with: Missing expected rejection
+
+- reason: >
+    After a deploy has added a field without a default, or has made a model a dataclass, a skipped
+    step returns an object, as in 0.7. Release 0.8 returned a dictionary, which broke the waiting job.
+  tests:
+    - test: '01cf7da5 python/tests/test_job_deploy.py test_a_class_that_no_longer_fits_gives_the_json_or_what_decode_makes_of_it[@dataclass\nclass Quote:]'
+      with: "== [{'total': 1}]"
+    - test: '01cf7da5 python/tests/test_job_deploy.py test_a_class_that_no_longer_fits_gives_the_json_or_what_decode_makes_of_it[class Quote(BaseModel):]'
+      with: Quote has a new field 'currency'
+    - test: '01cf7da5 python/tests/test_job_deploy.py test_another_kind_of_class_does_not_get_defaults_for_stored_values[class Quote(BaseModel):-@dataclass\nclass Quote:]'
+      with: Quote(total=1)
+
+- reason: >
+    `require_end` warns that it cannot check a stream of strings, and still completes the job.
+    Release 0.8 checked nothing in silence.
+  tests:
+    - test: 01cf7da5 python/tests/test_job_stream.py test_strings_and_own_items_need_no_ending[sync]
+      with: require_end cannot check this stream
+    - test: 01cf7da5 python/tests/test_job_stream.py test_strings_and_own_items_need_no_ending[async]
+      with: require_end cannot check this stream

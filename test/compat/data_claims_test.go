@@ -1,0 +1,36 @@
+//go:build compat
+
+package compat
+
+import (
+	"strings"
+	"testing"
+)
+
+// With directory { kind: token }, statuses belong to conversations that have no record.
+func TestReleasedDataOpensWithAccessInToken(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "01cf7da5", func(t *testing.T, r *release) {
+		settings := tempFile(t, "statuswire.conf", freeListeners(r.Binary(t))+"directory { kind: token }\n")
+		n := newNode(t).start(t, r.Binary(t), "--config", settings)
+		token := n.cli(t, "token", "--user", "alice", "--conversation", "alice-*", "--conversation", "reused")
+		service := n.connect(t, "service")
+		publishText(t, service, "status.alice-1.engine", "for alice")
+		publishText(t, service, "status.bob-1.engine", "for bob")
+		publishText(t, service, "status.reused.engine", "deleted")
+		n.cli(t, "conversation", "delete", "reused")
+		publishText(t, service, "status.reused.engine", "after the deletion")
+		n.stop(t)
+
+		for _, bin := range []string{currentBinary(t), r.Binary(t)} {
+			n.start(t, bin, "--config", settings).awaitStored(t, "for alice", "for bob", "after the deletion")
+			for conversation, want := range map[string]string{"alice-1": "for alice", "reused": "after the deletion"} {
+				if history := n.call(t, 200, token, "GET /v1/conversations/"+conversation+"/history", ""); !strings.Contains(history, want) {
+					t.Errorf("%s: the history of %s lacks %q: %s", bin, conversation, want, history)
+				}
+			}
+			n.call(t, 404, token, "GET /v1/conversations/bob-1/history", "")
+			n.stop(t)
+		}
+	})
+}
