@@ -51,6 +51,15 @@ test-race: gcc libc6-dev postgresql ## run all unit tests with the race detector
 	$(UNIT_TEST) $(RACE) -tags integration,bulk,bench ./...
 	$(UNIT_TEST) $(RACE) -tags e2e -run '^FuzzLifecycle' ./test/e2e
 
+# pgx no longer tests this version. It is installed outside the clone, which the server's user may be unable to read.
+.PHONY: test-postgres-14
+test-postgres-14: e2e-deps ## test the PostgreSQL directory with version 14, the oldest supported
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && chmod 755 "$$dir" && \
+		$(call conda-install,"$$dir/postgres",postgresql=14) && \
+		export STATUSWIRE_POSTGRES_BIN="$$dir/postgres/bin" && \
+		$(UNIT_TEST) -tags integration ./internal/auth/directory/postgres && \
+		$(E2E_TEST) -tags e2e -run 'Postgres|EquivalentIDForms' -skip '^TestStress' ./test/e2e
+
 .PHONY: test-bench
 test-bench: postgresql ## test the benchmark programs
 	$(GO_TEST) -tags bench $(call packages-with,bench)
@@ -108,7 +117,7 @@ test-compat: compat-deps ## test against each release: data, configuration, libr
 	$(COMPAT_TEST) -timeout 35m -tags compat
 
 .PHONY: test-compat-all
-test-compat-all: compat-deps $(STAMP)/test-peers ## repeat test-compat with the programs of 0.2 to 0.5, and with the releases' chat tests
+test-compat-all: compat-deps $(STAMP)/test-peers ## repeat test-compat with the programs of 0.2 to 0.6, and with the releases' chat tests
 	$(COMPAT_TEST) -timeout 60m -tags compat,release -all-programs
 
 # The other stages use Chromium's headless shell without animations, which takes less CPU time.

@@ -1,5 +1,5 @@
 // Package pgtest starts the locally installed PostgreSQL for a test, on a free loopback port
-// and with a temporary data directory.
+// and with a temporary data directory. STATUSWIRE_POSTGRES_BIN names the directory of another version's programs.
 package pgtest
 
 import (
@@ -66,6 +66,9 @@ func Start(tb testing.TB) *Server {
 
 func binDir(tb testing.TB) string {
 	tb.Helper()
+	if dir := os.Getenv("STATUSWIRE_POSTGRES_BIN"); dir != "" {
+		return dir
+	}
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // Debian's location
 	if err != nil || len(found) == 0 {
 		path, err := exec.LookPath("initdb")
@@ -144,6 +147,22 @@ func (s *Server) Down() {
 	_ = s.cmd.Process.Signal(os.Interrupt) // a fast shutdown
 	_ = s.cmd.Wait()
 	s.cmd = nil
+}
+
+// UseTLS restarts the server with a certificate and its key, both in PEM.
+func (s *Server) UseTLS(cert, key []byte) {
+	s.tb.Helper()
+	for name, text := range map[string][]byte{"server.crt": cert, "server.key": key} { // PostgreSQL's default names
+		path := filepath.Join(s.data, name)
+		testkit.Must(s.tb, os.WriteFile(path, text, 0o600))
+		if s.user != nil {
+			uid, gid := ids(s.tb, s.user)
+			testkit.Must(s.tb, os.Chown(path, uid, gid))
+		}
+	}
+	s.exec(s.tb, "postgres", "alter system set ssl = on")
+	s.Down()
+	s.Up()
 }
 
 func (s *Server) dial(database string) (*pgx.Conn, error) {

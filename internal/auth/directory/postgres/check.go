@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -38,11 +39,15 @@ func (s *Source) Check(ctx context.Context) error {
 // errRejected is wrapped when the database is up and rejects the connection as configured.
 var errRejected = errors.New("the database rejects the connection")
 
+const hostNameHint = "use a host name that the certificate has, or set sslmode=verify-ca and sslrootcert=FILE with your database's private CA"
+
 // connectionError distinguishes a wrong URL, which retrying cannot fix, from a database that is
 // down.
 func connectionError(err error) error {
 	var e *pgconn.PgError
 	switch {
+	case errors.As(err, new(x509.HostnameError)):
+		return fmt.Errorf("%w: %w: %s", directory.ErrUnavailable, err, hostNameHint)
 	case !errors.As(err, &e):
 	case e.Code == "42704" || e.Code == "22023" || strings.Contains(e.Message, "unsupported startup parameter"):
 		return fmt.Errorf("%w: %s: remove or correct that parameter of the URL", errRejected, e.Message)
