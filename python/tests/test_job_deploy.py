@@ -70,19 +70,52 @@ def test_a_removed_field_is_left_out(deploy, stored, caplog, head):
     assert (quote, quote.note, caplog.text) == (new(total=1), "b", "")
 
 
+@pytest.mark.parametrize("head", HEADS)
+def test_a_new_field_without_a_default_leaves_the_stored_fields_readable(deploy, stored, head):
+    old = deploy(head, "total: typing.Any")
+    skip = stored([old(total=old(total=1)), old(total=2)])
+    new = deploy(head, "currency: str", "total: typing.Any", "def doubled(self): return 2 * self.total")
+    first, second = skip()
+    assert (isinstance(first.total, new), first.total.total, second.doubled()) == (True, 1, 4)
+    assert not hasattr(second, "currency")
+
+
+@pytest.mark.parametrize("head", HEADS)
+def test_a_new_field_without_a_default_is_reported_once_and_decode_can_set_it(deploy, stored, caplog, head):
+    skip = stored([deploy(head, "total: int")(total=1)] * 2)
+    new = deploy(head, "total: int", "currency: str", "note: str = 'new'")
+    assert [quote.note for quote in skip()] == ["new", "new"]
+    (warning,) = caplog.messages
+    assert "'j.Price' is older than its class: Quote has a new field 'currency'" in warning
+    assert skip(decode=lambda quotes: new(total=len(quotes), currency="EUR")) == new(total=2, currency="EUR")
+
+
 @pytest.mark.parametrize("head", [DATACLASS, MODEL])
-def test_a_class_that_no_longer_fits_gives_the_json_or_what_decode_makes_of_it(deploy, stored, caplog, head):
-    skip = stored([deploy(head, "total: int")(total=1)])
-    new = deploy(head, "total: int", "currency: str")
-    assert skip() == [{"total": 1}]
-    assert "'j.Price' returns its result as JSON: Quote has a new field 'currency'" in caplog.text
-    assert skip(decode=lambda quotes: new(currency="EUR", **quotes[0])) == new(total=1, currency="EUR")
+def test_a_result_with_an_unset_field_can_be_stored_again(sw, c, deploy, stored, head):
+    skip = stored(deploy(head, "total: int")(total=1))
+    deploy(head, "total: int", "currency: str")
+    quote = skip()
+    sw.job(c, "next", lambda job: quote)
+    assert (sw.get_run(c, "next").result, sw.job(c, "next", pytest.fail).total) == ({"total": 1}, 1)
 
 
-@pytest.mark.parametrize("before, after", [(DATACLASS, MODEL), (MODEL, DATACLASS)])
-def test_another_kind_of_class_does_not_get_defaults_for_stored_values(deploy, stored, caplog, before, after):
-    skip = stored(deploy(before, "total: int = 0")(total=1))
-    deploy(after, "total: int = 0")
+@pytest.mark.parametrize("head, declare", [(DATACLASS, "field"), (MODEL, "Field")])
+def test_a_default_that_raises_leaves_its_field_unset(deploy, stored, head, declare):
+    skip = stored(deploy(head, "total: int")(total=1))
+    deploy(head, "total: int", f"user: str = {declare}(default_factory=lambda: 1 / 0)")
+    quote = skip()
+    assert (quote.total, hasattr(quote, "user")) == (1, False)
+
+
+def test_a_model_that_has_become_a_dataclass_keeps_its_values(deploy, stored):
+    skip = stored(deploy(MODEL, "total: int = 0")(total=1))
+    new = deploy(DATACLASS, "total: int = 0")
+    assert skip() == new(total=1)
+
+
+def test_a_dataclass_that_has_become_a_model_gives_the_json_and_no_defaults(deploy, stored, caplog):
+    skip = stored(deploy(DATACLASS, "total: int = 0")(total=1))
+    deploy(MODEL, "total: int = 0")
     assert (skip(), "as JSON" in caplog.text) == ({"total": 1}, True)
 
 

@@ -77,10 +77,16 @@ def _convert(value: Any) -> Any:
         if is_model(value):
             return dump_model(value)
         if dataclasses.is_dataclass(value):
-            return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+            return set_fields_of(value)
         if hasattr(value, "tolist"):  # NumPy's arrays and numbers
             return value.tolist()
     raise BadRequestError(f"a value of type {type(value).__name__} has no JSON form: convert it", code="not_json")
+
+
+def set_fields_of(value: Any) -> Object:
+    """Returns the fields of a dataclass. One that was restored after a deploy may lack some."""
+    names = (field.name for field in dataclasses.fields(value))
+    return {name: getattr(value, name) for name in names if hasattr(value, name)}
 
 
 def is_model(value: Any) -> bool:

@@ -1,29 +1,45 @@
 """Fills an application's class with stored fields. A deploy may have changed the class since they were stored.
 
-A new field gets its default, and a field that the class has lost is left out. Each function raises if the class no
-longer fits. Neither `__init__` nor a validator runs again, or it could change the value.
+A new field gets its default, or else stays unset. A field that the class has lost is left out. Each function adds
+what the developer must know to `problems`. Neither `__init__` nor a validator runs again, or it could change the value.
 """
 
 import copy
 import dataclasses
+from collections import namedtuple
 from collections.abc import Collection, Mapping
 from functools import cached_property
 from typing import Any
 
-from .._errors import log
-
 _NO_DEFAULT: Any = dataclasses.MISSING
 
 
-def named_tuple_of(kind: Any, stored: Mapping[str, Any]) -> object:
+def named_tuple_of(kind: Any, state: Mapping[str, Any], problems: set[str]) -> object:
     fields = {name: dataclasses.field(default=kind._field_defaults.get(name, _NO_DEFAULT)) for name in kind._fields}
-    return kind._make(_filled(kind, fields, stored).values())
+    values = _filled(kind, fields, _attributes_in(state), problems)
+    if len(values) < len(fields):
+        kind = _shortened(kind, values)
+    return kind._make(values.values())
 
 
-def dataclass_of(kind: Any, stored: Mapping[str, Any]) -> object:
+def _shortened(kind: Any, names: Collection[str]) -> type:
+    """A tuple cannot leave a field unset, so this subclass has only the named ones."""
+    layout = namedtuple(kind.__name__, names, rename=True)  # type: ignore[misc]
+    unset = {name: property() for name in kind._fields if name not in names}
+    return type(kind.__name__, (layout, kind), {"__slots__": (), **unset})
+
+
+def _attributes_in(state: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The class may have been a Pydantic model when it was stored."""
+    attributes: Mapping[str, Any] = state.get("__dict__", state)
+    return attributes
+
+
+def dataclass_of(kind: Any, state: Mapping[str, Any], problems: set[str]) -> object:
+    stored = _attributes_in(state)
     fields = {field.name: _declaration_of(kind, field) for field in dataclasses.fields(kind)}
     value: object = object.__new__(kind)
-    for name, attribute in _filled(kind, fields, stored).items():
+    for name, attribute in _filled(kind, fields, stored, problems).items():
         object.__setattr__(value, name, attribute)
     if hasattr(value, "__dict__"):
         # These may be lost fields, or attributes that `__post_init__` has set.
@@ -31,23 +47,23 @@ def dataclass_of(kind: Any, stored: Mapping[str, Any]) -> object:
     return value
 
 
-def model_of(kind: Any, state: Mapping[str, Any]) -> object:
+def model_of(kind: Any, state: Mapping[str, Any], problems: set[str]) -> object:
     model = object.__new__(kind)
     model.__setstate__(state)
     if "__dict__" not in state and not vars(model):
         raise TypeError(f"{kind.__qualname__} was not a Pydantic model when it was stored")
     if hasattr(kind, "model_fields"):
-        _fit_model(model)
+        _fit_model(model, problems)
     else:
-        _fit_model_of_pydantic_1(model)
+        _fit_model_of_pydantic_1(model, problems)
     return model
 
 
-def _fit_model(model: Any) -> None:
+def _fit_model(model: Any, problems: set[str]) -> None:
     kind = type(model)
     stored = (getattr(model, "__pydantic_extra__", None) or {}) | vars(model)
     cached = {name: stored.pop(name) for name in list(stored) if _is_cached_property(kind, name)}
-    values = _filled(kind, kind.model_fields, stored)
+    values = _filled(kind, kind.model_fields, stored, problems)
     extra = {name: value for name, value in stored.items() if name not in values}
     allows_extra = kind.model_config.get("extra") == "allow"
     known = stored if allows_extra else values
@@ -60,10 +76,10 @@ def _fit_model(model: Any) -> None:
         object.__setattr__(model, "__pydantic_private__", _private_defaults(kind, private, values) | private)
 
 
-def _fit_model_of_pydantic_1(model: Any) -> None:
+def _fit_model_of_pydantic_1(model: Any, problems: set[str]) -> None:
     kind = type(model)
     stored = vars(model)
-    values = _filled(kind, kind.__fields__, stored)
+    values = _filled(kind, kind.__fields__, stored, problems)
     if kind.__config__.extra == "allow":
         values |= stored
     object.__setattr__(model, "__dict__", values)
@@ -94,24 +110,19 @@ def _is_pydantics(value: object) -> bool:
     return type(value).__module__.partition(".")[0] in ("pydantic", "pydantic_core")
 
 
-def _filled(kind: type, fields: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns a value for each field: the stored one, or else its default."""
+def _filled(kind: type, fields: Mapping[str, Any], stored: Mapping[str, Any], problems: set[str]) -> dict[str, Any]:
+    """Returns the value of each field that has one: the stored one, or else its default."""
     values: dict[str, Any] = {}
     for name, field in fields.items():
-        values[name] = stored[name] if name in stored else _default_of(field, values)
-        if values[name] is _NO_DEFAULT:
-            raise TypeError(f"{kind.__qualname__} has a new field {name!r} without a default")
-    added = [name for name in fields if name not in stored]
+        value = stored[name] if name in stored else _default_of(field, values)
+        if value is _NO_DEFAULT:
+            problems.add(f"{kind.__qualname__} has a new field {name!r} without a default, which stays unset")
+        else:
+            values[name] = value
+    added = [name for name in values if name not in stored]
     lost = [name for name in stored if name not in fields and not name.startswith("_")]
-    if "__dict__" in stored:
-        raise TypeError(f"{kind.__qualname__} was a Pydantic model when it was stored")
     if added and lost:
-        log.warning(
-            "a stored %s gets defaults for %s, and its %s are not fields: after a rename, use the step's option decode",
-            kind.__qualname__,
-            added,
-            lost,
-        )
+        problems.add(f"{kind.__qualname__} gets defaults for {added}, and has no fields {lost}, as after a rename")
     return values
 
 
@@ -119,7 +130,11 @@ def _default_of(field: Any, earlier: Mapping[str, Any]) -> object:
     """Reads a field of a dataclass or of either version of Pydantic. `earlier` has the values of those before it."""
     factory = getattr(field, "default_factory", None)
     if factory is not None and factory is not _NO_DEFAULT:
-        return factory(dict(earlier)) if getattr(field, "default_factory_takes_validated_data", False) else factory()
+        takes_earlier = getattr(field, "default_factory_takes_validated_data", False)
+        try:
+            return factory(dict(earlier)) if takes_earlier else factory()
+        except Exception:  # it may need a field that is unset, or a web request
+            return _NO_DEFAULT
     default = getattr(field, "default", _NO_DEFAULT)
     if not _is_pydantics(field):
         return default

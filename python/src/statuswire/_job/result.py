@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from .._arguments import check_callback
@@ -14,6 +15,7 @@ _MAX_TYPED_BYTES = 4 * MAX_RESULT_BYTES
 _NOT_STORED = "the result of the run %r is not stored: %s. A step's options encode and decode can store a reference"
 _NOT_RESTORED = "a later attempt gets the result of the run %r as JSON: %s. A step's option decode can convert that"
 _RETURNED_AS_JSON = "the run %r returns its result as JSON: %s. A step's option decode can convert that"
+_CLASS_CHANGED = "the result of the run %r is older than its class: %s. A step's option decode can convert it"
 
 
 @dataclass(frozen=True)
@@ -45,7 +47,8 @@ class ResultCodec:
     def restore(self, result: object, typed: object) -> Any:
         """Returns the result of a completed run. Raises if a step's was not stored."""
         if not self.decode and "python" in fields_of(typed):
-            value, error = _tried(lambda: from_typed(fields_of(typed)["python"]))
+            warn = partial(log.warning, _CLASS_CHANGED, self.run)
+            value, error = _tried(lambda: from_typed(fields_of(typed)["python"], warn))
             if not error:
                 return value
             log.warning(_RETURNED_AS_JSON, self.run, error)

@@ -24,6 +24,7 @@ from typing import Any, NamedTuple
 from uuid import UUID
 from zoneinfo import ZoneInfo
 
+from .._json import set_fields_of
 from .classes import dataclass_of, model_of, named_tuple_of
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
@@ -92,24 +93,23 @@ _CODECS: dict[type, _Codec] = {
 _BY_NAME = {kind.__name__: codec for kind, codec in _CODECS.items()}
 
 
-def _codec_of_class(kind: Any) -> _Codec | None:
+def _codec_of_class(kind: Any, problems: set[str]) -> _Codec | None:
     """For an application's own class."""
     if not isinstance(kind, type):
         return None
     if issubclass(kind, Enum):
         return _Codec(lambda member: [member.value], kind)
     if issubclass(kind, tuple) and hasattr(kind, "_fields"):
-        return _Codec(lambda value: [value._asdict()], lambda fields: named_tuple_of(kind, fields))
+        return _Codec(lambda value: [value._asdict()], lambda fields: named_tuple_of(kind, fields, problems))
     if dataclasses.is_dataclass(kind):
-        return _Codec(lambda value: [_attributes_of(value)], lambda fields: dataclass_of(kind, fields))
+        return _Codec(lambda value: [_attributes_of(value)], lambda fields: dataclass_of(kind, fields, problems))
     if issubclass(kind, getattr(sys.modules.get("pydantic"), "BaseModel", ())):
-        return _Codec(lambda model: [model.__getstate__()], lambda state: model_of(kind, state))
+        return _Codec(lambda model: [model.__getstate__()], lambda state: model_of(kind, state, problems))
     return None
 
 
 def _attributes_of(value: Any) -> dict[str, Any]:
-    fields = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    return fields | getattr(value, "__dict__", {})
+    return set_fields_of(value) | getattr(value, "__dict__", {})
 
 
 def _loaded_class(name: str) -> object:
@@ -120,11 +120,11 @@ def _loaded_class(name: str) -> object:
     return found
 
 
-def _codec_named(name: str) -> _Codec:
+def _codec_named(name: str, problems: set[str]) -> _Codec:
     if name in _BY_NAME:
         return _BY_NAME[name]
     kind = _loaded_class(name)
-    codec = _codec_of_class(kind)
+    codec = _codec_of_class(kind, problems)
     if not codec:
         raise TypeError(
             f"the type {name} cannot be restored" + (", because it is not imported" if kind is None else "")
@@ -174,15 +174,25 @@ def to_typed(root: object, max_length: int) -> object:
         if _is_object(value):
             return {key: convert(item) for key, item in value.items()}
         name = _name_of(type(value))
-        return [name, *map(convert, _codec_named(name).contents_of(value))]
+        return [name, *map(convert, _codec_named(name, set()).contents_of(value))]
 
     return convert(root)
 
 
-def from_typed(typed: Any) -> Any:
-    if isinstance(typed, dict):
-        return {key: from_typed(item) for key, item in typed.items()}
-    if not isinstance(typed, list):
-        return typed
-    name, *contents = typed
-    return _codec_named(name).create(*map(from_typed, contents))
+def from_typed(root: object, warn: Callable[[str], object] | None = None) -> Any:
+    """Calls `warn` once for each change of a class that has left a field without its value."""
+    problems: set[str] = set()
+
+    def restore(typed: Any) -> Any:
+        if isinstance(typed, dict):
+            return {key: restore(item) for key, item in typed.items()}
+        if not isinstance(typed, list):
+            return typed
+        name, *contents = typed
+        return _codec_named(name, problems).create(*map(restore, contents))
+
+    value = restore(root)
+    if warn:
+        for problem in sorted(problems):
+            warn(problem)
+    return value
