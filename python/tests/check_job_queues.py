@@ -3,12 +3,14 @@
 import os
 import signal
 import sys
+import time
 from contextlib import ExitStack, suppress
 from unittest.mock import ANY
 
 import pytest
 import rq
 from celery import Celery, chord, group
+from kombu import Queue
 from redis import Redis
 from server import ROOT, Server, running, until
 
@@ -293,6 +295,63 @@ def test_a_waiting_task_respects_the_expiry_and_the_rate_limit(
 
     task.push_request(id="t", called_directly=False, args=[], kwargs={}, group="g", chord=task.s())
     assert (CeleryQueue(task).postpone_look(2).when, "result_expires" in caplog.text) == (seconds, warns)
+
+
+def test_the_successor_runs_once_if_the_answer_comes_after_the_visibility_timeout(tmp_path):
+    timeout = 12
+    with ExitStack() as stack:
+        site = Site(tmp_path, stack)
+        site.env["VISIBILITY_TIMEOUT"] = str(timeout)
+        stack.enter_context(site.worker())
+        broker = stack.enter_context(site.app.connection(transport_options={"visibility_timeout": timeout}))
+        successor = site.app.signature("plain", ["next"], immutable=True, ignore_result=True)
+        site.send("limited", "asks", "ask", chain=[successor])
+        site.after("asks")
+        answer_at = time.monotonic() + timeout + 1
+
+        def is_time_to_answer():
+            broker.default_channel.qos.restore_visible(interval=1)  # a worker does this only every 100 s
+            return time.monotonic() > answer_at
+
+        def is_drained():
+            with site.redis.pipeline() as counts:
+                return site.count("next.left") and not any(counts.llen("celery").hlen("unacked").execute())
+
+        until(is_time_to_answer)
+        site.sw.answer_run("c", "asks", question="q", value="yes", user="alice")
+        until(is_drained)
+        site.send("limited", "last")  # Redis does not count a copy, but it has its turn before this task
+        site.after("last")
+        until(is_drained)
+        assert (site.count("asks.succeeded"), site.count("next.left")) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    "broker, options, queue_arguments, look, postponed",
+    [
+        ("redis://", {}, None, 600, 1_000),
+        ("redis://", {"visibility_timeout": 120}, None, 40, 40),
+        ("sentinel://", {"visibility_timeout": 3}, None, 1, 1),
+        ("sqs://", {}, None, 600, 1_000),
+        ("sqs://", {"predefined_queues": {"celery": {}}}, None, 10, 10),
+        ("sqs://", {"predefined_queues": {"celery": {}}, "visibility_timeout": 1_200}, None, 400, 1_000),
+        ("azureservicebus://", {}, None, 20, 20),
+        ("azureservicebus://", {"peek_lock_seconds": 900}, None, 100, 100),
+        ("amqp://", {}, None, 600, 1_000),
+        ("amqp://", {}, {"x-consumer-timeout": 300_000}, 100, 100),
+    ],
+)
+def test_a_postponed_task_is_due_before_its_broker_delivers_a_copy(broker, options, queue_arguments, look, postponed):
+    app = Celery(set_as_current=False)
+    app.conf.update(broker_read_url=broker, broker_write_url="memory://", broker_transport_options=options)
+    app.conf.task_queues = [Queue("celery", queue_arguments=queue_arguments)]
+
+    @app.task(rate_limit="1/m", shared=False)
+    def task():
+        pass
+
+    task.push_request(id="t", called_directly=False, args=[], kwargs={})
+    assert (CeleryQueue(task).postpone_look(2).when, CeleryQueue(task).postpone(1_000).when) == (look, postponed)
 
 
 @pytest.mark.parametrize("shape", ["chain", "group", "link", "chord"])

@@ -1,5 +1,6 @@
 """The tasks of check_job_queues.py. Files in the working directory record and steer the work."""
 
+import os
 from pathlib import Path
 
 from celery import Celery
@@ -12,6 +13,8 @@ from statuswire.celery import CeleryQueue, end_dropped_runs
 
 app = Celery("queue_tasks")
 app.conf.update(task_acks_late=True, worker_cancel_long_running_tasks_on_connection_loss=False)
+if timeout := os.environ.get("VISIBILITY_TIMEOUT"):
+    app.conf.broker_transport_options = {"visibility_timeout": int(timeout)}
 sw = Client()
 
 
@@ -69,6 +72,7 @@ retried = {"autoretry_for": (Exception,), "dont_autoretry_for": (KeyError,)}
 for name, options in {
     "plain": {},
     "once": {"max_retries": 0},
+    "limited": {"rate_limit": "1/s"},
     "later": retried | {"retry_backoff": 600, "retry_jitter": False},
     "twice": retried | {"retry_kwargs": {"max_retries": 1, "countdown": 0}},
 }.items():

@@ -10,6 +10,7 @@ from celery.utils.time import rate  # type: ignore[import-untyped]
 from ._errors import BadRequestError, log
 from ._job.celery_chords import keep_chords, warn_of_expiry
 from ._job.celery_drops import cancel_successors, end_dropped_runs, successors_of
+from ._job.celery_visibility import visibility_timeout_of
 from ._job.queue import ChainingQueue, Retry
 
 __all__ = ["CeleryQueue", "end_dropped_runs"]
@@ -18,6 +19,7 @@ _POSTPONED_HEADER = "statuswire_postponed"  # its value is the count of retries,
 _CLOCK_SLACK_SECONDS = 0.5  # the pool starts its timer shortly before the task starts
 _TURNS_PER_LOOK = 30  # a waiting job takes one in so many of the deliveries that a rate limit allows
 _MAX_LIMITED_LOOK_SECONDS = 600
+_DELIVERIES_PER_TIMEOUT = 3  # a task that is due may still wait for a process, and for its turn under a rate limit
 
 
 def _record_start(task: Any, **_: object) -> None:
@@ -54,9 +56,15 @@ class CeleryQueue(ChainingQueue):
         return retry
 
     def postpone(self, seconds: float) -> BaseException | None:
-        """Sends the task again, with the same id, count of retries, chain and chord."""
+        """Sends the task again, with the same id, count of retries, chain and chord.
+
+        It comes sooner if the broker would deliver a copy meanwhile.
+        """
         if self._request.called_directly or self._request.is_eager:
             return None
+        timeout = visibility_timeout_of(self._task.app)
+        if seconds >= timeout:
+            seconds = timeout / _DELIVERIES_PER_TIMEOUT
         seconds = keep_chords(self._task.backend, self._request, seconds)
         signature = self._task.signature_from_request(self._request, countdown=seconds)
         signature.set(headers={**(signature.options.get("headers") or {}), _POSTPONED_HEADER: self._request.retries})
@@ -75,7 +83,7 @@ class CeleryQueue(ChainingQueue):
         warn_of_expiry(self._task.backend, self._request)
         if per_second := rate(self._task.rate_limit):
             seconds = max(seconds, min(_TURNS_PER_LOOK / per_second, _MAX_LIMITED_LOOK_SECONDS))
-        return self.postpone(seconds)
+        return self.postpone(min(seconds, visibility_timeout_of(self._task.app) / _DELIVERIES_PER_TIMEOUT))
 
     @property
     def was_postponed(self) -> bool:
