@@ -71,14 +71,10 @@ func (call jobCall) deliver(ctx context.Context, work Work) error {
 
 // delayAfter returns how long to wait for another worker that has the run, and otherwise 0.
 func delayAfter(dismissal error) time.Duration {
-	refusal, isRefusal := errors.AsType[*status.Error](dismissal)
-	switch {
-	case !isRefusal:
-		return 0
-	case refusal.Is(status.ErrWrongAttempt):
+	if errors.Is(dismissal, status.ErrWrongAttempt) {
 		return replacedWait
 	}
-	return time.Duration(runop.HeldSeconds(refusal)) * time.Second
+	return apiclient.HeldFor(dismissal)
 }
 
 // attempt starts the run, calls the work unless the server says otherwise, and reports how it ended.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -49,15 +50,29 @@ func (e *Error) Withf(format string, args ...any) *Error {
 }
 
 // Response encodes e as the reply to a JetStream publish or request:
-// {"error":{"code":400,"err_code":20003,"description":"…"}}.
+// {"error":{"code":400,"err_code":20003,"description":"…"}}. If the storage for runs is full, the error
+// also has "run_storage_full":true.
 func (e *Error) Response() []byte {
+	if e == nil {
+		return []byte(`{"error":null}`)
+	}
+	type detailed struct {
+		*Error
+		RunStorageFull bool `json:"run_storage_full,omitempty"`
+	}
 	b, err := json.Marshal(struct {
-		Error *Error `json:"error"`
-	}{e})
-	if err != nil { // two numbers and a string always marshal
+		Error detailed `json:"error"`
+	}{detailed{e, e.isRunStorageFull()}})
+	if err != nil { // numbers and strings always marshal
 		panic("status: " + err.Error())
 	}
 	return b
+}
+
+// isRunStorageFull recognizes the server's own runop.StorageFullError. Error cannot get a field for
+// that, because it would break programs that write its literals.
+func (e *Error) isRunStorageFull() bool {
+	return e.Is(ErrUnavailable) && strings.HasPrefix(e.Description, "the storage for runs is full (runs.storage)")
 }
 
 // errCodeDuplicateInProcess is JetStream's error for a message id whose first publish is still

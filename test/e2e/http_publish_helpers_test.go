@@ -36,6 +36,7 @@ type publishReply struct {
 		Reason, Description string
 		Index, Line         *int
 		Stored              int
+		RunStorageFull      bool `json:"run_storage_full"`
 	}
 }
 

@@ -161,7 +161,11 @@ func TestOneConversationCannotFillRunStorage(t *testing.T) {
 	for large.post(t, delta).Code == 200 {
 		continue
 	}
-	large.wantPostCode(t, 503, delta)
+	for _, reply := range []publishReply{large.post(t, delta), large.post(t, "["+delta+"]"), large.post(t, delta+"\n", ndjsonType)} {
+		if reply.Code != 503 || reply.Error.Reason != "unavailable" || !reply.Error.RunStorageFull {
+			t.Errorf("got %+v, want 503 with run_storage_full", reply)
+		}
+	}
 	small.wantPostCode(t, 200, deltaOf("r", "x"))
 	small.wantRunText(t, "ended", "kept")
 	if t.Failed() {

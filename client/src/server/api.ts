@@ -10,6 +10,7 @@ import { runCodeOf } from "../runs/codes.ts";
 import { checkId, textOfId } from "../runs/ids.ts";
 import { fieldsOf, isConversationId, isObject, type Metadata, parseJson, type Priority } from "../status.ts";
 import { Batcher, type Result, type Results } from "./batch.ts";
+import { saysStorageIsFull, StorageFullError } from "./storage-full.ts";
 
 export interface PublisherOptions {
   /** The server's HTTP address, such as `https://status.example.com`. */
@@ -232,6 +233,7 @@ export class Api {
         )
       );
     }
+    if (error && saysStorageIsFull(reply, error)) return new StorageFullError(error.kind, error.message, error);
     if (error?.retryable === true) return error;
     return new UnavailableError("unavailable", error?.message ?? `${this.#url} replied with HTTP ${status}`, {
       errCode: error?.errCode,

@@ -119,12 +119,13 @@ func (h *HTTP) responseError(server Server, response *http.Response) error {
 	if err != nil {
 		return connectionError(server, err)
 	}
-	if refusal := status.ErrorOf(body); refusal != nil && refusal.ErrCode != 0 {
+	if refusal := errorIn(body); refusal != nil && refusal.ErrCode != 0 {
 		description := refusal.Description
 		if len(server.Token) >= minSecretBytes {
 			description = strings.ReplaceAll(description, server.Token, redact.Hidden)
 		}
-		failure.error = refusal.Withf("%s", termtext.Line(description))
+		refusal.Description = termtext.Line(description)
+		failure.error = refusal.asError()
 		failure.temporary = failure.temporary || refusal.Retryable()
 	} else if server.RetryProxyPages && h.reached.Load() && (code == http.StatusOK || code == http.StatusNotFound) {
 		failure.temporary = true

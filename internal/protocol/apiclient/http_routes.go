@@ -11,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -69,7 +68,7 @@ func (h *HTTP) PublishArray(ctx context.Context, c status.ConversationID, key st
 	return err
 }
 
-func (h *HTTP) store(ctx context.Context, c status.ConversationID, header http.Header, body []byte) (reply ingest.Reply, err error) {
+func (h *HTTP) store(ctx context.Context, c status.ConversationID, header http.Header, body []byte) (reply publishReply, err error) {
 	data, err := h.Call(ctx, http.MethodPost, c, "/statuses", header, body)
 	if err != nil {
 		return reply, err

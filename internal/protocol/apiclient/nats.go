@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natslink"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
@@ -64,8 +63,8 @@ func (n *NATS) Request(ctx context.Context, c status.ConversationID, r status.Ru
 		exchange = n.exchangeUntilReconnect
 	}
 	reply, err := exchange(ctx, &nats.Msg{Subject: subject, Data: body}, expectRun)
-	if refusal := status.ErrorOf(reply); refusal != nil {
-		return nil, refusal
+	if refusal := errorIn(reply); refusal != nil {
+		return nil, refusal.asError()
 	}
 	return reply, err
 }
@@ -179,7 +178,7 @@ func (n *NATS) statusMsg(s *Prepared, reply string) *nats.Msg {
 
 // parseAck parses JetStream's reply, or a rejection by the server, which has the same format.
 func (s *Prepared) parseAck(reply []byte) (Ack, error) {
-	var a ingest.Reply
+	var a publishReply
 	if err := json.Unmarshal(reply, &a); err != nil {
 		return Ack{}, fmt.Errorf("reply is not an acknowledgement: %w", err)
 	}

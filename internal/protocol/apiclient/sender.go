@@ -55,7 +55,7 @@ type sharedBatch struct {
 	body    []byte
 	count   int
 	done    chan struct{}
-	results []ingest.Reply // set before done is closed; nil after a failure
+	results []publishReply // set before done is closed; nil after a failure
 }
 
 // NewSender returns a Sender whose batches wait for their reply until the timeout.
@@ -133,7 +133,7 @@ func (s *Sender) send(b *sharedBatch) {
 	ctx, cancel := context.WithTimeout(context.Background(), s.timeout)
 	defer cancel()
 	data, err := s.transport.sendBatch(ctx, b.body)
-	reply := struct{ Results []ingest.Reply }{make([]ingest.Reply, 0, b.count)}
+	reply := struct{ Results []publishReply }{make([]publishReply, 0, b.count)}
 	switch {
 	case err == nil && json.Unmarshal(data, &reply) == nil && len(reply.Results) == b.count:
 		b.results = reply.Results

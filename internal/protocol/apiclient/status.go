@@ -8,7 +8,6 @@ import (
 
 	"github.com/nats-io/nuid"
 
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -71,10 +70,10 @@ func Prepare(c status.ConversationID, s Status) (*Prepared, error) {
 }
 
 // ackOf returns the outcome that a reply reports.
-func (s *Prepared) ackOf(r ingest.Reply) (Ack, error) {
+func (s *Prepared) ackOf(r publishReply) (Ack, error) {
 	switch {
 	case r.Error != nil:
-		return Ack{}, r.Error
+		return Ack{}, r.Error.asError()
 	case r.Unjoined():
 		return Ack{}, status.ErrRunNotFound
 	case r.Stream == "" && r.Sequence == 0:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -90,11 +91,12 @@ func (u *UpgradeError) Tagged() string {
 func JSON(e *status.Error, retryAfter int) []byte {
 	type detailed struct {
 		*status.Error
-		Reason     Code `json:"reason,omitempty"`
-		RetryAfter int  `json:"retry_after,omitempty"`
+		RunStorageFull bool `json:"run_storage_full,omitempty"`
+		Reason         Code `json:"reason,omitempty"`
+		RetryAfter     int  `json:"retry_after,omitempty"`
 	}
 	code := codeOfError(e)
-	b, err := json.Marshal(map[string]detailed{"error": {e, code, code.delay(retryAfter)}})
+	b, err := json.Marshal(map[string]detailed{"error": {e, runop.IsStorageFull(e), code, code.delay(retryAfter)}})
 	if err != nil { // numbers and strings always marshal
 		panic("refusal: " + err.Error())
 	}

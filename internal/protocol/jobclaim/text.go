@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/protocol/apiclient"
-	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -80,7 +79,7 @@ func (c *Claim) storeAlone(ctx context.Context, prepared *apiclient.Prepared, tr
 	return apiclient.Retry(ctx, c.deps.Client.Retries, func(ctx context.Context) (apiclient.Ack, error) {
 		ack, err := c.deps.Client.Transport.Publish(ctx, prepared)
 		tries.record(err)
-		if runop.IsStorageFull(err) && c.hasWaitedForStorage() {
+		if apiclient.IsStorageFull(err) && c.hasWaitedForStorage() {
 			return ack, ErrStorageFull
 		}
 		return ack, err
@@ -92,7 +91,7 @@ type tryHistory struct{ mayBeStored atomic.Bool }
 
 func (h *tryHistory) record(err error) {
 	refusal, isRefusal := errors.AsType[*status.Error](err)
-	isRejected := isRefusal && !refusal.Retryable() || runop.IsStorageFull(err)
+	isRejected := isRefusal && !refusal.Retryable() || apiclient.IsStorageFull(err)
 	if !isRejected {
 		h.mayBeStored.Store(true)
 	}

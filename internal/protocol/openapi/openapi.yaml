@@ -1456,6 +1456,7 @@ components:
         description: {type: string, description: For people. The wording may change.}
         reason: {type: string, description: Identifies the cause by name.}
         retry_after: {<<: *count, description: Seconds to wait before a retry.}
+        run_storage_full: {type: boolean, description: "With `unavailable`: the storage for runs is full, and the write was not applied."}
         index: {<<: *count, description: "Publishing an array: the invalid status, counted from 0."}
         line: {<<: *count, description: "Publishing NDJSON: the line that failed, counted from 1."}
         stored: {<<: *count, description: "Publishing: how many statuses were stored before the error."}

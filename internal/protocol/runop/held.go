@@ -9,7 +9,7 @@ import (
 )
 
 // A status.Error has no field for a delay, and a new one would break programs that write its
-// literals. Between nodes and in Go, the delay is therefore the end of the description.
+// literals. Inside the server, the delay is therefore the end of the description.
 const heldSuffix = ": try again in "
 
 // HeldError is the refusal of a job's start while another worker holds the run.

@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -76,6 +77,9 @@ func (p *publication) httpError(f *failure) *httpapi.Error {
 	}
 	if p.format != formatSingle {
 		fields += fmt.Sprintf(`,"stored":%d`, p.stored)
+	}
+	if runop.IsStorageFull(f.err) && !runop.IsStorageFull(e) { // the position has changed its description
+		fields += `,"run_storage_full":true`
 	}
 	return &httpapi.Error{Err: e, Fields: fields}
 }

@@ -248,9 +248,19 @@ describe("the job call", { concurrency: 3 }, () => {
     assert.deepEqual([state, parts.answer], ["completed", "[… text is missing here]\nkept"]);
   });
 
-  test("full storage does not keep a run open", MAY_HANG, async (t) => {
-    const { job, reaches } = await (await jobsOn(await Server.start(t, "runs { storage: 1MB, text: 1MB }")))(t, { retryMillis: 200 });
-    await job(({ part }) => part("answer").write("x".repeat(1_000_000)));
-    await reaches(is("completed"));
-  });
+  for (const [name, change] of Object.entries({
+    "full storage": (text) => text,
+    "full storage with another description": (text) => text.replaceAll("the storage for runs", "it"),
+    "an older server's full storage": (text) => text.replaceAll(',"run_storage_full":true', ""),
+  })) {
+    test(`${name} does not keep a run open`, MAY_HANG, async (t) => {
+      async function changed(url, init) {
+        const response = await fetch(url, init);
+        return new Response(change(await response.text()), response);
+      }
+      const { job, reaches } = await (await jobsOn(await Server.start(t, "runs { storage: 1MB, text: 1MB }")))(t, { retryMillis: 200, fetch: changed });
+      await job(({ part }) => part("answer").write("x".repeat(1_000_000)));
+      await reaches(is("completed"));
+    });
+  }
 });

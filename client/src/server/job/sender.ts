@@ -1,20 +1,14 @@
 // Stores a job's statuses without ever failing. Where the server rejects or has lost text, the part says so.
 
-import { RequestError, type StatuswireError } from "../../errors.ts";
+import { RequestError } from "../../errors.ts";
 import { randomId } from "../../id.ts";
-import { type Api, isTemporary, type OutgoingStatus, type Reply, type RunFields } from "../api.ts";
+import { type Api, type OutgoingStatus, type Reply, type RunFields } from "../api.ts";
+import { StorageFullError } from "../storage-full.ts";
 import type { Attempt } from "./attempt.ts";
 import { logPart } from "./log.ts";
 
 export const gapNotice = "[… text is missing here]\n";
 const cutNotice = "\n[… the text is cut here]\n";
-
-const unavailable = 20030;
-/** Full run storage shares its code with outages. The server keeps this text fixed, to tell them apart. */
-const storageFull = "the storage for runs is full (runs.storage)";
-
-const isStorageFull = (error: unknown): error is StatuswireError =>
-  isTemporary(error) && error.errCode === unavailable && error.message.includes(storageFull);
 
 type Outgoing = OutgoingStatus & RunFields;
 
@@ -105,7 +99,7 @@ export class Sender {
     try {
       return await api.store(this.#attempt.conversation, status, undefined, batchMillis);
     } catch (error) {
-      if (!isStorageFull(error)) throw error;
+      if (!(error instanceof StorageFullError)) throw error;
       this.#rejectedSince = since;
       throw Date.now() - since < this.#retryMillis ? error : new RequestError("refused", error.message);
     }
