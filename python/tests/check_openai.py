@@ -1,4 +1,4 @@
-"""job.stream with OpenAI's SDK on a mock model. Run by `make check-python`."""
+"""job.stream with OpenAI's SDK and LangChain on mock models. Run by `make check-python`."""
 
 import asyncio
 import json
@@ -6,6 +6,8 @@ from contextlib import nullcontext, suppress
 
 import openai
 import pytest
+from langchain_core.language_models import FakeListChatModel
+from langchain_core.messages import AIMessageChunk
 from proxy import Proxy
 from server import until
 from test_job_stream import events_of
@@ -88,3 +90,14 @@ def test_the_ending_decides_the_outcome(sw, c, gateway, caplog, call):
         caplog.clear()
         assert "before its ending" in streamed(model, True).error
         assert (streamed(model, False).state, "require_end" in caplog.text) == ("completed", True)
+
+
+def test_langchains_chunks_show_an_ending_or_else_require_end_warns(sw, c, caplog):
+    def streamed(id, items):
+        return sw.job(c, id, lambda job: job.stream(items, require_end=True))
+
+    chunk = AIMessageChunk("a", response_metadata={"finish_reason": "stop"})
+    forms = [chunk, (chunk, {"langgraph_node": "agent"}), {"event": "on_chat_model_stream", "data": {"chunk": chunk}}]
+    assert ([streamed(id, [item]) for id, item in enumerate(forms)], caplog.text) == (["a"] * 3, "")
+    assert streamed("unknown", FakeListChatModel(responses=["abcd"]).stream("Go")) == "abcd"
+    assert "cannot check" in caplog.text

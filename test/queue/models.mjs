@@ -7,6 +7,8 @@ import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import Anthropic from "@anthropic-ai/sdk";
+import { AIMessageChunk } from "@langchain/core/messages";
+import { FakeListChatModel } from "@langchain/core/utils/testing";
 import { isStepCount, streamText, tool } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import OpenAI from "openai";
@@ -145,7 +147,7 @@ for (const [name, sourceOf] of Object.entries(cutStreams)) {
 
 test("strings and an application's own items need no ending", MAY_HANG, async (t) => {
   const own = [{ type: "error", message: "a" }, { type: "finish", message: "b" }];
-  for (const [items, options] of [[["a", "b"], {}], [["a", "b"], { requireEnd: true }], [own, { text: ({ message }) => message }]]) {
+  for (const [items, options] of [[["a", "b"], {}], [own, { text: ({ message }) => message }]]) {
     const { state, result, warnings } = await streamed(t, () => items, options);
     assert.deepEqual([state, result, warnings], ["completed", "ab", ""]);
   }
@@ -174,4 +176,80 @@ test("ai: a step that a UI message stream resets is removed", MAY_HANG, async (t
   const chunks = [{ type: "start-step" }, delta("Do "), { type: "reset-step" }, delta("Do not."), { type: "finish-step" }, { type: "finish" }];
   const { parts, warnings } = await streamed(t, () => chunks, { requireEnd: true });
   assert.deepEqual([parts.answer, warnings], ["Do not.", ""]);
+});
+
+test("ai: an error or an abort in a stream that the application has wrapped fails the job", MAY_HANG, async (t) => {
+  const refusing = new MockLanguageModelV4({ doStream: () => Promise.reject(new Error("overloaded")) });
+  for (const sourceOf of [() => sdks.ai("fails"), () => streamText({ model: refusing, messages, onError() {} })]) {
+    assert.match((await streamed(t, () => sourceOf().fullStream)).error, /overloaded/);
+    assert.equal((await streamed(t, () => sourceOf().toUIMessageStream())).state, "failed");
+  }
+  const betweenSteps = [{ type: "start-step" }, { type: "finish-step" }, { type: "abort" }];
+  assert.match((await streamed(t, () => betweenSteps)).error, /aborted/);
+});
+
+test("langchain: its chunks show an ending, or else requireEnd warns", MAY_HANG, async (t) => {
+  const unknown = await streamed(t, () => new FakeListChatModel({ responses: ["abcd"] }).stream("Go"), { requireEnd: true });
+  assert.equal(unknown.result, "abcd");
+  assert.match(unknown.warnings, /cannot check/);
+  const chunk = new AIMessageChunk({ content: "a", response_metadata: { finish_reason: "stop" } });
+  for (const item of [chunk, [chunk, { langgraph_node: "agent" }], { event: "on_chat_model_stream", data: { chunk } }]) {
+    const { result, warnings } = await streamed(t, () => [item], { requireEnd: true });
+    assert.deepEqual([result, warnings], ["a", ""]);
+  }
+});
+
+const { formats, own } = JSON.parse(readFileSync(new URL("model-endings.json", import.meta.url)));
+
+const refuse = () => assert.fail("do not look");
+const revoked = Proxy.revocable({}, {});
+revoked.revoke();
+const touchy = new Proxy({}, { get: (_, name) => (name === "then" ? undefined : refuse()), has: refuse, ownKeys: refuse });
+const touchyItems = [touchy, { choices: revoked.proxy }, { choices: [touchy] }, { type: Symbol("error") }, Object.create(null)];
+for (const name of ["type", "error", "text", "delta", "response"]) {
+  touchyItems.push(Object.defineProperty({}, name, { get: refuse, enumerable: true }));
+}
+
+for (const [name, { start, token, end, good, early, refusal, mayLackEnding }] of Object.entries(formats)) {
+  /** Has the text aa. Without a reason, it is cut. */
+  const answer = (reason, between = []) => [...start, token, ...between, token, ...(reason ? JSON.parse(JSON.stringify(end).replaceAll("REASON", reason)) : [])];
+  const text = (item) => (item === token ? "a" : "");
+
+  test(`${name}: every reason but the good ones is a warning`, MAY_HANG, async (t) => {
+    for (const reason of [...good, ...early]) {
+      const { result, warnings } = await streamed(t, () => answer(reason), { requireEnd: true });
+      assert.equal(result, "aa");
+      assert.match(warnings, good.includes(reason) ? /^$/ : new RegExp(`early, with the reason ${reason}`));
+    }
+    if (refusal) assert.match((await streamed(t, () => answer(good[0], [refusal]))).warnings, /early, with the reason refusal/);
+  });
+
+  test(`${name}: requireEnd fails only if a whole answer has an ending`, MAY_HANG, async (t) => {
+    const { state, warnings } = await streamed(t, () => answer(), { requireEnd: true });
+    assert.deepEqual([state, /cannot check/.test(warnings)], mayLackEnding ? ["completed", true] : ["failed", false]);
+  });
+
+  if (good.length === 0) continue;
+
+  test(`${name}: an application's own item does not fail the job`, MAY_HANG, async (t) => {
+    for (const [index, item] of [...own, ...touchyItems].entries()) {
+      assert.equal((await streamed(t, () => [item, ...answer(good[0], [item]), item], { text })).result, "aa", `item ${index}`);
+    }
+  });
+
+  test(`${name}: an application's items neither end nor cut an answer`, MAY_HANG, async (t) => {
+    const whole = await streamed(t, () => [...own, ...answer(good[0], own), ...own], { text, requireEnd: true });
+    assert.equal(whole.result, "aa");
+    const cut = await streamed(t, () => [...answer(), ...own], { text, requireEnd: true });
+    assert.equal(cut.state, mayLackEnding ? "completed" : "failed");
+  });
+}
+
+test("requireEnd warns that it cannot check other items", MAY_HANG, async (t) => {
+  const events = [{ type: "start" }, { type: "error", error: "no such order" }, { type: "token" }, { type: "finish" }];
+  for (const items of [["a", "b"], own, events]) {
+    const { state, warnings } = await streamed(t, () => items, { text: () => "a", requireEnd: true });
+    assert.equal(state, "completed");
+    assert.match(warnings, /requireEnd cannot check/);
+  }
 });

@@ -18,8 +18,8 @@ export class ModelRetries {
   readonly #steps: Step[] = [];
 
   /** `written` is the length of the text that was written for the earlier items. */
-  note(item: unknown, written: number): void {
-    const { type, text } = fieldsOf(item);
+  note(part: unknown, written: number): void {
+    const { type, text } = fieldsOf(part);
     if (type === "start-step") this.#steps.push({ start: written, length: 0, blockEnds: new Map() });
     const step = this.#steps.at(-1);
     if (!step) return;

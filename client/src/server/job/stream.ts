@@ -6,7 +6,7 @@ import { unlessAborted } from "../../deferred.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Delivery } from "./delivery.ts";
 import { Ending } from "./ending.ts";
-import { readAiPart, streamError } from "./model-events.ts";
+import { streamError } from "./model-events.ts";
 import { ModelRetries } from "./model-retries.ts";
 import type { Job, StreamOptions, TextSource } from "./types.ts";
 
@@ -17,7 +17,7 @@ interface Summary {
   /** All pieces, without those of the tries that the SDK has repeated. */
   readonly text: string;
   readonly isCut: boolean;
-  readonly limit: string | undefined;
+  readonly ending: Ending;
 }
 
 export async function writeStream<T>(
@@ -39,10 +39,9 @@ export async function writeStream<T>(
         written += next.value;
         continue;
       }
-      const { text, isCut, limit } = next.value;
+      const { text, isCut } = next.value;
       if (isCut && options.requireEnd) throw streamError("stream_cut", cutMessage);
-      if (isCut) attempt.warn(`${cutMessage}, so the text may be cut: with requireEnd, that is an error`);
-      if (limit) attempt.warn(`the model has stopped its answer early, with the reason ${limit}`);
+      for (const warning of warningsOf(next.value, options.requireEnd)) attempt.warn(warning);
       if (text !== written) output.write(part, corrected((await getRun()).parts[part] ?? "", written, text), true);
       return text;
     }
@@ -50,6 +49,13 @@ export async function writeStream<T>(
     pieces.return(undefined as never).catch(() => {}); // not awaited, because a stream may ignore the signal
     delivery.checkFinished();
   }
+}
+
+function* warningsOf({ isCut, ending }: Summary, requireEnd: boolean | undefined): Generator<string> {
+  if (isCut) yield `${cutMessage}, so the text may be cut: with requireEnd, that is an error`;
+  if (requireEnd && ending.isUnknown) yield "requireEnd cannot check this stream, so the text may be cut";
+  if (ending.earlyReason) yield `the model has stopped its answer early, with the reason ${ending.earlyReason}`;
+  if (ending.hasIgnoredFailure) yield "an item looks like an error, but the model went on or had finished";
 }
 
 /** The part may also have text from before the stream, or from an earlier attempt. */
@@ -64,27 +70,28 @@ async function* piecesOf<T>(
   options: StreamOptions<T>,
 ): AsyncGenerator<string, Summary> {
   const source = await given;
-  const { fullStream, controller } = fieldsOf(source);
-  const ending = new Ending(fullStream ? readAiPart : undefined);
+  const { fullStream } = fieldsOf(source);
+  const ending = new Ending(Boolean(fullStream));
   const retries = new ModelRetries();
   const decoder = new TextDecoder();
   let written = "";
   for await (const item of (fullStream ?? source) as AsyncIterable<T>) {
-    const ownText = ending.read(item);
-    retries.note(item, written.length);
+    const { text: ownText, aiPart } = ending.read(item);
+    retries.note(aiPart, written.length);
     const piece = decoded(options.text ? options.text(item) : ownText, decoder);
     written += piece;
     yield piece;
   }
+  ending.close();
   const rest = decoder.decode();
   yield rest;
   const steps = fullStream && (await Promise.resolve(fieldsOf(source).steps).catch(() => {}));
   // Without an item, only the controller shows that the stream is OpenAI's or Anthropic's.
-  const isModels = controller instanceof AbortController || options.requireEnd === true;
+  const isModels = (): boolean => options.requireEnd === true || fieldsOf(source).controller instanceof AbortController;
   return {
     text: retries.withoutFailedTries(written + rest, steps),
-    isCut: ending.isMissing || (ending.isEmpty && isModels),
-    limit: ending.limit,
+    isCut: ending.isMissing || (ending.isEmpty && isModels()),
+    ending,
   };
 }
 

@@ -58,11 +58,12 @@ export type TextSource<T> =
 export interface StreamOptions<T> {
   /** Default `answer`. */
   readonly part?: string | number | undefined;
-  /** Returns an item's text. Strings, UTF-8 bytes and the streams of the OpenAI, Anthropic and AI SDKs need none. */
+  /** Returns an item's text. Strings, UTF-8 bytes and the streams of the common models' SDKs need none. */
   readonly text?: ((item: T) => string | null | undefined) | undefined;
   /**
    * Rejects if a model's stream closes before its ending, or if the stream has no item. By default, a missing ending
-   * is only a warning, because some hosts never send one. Strings and bytes have no ending to check.
+   * is only a warning, because some hosts never send one. It also only warns if a whole answer may have none,
+   * as with strings or LangChain's chunks.
    */
   readonly requireEnd?: boolean | undefined;
 }

@@ -40,10 +40,10 @@ class Job(BaseJob[None]):
         model's stream says that it failed.
 
         Args:
-            text: Returns an item's text. Strings and the streams of OpenAI's and Anthropic's SDKs need none.
+            text: Returns an item's text. Strings and the streams of the common models' SDKs need none.
             require_end: Raises StreamError if a model's stream closes before its ending, or if the stream has no
-                item. By default, a missing ending is only a warning, because some hosts never send one. Strings
-                have no ending to check.
+                item. By default, a missing ending is only a warning, because some hosts never send one. It also
+                only warns if a whole answer may have none, as with strings or LangChain's chunks.
         """
         reader = StreamReader(items, text, require_end)
         try:

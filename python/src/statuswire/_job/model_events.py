@@ -1,13 +1,24 @@
-"""What the items of a model's stream say: their text, and how the answer ends. It imports no SDK."""
+"""What an item of a model's stream can say: its text, and how the answer ends."""
 
-import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
+from enum import Enum
 from typing import Any, Literal, NamedTuple
 
 from .._errors import StreamError
 
+# The reasons of a whole answer, in lower case.
+ANTHROPIC_REASONS = ("end_turn", "stop_sequence", "tool_use")
+BEDROCK_REASONS = ANTHROPIC_REASONS
+RESPONSE_REASONS = ("completed",)
+GEMINI_REASONS = ("stop",)
+OLLAMA_REASONS = ("stop",)
+_COHERE_REASONS = ("complete", "tool_call")
+_COMPATIBLE_HOST_REASONS = ("eos", "eos_token", *ANTHROPIC_REASONS)
+CHAT_REASONS = ("stop", "tool_calls", "function_call", *_COMPATIBLE_HOST_REASONS)
+ANY_HOST_REASONS = (*CHAT_REASONS, *RESPONSE_REASONS, *_COHERE_REASONS)
+
 # Reasons with which a host gives up. OpenAI has none, but compatible hosts and Anthropic do.
-_FAILURE_REASONS = (
+FAILURE_REASONS = (
     "error",
     "abort",
     "cancelled",
@@ -17,90 +28,55 @@ _FAILURE_REASONS = (
     "server_timeout",
     "schema_enforcement_failed",
 )
-_ANTHROPIC_TYPE = re.compile("message_(start|delta|stop)|content_block_(start|delta|stop)")
+_MAX_REASON_LENGTH = 64
+
+AnswerState = Literal["begun", "open", "seen", "unsure", "ended"]
+"""`begun` is an answer's first item, `open` a later one, and `seen` one that may also follow the ending. `unsure` is
+text whose answer may be whole without an ending."""
 
 
 class ModelEvent(NamedTuple):
     text: object = None
-    state: Literal["begun", "open", "ended"] | None = None
-    """`begun` is an answer's first item, and `open` a later one."""
-    reason: object = None
-    """Why the model has ended its answer, in the host's words."""
+    state: AnswerState | None = None
+    early_reason: str | None = None
+    """Why the model has stopped, unless the reason is a good one."""
+    failure: StreamError | None = None
+    possible_failure: StreamError | None = None
+    """A failure in a form that an application's own item can have too."""
 
 
-Format = Callable[[object], ModelEvent]
-"""Raises if the item says that the stream has failed."""
+Format = Callable[[object, bool], ModelEvent | None]
+"""Returns None for an item of another format. The flag says that the items before it had this one."""
 
 
-def format_of(item: object) -> Format | None:
-    """Returns None unless the item is typical of one SDK. An application's own items may have a `type` too."""
-    kind = _field(item, "type")
-    if isinstance(_field(_chunk_of(item), "choices"), list | tuple) or getattr(item, "choices", ...) is None:
-        return _read_completion_chunk
-    if not isinstance(kind, str):
-        return None
-    if kind.startswith("response.") or (kind == "error" and _field(item, "sequence_number") is not None):
-        return _read_response_event
-    return _read_anthropic_event if _ANTHROPIC_TYPE.fullmatch(kind) else None
+def field(value: object, name: str, default: object = None) -> Any:
+    try:
+        return value.get(name, default) if isinstance(value, Mapping) else getattr(value, name, default)
+    except Exception:  # an application's class may raise any error for a field that it lacks
+        return default
 
 
-def _field(value: object, name: str) -> Any:
-    return value.get(name) if isinstance(value, Mapping) else getattr(value, name, None)
+def has(value: object, name: str) -> bool:
+    return field(value, name, ...) is not ...
 
 
-def _chunk_of(item: object) -> object:
-    """OpenAI's `chat.completions.stream` wraps each chunk, and repeats its content in other events."""
-    kind = _field(item, "type")
-    return _field(item, "chunk") if isinstance(kind, str) and kind == "chunk" else item
+def has_only(value: object, *names: str) -> bool:
+    return set(value if isinstance(value, Mapping) else vars(value)) <= set(names)
 
 
-def _failure(cause: object) -> StreamError:
-    detail = _field(cause, "message") or cause
-    return StreamError("the model's stream has failed" + (f": {detail}" if isinstance(detail, str) else ""))
+def string_of(value: object) -> str:
+    """Returns a plain string, which is empty for a value of any other type."""
+    value = value.value if isinstance(value, Enum) else value
+    return str.__str__(value) if isinstance(value, str) else ""
 
 
-def _ended(reason: object, text: object = None) -> ModelEvent:
-    if reason in _FAILURE_REASONS:
-        raise _failure(reason)
-    return ModelEvent(text, "ended", reason)
+def failure_of(cause: object) -> StreamError:
+    detail = string_of(field(cause, "message")) or string_of(cause)
+    return StreamError("the model's stream has failed" + (f": {detail}" if detail else ""))
 
 
-def _read_completion_chunk(item: object) -> ModelEvent:
-    chunk = _chunk_of(item)
-    choice = next((one for one in _field(chunk, "choices") or () if not _field(one, "index")), None)
-    error = _field(chunk, "error") or _field(choice, "error")
-    if error and (isinstance(error, str | Mapping) or isinstance(_field(error, "message"), str)):
-        raise _failure(error)
-    delta = _field(choice, "delta")
-    text = _field(choice, "text") if delta is None else _field(delta, "content")
-    if reason := _field(choice, "finish_reason"):
-        return _ended(reason, text)
-    return ModelEvent(text, "open" if text else None)  # chunks without text also follow the ending
-
-
-def _read_response_event(event: object) -> ModelEvent:
-    kind = _field(event, "type")
-    response = _field(event, "response")
-    status = _field(response, "status")
-    if kind == "error":
-        raise _failure(_field(event, "error") or event)
-    if kind == "response.failed" or status in _FAILURE_REASONS:
-        raise _failure(_field(response, "error") or status)
-    if kind == "response.output_text.delta":
-        return ModelEvent(_field(event, "delta"), "open")
-    if kind in ("response.completed", "response.incomplete"):
-        return _ended(_field(_field(response, "incomplete_details"), "reason"))
-    return ModelEvent(state="begun" if kind == "response.created" else None)
-
-
-def _read_anthropic_event(event: object) -> ModelEvent:
-    kind = _field(event, "type")
-    delta = _field(event, "delta")
-    reason = _field(delta, "stop_reason")
-    if kind == "error":
-        raise _failure(_field(event, "error"))
-    if kind == "content_block_delta":
-        return ModelEvent(_field(delta, "text"), "open")
-    if kind == "message_stop" or reason:
-        return _ended(reason)
-    return ModelEvent(state="begun" if kind == "message_start" else None)
+def ended(reason: object, good: Collection[str], text: object = None) -> ModelEvent:
+    name = string_of(reason)[:_MAX_REASON_LENGTH] or "unknown"
+    if name in FAILURE_REASONS:
+        return ModelEvent(failure=failure_of(name))
+    return ModelEvent(text, "ended", None if name.lower() in good else name)

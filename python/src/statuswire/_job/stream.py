@@ -1,23 +1,13 @@
 """Follows the items of one stream. Models' SDKs end a stream without an error when a gateway closes it."""
 
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Literal
 
 from .._errors import StreamError, log
 from .._json import is_text, text_of
-from .model_events import Format, format_of
+from .model_events import AnswerState, Format, ModelEvent
+from .model_formats import recognize
 
-# Reasons with which a model stops early by a rule. A retry would meet the same rule.
-_LIMIT_REASONS = (
-    "length",
-    "max_tokens",
-    "max_output_tokens",
-    "max_messages",
-    "model_context_window_exceeded",
-    "reasoning_deadline_exceeded",
-    "content_filter",
-    "refusal",
-)
 _CUT = "the model's stream was closed before its ending"
 
 
@@ -27,48 +17,83 @@ class StreamReader:
         self._require_end = require_end
         self._is_from_sdk = type(items).__module__.partition(".")[0] in ("openai", "anthropic")
         self._format: Format | None = None
-        self._limit: object = None
+        self._state: Literal["open", "unsure", "ended"] | None = None  # of the last answer so far
+        self._early_reason: str | None = None
+        self._possible_failure: StreamError | None = None  # it counts unless the model goes on
+        self._has_ignored_failure = False
+        self._has_model_items = False
         self._is_empty = True
-        self._is_open = False
-        self._has_ended = False
         self._was_cut = False
 
     def read(self, item: object) -> str:
-        """Returns the item's text. Raises if it reports a failure."""
+        """Returns the item's text. Raises if a model's item reports a failure."""
         self._is_empty = False
-        own_text = item if item is None or isinstance(item, str) else self._follow(item)
+        event = None if item is None or type(item) is str else self._follow(item)
         if self._text:
             return text_of(self._text(item))
-        if own_text is not None and not is_text(own_text):
-            kind = type(own_text).__name__
-            raise TypeError(f"the stream has a {kind}: pass `text`, a function that returns an item's text")
-        return text_of(own_text)
+        own_text = item if event is None else event.text
+        if own_text is None or _is_text(own_text):
+            return text_of(own_text)
+        if event is None and self._has_model_items:
+            return ""
+        kind = type(own_text).__name__
+        raise TypeError(f"the stream has a {kind}: pass `text`, a function that returns an item's text")
 
-    def _follow(self, item: object) -> object:
-        """Returns the text of a model's item, and any other item as it is."""
-        own_format = format_of(item)
-        self._format = own_format or self._format
-        if not self._format or (not own_format and is_text(item)):
-            return item
-        event = self._format(item)
-        self._was_cut |= event.state == "begun" and self._is_open
-        self._has_ended |= event.state == "ended"
+    def _follow(self, item: object) -> ModelEvent | None:
+        """Returns None for the application's own item."""
+        recognized = recognize(item, self._format)
+        if not recognized:
+            return None
+        format, event = recognized
+        self._has_model_items = True
+        if event.failure:
+            raise event.failure
+        if event.possible_failure and self._state == "ended":
+            self._has_ignored_failure = True
+        elif event.possible_failure:
+            self._possible_failure = event.possible_failure
         if event.state:
-            self._is_open = event.state != "ended"
-        if event.reason in _LIMIT_REASONS:
-            self._limit = event.reason
-        return event.text
+            self._advance(format, event.state)
+        self._early_reason = event.early_reason or self._early_reason
+        return event
+
+    def _advance(self, format: Format, state: AnswerState) -> None:
+        if state == "seen" and self._state:
+            return
+        if state == "begun":
+            self._raise_possible_failure()
+            self._was_cut |= self._state == "open"
+        self._has_ignored_failure |= self._possible_failure is not None
+        self._possible_failure = None
+        self._format = format
+        self._state = "open" if state == "begun" or state == "seen" else state
+
+    def _raise_possible_failure(self) -> None:
+        if self._possible_failure:
+            raise self._possible_failure
 
     def check_ending(self, run: str) -> None:
         """Call it after the last item."""
+        self._raise_possible_failure()
         if self._is_cut():
             if self._require_end:
                 raise StreamError(_CUT, code="stream_cut")
             log.warning("the text of the run %r may be cut: %s. With require_end, that is an error", run, _CUT)
-        if self._limit:
-            log.warning("the model has stopped its answer for the run %r early, with the reason %s", run, self._limit)
+        elif self._require_end and self._state != "ended":
+            log.warning("the text of the run %r may be cut: require_end cannot check this stream", run)
+        if reason := self._early_reason:
+            log.warning("the model has stopped its answer for the run %r early, with the reason %s", run, reason)
+        if self._has_ignored_failure:
+            log.warning("an item for the run %r looks like an error, but the model went on or had finished", run)
 
     def _is_cut(self) -> bool:
         if self._is_empty:
             return self._is_from_sdk or self._require_end
-        return self._format is not None and (self._was_cut or self._is_open or not self._has_ended)
+        return self._was_cut or self._state == "open"
+
+
+def _is_text(value: object) -> bool:
+    try:
+        return is_text(value)
+    except Exception:  # from the application's `__getattr__`
+        return False

@@ -1,0 +1,70 @@
+// Reads the parts of the AI SDK's `fullStream`, and the chunks of its UI message stream. Pure.
+
+import {
+  ended,
+  failureOf,
+  type Fields,
+  goodReasons,
+  hasOnly,
+  isFailureReason,
+  type ModelEvent,
+  streamError,
+} from "./model-events.ts";
+
+const contentType = /^(text|reasoning|tool|data|source|message)-|^(source|file|raw|reset-step)$/;
+
+/** For a stream that has only the SDK's parts. */
+export const readAiPart = (part: Fields): ModelEvent => ({
+  ...eventOf(part),
+  aiPart: { type: part.type, text: part.text },
+});
+
+/** For a stream that may also have the application's own items, whose types are often the same. */
+export function readPossibleAiPart(part: Fields, isExpected: boolean): ModelEvent | undefined {
+  const { type } = part;
+  if (type === "start") return hasOnly(part, "type", "messageId", "messageMetadata") ? { state: "hinted" } : undefined;
+  if (type === "start-step") return hasOnly(part, "type") || "warnings" in part ? readAiPart(part) : undefined;
+  if (!isExpected) return undefined;
+  if (type === "error" && "errorText" in part) return readAiPart(part);
+  if (type === "error" || type === "abort") {
+    const hasShape =
+      type === "error" ? "error" in part && hasOnly(part, "type", "error") : hasOnly(part, "type", "reason");
+    const { failure } = eventOf(part);
+    return hasShape && failure ? { possibleFailure: failure } : undefined;
+  }
+  if (type === "finish" || type === "finish-step") {
+    return "finishReason" in part || hasOnly(part, "type", "messageMetadata") ? readAiPart(part) : undefined;
+  }
+  return typeof type === "string" && contentType.test(type) ? readAiPart(part) : undefined;
+}
+
+function eventOf(part: Fields): ModelEvent {
+  switch (part.type) {
+    case "error":
+      return { failure: "error" in part ? { error: part.error } : failureOf(part.errorText) };
+    case "abort":
+      return { failure: { error: streamError("stream_failed", "the model's stream was aborted") } };
+    case "start-step":
+      return { state: "open" };
+    case "text-delta":
+      return { text: part.text ?? part.delta, state: "open" };
+    case "finish-step": {
+      const event = endingOf(part);
+      return event.state === "ended" ? { ...event, state: "paused" } : event;
+    }
+    case "finish":
+      return endingOf(part);
+    default:
+      return {};
+  }
+}
+
+/** The SDK finishes a step even if the host has sent no ending. Its reason for that differs between versions. */
+function endingOf({ finishReason, rawFinishReason }: Fields): ModelEvent {
+  if (isFailureReason(rawFinishReason)) return { failure: failureOf(rawFinishReason) };
+  const hasNoReason = finishReason === "other" && !rawFinishReason;
+  if (hasNoReason || finishReason === "interrupted" || finishReason === "unknown") return { state: "cut" };
+  const event = ended(finishReason ?? "stop", goodReasons.ai); // a UI message stream may leave it out
+  const hidesReason = finishReason === "other" || (finishReason === "stop" && rawFinishReason); // as with pause_turn
+  return hidesReason ? ended(rawFinishReason, goodReasons.anyHost) : event;
+}
