@@ -11,7 +11,7 @@ import (
 type CostsOptions struct {
 	Statuswire string        // path of the binary
 	Before     string        // path of an older binary to compare with
-	Rows       []string      // of those in DefaultCosts, "backlog" and "history"
+	Rows       []string      // of those in DefaultCosts, "backlog", "replicas" and "history"
 	Waiting    int           // runs that wait during a restart or a failover
 	Later      int           // statuses that their conversations get afterwards
 	Inbox      int           // conversations of one user, each with an ended run

@@ -29,7 +29,7 @@ var costRows = map[string]func(*costRow, context.Context) error{
 	"restart": (*costRow).restart, "failover": (*costRow).failover, "inbox": (*costRow).inbox,
 	"webhooks": (*costRow).webhooks, "batches": (*costRow).batches, "full": (*costRow).fullSubjects,
 	"timeouts": (*costRow).timeouts, "bulk": (*costRow).bulk, "queue-inbox": (*costRow).queueInbox, "idle-queues": (*costRow).idleQueues,
-	"backlog": (*costRow).backlog, "history": (*costRow).historyPages,
+	"backlog": (*costRow).backlog, "replicas": (*costRow).replicas, "history": (*costRow).historyPages,
 }
 
 // RunCosts measures work whose cost must not grow with history or with what other clients do.

@@ -16,10 +16,10 @@ func TestRunCostsMeasuresEveryRow(t *testing.T) {
 	}
 	t.Parallel()
 	report, err := bench.RunCosts(t.Context(), bench.CostsOptions{
-		Statuswire: build(t), Rows: append(bench.DefaultCosts().Rows, "backlog"), Waiting: 3, Later: 100, Inbox: 3, TextBytes: 1000, Hold: 100 * time.Millisecond,
+		Statuswire: build(t), Rows: append(bench.DefaultCosts().Rows, "backlog", "replicas"), Waiting: 3, Later: 100, Inbox: 3, TextBytes: 1000, Hold: 100 * time.Millisecond,
 		Hung: 2, Patience: time.Minute, Batches: 2, Log: t.Output(),
 	})
-	if err != nil || len(report.Costs) != 31 {
+	if err != nil || len(report.Costs) != 35 {
 		t.Fatalf("%+v, %v", report, err)
 	}
 	var text strings.Builder

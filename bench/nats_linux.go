@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -13,8 +14,9 @@ import (
 
 // serveNATS runs a plain nats-server with a WebSocket listener, without authentication, TLS or
 // compression. If storeDir is set, JetStream stores there and syncs as often as in Statuswire.
-func serveNATS(storeDir string, stdin io.Reader, stdout io.Writer) error {
-	srv, err := natsserver.NewServer(&natsserver.Options{
+// routes has the addresses of a cluster, beginning with this server's, or is empty.
+func serveNATS(storeDir string, routes []string, stdin io.Reader, stdout io.Writer) error {
+	opts := &natsserver.Options{
 		Host:         "127.0.0.1",
 		Port:         natsserver.RANDOM_PORT,
 		JetStream:    storeDir != "",
@@ -23,7 +25,17 @@ func serveNATS(storeDir string, stdin io.Reader, stdout io.Writer) error {
 		NoSigs:       true,
 		NoLog:        true,
 		Websocket:    natsserver.WebsocketOpts{Host: "127.0.0.1", Port: natsserver.RANDOM_PORT, NoTLS: true},
-	})
+	}
+	if len(routes) > 0 {
+		own, err := netip.ParseAddrPort(routes[0])
+		if err != nil {
+			return err
+		}
+		opts.ServerName = fmt.Sprint("bench", own.Port())
+		opts.Cluster = natsserver.ClusterOpts{Name: "bench", Host: own.Addr().String(), Port: int(own.Port())}
+		opts.Routes = natsserver.RoutesFromStr("nats://" + strings.Join(routes, ",nats://"))
+	}
+	srv, err := natsserver.NewServer(opts)
 	if err != nil {
 		return err
 	}

@@ -31,9 +31,9 @@ func Serve(args []string) error {
 		}
 		return serveBaseline(subjects, os.Stdin, os.Stdout)
 	case mode == RawNATS:
-		return serveNATS("", os.Stdin, os.Stdout)
-	case len(args) == 2 && args[0] == JetStream:
-		return serveNATS(args[1], os.Stdin, os.Stdout)
+		return serveNATS("", nil, os.Stdin, os.Stdout)
+	case len(args) >= 2 && args[0] == JetStream:
+		return serveNATS(args[1], args[2:], os.Stdin, os.Stdout)
 	case mode == socketsMode:
 		return serveSockets(os.Stdin, os.Stdout)
 	case mode == hostileMode:
