@@ -33,14 +33,19 @@ func theirUsers(permissions string) string {
 	return `authorization { users: [{ user: app, password: app }, { user: statuswire, password: statuswire, permissions: { ` + permissions + ` } }] }`
 }
 
+func newTheirStream(t *testing.T, name string, replicas int) *theirStream {
+	s := &theirStream{name: name, storeDir: t.TempDir()}
+	for replicas > 1 && len(s.routes) < replicas {
+		s.routes = append(s.routes, freeAddress(t))
+	}
+	return s
+}
+
 // startTheirStream starts a server for each replica. The default is -stream.replicas.
 func startTheirStream(t *testing.T, config jetstream.StreamConfig) *theirStream {
 	t.Helper()
 	config.Replicas = cmp.Or(config.Replicas, *streamReplicas)
-	s := &theirStream{name: config.Name, storeDir: t.TempDir()}
-	for config.Replicas > 1 && len(s.routes) < config.Replicas {
-		s.routes = append(s.routes, freeAddress(t))
-	}
+	s := newTheirStream(t, config.Name, config.Replicas)
 	for i := range config.Replicas {
 		s.servers = append(s.servers, startTheirServer(t, s.confOf(i, "", `publish: ">"`)))
 	}
@@ -75,11 +80,15 @@ func (s *theirStream) create(t *testing.T, config jetstream.StreamConfig) {
 
 func (s *theirStream) confOf(server int, limits, permissions string) string {
 	conf := fmt.Sprintf("jetstream { store_dir: \"%s/%d\", limits { %s } }\n%s\n", s.storeDir, server, limits, theirUsers(permissions))
+	return conf + s.clusterConfOf(server)
+}
+
+func (s *theirStream) clusterConfOf(server int) string {
 	if len(s.routes) == 0 {
-		return conf
+		return ""
 	}
 	// Clients must not learn a way around a test's proxy.
-	return conf + fmt.Sprintf("server_name: theirs%d\ncluster { name: theirs, no_advertise: true, listen: %q, routes: [\"nats://%s\"] }",
+	return fmt.Sprintf("server_name: theirs%d\ncluster { name: theirs, no_advertise: true, listen: %q, routes: [\"nats://%s\"] }",
 		server, s.routes[server], strings.Join(s.routes, `", "nats://`))
 }
 

@@ -32,15 +32,19 @@ type hubAndLeaf struct {
 	ours      *clusterNode
 }
 
-func startHubAndLeaf(t *testing.T) *hubAndLeaf {
+func startHubAndLeaf(t *testing.T, replicas int) *hubAndLeaf {
 	t.Helper()
-	leafAddress := freeAddress(t)
-	hub := startTheirServer(t, fmt.Sprintf("server_name: hub\njetstream { store_dir: %q, domain: hub }\nleafnodes { listen: %q }", t.TempDir(), leafAddress))
-	h := &hubAndLeaf{theirStream: &theirStream{theirServer: hub, name: "QUEUE"}, directory: startPatchyDirectory(t)}
+	h := &hubAndLeaf{theirStream: newTheirStream(t, "QUEUE", replicas), directory: startPatchyDirectory(t)}
+	var leafAddress string
+	for i := range replicas {
+		leafAddress = freeAddress(t)
+		conf := fmt.Sprintf("jetstream { store_dir: %q, domain: hub }\nleafnodes { listen: %q }\n", t.TempDir(), leafAddress)
+		h.theirServer = startTheirServer(t, conf+h.clusterConfOf(i))
+	}
 	h.leaf = startTheirServer(t, fmt.Sprintf("server_name: leaf\njetstream { store_dir: %q, domain: leaf }\nleafnodes { remotes: [{ url: \"nats://%s\" }] }\n%s",
 		t.TempDir(), leafAddress, theirUsers(releasedPermissions)))
 	h.connect(t)
-	h.create(t, jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*", "other"}})
+	h.create(t, jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*", "other"}, Replicas: replicas})
 	h.ours = startAlone(t, h.directory.flagsWith(t, h.leaf.Address, readQueue+", jetstream_domain: hub")).Nodes[0]
 	h.ours.awaitLog(t, "reading a stream")
 	awaitLink(t, h.nc)
@@ -74,7 +78,7 @@ func (h *hubAndLeaf) awaitMetric(t *testing.T, name string, isRight func(float64
 
 func TestDirectRequestAfterLargeMessageKeepsLeafNode(t *testing.T) {
 	t.Parallel()
-	h := startHubAndLeaf(t)
+	h := startHubAndLeaf(t, 1)
 	for run, lastSubject := range map[string]string{"own": "queue.c1.info", "foreign": "other"} {
 		h.publish(t, "queue.c1._run", `{"op":"start","run":"`+run+`"}`)
 		h.publish(t, "queue.c1.engine", slices.Repeat([]string{queuedDelta(run, "A")}, 100)...)
@@ -92,7 +96,7 @@ func TestDirectRequestAfterLargeMessageKeepsLeafNode(t *testing.T) {
 
 func TestLargeMessageInPausedExternalStreamKeepsLeafNode(t *testing.T) {
 	t.Parallel()
-	h := startHubAndLeaf(t)
+	h := startHubAndLeaf(t, 1)
 	_, err := h.js.PauseConsumer(t.Context(), "QUEUE", "statuswire", time.Now().Add(time.Hour))
 	testkit.Must(t, err)
 	h.publishTexts(t, "c1", largeText)
@@ -115,7 +119,7 @@ func TestLargeMessageInPausedExternalStreamKeepsLeafNode(t *testing.T) {
 
 func TestLargeMessageOfWaitingConversationKeepsLeafNode(t *testing.T) {
 	t.Parallel()
-	h := startHubAndLeaf(t)
+	h := startHubAndLeaf(t, 1)
 	h.directory.failing.Store("bad", true)
 	h.publishTexts(t, "bad", largeText, "first")
 	h.publishRun(t, "bad", "cut", "A", largeText, "C")
@@ -132,4 +136,40 @@ func TestLargeMessageOfWaitingConversationKeepsLeafNode(t *testing.T) {
 	h.ours.awaitTexts(t, "bad", "first", "second")
 	h.ours.awaitEndedRun(t, "bad", "cut", status.RunFailed, "A")
 	h.ours.awaitEndedRun(t, "bad", "whole", status.RunCompleted, "AB")
+}
+
+// A replicated consumer's position moves past other subjects, so that it is ahead of the bookmark.
+func TestRestartBeforeLargeMessageInReplicatedExternalStreamKeepsLeafNode(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t, 3)
+	h.publishTexts(t, "c1", "before")
+	h.awaitDrained(t)
+	h.publish(t, "other", "1", "2")
+	h.await(t, "the consumer passes the other subject", func() bool {
+		info := h.consumerInfo(t)
+		return info != nil && info.Delivered.Stream > 1
+	})
+	testkit.Must(t, h.ours.Stop())
+	h.await(t, "the last pull ends", func() bool {
+		info := h.consumerInfo(t)
+		return info != nil && info.NumWaiting == 0
+	})
+	h.publishTexts(t, "c1", largeText, "after")
+	h.ours.restart(t)
+	h.requestDirectly(t, "c1", `{"op":"list"}`)
+	h.ours.awaitTexts(t, "c1", "before", "after")
+}
+
+// The guide recommends a max_msg_size of 700KB.
+func TestRestoreWithinRecommendedSizeKeepsLeafNode(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t, 1)
+	h.publishTexts(t, "c1", "saved")
+	h.awaitDrained(t)
+	file := h.ours.takeBackup(t)
+	h.publishTexts(t, "c1", largeText[:700<<10], "not saved")
+	h.awaitDrained(t)
+	h.ours.run(t, "restore", file, "--replace")
+	h.ours.awaitTexts(t, "c1", "saved", "not saved")
+	h.requestDirectly(t, "c1", `{"op":"list"}`)
 }
