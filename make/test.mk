@@ -64,9 +64,13 @@ test-postgres-14: e2e-deps ## test the PostgreSQL directory with version 14, the
 test-bench: postgresql ## test the benchmark programs
 	$(GO_TEST) -tags bench $(call packages-with,bench)
 
+# make check runs these with one external server, and test-slow with three.
+EXTERNAL_STREAM_TESTS = External(Stream|Consumer)|WorkQueueConsumer|NeedsNoExternalNATS|SlowLinkFromExternalNATS
+
 .PHONY: test-slow
 test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the tests with the tag release: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client
 	$(E2E_ENV) $(GO_TEST) -v -timeout 25m -parallel 3 -tags release $(call packages-with,release)
+	$(E2E_ENV) $(GO_TEST) -timeout 15m -parallel 5 -tags e2e ./test/e2e -run '$(EXTERNAL_STREAM_TESTS)' -stream.replicas 3
 
 .PHONY: test-web
 test-web: $(STAMP)/web ## run the page's unit tests
