@@ -79,7 +79,7 @@ func (a *App) outageCheck() func() error {
 // addServiceStopSteps adds the steps that precede the intake's Stop.
 func (a *App) addServiceStopSteps() {
 	a.steps.add("disconnect the services", func(ctx context.Context) error {
-		a.engine.DisconnectPublishers(ctx)
+		a.engine.DisconnectPublishers(ctx, a.intake.RejectRequests)
 		return nil
 	})
 	a.steps.add("reply to the services", func(ctx context.Context) error {

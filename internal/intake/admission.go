@@ -27,8 +27,8 @@ type admission struct {
 // admit reports whether p may be dispatched now. Otherwise p has been added to the backlog,
 // rejected or dropped.
 func (in *receiver) admit(p *ingest.Published) bool {
-	if in.stopping && canReply(p) {
-		in.service.reject(p, errStopping)
+	if in.stop.hasBegun && canReply(p) {
+		in.turnAwayLocked(p)
 		return false
 	}
 	in.detectOutageLocked(p)
@@ -127,7 +127,7 @@ func (in *receiver) meter(p *ingest.Published, now time.Time) (isLight bool) {
 func (in *receiver) backlogChanged() {
 	in.service.counts.waiting.Store(int64(in.backlog.Len()))
 	isNearlyFull := in.backlog.Bytes() > in.service.limits.nearlyFull
-	in.service.window.IgnoreDelivery(in.stopping || in.closed || isNearlyFull)
+	in.service.window.IgnoreDelivery(in.stop.hasBegun || in.closed || isNearlyFull)
 }
 
 // serveBacklog passes the backlog to the workers as the window opens. It returns when the receiver

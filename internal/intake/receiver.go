@@ -19,7 +19,7 @@ type receiver struct {
 	service *Service
 
 	mu        sync.Mutex // guards the fields below
-	stopping  bool       // requests are rejected
+	stop      stopState
 	closed    bool
 	activeAt  time.Time // when submissions were last received, or taken from the backlog
 	outage    outage

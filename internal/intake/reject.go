@@ -14,12 +14,7 @@ import (
 // reject sends the error to the publisher of a NATS message, or logs it if there is no usable reply
 // subject.
 func (s *Service) reject(p *ingest.Published, refusal *status.Error) {
-	s.counts.countRejection(refusal)
-	s.reportRejection(p, refusal)
-	if refusal.Retryable() {
-		s.reportLoss(p, refusal)
-		s.reportTurnedAway(p)
-	}
+	s.recordRejection(p, refusal)
 	reply := borrow.String(p.Reply)
 	if !isAllowedReplySubject(reply) {
 		s.counts.unanswered.Add(1)
@@ -31,6 +26,16 @@ func (s *Service) reject(p *ingest.Published, refusal *status.Error) {
 		s.counts.unanswered.Add(1)
 		s.opts.Logger.Warn("failed to reply to a rejected status",
 			"subject", originalSubject(p.Subject), "reason", refusal.Description, "error", err)
+	}
+}
+
+// recordRejection is reject without the reply.
+func (s *Service) recordRejection(p *ingest.Published, refusal *status.Error) {
+	s.counts.countRejection(refusal)
+	s.reportRejection(p, refusal)
+	if refusal.Retryable() {
+		s.reportLoss(p, refusal)
+		s.reportTurnedAway(p)
 	}
 }
 

@@ -7,19 +7,56 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
 )
 
-// settleTimeout limits a stopping node's wait for the stream, which may have lost its quorum.
-const settleTimeout = 2 * time.Second
+const (
+	// settleTimeout limits a stopping node's wait for the stream, which may have lost its quorum.
+	settleTimeout = 2 * time.Second
+	// maxDelayedReplies bounds the memory of stopState.
+	maxDelayedReplies = 64 << 10
+)
 
 var errStopping = unavailable("this server is stopping")
 
-// FinishRequests replies to the NATS requests in progress, and rejects later ones, so that their
-// publishers can be disconnected. Statuses without a reply subject are accepted until Stop.
+// stopState is the part of the receiver that turns requests away while the node stops. It is
+// guarded by receiver.mu.
+//
+// Their reply is "no responders", the only one that SDKs retry by themselves. nats.go does so for
+// half a second, so the replies are delayed until just before the disconnect.
+type stopState struct {
+	hasBegun      bool
+	repliesAtOnce bool
+	replies       []string // the reply subjects of the requests that wait for RejectRequests
+}
+
+// turnAwayLocked rejects a request that has arrived after the stop began.
+func (in *receiver) turnAwayLocked(p *ingest.Published) {
+	in.service.recordRejection(p, errStopping)
+	if reply := string(p.Reply); isAllowedReplySubject(reply) {
+		in.stop.replies = append(in.stop.replies, reply)
+	}
+	if in.stop.repliesAtOnce || len(in.stop.replies) >= maxDelayedReplies {
+		in.sendNoRespondersLocked()
+	}
+}
+
+func (in *receiver) sendNoRespondersLocked() {
+	out := inproc.NewWriter(in.service.nc)
+	for _, reply := range in.stop.replies {
+		_ = out.PublishNoResponders(reply) // if this fails, the publisher times out
+	}
+	_ = out.Flush()
+	in.stop.replies = nil
+}
+
+// FinishRequests replies to the NATS requests in progress, and leaves later ones to RejectRequests.
+// Statuses without a reply subject are accepted until Stop.
 func (s *Service) FinishRequests(ctx context.Context) {
 	in := &s.receiver
 	in.mu.Lock()
-	in.stopping = true
+	in.stop.hasBegun = true
 	in.forwarder.flush()
 	in.backlogChanged()
 	in.mu.Unlock()
@@ -35,6 +72,17 @@ func (s *Service) FinishRequests(ctx context.Context) {
 	for request := range s.runRequests.Range { // a long poll would outlast its connection
 		s.replyToRunRequest(request.(*nats.Msg), errStopping.Response())
 	}
+	_ = s.flush(ctx) // Stop reports a broken connection
+}
+
+// RejectRequests replies to the requests that have arrived since FinishRequests began, and to later
+// ones at once. Their publishers should be disconnected right after it.
+func (s *Service) RejectRequests(ctx context.Context) {
+	in := &s.receiver
+	in.mu.Lock()
+	in.stop.repliesAtOnce = true
+	in.sendNoRespondersLocked()
+	in.mu.Unlock()
 	_ = s.flush(ctx) // Stop reports a broken connection
 }
 

@@ -1,6 +1,8 @@
 package inproc
 
 import (
+	"fmt"
+
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
@@ -38,6 +40,23 @@ func (w *Writer) Publish(subject, reply string, h natsproto.Header, data []byte)
 		return w.nc.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Header: h.Map(), Data: data})
 	}
 	w.buf = natsproto.AppendPub(w.buf, subject, reply, h, data)
+	if len(w.buf) >= flushBytes {
+		return w.Flush()
+	}
+	return nil
+}
+
+// PublishNoResponders buffers the reply that a server sends for a subject without subscribers.
+// Without a pipe, its status is a header field, which only nats.go recognizes.
+func (w *Writer) PublishNoResponders(reply string) error {
+	if len(w.buf) == 0 {
+		w.selectPipe()
+	}
+	if w.pipe == nil {
+		return w.nc.PublishMsg(&nats.Msg{Subject: reply, Header: nats.Header{"Status": {"503"}}})
+	}
+	const header = "NATS/1.0 503\r\n\r\n"
+	w.buf = fmt.Appendf(w.buf, "HPUB %s %d %[2]d\r\n%s\r\n", reply, len(header), header)
 	if len(w.buf) >= flushBytes {
 		return w.Flush()
 	}

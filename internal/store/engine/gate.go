@@ -32,8 +32,11 @@ var (
 	traceLine = regexp.MustCompile(`^\S+ - [cw]id:(\d+) - (?:.* - )?(?:<<-|->>) %s$`)
 )
 
-// javaScriptClient matches the CONNECT of nats.js on any of its transports.
-var javaScriptClient = regexp.MustCompile(`"lang":"nats\.(js|ws|deno)"`)
+// These match the language and the CONNECT of nats.js on any of its transports.
+var (
+	javaScriptLanguage = regexp.MustCompile(`nats\.(js|ws|deno)`)
+	javaScriptClient   = regexp.MustCompile(`"lang":"` + javaScriptLanguage.String() + `"`)
+)
 
 const (
 	// acceptTime is how long the server gets to list a client that it has accepted.
@@ -152,26 +155,43 @@ func (g *gate) calloutTimedOut(clientID uint64) bool {
 }
 
 // close disconnects the publishers, and admits no more clients from the listeners.
-func (g *gate) close(log server.Logger) {
+//
+// nats.js goes before rejectRequests. It does not retry a rejected publish, so its service would
+// publish the next status into the closing connection, and get two errors instead of one.
+func (g *gate) close(log server.Logger, rejectRequests func()) {
 	g.srv.SetLoggerV2(log, g.debug, true, false) // only new connections are traced
 	time.Sleep(acceptTime)
-	if g.disconnectPublishers() > 0 {
+	javaScript, others := g.publishers()
+	g.disconnect(javaScript)
+	rejectRequests()
+	g.disconnect(others)
+	if len(javaScript)+len(others) > 0 {
 		time.Sleep(reconnectTime)
 	}
 }
 
-// disconnectPublishers spares directory services, which the last statuses may still need.
-func (g *gate) disconnectPublishers() (count int) {
+func (g *gate) disconnect(clientIDs []uint64) {
+	for _, id := range clientIDs {
+		_ = g.srv.DisconnectClientByID(id) // fails if the client is gone
+	}
+}
+
+// publishers returns the ids of the listeners' clients. It omits directory services, which the last
+// statuses may still need.
+func (g *gate) publishers() (javaScript, others []uint64) {
 	report, err := g.srv.Connz(&server.ConnzOptions{Username: true, Limit: g.srv.NumClients() + server.DefaultConnListSize})
 	if err != nil {
-		return 0
+		return nil, nil
 	}
 	for _, c := range report.Conns {
 		isRemoteClient := c.Kind == "Client" && c.IP != ""
-		if isRemoteClient && !slices.Contains(c.Tags, responderTag) {
-			_ = g.srv.DisconnectClientByID(c.Cid) // fails if the client is gone
-			count++
+		switch {
+		case !isRemoteClient || slices.Contains(c.Tags, responderTag):
+		case javaScriptLanguage.MatchString(c.Lang):
+			javaScript = append(javaScript, c.Cid)
+		default:
+			others = append(others, c.Cid)
 		}
 	}
-	return count
+	return javaScript, others
 }

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -75,7 +76,7 @@ func TestStoppingServerAdmitsOnlyComponents(t *testing.T) {
 	}
 	service := enginetest.Dial(t, e, opts.Keys.Service, nats.NoReconnect())
 
-	e.DisconnectPublishers(t.Context())
+	e.DisconnectPublishers(t.Context(), func(context.Context) {})
 	testkit.Eventually(t, "the service is disconnected", service.IsClosed)
 	wantRetryableLogin(t, e.ClientURL(), nats.Nkey(public, opts.Keys.Service.Sign))
 	enginetest.Connect(t, e, natsconf.ComponentStreams)
@@ -87,7 +88,7 @@ func TestStoppingServerDisconnectsNATSJSAfterHandshake(t *testing.T) {
 	opts.Config = []byte(`accounts { STATUS { users: [{ user: js, password: secret, permissions: {
 		publish: { allow: ["submit.*.*.*"] }, subscribe: { allow: ["_INBOX.>"] } } }] } }`)
 	e := enginetest.Start(t, opts)
-	e.DisconnectPublishers(t.Context())
+	e.DisconnectPublishers(t.Context(), func(context.Context) {})
 	const handshake = `CONNECT {"lang":"nats.js","verbose":false,"user":"js","pass":"secret"}` + "\r\nPING\r\n"
 	for _, later := range []string{"", "PUB status.c1.tool 0\r\n\r\nPING\r\n"} {
 		conn, err := net.Dial("tcp", strings.TrimPrefix(e.ClientURL(), "nats://"))

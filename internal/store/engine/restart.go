@@ -82,7 +82,7 @@ func (e *Engine) beginRestart(ctx context.Context) ([]stream, error) {
 	e.mu.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, disconnectTimeout)
 	defer cancel()
-	e.DisconnectPublishers(ctx)
+	e.DisconnectPublishers(ctx, func(context.Context) {})
 	e.shutdownServer()
 	return before, nil
 }

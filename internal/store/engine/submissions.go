@@ -22,7 +22,8 @@ func (e *Engine) ConnectSubmissions() (*nats.Conn, error) {
 
 // DisconnectPublishers closes the connections of services, and keeps them from reconnecting until the
 // server stops. It returns when what they have published is received. In-process clients keep working.
-func (e *Engine) DisconnectPublishers(ctx context.Context) {
+// rejectRequests is called just before the disconnect.
+func (e *Engine) DisconnectPublishers(ctx context.Context, rejectRequests func(context.Context)) {
 	e.mu.Lock()
 	log := e.log
 	e.mu.Unlock()
@@ -32,7 +33,7 @@ func (e *Engine) DisconnectPublishers(ctx context.Context) {
 	done := make(chan struct{})
 	go func() { // a stuck server blocks it
 		defer close(done)
-		log.gate.close(log)
+		log.gate.close(log, func() { rejectRequests(ctx) })
 		e.flushSubmissions(ctx)
 	}()
 	_ = wait(ctx, done)
