@@ -96,3 +96,30 @@ func (p *phoenixPage) skipTo(text string) (skipped int) {
 	}
 	return skipped
 }
+
+// A proxy can send pings of its own, and the client may answer only that one.
+func TestPhoenixUnansweredPingIsRepeatedDuringReplay(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{}`, `"tool"`)
+	r.disconnect(p)
+	const count = 20
+	for i := range count {
+		r.store("c1", "tool", fmt.Sprint(i, strings.Repeat("x", 10<<10)))
+	}
+	p.phoenixSocket = r.connect("alice")
+	p.request("phx_join", `{}`)
+	ignored := false
+	for f := p.readAny(); !strings.Contains(string(f.Payload), fmt.Sprintf(`"text":"%dx`, count-1)); f = p.readAny() {
+		switch {
+		case f.Header.OpCode != ws.OpPing:
+		case string(f.Payload) == "2" && !ignored:
+			ignored = true
+		default:
+			testkit.Must(t, wsutil.WriteClientMessage(p.conn, ws.OpPong, f.Payload))
+		}
+	}
+	if !ignored {
+		t.Error("the replay ended without a second ping")
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -267,4 +268,97 @@ func TestPhoenixV1AcceptsBinaryFrames(t *testing.T) {
 	s := newPhoenixFixture(t, gateway.Options{}).connectWith("", "alice")
 	testkit.Must(t, wsutil.WriteClientBinary(s.conn, []byte(`{"topic":"status:c1","event":"phx_join","payload":{},"ref":"1"}`)))
 	s.expect(`"phx_reply","payload":{"status":"ok"`)
+}
+
+// After disconnect() and connect(), a page names what it wants. After Back, its join callback
+// repeats the first subscription.
+func TestPhoenixPageThatReconnectsItselfNamesItsCategories(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, params string
+		before       []string // one request each
+		after, want  string
+		missed       []string
+	}{
+		{name: "another category", params: `{}`, before: []string{`"engine"`}, after: `"error"`, want: `"error"`},
+		{name: "fewer categories", params: `{}`, before: []string{`"engine","error"`}, after: `"engine"`, want: `"engine"`, missed: []string{"engine"}},
+		{name: "no category", params: `{}`, before: []string{`"engine"`}},
+		{name: "another category and params", params: `{"categories":["info"]}`, before: []string{`"engine"`}, after: `"tool"`, want: `"info","tool"`},
+		{name: "join callback", params: `{}`, before: []string{`"engine"`, `"error"`}, after: `"engine"`, want: `"engine","error"`, missed: []string{"engine", "error"}},
+		{name: "join callback and params", params: `{"categories":["info"]}`, before: []string{`"engine"`}, after: `"engine"`, want: `"info","engine"`, missed: []string{"engine"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			t.Parallel()
+			r := newPhoenixFixture(t, gateway.Options{})
+			p := r.openPage(tt.params, tt.before[0])
+			for _, categories := range tt.before[1:] {
+				p.change("subscribe", categories, `"ok"`)
+			}
+			p.hangUp("")
+			r.store("c1", "engine", "engine")
+			r.store("c1", "error", "error")
+			p.phoenixSocket = r.connect("alice")
+			p.request("phx_join", p.params)
+			p.request("subscribe_categories", `{"categories":[`+tt.after+`]}`)
+			p.expectJoined()
+			p.expect(`"subscribed":[` + tt.want + `]`)
+			for _, text := range tt.missed {
+				p.expectStatus(text)
+			}
+			p.expectCategories(tt.want)
+		})
+	}
+}
+
+func TestPhoenixPageKeepsRestoredCategoriesWhenItAddsOne(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{"categories":["info"]}`, `"engine"`)
+	p.hangUp("")
+	r.store("c1", "engine", "missed engine")
+	r.store("c1", "info", "missed info")
+	p.reconnect()
+	p.expectStatus("missed info")
+	p.expectStatus("missed engine")
+	p.change("subscribe", `"error"`, `["info","engine","error"]`)
+	p.expectQuiet()
+}
+
+// RFC 6455 lets a client answer only the newest of several pings.
+func TestPhoenixReplayContinuesIfOnlyNewestPingIsAnswered(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{}`, `"tool"`)
+	r.disconnect(p)
+	const count = 100
+	padding := strings.Repeat("x", 30<<10)
+	for i := range count {
+		r.store("c1", "tool", fmt.Sprint(i, padding))
+	}
+	p.phoenixSocket = r.connect("alice")
+	p.request("phx_join", `{}`)
+
+	// The client answers when the server has paused.
+	var mu sync.Mutex
+	var newest []byte
+	conn := p.conn
+	pong := time.AfterFunc(time.Hour, func() {
+		mu.Lock()
+		defer mu.Unlock()
+		_ = wsutil.WriteClientMessage(conn, ws.OpPong, newest) // otherwise the replay stops
+	})
+	defer pong.Stop()
+	for received := 0; received < count; pong.Reset(20 * time.Millisecond) {
+		f := p.readAny()
+		switch text := string(f.Payload); {
+		case f.Header.OpCode == ws.OpPing:
+			mu.Lock()
+			newest = f.Payload
+			mu.Unlock()
+		case strings.Contains(text, fmt.Sprintf(`"text":"%dx`, received)):
+			received++
+		case strings.Contains(text, "status_update"):
+			t.Fatalf("got %.120s, want status %d", text, received)
+		}
+	}
 }

@@ -11,9 +11,11 @@ import (
 // Channel is what a Phoenix client needs back when it rejoins a conversation. Its slices must
 // not be modified once it has been saved.
 type Channel struct {
-	Categories []status.Category  // subscribed
-	Params     []status.Category  // named in the params of the join
-	Position   streampos.Position // acknowledged; meaningless without categories
+	Categories []status.Category // subscribed
+	Params     []status.Category // named in the params of the join
+	// First is what the page named in its first subscribe_categories, which a join callback repeats.
+	First    []status.Category
+	Position streampos.Position // acknowledged; meaningless without categories
 	// Merged lists the categories of each tab, if Claim has merged several. It is not stored.
 	Merged [][]status.Category
 }

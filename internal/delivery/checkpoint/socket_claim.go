@@ -23,6 +23,8 @@ const (
 // Claimed is what a new socket takes over.
 type Claimed struct {
 	Channels Channels // nil if no socket fits
+	// HadLeft is true if the page closed its previous socket itself.
+	HadLeft bool
 	// MayBeFresh is true if the new socket could as well be that of a freshly loaded page.
 	MayBeFresh bool
 }
@@ -99,6 +101,7 @@ func (s *Store) probeLocked(e *socketEntry, now time.Time) {
 // certain successor, so that a wrong guess takes nothing from the tab that returns later.
 func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Claimed {
 	chosen, mayBeFresh := predecessors(fitting, firstRef)
+	hadLeft := len(filterSockets(chosen, (*socketEntry).isLeft)) == len(chosen)
 	merged := Channels{}
 	settled := true
 	for _, e := range chosen {
@@ -118,7 +121,7 @@ func (s *Store) claimLocked(fitting []*socketEntry, firstRef uint64) Claimed {
 		state.closedAt = e.endedAt()
 		s.changeSocketLocked(e, state, true)
 	}
-	return Claimed{merged, mayBeFresh}
+	return Claimed{Channels: merged, HadLeft: hadLeft, MayBeFresh: mayBeFresh}
 }
 
 // likeliest returns the lost sockets whose last ref directly precedes firstRef, or else all that
@@ -183,10 +186,13 @@ func (ch Channel) merge(c status.ConversationID, other Channel) Channel {
 	for _, name := range slices.Concat(ch.Params, other.Params) {
 		shared := slices.Contains(ch.Params, name) && slices.Contains(other.Params, name)
 		wanted := shared || slices.Contains(merged.Categories, name)
-		pushed := ch.pushed(name) || other.pushed(name)
+		pushed := ch.Pushed(name) || other.Pushed(name)
 		if wanted && !pushed && !slices.Contains(merged.Params, name) {
 			merged.Params = append(merged.Params, name)
 		}
+	}
+	if slices.Equal(ch.First, other.First) {
+		merged.First = ch.First
 	}
 	if len(ch.Merged) == 0 {
 		ch.Merged = [][]status.Category{ch.Categories}
@@ -195,7 +201,7 @@ func (ch Channel) merge(c status.ConversationID, other Channel) Channel {
 	return merged
 }
 
-// pushed reports whether the category was subscribed after the join.
-func (ch Channel) pushed(name status.Category) bool {
+// Pushed reports whether the category was subscribed after the join.
+func (ch Channel) Pushed(name status.Category) bool {
 	return slices.Contains(ch.Categories, name) && !slices.Contains(ch.Params, name)
 }

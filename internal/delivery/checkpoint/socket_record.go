@@ -25,6 +25,7 @@ type wireSocket struct {
 type wireChannel struct {
 	Categories []status.Category          `json:"c,omitempty"`
 	Params     []status.Category          `json:"p,omitempty"`
+	First      []status.Category          `json:"f,omitempty"`
 	Epoch      string                     `json:"e,omitempty"`
 	After      uint64                     `json:"a,omitempty"`
 	Seen       map[status.Category]uint64 `json:"s,omitempty"`
@@ -48,7 +49,7 @@ func (st *socketState) wire(probe bool) *wireSocket {
 				seen[name] = seq
 			}
 		}
-		w.Channels[c] = wireChannel{ch.Categories, ch.Params, ch.Position.Epoch, ch.Position.After, seen}
+		w.Channels[c] = wireChannel{ch.Categories, ch.Params, ch.First, ch.Position.Epoch, ch.Position.After, seen}
 	}
 	return w
 }
@@ -66,7 +67,7 @@ func (w *wireSocket) state() *socketState {
 		for name, seq := range ch.Seen {
 			p.Seen[status.Subject(c, name)] = seq
 		}
-		st.channels[c] = Channel{Categories: ch.Categories, Params: ch.Params, Position: p}
+		st.channels[c] = Channel{Categories: ch.Categories, Params: ch.Params, First: ch.First, Position: p}
 	}
 	return st
 }

@@ -190,7 +190,7 @@ func (t *socketTable) release(e *socketEntry) {
 func (e *socketEntry) size() int {
 	n := entryBytes + len(e.key.User)
 	for c, ch := range e.channels {
-		n += sizeOf(string(c), timedCheckpoint{Checkpoint: Checkpoint{Place: ch.Position}}) + positionBytes*(len(ch.Categories)+len(ch.Params))
+		n += sizeOf(string(c), timedCheckpoint{Checkpoint: Checkpoint{Place: ch.Position}}) + positionBytes*(len(ch.Categories)+len(ch.Params)+len(ch.First))
 	}
 	return n
 }

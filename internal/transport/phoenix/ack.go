@@ -6,6 +6,7 @@ import (
 
 	"github.com/gobwas/ws"
 
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
@@ -25,6 +26,7 @@ type ackState struct {
 	clientLeft  bool // the client closed the socket on purpose
 
 	pingedAt   time.Time
+	repeatedAt time.Time
 	answeredAt time.Time // zero before the first pong
 }
 
@@ -72,7 +74,18 @@ func (r *resumption) pingLocked() {
 	a.awaiting = true
 	a.probing = a.probeWanted
 	a.probeWanted = false
-	out.Put(websocket.AppendFrame(nil, ws.OpPing, []byte(strconv.Itoa(a.pings))))
+	out.Ping(&sendqueue.Probe{Frame: websocket.AppendFrame(nil, ws.OpPing, []byte(strconv.Itoa(a.pings)))})
+}
+
+// repeatOverduePingLocked covers a client that has answered only a newer ping with another payload,
+// such as a keepalive or a proxy's.
+func (r *resumption) repeatOverduePingLocked() {
+	a := &r.acks
+	isOverdue := time.Since(a.pingedAt) >= pongTimeout && time.Since(a.repeatedAt) >= pongTimeout
+	if a.awaiting && isOverdue && !r.frozen {
+		a.repeatedAt = time.Now()
+		r.socket.Outbox().RepeatPing()
+	}
 }
 
 // Pong implements websocket.ControlHandler.
@@ -140,6 +153,7 @@ func (r *resumption) refresh() {
 			r.confirmLocked()
 		}
 	}
+	r.repeatOverduePingLocked()
 	r.saveLocked(false)
 }
 

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
@@ -28,10 +27,11 @@ type channel struct {
 
 	// Used only by request handlers.
 	params        joinParams
-	changeCounted bool                // the join's change also covers the first categories added
-	merged        *mergedTabs         // may be nil
-	undecided     *checkpoint.Channel // may be nil; see undecided.go
-	rejoinedAt    time.Time           // zero unless the join continued a channel
+	changeCounted bool              // the join's change also covers the first categories added
+	merged        *mergedTabs       // may be nil
+	undecided     *resumable        // may be nil; see undecided.go
+	firstNamed    []status.Category // see checkpoint.Channel.First
+	rejoinedAt    time.Time         // zero unless the join continued a channel
 
 	mu          sync.Mutex // guards the fields below; held while replying, so no reply follows the end
 	joined      bool       // the join reply has been sent
@@ -69,6 +69,7 @@ func (ch *channel) handle(f frame) {
 	case "unsubscribe_categories":
 		failed = ch.unsubscribe(f)
 	case "get_subscriptions":
+		ch.restoreIfSamePage() // the page may act on the reply
 		s.replyOK(f, map[string]any{"subscribed_categories": ch.subscribed()})
 	case "phx_leave":
 		ch.leave(f)
@@ -115,7 +116,12 @@ func (ch *channel) subscribe(f frame) *failure {
 	if failed != nil {
 		return failed
 	}
-	ch.decideBySubscription(named)
+	if ch.undecided != nil {
+		return ch.decideBySubscription(f, named, added)
+	}
+	if ch.firstNamed == nil {
+		ch.firstNamed = named
+	}
 	if ch.identifiesTab(named) {
 		ch.mu.Lock()
 		ch.keepOnlyLocked(func(c status.Category) bool { return slices.Contains(named, c) })

@@ -118,7 +118,7 @@ func (ch *channel) join(f frame) *failure {
 	}
 	op := subscribeOp{request: f, presenceSub: presenceSub, available: available, isRejoin: isRejoin}
 	if previous.isUndecided {
-		return ch.startUndecided(op, previous.Channel, known)
+		return ch.startUndecided(op, previous, known)
 	}
 	return ch.start(op, previous.Channel, known)
 }
@@ -148,6 +148,7 @@ func (ch *channel) start(op subscribeOp, previous checkpoint.Channel, known []st
 	if len(previous.Categories) > 0 && len(op.categories) > 0 && !ch.params.from.Resumed {
 		ch.params.from = cursor.After(previous.Position)
 	}
+	ch.firstNamed = previous.First
 	failed = ch.add(op)
 	if len(previous.Merged) > 0 {
 		ch.merged = &mergedTabs{previous.Merged, time.Now().Add(resubscribeWindow)}

@@ -14,8 +14,8 @@ const (
 	maxDoublings     = 6
 	// quickPong is the round trip below which a full window doubles. Above it, the window halves.
 	quickPong = time.Second
-	// firstPongTimeout is when a client is taken for one that ignores pings, and no longer paced.
-	firstPongTimeout = 3 * time.Second
+	// pongTimeout is when a ping is repeated. A client that has answered none by then is no longer paced.
+	pongTimeout = 3 * time.Second
 )
 
 // replayWindow is guarded by resumption.mu.
@@ -44,7 +44,7 @@ func (r *resumption) paceReplay(ctx context.Context) error {
 	for reopened := r.takeBatch(); reopened != nil; reopened = r.takeBatch() {
 		select {
 		case <-reopened:
-		case <-time.After(firstPongTimeout):
+		case <-time.After(pongTimeout):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -59,8 +59,9 @@ func (r *resumption) takeBatch() <-chan struct{} {
 	w := &r.window
 	a := &r.acks
 	isFull := w.batches >= minWindowBatches<<w.doublings
-	ignoresPings := !a.answersPings() && time.Since(a.pingedAt) >= firstPongTimeout
+	ignoresPings := !a.answersPings() && time.Since(a.pingedAt) >= pongTimeout
 	if isFull && a.awaiting && !ignoresPings {
+		r.repeatOverduePingLocked()
 		if w.reopened == nil {
 			w.reopened = make(chan struct{})
 		}

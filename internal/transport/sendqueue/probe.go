@@ -26,6 +26,29 @@ type probeCounts struct {
 // SetProbe makes the outbox write p after every progressBytes. Call it before the first write.
 func (o *Outbox) SetProbe(p *Probe) { o.probe = p }
 
+// Ping writes p, and makes it the probe. A WebSocket client may answer only the newest of several
+// pings (RFC 6455, section 5.5.3), so the later ones must carry the same payload.
+func (o *Outbox) Ping(p *Probe) {
+	o.mu.Lock()
+	full := o.writeLocked(p.Frame)
+	o.probe = p
+	o.mu.Unlock()
+	if full {
+		o.owner.OnOverflow()
+	}
+}
+
+// RepeatPing writes the probe now. SetProbe must have been called.
+func (o *Outbox) RepeatPing() {
+	o.mu.Lock()
+	o.pacerLocked().probes.unanswered++
+	full := o.writeLocked(o.probe.Frame)
+	o.mu.Unlock()
+	if full {
+		o.owner.OnOverflow()
+	}
+}
+
 // ProbeAnswered records a reply to a probe. It returns false if none was expected.
 //
 // The reply extends a blocked write: a proxy empties its buffer to a slow client for a long time
