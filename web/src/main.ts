@@ -2,7 +2,7 @@
 // in the page's address, so that a reload, a bookmark and the back button bring it back.
 
 import { addressOf, type Watched, readWatched, webSocketUrl } from "./address.ts";
-import { showApplicationPathsAsText } from "./application-paths.ts";
+import { showDeadPathsAsText } from "./application-paths.ts";
 import { Connection } from "./connection.ts";
 import { loadDemo, noDemo } from "./demo.ts";
 import { keepStart, keepToken, keptToken, takeStart } from "./kept.ts";
@@ -133,7 +133,7 @@ async function start(): Promise<void> {
   go();
 }
 
-showApplicationPathsAsText();
+showDeadPathsAsText();
 scheduleDraw();
 setInterval(scheduleDraw, 1_000);
 addEventListener("popstate", go);

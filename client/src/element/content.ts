@@ -7,6 +7,7 @@ import { type Connection, connectionOf } from "../stores/connection.ts";
 import { Following, type Standing } from "../stores/following.ts";
 import { runListOf } from "../stores/runs.ts";
 import type { Share } from "./connections.ts";
+import { defaults } from "./defaults.ts";
 import { arrange, keepingFocus, make, makeButton } from "./dom.ts";
 import { type Emit, makeReporter } from "./events.ts";
 import type { Hooks } from "./hooks.ts";
@@ -44,6 +45,8 @@ export class Content implements View {
     const redraw = (): void => hooks.redraw();
     addEventListener("hashchange", redraw); // it may name a line
     this.#stops.push(() => removeEventListener("hashchange", redraw));
+    defaults.deadPaths?.listeners.add(redraw);
+    this.#stops.push(() => defaults.deadPaths?.listeners.delete(redraw));
     this.#report = makeReporter(emit, run === undefined);
     this.#notice = new NoticeView(labels.retry, () =>
       this.#connection.state === "refused" ? share.replace() : this.#standing.retry(),

@@ -7,6 +7,15 @@ export const defaults: {
   eagerBytes?: number;
   /** A failed run's log goes to its first error by itself. The page of a read-only link sets it. */
   opensAtError?: boolean;
-  /** Whether a worker's relative link, with this absolute address, leads nowhere. The built-in pages set it. */
-  isDeadPath?: (href: string) => boolean;
+  /** Which of a worker's relative links lead nowhere. The built-in pages set it. */
+  deadPaths?: DeadPaths;
 } = {};
+
+export interface DeadPaths {
+  /** It takes the absolute address, and is false until the answer is known. */
+  has(href: string): boolean;
+  /** How many are known. */
+  readonly size: number;
+  /** They are called when that number has grown. */
+  readonly listeners: Set<() => void>;
+}

@@ -18,7 +18,7 @@ export function webUrlOf(text: unknown): string | undefined {
 /** Like `webUrlOf`, but without the paths that lead nowhere from this page. */
 export function workerUrlOf(text: unknown): string | undefined {
   const href = webUrlOf(text);
-  const isDead = href !== undefined && !URL.canParse(text as string) && defaults.isDeadPath?.(href);
+  const isDead = href !== undefined && !URL.canParse(text as string) && defaults.deadPaths?.has(href);
   return isDead ? undefined : href;
 }
 

@@ -1,5 +1,6 @@
 // A part as Markdown. The parser, and what draws its tokens, are loaded on demand.
 
+import { defaults } from "./defaults.ts";
 import { make } from "./dom.ts";
 import { fill, type Labels } from "./labels.ts";
 import { setUrl, workerUrlOf } from "./links.ts";
@@ -28,6 +29,7 @@ export class MarkdownView {
   readonly #label: HTMLElement;
   readonly #box = make("div", "text markdown");
   #text = "";
+  #deadPaths: number | undefined;
 
   constructor(name: string, labels: Labels) {
     this.#label = make("bdi", "note part-name", name);
@@ -39,8 +41,9 @@ export class MarkdownView {
   draw(text: string, isNamed: boolean): void {
     this.#label.hidden = !isNamed;
     this.element.hidden = text === "";
-    if (text === this.#text) return;
+    if (text === this.#text && defaults.deadPaths?.size === this.#deadPaths) return;
     this.#text = text;
+    this.#deadPaths = defaults.deadPaths?.size;
     drawMarkdown?.(this.#box, text, makeLink);
   }
 }

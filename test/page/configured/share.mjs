@@ -2,6 +2,9 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { createServer, request as httpRequest } from "node:http";
+import { connect } from "node:net";
+import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
 import { until } from "../../node/until.mjs";
 import { launch, openPage, shows } from "../chromium.mjs";
@@ -81,6 +84,40 @@ test("a path of the application is shown as text, and a whole address as a link"
     const links = await page.locator("article").getByRole("link").evaluateAll((all) => all.map(({ href }) => href));
     assert.deepEqual(links, id === "path" ? [] : [address, address]);
   }
+});
+
+test("a path stays a link if a proxy sends it to the application", async (t) => {
+  const { c, start } = await host.team();
+  const { hostname, port } = new URL(host.server.http);
+  const requests = [];
+  const proxy = createServer((request, response) => {
+    if (request.url.startsWith("/exports/")) {
+      requests.push([request.method, request.url]);
+      return response.end("id,total");
+    }
+    const options = { hostname, port, method: request.method, path: request.url, headers: request.headers };
+    request.pipe(httpRequest(options, (reply) => reply.pipe(response.writeHead(reply.statusCode, reply.headers))));
+  });
+  proxy.on("upgrade", (request, socket) => {
+    const server = connect(port, hostname);
+    const headers = Object.entries(request.headers).map(([name, value]) => `${name}: ${value}\r\n`);
+    server.write(`GET ${request.url} HTTP/1.1\r\n${headers.join("")}\r\n`);
+    pipeline(socket, server, socket, () => {});
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.after(() => proxy.close().closeAllConnections());
+  const origin = `http://127.0.0.1:${proxy.address().port}`;
+
+  const worker = await start("export");
+  await worker.append("answer", "See [the rows](/exports/7.csv) and [the rest](/elsewhere).");
+  await worker.end("completed", { result: { link: { url: "/exports/7.csv?key=once", text: "Download the export" } } });
+  const page = await openPage(t, browser, { url: (await share(c, "export")).replace(host.server.http, origin) });
+  await shows(page.locator("article"), /Download the export/);
+  const links = () => page.locator("article").getByRole("link").evaluateAll((all) => all.map(({ href }) => href));
+  await until(async () => (await page.locator(".markdown p").count()) === 1 && (await links()).length === 2, "two links");
+  assert.deepEqual(await links(), [`${origin}/exports/7.csv`, `${origin}/exports/7.csv?key=once`]);
+  await until(() => requests.length > 0, "the probe");
+  assert.deepEqual(requests, [["OPTIONS", "/exports/7.csv"]]);
 });
 
 test("a deleted conversation ends the pages of its links", async (t) => {

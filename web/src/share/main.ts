@@ -7,7 +7,7 @@ import { shownStateOf, titleOf } from "../../../client/src/element/words.ts";
 import { isConversationId } from "../../../client/src/status.ts";
 import { expiryOf } from "../../../client/src/token.ts";
 import { webSocketUrl } from "../address.ts";
-import { showApplicationPathsAsText } from "../application-paths.ts";
+import { showDeadPathsAsText } from "../application-paths.ts";
 import { defaultsOf } from "../element-defaults.ts";
 import { createClient, RunElement, type StatuswireError } from "../script.ts";
 import { fitText } from "./fit.ts";
@@ -61,6 +61,6 @@ function start(): void {
 }
 
 addEventListener("hashchange", () => location.reload());
-showApplicationPathsAsText();
+showDeadPathsAsText();
 defaultsOf(RunElement).opensAtError = true;
 start();
