@@ -275,36 +275,52 @@ func TestPhoenixV1AcceptsBinaryFrames(t *testing.T) {
 func TestPhoenixPageThatReconnectsItselfNamesItsCategories(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
-		name, params string
-		before       []string // one request each
-		after, want  string
-		missed       []string
+		name, params  string
+		before, after []string // one request each; a minus unsubscribes
+		want          string
+		missed        []string
 	}{
-		{name: "another category", params: `{}`, before: []string{`"engine"`}, after: `"error"`, want: `"error"`},
-		{name: "fewer categories", params: `{}`, before: []string{`"engine","error"`}, after: `"engine"`, want: `"engine"`, missed: []string{"engine"}},
-		{name: "no category", params: `{}`, before: []string{`"engine"`}},
-		{name: "another category and params", params: `{"categories":["info"]}`, before: []string{`"engine"`}, after: `"tool"`, want: `"info","tool"`},
-		{name: "join callback", params: `{}`, before: []string{`"engine"`, `"error"`}, after: `"engine"`, want: `"engine","error"`, missed: []string{"engine", "error"}},
-		{name: "join callback and params", params: `{"categories":["info"]}`, before: []string{`"engine"`}, after: `"engine"`, want: `"info","engine"`, missed: []string{"engine"}},
+		{name: "another category", before: []string{`"engine"`}, after: []string{`"error"`}, want: `"error"`},
+		{name: "fewer categories", before: []string{`"engine","error"`}, after: []string{`"engine"`}, want: `"engine"`, missed: []string{"engine"}},
+		{name: "the first category again", before: []string{`"engine"`, `-"engine"`, `"error"`}, after: []string{`"engine"`}, want: `"engine"`},
+		{name: "params", params: `"categories":["tool"]`, before: []string{`"engine"`}, after: []string{`"error"`}, want: `"tool","error"`},
+		{name: "one by one", before: []string{`"info","engine","error"`}, after: []string{`"error"`, `"engine"`}, want: `"engine","error"`, missed: []string{"engine", "error"}},
+		{name: "join callback", before: []string{`"engine"`, `"error"`}, after: []string{`"engine"`}, want: `"engine","error"`, missed: []string{"engine", "error"}},
+		{name: "empty join callback", before: []string{``, `"engine"`}, after: []string{``}, want: `"engine"`, missed: []string{"engine"}},
+		{name: "Back with params", params: `"categories":["error"]`, before: []string{`"engine"`}, want: `"error","engine"`, missed: []string{"engine", "error"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			r := newPhoenixFixture(t, gateway.Options{})
-			p := r.openPage(tt.params, tt.before[0])
+			p := r.openPage("{"+tt.params+"}", tt.before[0])
 			for _, categories := range tt.before[1:] {
-				p.change("subscribe", categories, `"ok"`)
+				if dropped, ok := strings.CutPrefix(categories, "-"); ok {
+					p.change("unsubscribe", dropped, `"ok"`)
+				} else {
+					p.change("subscribe", categories, `"ok"`)
+				}
 			}
 			p.hangUp("")
 			r.store("c1", "engine", "engine")
 			r.store("c1", "error", "error")
 			p.phoenixSocket = r.connect("alice")
 			p.request("phx_join", p.params)
-			p.request("subscribe_categories", `{"categories":[`+tt.after+`]}`)
+			for _, categories := range tt.after {
+				p.request("subscribe_categories", `{"categories":[`+categories+`]}`)
+			}
 			p.expectJoined()
-			p.expect(`"subscribed":[` + tt.want + `]`)
+			for i := range tt.after {
+				if reply := p.expect("phx_reply"); i == len(tt.after)-1 && !strings.Contains(reply, `"subscribed":[`+tt.want+`]`) {
+					t.Errorf("got %s, want the categories %s", reply, tt.want)
+				}
+			}
 			for _, text := range tt.missed {
 				p.expectStatus(text)
 			}
+			r.store("c1", "info", "unwanted")
+			first, _, _ := strings.Cut(tt.want, ",")
+			r.store("c1", strings.Trim(first, `"`), "live")
+			p.expectStatus("live")
 			p.expectCategories(tt.want)
 		})
 	}
@@ -313,15 +329,26 @@ func TestPhoenixPageThatReconnectsItselfNamesItsCategories(t *testing.T) {
 func TestPhoenixPageKeepsRestoredCategoriesWhenItAddsOne(t *testing.T) {
 	t.Parallel()
 	r := newPhoenixFixture(t, gateway.Options{})
-	p := r.openPage(`{"categories":["info"]}`, `"engine"`)
+	p := r.openPage(`{}`, `"engine"`)
 	p.hangUp("")
-	r.store("c1", "engine", "missed engine")
-	r.store("c1", "info", "missed info")
+	r.store("c1", "engine", "missed")
 	p.reconnect()
-	p.expectStatus("missed info")
-	p.expectStatus("missed engine")
-	p.change("subscribe", `"error"`, `["info","engine","error"]`)
-	p.expectQuiet()
+	p.expectStatus("missed")
+	p.change("subscribe", `"error"`, `["engine","error"]`)
+}
+
+func TestPhoenixPageThatIsKickedRightAfterBackMissesNothing(t *testing.T) {
+	t.Parallel()
+	r := newPhoenixFixture(t, gateway.Options{})
+	p := r.openPage(`{"categories":["engine"]}`, `"error"`)
+	p.hangUp("")
+	r.store("c1", "error", "one")
+	r.store("c1", "engine", "two")
+	p.reconnect()
+	r.disconnect(p)
+	p.reconnect()
+	p.expectStatus("one")
+	p.expectStatus("two")
 }
 
 // RFC 6455 lets a client answer only the newest of several pings.

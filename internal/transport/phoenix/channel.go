@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
@@ -27,11 +28,12 @@ type channel struct {
 
 	// Used only by request handlers.
 	params        joinParams
-	changeCounted bool              // the join's change also covers the first categories added
-	merged        *mergedTabs       // may be nil
-	undecided     *resumable        // may be nil; see undecided.go
-	firstNamed    []status.Category // see checkpoint.Channel.First
-	rejoinedAt    time.Time         // zero unless the join continued a channel
+	changeCounted bool                // the join's change also covers the first categories added
+	merged        *mergedTabs         // may be nil
+	undecided     *checkpoint.Channel // may be nil; see undecided.go
+	returning     *returningPage      // may be nil
+	firstNamed    []status.Category   // see checkpoint.Channel.First
+	rejoinedAt    time.Time           // zero unless the join continued a channel
 
 	mu          sync.Mutex // guards the fields below; held while replying, so no reply follows the end
 	joined      bool       // the join reply has been sent
@@ -46,6 +48,8 @@ type channel struct {
 type category struct {
 	name status.Category
 	sub  *clientconn.Subscription
+	// replaysAfter keeps the earlier statuses of a replay from a category that was added to it.
+	replaysAfter uint64
 
 	// The last status written; guarded by statusFeed.mu.
 	epoch    string
@@ -69,7 +73,7 @@ func (ch *channel) handle(f frame) {
 	case "unsubscribe_categories":
 		failed = ch.unsubscribe(f)
 	case "get_subscriptions":
-		ch.restoreIfSamePage() // the page may act on the reply
+		ch.decide() // the page may act on the reply
 		s.replyOK(f, map[string]any{"subscribed_categories": ch.subscribed()})
 	case "phx_leave":
 		ch.leave(f)
@@ -116,16 +120,17 @@ func (ch *channel) subscribe(f frame) *failure {
 	if failed != nil {
 		return failed
 	}
-	if ch.undecided != nil {
-		return ch.decideBySubscription(f, named, added)
-	}
-	if ch.firstNamed == nil {
-		ch.firstNamed = named
-	}
+	ch.decideBySubscription(named)
 	if ch.identifiesTab(named) {
 		ch.mu.Lock()
 		ch.keepOnlyLocked(func(c status.Category) bool { return slices.Contains(named, c) })
 		ch.mu.Unlock()
+	}
+	if ch.returning != nil && len(named) > 0 {
+		return ch.subscribeReturning(f, named, added)
+	}
+	if len(ch.firstNamed) == 0 {
+		ch.firstNamed = named
 	}
 	return ch.add(subscribeOp{request: f, categories: added})
 }
@@ -151,6 +156,7 @@ func (ch *channel) identifiesTab(named []status.Category) bool {
 
 func (ch *channel) unsubscribe(f frame) *failure {
 	ch.restore() // a fresh page has nothing to unsubscribe from
+	ch.decide()
 	named, _, failed := ch.readChange(f)
 	if failed != nil {
 		return failed

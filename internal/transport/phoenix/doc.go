@@ -10,6 +10,7 @@
 //	feed.go         a channel's one upstream subscription; encode.go makes the shared frames
 //	resume.go       what a rejoin gets back; ack.go confirms the positions
 //	undecided.go    a join that may be a rejoin or a fresh page's
+//	returning.go    a rejoin of a page that closed its socket itself
 //	pace.go         keeps replays to the speed of the client's link
 //	presence.go     one roster per conversation, shared by all sockets
 //

@@ -2,6 +2,7 @@ package phoenix
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -30,6 +31,8 @@ type statusFeed struct {
 	filter  fanout.Filter
 	start   cursor.Start // cleared by flush
 	up      *fanout.Subscription
+	// released is closed by release. It is nil unless the feed began on hold.
+	released chan struct{}
 }
 
 // delivery holds encoded frames. to is nil if they contain only a gap event.
@@ -105,6 +108,18 @@ func (f *statusFeed) subLocked(subject string) *clientconn.Subscription {
 	return nil
 }
 
+// receiverLocked is subLocked for one status.
+func (f *statusFeed) receiverLocked(m *fanout.Message) *clientconn.Subscription {
+	if m.Replayed && slices.ContainsFunc(f.categories, func(c *category) bool { return c.startsAfter(m) }) {
+		return nil
+	}
+	return f.subLocked(m.Subject)
+}
+
+func (c *category) startsAfter(m *fanout.Message) bool {
+	return m.Sequence <= c.replaysAfter && m.Subject == c.sub.Subject()
+}
+
 func (f *statusFeed) wantsLocked(subject string) bool { return f.subLocked(subject) != nil }
 
 // openingID returns the event id that resumes before the feed's first status.
@@ -129,6 +144,23 @@ func (f *statusFeed) flush() {
 	f.buffered = nil
 }
 
+// release starts the deliveries of a feed that is on hold.
+func (f *statusFeed) release() {
+	if f.isOnHold() {
+		f.flush()
+		close(f.released)
+	}
+}
+
+func (f *statusFeed) isOnHold() bool {
+	select {
+	case <-f.released:
+		return false
+	default:
+		return f.released != nil
+	}
+}
+
 func (f *statusFeed) writeLocked(d delivery) {
 	switch {
 	case len(d.frames) == 0:
@@ -150,7 +182,7 @@ func (f *statusFeed) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 }
 
 func (f *statusFeed) deliverLocked(m *fanout.Message) {
-	sub := f.subLocked(m.Subject)
+	sub := f.receiverLocked(m)
 	if sub == nil {
 		m.Decline()
 		f.skipLocked(m)
@@ -177,7 +209,7 @@ func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
 	first := f.subLocked(r.Messages[0].Subject)
 	firstCount := 0
 	for _, m := range r.Messages {
-		switch f.subLocked(m.Subject) {
+		switch f.receiverLocked(m) {
 		case nil:
 			return false
 		case first:
@@ -226,10 +258,17 @@ func (f *statusFeed) Gap(first uint64) {
 }
 
 // HasRoom implements fanout.Pacer.
-func (f *statusFeed) HasRoom() bool { return f.out.HasCapacity() }
+func (f *statusFeed) HasRoom() bool { return !f.isOnHold() && f.out.HasCapacity() }
 
 // Ready implements fanout.Pacer.
 func (f *statusFeed) Ready(ctx context.Context) error {
+	if f.released != nil {
+		select {
+		case <-f.released:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	if err := f.channel.socket.resumption.paceReplay(ctx); err != nil {
 		return err
 	}

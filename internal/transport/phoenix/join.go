@@ -117,8 +117,11 @@ func (ch *channel) join(f frame) *failure {
 		return s.refuse(subject, clienterr.Refusal{Metric: metrics.RefusalPermission})
 	}
 	op := subscribeOp{request: f, presenceSub: presenceSub, available: available, isRejoin: isRejoin}
-	if previous.isUndecided {
-		return ch.startUndecided(op, previous, known)
+	switch {
+	case previous.isUndecided:
+		return ch.startUndecided(op, previous.Channel, known)
+	case previous.hadLeft:
+		return ch.startReturning(op, previous.Channel, known)
 	}
 	return ch.start(op, previous.Channel, known)
 }

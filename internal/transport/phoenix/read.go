@@ -82,6 +82,10 @@ func (s *Socket) handle(f frame) {
 		if ch != nil {
 			ch.restore()
 		}
+	case f.event == eventDecide:
+		if ch != nil {
+			ch.decide()
+		}
 	case f.event == "phx_join" && strings.HasPrefix(f.topic, topicPrefix):
 		s.join(f, ch)
 	case ch == nil && f.event == "phx_leave":

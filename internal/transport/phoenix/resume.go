@@ -45,8 +45,8 @@ type resumable struct {
 
 	earlier     *streampos.Position // before the most recent confirmations; see dispatchTime
 	isConfirmed bool                // the client has read the reply that started feed
-	isUndecided bool                // the page closed its last socket itself; see undecided.go
-	mayBeFresh  bool                // it may not be the same page
+	isUndecided bool                // see undecided.go
+	hadLeft     bool                // see returning.go
 }
 
 // begin starts saving channels. client identifies the kind of client.
@@ -116,7 +116,7 @@ func (r *resumption) claim(ctx context.Context, c status.ConversationID) {
 		if r.channels[c] != nil {
 			continue
 		}
-		r.channels[c] = &resumable{Channel: ch, expires: time.Now().Add(rejoinWindow), isUndecided: claimed.HadLeft, mayBeFresh: claimed.MayBeFresh}
+		r.channels[c] = &resumable{Channel: ch, expires: time.Now().Add(rejoinWindow), isUndecided: claimed.MayBeFresh, hadLeft: claimed.HadLeft}
 		subjects = append(subjects, status.PresenceSubject(c))
 		for _, name := range ch.Categories {
 			subjects = append(subjects, status.Subject(c, name))
@@ -156,7 +156,6 @@ func (r *resumption) update(joined *channel) {
 	ch.Categories = names(joined.categories)
 	ch.Params = joined.params.categories
 	ch.First = joined.firstNamed
-	ch.isUndecided = false
 	ch.expires = time.Time{}
 	r.saveLocked(true)
 }

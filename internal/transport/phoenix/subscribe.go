@@ -19,6 +19,8 @@ type subscribeOp struct {
 	available   []status.Category        // non-nil only for a join
 	ignored     []status.Category        // named by the join, but not available
 	isRejoin    bool
+	holdsFeed   bool              // the new feed delivers nothing until its release
+	unlisted    []status.Category // subscribed, but left out of the reply
 
 	// Set by add.
 	added  []*category
@@ -34,7 +36,11 @@ func (ch *channel) add(a subscribeOp) *failure {
 		if ch.changeCounted {
 			sub.SetChangeCounted()
 		}
-		a.added = append(a.added, &category{name: name, sub: sub})
+		added := &category{name: name, sub: sub}
+		if ch.returning != nil {
+			added.replaysAfter = s.endpoint.deps.Fanout.Newest()
+		}
+		a.added = append(a.added, added)
 	}
 	subs := subsOf(a.presenceSub, a.added)
 	if r := s.Admit(subs...); r.IsRefused() {
@@ -69,6 +75,9 @@ func (ch *channel) connect(a *subscribeOp) *failure {
 		return nil
 	}
 	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, joinRef: ch.pushRef(), filter: ch.params.filter, categories: a.added, buffering: true}
+	if a.holdsFeed {
+		f.released = make(chan struct{})
+	}
 	if f.start, err = cursor.Begin(&s.Session, ch.conversation, ch.params.from); err != nil {
 		return failureOf(*websocket.ClosingFor(err))
 	}
@@ -133,7 +142,9 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	case a.feed != nil:
 		ch.changeCounted = false
 		ch.params.from = cursor.Request{} // later categories start when they are subscribed
-		a.feed.flush()
+		if !a.holdsFeed {
+			a.feed.flush()
+		}
 	case ch.feed != nil:
 		ch.feed.set(ch.categories)
 	}
@@ -149,7 +160,7 @@ func (ch *channel) responseLocked(a subscribeOp) map[string]any {
 		response["ignored_categories"] = a.ignored
 	}
 	if a.available == nil || ch.params.extended {
-		response["subscribed"] = names(ch.categories)
+		response["subscribed"] = slices.DeleteFunc(names(ch.categories), func(c status.Category) bool { return slices.Contains(a.unlisted, c) })
 	}
 	if a.feed != nil && ch.params.extended {
 		response["event_id"] = a.feed.openingID()
