@@ -86,12 +86,12 @@ test: $(STAMP)/test-readme ## run go test ./... and the README's nats.ws example
 	@echo "clusters, faults and the earlier releases. It installs what those need, and takes much longer."
 
 # The stages of check, in phases. Browsers run before check-e2e, which would starve them. test-unit-race
-# keeps every core busy, and another stage would starve its servers. check-stress needs the machine to
-# itself too. The stages build-… compile for a later phase, beside tests that leave the cores idle.
+# keeps every core busy, and another stage would starve its servers. check-stress and check-scenario
+# need the machine to themselves too. The stages build-… compile for a later phase, beside tests that leave the cores idle.
 CHECK_SETUP  := setup-go node-deps python-tools
 CHECK_STAGES  = check-browser lint-go build-releases $(PYTHON_STAGES) lint-js lint-workflows check-page test-monitoring \
 	then check-e2e check-unit check-bulk test-client test-web \
-	then test-compat build-race then test-unit-race then check-stress
+	then test-compat build-race then test-unit-race then check-stress then check-scenario
 
 # PART selects some of the stages, so that several machines can share them. The part unit has the rest.
 PART         :=
@@ -99,7 +99,7 @@ PARTS        := unit browser e2e compat race
 PART_browser  = check-browser $(PYTHON_STAGES)
 PART_e2e     := check-e2e
 PART_compat  := build-releases test-compat
-PART_race    := build-race test-unit-race check-stress
+PART_race    := build-race test-unit-race check-stress check-scenario
 PART_unit     = $(filter-out $(foreach part,$(filter-out unit,$(PARTS)),$(PART_$(part))),$(CHECK_STAGES))
 SELECTED_STAGES = $(if $(PART),$(filter then $(PART_$(PART)),$(CHECK_STAGES)),$(CHECK_STAGES))
 
@@ -115,7 +115,7 @@ check: ## run what must also pass before a merge: linters, the race detector, li
 test-release: ## run what must also pass before a release: other platforms, all releases' programs, stress, frameworks, packages, virtual machines, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(STAGES) lint-systems test-python test-python-versions test-postgres-14 test-jobs-guide test-compat-all test-slow test-bench test-deploy test-stress test-browser test-frameworks test-dist test-machine test-race
+	@$(STAGES) lint-systems test-python test-python-versions test-postgres-14 test-jobs-guide test-compat-all test-slow test-bench test-deploy test-stress test-scenario test-browser test-frameworks test-dist test-machine test-race
 
 .PHONY: lint
 lint: lint-js lint-go lint-python lint-workflows lint-systems ## run all linters

@@ -1,8 +1,7 @@
-# Tests that are run by hand: load, chaos, screenshots and fuzzing. Included by the Makefile.
+# Tests that are run by hand: load, screenshots and fuzzing. Included by the Makefile.
 
 FUZZTIME  ?= 30s
 LOAD_RUNS ?= 10
-CHAOS_TIME ?= 5m
 
 .PHONY: test-load
 test-load: build node-deps chromium postgresql ## repeat make test and make check on busy cores, LOAD_RUNS=10 times (hours)
@@ -12,14 +11,6 @@ test-load: build node-deps chromium postgresql ## repeat make test and make chec
 .PHONY: test-stalls
 test-stalls: postgresql ## run the unit tests while pausing their processes repeatedly (about 8 minutes)
 	go test -tags integration,bulk -count=1 -p 8 -timeout 20m -exec $(CURDIR)/test/stall.sh -skip '^TestCategoriesDoesNotBlockAfterStall$$' ./...
-
-.PHONY: test-chaos
-test-chaos: build node-deps ## cut connections, kill servers and retry publishes for 5 minutes
-	$(E2E_ENV) go test -tags e2e,stress,load -count=1 -v -timeout 15m -run "^TestChaos|^TestRoamingClientsLoseNothing" ./test/e2e -chaos.full
-
-.PHONY: test-chaos-cluster
-test-chaos-cluster: build node-deps ## run the chaos test on three nodes and an edge, for CHAOS_TIME=5m
-	$(E2E_ENV) go test -tags e2e,stress,load -count=1 -v -timeout 0 -run "^TestClusterChaos" ./test/e2e -chaos.full -chaos.time $(CHAOS_TIME)
 
 .PHONY: pictures
 pictures: build node-deps chromium ## save screenshots of the page, in normal and error states, and of the example application to bin/pictures

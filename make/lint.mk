@@ -1,8 +1,8 @@
 # Linters and type checkers. Included by the Makefile.
 
-# The build tags of the tests. Those with compat, dist or machine need not compile on other platforms.
+# The build tags of the tests. Those with compat, dist, machine or scenario need not compile on other platforms.
 PORTABLE_TAGS := readme,integration,bulk,e2e,browser,stress,monitoring,release,load,frameworks,bench,deploy
-ALL_TAGS  := $(PORTABLE_TAGS),compat,dist,machine
+ALL_TAGS  := $(PORTABLE_TAGS),compat,dist,machine,scenario
 # Platforms that lint-systems checks in addition to this one; see docs/reference/platforms.md.
 SYSTEMS   := linux-arm64 darwin-arm64 windows-amd64 freebsd-amd64
 

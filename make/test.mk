@@ -103,8 +103,23 @@ check-stress: build node-deps postgresql curl ## run the cluster tests that need
 	$(E2E_ENV) $(GO_TEST) -timeout 15m -tags stress ./test/e2e
 
 .PHONY: test-stress
-test-stress: build node-deps postgresql curl ## run the end-to-end tests under load, floods and short chaos (about 4 minutes)
+test-stress: build node-deps postgresql curl ## run the end-to-end tests under load and floods (about 4 minutes)
 	$(E2E_ENV) $(GO_TEST) -timeout 15m -p 1 -tags load $(call packages-with,load)
+
+# SEEDS, such as 3 or 1-10, replaces the seeds of the profile. SCENARIO_BIN is the binary under test.
+SCENARIO_BIN      ?= $(BIN)
+SCENARIO_PARALLEL ?= 4
+SCENARIO_TEST      = STATUSWIRE_BIN=$(abspath $(SCENARIO_BIN)) $(OFFLINE) $(GO_TEST) -v -timeout 0 -parallel $(SCENARIO_PARALLEL) -tags scenario ./test/scenario -seeds '$(SEEDS)'
+
+.PHONY: check-scenario test-scenario scenario-deps
+scenario-deps: $(SCENARIO_BIN) client/dist/mod.js $(STAMP)/test-node $(STAMP)/test-page
+	@$(REQUIRE) $(NETWORK_NEEDS)
+
+check-scenario: scenario-deps ## play random operations and faults in network namespaces: three short seeds
+	$(SCENARIO_TEST) -profile short
+
+test-scenario: scenario-deps ## play ten seeds of the scenario with faults of over a minute (about 10 minutes)
+	$(SCENARIO_TEST) -profile long
 
 COMPAT_TEST = $(E2E_ENV) $(GO_TEST) -parallel $(E2E_PARALLEL) ./test/compat
 

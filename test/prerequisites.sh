@@ -36,7 +36,9 @@ equivalent_of() {
 installed() {
 	case $1 in
 	e2fsprogs) has mke2fs ;;
+	iproute2) [[ $OSTYPE != linux* ]] || has ip ;;
 	libc6-dev) gcc -E -include stdlib.h -xc /dev/null &>/dev/null ;;
+	nftables) [[ $OSTYPE != linux* ]] || has nft ;;
 	postgresql) has initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
 	prometheus) has prometheus && has promtool ;;
 	python3-*) "${STATUSWIRE_PYTHON:-/usr/bin/python3}" -c "import ${1#python3-}" &>/dev/null ;;
@@ -68,7 +70,7 @@ for name; do
 		;;
 	namespaces)
 		[[ $OSTYPE != linux* ]] || unshare --user --map-root-user --mount true 2>/dev/null ||
-			problems+=("the full-disk tests need user namespaces, but this fails: unshare --user --map-root-user --mount true")
+			problems+=("the full-disk tests and the scenario need user namespaces, but this fails: unshare --user --map-root-user --mount true")
 		;;
 	conda)
 		has micromamba || has mamba || has conda ||

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -32,17 +33,17 @@ func TestEdgesReconnectAfterPartition(t *testing.T) {
 			t.Fatalf("cut %d: the kick does not report that it missed e2: %+v", cuts, r)
 		}
 		testkit.Eventually(t, "the cut is logged", func() bool { return strings.Count(e1.Log(), warning) == cuts })
-		var proxies []*faultProxy
+		var proxies []*proxytest.Proxy
 		for listen, advertised := range c.advertised {
 			address, err := net.ResolveTCPAddr("tcp", advertised)
 			testkit.Must(t, err)
-			proxies = append(proxies, startProxyAt(t, address, listen))
+			proxies = append(proxies, proxytest.StartAt(t, address, listen))
 		}
 		testkit.Eventually(t, "the route is complete", func() bool { return strings.Count(e1.Log(), "the route to a node is restored") == cuts })
 		testkit.Eventually(t, "the kick reaches every node", func() bool { return kick().code == 0 })
 		testkit.Eventually(t, "bob is disconnected", func() bool { return len(e2.sessions(t)) == 0 })
 		for _, proxy := range proxies {
-			proxy.close()
+			proxy.Close()
 		}
 	}
 }

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
 // eachProxy calls f for the proxies of all the node's routes.
-func (c *partitionableCluster) eachProxy(node int, f func(*faultProxy)) {
+func (c *partitionableCluster) eachProxy(node int, f func(*proxytest.Proxy)) {
 	for pair, proxy := range c.proxies {
 		if pair[0] == node || pair[1] == node {
 			f(proxy)
@@ -26,13 +27,13 @@ func (c *partitionableCluster) eachProxy(node int, f func(*faultProxy)) {
 
 // blackHole holds back all traffic of a node without closing its routes. heal delivers it.
 func (c *partitionableCluster) blackHole(node int) (heal func()) {
-	c.eachProxy(node, func(proxy *faultProxy) {
-		proxy.setTarget()
-		proxy.each(func(l *proxyConn) { l.stall(time.Hour) })
+	c.eachProxy(node, func(proxy *proxytest.Proxy) {
+		proxy.SetTarget()
+		proxy.Each(func(l *proxytest.Conn) { l.Stall(time.Hour) })
 	})
 	return func() {
 		c.heal(node)
-		c.eachProxy(node, (*faultProxy).heal)
+		c.eachProxy(node, (*proxytest.Proxy).Heal)
 	}
 }
 
@@ -44,7 +45,7 @@ func TestWritesAfterAccessLossFailInAnyPartition(t *testing.T) {
 	}
 	// The stall is too short for any node to notice or for the routes to close.
 	delayed := func(c *partitionableCluster, node int) func() {
-		c.eachProxy(node, func(proxy *faultProxy) { proxy.each(func(l *proxyConn) { l.stall(1800 * time.Millisecond) }) })
+		c.eachProxy(node, func(proxy *proxytest.Proxy) { proxy.Each(func(l *proxytest.Conn) { l.Stall(1800 * time.Millisecond) }) })
 		return func() {}
 	}
 	for _, tc := range []struct {

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -21,12 +22,12 @@ import (
 type partitionableCluster struct {
 	*cluster
 	listen  []string
-	proxies map[[2]int]*faultProxy // by source and destination node
+	proxies map[[2]int]*proxytest.Proxy // by source and destination node
 }
 
 func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
 	t.Helper()
-	c := &partitionableCluster{cluster: &cluster{keysDir: t.TempDir()}, proxies: map[[2]int]*faultProxy{}}
+	c := &partitionableCluster{cluster: &cluster{keysDir: t.TempDir()}, proxies: map[[2]int]*proxytest.Proxy{}}
 	if _, err := keys.Load(c.keysDir); err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +41,9 @@ func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
 		c.routes = slices.Clone(c.listen[:3])
 		for to := range c.routes {
 			if to != from {
-				proxy := startProxy(t)
+				proxy := proxytest.Start(t)
 				c.proxies[[2]int{from, to}] = proxy
-				c.routes[to] = proxy.address()
+				c.routes[to] = proxy.Address()
 			}
 		}
 		c.heal(from)
@@ -59,10 +60,10 @@ func startPartitionableCluster(t *testing.T, edges int) *partitionableCluster {
 
 // cut closes the routes between two nodes and blocks new ones.
 func (c *partitionableCluster) cut(a, b int) {
-	for _, proxy := range []*faultProxy{c.proxies[[2]int{a, b}], c.proxies[[2]int{b, a}]} {
+	for _, proxy := range []*proxytest.Proxy{c.proxies[[2]int{a, b}], c.proxies[[2]int{b, a}]} {
 		if proxy != nil { // edge nodes are never dialed
-			proxy.setTarget()
-			proxy.each((*proxyConn).cut)
+			proxy.SetTarget()
+			proxy.Each((*proxytest.Conn).Cut)
 		}
 	}
 }
@@ -71,7 +72,7 @@ func (c *partitionableCluster) cut(a, b int) {
 func (c *partitionableCluster) heal(node int) {
 	for pair, proxy := range c.proxies {
 		if pair[0] == node || pair[1] == node {
-			proxy.setTarget(c.listen[pair[1]])
+			proxy.SetTarget(c.listen[pair[1]])
 		}
 	}
 }

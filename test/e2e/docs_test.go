@@ -42,7 +42,7 @@ func TestConnectGuideResumesAfterReset(t *testing.T) {
 	s.run(t, "publish", "c1", "tool", "Hello")
 	proxy := s.startProxy(t)
 	run := newPageRun(t, s)
-	run.Addresses = strings.NewReplacer("127.0.0.1:8080", proxy.address(), `"demo"`, `"c1"`)
+	run.Addresses = strings.NewReplacer("127.0.0.1:8080", proxy.Address(), `"demo"`, `"c1"`)
 	for _, snippet := range docstest.ReadSnippets(t, page) {
 		if strings.HasSuffix(snippet.Directive, "follow.mjs") || strings.Contains(snippet.Directive+snippet.Text, "main.mjs") {
 			run.Execute(t, page, snippet)
@@ -57,7 +57,7 @@ func TestConnectGuideResumesAfterReset(t *testing.T) {
 	newPublisher(t, s).publish("engine", numberedTexts("old", 5)...)
 	wantOutput("engine old 5")
 
-	proxy.setTarget("")
+	proxy.SetTarget("")
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestConnectGuideResumesAfterReset(t *testing.T) {
 	s = startStatuswireIn(t, dir)
 	p := newPublisher(t, s)
 	p.publish("engine", "new 1")
-	proxy.setTarget(s.address())
+	proxy.SetTarget(s.address())
 	wantOutput("engine new 1")
 	p.publish("engine", "new 2")
 	wantOutput("engine new 2")

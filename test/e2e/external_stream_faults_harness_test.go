@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -61,10 +62,10 @@ func (d *patchyDirectory) flagsWith(t *testing.T, address, settings string) []st
 }
 
 // slowLink returns a proxy to their server.
-func (s *theirStream) slowLink(t *testing.T, bytesPerSecond int64) *faultProxy {
-	link := startProxy(t)
-	link.setTarget(s.Address)
-	link.bytesPerSecond.Store(bytesPerSecond)
+func (s *theirStream) slowLink(t *testing.T, bytesPerSecond int64) *proxytest.Proxy {
+	link := proxytest.Start(t)
+	link.SetTarget(s.Address)
+	link.BytesPerSecond.Store(bytesPerSecond)
 	return link
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -186,12 +187,12 @@ func TestDeletionNeedsNoExternalNATS(t *testing.T) {
 	t.Parallel()
 	theirs := startTheirStream(t, queueConfig(jetstream.LimitsPolicy))
 	theirs.publishTexts(t, "c1", "for alice")
-	link := startProxy(t)
-	s := startStatuswire(t, externalNATSFlags(t, "nats://statuswire:statuswire@"+link.address(), readQueue)...)
+	link := proxytest.Start(t)
+	s := startStatuswire(t, externalNATSFlags(t, "nats://statuswire:statuswire@"+link.Address(), readQueue)...)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.run(t, "conversation", "delete", "c1")
 	s.run(t, "conversation", "create", "c1", "--owner", "carol")
-	link.setTarget(theirs.Address)
+	link.SetTarget(theirs.Address)
 	theirs.awaitDrained(t)
 	theirs.publishTexts(t, "c1", "for carol")
 	s.awaitTexts(t, "c1", "for carol")
@@ -223,7 +224,7 @@ func TestLargeMessageCrossesSlowLinkFromExternalNATS(t *testing.T) {
 	t.Parallel()
 	theirs := startTheirStream(t, queueConfig(jetstream.LimitsPolicy))
 	link := theirs.slowLink(t, 100_000)
-	s := startStatuswire(t, externalNATSFlags(t, "nats://statuswire:statuswire@"+link.address(), readQueue)...)
+	s := startStatuswire(t, externalNATSFlags(t, "nats://statuswire:statuswire@"+link.Address(), readQueue)...)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.awaitLog(t, "reading a stream")
 	large := strings.Repeat("x", 60_000)

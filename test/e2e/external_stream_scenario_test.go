@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,7 +25,7 @@ type streamScenario struct {
 	random    *rand.Rand
 	theirs    *theirStream
 	directory *patchyDirectory
-	link      *faultProxy
+	link      *proxytest.Proxy
 	ours      *clusterNode
 
 	published int
@@ -45,7 +46,7 @@ func TestExternalStreamScenario(t *testing.T) {
 	s.directory = startPatchyDirectory(t)
 	s.directory.failing.Store("failing", true)
 	s.link = s.theirs.slowLink(t, 2_500_000)
-	s.ours = startAlone(t, s.directory.flags(t, s.link.address())).Nodes[0]
+	s.ours = startAlone(t, s.directory.flags(t, s.link.Address())).Nodes[0]
 	s.ours.awaitLog(t, "reading a stream")
 
 	faults := []struct {

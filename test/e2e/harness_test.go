@@ -320,3 +320,8 @@ func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
 	}
 	return token
 }
+
+func lastLines(text string, count int) string {
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return strings.Join(lines[max(0, len(lines)-count):], "\n")
+}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -68,7 +69,7 @@ func TestHistoryPageShowsEachStatusOnce(t *testing.T) {
 			node := faults.IntN(3)
 			proxy := c.Nodes[node].startProxy(t)
 			beforeJoin := len(granted)
-			page := startGuidePage(t, first, client, proxy.address(), link.token)
+			page := startGuidePage(t, first, client, proxy.Address(), link.token)
 			testkit.Eventually(t, "the page has joined", func() bool {
 				publish(1)
 				return strings.Contains(page.String(), "#")
@@ -76,15 +77,15 @@ func TestHistoryPageShowsEachStatusOnce(t *testing.T) {
 			afterJoin := len(granted)
 			for round := range 8 {
 				publish(faults.IntN(20))
-				proxy.setTarget()
-				proxy.each((*proxyConn).blackhole)
+				proxy.SetTarget()
+				proxy.Each((*proxytest.Conn).Blackhole)
 				publish([]int{faults.IntN(30), 400}[round%2])
 				node = (node + 1 + faults.IntN(2)) % 3
-				proxy.setTarget(c.Nodes[node].address())
+				proxy.SetTarget(c.Nodes[node].address())
 				if serverNotices := faults.IntN(2) == 0; serverNotices {
-					proxy.each((*proxyConn).cut)
+					proxy.Each((*proxytest.Conn).Cut)
 				} else {
-					proxy.each((*proxyConn).resetClient)
+					proxy.Each((*proxytest.Conn).ResetClient)
 				}
 				missed := granted[len(granted)-1]
 				testkit.Eventually(t, "the page shows "+missed, func() bool {
@@ -129,13 +130,13 @@ func TestHistoryPageWarnsOnlyIfEvictionLeftAGap(t *testing.T) {
 	defer other.Close()
 	service := newPublisher(t, s)
 	proxy := s.startProxy(t)
-	page := startGuidePage(t, s, "nats.ws", proxy.address(), token)
+	page := startGuidePage(t, s, "nats.ws", proxy.Address(), token)
 	for _, c := range []struct{ missed, shown, warnings int }{{1, 1, 0}, {199, 200, 0}, {201, 400, 1}} {
-		proxy.setTarget()
-		proxy.each((*proxyConn).cut)
+		proxy.SetTarget()
+		proxy.Each((*proxytest.Conn).Cut)
 		texts := numberedTexts(fmt.Sprint("of ", c.missed), c.missed)
 		service.publish("engine", texts...)
-		proxy.setTarget(s.address())
+		proxy.SetTarget(s.address())
 		testkit.Eventually(t, "the page has caught up", func() bool { return strings.Contains(page.String(), texts[c.missed-1]) })
 		if strings.Count(page.String(), "engine") != c.shown || strings.Count(page.String(), "missing") != c.warnings {
 			t.Fatalf("want %+v, but the page shows:\n%s", c, page)

@@ -51,7 +51,7 @@ func TestAllTransportsReportResetAfterPowerCut(t *testing.T) {
 	s := startStatuswire(t, "--config", config)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	token, proxy := s.run(t, "token", "--user", "alice"), s.startProxy(t)
-	named := startFollower(t, s, "ws://"+proxy.address(), unmodifiedClients[0], tabID, "status.c1.engine")
+	named := startFollower(t, s, "ws://"+proxy.Address(), unmodifiedClients[0], tabID, "status.c1.engine")
 	events := startCurl(t, s, "c1/events", token)
 	phoenix := newTransportClient(t, "phoenix", s, token).(*phoenixTransport)
 	subscribe := func() {
@@ -78,7 +78,7 @@ func TestAllTransportsReportResetAfterPowerCut(t *testing.T) {
 		named.waitForStatus(lost[4])
 		s.waitForCheckpoint(t, "engine", last)
 
-		proxy.setTarget("")
+		proxy.SetTarget("")
 		s.Kill()
 		phoenix.disconnect()
 		cut()
@@ -92,7 +92,7 @@ func TestAllTransportsReportResetAfterPowerCut(t *testing.T) {
 		phoenix.server = s
 		subscribe()
 		expectPhoenix(append([]string{"gap"}, kept...)...)
-		proxy.setTarget(s.address())
+		proxy.SetTarget(s.address())
 		received := named.waitForStatus(later[6])
 		if received = received[max(len(received)-len(kept), 0):]; !slices.Equal(eventTexts(received), kept) || received[0].Truncated != "1" {
 			t.Fatalf("the NATS client got %+v", received)

@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -24,12 +25,12 @@ func TestResumeCreatesNoConsumer(t *testing.T) {
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	proxy, p := s.startProxy(t), newPublisher(t, s)
-	f := startFollower(t, s, "ws://"+proxy.address(), unmodifiedClients[0], tabID, "status.c1.engine")
+	f := startFollower(t, s, "ws://"+proxy.Address(), unmodifiedClients[0], tabID, "status.c1.engine")
 	s.waitForCheckpoint(t, "engine", p.publish("engine", "seen"))
-	proxy.setTarget()
-	proxy.each((*proxyConn).cut)
+	proxy.SetTarget()
+	proxy.Each((*proxytest.Conn).Cut)
 	p.publish("engine", "missed")
-	proxy.setTarget(s.address())
+	proxy.SetTarget(s.address())
 	f.waitForStatus("missed")
 
 	js, err := jetstream.New(connectAs(t, s, "operator"), longJetStreamTimeout)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -63,7 +64,7 @@ func TestEveryREADMEBlockWorksInFreshClone(t *testing.T) {
 	c.stop()
 	c.serve(t, page.take(t, "sh"))
 	token := c.server.run(t, "token", "--user", "alice")
-	printed := startREADMESubscriber(t, page, c.proxy.address(), token)
+	printed := startREADMESubscriber(t, page, c.proxy.Address(), token)
 	awaitSubscription := func(text string) {
 		testkit.Eventually(t, "nats.ws receives "+text, func() bool {
 			c.server.run(t, "publish", "demo", "info", text)
@@ -100,7 +101,7 @@ func TestEveryREADMEBlockWorksInFreshClone(t *testing.T) {
 // clone is a new repository with the files of this one, including uncommitted changes.
 type clone struct {
 	run    *docstest.PageRun
-	proxy  *faultProxy // has the same address for every start of the server
+	proxy  *proxytest.Proxy // has the same address for every start of the server
 	server *statuswire
 }
 
@@ -115,11 +116,11 @@ func newClone(t *testing.T, origin string) *clone {
 	cli, err := filepath.Abs(newNATSCLI(t, &statuswire{}).bin)
 	testkit.Must(t, err)
 	isFromMake := func(v string) bool { return strings.HasPrefix(v, "MAKE") || strings.HasPrefix(v, "STATUSWIRE_") }
-	c := &clone{proxy: startProxy(t)}
+	c := &clone{proxy: proxytest.Start(t)}
 	c.run = &docstest.PageRun{
 		Dir:       t.TempDir(),
 		Env:       append(slices.DeleteFunc(os.Environ(), isFromMake), "SOURCE="+source, "PATH="+filepath.Dir(cli)+":"+os.Getenv("PATH")),
-		Addresses: strings.NewReplacer("127.0.0.1:8080", c.proxy.address(), "http://localhost:5173", origin),
+		Addresses: strings.NewReplacer("127.0.0.1:8080", c.proxy.Address(), "http://localhost:5173", origin),
 	}
 	t.Cleanup(c.stop)
 	c.shell(t, copyRepository)
@@ -153,14 +154,14 @@ func (c *clone) serve(t *testing.T, script string) {
 	}()
 	c.server = s
 	testkit.Must(t, s.waitReady())
-	c.proxy.setTarget(s.address())
+	c.proxy.SetTarget(s.address())
 }
 
 func (c *clone) stop() {
 	if c.server == nil {
 		return
 	}
-	c.proxy.setTarget("")
+	c.proxy.SetTarget("")
 	docstest.KillProcessGroup(c.server.cmd)
 	<-c.server.exited
 	c.server = nil

@@ -63,7 +63,7 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 	var followers []*follower
 	for i, client := range unmodifiedClients {
 		name := []string{tabID, "another-tab-6d1c1a9c7e21"}[i]
-		followers = append(followers, startFollower(t, s, "ws://"+proxy.address(), client, name, "status.c1.engine"))
+		followers = append(followers, startFollower(t, s, "ws://"+proxy.Address(), client, name, "status.c1.engine"))
 	}
 	events, filtered := startCurl(t, s, "c1/events", token), startCurl(t, s, "c1/events?categories=engine,tool&snapshot=true", token)
 	p := newPublisher(t, s)
@@ -74,7 +74,7 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 	s.waitForCheckpoint(t, "engine", 5)
 	id, filteredID := events.expect(numberedTexts("old", 5)...), filtered.expect(numberedTexts("old", 5)...)
 
-	proxy.setTarget("")
+	proxy.SetTarget("")
 	if err := s.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +83,7 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 	p = newPublisher(t, s)
 	all := numberedTexts("new", 20)
 	p.publish("engine", all...)
-	proxy.setTarget(s.address())
+	proxy.SetTarget(s.address())
 
 	startCurl(t, s, "c1/events", token, "-H", "Last-Event-ID: "+id).expectReset(all...)
 	startCurl(t, s, "c1/events?categories=engine,tool&snapshot=true", token, "-H", "Last-Event-ID: "+filteredID).expectReset(all...)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/testutil/proxytest"
 )
 
 // unmodifiedClients lists the NATS client libraries in clients.mjs.
@@ -185,21 +186,11 @@ func (s *statuswire) waitForCheckpoint(t testing.TB, category string, seq uint64
 }
 
 // startProxy starts a fault proxy in front of the server's client port.
-func (s *statuswire) startProxy(t testing.TB) *faultProxy {
+func (s *statuswire) startProxy(t testing.TB) *proxytest.Proxy {
 	t.Helper()
-	n := startProxy(t)
-	n.setTarget(s.address())
+	n := proxytest.Start(t)
+	n.SetTarget(s.address())
 	return n
-}
-
-// each calls do for every open connection.
-func (n *faultProxy) each(do func(*proxyConn)) {
-	n.mu.Lock()
-	links := slices.Clone(n.conns)
-	n.mu.Unlock()
-	for _, l := range links {
-		do(l)
-	}
 }
 
 func (s *statuswire) address() string { return strings.TrimPrefix(s.WS, "ws://") }
@@ -220,18 +211,18 @@ func TestNamedClientResumesAfterDisconnect(t *testing.T) {
 	t.Parallel()
 	eachClient(t, func(t *testing.T, client string, s *statuswire) {
 		proxy := s.startProxy(t)
-		named := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine", "status.c1.tool")
-		plain := startFollower(t, s, "ws://"+proxy.address(), client, "my application", "status.c1.engine")
+		named := startFollower(t, s, "ws://"+proxy.Address(), client, tabID, "status.c1.engine", "status.c1.tool")
+		plain := startFollower(t, s, "ws://"+proxy.Address(), client, "my application", "status.c1.engine")
 		p := newPublisher(t, s)
 		seq := p.publish("engine", "1", "2", "3")
 		s.waitForCheckpoint(t, "engine", seq)
 		plain.waitForStatus("3")
 
-		proxy.setTarget("")
-		proxy.each((*proxyConn).resetClient)
+		proxy.SetTarget("")
+		proxy.Each((*proxytest.Conn).ResetClient)
 		p.publish("engine", "4", "5")
 		p.publish("tool", "a", "b") // a category without earlier statuses
-		proxy.setTarget(s.address())
+		proxy.SetTarget(s.address())
 		named.waitForReconnects(1)
 		plain.waitForReconnects(1)
 		p.publish("engine", "6")
@@ -276,7 +267,7 @@ func TestNamedClientResumesAfterServerRestart(t *testing.T) {
 			t.Parallel()
 			eachClient(t, func(t *testing.T, client string, s *statuswire) {
 				proxy := s.startProxy(t)
-				f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine")
+				f := startFollower(t, s, "ws://"+proxy.Address(), client, tabID, "status.c1.engine")
 				p := newPublisher(t, s)
 				s.waitForCheckpoint(t, "engine", p.publish("engine", "1", "2"))
 				// This status may or may not be confirmed before the server stops.
@@ -284,11 +275,11 @@ func TestNamedClientResumesAfterServerRestart(t *testing.T) {
 				f.waitForStatus("3")
 				c.end(t, s)
 
-				proxy.setTarget("") // the client reconnects late
+				proxy.SetTarget("") // the client reconnects late
 				again := startStatuswireIn(t, s.DataDir)
 				p = newPublisher(t, again)
 				p.publish("engine", "4", "5")
-				proxy.setTarget(again.address())
+				proxy.SetTarget(again.address())
 				f.waitForReconnects(1)
 				p.publish("engine", "6")
 				got := eventTexts(f.waitForStatus("6"))
@@ -305,13 +296,13 @@ func TestResumeReportsRetentionGap(t *testing.T) {
 	conf := writeConfig(t, "retention { max_per_subject: 3 }\n")
 	eachClient(t, func(t *testing.T, client string, s *statuswire) {
 		proxy := s.startProxy(t)
-		f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.engine")
+		f := startFollower(t, s, "ws://"+proxy.Address(), client, tabID, "status.c1.engine")
 		p := newPublisher(t, s)
 		s.waitForCheckpoint(t, "engine", p.publish("engine", "1", "2"))
-		proxy.setTarget("")
-		proxy.each((*proxyConn).cut)
+		proxy.SetTarget("")
+		proxy.Each((*proxytest.Conn).Cut)
 		seq := p.publish("engine", "3", "4", "5", "6", "7")
-		proxy.setTarget(s.address())
+		proxy.SetTarget(s.address())
 		f.waitForReconnects(1)
 		p.publish("engine", "8")
 		all := f.waitForStatus("8")
@@ -337,16 +328,16 @@ func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 	t.Parallel()
 	const total, cuts = 240, 8
 	categories := []string{"engine", "tool", "info"}
-	faultKinds := []func(*proxyConn){(*proxyConn).cut, (*proxyConn).resetClient, (*proxyConn).blackhole}
+	faultKinds := []func(*proxytest.Conn){(*proxytest.Conn).Cut, (*proxytest.Conn).ResetClient, (*proxytest.Conn).Blackhole}
 	// A client eventually notices that its connection is dead.
-	resetIfDead := func(l *proxyConn) {
-		if !l.isHealthy() {
-			resetConn(l.client)
+	resetIfDead := func(l *proxytest.Conn) {
+		if !l.IsHealthy() {
+			l.ResetClient()
 		}
 	}
 	eachClient(t, func(t *testing.T, client string, s *statuswire) {
 		proxy := s.startProxy(t)
-		f := startFollower(t, s, "ws://"+proxy.address(), client, tabID, "status.c1.*", "status.c1.engine")
+		f := startFollower(t, s, "ws://"+proxy.Address(), client, tabID, "status.c1.*", "status.c1.engine")
 		p := newPublisher(t, s)
 		want := map[string]bool{} // by subscription and text
 		for i := range total {
@@ -358,15 +349,15 @@ func TestResumeLosesNothingOverRepeatedDisconnects(t *testing.T) {
 			}
 			switch i % (total / cuts) {
 			case 0:
-				proxy.each(resetIfDead)
+				proxy.Each(resetIfDead)
 			case total / cuts / 2:
 				if rand.IntN(2) == 0 { // sometimes let the client catch up first
 					f.waitForStatus(text)
 				}
-				proxy.each(faultKinds[rand.IntN(len(faultKinds))])
+				proxy.Each(faultKinds[rand.IntN(len(faultKinds))])
 			}
 		}
-		proxy.each(resetIfDead)
+		proxy.Each(resetIfDead)
 		all := f.waitFor("everything", func(all []followerEvent) bool {
 			return len(missingStatuses(all, want)) == 0
 		})

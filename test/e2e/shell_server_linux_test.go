@@ -20,14 +20,14 @@ func TestShellCommandsSurviveRestartOnAnotherPort(t *testing.T) {
 	t.Parallel()
 	r := newShellRig(t)
 	proxy := r.startProxy(t)
-	tails := r.startTails(t, "http://"+proxy.address(), "")
+	tails := r.startTails(t, "http://"+proxy.Address(), "")
 	gate := r.start(t, `$EXEC --id gate -- sh -c 'echo plan; statuswire ask Go? --id q'`)
 	awaitPrintedByAll(t, tails, "Go?")
 	lines := r.start(t, `statuswire publish c1 info`)
 	lines.send(t, "A\n")
 	awaitPrintedByAll(t, tails, " A\n")
 
-	proxy.setTarget()
+	proxy.SetTarget()
 	r.Kill()
 	lines.send(t, "B\n")
 	awaitPrinted(t, &lines.err, "retrying")
@@ -45,7 +45,7 @@ func TestShellCommandsSurviveRestartOnAnotherPort(t *testing.T) {
 	r.wantOutput(t, "gate", status.RunCompleted, "plan\nfine\n")
 	r.wantOutput(t, "late", status.RunCompleted, "early\n")
 	r.run(t, "publish", "c1", "info", "the end")
-	proxy.setTarget(r.address())
+	proxy.SetTarget(r.address())
 	awaitPrintedByAll(t, tails, "the end")
 	for _, tail := range tails {
 		for _, text := range []string{" A\n", " B\n", "] plan", "] fine", "] early", "Go?"} {

@@ -119,15 +119,15 @@ func TestShellTailReportsGapsAndResets(t *testing.T) {
 		r.wantRunReply(t, "", "POST statuses", `{"category":"engine","run":"r","append":"p","text":"`+text+`"}`, "seq")
 	}
 	proxy := r.startProxy(t)
-	tails := r.startTails(t, "http://"+proxy.address(), "")
+	tails := r.startTails(t, "http://"+proxy.Address(), "")
 	awaitPrintedByAll(t, tails, "[r/p] abcd")
 
-	proxy.setTarget()
+	proxy.SetTarget()
 	testkit.Must(t, r.Stop())
 	deleteStreamFiles(t, r.DataDir, "STATUS")
 	r.statuswire = startStatuswireIn(t, r.DataDir, "--config", config)
 	r.run(t, "publish", "c1", "engine", "after the reset")
-	proxy.setTarget(r.address())
+	proxy.SetTarget(r.address())
 	awaitPrintedByAll(t, tails, "after the reset")
 	for _, tail := range tails {
 		awaitPrinted(t, &tail.err, "data was reset")

@@ -43,7 +43,7 @@ func (f *requestFault) recordLoss() {
 	f.injected.Add(1)
 }
 
-// requestProxy injects faults into single requests, over HTTP or NATS. faultProxy, in contrast,
+// requestProxy injects faults into single requests, over HTTP or NATS. proxytest.Proxy, in contrast,
 // acts on whole connections.
 type requestProxy struct {
 	server      atomic.Pointer[statuswire]         // nil while it is down

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
 /** The first code block of a manual page that contains `text`, or whose mark does. */
-function snippet(page, text) {
+export function snippet(page, text) {
   const manual = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8");
   const blocks = [...manual.matchAll(/^(?:<!-- [^\n]* -->\n)?```\w*\n(.*?)^```$/gms)];
   const found = blocks.find(([block]) => block.includes(text));
@@ -12,7 +12,7 @@ function snippet(page, text) {
   return found[1];
 }
 
-function replace(code, replacements) {
+export function replace(code, replacements) {
   for (const [old, replacement] of Object.entries(replacements)) {
     assert.ok(code.includes(old), `the manual's code no longer contains ${old}`);
     code = code.replaceAll(old, replacement);
