@@ -13,7 +13,7 @@ import (
 
 const maxStall = 5 * time.Second
 
-// connectionFaults break one client's connection, at any time and also during a node fault.
+// connectionFaults break one client's connection, also during a node fault.
 var connectionFaults = registry[func(*proxytest.Conn, *rand.Rand)]{
 	"is reset":                    func(c *proxytest.Conn, _ *rand.Rand) { c.Cut() },
 	"is cut without notice":       func(c *proxytest.Conn, _ *rand.Rand) { c.Blackhole() },
@@ -34,13 +34,15 @@ func (w *world) breakConnections(ctx context.Context) {
 		l := pick(random, links)
 		name := pick(random, connectionFaults.names())
 		conn := l.Pick(random)
-		if conn == nil {
-			continue
-		}
-		w.log(l.user, "a connection of %s %s", l.name, name)
 		w.mu.Lock()
-		l.faults = append(l.faults, w.now())
+		breaks := conn != nil && !w.inLongFault
+		if breaks {
+			l.faults = append(l.faults, w.now())
+		}
 		w.mu.Unlock()
-		connectionFaults[name](conn, random)
+		if breaks {
+			w.log(l.user, "a connection of %s %s", l.name, name)
+			connectionFaults[name](conn, random)
+		}
 	}
 }

@@ -25,7 +25,9 @@ func (w *world) breakNodes() {
 		random := w.plan.random("fault", i)
 		w.sleep(between(random, 2*time.Second, 5*time.Second))
 		repair := faults[planned.name].begin(w, random, w.chooseVictim(random))
+		w.setLongFault(planned.duration > recoveryLimit)
 		w.sleep(planned.duration)
+		w.setLongFault(false)
 		w.noteNodeFault("repair it")
 		repair()
 		w.awaitReady()
@@ -73,4 +75,11 @@ func (w *world) isVictim(n *node) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Contains(w.victims, n)
+}
+
+// setLongFault pauses the connection faults. Each would give its client another minute to recover.
+func (w *world) setLongFault(lasts bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.inLongFault = lasts
 }

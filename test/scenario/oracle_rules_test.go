@@ -23,7 +23,7 @@ func newExample() example {
 	}
 	p := &page{name: "page", user: "alice", link: &link{}}
 	w := &watch{page: p, generation: g, categories: []string{"engine"}, released: never}
-	return example{&record{watches: []*watch{w}, end: time.Minute}, w}
+	return example{&record{watches: []*watch{w}, end: time.Minute, due: never}, w}
 }
 
 func (e example) receive(numbers ...int) {

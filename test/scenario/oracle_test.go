@@ -29,7 +29,7 @@ func (r *record) check() []violation {
 		}
 		at, problem := r.checkAccess(w)
 		add(ruleAccess, at, problem)
-		at, problem = r.checkDelivery(w, never)
+		at, problem = r.checkDelivery(w, r.due)
 		add(ruleDelivery, at, problem)
 		at, problem = r.checkPageRecovery(w)
 		add(ruleRecovery, at, problem)
@@ -101,7 +101,7 @@ func (r *record) checkDelivery(w *watch, due moment) (at moment, problem string)
 			arrivals[s.category] = append(arrivals[s.category], a)
 		}
 	}
-	if w.released == never && w.ready == never {
+	if w.released == never && w.ready == never && w.page.opened < due {
 		return r.end, "has never subscribed"
 	}
 	for _, category := range w.categories {

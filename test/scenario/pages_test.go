@@ -44,16 +44,16 @@ type watchOptions struct {
 
 // pageReport is what a page says of one conversation, or of all if Conversation is "".
 type pageReport struct {
-	Conversation, Category string
+	Conversation, Category string `json:",omitzero"`
 
-	Text string // of a status
-	Seq  uint64
+	Text string `json:",omitzero"` // of a status
+	Seq  uint64 `json:",omitzero"`
 
-	Ready bool // it has subscribed
-	Gap   bool
-	First uint64 // of a gap
-	Ended string // why the page has given up
-	Note  string // only for the log
+	Ready bool   `json:",omitzero"` // it has subscribed
+	Gap   bool   `json:",omitzero"`
+	First uint64 `json:",omitzero"` // of a gap
+	Ended string `json:",omitzero"` // why the page has given up
+	Note  string `json:",omitzero"` // only for the log
 }
 
 // categories are the built-in ones. The services have one each.
@@ -157,7 +157,7 @@ func (w *world) handleReport(u *user, p *page, r pageReport) {
 	defer w.mu.Unlock()
 	now := w.now()
 	if r.Text == "" {
-		w.trace("%s reports %+v", p.name, r)
+		w.trace("%s reports %s", p.name, encode(r))
 	}
 	for _, watch := range p.watches {
 		if r.Conversation != "" && r.Conversation != watch.generation.id {
@@ -174,7 +174,7 @@ func (w *world) handleReport(u *user, p *page, r pageReport) {
 			watch.ready = min(watch.ready, now)
 		case r.Ended != "" && now < watch.released:
 			watch.released = now
-			if isNewAccess := now < max(u.granted, watch.generation.created)+propagationLimit; !isNewAccess {
+			if mayBeUnknown := now < u.granted+propagationLimit; !mayBeUnknown {
 				w.violations = append(w.violations, violation{ruleRecovery, now, []string{u.name, watch.generation.id}, watch.String() + " has given up: " + r.Ended})
 			}
 		}

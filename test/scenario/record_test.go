@@ -29,6 +29,7 @@ type record struct {
 	nodeFaults []moment    // each beginning and each repair
 	violations []violation // those that an operation or a client has noticed itself
 	end        moment      // when the publishers stopped
+	due        moment      // the pages have had time to receive what was sent before
 }
 
 // generation is a conversation from its creation to its deletion.

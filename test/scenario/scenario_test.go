@@ -67,7 +67,8 @@ func playInNamespaces(t *testing.T, seed uint64, binary string) {
 	args = append(args, self, "-test.run=^TestScenario$", "-test.timeout=12m", "-profile", *profileFlag, "-seeds", fmt.Sprint(seed))
 	cmd := exec.Command("unshare", args...)
 	cmd.Env = append(os.Environ(), logsVariable+"="+logs, "PATH="+os.Getenv("PATH")+":/usr/sbin:/sbin")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	// Without a session of its own, a frozen node would get SIGHUP and SIGCONT when the calling shell ends.
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // that signal comes when the starting thread ends
 	defer runtime.UnlockOSThread()
 	output, err := cmd.CombinedOutput()

@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,8 +28,8 @@ type tab struct {
 	link *link
 }
 
-// createUsers gives each user a tab on every node, and two behind the balancer. The owner has a
-// tab of every kind behind the balancer.
+// createUsers gives each user a tab on every node, and two behind the balancer. The owner has
+// two tabs of every kind behind the balancer.
 func (w *world) createUsers() {
 	random := w.plan.random("users", 0)
 	addTab := func(u *user, kind string, pinned *node) {
@@ -48,7 +49,7 @@ func (w *world) createUsers() {
 		addTab(u, historyPage, nil)
 	}
 	w.owner = &user{name: "owner"}
-	for _, kind := range pageKinds.names() {
+	for _, kind := range slices.Repeat(pageKinds.names(), 2) {
 		addTab(w.owner, kind, nil)
 	}
 }

@@ -38,6 +38,7 @@ type world struct {
 	record
 	links           []*link
 	victims         []*node // of the current node fault, until all nodes are ready again
+	inLongFault     bool
 	pageCount       int
 	events          []event
 	operationCounts map[string]int
@@ -96,6 +97,7 @@ func (w *world) settle() {
 	caughtUp := w.awaitDelivery(due)
 	w.mu.Lock()
 	w.end = w.now()
+	w.due = due
 	w.mu.Unlock()
 	for _, c := range w.conversations {
 		w.stopPublishers(c)
@@ -103,12 +105,15 @@ func (w *world) settle() {
 	if caughtUp {
 		w.openAuditPages()
 		w.awaitDelivery(never)
+		w.mu.Lock()
+		w.due = never
+		w.mu.Unlock()
 	}
 	w.awaitReady()
 }
 
-// awaitDelivery waits until every page with access has what was sent before due. It gives up on a
-// page only if that has had a minute, and leaves the complaint to the oracle.
+// awaitDelivery waits until every page with access has what was sent before due. It gives up
+// after more than a minute, and leaves the complaint to the oracle.
 func (w *world) awaitDelivery(due moment) bool {
 	isBehind := func(watch *watch) bool {
 		if watch.released != never {
