@@ -216,6 +216,20 @@ func (g *Gateway) LookAgain(since time.Time, conversations bool) {
 	g.access.RecheckAll(since, conversations)
 }
 
+// AwaitChanges returns when the changes and revocations that were reported so far have ended their
+// subscriptions, or ctx ends.
+//
+// Deprecated: Run the server with package app.
+func (g *Gateway) AwaitChanges(ctx context.Context) { g.hub.AwaitChanges(ctx) }
+
+// Redirect closes the connections that were opened before a time with a temporary error, and returns
+// their number. Unless all is set, it spares clients that may not reconnect or resume.
+//
+// Deprecated: Run the server with package app.
+func (g *Gateway) Redirect(openedBefore time.Time, all bool) int {
+	return g.hub.Redirect(openedBefore, all)
+}
+
 // Connections returns the connection counter, which provides the hooks for the HTTP server in
 // front of the gateway.
 func (g *Gateway) Connections() *httpconn.Counter { return g.connections }

@@ -243,3 +243,38 @@ func TestInvalidHistoryOptionFailsTheLogin(t *testing.T) {
 	r.url = base + "?other=%zz;"
 	r.login("alice").sub("status.c1.*", "1")
 }
+
+// The replay waits for a PONG, so it is still running at the renewal.
+func TestReplayDeliversNothingPublishedAfterRenewalWithoutAccess(t *testing.T) {
+	t.Parallel()
+	const total = 100
+	r := newHistoryFixture(t, total)
+	for i := range total {
+		r.storeAll("engine", fmt.Sprint(i+1, " ", strings.Repeat("x", 2000)))
+	}
+	b := r.loginNamed("alice", tabName)
+	b.send("SUB _INBOX.a 1", "SUB status.c1.* 2")
+	for b.readLine() != "PING" {
+	}
+	r.members.set("c1", "alice", false)
+	b.send("PUB gateway.token _INBOX.a 9", "alice/new")
+	hasEnded := false
+	for line := b.readLine(); !strings.Contains(line, `"expires"`); line = b.readLine() {
+		hasEnded = hasEnded || strings.HasPrefix(line, "-ERR")
+	}
+	r.storeAll("engine", "private")
+	for b.send("PONG"); !hasEnded; {
+		switch line := b.readLine(); {
+		case strings.Contains(line, "private"):
+			t.Fatalf("got %q", line)
+		case line == "PING":
+			b.send("PONG")
+		default:
+			hasEnded = strings.HasPrefix(line, "-ERR")
+		}
+	}
+	b.send("PING")
+	if line := b.nextNonPing(); line != "PONG" {
+		t.Errorf("got %.200q after the subscription ended", line)
+	}
+}

@@ -18,6 +18,7 @@ type revocationChecker struct {
 	access     *Access
 	wake       chan struct{}
 	generation atomic.Uint64 // incremented by add
+	checked    atomic.Uint64 // the generation that run has finished
 
 	mu       sync.Mutex // guards the fields below
 	users    map[status.UserID]struct{}
@@ -34,8 +35,8 @@ func newRevocationChecker(a *Access) *revocationChecker {
 func (a *Access) NotifyRevoked(user status.UserID) { a.revocations.add(user) }
 
 func (r *revocationChecker) add(user status.UserID) {
-	r.generation.Add(1)
 	r.mu.Lock()
+	r.generation.Add(1)
 	if user == "" {
 		r.allUsers = true
 	} else {
@@ -55,9 +56,12 @@ func (r *revocationChecker) takePending() (users map[status.UserID]struct{}, all
 	return users, allUsers
 }
 
-// fullCheckInterval is the minimum time between checks of all tokens, so that a series of
+// After a check of all tokens, run pauses for a multiple of its duration, so that a series of
 // revocations is handled in batches.
-const fullCheckInterval = 250 * time.Millisecond
+const (
+	fullCheckPauseFactor = 4
+	maxFullCheckPause    = 250 * time.Millisecond
+)
 
 // run processes revocations until stop is called.
 func (r *revocationChecker) run() {
@@ -67,6 +71,8 @@ func (r *revocationChecker) run() {
 			return
 		case <-r.wake:
 		}
+		startedAt := time.Now()
+		generation := r.generation.Load()
 		users, allUsers := r.takePending()
 		for _, c := range r.access.allCredentials() {
 			g := c.Grant()
@@ -77,7 +83,9 @@ func (r *revocationChecker) run() {
 				c.closeIfRevoked()
 			}
 		}
-		if allUsers && !pause.For(r.access.tasks.Closing(), fullCheckInterval) {
+		r.checked.Store(generation)
+		delay := min(fullCheckPauseFactor*time.Since(startedAt), maxFullCheckPause)
+		if allUsers && !pause.For(r.access.tasks.Closing(), delay) {
 			return
 		}
 	}

@@ -3,7 +3,9 @@ package clientconn
 import (
 	"context"
 	"sync"
+	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 )
 
@@ -48,9 +50,37 @@ func (s *Session) ApplyGrant() bool {
 	if len(lost) > 0 {
 		// Adding to running is safe: the session's goroutine is still counted, because release
 		// clears the credential before that goroutine exits.
-		s.hub.running.Go(func() { s.endAfterSettle(lost) }) // ends after Options.SettleTimeout, or with the session
+		s.settling.Add(1)
+		s.hub.settling.Add(1)
+		s.hub.running.Go(func() { // ends after Options.SettleTimeout, or with the session
+			defer s.hub.settling.Add(-1)
+			defer s.settling.Add(-1)
+			s.endAfterSettle(lost)
+		})
 	}
 	return true
+}
+
+// A loss of access is confirmed only when its subscriptions have ended. Until then they may deliver
+// what is published after the confirmation.
+
+const settlePollInterval = 200 * time.Microsecond
+
+// AwaitChanges returns when the changes of access that were reported so far have ended their
+// subscriptions, or ctx ends.
+func (h *Hub) AwaitChanges(ctx context.Context) {
+	pollUntil(ctx, func() bool { return h.deps.Access.IsSettled() && h.settling.Load() == 0 })
+}
+
+// awaitSettled returns when the subscriptions outside the session's grant have ended.
+func (s *Session) awaitSettled() {
+	pollUntil(s.ctx, func() bool { return s.settling.Load() == 0 })
+}
+
+func pollUntil(ctx context.Context, isDone func() bool) {
+	backoff := pause.Backoff{First: settlePollInterval, Max: 50 * settlePollInterval}
+	for !isDone() && backoff.Wait(ctx.Done()) {
+	}
 }
 
 // endAfterSettle ends subscriptions that lost access, after delivering the statuses that the

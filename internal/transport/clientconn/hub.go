@@ -81,6 +81,7 @@ type Hub struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup // session goroutines and their background work
 
+	settling   atomic.Int64 // the sum of Session.settling
 	lastID     atomic.Uint64
 	slowCloses atomic.Uint64
 	dropped    atomic.Uint64

@@ -99,6 +99,7 @@ func (s *Session) RefreshToken(token string) (*session.Grant, error) {
 	if !attached {
 		s.Close(clienterr.CloseAccessLost())
 	}
+	s.awaitSettled()
 	return s.Grant(), nil
 }
 

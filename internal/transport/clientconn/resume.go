@@ -40,6 +40,7 @@ func (s *Session) BeginResumption(ping func()) {
 	if h == nil {
 		return // the checkpoint store is full
 	}
+	s.SetReconnects()
 	s.changes.AddRestorable(time.Now(), h.Subjects()) // they may come from another node
 	s.mu.Lock()
 	s.resumption = &resumption{holder: h, ping: ping, refreshedAt: time.Now()}

@@ -30,14 +30,16 @@ type Session struct {
 	denying atomic.Pointer[session.Grant]
 	out     sendqueue.Outbox
 
-	hub       *Hub
-	transport Transport
-	id        uint64
-	openedAt  time.Time
-	conn      net.Conn
-	remote    netip.AddrPort
-	slot      Slot         // used only by the session's goroutine
-	rtt       atomic.Int64 // latest ping round trip in nanoseconds; 0 if unknown
+	hub        *Hub
+	transport  Transport
+	id         uint64
+	openedAt   time.Time
+	conn       net.Conn
+	remote     netip.AddrPort
+	slot       Slot         // used only by the session's goroutine
+	rtt        atomic.Int64 // latest ping round trip in nanoseconds; 0 if unknown
+	settling   atomic.Int32 // calls of endAfterSettle
+	reconnects atomic.Bool  // see SetReconnects
 
 	mu                 sync.Mutex // guards the fields below
 	credential         *access.Credential
