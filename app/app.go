@@ -29,6 +29,8 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
+	"github.com/statuswire/statuswire/internal/cluster/fence"
+	"github.com/statuswire/statuswire/internal/cluster/freshness"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
@@ -47,6 +49,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/ops/readiness"
+	"github.com/statuswire/statuswire/internal/ops/redirect"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -105,6 +108,9 @@ type App struct {
 	storage           *watchdog.Watchdog
 	peers             *peers.Peers
 	quorum            *quorum.Watcher // nil without a cluster
+	lease             atomic.Pointer[freshness.Lease]
+	fence             atomic.Pointer[fence.Guard] // nil without a cluster
+	redirector        *redirect.Redirector        // nil without a cluster
 	directory         directoryBackend
 	links             *sharelink.Links      // the directory as logins see it
 	conversations     *kv.Directory         // the built-in directory; nil for other kinds
@@ -277,6 +283,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"read-only links", a.startLinks},
 		{"watcher of native WebSocket clients", a.startNativeWatcher},
 		{"callout", a.createCallout},
+		{"fencing", a.startFencing},
 		{"fan-out", a.startFanout},
 		{"presence", a.startPresence},
 		{"broadcaster", a.startIntake},
@@ -293,6 +300,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"storage watchdog", a.startStorage},
 		{"quorum monitor", a.startQuorum},
 		{"metrics of the components", a.startComponentMetrics},
+		{"redirection of clients", a.startRedirects},
 		{"admin API", a.startAdminHTTP},
 		{"HTTP server", a.startHTTP},
 		{"delivery of webhooks", a.startWebhooks},
@@ -411,7 +419,10 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.Interest = a.serverSubscriptions
 	opts.Routes = a.engine.Routes
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
-	a.startFencing(&opts)
+	if guard := a.fence.Load(); guard != nil {
+		opts.Await = guard.Wait
+		a.awaitAccessData = guard.WaitGeneration
+	}
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
@@ -440,6 +451,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.OnRejected = a.recordRejection
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()
+	opts.StalledAt = a.stalledAt
 	opts.DirectoryWait = directoryWait
 	opts.AwaitStored = a.runs.AwaitEarlierWrites
 	a.startFlowControl(&opts)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/ops/readiness"
@@ -39,10 +40,17 @@ func (a *App) storageCheck(stream string) func() error {
 		}
 		err := cmp.Or(a.storage.ReplacingErr(stream), a.quorum.StreamErr(stream))
 		if err == nil && stream == engine.StreamStatus {
-			return a.keyGuard.Fault()
+			return cmp.Or(a.stallErr(), a.keyGuard.Fault())
 		}
 		return err
 	}
+}
+
+func (a *App) stallErr() error {
+	if a.stalledAt().IsZero() {
+		return nil
+	}
+	return intake.ErrStalled
 }
 
 // storageChanged notifies the publishers that wait for a failed stream. It also records audit
@@ -73,7 +81,7 @@ func (a *App) storageChanged(c watchdog.Change) {
 	a.audit.Record(audit.Event{Kind: audit.KindStorage, Reason: "all streams are writable again after " + c.Lasted.String()})
 }
 
-// awaitAccessCaches waits for the directory and the keyring. They reload their buckets after a
+// awaitAccessCaches waits for the directory, the keyring and the revocations. They reload their buckets after a
 // server restart, and rewrite them if the buckets were re-created.
 func (a *App) awaitAccessCaches() {
 	for deadline := time.Now().Add(accessCacheTimeout); time.Now().Before(deadline); time.Sleep(accessCachePollInterval) {
@@ -81,7 +89,7 @@ func (a *App) awaitAccessCaches() {
 			return
 		}
 	}
-	a.log.Warn("the directory or the keyring is not up to date yet")
+	a.log.Warn("the access data is not up to date yet")
 }
 
 const (
@@ -114,7 +122,7 @@ func (a *App) initReadiness() {
 		},
 		QuorumLoss: func() (time.Duration, error) { return a.quorum.LostFor(), a.quorum.Err() },
 		Replicas:   a.engine.Copies,
-		Caches:     a.accessCachesReady,
+		Caches:     func() error { return cmp.Or(a.accessErr(), a.accessCachesReady()) },
 		Clustered:  a.engine.Clustered(),
 	})
 }
@@ -125,6 +133,9 @@ func (a *App) accessCachesReady() error {
 	}
 	if a.keyring.Ready() != nil {
 		return errors.New("the keyring is not up to date")
+	}
+	if a.revocations.Ready() != nil {
+		return errors.New("the revocations are not up to date")
 	}
 	return nil
 }

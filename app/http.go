@@ -65,7 +65,7 @@ func (a *App) startHTTP(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stops = append(stops, a.serveHTTP(listener, a.gateway.Connections(), a.withDemoTokens(routes)))
+	stops = append(stops, a.serveHTTP(listener, a.gateway.Connections(), a.withRedirects(a.withDemoTokens(routes))))
 	return nil
 }
 
@@ -109,6 +109,10 @@ func (a *App) isTrustedProxy(from netip.Addr) bool {
 	return gateway.Trusts(a.opts.Gateway.TrustedProxies, from)
 }
 
+// probeHeader marks the request with which a built-in page asks whether a worker's link leads to this
+// server instead of the application, and the reply if it does.
+const probeHeader = "Statuswire-Probe"
+
 func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *adminhttp.Public) http.Handler {
 	api := &httpapi.Router{NotFound: a.gateway.API()}
 	publish.Mount(api)
@@ -130,6 +134,11 @@ func (a *App) routes(publish *publishapi.API, runs *runsapi.API, conversations *
 	})
 	others := httpapi.RelativeRedirects(mux, "/v1/", "/v1/admin/")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodOptions && r.Header.Get(probeHeader) != "" {
+			w.Header().Set(probeHeader, "statuswire")
+			w.WriteHeader(http.StatusNoContent)
+			return
+		}
 		// mux would redirect the removal of the member ".." to the deletion of its conversation.
 		if r.Method == http.MethodDelete && strings.HasPrefix(r.URL.Path, "/v1/conversations/") {
 			api.ServeHTTP(w, r)

@@ -80,7 +80,11 @@ func submitsOnlyOn(allowed []string, subject string) bool {
 
 // awaitKeys implements publishapi.Options.AwaitKeys.
 func (a *App) awaitKeys(ctx context.Context) *status.Error {
-	if err := a.keyGuard.Await(ctx); err != nil {
+	err := a.stallErr() // the request may have waited in its socket, and must not wait any longer
+	if err == nil {
+		err = a.keyGuard.Await(ctx)
+	}
+	if err != nil {
 		return status.ErrUnavailable.Withf("%v: publish again with the same id", cmp.Or(a.quorum.Err(), err))
 	}
 	return nil

@@ -56,7 +56,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			Gateway:           func() metrics.GatewayStats { return figures.Gateway(a.gateway, a.calloutConns) },
 			Fanout:            func() metrics.FanoutStats { return figures.Fanout(a.fanout) },
 			Callout:           func() metrics.CalloutStats { return figures.Callout(a.calloutStats()) },
-			Intake:            func() metrics.IntakeStats { return metrics.IntakeStats(a.intake.Stats()) },
+			Intake:            a.intakeStats,
 			Edge:              func() map[string]metrics.EndpointStats { return figures.Edge(a.edge) },
 			Audit:             func() metrics.AuditStats { return figures.Audit(a.audit) },
 			Checkpoints:       func() metrics.CheckpointStats { return figures.Marks(a.checkpoints, a.checkpointKeeper) },
@@ -126,4 +126,12 @@ func (a *App) onDelivered(m *fanout.Message, receivers int) {
 	}
 	a.observeLatency(m, receivers)
 	a.metrics.Delivered(m.Subject[strings.LastIndexByte(m.Subject, '.')+1:], receivers)
+}
+
+func (a *App) intakeStats() metrics.IntakeStats {
+	s := a.intake.Stats()
+	return metrics.IntakeStats{
+		Received: s.Received, Forwarded: s.Forwarded, Refused: s.Refused, Unanswered: s.Unanswered, Dropped: s.Dropped,
+		Unconfirmed: a.intake.Unconfirmed(), Waiting: s.Waiting, Overloaded: s.Overloaded,
+	}
 }

@@ -22,6 +22,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 	}
 	a.revocations = revocation.New(nc, revocation.Options{
 		Sync:          a.durable.Sync,
+		Enforce:       a.enforcer(engine.BucketRevoked),
 		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketRevoked)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(a.revocationChanged)

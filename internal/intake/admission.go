@@ -31,6 +31,10 @@ func (in *receiver) admit(p *ingest.Published) bool {
 		in.turnAwayLocked(p)
 		return false
 	}
+	if stalledAt := in.service.opts.StalledAt(); !stalledAt.IsZero() {
+		in.admitAfterStallLocked(p, stalledAt)
+		return false
+	}
 	in.detectOutageLocked(p)
 	if in.outage.cause != nil {
 		return in.admitDuringOutageLocked(p)

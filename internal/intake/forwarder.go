@@ -48,6 +48,7 @@ func (f *forwarder) store(valid *ingest.Status) *status.Error {
 	isForRuns := f.runs != nil && s.deps.Runs.Wants(valid.Conversation, valid.Category, valid.Data)
 	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
 	mayRedirect := !isForRuns || len(valid.Reply) > 0
+	isPlain := len(valid.Reply) == 0
 	marker := s.markers.count(f, valid, mayRedirect)
 	sp := s.beginStoreSpan(valid, mayRedirect)
 	verdict := ingest.Ordinary
@@ -63,6 +64,9 @@ func (f *forwarder) store(valid *ingest.Status) *status.Error {
 	}
 	if refusal != nil && marker != 0 {
 		s.markers.confirm(marker)
+	}
+	if refusal == nil && isPlain {
+		s.unconfirmed.add(time.Now())
 	}
 	return refusal
 }

@@ -49,6 +49,10 @@ type Options struct {
 	// Outage returns an error while a forwarded status would not be stored. Statuses without a reply
 	// subject wait meanwhile. It is not called concurrently, and must not block. Default: always nil.
 	Outage func() error
+	// StalledAt returns when a stall of the process began, until Deps.Deletions has what was deleted
+	// meanwhile. Otherwise it returns the zero time. Storable and Outage must fail for as long. It is
+	// called for every status and must not block. Default: always the zero time.
+	StalledAt func() time.Time
 	// DirectoryWait is how long a status without a reply subject waits for a directory that fails.
 	// Default: it is rejected at the first failure.
 	DirectoryWait time.Duration
@@ -80,6 +84,7 @@ func DefaultOptions() Options {
 		OnRejected:      func(ingest.Rejection) {},
 		Storable:        func() error { return nil },
 		Outage:          func() error { return nil },
+		StalledAt:       func() time.Time { return time.Time{} },
 		AwaitStored:     func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),

@@ -18,6 +18,9 @@ const outagePollInterval = 20 * time.Millisecond
 // ErrRecovering is the result of Options.Outage for an outage that ends within seconds.
 var ErrRecovering = errors.New("the node is recovering")
 
+// ErrStalled is why nothing is stored while Options.StalledAt is set.
+var ErrStalled = errors.New("this node was stalled and has not reloaded its data yet")
+
 // errCheckingDeletions is the last phase of every outage.
 var errCheckingDeletions = fmt.Errorf("%w: it checks for deleted conversations", ErrRecovering)
 
@@ -109,4 +112,26 @@ func (in *receiver) admitDuringOutageLocked(p *ingest.Published) bool {
 		in.dropLocked(p)
 	}
 	return false
+}
+
+// admitAfterStallLocked is admit for a message that may have waited in its socket since the stall began.
+// Its conversation may have been deleted meanwhile, and the id given to somebody else.
+func (in *receiver) admitAfterStallLocked(p *ingest.Published, stalledAt time.Time) {
+	switch {
+	case canReply(p):
+		in.service.reject(p, unavailable(ErrStalled.Error()))
+	case in.hasSpace(p, false):
+		in.setOutageLocked(ErrStalled)
+		in.addToBacklog(p, false, stalledAt)
+	default:
+		in.dropLocked(p)
+	}
+}
+
+// checkStall rejects a request of another transport for the same reason.
+func (s *Service) checkStall() *status.Error {
+	if s.opts.StalledAt().IsZero() {
+		return nil
+	}
+	return unavailable(ErrStalled.Error())
 }

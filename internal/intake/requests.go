@@ -13,6 +13,9 @@ import (
 // AdmitRunRequest checks the conversation of a run request that did not arrive over NATS. It
 // works between Start and Stop.
 func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
+	if refusal := s.checkStall(); refusal != nil {
+		return refusal
+	}
 	return s.checkCategory(localIntake{s}.newLookupFunc(ctx), c, status.RunRequests)
 }
 

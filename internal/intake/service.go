@@ -32,7 +32,8 @@ type Service struct {
 	acks   *ackRouter
 	recent *recentSends
 
-	storeSpans storeSpans
+	storeSpans  storeSpans
+	unconfirmed unconfirmed
 
 	hasRuns bool // deps.Runs is not NoRuns
 

@@ -21,6 +21,7 @@ type Stats struct {
 
 type counters struct {
 	received, forwarded, unanswered, dropped atomic.Uint64
+	unconfirmed                              atomic.Uint64
 	waiting                                  atomic.Int64
 	rejected                                 map[int]*rejectionCounter // by ErrCode; the map is read-only
 }
@@ -63,3 +64,6 @@ func (s *Service) Stats() Stats {
 	}
 	return stats
 }
+
+// Unconfirmed returns how many statuses without a reply subject were in transit when the stream failed.
+func (s *Service) Unconfirmed() uint64 { return s.counts.unconfirmed.Load() }

@@ -19,6 +19,10 @@ const (
 // wait for their timeout. Publishers that already have an acknowledgement ignore the notice.
 // Call it only after Options.Storable has begun to return an error.
 func (s *Service) StreamFailed(since time.Time) {
+	if count := s.unconfirmed.takeSince(since); count > 0 {
+		s.counts.unconfirmed.Add(count)
+		s.opts.Logger.Error("statuses without a reply subject may be lost, because the stream failed while they were in transit", "count", count, "since", since)
+	}
 	records := s.recent.takeSince(since)
 	for _, sent := range records {
 		if sent.relayed {

@@ -100,6 +100,9 @@ func (r *Ring) Ready() error {
 	return nil
 }
 
+// Mirror returns the cache.
+func (r *Ring) Mirror() kvcache.Mirror { return r.bucket }
+
 // MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (r *Ring) MarkStale() { r.bucket.MarkStale() }
 

@@ -85,6 +85,9 @@ func (l *List) Ready() error {
 	return nil
 }
 
+// Mirror returns the cache.
+func (l *List) Mirror() kvcache.Mirror { return l.bucket }
+
 // MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (l *List) MarkStale() { l.bucket.MarkStale() }
 

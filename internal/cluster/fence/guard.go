@@ -2,15 +2,17 @@
 // stalled or partitioned has missed revocations, but receives the statuses published meanwhile at
 // once. The Guard holds those back until the views (internal/store/kvcache) are reloaded:
 //
-//	in contact ──▶ contact lost, or process stalled ──▶ contact restored
+//	current ──▶ not confirmed, or process stalled ──▶ confirmed again
 //	    ▲     Wait blocks, unless the node is isolated        │ Wait blocks
 //	    └── connections rechecked ◀── views reloaded ◀────────┘
 //
-// An isolated node has no statuses newer than its access data, so it keeps delivering.
+// An isolated node has no statuses newer than its access data, so it keeps delivering. Package
+// freshness decides whether that data is confirmed.
 package fence
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -21,9 +23,9 @@ import (
 )
 
 const (
-	// checkInterval is how often a Guard checks for stalls and lost contact.
-	checkInterval = 250 * time.Millisecond
-	// noContactCheckInterval replaces checkInterval while there is no contact with a majority.
+	// CheckInterval is how often a Guard checks for stalls and calls Deps.Contact.
+	CheckInterval = 250 * time.Millisecond
+	// noContactCheckInterval replaces CheckInterval while the access data is not confirmed.
 	// Every call to Wait then triggers a check too.
 	noContactCheckInterval = 50 * time.Millisecond
 	// reloadRetryDelay is the delay after a view fails to load.
@@ -45,15 +47,15 @@ type View interface {
 // Deps holds the dependencies of a Guard.
 type Deps struct {
 	Views []View
-	// Contact reports whether a majority of the nodes is responding or has just reconnected,
-	// and whether data committed by a majority can reach this node at all. It must not block.
-	Contact func() (inContact, connected bool)
+	// Contact reports whether the views have every removal of access that has been confirmed. If not,
+	// it also reports whether the node has later statuses, or can receive them. It must not block.
+	Contact func() (isCurrent, mayHaveNewer bool)
 	// RecheckClients returns once no connected client has more access than the views allow.
 	// since is the last time at which the views were known to be current.
 	RecheckClients func(since time.Time)
-	// OnFence is called after a stall, and when contact with the majority is lost or restored.
+	// OnFence is called after a stall, and when the first result of Contact changes.
 	// It must not block, and may be nil.
-	OnFence func(inContact bool)
+	OnFence func(isCurrent bool)
 	Logger  *slog.Logger
 }
 
@@ -63,13 +65,13 @@ type Guard struct {
 	deps      Deps
 	start     time.Time
 	stalls    *StallDetector
-	nextCheck atomic.Int64 // relative to start
-	fenced    atomic.Bool  // true while changed is not nil
+	nextCheck atomic.Int64              // relative to start
+	fenced    atomic.Bool               // true while changed is not nil
+	stalledAt atomic.Pointer[time.Time] // the start of the first stall after lastCurrent; may be nil
 
 	mu          sync.Mutex // guards the fields below
-	inContact   bool       // with a majority of the nodes
+	isCurrent   bool       // the last result of Contact
 	isolated    bool       // disconnected, with no messages in transit
-	stalled     bool       // the process stalled after lastCurrent
 	reloading   bool
 	changed     chan struct{} // closed to wake waiters; nil unless fenced
 	lastCurrent time.Time     // when the views were last current; valid while fenced
@@ -80,7 +82,7 @@ type Guard struct {
 
 // Start returns a Guard that runs until Stop is called. The views must already be loaded.
 func Start(deps Deps) *Guard {
-	g := &Guard{deps: deps, start: time.Now(), stalls: NewStallDetector(0), inContact: true}
+	g := &Guard{deps: deps, start: time.Now(), stalls: NewStallDetector(0), isCurrent: true}
 	g.tasks.Every(noContactCheckInterval, g.check)
 	return g
 }
@@ -140,31 +142,74 @@ func (g *Guard) check() {
 	defer g.mu.Unlock()
 	now := time.Since(g.start)
 	previous, stalled := g.stalls.Check()
-	inContact, connected := g.deps.Contact()
-	if stalled || inContact != g.inContact {
+	isCurrent, mayHaveNewer := g.deps.Contact()
+	wasCurrent := g.isCurrent
+	if stalled || isCurrent != wasCurrent {
 		g.fenceLocked(previous, stalled)
 		if g.deps.OnFence != nil && g.tasks.Context().Err() == nil {
-			g.deps.OnFence(inContact)
+			g.deps.OnFence(isCurrent)
 		}
 	}
-	g.inContact = inContact
-	if inContact {
+	g.isCurrent = isCurrent
+	if isCurrent {
 		g.isolated = false
 		g.startReloadLocked()
-		g.nextCheck.Store(int64(now + checkInterval)) // stored last, so a caller that skips the check sees the fence
+		g.nextCheck.Store(int64(now + CheckInterval)) // stored last, so a caller that skips the check sees the fence
 		return
 	}
 	g.nextCheck.Store(0)
 	wasIsolated := g.isolated
-	g.isolated = !connected && !g.stalled
-	if g.isolated && !wasIsolated {
-		g.wakeWaitersLocked()
+	g.isolated = !mayHaveNewer && g.stalledAt.Load() == nil
+	switch {
+	case g.isolated && !wasIsolated:
+		g.clearStaleLocked()
+	case !g.isolated && (wasIsolated || wasCurrent):
+		g.deps.Logger.Warn("cannot confirm that the access data is current; pausing logins and delivery")
+		g.markStale()
 	}
+}
+
+func (g *Guard) markStale() {
+	for _, v := range g.deps.Views {
+		v.MarkStale()
+	}
+}
+
+// clearStaleLocked lets an isolated node use the data that it has.
+func (g *Guard) clearStaleLocked() {
+	if !g.reloading { // otherwise abortIfIsolated does this
+		for _, v := range g.deps.Views {
+			v.ClearStale()
+		}
+	}
+	g.wakeWaitersLocked()
+}
+
+var errFenced = errors.New("this node cannot confirm that its access data is current")
+
+// Err returns an error from a fencing event until the clients have been rechecked.
+func (g *Guard) Err() error {
+	if g.fenced.Load() {
+		return errFenced
+	}
+	return nil
+}
+
+// StalledAt returns when a stall began, until the node has recovered from it. Otherwise it returns the
+// zero time. What the node reads meanwhile may have been sent at any time since then.
+func (g *Guard) StalledAt() time.Time {
+	g.check()
+	if at := g.stalledAt.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
 }
 
 func (g *Guard) fenceLocked(since time.Time, stalled bool) {
 	g.generation++
-	g.stalled = g.stalled || stalled
+	if stalled {
+		g.stalledAt.CompareAndSwap(nil, &since)
+	}
 	if g.changed == nil {
 		g.changed = make(chan struct{})
 		g.lastCurrent = since
@@ -194,9 +239,7 @@ func (g *Guard) reload() {
 		generation := g.generation
 		since := g.lastCurrent
 		g.mu.Unlock()
-		for _, v := range g.deps.Views {
-			v.MarkStale()
-		}
+		g.markStale()
 		for _, v := range g.deps.Views {
 			for v.Current(g.tasks.Context()) != nil {
 				if g.abortIfIsolated() || !pause.For(g.tasks.Done(), reloadRetryDelay) {
@@ -207,6 +250,9 @@ func (g *Guard) reload() {
 		g.deps.RecheckClients(since)
 		if g.finishReload(generation) {
 			g.deps.Logger.Info("access data reloaded; resuming delivery", "after", time.Since(start).Round(time.Millisecond))
+			return
+		}
+		if g.abortIfUnconfirmed() {
 			return
 		}
 	}
@@ -221,11 +267,23 @@ func (g *Guard) abortIfIsolated() bool {
 	if !g.isolated {
 		return false
 	}
-	for _, v := range g.deps.Views {
-		v.ClearStale()
+	g.reloading = false
+	g.clearStaleLocked()
+	return true
+}
+
+// abortIfUnconfirmed ends the reload and returns true if the access data is in doubt again. The next
+// confirmation starts another.
+func (g *Guard) abortIfUnconfirmed() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.isCurrent {
+		return false
 	}
 	g.reloading = false
-	g.wakeWaitersLocked()
+	if g.isolated {
+		g.clearStaleLocked()
+	}
 	return true
 }
 
@@ -234,13 +292,13 @@ func (g *Guard) abortIfIsolated() bool {
 func (g *Guard) finishReload(generation uint64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.generation != generation {
+	if g.generation != generation || !g.isCurrent {
 		return false
 	}
 	close(g.changed)
 	g.changed = nil
 	g.reloading = false
-	g.stalled = false
+	g.stalledAt.Store(nil)
 	g.fenced.Store(false)
 	return true
 }

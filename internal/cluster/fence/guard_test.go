@@ -169,6 +169,40 @@ func TestWaitBlocksWhileConnectedPeersAreSilent(t *testing.T) {
 	}
 }
 
+// Logins wait for the views, so a node that may lack a block must not use them.
+func TestUnconfirmedViewsAreStale(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(t)
+		s.silent.Store(true)
+		time.Sleep(time.Second)
+		if !s.view.stale.Load() || s.Err() == nil {
+			t.Errorf("view stale: %v, error: %v", s.view.stale.Load(), s.Err())
+		}
+		s.silent.Store(false)
+		if s.wait(t); s.Err() != nil {
+			t.Errorf("after the confirmation: %v", s.Err())
+		}
+	})
+}
+
+func TestStallIsReportedUntilViewsAreReloaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startServer(t)
+		time.Sleep(time.Minute)
+		before := time.Now()
+		s.view.leaderless.Store(true)
+		s.stallFor.Store(int64(10 * time.Second))
+		time.Sleep(time.Minute)
+		if at := s.StalledAt(); at.Sub(before).Abs() > fence.CheckInterval {
+			t.Errorf("the stall began at %v, want %v", at, before)
+		}
+		s.view.leaderless.Store(false)
+		if s.wait(t); !s.StalledAt().IsZero() {
+			t.Error("the stall is still reported")
+		}
+	})
+}
+
 func TestStopUnblocksWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := startServer(t)

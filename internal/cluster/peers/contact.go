@@ -6,57 +6,74 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
-// Reach reports whether this node is in contact with a majority of the data nodes. Without that
-// contact, they may commit changes that it does not see. A node counts as soon as it
-// reconnects, because messages published in the meantime can arrive before its first hello.
-//
-// connected reports whether data committed by a majority can reach this node. A route to one
-// data node is enough, unless that node has reported over the route that it is isolated too.
-func (p *Peers) Reach() (inContact, connected bool) {
+// minDataNodes is the size of the smallest cluster. A node that knows of fewer has not met the
+// others, or they have stopped.
+const minDataNodes = 3
+
+// Exposure reports whether data committed by a majority can reach this node. A route to one data
+// node is enough, unless that node has reported over the route that it is isolated too. until is
+// the latest time at which such data may have arrived over a route that has closed since.
+func (p *Peers) Exposure() (connected bool, until time.Time) {
 	c := p.countDataNodes()
-	return c.isMajority(c.inContact), c.isMajority(c.connected) || c.mayReachMajority > 0
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return c.isMajority(c.connected) || c.mayReachMajority > 0, p.exposedAt.Add(p.opts.HelloInterval)
+}
+
+// DataNodes returns the number of data nodes, including the silent ones and this one.
+func (p *Peers) DataNodes() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.dataNodesLocked()
+}
+
+func (p *Peers) dataNodesLocked() (count int) {
+	if p.self.Stores {
+		count++
+	}
+	for _, m := range p.others {
+		if m.Stores {
+			count++
+		}
+	}
+	return max(count, minDataNodes)
 }
 
 // dataNodeCounts counts data nodes, including this node if it is one.
 type dataNodeCounts struct {
 	all              int
 	connected        int // nodes with a route to this one
-	inContact        int // connected nodes that are not silent
 	mayReachMajority int // other connected nodes not known to be isolated
 }
 
-func (c dataNodeCounts) isMajority(n int) bool { return c.all == 0 || n >= quorum.Majority(c.all) }
+func (c dataNodeCounts) isMajority(n int) bool { return n >= quorum.Majority(c.all) }
 
 func (p *Peers) countDataNodes() (c dataNodeCounts) {
 	connected := p.opts.Connected()
 	now := time.Now()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	c.all = p.dataNodesLocked()
 	if p.self.Stores {
-		c = dataNodeCounts{all: 1, connected: 1, inContact: 1}
-	}
-	for _, m := range p.others {
-		if !m.Stores {
-			continue
-		}
-		c.all++
-		since, hasRoute := connected[m.Name]
-		if !hasRoute {
-			continue
-		}
 		c.connected++
-		silent := p.silentLocked(m, now)
-		if !silent || since.After(m.lastSeen) {
-			c.inContact++
-		}
-		if silent || since.After(m.isolatedAt) {
-			c.mayReachMajority++
-		}
 	}
 	for name, since := range connected {
-		if p.others[name] == nil && now.Sub(since) < p.opts.silenceTimeout() {
-			c.mayReachMajority++ // it may be a new data node that has not sent a hello yet
+		m := p.others[name]
+		isUnknown := m == nil && now.Sub(since) < p.opts.silenceTimeout() // it may be a data node that has not sent a hello yet
+		isDataNode := m != nil && m.Stores
+		if isDataNode {
+			c.connected++
+		}
+		if isUnknown || (isDataNode && (p.silentLocked(m, now) || since.After(m.isolatedAt))) {
+			c.mayReachMajority++
+			p.exposeLocked(since) // messages can arrive before the first hello
 		}
 	}
 	return c
+}
+
+func (p *Peers) exposeLocked(at time.Time) {
+	if at.After(p.exposedAt) {
+		p.exposedAt = at
+	}
 }

@@ -30,45 +30,35 @@ func (r *routes) options() peers.Options {
 }
 
 func contactState(p *peers.Peers) string {
-	switch inContact, linked := p.Reach(); {
-	case !linked:
-		return "alone"
-	case !inContact:
+	if connected, _ := p.Exposure(); connected {
 		return "linked"
 	}
-	return "in contact"
+	return "alone"
 }
 
-func TestMajorityContactCountsDataNodes(t *testing.T) {
+func TestOnlyDataNodesExposeNode(t *testing.T) {
 	e := enginetest.Start(t, enginetest.Options(t))
 	var n1Routes routes
+	start := time.Now()
 	n1 := startNode(t, e, peers.Node{Name: "n1", Stores: true}, n1Routes.options(), nil)
 	startNode(t, e, peers.Node{Name: "edge"}, new(routes).options(), nil)
+	testkit.Eventually(t, "the edge is known", func() bool { return len(n1.Others()) == 1 })
+	n1Routes.set(start, "edge")
+	if connected, until := n1.Exposure(); connected || until.After(start) {
+		t.Errorf("connected to an edge only: %v, until %v", connected, until)
+	}
+
 	others := enginetest.Connect(t, e, natsconf.ComponentPeers)
-	hello := func(node string) {
-		if err := others.Publish("peers.tell.hello."+node, []byte(`{"node":"`+node+`","stores":true,"since":"2024-01-19T12:00:00Z"}`)); err != nil {
-			t.Fatal(err)
-		}
+	heardAfter := time.Now()
+	testkit.Must(t, others.Publish("peers.tell.hello.n2", []byte(`{"node":"n2","stores":true,"since":"2024-01-19T12:00:00Z"}`)))
+	testkit.Eventually(t, "a data node is known", func() bool { return len(n1.Others()) == 2 })
+	if connected, until := n1.Exposure(); connected || until.Before(heardAfter) {
+		t.Errorf("after a route has closed: %v, until %v", connected, until)
 	}
-	start := time.Now()
-	reach := func(since time.Time, connected ...string) string {
-		n1Routes.set(since, connected...)
-		return contactState(n1)
+	n1Routes.set(start, "n2")
+	if got := contactState(n1); got != "linked" {
+		t.Errorf("connected to a data node: %v", got)
 	}
-	if got := reach(start); got != "in contact" {
-		t.Errorf("with no other known nodes: %v", got)
-	}
-	hello("n2")
-	hello("n3")
-	testkit.Eventually(t, "all are known", func() bool { return len(n1.Others()) == 3 })
-	if got := reach(start, "edge"); got != "alone" {
-		t.Errorf("connected to an edge only: %v", got)
-	}
-	testkit.Eventually(t, "the others are silent", func() bool { return reach(start, "n2", "n3") == "linked" })
-	if got := reach(time.Now(), "n2"); got != "in contact" {
-		t.Errorf("after a reconnect, before the first hello: %v", got)
-	}
-	testkit.Eventually(t, "one data node is in contact", func() bool { hello("n2"); return reach(start, "n2") == "in contact" })
 }
 
 func TestEdgeIsIsolatedOnlyIfItsSoleDataNodeIs(t *testing.T) {

@@ -59,8 +59,11 @@ type member struct {
 	previousStart time.Time // start time of the previous process with this name
 	duplicateName bool      // two running nodes have this name
 	clock         skewDetector
-	contacts      []string // nodes listed in its last hello
-	removed       bool     // passed to Forget since its last hello
+	contacts      []string  // nodes listed in its last hello
+	stamp         int64     // of its last hello
+	report        *Report   // of its last hello; may be nil
+	echoedAt      time.Time // see Echo.SentAt; may be zero
+	removed       bool      // passed to Forget since its last hello
 }
 
 // inheritFrom carries state over from the node's previous record, which may be nil. A new start
@@ -184,10 +187,13 @@ func (p *Peers) handleHello(g helloMessage) {
 	}
 	isNew := m == nil || !m.Since.Equal(n.Since) || p.silentLocked(m, now)
 	warn := m == nil || !slices.Equal(p.self.differences(m.Node), p.self.differences(n))
-	next := &member{Node: n, lastSeen: now, contacts: g.Contacts}
+	next := &member{Node: n, lastSeen: now, contacts: g.Contacts, stamp: g.Stamp, report: g.Report, echoedAt: p.echoedAt(g, p.self.Name)}
 	if g.Isolated {
 		next.isolatedAt = now
+	} else if n.Stores {
+		p.exposeLocked(now)
 	}
+	p.recordContactsLocked(g.Contacts, now)
 	next.inheritFrom(m)
 	ahead, skewed := next.clock.observe(now, g.Now)
 	duplicateName := next.duplicateName && !m.duplicateName
@@ -232,6 +238,7 @@ func (p *Peers) handleBye(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.others, node)
+	delete(p.reportedAt, node)
 	p.departed[node] = time.Now()
 }
 

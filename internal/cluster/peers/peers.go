@@ -41,12 +41,17 @@ type Peers struct {
 	nc   *nats.Conn // nil on a standalone server
 	opts Options
 
+	createdAt time.Time // the origin of the hellos' stamps
+
 	tasks lifecycle.Group // the hello loop and running handlers
 
 	mu          sync.Mutex // guards the fields below
 	self        Node
 	others      map[string]*member
 	departed    map[string]time.Time // nodes that have just said bye, which others may still report
+	reportedAt  map[string]time.Time // when a data node was last in contact with each node
+	exposedAt   time.Time            // see Exposure
+	reporter    func() Report        // may be nil
 	onDiscover  []func(string)
 	subscribers map[string][]func(node string, data []byte)
 	handlers    map[string]func(context.Context, []byte) (any, error)
@@ -64,7 +69,9 @@ func New(nc *nats.Conn, self Node, opts Options) (*Peers, error) {
 	}
 	p := &Peers{
 		nc: nc, opts: options.Fill(opts, DefaultOptions()), self: self, others: map[string]*member{},
+		createdAt:   time.Now(),
 		departed:    map[string]time.Time{},
+		reportedAt:  map[string]time.Time{},
 		subscribers: map[string][]func(string, []byte){},
 		handlers:    map[string]func(context.Context, []byte) (any, error){},
 	}
@@ -143,11 +150,17 @@ type helloMessage struct {
 	Isolated bool `json:"apart,omitempty"`
 	// Contacts lists the nodes that the sender is in contact with. Only data nodes set it.
 	Contacts []string `json:"hears,omitempty"`
+	// See echo.go. Release 0.8 sends none of these.
+	Stamp  int64            `json:"stamp,omitempty"`
+	Echoes map[string]int64 `json:"echoes,omitempty"`
+	Report *Report          `json:"report,omitempty"`
 }
 
 func (p *Peers) sendHello() {
 	c := p.countDataNodes()
-	p.Tell(kindHello, helloMessage{Node: p.Self(), Now: time.Now(), Isolated: !c.isMajority(c.connected), Contacts: p.contacts()})
+	hello := helloMessage{Node: p.Self(), Now: time.Now(), Isolated: !c.isMajority(c.connected), Contacts: p.contacts()}
+	p.addReport(&hello)
+	p.Tell(kindHello, hello)
 }
 
 // Tell broadcasts a message to all other nodes without blocking. Nodes that are unreachable at

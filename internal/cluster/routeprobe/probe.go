@@ -69,6 +69,12 @@ type rejection string
 
 func (r rejection) Error() string { return string(r) }
 
+// The problems of a server that may be running beyond a partition.
+const (
+	noAnswer   = "no answer"
+	noSuchHost = "no such host"
+)
+
 // describeError returns a short description that tells an operator what to check.
 func describeError(err error) string {
 	var rejected rejection
@@ -81,9 +87,9 @@ func describeError(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return "no such host"
+		return noSuchHost
 	}
-	return "no answer"
+	return noAnswer
 }
 
 func (p Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err error) {

@@ -29,3 +29,15 @@ func Summarize(results []Result, isDataNode, firstStart bool) (text string, hasQ
 	}
 	return text, all-len(missing) >= needed
 }
+
+// MayHideMajority reports whether a majority of the probed nodes may be running without this one. A node
+// whose port refuses connections is not running.
+func MayHideMajority(results []Result) bool {
+	hidden := 0
+	for _, r := range results {
+		if r.Problem == noAnswer || r.Problem == noSuchHost {
+			hidden++
+		}
+	}
+	return hidden >= quorum.Majority(len(results))
+}

@@ -18,10 +18,18 @@ import (
 const (
 	kindChanged       = "changed"
 	kindChangedMissed = "changed-missed"
+	kindPassOn        = "changed-pass-on"
+	kindPassedOn      = "changed-passed-on"
 )
 
 // retryInterval is the delay before nodes that did not reply are notified again.
 const retryInterval = time.Second
+
+// missedChange is a change for the nodes that its sender cannot reach. The others pass it on.
+type missedChange struct {
+	Change directory.Change `json:"change"`
+	Nodes  []string         `json:"nodes"`
+}
 
 // ChangeNotifier forwards access changes to all nodes, because a back end posts each change to
 // only one of them. It is safe for concurrent use.
@@ -49,13 +57,26 @@ func NewChangeNotifier(p *peers.Peers, onChange func(directory.Change)) *ChangeN
 		}
 		return struct{}{}, nil
 	})
+	peers.Subscribe(p, kindPassOn, func(_ string, m missedChange) {
+		if p.Self().Stores { // every node has a route to the data nodes
+			p.Tell(kindPassedOn, m)
+		}
+	})
+	peers.Subscribe(p, kindPassedOn, func(_ string, m missedChange) {
+		if slices.Contains(m.Nodes, p.Self().Name) {
+			onChange(m.Change)
+		}
+	})
 	return c
 }
 
-// Broadcast returns when all other nodes have received the change, or after a second. A node
-// that does not reply rechecks all access when it is reachable again.
+// Broadcast returns when all other nodes have received the change, or after a second. A node that
+// does not reply gets it through the others, and rechecks all access when it is reachable again.
 func (c *ChangeNotifier) Broadcast(change directory.Change) {
 	_, silent := peers.Request[struct{}](c.tasks.Context(), c.peers, kindChanged, change)
+	if len(silent) > 0 {
+		c.peers.Tell(kindPassOn, missedChange{change, silent})
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, node := range silent {

@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -79,5 +82,28 @@ func TestAccessChangeReachesAllNodes(t *testing.T) {
 			}
 			return
 		}
+	}
+}
+
+func TestDataNodePassesChangeOnAcrossCutLink(t *testing.T) {
+	t.Parallel()
+	e := enginetest.Start(t, enginetest.Options(t))
+	changes := make(chan directory.Change, 10)
+	for _, node := range []peers.Node{{Name: "n2", Stores: true}, {Name: "edge"}} {
+		p, err := peers.New(enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho()), node, peers.Options{})
+		testkit.Must(t, err)
+		clusteradmin.NewChangeNotifier(p, func(c directory.Change) { changes <- c })
+		testkit.Must(t, p.Start(t.Context()))
+		defer p.Stop(context.Background())
+	}
+	n1 := enginetest.Connect(t, e, natsconf.ComponentPeers)
+	testkit.Must(t, n1.Publish("peers.tell.changed-pass-on.n1", []byte(`{"change":{"conversation":"c1"},"nodes":["edge"]}`)))
+	select {
+	case got := <-changes:
+		if got.Conversation != "c1" {
+			t.Errorf("the edge received %+v", got)
+		}
+	case <-time.After(testkit.WaitLimit):
+		t.Fatal("the edge received nothing")
 	}
 }

@@ -7,6 +7,7 @@
 package readiness
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -72,13 +73,16 @@ func (r *Readiness) Err() error {
 	if err := r.sources.Storage(); err != nil {
 		return err
 	}
+	return cmp.Or(r.Outage(), r.sources.Replicas())
+}
+
+// Outage returns the reasons of Err for which connected clients are better off on another node.
+func (r *Readiness) Outage() error {
+	stale := r.ignoreDuringElection(r.sources.Caches())
 	if lost, cause := r.sources.QuorumLoss(); cause != nil && lost >= ElectionGracePeriod {
 		return fmt.Errorf("nothing has been stored for %v: %w", lost.Round(time.Second), cause)
 	}
-	if err := r.sources.Replicas(); err != nil {
-		return err
-	}
-	return r.ignoreDuringElection(r.sources.Caches())
+	return stale
 }
 
 // ignoreDuringElection suppresses err in a cluster until it has persisted for

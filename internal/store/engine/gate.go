@@ -3,7 +3,6 @@ package engine
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -37,6 +36,11 @@ var (
 	javaScriptLanguage = regexp.MustCompile(`nats\.(js|ws|deno)`)
 	javaScriptClient   = regexp.MustCompile(`"lang":"` + javaScriptLanguage.String() + `"`)
 )
+
+// rejectedLanguage matches the SDKs that get "no responders" from a stopping node. That reply is a
+// header, so a client without headers would take it for an empty acknowledgement. nats.js has them, but
+// would publish its next status into the closing connection, and get two errors instead of one.
+var rejectedLanguage = regexp.MustCompile(`^(go|python3|java|rust|C|\.NET)$`)
 
 const (
 	// acceptTime is how long the server gets to list a client that it has accepted.
@@ -156,16 +160,15 @@ func (g *gate) calloutTimedOut(clientID uint64) bool {
 
 // close disconnects the publishers, and admits no more clients from the listeners.
 //
-// nats.js goes before rejectRequests. It does not retry a rejected publish, so its service would
-// publish the next status into the closing connection, and get two errors instead of one.
+// Only the clients of rejectedLanguage get the replies of rejectRequests. The others are gone by then.
 func (g *gate) close(log server.Logger, rejectRequests func()) {
 	g.srv.SetLoggerV2(log, g.debug, true, false) // only new connections are traced
 	time.Sleep(acceptTime)
-	javaScript, others := g.publishers()
-	g.disconnect(javaScript)
-	rejectRequests()
+	rejected, others := g.publishers()
 	g.disconnect(others)
-	if len(javaScript)+len(others) > 0 {
+	rejectRequests()
+	g.disconnect(rejected)
+	if len(rejected)+len(others) > 0 {
 		time.Sleep(reconnectTime)
 	}
 }
@@ -178,20 +181,13 @@ func (g *gate) disconnect(clientIDs []uint64) {
 
 // publishers returns the ids of the listeners' clients. It omits directory services, which the last
 // statuses may still need.
-func (g *gate) publishers() (javaScript, others []uint64) {
-	report, err := g.srv.Connz(&server.ConnzOptions{Username: true, Limit: g.srv.NumClients() + server.DefaultConnListSize})
-	if err != nil {
-		return nil, nil
-	}
-	for _, c := range report.Conns {
-		isRemoteClient := c.Kind == "Client" && c.IP != ""
-		switch {
-		case !isRemoteClient || slices.Contains(c.Tags, responderTag):
-		case javaScriptLanguage.MatchString(c.Lang):
-			javaScript = append(javaScript, c.Cid)
-		default:
+func (g *gate) publishers() (rejected, others []uint64) {
+	for _, c := range remoteClients(g.srv) {
+		if rejectedLanguage.MatchString(c.Lang) {
+			rejected = append(rejected, c.Cid)
+		} else {
 			others = append(others, c.Cid)
 		}
 	}
-	return javaScript, others
+	return rejected, others
 }

@@ -104,3 +104,26 @@ func TestStoppingServerDisconnectsNATSJSAfterHandshake(t *testing.T) {
 		}
 	}
 }
+
+// A client without headers would take "no responders" for an empty acknowledgement.
+func TestStoppingServerRejectsRequestsOnlyOfKnownSDKs(t *testing.T) {
+	t.Parallel()
+	opts := enginetest.Options(t)
+	opts.Config = []byte(`accounts { STATUS { users: [{ user: plain, password: secret, permissions: {
+		publish: { allow: ["submit.*.*.*"] }, subscribe: { allow: ["_INBOX.>"] } } }] } }`)
+	e := enginetest.Start(t, opts)
+	enginetest.Dial(t, e, opts.Keys.Service, nats.NoReconnect())
+	conn, err := net.Dial("tcp", strings.TrimPrefix(e.ClientURL(), "nats://"))
+	testkit.Must(t, err)
+	defer conn.Close()
+	_, err = io.WriteString(conn, `CONNECT {"verbose":false,"user":"plain","pass":"secret"}`+"\r\n")
+	testkit.Must(t, err)
+	testkit.Eventually(t, "both have logged in", func() bool { return len(e.Services()) == 2 })
+
+	e.DisconnectPublishers(t.Context(), func(context.Context) {
+		testkit.Eventually(t, "only nats.go is connected", func() bool {
+			services := e.Services()
+			return len(services) == 1 && services[0].Lang == "go"
+		})
+	})
+}

@@ -97,8 +97,12 @@ func (e *Engine) awaitUniqueName(ctx context.Context) error {
 
 // missing implements Missing. With firstStart, the description notes that all nodes are needed.
 func (e *Engine) missing(ctx context.Context, srv *server.Server, firstStart bool) (string, bool) {
+	return routeprobe.Summarize(e.probe(ctx, srv), e.conf.IsDataNode(), firstStart)
+}
+
+func (e *Engine) probe(ctx context.Context, srv *server.Server) []routeprobe.Result {
 	prober := routeprobe.Prober{ID: srv.ID(), Name: srv.Name(), Cluster: srv.ClusterName(), TLS: e.conf.Server.Cluster.TLSConfig}
-	return routeprobe.Summarize(prober.Probe(ctx, e.conf.Server.Routes), e.conf.IsDataNode(), firstStart)
+	return prober.Probe(ctx, e.conf.Server.Routes)
 }
 
 // reportMissingPeers keeps Waits updated with the unreachable nodes until ctx ends.

@@ -31,6 +31,7 @@ type Bucket[T any] struct {
 	awaited     atomic.Int64 // announced writes that onPeerWrite is waiting for
 	view        *view[T]
 	notify      *notifier
+	applying    sync.Mutex // held from a change of the view until it is announced
 	locks       stripedLock
 	stalls      *fence.StallDetector
 	tasks       lifecycle.Group

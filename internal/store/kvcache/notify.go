@@ -14,7 +14,9 @@ type notifier struct {
 	mu        sync.Mutex // guards the fields below
 	listeners []func(key string)
 	queue     []string
-	wake      chan struct{} // signaled when queue may be non-empty
+	isCalling bool            // the listeners are being called
+	flushes   []chan struct{} // closed when the keys in queue are done
+	wake      chan struct{}   // signaled when queue may be non-empty
 }
 
 func newNotifier() *notifier {
@@ -39,6 +41,25 @@ func (n *notifier) announce(keys ...string) {
 	pause.Wake(n.wake)
 }
 
+// flush returns when the listeners have been called for the keys announced so far.
+func (n *notifier) flush(ctx context.Context) error {
+	n.mu.Lock()
+	if len(n.queue) == 0 && !n.isCalling {
+		n.mu.Unlock()
+		return nil
+	}
+	done := make(chan struct{})
+	n.flushes = append(n.flushes, done)
+	n.mu.Unlock()
+	pause.Wake(n.wake)
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // run calls the listeners until ctx ends, and drops any keys still queued.
 func (n *notifier) run(ctx context.Context) {
 	for {
@@ -50,7 +71,10 @@ func (n *notifier) run(ctx context.Context) {
 		n.mu.Lock()
 		batch := n.queue
 		listeners := slices.Clone(n.listeners)
+		flushes := n.flushes
 		n.queue = nil
+		n.flushes = nil
+		n.isCalling = true
 		n.mu.Unlock()
 		for _, key := range batch {
 			for _, f := range listeners {
@@ -59,6 +83,12 @@ func (n *notifier) run(ctx context.Context) {
 				}
 				f(key)
 			}
+		}
+		n.mu.Lock()
+		n.isCalling = false
+		n.mu.Unlock()
+		for _, done := range flushes {
+			close(done)
 		}
 	}
 }

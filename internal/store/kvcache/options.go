@@ -31,6 +31,9 @@ type Options struct {
 	CheckWritable func() error
 	// Sync returns when the acknowledged writes to a stream are on disk. Default: no sync.
 	Sync func(ctx context.Context, stream string) error
+	// Enforce returns when a revision is in effect on every node. It is called after Sync, except for
+	// a change of Entry.Cutoff. Default: it returns at once.
+	Enforce func(ctx context.Context, revision uint64) error
 	// Logger records undecodable entries and watch failures. Default: discard.
 	Logger *slog.Logger
 }
@@ -50,6 +53,7 @@ func DefaultOptions() Options {
 		Window:        512,
 		Heartbeat:     time.Second,
 		CheckWritable: func() error { return nil },
+		Enforce:       func(context.Context, uint64) error { return nil },
 		Logger:        slog.New(slog.DiscardHandler),
 	}
 }

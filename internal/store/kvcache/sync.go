@@ -9,22 +9,28 @@ import (
 )
 
 // Edit calls decide with the view's entry, writes the result with compare-and-swap, and returns
-// Next once the view shows it and it is on disk. A decision not to write is synced too, because
+// Next once it is on disk and in effect. A decision not to write is synced too, because
 // it may be the retry of a write that is not on disk yet. decide may be called more than once.
 // Its error is returned unchanged; other errors wrap ErrConflict or ErrUnavailable.
 func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T]) (Decision[T], error)) (T, error) {
 	needed := false
+	mayRemoveAccess := false
 	next, err := b.edit(ctx, key, func(e *Entry[T]) (Decision[T], error) {
 		decision, err := decide(e)
 		// A repeated deletion fails with "not found", and must be synced too.
 		deletedBefore := e.State == Absent && e.Revision > 0
 		needed = !decision.SkipSync && (err == nil || deletedBefore)
+		mayRemoveAccess = decision.Cutoff == ""
 		return decision, err
 	})
 	if needed && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrConflict) {
-		if err := b.sync(ctx); err != nil {
+		failure := b.sync(ctx)
+		if failure == nil && mayRemoveAccess {
+			failure = b.enforce(ctx, key)
+		}
+		if failure != nil {
 			var none T
-			return none, err
+			return none, failure
 		}
 	}
 	return next, err
@@ -40,7 +46,12 @@ func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i i
 		skip[i] = decision.SkipSync
 		return decision, err
 	})
-	synced := sync.OnceValue(func() error { return b.sync(ctx) })
+	synced := sync.OnceValue(func() error {
+		if err := b.sync(ctx); err != nil {
+			return err
+		}
+		return b.enforce(ctx, keys...)
+	})
 	for i := range errs {
 		if errs[i] == nil && !skip[i] {
 			errs[i] = synced()
@@ -56,6 +67,17 @@ func (b *Bucket[T]) sync(ctx context.Context) error {
 	if err := b.opts.Sync(ctx, b.stream); err != nil {
 		b.opts.Logger.Error("bucket: cannot sync a change to disk", "bucket", b.name, "error", err)
 		return unavailable(status.ErrUnavailable.Withf("the change is in effect but could not be written to disk: try again"))
+	}
+	return nil
+}
+
+func (b *Bucket[T]) enforce(ctx context.Context, keys ...string) error {
+	var revision uint64
+	for _, key := range keys {
+		revision = max(revision, b.Get(key).Revision)
+	}
+	if err := b.opts.Enforce(ctx, revision); err != nil {
+		return unavailable(status.ErrUnavailable.Withf("the change is stored but may not be in effect on every node (%v): try again", err))
 	}
 	return nil
 }

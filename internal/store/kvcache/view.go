@@ -2,6 +2,7 @@ package kvcache
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 )
@@ -158,6 +159,15 @@ func (v *view[T]) setAhead(key string, e *Entry[T]) {
 	if v.fetchedDuringLoad != nil {
 		v.fetchedDuringLoad[key] = v.table.get(key)
 	}
+}
+
+// takeUnannounced returns the keys that were read from the leader. The caller announces them.
+func (v *view[T]) takeUnannounced() []string {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	keys := slices.Collect(maps.Keys(v.table.unannounced))
+	clear(v.table.unannounced)
+	return keys
 }
 
 // completeUpTo returns the revision up to which no change is missing.

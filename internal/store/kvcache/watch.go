@@ -209,10 +209,12 @@ func (b *Bucket[T]) run(ctx context.Context, w *watch) {
 		if w, t, err = b.loadOrRescue(ctx); err != nil {
 			return // ctx has ended or the connection is closed permanently
 		}
+		b.applying.Lock()
 		changed := b.view.replace(t)
+		b.notify.announce(changed...)
+		b.applying.Unlock()
 		b.setLoaded(w)
 		b.opts.Logger.Info("bucket: watch restored", "bucket", b.name, "entries", b.view.live(), "changed", len(changed))
-		b.notify.announce(changed...)
 	}
 }
 
@@ -234,8 +236,10 @@ func (b *Bucket[T]) follow(parent context.Context, w *watch) error {
 		case e == nil:
 			b.view.skip(revision)
 		default:
+			b.applying.Lock()
 			b.view.set(key, e)
 			b.notify.announce(key)
+			b.applying.Unlock()
 		}
 	}
 }

@@ -27,6 +27,9 @@ type connectOptions struct {
 	SplitReplies bool   `json:"split_replies"`
 }
 
+// ownClientLang is the language that @statuswire/client reports.
+const ownClientLang = "statuswire"
+
 // Bits of a frame variant, which describe the encodings that a client supports.
 const (
 	variantHeaders uint8 = 1 << 0 // requested in CONNECT
@@ -80,6 +83,9 @@ func (s *Socket) doConnect(raw []byte) error {
 		return err
 	}
 	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) })
+	if opts.Lang == ownClientLang { // it keeps its own positions
+		s.SetReconnects()
+	}
 	s.connected = true
 	s.parser.ConnectOnly = false
 	s.ws.SetLoggedIn()

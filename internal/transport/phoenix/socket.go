@@ -129,6 +129,7 @@ func (s *Socket) upgrade() error {
 	}
 	s.upgraded.Store(true)
 	s.ws.SetLoggedIn()
+	s.SetReconnects()
 	s.resumption.begin(s.handshake.client)
 	return nil
 }

@@ -48,6 +48,7 @@ type Stream struct {
 	source   Source
 	framing  framing
 
+	isEventSource    bool
 	heartbeatIsEvent bool // set by Source.open
 }
 
@@ -76,6 +77,7 @@ func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientc
 	conn = httpconn.Unwrap(conn)
 	_ = conn.SetDeadline(time.Time{})
 	s := &Stream{endpoint: e, token: token, header: r.Writer.Header().Clone(), source: source, framing: chunked}
+	s.isEventSource = r.Header.Get("Accept") == "text/event-stream"
 	if !r.ProtoAtLeast(1, 1) {
 		s.framing = untilClose
 	}
@@ -98,6 +100,9 @@ func (s *Stream) Run() *clienterr.CloseReason {
 	}
 	if err != nil {
 		return new(clientconn.ClosingFor(err))
+	}
+	if !s.isEventSource || s.heartbeatIsEvent { // without the manual's code, EventSource stops at a proxy's error
+		s.SetReconnects()
 	}
 	return new(s.source.serve(s))
 }

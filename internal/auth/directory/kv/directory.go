@@ -81,6 +81,9 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 	return e.Value, nil
 }
 
+// Mirror returns the cache.
+func (d *Directory) Mirror() kvcache.Mirror { return d.bucket }
+
 // MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (d *Directory) MarkStale() { d.bucket.MarkStale() }
 

@@ -1,0 +1,87 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/cluster/fence"
+	"github.com/statuswire/statuswire/internal/cluster/freshness"
+	"github.com/statuswire/statuswire/internal/store/engine"
+)
+
+// startFencing makes a removal of access wait for all nodes. In a cluster, it also makes this node
+// pause while it may have missed one.
+func (a *App) startFencing(ctx context.Context) error {
+	mirrors := map[string]freshness.View{engine.BucketRevoked: a.revocations.Mirror(), engine.BucketKeys: a.keyring.Mirror()}
+	views := []fence.View{a.revocations, a.keyring}
+	if a.bucketDecidesAccess() {
+		mirrors[engine.BucketDirectory] = a.directoryBucket.Mirror()
+		views = append(views, a.directoryBucket)
+	}
+	lease := freshness.New(freshness.Deps{
+		Peers:        a.peers,
+		Views:        mirrors,
+		AwaitClients: a.awaitClients,
+		CanStore:     func() bool { return a.quorum.Err() == nil },
+	})
+	if err := a.steps.start(ctx, lease, "stop confirming the access data"); err != nil {
+		return err
+	}
+	a.lease.Store(lease)
+	if !a.engine.Clustered() {
+		return nil
+	}
+	guard := fence.Start(fence.Deps{Views: views, Contact: lease.Contact, OnFence: a.keyGuard.Doubt, RecheckClients: a.recheckClients, Logger: a.log})
+	a.steps.add("stop fencing", guard.Stop)
+	a.fence.Store(guard)
+	return nil
+}
+
+// bucketDecidesAccess is also true with the kind token, where a deletion ends links.
+func (a *App) bucketDecidesAccess() bool { return a.externalDirectory == nil }
+
+// enforcer returns the function for kvcache.Options.Enforce.
+func (a *App) enforcer(bucket string) func(context.Context, uint64) error {
+	return func(ctx context.Context, revision uint64) error {
+		lease := a.lease.Load()
+		if lease == nil { // the node is starting, and has no request to confirm
+			return nil
+		}
+		return lease.Enforce(ctx, bucket, revision)
+	}
+}
+
+func (a *App) awaitClients(ctx context.Context) {
+	if a.gatewayUp.Load() { // otherwise no client has logged in yet
+		//lint:ignore SA1019 deprecated only for other modules
+		a.gateway.AwaitChanges(ctx)
+	}
+}
+
+func (a *App) recheckClients(since time.Time) {
+	if w := a.native.Load(); w != nil {
+		w.DirectoryChanged(directory.Change{}) // also checks the revocations
+	}
+	if a.gatewayUp.Load() {
+		a.gateway.LookAgain(since, a.bucketDecidesAccess())
+	}
+}
+
+// accessErr returns why a cluster node cannot rely on its access data.
+func (a *App) accessErr() error {
+	guard := a.fence.Load()
+	if guard == nil {
+		return nil
+	}
+	return cmp.Or(guard.Err(), a.lease.Load().LeaderErr())
+}
+
+// stalledAt implements intake.Options.StalledAt.
+func (a *App) stalledAt() time.Time {
+	if guard := a.fence.Load(); guard != nil {
+		return guard.StalledAt()
+	}
+	return time.Time{}
+}

@@ -1,0 +1,150 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/golang-jwt/jwt/v5"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+func TestEdgeThatIsCutFromOneLeaderServesNoBlockedUser(t *testing.T) {
+	t.Parallel()
+	c := startPartitionableCluster(t, 1)
+	c.create(t, "c1")
+	const edgeIndex = 3
+	edge := c.Nodes[edgeIndex]
+	leader := c.leader(t, "KV_revocations")
+	leader.run(t, "conversation", "add", "c1", "--member", "bob")
+	token := leader.run(t, "token", "--user", "bob")
+	bob := startNumberReceiver(t, []*clusterNode{edge}, token)
+	alice := startNumberReceiver(t, []*clusterNode{edge, leader}, leader.run(t, "token", "--user", "alice"))
+	js := leader.service(t)
+	publish := func(n int) {
+		testkit.Eventually(t, fmt.Sprint(n, " is stored"), func() bool { return leader.publish(t, js, fmt.Sprint("kept ", n)) == nil })
+	}
+	publish(0)
+	testkit.Eventually(t, "both receive", func() bool { return bob.missing(0, 1)+alice.missing(0, 1) == 0 })
+
+	c.cut(edgeIndex, slices.Index(c.Nodes, leader))
+	testkit.Eventually(t, "bob is blocked", func() bool { return leader.command(t, "", "user", "block", "bob").code == 0 })
+	publish(1)
+	if code, body := edge.get(t, "/v1/conversations/c1/history", token); code == http.StatusOK {
+		t.Errorf("bob logs in, and reads %s", body)
+	}
+	testkit.Eventually(t, "the edge is not ready", func() bool {
+		code, _ := edge.get(t, "/readyz", "")
+		return code == http.StatusServiceUnavailable
+	})
+	testkit.Eventually(t, "alice has the status", func() bool { return alice.missing(0, 2) == 0 })
+	if bob.missing(1, 2) == 0 {
+		t.Error("bob has it too")
+	}
+}
+
+// The remaining node cannot tell frozen nodes from a partition, so it closes some connections.
+func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.create(t, "c1")
+	survivor := c.others(c.leader(t, "STATUS"))[0]
+	token := survivor.run(t, "token", "--user", "alice")
+	page := startNumberReceiver(t, []*clusterNode{survivor}, token)
+	unnamed, err := nats.Connect(survivor.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	defer unnamed.Close()
+	service := connectAs(t, survivor.statuswire, "service")
+	publish := func(text string) {
+		testkit.Must(t, service.Publish("status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text)))
+		testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
+	}
+	publish("kept 0")
+	testkit.Eventually(t, "the page receives", func() bool { return page.missing(0, 1) == 0 })
+
+	var thaws []func()
+	for _, n := range c.others(survivor) {
+		thaws = append(thaws, n.freeze(t))
+	}
+	testkit.Eventually(t, "statuses wait", func() bool {
+		publish("at risk")
+		return strings.Contains(survivor.Log(), "wait until they can be stored")
+	})
+	count := 1
+	testkit.Eventually(t, "the node closes connections", func() bool {
+		publish(fmt.Sprint("kept ", count))
+		count++
+		return strings.Contains(survivor.Log(), "so that their clients try another node")
+	})
+	res, err := http.Get(survivor.HTTP + "/healthz")
+	testkit.Must(t, err)
+	res.Body.Close()
+	if !res.Close {
+		t.Error("an HTTP connection is kept alive")
+	}
+	for _, thaw := range thaws {
+		thaw()
+	}
+	testkit.Eventually(t, "the page has every status that waited", func() bool { return page.missing(0, count) == 0 })
+	if unnamed.IsClosed() {
+		t.Error("a client that cannot resume was disconnected")
+	}
+	atRisk := parseMetrics(t, metricsText(t, survivor.statuswire))["statuswire_publishes_unconfirmed_total"]
+	if atRisk == 0 || !strings.Contains(survivor.Log(), "may be lost") {
+		t.Errorf("the statuses in transit are not reported; the metric is %v", atRisk)
+	}
+}
+
+// What a frozen node reads from its sockets may be older than a deletion that it has missed.
+func TestFrozenNodeGivesNoDeletedTextToNextOwner(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	frozen := c.leader(t, "STATUS")
+	other := c.others(frozen)[0]
+	other.run(t, "conversation", "create", "reused", "--owner", "alice")
+	key := other.run(t, "key", "create", "web", "--role", "service", "--bearer")
+	frozen.awaitConversation(t, "reused")
+	service := connectAs(t, frozen.statuswire, "service")
+	replies, err := service.SubscribeSync(nats.NewInbox())
+	testkit.Must(t, err)
+	testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
+
+	thaw := frozen.freeze(t)
+	const body = `{"category":"engine","text":"for alice"}`
+	testkit.Must(t, service.Publish("status.reused.engine", []byte(body)))
+	testkit.Must(t, service.PublishRequest("status.reused.engine", replies.Subject, []byte(body)))
+	testkit.Must(t, service.PublishRequest("status.reused._run", replies.Subject, []byte(`{"op":"start","run":"r1","title":"for alice"}`)))
+	conn, err := net.Dial("tcp", strings.TrimPrefix(frozen.HTTP, "http://"))
+	testkit.Must(t, err)
+	defer conn.Close()
+	_, err = fmt.Fprintf(conn, "POST /v1/conversations/reused/statuses HTTP/1.0\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s", key, len(body), body)
+	testkit.Must(t, err)
+	other.runWithRetry(t, status.ErrConversationNotFound, "conversation", "delete", "reused")
+	other.runWithRetry(t, status.ErrConversationExists, "conversation", "create", "reused", "--owner", "carol")
+	thaw()
+
+	for range 2 {
+		_, err := replies.NextMsg(testkit.WaitLimit)
+		testkit.Must(t, err)
+	}
+	_, _ = io.Copy(io.Discard, conn) // ends with the reply
+	token := signedToken(t, other.statuswire, jwt.MapClaims{"sub": "carol"})
+	history := ""
+	testkit.Eventually(t, "carol has a status from that node", func() bool {
+		testkit.Must(t, service.Publish("status.reused.engine", []byte(`{"text":"for carol"}`)))
+		_, history = other.get(t, "/v1/conversations/reused/history", token)
+		return strings.Contains(history, "for carol")
+	})
+	if strings.Contains(history, "for alice") {
+		t.Errorf("carol reads %s", history)
+	}
+}
