@@ -77,7 +77,7 @@ func Built() bool {
 // Handler serves the page at /, the page of a read-only link at /share, their files, and
 // /statuswire.js for other pages. Files with a hash in their name are cached
 // for a year, and /statuswire.js for a minute; all others are revalidated on each request.
-// It accepts only GET, HEAD and the pages' own OPTIONS requests, and is safe for concurrent use.
+// It accepts only GET and HEAD, and is safe for concurrent use.
 func Handler() http.Handler {
 	if !Built() {
 		return newHandler(nil)
@@ -108,21 +108,6 @@ func newHandler(page fs.FS) http.Handler {
 	}
 	site.SetCaching(scriptPath, scriptCaching)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodOptions && r.Header.Get(probeHeader) != "" {
-			answerProbe(w, site, r.URL.Path)
-			return
-		}
 		site.Serve(w, r, r.URL.Path, contentSecurityPolicy(r.Host), "not found; the page is at /")
 	})
-}
-
-// probeHeader marks the request with which a page asks whether a worker's link leads to this
-// server's 404, and the reply if it does.
-const probeHeader = "Statuswire-Probe"
-
-func answerProbe(w http.ResponseWriter, site staticfiles.Site, urlPath string) {
-	if _, exists := site[urlPath]; !exists {
-		w.Header().Set(probeHeader, "not-found")
-	}
-	w.WriteHeader(http.StatusNoContent)
 }

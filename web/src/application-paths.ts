@@ -6,7 +6,7 @@ import type { DeadPaths } from "../../client/src/element/defaults.ts";
 import { defaultsOf } from "./element-defaults.ts";
 
 const demoExport = "demo-orders.csv";
-/** See web.go. */
+/** See app/http.go. */
 const probeHeader = "Statuswire-Probe";
 /** A text can have any number of links. Further ones stay links. */
 const maxProbes = 50;
@@ -34,7 +34,7 @@ class ProbedPaths implements DeadPaths {
     const options: RequestInit = { method: "OPTIONS", headers: { [probeHeader]: "1" }, credentials: "omit", redirect: "manual" };
     const response = await fetch(path, options).catch(() => undefined);
     void response?.body?.cancel();
-    if (response?.headers.get(probeHeader) !== "not-found") return;
+    if (response?.headers.get(probeHeader) !== "statuswire") return;
     this.#dead.add(path);
     for (const listener of this.listeners) listener();
   }

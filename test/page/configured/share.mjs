@@ -109,7 +109,7 @@ test("a path stays a link if a proxy sends it to the application", async (t) => 
   const origin = `http://127.0.0.1:${proxy.address().port}`;
 
   const worker = await start("export");
-  await worker.append("answer", "See [the rows](/exports/7.csv) and [the rest](/elsewhere).");
+  await worker.append("answer", "See [the rows](/exports/7.csv) and [the rest](/elsewhere), or [all](/v1/exports/7.csv).");
   await worker.end("completed", { result: { link: { url: "/exports/7.csv?key=once", text: "Download the export" } } });
   const page = await openPage(t, browser, { url: (await share(c, "export")).replace(host.server.http, origin) });
   await shows(page.locator("article"), /Download the export/);
