@@ -7,7 +7,8 @@ from contextlib import nullcontext, suppress
 import openai
 import pytest
 from langchain_core.language_models import FakeListChatModel
-from langchain_core.messages import AIMessageChunk
+from langchain_core.messages import AIMessage, AIMessageChunk, ToolMessage
+from langgraph.graph import MessagesState, StateGraph
 from proxy import Proxy
 from server import until
 from test_job_stream import events_of
@@ -101,3 +102,27 @@ def test_langchains_chunks_show_an_ending_or_else_require_end_warns(sw, c, caplo
     assert ([streamed(id, [item]) for id, item in enumerate(forms)], caplog.text) == (["a"] * 3, "")
     assert streamed("unknown", FakeListChatModel(responses=["abcd"]).stream("Go")) == "abcd"
     assert "cannot check" in caplog.text
+
+
+def test_langgraphs_messages_may_begin_with_a_tools(sw, c):
+    graph = StateGraph(MessagesState)
+    graph.add_node("tool", lambda state: {"messages": [ToolMessage("found", tool_call_id="1")]})
+    graph.add_node("model", lambda state: {"messages": [FakeListChatModel(responses=["abcd"]).invoke("Go")]})
+    items = graph.set_entry_point("tool").add_edge("tool", "model").compile().stream
+    assert sw.job(c, "j", lambda job: job.stream(items({"messages": []}, stream_mode="messages"))) == "abcd"
+
+
+@pytest.mark.parametrize(
+    "kind, metadata, state",
+    [
+        (AIMessage, {"order": 7, "status": "cancelled"}, "completed"),
+        (AIMessage, {"stop_reason": "cancelled"}, "completed"),
+        (AIMessageChunk, {"order": 7, "status": "cancelled"}, "completed"),
+        (AIMessageChunk, {"object": "response", "status": "failed"}, "failed"),
+        (AIMessageChunk, {"finish_reason": "error"}, "failed"),
+    ],
+)
+def test_only_a_hosts_chunk_of_langchain_fails_the_job(sw, c, kind, metadata, state):
+    with suppress(StreamError):
+        sw.job(c, "j", lambda job: job.stream([kind("a", response_metadata=metadata)]))
+    assert sw.get_run(c, "j").state == state

@@ -162,3 +162,41 @@ def test_looking_at_an_applications_own_item_never_raises(streamed, name):
 def test_an_error_in_the_models_form_is_a_warning_if_the_model_goes_on(streamed, caplog):
     assert streamed("j", answer_of("chat", "stop", [{"error": {"message": "no such order"}}])).result == "aa"
     assert "looks like an error" in caplog.text
+
+
+@pytest.mark.parametrize("name", [name for name in FORMATS if "breaks" in FORMATS[name]])
+def test_an_error_at_which_the_answer_breaks_off_fails_the_job(streamed, name):
+    for id, error in enumerate([*FORMATS[name]["breaks"], *as_objects(FORMATS[name]["breaks"])]):
+        assert "overloaded" in streamed(id, [*answer_of(name), error]).error, error
+
+
+@pytest.mark.parametrize("name", WHOLE_FORMATS)
+def test_an_item_of_another_shape_changes_nothing(streamed, caplog, name):
+    search = {"tool": "search", "error": "no such order"}
+    for id, own in enumerate([search, 7, *(one["item"] for one in ENDINGS["foreign"] if one["like"] != name)]):
+        items = [search, *answer_of(name, FORMATS[name]["good"][0], [own]), own]
+        assert (streamed(id, items, require_end=True).result, caplog.text) == ("aa", ""), own
+
+
+def test_an_answer_of_openai_or_anthropic_may_follow_another_and_other_text_is_reported(streamed, caplog):
+    def answers(*names):
+        return [item for name in names for item in answer_of(name, FORMATS[name]["good"][0])]
+
+    items = answers("gemini", "chat", "anthropic", "responses", "completions", "chat")
+    assert (streamed("whole", items, require_end=True).result, caplog.text) == ("aa" * 6, "")
+    assert streamed("mixed", answers("chat", "gemini")).result == "aa"
+    assert "second format" in caplog.text
+
+
+def test_other_items_need_the_option_text_unless_a_models_follow(streamed):
+    for id, items in enumerate([["a", {"word": "b"}], [{"word": "b"}, {"choices": []}], [7]]):
+        with pytest.raises(TypeError, match="pass `text`"):
+            streamed(id, items, require_end=True)
+    assert streamed("bare", [{"word": "b"}, {"choices": [{"text": "a"}]}]).result == "a"
+
+
+@pytest.mark.parametrize("reason, is_early", [(1, False), (2, True)])
+def test_geminis_reason_may_be_a_number(streamed, caplog, reason, is_early):
+    chunk = {"candidates": [{"content": {"role": "model", "parts": [{"text": "a"}]}, "finish_reason": reason}]}
+    assert streamed("j", [chunk], require_end=True).result == "a"
+    assert [message.endswith("with the reason 2") for message in caplog.messages] == [True] * is_early

@@ -7,8 +7,9 @@ import { json } from "node:stream/consumers";
 import { after, before, test } from "node:test";
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import Anthropic from "@anthropic-ai/sdk";
-import { AIMessageChunk } from "@langchain/core/messages";
+import { AIMessage, AIMessageChunk, ToolMessage } from "@langchain/core/messages";
 import { FakeListChatModel } from "@langchain/core/utils/testing";
+import { MessagesAnnotation, StateGraph } from "@langchain/langgraph";
 import { isStepCount, streamText, tool } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import OpenAI from "openai";
@@ -199,7 +200,43 @@ test("langchain: its chunks show an ending, or else requireEnd warns", MAY_HANG,
   }
 });
 
-const { formats, own } = JSON.parse(readFileSync(new URL("model-endings.json", import.meta.url)));
+test("ai: an error in fullStream fails the job, even if the answer goes on", MAY_HANG, async (t) => {
+  const chunk = (content, reason) => JSON.stringify({ choices: [{ index: 0, delta: { content }, finish_reason: reason }] });
+  for (const middle of [chunk("not ").slice(0, -3), '{"error":{"message":"overloaded"}}']) {
+    const body = [chunk("Do "), middle, chunk("deploy.", "stop")].map((data) => `data: ${data}\n\n`).join("");
+    const model = createOpenAICompatible({ ...settings, fetch: async () => new Response(body) })("m");
+    const { state, parts } = await streamed(t, () => streamText({ model, messages, onError() {} }).fullStream);
+    assert.deepEqual([state, parts.answer], ["failed", "Do "]);
+  }
+  const withString = [...says("Do "), { type: "error", error: "overloaded" }, ...finish("stop", "stop")];
+  assert.equal((await streamed(t, () => scripted([withString]).fullStream)).state, "failed");
+});
+
+test("langchain: items before the model's first are skipped", MAY_HANG, async (t) => {
+  const model = new FakeListChatModel({ responses: ["abcd"] });
+  const graph = new StateGraph(MessagesAnnotation)
+    .addNode("tool", () => ({ messages: [new ToolMessage({ content: "found", tool_call_id: "1" })] }))
+    .addNode("model", async () => ({ messages: [await model.invoke("Go")] }))
+    .addEdge("__start__", "tool")
+    .addEdge("tool", "model")
+    .compile();
+  assert.equal((await streamed(t, () => graph.stream({ messages }, { streamMode: "messages" }))).result, "abcd");
+  assert.equal((await streamed(t, () => model.streamEvents("Go", { version: "v2" }))).result, "abcd");
+});
+
+test("langchain: only a host's chunk fails the job", MAY_HANG, async (t) => {
+  for (const [Message, metadata, state] of [
+    [AIMessage, { order: 7, status: "cancelled" }, "completed"],
+    [AIMessage, { stop_reason: "cancelled" }, "completed"],
+    [AIMessageChunk, { order: 7, status: "cancelled" }, "completed"],
+    [AIMessageChunk, { object: "response", status: "failed" }, "failed"],
+    [AIMessageChunk, { finish_reason: "error" }, "failed"],
+  ]) {
+    assert.equal((await streamed(t, () => [new Message({ content: "a", response_metadata: metadata })])).state, state);
+  }
+});
+
+const { formats, foreign, own: anyOwn } = JSON.parse(readFileSync(new URL("model-endings.json", import.meta.url)));
 
 const refuse = () => assert.fail("do not look");
 const revoked = Proxy.revocable({}, {});
@@ -210,7 +247,9 @@ for (const name of ["type", "error", "text", "delta", "response"]) {
   touchyItems.push(Object.defineProperty({}, name, { get: refuse, enumerable: true }));
 }
 
-for (const [name, { start, token, end, good, early, refusal, mayLackEnding }] of Object.entries(formats)) {
+for (const [name, { start, token, end, good, early, refusal, breaks, mayLackEnding }] of Object.entries(formats)) {
+  // Between the AI SDK's parts, an item with exactly the fields of its errors is one.
+  const own = anyOwn.filter((item) => !(name === "ai" && item?.type === "error" && item.error));
   /** Has the text aa. Without a reason, it is cut. */
   const answer = (reason, between = []) => [...start, token, ...between, token, ...(reason ? JSON.parse(JSON.stringify(end).replaceAll("REASON", reason)) : [])];
   const text = (item) => (item === token ? "a" : "");
@@ -231,6 +270,20 @@ for (const [name, { start, token, end, good, early, refusal, mayLackEnding }] of
 
   if (good.length === 0) continue;
 
+  if (breaks) {
+    test(`${name}: an error at which the answer breaks off fails the job, whatever its other fields`, MAY_HANG, async (t) => {
+      for (const item of breaks) assert.match((await streamed(t, () => [...answer(), item])).error, /overloaded/);
+    });
+  }
+
+  test(`${name}: an item of another shape changes nothing`, MAY_HANG, async (t) => {
+    const search = { tool: "search", error: "no such order" };
+    for (const item of [search, 7, ...foreign.filter(({ like }) => like !== name).map((one) => one.item)]) {
+      const { result, warnings } = await streamed(t, () => [search, ...answer(good[0], [item]), item], { requireEnd: true });
+      assert.deepEqual([result, warnings], ["aa", ""], JSON.stringify(item));
+    }
+  });
+
   test(`${name}: an application's own item does not fail the job`, MAY_HANG, async (t) => {
     for (const [index, item] of [...own, ...touchyItems].entries()) {
       assert.equal((await streamed(t, () => [item, ...answer(good[0], [item]), item], { text })).result, "aa", `item ${index}`);
@@ -245,9 +298,40 @@ for (const [name, { start, token, end, good, early, refusal, mayLackEnding }] of
   });
 }
 
+const wholeAnswer = (name) => {
+  const { start, token, end, good } = formats[name];
+  return [...start, token, ...JSON.parse(JSON.stringify(end).replaceAll("REASON", good[0]))];
+};
+
+test("an answer of OpenAI, Anthropic or the AI SDK may follow another, and other text is reported", MAY_HANG, async (t) => {
+  const names = ["gemini", "chat", "anthropic", "responses", "ai", "completions", "chat"];
+  const whole = await streamed(t, () => names.flatMap(wholeAnswer), { requireEnd: true });
+  assert.deepEqual([whole.result, whole.warnings], ["a".repeat(names.length), ""]);
+  const mixed = await streamed(t, () => ["chat", "gemini"].flatMap(wholeAnswer));
+  assert.equal(mixed.result, "a");
+  assert.match(mixed.warnings, /second format/);
+});
+
+test("other items need the option text, unless a model's follow", MAY_HANG, async (t) => {
+  for (const items of [["a", { word: "b" }], [{ word: "b" }, { type: "start" }, { choices: [] }], [7]]) {
+    assert.match((await streamed(t, () => items, { requireEnd: true })).error, /pass the option text/);
+  }
+  assert.equal((await streamed(t, () => [{ type: "start" }, "a", { type: "done" }])).result, "a");
+  assert.equal((await streamed(t, () => [{ word: "b" }, { choices: [{ text: "a" }] }])).result, "a");
+});
+
+test("gemini: a reason may be a number", MAY_HANG, async (t) => {
+  for (const [reason, warning] of [[1, /^$/], [2, /with the reason 2/]]) {
+    const chunk = { candidates: [{ content: { role: "model", parts: [{ text: "a" }] }, finishReason: reason }] };
+    const { result, warnings } = await streamed(t, () => [chunk], { requireEnd: true });
+    assert.equal(result, "a");
+    assert.match(warnings, warning);
+  }
+});
+
 test("requireEnd warns that it cannot check other items", MAY_HANG, async (t) => {
   const events = [{ type: "start" }, { type: "error", error: "no such order" }, { type: "token" }, { type: "finish" }];
-  for (const items of [["a", "b"], own, events]) {
+  for (const items of [["a", "b"], anyOwn, events]) {
     const { state, warnings } = await streamed(t, () => items, { text: () => "a", requireEnd: true });
     assert.equal(state, "completed");
     assert.match(warnings, /requireEnd cannot check/);

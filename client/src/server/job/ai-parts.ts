@@ -22,20 +22,28 @@ export const readAiPart = (part: Fields): ModelEvent => ({
 /** For a stream that may also have the application's own items, whose types are often the same. */
 export function readPossibleAiPart(part: Fields, isExpected: boolean): ModelEvent | undefined {
   const { type } = part;
-  if (type === "start") return hasOnly(part, "type", "messageId", "messageMetadata") ? { state: "hinted" } : undefined;
-  if (type === "start-step") return hasOnly(part, "type") || "warnings" in part ? readAiPart(part) : undefined;
-  if (!isExpected) return undefined;
-  if (type === "error" && "errorText" in part) return readAiPart(part);
-  if (type === "error" || type === "abort") {
-    const hasShape =
-      type === "error" ? "error" in part && hasOnly(part, "type", "error") : hasOnly(part, "type", "reason");
-    const { failure } = eventOf(part);
-    return hasShape && failure ? { possibleFailure: failure } : undefined;
+  if (type === "start") {
+    return hasOnly(part, "type", "messageId", "messageMetadata") ? { state: "hinted", mayBeOwn: true } : undefined;
   }
+  if (type === "start-step") {
+    if ("warnings" in part) return { ...readAiPart(part), changesFormat: true };
+    return hasOnly(part, "type") ? { ...readAiPart(part), mayBeOwn: true } : {};
+  }
+  if (!isExpected) return undefined;
+  if (type === "error" || type === "abort") return readPossibleFailure(part);
   if (type === "finish" || type === "finish-step") {
     return "finishReason" in part || hasOnly(part, "type", "messageMetadata") ? readAiPart(part) : undefined;
   }
   return typeof type === "string" && contentType.test(type) ? readAiPart(part) : undefined;
+}
+
+/** The SDK goes on after a chunk that it cannot read, and passes on a host's error of any type. */
+function readPossibleFailure(part: Fields): ModelEvent {
+  const hasErrorForm =
+    part.type === "error" ? "error" in part && hasOnly(part, "type", "error") : hasOnly(part, "type", "reason");
+  if ("errorText" in part) return readAiPart(part);
+  if (hasErrorForm && part.type === "error") return { ...readAiPart(part), hasErrorForm, mayBeOwn: true };
+  return { possibleFailure: eventOf(part).failure ?? failureOf(part), hasErrorForm };
 }
 
 function eventOf(part: Fields): ModelEvent {

@@ -16,13 +16,17 @@ interface Answer {
 export class Ending {
   /** Why the model has stopped, unless the reason is a good one. */
   earlyReason: string | undefined;
-  /** An item has had the form of a failure, but the model went on, or had finished. */
-  hasIgnoredFailure = false;
+  /** An item has had the form of the host's errors. */
+  hasErrorForm = false;
+  /** An item has had a model's text, but not the stream's format. */
+  hasIgnoredText = false;
   readonly #isAiResult: boolean;
   #answer: Answer;
   /** It counts unless the model goes on. */
   #possibleFailure: Failure | undefined;
+  #hasKnownShape = false;
   #hasModelItems = false;
+  #beganWithOtherItem = false;
   #wasCut = false;
   #isEmpty = true;
 
@@ -46,19 +50,26 @@ export class Ending {
     return this.#answer.state === undefined || this.#answer.state === "unsure";
   }
 
-  /** Throws only if a model's item reports a failure. Any other item is its own text, unless it follows a model's. */
+  /** The stream has items that are not text, and none of a model. */
+  get isUnreadable(): boolean {
+    return this.#beganWithOtherItem && !this.#hasModelItems;
+  }
+
+  /** The stream's format, without regard to a hint. */
+  get #format(): Format | undefined {
+    return (this.#answer.beforeHint ?? this.#answer).format;
+  }
+
+  /** Throws only if a model's item reports a failure. The application's own item has no text. */
   read(item: unknown): ModelEvent {
     this.#isEmpty = false;
-    const isText = typeof item !== "object" || item === null || ArrayBuffer.isView(item);
+    const isText = typeof item === "string" || item === undefined || item === null || ArrayBuffer.isView(item);
     const [format, event] = (isText ? undefined : this.#recognize(item)) ?? [];
     if (format !== readPossibleAiPart) this.#dropHint();
-    if (!format || !event) return isText || !this.#hasModelItems ? { text: item } : {};
-    this.#hasModelItems = true;
-    if (event.failure) throw (this.#possibleFailure ?? event.failure).error;
-    if (event.possibleFailure) this.#notePossibleFailure(event.possibleFailure);
-    if (event.state) this.#advance(format, event.state);
-    this.earlyReason = event.earlyReason ?? this.earlyReason;
-    return event;
+    if (isText) return { text: item };
+    if (format && event) this.#follow(format, event);
+    else this.#beganWithOtherItem ||= !this.#hasKnownShape;
+    return event ?? {};
   }
 
   /** Call it after the last item. Throws if the model's last word was a failure. */
@@ -66,17 +77,35 @@ export class Ending {
     if (this.#possibleFailure) throw this.#possibleFailure.error;
   }
 
-  #recognize(item: object): [Format, ModelEvent] | undefined {
+  /** Once the stream has a format, an item of another shape is the application's. */
+  #recognize(item: unknown): [Format, ModelEvent] | undefined {
     try {
       const fields = fieldsOf(Array.isArray(item) ? messageOfLangGraph(item) : item);
       for (const format of this.#isAiResult ? [readAiPart] : formats) {
         const event = format(fields, format === this.#answer.format);
-        if (event) return [format, event];
+        if (!event) continue;
+        const isOfStream = [undefined, format].includes(this.#format) || format === this.#answer.format;
+        if (isOfStream || event.changesFormat || event.mayBeOwn) return [format, event];
+        this.hasIgnoredText ||= Boolean(event.state && event.text);
       }
     } catch {
       // An SDK's item has no getter or proxy that throws.
     }
     return undefined;
+  }
+
+  #follow(format: Format, event: ModelEvent): void {
+    const isHint = event.mayBeOwn && format !== this.#format;
+    const isDoubtful = isHint || (event.mayBeOwn && this.#answer.state === "ended");
+    if (event.failure && !isDoubtful) throw (this.#possibleFailure ?? event.failure).error;
+    const state = isHint ? "hinted" : event.state;
+    const canBreakOff = this.#answer.state === "open" || this.#answer.state === "paused";
+    if (canBreakOff) this.#possibleFailure = event.failure ?? event.possibleFailure ?? this.#possibleFailure;
+    if (state) this.#advance(format, state);
+    this.#hasKnownShape = true;
+    this.#hasModelItems ||= state ? state !== "hinted" : event.text !== undefined;
+    this.hasErrorForm ||= event.hasErrorForm === true;
+    this.earlyReason = event.earlyReason ?? this.earlyReason;
   }
 
   #dropHint(): void {
@@ -85,16 +114,12 @@ export class Ending {
     this.#possibleFailure = undefined;
   }
 
-  #notePossibleFailure(failure: Failure): void {
-    if (this.#answer.state === "ended") this.hasIgnoredFailure = true;
-    else this.#possibleFailure = failure;
-  }
-
   #advance(format: Format, state: AnswerState): void {
     const last = this.#answer;
     switch (state) {
       case "hinted":
-        if (last.state !== "open") this.#answer = { format, state: last.state ? "paused" : "open", beforeHint: last };
+        if (last.state === "open" || last.beforeHint) return;
+        this.#answer = { format, state: last.state === "ended" ? "paused" : (last.state ?? "open"), beforeHint: last };
         return;
       case "seen":
         if (!last.state) this.#answer = { format, state: "open" };
@@ -108,7 +133,6 @@ export class Ending {
         this.#wasCut ||= last.state === "open";
         break;
       default:
-        this.hasIgnoredFailure ||= this.#possibleFailure !== undefined;
         this.#possibleFailure = undefined;
     }
     this.#answer = { format, state: state === "begun" ? "open" : state };

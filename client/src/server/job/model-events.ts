@@ -23,8 +23,14 @@ export interface ModelEvent {
   readonly earlyReason?: string | undefined;
   /** Set if the stream says that it failed. */
   readonly failure?: Failure;
-  /** A failure in a form that an application's own item can have too. */
+  /** A failure that may be the application's own item. It counts only if the answer breaks off there. */
   readonly possibleFailure?: Failure;
+  /** The possible failure has only the fields of the host's errors, so ignoring it is worth a warning. */
+  readonly hasErrorForm?: boolean;
+  /** The item also counts in a stream that has had another format. */
+  readonly changesFormat?: boolean;
+  /** Until the stream has this format, the item is only a hint. Its failure is certain only inside an answer. */
+  readonly mayBeOwn?: boolean;
   /** A copy of the fields of the AI SDK's part. */
   readonly aiPart?: { readonly type: unknown; readonly text: unknown };
 }

@@ -11,6 +11,8 @@ import { ModelRetries } from "./model-retries.ts";
 import type { Job, StreamOptions, TextSource } from "./types.ts";
 
 const cutMessage = "the model's stream was closed before its ending";
+const notTextMessage =
+  "the stream has items that are not text: pass the option text, a function that returns an item's text";
 
 /** What is known of a stream when it has ended. */
 interface Summary {
@@ -41,7 +43,7 @@ export async function writeStream<T>(
       }
       const { text, isCut } = next.value;
       if (isCut && options.requireEnd) throw streamError("stream_cut", cutMessage);
-      for (const warning of warningsOf(next.value, options.requireEnd)) attempt.warn(warning);
+      for (const warning of warningsOf(next.value, options)) attempt.warn(warning);
       if (text !== written) output.write(part, corrected((await getRun()).parts[part] ?? "", written, text), true);
       return text;
     }
@@ -51,11 +53,13 @@ export async function writeStream<T>(
   }
 }
 
-function* warningsOf({ isCut, ending }: Summary, requireEnd: boolean | undefined): Generator<string> {
+function* warningsOf<T>({ isCut, ending }: Summary, { requireEnd, text }: StreamOptions<T>): Generator<string> {
   if (isCut) yield `${cutMessage}, so the text may be cut: with requireEnd, that is an error`;
   if (requireEnd && ending.isUnknown) yield "requireEnd cannot check this stream, so the text may be cut";
   if (ending.earlyReason) yield `the model has stopped its answer early, with the reason ${ending.earlyReason}`;
-  if (ending.hasIgnoredFailure) yield "an item looks like an error, but the model went on or had finished";
+  if (ending.hasErrorForm) yield "an item looks like an error, but it may be the application's own";
+  if (ending.hasIgnoredText && !text)
+    yield "the text of items in a second format is missing: pass the option text to write it";
 }
 
 /** The part may also have text from before the stream, or from an earlier attempt. */
@@ -82,6 +86,7 @@ async function* piecesOf<T>(
     written += piece;
     yield piece;
   }
+  if (ending.isUnreadable && !options.text) bad(notTextMessage);
   ending.close();
   const rest = decoder.decode();
   yield rest;
@@ -99,5 +104,5 @@ function decoded(piece: unknown, decoder: InstanceType<typeof TextDecoder>): str
   if (piece === undefined || piece === null) return "";
   if (typeof piece === "string") return piece;
   if (ArrayBuffer.isView(piece)) return decoder.decode(piece as Uint8Array, { stream: true });
-  return bad("the stream has items that are not text: pass the option text, a function that returns an item's text");
+  return bad(notTextMessage);
 }

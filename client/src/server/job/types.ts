@@ -63,7 +63,7 @@ export interface StreamOptions<T> {
   /**
    * Rejects if a model's stream closes before its ending, or if the stream has no item. By default, a missing ending
    * is only a warning, because some hosts never send one. It also only warns if a whole answer may have none,
-   * as with strings or LangChain's chunks.
+   * as with strings, LangChain, Gemini, Ollama or Bedrock.
    */
   readonly requireEnd?: boolean | undefined;
 }

@@ -43,7 +43,7 @@ class Job(BaseJob[None]):
             text: Returns an item's text. Strings and the streams of the common models' SDKs need none.
             require_end: Raises StreamError if a model's stream closes before its ending, or if the stream has no
                 item. By default, a missing ending is only a warning, because some hosts never send one. It also
-                only warns if a whole answer may have none, as with strings or LangChain's chunks.
+                only warns if a whole answer may have none, as with strings, LangChain, Gemini, Ollama or Bedrock.
         """
         reader = StreamReader(items, text, require_end)
         try:

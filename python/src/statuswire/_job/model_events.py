@@ -42,7 +42,11 @@ class ModelEvent(NamedTuple):
     """Why the model has stopped, unless the reason is a good one."""
     failure: StreamError | None = None
     possible_failure: StreamError | None = None
-    """A failure in a form that an application's own item can have too."""
+    """A failure that may be the application's own item. It counts only if the answer breaks off there."""
+    has_error_form: bool = False
+    """The possible failure has only the fields of the host's errors, so ignoring it is worth a warning."""
+    changes_format: bool = False
+    """The item also counts in a stream that has had another format."""
 
 
 Format = Callable[[object, bool], ModelEvent | None]
@@ -61,7 +65,7 @@ def has(value: object, name: str) -> bool:
 
 
 def has_only(value: object, *names: str) -> bool:
-    return set(value if isinstance(value, Mapping) else vars(value)) <= set(names)
+    return set(value if isinstance(value, Mapping) else field(value, "__dict__", ())) <= set(names)
 
 
 def string_of(value: object) -> str:

@@ -1,11 +1,12 @@
 """Recognizes the items of models' SDKs, and imports none of them.
 
 An application's own items may have the same `type` or field, so an item counts only with more of its SDK's shape, or
-between others of that SDK.
+between others of that SDK. Applications filter the streams of LangChain, Gemini, Ollama and Bedrock, and then a whole
+answer has no ending. Their text is therefore `unsure`.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -32,16 +33,17 @@ _ANTHROPIC_TYPE = re.compile("message_(start|delta|stop)|content_block_(start|de
 _ANTHROPIC_ERROR = re.compile(
     "(api|authentication|billing|invalid_request|not_found|overloaded|permission|rate_limit|timeout)_error"
 )
+_RESPONSE_ENDING = re.compile(r"response\.(completed|incomplete|failed|cancelled|done)")
+_GEMINI_STOP = 1
 _LANGCHAIN_REASON_FIELDS = ("finish_reason", "finishReason", "stop_reason", "stopReason", "done_reason")
 
 
-def recognize(item: object, expected: Format | None) -> tuple[Format, ModelEvent] | None:
-    """Returns None for the application's own item. It never raises."""
+def readings_of(item: object, expected: Format | None) -> Iterator[tuple[Format, ModelEvent]]:
+    """Yields each format that the item fits. It never raises."""
     with suppress(Exception):  # no SDK's item has a value that raises when it is compared or iterated
         for read in _FORMATS:
             if (event := read(item, read is expected)) is not None:
-                return read, event
-    return None
+                yield read, event
 
 
 def _text_field(value: object, name: str) -> str:
@@ -64,24 +66,45 @@ def _is_object(value: object) -> bool:
     return value is not None and not isinstance(value, str | bytes | int | float | list | tuple)
 
 
-def _read_completion_chunk(item: object, is_expected: bool) -> ModelEvent | None:
+def _read_chat_chunk(item: object, is_expected: bool) -> ModelEvent | None:
     is_wrapped = _text_field(item, "type") == "chunk"  # by OpenAI's `chat.completions.stream`
     chunk = field(item, "chunk", item) if is_wrapped else item
+    return _read_error(chunk, is_expected) if _has_text_choice(chunk) else _read_completion_chunk(chunk, is_expected)
+
+
+def _read_text_chunk(chunk: object, is_expected: bool) -> ModelEvent | None:
+    """The older completions API."""
+    return _read_completion_chunk(chunk, is_expected) if _has_text_choice(chunk) else _read_error(chunk, is_expected)
+
+
+def _has_text_choice(chunk: object) -> bool:
+    choice = _first_of(field(chunk, "choices"))
+    return field(choice, "delta") is None and field(choice, "text") is not None
+
+
+def _read_completion_chunk(chunk: object, is_expected: bool) -> ModelEvent | None:
     choices = field(chunk, "choices", ...)
     choice = _first_of(choices)
     delta = field(choice, "delta")
     text = field(choice, "text") if delta is None else field(delta, "content")
-    error = _error_in(chunk) or _error_in(choice)
     if not _is_completion_chunk(chunk, choices):
-        if is_expected and error and has_only(chunk, "error", "choices"):
-            return ModelEvent(possible_failure=failure_of(error))
-        return ModelEvent(text) if choices is None or isinstance(choices, list | tuple) else None
-    if error:
-        return ModelEvent(failure=failure_of(error))
+        has_choices = choices is None or isinstance(choices, list | tuple)
+        return _read_error(chunk, is_expected) or (ModelEvent(text) if has_choices else None)
+    if error := _error_in(chunk) or _error_in(choice):
+        return ModelEvent(failure=failure_of(error), changes_format=True)
     refusal = _text_field(delta, "refusal")
     reason = field(choice, "finish_reason")
     event = ended(reason, CHAT_REASONS, text) if reason else ModelEvent(text, "open" if text or refusal else "seen")
-    return event._replace(early_reason="refusal") if refusal else event
+    return event._replace(early_reason="refusal" if refusal else event.early_reason, changes_format=True)
+
+
+def _read_error(item: object, is_expected: bool) -> ModelEvent | None:
+    """Hosts add fields of their own to `error`."""
+    error = _error_in(item) if is_expected else None
+    if not error:
+        return None
+    has_form = has_only(item, "error", "error_type", "choices")
+    return ModelEvent(possible_failure=failure_of(error), has_error_form=has_form)
 
 
 def _error_in(value: object) -> object:
@@ -90,8 +113,6 @@ def _error_in(value: object) -> object:
 
 
 def _is_completion_chunk(chunk: object, choices: object) -> bool:
-    if choices is ...:
-        return False
     if _text_field(chunk, "object").startswith(("chat.completion", "text_completion")):
         return True
     if any(_is_object(field(one, "delta")) or has(one, "finish_reason") for one in _listed(choices)):
@@ -102,27 +123,27 @@ def _is_completion_chunk(chunk: object, choices: object) -> bool:
 def _read_response_event(event: object, is_expected: bool) -> ModelEvent | None:
     kind = _text_field(event, "type")
     is_numbered = isinstance(field(event, "sequence_number"), int)
-    if kind == "error" and is_numbered:
+    if kind == "error":
         error = field(event, "error") or event
-        if has(event, "code") or has(error, "code"):
+        if is_numbered and (has(event, "code") or has(error, "code")):
             return ModelEvent(failure=failure_of(error))
-        return ModelEvent(possible_failure=failure_of(error)) if is_expected else None
+        return ModelEvent(possible_failure=failure_of(error), has_error_form=is_numbered) if is_expected else None
     if not kind.startswith("response."):
         return None
     response = field(event, "response")
     status = _text_field(response, "status")
     if not (is_expected or is_numbered or status or isinstance(field(event, "delta"), str)):
         return ModelEvent()
-    if kind == "response.failed" or status in FAILURE_REASONS:
+    if kind == "response.failed" or (_RESPONSE_ENDING.fullmatch(kind) and status in FAILURE_REASONS):
         return ModelEvent(failure=failure_of(field(response, "error") or status))
     if kind == "response.output_text.delta":
-        return ModelEvent(field(event, "delta"), "open")
+        return ModelEvent(field(event, "delta"), "open", changes_format=True)
     if kind.startswith("response.refusal."):
         return ModelEvent(None, "open", "refusal")
     if kind in ("response.completed", "response.incomplete"):
         reason = _text_field(field(response, "incomplete_details"), "reason")
         return ended(reason or status or kind.removeprefix("response."), RESPONSE_REASONS)
-    return ModelEvent(state="begun" if kind == "response.created" else None)
+    return ModelEvent(state="begun", changes_format=True) if kind == "response.created" else ModelEvent()
 
 
 def _read_anthropic_event(event: object, is_expected: bool) -> ModelEvent | None:
@@ -133,25 +154,24 @@ def _read_anthropic_event(event: object, is_expected: bool) -> ModelEvent | None
         return None
     delta = field(event, "delta")
     if kind == "message_start" and isinstance(field(field(event, "message"), "content"), list):
-        return ModelEvent(state="begun")
+        return ModelEvent(state="begun", changes_format=True)
     if kind == "content_block_delta":
-        return ModelEvent(field(delta, "text"), "open" if is_expected or has(delta, "type") else None)
+        is_certain = is_expected or has(delta, "type")
+        return ModelEvent(field(delta, "text"), "open" if is_certain else None, changes_format=is_certain)
     if kind == "message_delta" and (reason := field(delta, "stop_reason")):
         return ended(reason, ANTHROPIC_REASONS)
     return ModelEvent(state="ended" if kind == "message_stop" and is_expected else None)
 
 
-def _read_anthropic_error(event: object) -> ModelEvent | None:
+def _read_anthropic_error(event: object) -> ModelEvent:
     error = field(event, "error")
-    if not _is_object(error) or not has_only(event, "type", "error", "request_id"):
-        return None
-    if _ANTHROPIC_ERROR.fullmatch(_text_field(error, "type")):
+    has_form = _is_object(error) and has_only(event, "type", "error", "request_id")
+    if has_form and _ANTHROPIC_ERROR.fullmatch(_text_field(error, "type")):
         return ModelEvent(failure=failure_of(error))
-    return ModelEvent(possible_failure=failure_of(error))
+    return ModelEvent(possible_failure=failure_of(error), has_error_form=has_form)
 
 
 def _read_langchain_chunk(item: object, _is_expected: bool) -> ModelEvent | None:
-    """Whether a whole answer has an ending depends on the provider's package, and on how the model was called."""
     chunk = _langchain_chunk_in(item)
     metadata = field(chunk, "response_metadata")
     if _text_field(chunk, "type") not in ("ai", "AIMessageChunk") or not isinstance(metadata, Mapping):
@@ -162,6 +182,8 @@ def _read_langchain_chunk(item: object, _is_expected: bool) -> ModelEvent | None
     more = field(chunk, "additional_kwargs")
     reason = _langchain_reason_in(metadata) or field(more, "stop_reason")
     event = ended(reason, ANY_HOST_REASONS, text) if reason else ModelEvent(text, "unsure" if text else None)
+    if event.failure and _text_field(chunk, "type") == "ai":  # applications write whole messages, but no chunks
+        event = ModelEvent(text, "ended", string_of(reason))
     is_refusal = field(more, "refusal") or any(field(block, "type") == "refusal" for block in _listed(content))
     return event._replace(early_reason="refusal") if is_refusal else event
 
@@ -174,7 +196,7 @@ def _langchain_chunk_in(item: object) -> object:
 
 
 def _langchain_reason_in(metadata: Mapping[str, object]) -> object:
-    status = metadata.get("status")
+    status = metadata.get("status") if metadata.get("object") == "response" else None
     reasons = [
         *map(metadata.get, _LANGCHAIN_REASON_FIELDS),
         field(metadata.get("incomplete_details"), "reason"),
@@ -183,43 +205,49 @@ def _langchain_reason_in(metadata: Mapping[str, object]) -> object:
     return next(filter(None, reasons), None)
 
 
-def _read_gemini_chunk(chunk: object, _is_expected: bool) -> ModelEvent | None:
-    """Google's SDK renames the fields of the JSON."""
+def _read_gemini_chunk(chunk: object, is_expected: bool) -> ModelEvent | None:
+    """Google's SDKs rename the fields of the JSON, and the older ones number the reasons."""
     candidate = _first_of(field(chunk, "candidates"))
     content = field(candidate, "content")
     text = _text_of(part for part in _listed(field(content, "parts")) if not field(part, "thought"))
+    is_from_model = _text_field(content, "role") == "model"
     reason = (
-        _text_field(candidate, "finish_reason")
-        or _text_field(candidate, "finishReason")
-        or _text_field(field(chunk, "prompt_feedback"), "block_reason")
-        or _text_field(field(chunk, "promptFeedback"), "blockReason")
+        field(candidate, "finish_reason")
+        or field(candidate, "finishReason")
+        or field(field(chunk, "prompt_feedback"), "block_reason")
+        or field(field(chunk, "promptFeedback"), "blockReason")
     )
-    if reason.isupper() and not reason.endswith("UNSPECIFIED"):
-        return ended(reason, GEMINI_REASONS, text)
-    return ModelEvent(text, "open" if text else "seen") if _text_field(content, "role") == "model" else None
+    if reason and isinstance(reason, int) and (is_from_model or is_expected):
+        is_stop = candidate is not None and reason == _GEMINI_STOP
+        return ended("STOP" if is_stop else field(reason, "name", str(reason)), GEMINI_REASONS, text)
+    name = string_of(reason)
+    if name.isupper() and not name.endswith("UNSPECIFIED"):
+        return ended(name, GEMINI_REASONS, text)
+    return ModelEvent(text, "unsure" if text else None) if is_from_model else _read_error(chunk, is_expected)
 
 
-def _read_ollama_chunk(chunk: object, _is_expected: bool) -> ModelEvent | None:
+def _read_ollama_chunk(chunk: object, is_expected: bool) -> ModelEvent | None:
     done = field(chunk, "done")
     text = field(field(chunk, "message"), "content", field(chunk, "response"))
     has_shape = _text_field(chunk, "model") and field(chunk, "created_at") and isinstance(done, bool)
     if not has_shape or not isinstance(text, str):
-        return None
-    return ended(field(chunk, "done_reason") or "stop", OLLAMA_REASONS, text) if done else ModelEvent(text, "open")
+        return _read_error(chunk, is_expected)
+    return ended(field(chunk, "done_reason") or "stop", OLLAMA_REASONS, text) if done else ModelEvent(text, "unsure")
 
 
 def _read_bedrock_event(event: object, _is_expected: bool) -> ModelEvent | None:
     """The Converse API."""
     if _text_field(field(event, "messageStart"), "role") == "assistant":
-        return ModelEvent(state="begun")
+        return ModelEvent(state="unsure")
     if isinstance(delta := field(field(event, "contentBlockDelta"), "delta"), Mapping):
-        return ModelEvent(field(delta, "text"), "open")
+        return ModelEvent(field(delta, "text"), "unsure")
     reason = _text_field(field(event, "messageStop"), "stopReason")
     return ended(reason, BEDROCK_REASONS) if reason else None
 
 
 _FORMATS: tuple[Format, ...] = (
-    _read_completion_chunk,
+    _read_chat_chunk,
+    _read_text_chunk,
     _read_response_event,
     _read_anthropic_event,
     _read_langchain_chunk,

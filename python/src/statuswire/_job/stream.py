@@ -5,8 +5,8 @@ from typing import Any, Literal
 
 from .._errors import StreamError, log
 from .._json import is_text, text_of
-from .model_events import AnswerState, Format, ModelEvent
-from .model_formats import recognize
+from .model_events import AnswerState, Format, ModelEvent, string_of
+from .model_formats import readings_of
 
 _CUT = "the model's stream was closed before its ending"
 
@@ -20,8 +20,11 @@ class StreamReader:
         self._state: Literal["open", "unsure", "ended"] | None = None  # of the last answer so far
         self._early_reason: str | None = None
         self._possible_failure: StreamError | None = None  # it counts unless the model goes on
-        self._has_ignored_failure = False
+        self._has_error_form = False
+        self._has_ignored_text = False
+        self._has_known_shape = False
         self._has_model_items = False
+        self._unreadable: TypeError | None = None  # it counts unless a model's item follows
         self._is_empty = True
         self._was_cut = False
 
@@ -34,24 +37,36 @@ class StreamReader:
         own_text = item if event is None else event.text
         if own_text is None or _is_text(own_text):
             return text_of(own_text)
-        if event is None and self._has_model_items:
-            return ""
-        kind = type(own_text).__name__
-        raise TypeError(f"the stream has a {kind}: pass `text`, a function that returns an item's text")
+        error = TypeError(
+            f"the stream has a {type(own_text).__name__}: pass `text`, a function that returns an item's text"
+        )
+        if event is not None:
+            raise error
+        if not self._has_known_shape:
+            self._unreadable = self._unreadable or error
+        return ""
+
+    def _recognize(self, item: object) -> tuple[Format, ModelEvent] | None:
+        """Once the stream has a format, an item of another shape is the application's."""
+        for format, event in readings_of(item, self._format):
+            if self._format in (None, format) or event.changes_format:
+                return format, event
+            self._has_ignored_text |= event.state is not None and string_of(event.text) != ""
+        return None
 
     def _follow(self, item: object) -> ModelEvent | None:
         """Returns None for the application's own item."""
-        recognized = recognize(item, self._format)
+        recognized = self._recognize(item)
         if not recognized:
             return None
         format, event = recognized
-        self._has_model_items = True
+        self._has_known_shape = True
+        self._has_model_items |= event.state is not None or event.text is not None
         if event.failure:
             raise event.failure
-        if event.possible_failure and self._state == "ended":
-            self._has_ignored_failure = True
-        elif event.possible_failure:
-            self._possible_failure = event.possible_failure
+        if self._state == "open":
+            self._possible_failure = event.possible_failure or self._possible_failure
+        self._has_error_form |= event.has_error_form
         if event.state:
             self._advance(format, event.state)
         self._early_reason = event.early_reason or self._early_reason
@@ -63,7 +78,6 @@ class StreamReader:
         if state == "begun":
             self._raise_possible_failure()
             self._was_cut |= self._state == "open"
-        self._has_ignored_failure |= self._possible_failure is not None
         self._possible_failure = None
         self._format = format
         self._state = "open" if state == "begun" or state == "seen" else state
@@ -74,6 +88,8 @@ class StreamReader:
 
     def check_ending(self, run: str) -> None:
         """Call it after the last item."""
+        if self._unreadable and not self._has_model_items:
+            raise self._unreadable
         self._raise_possible_failure()
         if self._is_cut():
             if self._require_end:
@@ -83,8 +99,10 @@ class StreamReader:
             log.warning("the text of the run %r may be cut: require_end cannot check this stream", run)
         if reason := self._early_reason:
             log.warning("the model has stopped its answer for the run %r early, with the reason %s", run, reason)
-        if self._has_ignored_failure:
-            log.warning("an item for the run %r looks like an error, but the model went on or had finished", run)
+        if self._has_error_form:
+            log.warning("an item for the run %r looks like an error, but it may be the application's own", run)
+        if self._has_ignored_text and not self._text:
+            log.warning("the run %r lacks the text of items in a second format: pass `text` to write it", run)
 
     def _is_cut(self) -> bool:
         if self._is_empty:
