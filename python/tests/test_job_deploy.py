@@ -99,6 +99,16 @@ def test_a_result_with_an_unset_field_can_be_stored_again(sw, c, deploy, stored,
     assert (sw.get_run(c, "next").result, sw.job(c, "next", pytest.fail).total) == ({"total": 1}, 1)
 
 
+def test_a_named_tuple_with_an_unset_field_can_be_stored_again(sw, c, deploy, stored):
+    head = "class Quote(typing.NamedTuple):"
+    skip = stored(deploy(head, "total: int")(total=1))
+    new = deploy(head, "currency: str", "total: int")
+    quote = skip()
+    sw.job(c, "next", lambda job: quote)
+    again = sw.job(c, "next", pytest.fail)
+    assert (isinstance(again, new), again.total) == (True, 1)
+
+
 @pytest.mark.parametrize("head, declare", [(DATACLASS, "field"), (MODEL, "Field")])
 def test_a_default_that_raises_leaves_its_field_unset(deploy, stored, head, declare):
     skip = stored(deploy(head, "total: int")(total=1))

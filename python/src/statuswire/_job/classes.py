@@ -12,6 +12,7 @@ from functools import cached_property
 from typing import Any
 
 _NO_DEFAULT: Any = dataclasses.MISSING
+_SHORTENED_FROM = "_statuswire_shortened_from"
 
 
 def named_tuple_of(kind: Any, state: Mapping[str, Any], problems: set[str]) -> object:
@@ -26,7 +27,13 @@ def _shortened(kind: Any, names: Collection[str]) -> type:
     """A tuple cannot leave a field unset, so this subclass has only the named ones."""
     layout = namedtuple(kind.__name__, names, rename=True)  # type: ignore[misc]
     unset = {name: property() for name in kind._fields if name not in names}
-    return type(kind.__name__, (layout, kind), {"__slots__": (), **unset})
+    return type(kind.__name__, (layout, kind), {"__slots__": (), _SHORTENED_FROM: kind, **unset})
+
+
+def class_of(value: object) -> type:
+    """Returns the application's class, also for a named tuple that was restored without one of its fields."""
+    kind: type = vars(type(value)).get(_SHORTENED_FROM, type(value))
+    return kind
 
 
 def _attributes_in(state: Mapping[str, Any]) -> Mapping[str, Any]:

@@ -25,7 +25,7 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from .._json import set_fields_of
-from .classes import dataclass_of, model_of, named_tuple_of
+from .classes import class_of, dataclass_of, model_of, named_tuple_of
 
 _SURROGATE = re.compile("[\ud800-\udfff]")
 _FACTORIES = {kind.__name__: kind for kind in (list, dict, set, int, float, str, bool, Decimal, Counter)}
@@ -173,7 +173,7 @@ def to_typed(root: object, max_length: int) -> object:
             return value
         if _is_object(value):
             return {key: convert(item) for key, item in value.items()}
-        name = _name_of(type(value))
+        name = _name_of(class_of(value))
         return [name, *map(convert, _codec_named(name, set()).contents_of(value))]
 
     return convert(root)
