@@ -297,33 +297,63 @@ def test_a_waiting_task_respects_the_expiry_and_the_rate_limit(
     assert (CeleryQueue(task).postpone_look(2).when, "result_expires" in caplog.text) == (seconds, warns)
 
 
-def test_the_successor_runs_once_if_the_answer_comes_after_the_visibility_timeout(tmp_path):
-    timeout = 12
+def test_successors_run_once_if_a_rate_limit_holds_waiting_tasks_beyond_the_visibility_timeout(tmp_path):
+    timeout = 3
+    ids = [f"asks {number}" for number in range(6)]  # each takes a second of the limit
     with ExitStack() as stack:
         site = Site(tmp_path, stack)
         site.env["VISIBILITY_TIMEOUT"] = str(timeout)
         stack.enter_context(site.worker())
         broker = stack.enter_context(site.app.connection(transport_options={"visibility_timeout": timeout}))
-        successor = site.app.signature("plain", ["next"], immutable=True, ignore_result=True)
-        site.send("limited", "asks", "ask", chain=[successor])
-        site.after("asks")
-        answer_at = time.monotonic() + timeout + 1
+        for id in ids:
+            successor = site.app.signature("plain", [f"after {id}"], immutable=True, ignore_result=True)
+            site.send("limited", id, "ask", chain=[successor])
+        for id in ids:
+            site.after(id)
 
-        def is_time_to_answer():
+        def has_made_copies():
+            if not site.redis.zcount("unacked_index", 0, time.time() - timeout):
+                return False
+            site.redis.delete("unacked_mutex")
             broker.default_channel.qos.restore_visible(interval=1)  # a worker does this only every 100 s
-            return time.monotonic() > answer_at
+            return True
 
         def is_drained():
             with site.redis.pipeline() as counts:
-                return site.count("next.left") and not any(counts.llen("celery").hlen("unacked").execute())
+                return not any(counts.llen("celery").hlen("unacked").execute())
 
-        until(is_time_to_answer)
-        site.sw.answer_run("c", "asks", question="q", value="yes", user="alice")
-        until(is_drained)
+        until(has_made_copies)
+        until(lambda: any(site.count(f"{id}.ignored") for id in ids))  # while the jobs wait
+        until(has_made_copies)
+        for id in ids:
+            site.sw.answer_run("c", id, question="q", value="yes", user="alice")
+        for id in ids:
+            site.after(f"after {id}")
         site.send("limited", "last")  # Redis does not count a copy, but it has its turn before this task
         site.after("last")
         until(is_drained)
-        assert (site.count("asks.succeeded"), site.count("next.left")) == (1, 1)
+        assert [(site.count(f"{id}.succeeded"), site.count(f"after {id}.left")) for id in ids] == [(1, 1)] * len(ids)
+
+
+def test_a_task_id_can_be_used_again(site):
+    for id in ("first use", "second use"):
+        site.send("plain", id, "ask", task_id="used", chain=[site.app.signature("collect", [f"after {id}"])])
+        site.after(id, 2)
+        site.sw.answer_run("c", id, question="q", value="yes", user="alice")
+        assert until(lambda id=id: (run := site.run(f"after {id}")) and run.result) == id
+
+
+@pytest.mark.parametrize("backend, warns", [("disabled", True), ("rpc", True), ("cache+memory://", False)])
+def test_a_rate_limit_needs_a_backend_that_can_tell_copies(caplog, backend, warns):
+    app = Celery(broker="memory://", set_as_current=False)
+    app.backend_cls = backend
+
+    @app.task(name=backend, rate_limit="1/s", shared=False)
+    def task():
+        pass
+
+    task.push_request(id="t", called_directly=False, args=[], kwargs={}, callbacks=[task.s()])
+    assert (CeleryQueue(task).postpone_look(2).when, "may run twice" in caplog.text) == (30, warns)
 
 
 @pytest.mark.parametrize(

@@ -64,6 +64,9 @@ def deliver(self, id, action=None):
         result = sw.job("c", id, lambda job: act(self, job, action), queue=CeleryQueue())
         record(f"{id}.succeeded")
         return result
+    except Ignore:
+        record(f"{id}.ignored")
+        raise
     finally:
         record(f"{id}.left")
 

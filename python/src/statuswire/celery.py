@@ -9,6 +9,7 @@ from celery.utils.time import rate  # type: ignore[import-untyped]
 
 from ._errors import BadRequestError, log
 from ._job.celery_chords import keep_chords, warn_of_expiry
+from ._job.celery_copies import NUMBER_HEADER, MessageNumbers
 from ._job.celery_drops import cancel_successors, end_dropped_runs, successors_of
 from ._job.celery_visibility import visibility_timeout_of
 from ._job.queue import ChainingQueue, Retry
@@ -26,7 +27,14 @@ def _record_start(task: Any, **_: object) -> None:
     task.request.statuswire_started = time.monotonic()
 
 
+def _record_success(sender: Any, **_: object) -> None:
+    """Celery has sent the successors by now."""
+    if numbers := getattr(sender.request, "statuswire_numbers", None):
+        numbers.close()
+
+
 signals.task_prerun.connect(_record_start)
+signals.task_success.connect(_record_success)
 
 
 class CeleryQueue(ChainingQueue):
@@ -39,6 +47,7 @@ class CeleryQueue(ChainingQueue):
         self._task = current_task.app.tasks[current_task.name] if task is None else task
         self._request = self._task.request  # it is thread-local, and a step may run in another thread
         self._started: float = getattr(self._request, "statuswire_started", time.monotonic())
+        self._numbers = MessageNumbers(self._task.backend, self._request)
 
     def retry_for(self, error: BaseException) -> Retry:
         """Predicts what Celery does when the task raises `error`."""
@@ -67,14 +76,18 @@ class CeleryQueue(ChainingQueue):
             seconds = timeout / _DELIVERIES_PER_TIMEOUT
         seconds = keep_chords(self._task.backend, self._request, seconds)
         signature = self._task.signature_from_request(self._request, countdown=seconds)
-        signature.set(headers={**(signature.options.get("headers") or {}), _POSTPONED_HEADER: self._request.retries})
+        headers = {**(signature.options.get("headers") or {}), _POSTPONED_HEADER: self._request.retries}
         if self.has_successors:
+            headers[NUMBER_HEADER] = self._numbers.next()
             signature.set(expires=None)  # the task has begun in time, and an answer can take days
+        signature.set(headers=headers)
         try:
             signature.apply_async()
         except exceptions.OperationalError as error:
             log.warning("could not postpone the task %s: %s", self._request.id, error)
             return None
+        if self.has_successors:
+            self._numbers.store(headers[NUMBER_HEADER])
         signal: BaseException = exceptions.Retry("the job has to wait", when=seconds, sig=signature)
         return signal
 
@@ -82,6 +95,7 @@ class CeleryQueue(ChainingQueue):
         """Like `postpone`, but later if the task has a `rate_limit`, which counts each delivery."""
         warn_of_expiry(self._task.backend, self._request)
         if per_second := rate(self._task.rate_limit):
+            self._numbers.warn_if_unprotected(self._task.name)
             seconds = max(seconds, min(_TURNS_PER_LOOK / per_second, _MAX_LIMITED_LOOK_SECONDS))
         return self.postpone(min(seconds, visibility_timeout_of(self._task.app) / _DELIVERIES_PER_TIMEOUT))
 
@@ -94,6 +108,17 @@ class CeleryQueue(ChainingQueue):
     def has_successors(self) -> bool:
         """Whether a chain, a link or a chord goes on when the task returns."""
         return not self._request.is_eager and bool(successors_of(self._request))
+
+    def drop_copy(self) -> BaseException | None:
+        """Ends a delivery whose message has been handled before. Only the task's first job call decides that."""
+        if hasattr(self._request, "statuswire_numbers"):
+            return None
+        if not self._numbers.is_copy():
+            self._request.statuswire_numbers = self._numbers
+            return None
+        log.warning("a delivery of the task %s is skipped, because it is a copy of an earlier one", self._request.id)
+        signal: BaseException = exceptions.Ignore("the message is a copy")
+        return signal
 
     def drop_successors(self) -> BaseException:
         """Marks the task and its chain as revoked, so that nobody waits for their results."""

@@ -1,7 +1,6 @@
 """How long a Celery worker may hold a task. It holds a postponed one, unacknowledged, until it has its turn.
 
-After that time the broker delivers a copy, and each copy starts the task's successors. The defaults are those of
-Kombu 5.6, SQS and RabbitMQ.
+After that time the broker delivers a copy. The defaults are those of Kombu 5.6, SQS and RabbitMQ.
 """
 
 from typing import Any

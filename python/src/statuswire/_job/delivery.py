@@ -121,6 +121,8 @@ def delivery_of(
     delivery = Delivery(session, id_of("conversation", conversation), id, settings, queue, pauses, ResultCodec(id))
     delivery.on_outcome = on_outcome
     delivery.has_waited = isinstance(queue, ChainingQueue) and queue.was_postponed
+    if delivery.chain and (signal := delivery.chain.drop_copy()):
+        raise signal
     return delivery
 
 

@@ -49,6 +49,10 @@ class ChainingQueue(JobQueue, ABC):
         """Like `postpone`, for a delivery that will only look whether the job has its answer. It may come later."""
         return self.postpone(seconds)
 
+    def drop_copy(self) -> BaseException | None:
+        """Returns the exception that ends the task, if another message continues the job or has finished it."""
+        return None
+
     @abstractmethod
     def drop_successors(self) -> BaseException:
         """Returns the exception that ends the task without a retry and without its successors."""
