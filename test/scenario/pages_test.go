@@ -185,7 +185,9 @@ func (w *world) handleReport(u *user, p *page, r pageReport) {
 // event has none.
 func (w *world) addArrivalsLocked(watch *watch, r pageReport) {
 	now := w.now()
-	watch.ready = min(watch.ready, now)
+	if watch.page.kind.wildcardOnly { // it has only one subscription
+		watch.ready = min(watch.ready, now)
+	}
 	for word := range strings.FieldsSeq(r.Text) {
 		if s := w.statuses[word]; s != nil {
 			watch.arrivals = append(watch.arrivals, arrival{s, r.Seq, now})
