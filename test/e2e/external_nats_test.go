@@ -375,8 +375,10 @@ func TestOwnNATSGuideEndsInBrowser(t *testing.T) {
 			"external_nats {", freeListeners+"external_nats {"),
 	}
 	reader := startReader(t)
+	var recipe docstest.Snippet
 	for _, s := range docstest.ReadSnippets(t, ownNATSGuide) {
-		if strings.Contains(s.Text, "--start-sequence") {
+		if strings.Contains(s.Text, "nats stream get") {
+			recipe = s
 			run.Execute(t, ownNATSGuide, rejectedForGuide)
 		}
 		if !run.Execute(t, ownNATSGuide, s) {
@@ -387,10 +389,15 @@ func TestOwnNATSGuideEndsInBrowser(t *testing.T) {
 		}
 	}
 	reader.do(t, "seeInDemo Hello")
+	// A reader's shell does not stop at an error.
+	recipe.Text = "set +e +o pipefail\nnats -s nats://app:app-password@127.0.0.1:4222 stream rmm STATUSWIRE 4 -f\n" + recipe.Text
+	run.Execute(t, ownNATSGuide, docstest.Snippet{Directive: "run, fails", Text: recipe.Text, Want: []string{"no message found"}})
 	run.Execute(t, ownNATSGuide, docstest.Snippet{
 		Directive: "run",
-		Text:      awaitGuideStream + "statuswire tail orders --last 10 --no-follow",
-		Want:      []string{"Order {{ID}} shipped"},
+		Text: awaitGuideStream + `statuswire tail orders --last 10 --no-follow | tee orders.txt
+echo "statuses: $(grep -c . orders.txt), of others: $(grep -c Later orders.txt)."
+nats stream info STATUSWIRE --json`,
+		Want: []string{"Order {{ID}} shipped", "statuses: 1, of others: 0.", `"last_seq": 7,`},
 	})
 }
 
@@ -399,10 +406,11 @@ const awaitGuideStream = `export NATS_URL=nats://app:app-password@127.0.0.1:4222
 nats req --timeout 1m statuswire.orders._run '{"op":"list"}'
 `
 
-// rejectedForGuide leaves the guide's stream with a rejected fourth message, and removes the cause.
+// rejectedForGuide leaves the guide's stream with a rejected fourth message and two later ones, and removes the cause.
 var rejectedForGuide = docstest.Snippet{
 	Directive: "run",
 	Text: `nats -s nats://app:app-password@127.0.0.1:4222 pub -J --no-templates statuswire.queue.orders.info '{"text":"Order {{ID}} shipped"}'
+nats -s nats://app:app-password@127.0.0.1:4222 pub -J --count 2 statuswire.queue.demo.info '{"text":"Later"}'
 ` + awaitGuideStream + "statuswire conversation create orders --owner alice",
 	Want: []string{"Sequence: 4", "unknown conversation"},
 }

@@ -3,12 +3,15 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -94,6 +97,44 @@ func TestDirectRequestAfterLargeMessageKeepsLeafNode(t *testing.T) {
 	h.ours.awaitTexts(t, "c1", "after")
 }
 
+// The stream's last message has another subject, and a large one can arrive at any step of a request.
+func TestDirectRequestsAmongLargeMessagesKeepLeafNode(t *testing.T) {
+	t.Parallel()
+	for _, replicas := range []int{1, 3} {
+		t.Run(fmt.Sprint(replicas, " replicas"), func(t *testing.T) {
+			h := startHubAndLeaf(t, replicas)
+			fetches, err := h.nc.SubscribeSync("$JS.*.API.STREAM.MSG.GET.>")
+			testkit.Must(t, err)
+			mapped, err := h.nc.SubscribeSync("$JS.API.STREAM.MSG.GET.>")
+			testkit.Must(t, err)
+			ctx, stop := context.WithCancel(t.Context())
+			var workers sync.WaitGroup
+			defer workers.Wait()
+			defer stop()
+			for range 4 {
+				workers.Go(func() {
+					for ctx.Err() == nil {
+						_, _ = h.nc.RequestWithContext(ctx, "status.c1._run", []byte(`{"op":"list"}`))
+					}
+				})
+			}
+			for _, run := range numbered("r", 5) {
+				h.publish(t, "queue.c1._run", `{"op":"start","run":"`+run+`"}`)
+				h.publishTexts(t, "c1", largeText)
+				h.publish(t, "queue.c1.engine", queuedDelta(run, "A"))
+				h.publish(t, "other", "x")
+				h.requestDirectly(t, "c1", `{"op":"end","run":"`+run+`","state":"completed"}`)
+				h.ours.awaitEndedRun(t, "c1", run, status.RunCompleted, "A")
+			}
+			for _, sub := range []*nats.Subscription{fetches, mapped} {
+				if count, _, _ := sub.Pending(); count > 0 {
+					t.Errorf("%d requests have fetched a message of unknown size", count)
+				}
+			}
+		})
+	}
+}
+
 func TestLargeMessageInPausedExternalStreamKeepsLeafNode(t *testing.T) {
 	t.Parallel()
 	h := startHubAndLeaf(t, 1)
@@ -122,20 +163,48 @@ func TestLargeMessageOfWaitingConversationKeepsLeafNode(t *testing.T) {
 	h := startHubAndLeaf(t, 1)
 	h.directory.failing.Store("bad", true)
 	h.publishTexts(t, "bad", largeText, "first")
+	h.publish(t, "queue.bad._run", `{"op":"start","run":"unrelated"}`, `{"op":"start","run":"unended"}`)
 	h.publishRun(t, "bad", "cut", "A", largeText, "C")
-	h.publishTexts(t, "bad", largeText, largeText, "second")
-	h.publishRun(t, "bad", "whole", "A", "B")
-	h.publishTexts(t, "bad", largeText)
+	h.publish(t, "queue.bad._run", `{"op":"end","run":"unended","state":"failed","error":"`+largeText+`"}`)
+	for _, text := range numbered("", 10) {
+		h.publishTexts(t, "bad", largeText, text)
+	}
+	_, err := h.js.PublishMsg(t.Context(), &nats.Msg{Subject: "queue.bad.info", Header: nats.Header{"Statuswire-Direct": {"1"}}, Data: []byte(largeText)})
+	testkit.Must(t, err)
+	h.publish(t, "queue.bad.engine", queuedDelta("unrelated", "A"))
+	h.publish(t, "queue.bad._run", `{"op":"end","run":"unrelated","state":"completed"}`)
+	h.publishTexts(t, "bad", largeText, largeText)
 	h.awaitDrained(t)
+	h.ours.awaitLog(t, "status has 900011 bytes, at most 65536 are allowed")
 	h.ours.Kill()
 	h.ours.restart(t)
 	h.awaitMetric(t, waitingMetric, func(v float64) bool { return v == 1 })
 
 	h.directory.failing.Clear()
 	h.awaitMetric(t, waitingMetric, func(v float64) bool { return v == 0 })
-	h.ours.awaitTexts(t, "bad", "first", "second")
+	h.ours.awaitTexts(t, "bad", append([]string{"first"}, numbered("", 10)...)...)
+	h.ours.awaitEndedRun(t, "bad", "unrelated", status.RunCompleted, "A")
+	h.ours.awaitEndedRun(t, "bad", "unended", status.RunFailed, "")
 	h.ours.awaitEndedRun(t, "bad", "cut", status.RunFailed, "A")
-	h.ours.awaitEndedRun(t, "bad", "whole", status.RunCompleted, "AB")
+	if run := runOf(t, connectAs(t, h.ours.statuswire, "service"), "bad", "cut"); !strings.Contains(string(run.Error), "at most 65536 are allowed") {
+		t.Errorf("the run has failed with %s", run.Error)
+	}
+}
+
+func TestDiscardedMessageBeforeLargeOneKeepsLeafNode(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t, 1)
+	h.directory.failing.Store("bad", true)
+	h.publishTexts(t, "bad", "discarded", largeText, "kept")
+	h.awaitDrained(t)
+	stream, err := h.js.Stream(t.Context(), "QUEUE")
+	testkit.Must(t, err)
+	testkit.Must(t, stream.DeleteMsg(t.Context(), 1))
+
+	h.directory.failing.Clear()
+	h.awaitMetric(t, waitingMetric, func(v float64) bool { return v == 0 })
+	h.ours.awaitTexts(t, "bad", "kept")
+	h.ours.awaitLog(t, "were lost while they waited")
 }
 
 // A replicated consumer's position moves past other subjects, so that it is ahead of the bookmark.
@@ -172,4 +241,19 @@ func TestRestoreWithinRecommendedSizeKeepsLeafNode(t *testing.T) {
 	h.ours.run(t, "restore", file, "--replace")
 	h.ours.awaitTexts(t, "c1", "saved", "not saved")
 	h.requestDirectly(t, "c1", `{"op":"list"}`)
+}
+
+// The guide's remedy for a stream without that limit.
+func TestRestoreBehindLeafNodeEndsWithNewConsumer(t *testing.T) {
+	t.Parallel()
+	h := startHubAndLeaf(t, 1)
+	h.publishTexts(t, "c1", "saved")
+	h.awaitDrained(t)
+	file := h.ours.takeBackup(t)
+	h.publishTexts(t, "c1", largeText, "not saved")
+	h.awaitDrained(t)
+	h.ours.run(t, "restore", file, "--replace")
+	h.ours.awaitLog(t, "reading the external stream again")
+	h.deleteConsumer(t)
+	h.ours.awaitTexts(t, "c1", "saved", "not saved")
 }

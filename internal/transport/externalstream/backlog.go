@@ -30,14 +30,11 @@ const (
 	catchUpTurn = 100 * time.Millisecond
 	// maxKnownSequences bounds backlog.known.
 	maxKnownSequences = 8192
-	// maxGaps bounds backlog.Gaps. Beyond it, the last gap grows.
-	maxGaps = 8
 )
 
 var (
-	errGivenUp     = status.ErrUnavailable.Withf("the directory keeps failing for this conversation, whose messages would stop the external stream")
-	errUnfetchable = status.ErrTooLarge.Withf("its conversation waits for the directory, and it is too large to be fetched through a leaf node later")
-	errMissing     = status.ErrUnavailable.Withf("messages of its conversation were lost while the directory failed for it")
+	errGivenUp = status.ErrUnavailable.Withf("the directory keeps failing for this conversation, whose messages would stop the external stream")
+	errMissing = status.ErrUnavailable.Withf("messages of its conversation were lost while the directory failed for it")
 )
 
 // backlog is the part of the stream that one conversation has missed.
@@ -49,40 +46,13 @@ type backlog struct {
 	Since time.Time `json:"since"`
 	// IsGivenUp means that its messages are rejected until a lookup succeeds.
 	IsGivenUp bool `json:"given_up,omitempty"`
-	// Gaps are in order.
+	// Gaps are in order, and none is before First.
 	Gaps []gap `json:"gaps,omitempty"`
 
 	known       []uint64 // see cursor.known
 	probedSince time.Time
 	aloneSince  time.Time // since when every probe has failed while the directory was up
 	isHopeless  bool      // that has lasted for giveUpAfter
-}
-
-// gap is a message that must not be fetched: see remote.canFetch.
-type gap struct {
-	After uint64 `json:"after"` // the sequence of the conversation's previous message, or 0
-	Seq   uint64 `json:"seq"`
-}
-
-// addGap must be called before Last is moved.
-func (b *backlog) addGap(seq uint64) {
-	b.Gaps = slices.DeleteFunc(b.Gaps, func(g gap) bool { return g.Seq < b.First })
-	if len(b.Gaps) < maxGaps {
-		b.Gaps = append(b.Gaps, gap{After: b.Last})
-	}
-	b.Gaps[len(b.Gaps)-1].Seq = seq
-}
-
-// nextPart returns the sequences to fetch, and the gap that follows them, or 0.
-func (b *backlog) nextPart() (first, last, nextGap uint64) {
-	first = b.First
-	for _, g := range b.Gaps {
-		if g.Seq > first {
-			return first, g.After, g.Seq
-		}
-		first = max(first, g.Seq+1)
-	}
-	return first, b.Last, 0
 }
 
 // probe is the outcome of a lookup for a waiting conversation.
@@ -96,23 +66,26 @@ type probe struct {
 // noteSetAside adds the messages that a round has set aside to their conversations' backlogs.
 func (s *session) noteSetAside(ctx context.Context, round []*message) {
 	for _, m := range round {
-		if !m.isSetAside {
+		b := s.bookmark.Waiting[m.conversation]
+		isInTheWay := b != nil && m.isDirect() && !s.remote.canFetch(m)
+		if !m.isSetAside && !isInTheWay {
 			continue
 		}
-		b := s.bookmark.Waiting[m.conversation]
 		if b == nil {
 			s.deps.Logger.Warn("messages of a conversation wait in the external stream until the directory answers for it", "conversation", string(m.conversation))
 			b = &backlog{First: m.position.seq, Since: m.publishedAt}
 			s.bookmark.Waiting[m.conversation] = b
 			s.startProbe(ctx, m.conversation, b)
 		}
-		b.First = min(b.First, m.position.seq) // the stream may have been replaced
-		if !s.remote.canFetch(m) {
-			s.writer.reject(m, errUnfetchable)
-			s.rejected.Add(1)
-			b.addGap(m.position.seq)
+		if m.position.seq <= b.Last { // the stream has been replaced
+			b.First = min(b.First, m.position.seq)
+			b.Gaps = nil
 		}
-		b.Last = m.position.seq
+		if s.remote.canFetch(m) {
+			b.extend(m.position.seq)
+		} else {
+			b.extendByGap(s.rejectUnfetchable(m), s.hasRoomForGap())
+		}
 		if len(b.known) < maxKnownSequences {
 			b.known = append(b.known, m.position.seq)
 		}
@@ -173,9 +146,17 @@ func (s *session) handleProbe(ctx context.Context, p probe) error {
 
 // catchUp applies the next part of a backlog, and removes the backlog at its end.
 func (s *session) catchUp(ctx context.Context, id status.ConversationID, b *backlog) error {
+	if b.IsGivenUp {
+		b.Gaps = nil
+	}
+	if len(b.Gaps) > 0 && b.Gaps[0].Seq == b.First {
+		return s.passGap(ctx, id, b)
+	}
 	b.known = slices.DeleteFunc(b.known, func(seq uint64) bool { return seq < b.First })
-	first, last, nextGap := b.nextPart()
-	c := cursor{remote: s.remote, subjects: s.subjectsOf(id), next: first, last: last, width: 2, known: b.known}
+	c, err := s.partBeforeGap(ctx, id, b)
+	if err != nil {
+		return err
+	}
 	var messages []*message
 	for began := time.Now(); !b.IsGivenUp && !c.isDone() && (len(messages) < 2 || time.Since(began) < catchUpTurn); {
 		more, err := c.read(ctx)
@@ -185,9 +166,8 @@ func (s *session) catchUp(ctx context.Context, id status.ConversationID, b *back
 		messages = append(messages, more...)
 	}
 	messages = slices.DeleteFunc(messages, func(m *message) bool { return !s.bookmark.Position.covers(m.position) })
-	if len(messages) == 0 || messages[0].position.seq != b.First { // it was given up, begins with a gap, or their stream's limits have applied
-		s.deps.Logger.Warn("messages of a conversation were lost while they waited in the external stream; failing its open runs", "conversation", string(id))
-		if err := s.writer.failOpenRuns(ctx, id, errMissing); err != nil {
+	if len(messages) == 0 || messages[0].position.seq != b.First { // it was given up, or their stream's limits have applied
+		if err := s.reportLoss(ctx, id); err != nil {
 			return err
 		}
 	}
@@ -217,12 +197,17 @@ func (s *session) catchUp(ctx context.Context, id status.ConversationID, b *back
 	}
 	switch {
 	case kept > 0:
-	case nextGap > 0 && !b.IsGivenUp:
-		b.First = nextGap
+	case len(b.Gaps) > 0:
+		b.First = b.Gaps[0].Seq
 	default:
 		delete(s.bookmark.Waiting, id)
 	}
 	return s.save(ctx)
+}
+
+func (s *session) reportLoss(ctx context.Context, id status.ConversationID) error {
+	s.deps.Logger.Warn("messages of a conversation were lost while they waited in the external stream; failing its open runs", "conversation", string(id))
+	return s.writer.failOpenRuns(ctx, id, errMissing)
 }
 
 // mustKeep reports whether an acknowledgement would delete a message of a backlog.

@@ -53,17 +53,23 @@ func (r *Reader) AwaitEarlier(ctx context.Context, nc *nats.Conn, c status.Conve
 	if _, invalid := status.ParseConversationID(string(c)); invalid != nil || operationOf(request) == runop.Heartbeat {
 		return nil
 	}
-	from := r.remoteOn(nc)
-	var seq uint64
 	var err error
 	if _, isWaiting := r.progress.waitingSince(c); !isWaiting {
-		seq, err = r.lastSequenceOf(ctx, from, c)
-	}
-	if err == nil {
-		err = r.awaitSequence(ctx, from, c, seq)
+		err = r.awaitSubjects(ctx, r.remoteOn(nc), r.subjectsOf(c))
 	}
 	if _, isWaiting := r.progress.waitingSince(c); isWaiting {
 		return errLookupFailed
 	}
 	return err
+}
+
+func (r *Reader) awaitSubjects(ctx context.Context, from remote, subjects string) error {
+	if from.mayCrossLeaf() {
+		return r.awaitEnd(ctx, from, subjects)
+	}
+	seq, err := from.fetchLastSequence(ctx, subjects)
+	if err != nil {
+		return err
+	}
+	return r.progress.await(ctx, seq)
 }

@@ -7,36 +7,54 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/statuswire/statuswire/status"
 )
 
-// A fetched message comes in base64, so the reply can exceed max_payload. Clients and routes accept such a
-// reply, but a leaf node closes its connection to the hub (nats-server 2.15.3). No request returns a
-// message's sequence, time or size without the message. This file has what the reader does instead.
+// A fetched message comes in base64, so the reply can exceed max_payload. Clients, routes and gateways
+// accept such a reply, but a leaf node closes its connection to the hub (nats-server 2.15.3). No request
+// returns a message's sequence, time or size without the message. This file and gaps.go have what the
+// reader does instead.
 
 const (
 	// fetchOverhead exceeds the JSON around a fetched message.
 	fetchOverhead = 1024
 	// firstIdleCheck is how long a direct request waits before it asks whether anything is left to read.
+	// Their server counts a message as pending shortly after it has acknowledged it.
 	firstIdleCheck = 50 * time.Millisecond
 )
 
 var errLeaderless = errors.New("it has no leader")
 
-// mayCrossLeaf is false if the stream is known to be on the connection's own server or cluster.
+// location is what a server of the other system tells about itself.
+type location struct{ domain, cluster, server string }
+
+// isClustered is false for a single leaf node, which gives its own name as that of its cluster.
+func (l location) isClustered() bool { return l.cluster != "" && l.cluster != l.server }
+
+// mayCrossLeaf takes two clusters of one domain for a supercluster. A cluster of leaf nodes that extends
+// its hub's domain looks the same to a client.
+func (l location) mayCrossLeaf(to location) bool {
+	isSameCluster := l.cluster != "" && l.cluster == to.cluster && l.domain == to.domain
+	switch {
+	case l == to || isSameCluster:
+		return false
+	case !l.isClustered() || !to.isClustered():
+		return true
+	}
+	return l.cluster != to.cluster && l.domain != to.domain
+}
+
+// mayCrossLeaf is false if the stream is known to be on the connection's server, cluster or supercluster.
 func (r remote) mayCrossLeaf() bool {
 	info := r.info.Load()
-	switch {
-	case info == nil || info.Cluster == nil || info.Cluster.Name != r.nc.ConnectedClusterName():
+	if info == nil || info.Cluster == nil {
 		return true
-	case info.Cluster.Name == "":
-		return info.Cluster.Leader != r.nc.ConnectedServerName()
 	}
-	return false
+	connected := location{r.nc.ConnectedDomain(), r.nc.ConnectedClusterName(), r.nc.ConnectedServerName()}
+	return connected.mayCrossLeaf(location{info.Domain, info.Cluster.Name, info.Cluster.Leader})
 }
 
 // canFetch reports whether a delivered message can be fetched later.
@@ -45,13 +63,18 @@ func (r remote) canFetch(m *message) bool {
 	return int64(replyBytes) <= r.nc.MaxPayload() || !r.mayCrossLeaf()
 }
 
-// sequenceAfter returns the stream's last sequence, or 0 if it has no message on the subjects.
-func (r remote) sequenceAfter(ctx context.Context, subjects string) (uint64, error) {
+// streamEnd is a bound on the messages of some subjects.
+type streamEnd struct {
+	seq     uint64 // the stream's last sequence, or 0 if it has no message on the subjects
+	cluster *jetstream.ClusterInfo
+}
+
+func (r remote) findEnd(ctx context.Context, subjects string) (streamEnd, error) {
 	// With this offset, the reply counts the subjects and lists none.
 	body := fmt.Appendf(nil, `{"subjects_filter":%q,"offset":%d}`, subjects, math.MaxInt32)
 	reply, err := r.request(ctx, r.apiSubject("STREAM.INFO."+r.opts.Stream), body)
 	if err != nil {
-		return 0, err
+		return streamEnd{}, err
 	}
 	var info struct {
 		Error   *jetstream.APIError
@@ -61,42 +84,70 @@ func (r remote) sequenceAfter(ctx context.Context, subjects string) (uint64, err
 	}
 	switch err := json.Unmarshal(reply.Data, &info); {
 	case err != nil:
-		return 0, err
+		return streamEnd{}, err
 	case info.Error != nil && info.Error.ErrorCode == jetstream.JSErrCodeStreamNotFound:
-		return 0, nil
+		return streamEnd{}, nil
 	case info.Error != nil:
-		return 0, info.Error
+		return streamEnd{}, info.Error
 	case info.Cluster != nil && info.Cluster.Leader == "": // a replica that lags may have replied
-		return 0, errLeaderless
+		return streamEnd{}, errLeaderless
 	case info.Total == 0:
-		return 0, nil
+		return streamEnd{}, nil
 	}
-	return info.State.LastSeq, nil
+	return streamEnd{info.State.LastSeq, info.Cluster}, nil
 }
 
-// awaitSequence waits for a result of lastSequenceOf. The reader never reaches one that belongs to another
-// subject, or to a deleted message.
-func (r *Reader) awaitSequence(ctx context.Context, from remote, c status.ConversationID, seq uint64) error {
+// isKnownTo reports whether a consumer runs on a server that had the stream up to this end.
+func (e streamEnd) isKnownTo(consumer *jetstream.ConsumerInfo) bool {
+	if e.cluster == nil || consumer.Cluster == nil {
+		return true
+	}
+	host := consumer.Cluster.Leader
+	isCurrent := func(replica *jetstream.PeerInfo) bool { return replica.Name == host && replica.Current }
+	return host == e.cluster.Leader || slices.ContainsFunc(e.cluster.Replicas, isCurrent)
+}
+
+// awaitEnd waits for the messages of some subjects, and fetches none. The reader never reaches an end that
+// belongs to another subject or to a deleted message, so a consumer with nothing left counts too.
+func (r *Reader) awaitEnd(ctx context.Context, from remote, subjects string) error {
+	end, err := from.findEnd(ctx, subjects)
+	if err != nil {
+		return err
+	}
 	for patience := firstIdleCheck; ; patience = min(2*patience, time.Second) {
 		limited, cancel := context.WithTimeout(ctx, patience)
-		err := r.progress.await(limited, seq)
+		err := r.progress.await(limited, end.seq)
 		cancel()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		if r.Lag() == 0 && r.hasReadAllOf(ctx, from, c) {
+		idle := r.idleConsumer(ctx, from)
+		if idle == nil {
+			continue
+		}
+		if end.isKnownTo(idle) {
 			return nil
+		}
+		if later, err := from.findEnd(ctx, subjects); err == nil { // the replica may have caught up
+			end = streamEnd{min(end.seq, later.seq), later.cluster}
 		}
 	}
 }
 
-// hasReadAllOf asks the consumer first, so that the fetch finds nothing. The consumer alone is no proof,
-// because it may be on a replica that lags.
-func (r *Reader) hasReadAllOf(ctx context.Context, from remote, c status.ConversationID) bool {
-	passed := r.progress.passed()
-	if hasBacklog, err := from.hasBacklog(ctx, passed); err != nil || hasBacklog {
-		return false
+// idleConsumer returns nil unless the reader has passed all that the consumer knows.
+func (r *Reader) idleConsumer(ctx context.Context, from remote) *jetstream.ConsumerInfo {
+	if r.Lag() > 0 {
+		return nil
 	}
-	next, err := from.fetch(ctx, query{Seq: passed + 1, Next: r.subjectsOf(c)})
-	return err == nil && next == nil
+	passed := r.progress.passed()
+	info, err := from.findConsumer(ctx)
+	if err != nil || hasBacklog(info, passed) {
+		return nil
+	}
+	// With replicas, a delivery is unacknowledged before the consumer's position includes it. Only a
+	// waiting conversation keeps its messages unacknowledged for long.
+	if info.NumAckPending > 0 && r.Waiting() == 0 {
+		return nil
+	}
+	return info
 }

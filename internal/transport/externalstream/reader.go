@@ -130,13 +130,10 @@ func (r *Reader) subjectsOf(c status.ConversationID) string {
 // return a later sequence than the conversation's last.
 func (r *Reader) lastSequenceOf(ctx context.Context, from remote, c status.ConversationID) (uint64, error) {
 	if from.mayCrossLeaf() {
-		return from.sequenceAfter(ctx, r.subjectsOf(c))
+		end, err := from.findEnd(ctx, r.subjectsOf(c))
+		return end.seq, err
 	}
-	last, err := from.fetch(ctx, query{Last: r.subjectsOf(c)})
-	if last == nil {
-		return 0, err
-	}
-	return last.position.seq, nil
+	return from.fetchLastSequence(ctx, r.subjectsOf(c))
 }
 
 // warnOfLimits logs the limits unless they are the same as before.

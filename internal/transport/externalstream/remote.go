@@ -65,20 +65,23 @@ func (r remote) findStream(ctx context.Context) (jetstream.Stream, error) {
 	return stream, nil
 }
 
-// hasBacklog reports whether the consumer has messages after a sequence.
-func (r remote) hasBacklog(ctx context.Context, passed uint64) (bool, error) {
+func (r remote) findConsumer(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	js, err := JetStream(r.nc, r.opts.Domain)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	durable, err := js.Consumer(ctx, r.opts.Stream, r.opts.Consumer)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	info := durable.CachedInfo()
-	return info.NumPending > 0 || (info.NumAckPending > 0 && info.Delivered.Stream > passed), nil
+	return durable.CachedInfo(), nil
+}
+
+// hasBacklog reports whether a consumer has messages after a sequence.
+func hasBacklog(info *jetstream.ConsumerInfo, passed uint64) bool {
+	return info.NumPending > 0 || (info.NumAckPending > 0 && info.Delivered.Stream > passed)
 }
 
 // awaitTransfer returns when everything that their server had sent has arrived.
@@ -139,6 +142,15 @@ func (r remote) fetch(ctx context.Context, q query) (*message, error) {
 		m.Header, _ = nats.DecodeHeadersMsg(stored.Hdrs) // a delivery has no header either, if it is malformed
 	}
 	return r.newMessage(m, stored.Seq, stored.Time), nil
+}
+
+// fetchLastSequence returns 0 if the stream has no message on the subjects.
+func (r remote) fetchLastSequence(ctx context.Context, subjects string) (uint64, error) {
+	last, err := r.fetch(ctx, query{Last: subjects})
+	if last == nil {
+		return 0, err
+	}
+	return last.position.seq, nil
 }
 
 func (r remote) newMessage(m *nats.Msg, seq uint64, storedAt time.Time) *message {

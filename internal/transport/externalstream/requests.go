@@ -102,19 +102,48 @@ func (w *writer) failIfRestarted(ctx context.Context, m *message) error {
 	return w.failRunOf(ctx, m, status.ErrInternal.Withf("the run started while the restored backup was taken"))
 }
 
+// dependentRun is the run that must not complete without a message. The zero value means none.
+type dependentRun struct {
+	ID string `json:"id"`
+	// Attempt is 0 for any attempt.
+	Attempt status.Attempt `json:"attempt,omitempty"`
+}
+
+// runOfDelta returns the zero value for any other status.
+func runOfDelta(payload []byte) dependentRun {
+	fields := runFieldsOfInvalid(payload)
+	if fields.Run == "" || fields.Raw("append") == nil {
+		return dependentRun{}
+	}
+	var attempt status.Attempt
+	if raw := fields.Raw("attempt"); raw != nil && attempt.UnmarshalJSON(raw) != nil {
+		return dependentRun{ID: fields.Run}
+	}
+	return dependentRun{ID: fields.Run, Attempt: max(attempt, 1)}
+}
+
+func (d dependentRun) isEarlierAttemptOf(run status.Run) bool {
+	return d.Attempt > 0 && d.Attempt < run.Attempt
+}
+
 // failRunOf keeps a run from completing without a delta that the other stream has acknowledged.
 func (w *writer) failRunOf(ctx context.Context, m *message, reason *status.Error) error {
-	fields := runFieldsOfInvalid(m.Data)
-	_, invalid := status.ParseConversationID(string(m.conversation))
-	if invalid != nil || fields.Run == "" || fields.Raw("append") == nil || w.isDeleted(m) {
+	if _, invalid := status.ParseConversationID(string(m.conversation)); invalid != nil || w.isDeleted(m) {
+		return nil
+	}
+	return w.failRun(ctx, m.conversation, runOfDelta(m.Data), reason)
+}
+
+func (w *writer) failRun(ctx context.Context, c status.ConversationID, d dependentRun, reason *status.Error) error {
+	if d.ID == "" {
 		return nil
 	}
 	var run status.Run
-	err := w.do(ctx, m.conversation, status.RunRequest{Op: runop.Get, Run: fields.Run, Parts: new(false)}, &run)
-	if err != nil || isOfEarlierAttempt(fields, run) {
+	err := w.do(ctx, c, status.RunRequest{Op: runop.Get, Run: d.ID, Parts: new(false)}, &run)
+	if err != nil || d.isEarlierAttemptOf(run) {
 		return err
 	}
-	return w.fail(ctx, m.conversation, run, reason)
+	return w.fail(ctx, c, run, reason)
 }
 
 // failOpenRuns is failRunOf for messages that are gone.
@@ -157,14 +186,6 @@ func runFieldsOfInvalid(payload []byte) status.RunFields {
 func canComplete(run status.Run) bool {
 	isLateJob := run.Job && run.State == status.RunTimedOut
 	return run.ID != "" && (!run.State.Ended() || isLateJob)
-}
-
-func isOfEarlierAttempt(delta status.RunFields, run status.Run) bool {
-	var attempt status.Attempt
-	if raw := delta.Raw("attempt"); raw != nil && attempt.UnmarshalJSON(raw) != nil {
-		return false
-	}
-	return max(attempt, 1) < run.Attempt
 }
 
 // do decodes the reply into result, which stays empty if the request is rejected.

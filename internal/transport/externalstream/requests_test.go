@@ -15,9 +15,9 @@ func FuzzRunFieldsOfInvalid(f *testing.F) {
 			if fields.Run != "" && !status.ValidRunID(fields.Run) {
 				t.Errorf("the run is %q", fields.Run)
 			}
-			if isOfEarlierAttempt(fields, status.Run{Attempt: 1}) {
-				t.Error("it precedes the first attempt")
-			}
+		}
+		if runOfDelta(payload).isEarlierAttemptOf(status.Run{Attempt: 1}) {
+			t.Error("it precedes the first attempt")
 		}
 	})
 }

@@ -17,7 +17,8 @@ import (
 
 // The consumer and this server's data can disagree. A deleted consumer is behind, and the bookmark makes
 // the reader skip what it repeats. After a restore the consumer is ahead, and the reader fetches the
-// difference without it.
+// difference without it. Those messages can be too large for a leaf node (leaf.go), but Statuswire's user
+// need not be allowed to delete or reset the consumer, and an update cannot move it back.
 
 // loadBookmark also reports whether the bookmark has just been restored, and whether it had to be begun.
 func (s *session) loadBookmark(ctx context.Context) (isRestored, isNew bool, err error) {
@@ -68,6 +69,7 @@ func (s *session) reconcile(ctx context.Context, info *jetstream.ConsumerInfo, i
 		b.ReplayTo = info.Delivered.Stream
 		return nil
 	case b.ReplayTo > 0:
+		b.ReplayTo = min(b.ReplayTo, info.Delivered.Stream) // a new consumer delivers the rest
 		return nil
 	case isAhead && !isNew && !hasChosenStart(info.Config):
 		// Either the data directory is a copy, or release 0.7 has read the stream meanwhile.

@@ -75,6 +75,7 @@ func (s *session) open(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 		return nil, err
 	}
 	s.warnOfLimits(limitsThatLose(s.stream.Config, info.Config))
+	mayRepeat := isRestored || isNew || s.bookmark.ReplayTo > 0
 	if err := s.reconcile(ctx, info, isRestored, isNew); err != nil {
 		return nil, err
 	}
@@ -82,7 +83,7 @@ func (s *session) open(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 		return nil, err
 	}
 	s.writer.duplicates.suspect(uint64(info.NumAckPending) + ingest.MaxBurst)
-	if info.Delivered.Consumer == 0 && (isRestored || isNew) { // it may replace one that was deleted
+	if info.Delivered.Consumer == 0 && mayRepeat { // it may replace one that was deleted
 		s.writer.duplicates.suspect(info.NumPending)
 	}
 	for c, b := range s.bookmark.Waiting {
@@ -169,8 +170,9 @@ func (s *session) advance(ctx context.Context, round []*message) error {
 	for _, m := range round {
 		b := s.bookmark.Waiting[m.conversation]
 		switch {
-		case m.isDirect() || s.bookmark.Position.covers(m.position):
+		case s.bookmark.Position.covers(m.position):
 			continue
+		case m.isDirect(): // the writer skips it
 		case b != nil && b.IsGivenUp:
 			s.writer.reject(m, errGivenUp)
 		case b != nil:
@@ -226,11 +228,11 @@ func (s *session) refresh(ctx context.Context) {
 	if stream.CachedInfo().State.LastSeq <= passed && s.Lag() == 0 {
 		return
 	}
-	hasBacklog, err := s.remote.hasBacklog(ctx, passed)
+	info, err := s.remote.findConsumer(ctx)
 	if err != nil {
 		return
 	}
-	if !hasBacklog {
+	if !hasBacklog(info, passed) {
 		s.progress.setOldestAt(passed, time.Time{})
 		return
 	}
