@@ -21,6 +21,9 @@ type ClusterOptions struct {
 	Duration    time.Duration // length of each measurement
 	Outstanding []int         // numbers of in-flight statuses at which throughput is measured
 	Log         io.Writer     // receives the server logs; nil discards them
+	// Before is the path of another binary. If it is set, a cluster of each binary is measured
+	// instead, while it is healthy and after its leader is killed.
+	Before string
 }
 
 // DefaultCluster returns the defaults of the cluster benchmark.
@@ -51,6 +54,14 @@ func (o ClusterOptions) Validate() error {
 type ClusterReport struct {
 	Options      ClusterOptions
 	One, Cluster []ClusterRound
+
+	failovers [2][]failoverRound // of Before, and of Statuswire
+}
+
+type failoverRound struct {
+	same, other Percentiles
+	idleCores   float64
+	stall       time.Duration
 }
 
 // ClusterRound is the result of one round.
@@ -70,6 +81,9 @@ type Percentiles struct{ P50, P99 time.Duration }
 
 // Print writes the medians of the rounds as a Markdown table.
 func (r ClusterReport) Print(w io.Writer) error {
+	if r.Options.Before != "" {
+		return r.printFailovers(w)
+	}
 	header := "nodes | same node p50 / p99 ms | other nodes p50 / p99 ms"
 	for _, n := range r.Options.Outstanding {
 		header += fmt.Sprintf(" | acknowledged/s, %d in flight", n)
@@ -92,5 +106,18 @@ func (r ClusterReport) Print(w io.Writer) error {
 	}
 	row(1, r.One)
 	row(r.Options.Nodes, r.Cluster)
+	return t.Flush()
+}
+
+func (r ClusterReport) printFailovers(w io.Writer) error {
+	t := newTable(w, "server | same node p99 ms | other nodes p99 ms | idle CPU, % of a core | stall after the leader is killed, s")
+	for i, name := range []string{"before", "statuswire"} {
+		rounds := r.failovers[i]
+		t.row("%s | %s | %s | %s | %s", name,
+			spreadOf(rounds, func(r failoverRound) float64 { return millis(r.same.P99) }).format(2),
+			spreadOf(rounds, func(r failoverRound) float64 { return millis(r.other.P99) }).format(2),
+			spreadOf(rounds, func(r failoverRound) float64 { return 100 * r.idleCores }).format(2),
+			spreadOf(rounds, func(r failoverRound) float64 { return r.stall.Seconds() }).format(1))
+	}
 	return t.Flush()
 }

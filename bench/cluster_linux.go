@@ -35,6 +35,10 @@ func RunCluster(ctx context.Context, opts ClusterOptions) (report ClusterReport,
 		return report, err
 	}
 	defer e.close(&err)
+	if opts.Before != "" {
+		err = e.compareClusters(ctx, &report)
+		return report, err
+	}
 	var setups [2]cluster
 	for i, size := range []int{1, opts.Nodes} {
 		if setups[i], err = e.startCluster(ctx, opts.Statuswire, size); err != nil {

@@ -3,6 +3,7 @@
 package bench_test
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +31,24 @@ func TestRunClusterMeasuresClusterAndSingleNode(t *testing.T) {
 	}
 	var text strings.Builder
 	if err := report.Print(&text); err != nil || strings.Count(text.String(), "\n| ") != 2 {
+		t.Errorf("%v: %s", err, text.String())
+	}
+}
+
+func TestRunClusterComparesFailovers(t *testing.T) {
+	opts := bench.DefaultCluster()
+	opts.Statuswire = build(t)
+	opts.Before = opts.Statuswire
+	opts.Rounds = 1
+	opts.Duration = 200 * time.Millisecond
+	report, err := bench.RunCluster(t.Context(), opts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	// An election takes seconds, and delivery resumes within the 20 s that are watched.
+	stall := regexp.MustCompile(`(?m)\| 1?[0-9]\.\d \([^|]*\|$`)
+	if err := report.Print(&text); err != nil || len(stall.FindAllString(text.String(), -1)) != 2 || strings.Contains(text.String(), "| 0.0 (") {
 		t.Errorf("%v: %s", err, text.String())
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -32,13 +31,7 @@ func (b *runRecovery) failover(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	defer func() {
-		for _, s := range nodes {
-			_ = s.child.cmd.Process.Kill() // without a quorum, a graceful stop is slow
-			s.close()
-			_ = os.RemoveAll(s.dir) // the next cluster has the same directories
-		}
-	}()
+	defer nodes.discard()
 	const firstConversation = 2 // after those of startCluster
 	open := b.opts.Open
 	if err := nodes[0].importConversations(ctx, privateConversations(firstConversation+open, open)[firstConversation:]); err != nil {

@@ -137,3 +137,7 @@ bench-latency: build $(TOOLS)/centrifugo ## compare single-message latency with 
 .PHONY: bench-cluster
 bench-cluster: build ## compare deliveries and acknowledgements on three nodes and on one (about 2 minutes)
 	go run ./bench/cmd cluster -statuswire $(BIN)
+
+.PHONY: bench-failover
+bench-failover: build $(TOOLS)/statuswire-01cf7da5 ## compare a cluster's p99, idle CPU and stall after a leader is killed with release 0.8 (about 11 minutes)
+	go run ./bench/cmd cluster -statuswire $(BIN) -before $(TOOLS)/statuswire-01cf7da5 -rounds 7 -duration 10s

@@ -50,6 +50,7 @@ func runAllocs(ctx context.Context, f *flags) error {
 func runCluster(ctx context.Context, f *flags) error {
 	opts := bench.DefaultCluster()
 	f.common(&opts.Statuswire, &opts.Log)
+	f.before(&opts.Before)
 	f.int(&opts.Nodes, "nodes", "cluster size: 3 or 5")
 	f.int(&opts.Rate, "rate", "statuses per second while latency is measured")
 	f.duration(&opts.Duration, "duration", "duration of each measurement")
