@@ -52,9 +52,11 @@ func (r *record) checkAccess(w *watch) (at moment, problem string) {
 		return d.user != w.page.user || d.page != nil && d.page != w.page
 	})
 	count := 0
+	var last moment
 	for _, a := range w.arrivals {
 		if why := whyForbidden(w.page, a, denials); why != "" {
 			count++
+			last = a.at
 			if count == 1 {
 				at = a.at
 				problem = fmt.Sprintf("received %s, published at %s, %s", a.status.text, format(a.status.sent), why)
@@ -62,7 +64,7 @@ func (r *record) checkAccess(w *watch) (at moment, problem string) {
 		}
 	}
 	if count > 1 {
-		problem += fmt.Sprintf(" (and %d more)", count-1)
+		problem += fmt.Sprintf(" (and %d more until %s)", count-1, format(last))
 	}
 	return at, problem
 }
