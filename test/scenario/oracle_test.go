@@ -145,8 +145,23 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 		return 0, ""
 	}
 	first := missing[0]
-	return first.stored, fmt.Sprintf("lacks %d statuses of %s, first %s with sequence %d, published at %s",
-		len(missing), category, first.text, first.seq, format(first.sent))
+	return first.stored, fmt.Sprintf("lacks %d statuses of %s, first %s with sequence %d, published at %s%s",
+		len(missing), category, first.text, first.seq, format(first.sent), describeNeighbours(w, first.seq))
+}
+
+// describeNeighbours names what a page received, in any category, before and after a sequence.
+func describeNeighbours(w *watch, seq uint64) string {
+	var before, after string
+	for _, a := range w.arrivals {
+		switch {
+		case a.status.seq == 0:
+		case a.status.seq < seq:
+			before = fmt.Sprintf("; it got %d at %s", a.status.seq, format(a.at))
+		case after == "":
+			after = fmt.Sprintf("; it got %d at %s", a.status.seq, format(a.at))
+		}
+	}
+	return before + after
 }
 
 // wasToldOfGap reports whether a gap report excuses the loss of s. A report that blames retention
