@@ -68,6 +68,8 @@ func TestOracleFindsViolations(t *testing.T) {
 
 		{"a reported gap", all[2:], func(e example) { e.expires = true; e.reportGap(3) }, ""},
 		{"a gap that is larger than reported", all[3:], func(e example) { e.expires = true; e.reportGap(3) }, "first s3"},
+		{"a gap that a lagging replica reports", all[3:], func(e example) { e.expires = true; e.replicated = true; e.reportGap(3) }, ""},
+		{"a second gap after that", []int{3, 5}, func(e example) { e.expires = true; e.replicated = true; e.reportGap(2) }, "first s4"},
 		{"a gap although all is stored", all[2:], func(e example) { e.reportGap(3) }, "first s1"},
 		{"a loss after a warning", all[3:], func(e example) { e.reportGap(0) }, "first s3"},
 

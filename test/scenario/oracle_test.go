@@ -174,7 +174,12 @@ func (r *record) wasToldOfGap(w *watch, s *published) bool {
 		if g.first == 0 {
 			return s.sent < g.at
 		}
-		return r.expires && s.seq < g.first
+		first := g.first
+		// A lagging replica names an older first sequence, but the report still marks the gap's place.
+		if next := slices.IndexFunc(w.arrivals, func(a arrival) bool { return a.at >= g.at }); r.replicated && next >= 0 {
+			first = max(first, w.arrivals[next].seq)
+		}
+		return r.expires && s.seq < first
 	})
 }
 
