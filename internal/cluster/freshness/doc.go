@@ -7,7 +7,7 @@
 //
 //	node ──hello, stamped t──▶ data node ──hello: "I have seen t, my revisions are r"──▶ node
 //
-// A removal is confirmed when a majority of the data nodes has it, and every other node has either
-// applied it or had time to lose its lease. No lease is then valid without it. Only a node's own
-// monotonic clock is read.
+// A removal is confirmed when a majority of the data nodes has it, and every other node has applied
+// it, has said that it holds no lease, or has had time to lose it. No lease is then valid without the
+// removal. Only a node's own monotonic clock is read.
 package freshness

@@ -50,9 +50,10 @@ type Lease struct {
 	deps  Deps
 	tasks lifecycle.Group
 
-	mu        sync.Mutex // guards the fields below
-	asOf      time.Time  // the views have every removal that was confirmed before
-	leaderErr error
+	mu         sync.Mutex // guards the fields below
+	asOf       time.Time  // the views have every removal that was confirmed before
+	deferredAt time.Time  // of the last deferred removal, until the leaders have been read
+	leaderErr  error
 }
 
 // New returns a Lease that is not valid yet. The views must be loaded.
@@ -64,6 +65,7 @@ func (l *Lease) Start(ctx context.Context) error {
 		return nil
 	}
 	peers.Handle(l.deps.Peers, kindRemoval, l.apply)
+	peers.Handle(l.deps.Peers, kindPassOn, l.passOn)
 	l.deps.Peers.SetReporter(l.report)
 	_ = l.renewFromLeaders(ctx) // otherwise the node begins fenced
 	l.tasks.Every(renewInterval, l.renew)
@@ -143,9 +145,12 @@ func (l *Lease) renewFromMajority(ctx context.Context) {
 	if !asOf.After(l.confirmedAt()) {
 		return
 	}
-	_ = l.extend(ctx, asOf, func(ctx context.Context, name string, view View) error {
+	err := l.updateViews(ctx, func(ctx context.Context, name string, view View) error {
 		return view.CatchUp(ctx, revisions[name])
 	})
+	if err == nil {
+		l.extend(asOf)
+	}
 }
 
 // majorityOf returns the latest time after which a majority has reported, and its highest revisions.
@@ -166,11 +171,22 @@ func majorityOf(echoes []peers.Echo, dataNodes int) (asOf time.Time, revisions m
 }
 
 func (l *Lease) renewFromLeaders(ctx context.Context) error {
-	return l.extend(ctx, time.Now(), func(ctx context.Context, _ string, view View) error { return view.Refresh(ctx) })
+	asOf := time.Now()
+	err := l.updateViews(ctx, func(ctx context.Context, _ string, view View) error { return view.Refresh(ctx) })
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	if asOf.After(l.deferredAt) {
+		l.deferredAt = time.Time{}
+	}
+	l.mu.Unlock()
+	l.extend(asOf)
+	return nil
 }
 
-// extend renews the lease if update succeeds for every view.
-func (l *Lease) extend(ctx context.Context, asOf time.Time, update func(context.Context, string, View) error) error {
+// updateViews calls update for every view, and applies the changes to the clients.
+func (l *Lease) updateViews(ctx context.Context, update func(context.Context, string, View) error) error {
 	limited, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
 	for name, view := range l.deps.Views {
@@ -179,12 +195,15 @@ func (l *Lease) extend(ctx context.Context, asOf time.Time, update func(context.
 		}
 	}
 	l.awaitClients(ctx)
+	return nil
+}
+
+func (l *Lease) extend(asOf time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if asOf.After(l.asOf) {
+	if l.deferredAt.IsZero() && asOf.After(l.asOf) {
 		l.asOf = asOf
 	}
-	return nil
 }
 
 func (l *Lease) awaitClients(ctx context.Context) {

@@ -104,10 +104,17 @@ func TestRemovalOutlastsLeaseOfNodeThatLacksIt(t *testing.T) {
 	if isCurrent, mayHaveNewer := edge.Contact(); isCurrent || !mayHaveNewer {
 		t.Errorf("the edge is current: %v, may have newer statuses: %v", isCurrent, mayHaveNewer)
 	}
+
+	// Waiting for another lease to end would take longer than this limit.
+	ctx, cancel := context.WithTimeout(t.Context(), freshness.Duration)
+	defer cancel()
+	for range 10 {
+		testkit.Must(t, nodes[0].Enforce(ctx, bucket, committed.Add(1)))
+	}
 	edge.isCut.Store(false)
 	testkit.Eventually(t, "the edge has its lease again", edge.isCurrent)
-	if edge.appliedToClients.Load() != 1 {
-		t.Error("the edge has its lease without the removal")
+	if edge.appliedToClients.Load() != committed.Load() {
+		t.Error("the edge has its lease without the removals")
 	}
 }
 

@@ -28,6 +28,8 @@ type Holder struct {
 	Stores bool
 	// AliveAt is the latest time at which it may have been in contact with a data node.
 	AliveAt time.Time
+	// IsInContact is false if a request from this node is unlikely to reach it.
+	IsInContact bool
 }
 
 // SetReporter makes this node's hellos include the result of report, or no report if it is nil.
@@ -96,7 +98,7 @@ func (p *Peers) Holders() []Holder {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	all := []Holder{{Name: p.self.Name, Stores: p.self.Stores, AliveAt: now}}
+	all := []Holder{{Name: p.self.Name, Stores: p.self.Stores, AliveAt: now, IsInContact: true}}
 	for name, m := range p.others {
 		aliveAt := m.lastSeen
 		if p.reportedAt[name].After(aliveAt) {
@@ -104,7 +106,7 @@ func (p *Peers) Holders() []Holder {
 		}
 		mayHaveStarted := aliveAt.Sub(m.lastSeen) > p.opts.silenceTimeout() // behind a cut link
 		if m.report != nil || mayHaveStarted {
-			all = append(all, Holder{Name: name, Stores: m.Stores, AliveAt: aliveAt.Add(p.opts.HelloInterval)})
+			all = append(all, Holder{Name: name, Stores: m.Stores, AliveAt: aliveAt.Add(p.opts.HelloInterval), IsInContact: !p.silentLocked(m, now)})
 		}
 	}
 	for name, at := range p.reportedAt {
