@@ -13,7 +13,9 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nuid"
 
+	"github.com/statuswire/statuswire/internal/cluster/freshness"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -46,6 +48,13 @@ func TestEdgeThatIsCutFromOneLeaderServesNoBlockedUser(t *testing.T) {
 		code, _ := edge.get(t, "/readyz", "")
 		return code == http.StatusServiceUnavailable
 	})
+	// A wait for the edge's lease in each removal would exceed the limit of Eventually.
+	blocked := 0
+	testkit.Eventually(t, "many more users are blocked", func() bool {
+		leader.run(t, "user", "block", fmt.Sprint("user", blocked))
+		blocked++
+		return blocked > int(testkit.WaitLimit/freshness.Duration)+1
+	})
 	testkit.Eventually(t, "alice has the status", func() bool { return alice.missing(0, 2) == 0 })
 	if bob.missing(1, 2) == 0 {
 		t.Error("bob has it too")
@@ -59,10 +68,14 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	c.create(t, "c1")
 	survivor := c.others(c.leader(t, "STATUS"))[0]
 	token := survivor.run(t, "token", "--user", "alice")
-	page := startNumberReceiver(t, []*clusterNode{survivor}, token)
-	unnamed, err := nats.Connect(survivor.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
-	testkit.Must(t, err)
-	defer unnamed.Close()
+	page := startNumberReceiverAt(t, token, survivor.WS+"/?history=10")
+	var mayGiveUp []*nats.Conn
+	for _, name := range []string{"", nuid.Next()} {
+		nc, err := nats.Connect(survivor.WS, nats.Token(token), nats.Name(name), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
+		testkit.Must(t, err)
+		defer nc.Close()
+		mayGiveUp = append(mayGiveUp, nc)
+	}
 	service := connectAs(t, survivor.statuswire, "service")
 	publish := func(text string) {
 		testkit.Must(t, service.Publish("status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text)))
@@ -95,8 +108,8 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 		thaw()
 	}
 	testkit.Eventually(t, "the page has every status that waited", func() bool { return page.missing(0, count) == 0 })
-	if unnamed.IsClosed() {
-		t.Error("a client that cannot resume was disconnected")
+	if slices.ContainsFunc(mayGiveUp, (*nats.Conn).IsClosed) {
+		t.Error("a client that may give up was disconnected")
 	}
 	atRisk := parseMetrics(t, metricsText(t, survivor.statuswire))["statuswire_publishes_unconfirmed_total"]
 	if atRisk == 0 || !strings.Contains(survivor.Log(), "may be lost") {

@@ -84,11 +84,16 @@ type numberReceiver struct {
 
 func startNumberReceiver(t *testing.T, nodes []*clusterNode, token string) *numberReceiver {
 	t.Helper()
-	h := &numberReceiver{got: map[int]bool{}, last: time.Now()}
 	var addresses []string
 	for _, n := range nodes {
 		addresses = append(addresses, n.WS)
 	}
+	return startNumberReceiverAt(t, token, addresses...)
+}
+
+func startNumberReceiverAt(t *testing.T, token string, addresses ...string) *numberReceiver {
+	t.Helper()
+	h := &numberReceiver{got: map[int]bool{}, last: time.Now()}
 	nc, err := nats.Connect(strings.Join(addresses, ","), nats.DontRandomize(), nats.Token(token), nats.Name(nuid.Next()),
 		nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(testkit.WaitLimit),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {

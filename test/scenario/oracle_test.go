@@ -184,7 +184,8 @@ func (r *record) wasToldOfGap(w *watch, s *published) bool {
 }
 
 func (r *record) checkPageRecovery(w *watch) (at moment, problem string) {
-	if w.page.link.pinned != nil {
+	mayStayOnIsolatedNode := w.page.kind.resumesByName // ADR 0057; the manual's pages also use ?history=
+	if w.page.link.pinned != nil || mayStayOnIsolatedNode {
 		return 0, ""
 	}
 	seen := map[*published]bool{}

@@ -40,7 +40,9 @@ func (s *Session) BeginResumption(ping func()) {
 	if h == nil {
 		return // the checkpoint store is full
 	}
-	s.SetReconnects()
+	if s.HasHistory() { // the manual's pages, which retry without limit
+		s.SetReconnects()
+	}
 	s.changes.AddRestorable(time.Now(), h.Subjects()) // they may come from another node
 	s.mu.Lock()
 	s.resumption = &resumption{holder: h, ping: ping, refreshedAt: time.Now()}
