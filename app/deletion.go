@@ -109,5 +109,6 @@ func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
 	reader := history.NewReader(conns...)
 	reader.BypassSegments(func(c status.ConversationID) bool { return a.directory.Generation(c) != "" })
 	reader.UseCutoffs(a.directoryBucket.Cutoff)
+	reader.UseCluster(a.lease.Load())
 	return reader
 }

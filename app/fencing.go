@@ -25,6 +25,8 @@ func (a *App) startFencing(ctx context.Context) error {
 		Views:        mirrors,
 		AwaitClients: a.awaitClients,
 		CanStore:     func() bool { return a.quorum.Err() == nil },
+
+		MayHaveQuorumElsewhere: a.engine.MayHaveQuorumElsewhere,
 	})
 	if err := a.steps.start(ctx, lease, "stop confirming the access data"); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/fence"
@@ -43,12 +44,17 @@ type Deps struct {
 	AwaitClients func(context.Context)
 	// CanStore reports whether this node reaches a stream that accepts statuses. It must not block.
 	CanStore func() bool
+	// MayHaveQuorumElsewhere reports whether a majority may be running beyond this node's reach. It may
+	// take a few seconds.
+	MayHaveQuorumElsewhere func(context.Context) bool
 }
 
 // Lease is safe for concurrent use.
 type Lease struct {
 	deps  Deps
 	tasks lifecycle.Group
+
+	isClusterDown atomic.Bool // this node is isolated, and no majority runs without it
 
 	mu         sync.Mutex // guards the fields below
 	asOf       time.Time  // the views have every removal that was confirmed before
@@ -69,6 +75,7 @@ func (l *Lease) Start(ctx context.Context) error {
 	l.deps.Peers.SetReporter(l.report)
 	_ = l.renewFromLeaders(ctx) // otherwise the node begins fenced
 	l.tasks.Every(renewInterval, l.renew)
+	l.tasks.Every(probeInterval, l.probe)
 	return nil
 }
 
@@ -107,7 +114,7 @@ func (l *Lease) LeaderErr() error {
 }
 
 func (l *Lease) report() peers.Report {
-	isServing := time.Now().Before(l.expires()) && l.LeaderErr() == nil && l.deps.CanStore()
+	isServing := l.isValid() && l.LeaderErr() == nil && l.deps.CanStore()
 	return peers.Report{Revisions: l.revisions(), Serving: isServing}
 }
 

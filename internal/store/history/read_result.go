@@ -9,6 +9,7 @@ import (
 type readResult struct {
 	messages      []Message // unfiltered, but none beyond the end of the pass
 	upTo          uint64
+	newest        uint64 // the highest sequence that was read, also beyond the pass
 	passEnded     bool
 	reachedTarget bool // implies passEnded
 
@@ -21,9 +22,6 @@ type readResult struct {
 	epoch  string
 	chunks []*chunk
 }
-
-// lastSequence returns a lower bound for the stream's last sequence at the time of the read.
-func (read *readResult) lastSequence() uint64 { return read.chunks[len(read.chunks)-1].through }
 
 // readShared reads the next messages of the pass from segments. It returns false if sharing is
 // not worthwhile, or the segments do not cover the next sequence.
@@ -47,6 +45,7 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 			return read, len(read.chunks) > 0, nil
 		}
 		read.epoch = pc.epoch
+		read.newest = pc.through
 		read.chunks = append(read.chunks, pc)
 		if read.oldest == nil {
 			read.oldest = pc.firstFrom(next)

@@ -37,6 +37,7 @@ type Reader struct {
 	seenSequence func() uint64                    // may be nil
 	wasPurged    func(status.ConversationID) bool // may be nil
 	cutoffs      cutoff.Lookup                    // may be nil
+	cluster      Cluster
 	onSequence   func(uint64)
 
 	sharedUpdates *coalescer[updatesQuery, Snapshot]
@@ -62,6 +63,10 @@ func (r *Reader) BypassSegments(wasPurged func(status.ConversationID) bool) { r.
 // read.
 func (r *Reader) UseCutoffs(cutoffs cutoff.Lookup) { r.cutoffs = cutoffs }
 
+// UseCluster makes reads fail with ErrUnavailable while the stream's state may be outdated. Call it
+// before the first read.
+func (r *Reader) UseCluster(c Cluster) { r.cluster = c }
+
 // UseSeenSequence sets a function that returns the highest sequence this node has seen by other
 // means, such as live delivery. Reads then never return an older state than clients have
 // already seen. Call it before the first read.
@@ -77,6 +82,7 @@ func (r *Reader) OnSequence(f func(uint64)) { r.onSequence = f }
 // no latency-sensitive traffic. A Reader needs no cleanup.
 func NewReader(conns ...*nats.Conn) *Reader {
 	r := &Reader{batches: newPool(1, conns), smallReads: newPool(smallReadsPerConn, conns), onSequence: func(uint64) {}}
+	r.cluster = standalone{}
 	r.segments = newSegments(r)
 	r.wideRange = wideRange
 	r.sparseGap = sparseGap

@@ -235,7 +235,7 @@ func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, 
 	}
 	if ok {
 		state, err := p.stateAfter(ctx, read)
-		stale := err == nil && (state.epoch != read.epoch || state.last < read.lastSequence())
+		stale := err == nil && (state.epoch != read.epoch || state.last < read.newest)
 		if !stale {
 			p.emptyReads = 0 // progress was made
 			return read, state, err
@@ -290,6 +290,7 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 		read.oldest = &read.messages[0]
 	}
 	if len(pg.messages) > 0 {
+		read.newest = pg.messages[len(pg.messages)-1].Sequence
 		p.emptyReads = 0
 		return read, nil
 	}

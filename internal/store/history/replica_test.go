@@ -24,6 +24,8 @@ type fakeReplica struct {
 	unfilteredReads        int
 	staleReplies           int    // how many more replies report sequence 5
 	leaderSeq              uint64 // last sequence in STREAM.INFO; 0 means reportedSeq
+	isLeaderless           bool   // a follower replies to STREAM.INFO
+	firstSeq               uint64 // retention has removed the earlier ones, which STREAM.INFO does not show
 }
 
 type directGetRequest struct {
@@ -38,7 +40,11 @@ func (r *fakeReplica) serve(t *testing.T, nc *nats.Conn) {
 	for subject, answer := range map[string]func(*nats.Msg){
 		"$JS.API.DIRECT.GET.STATUS": r.read,
 		"$JS.API.STREAM.INFO.STATUS": func(m *nats.Msg) {
-			m.Respond(fmt.Appendf(nil, `{"config":{},"state":{"messages":%d,"first_seq":1,"last_seq":%d}}`, r.reportedSeq, cmp.Or(r.leaderSeq, r.reportedSeq)))
+			cluster := "null"
+			if r.isLeaderless {
+				cluster = "{}"
+			}
+			m.Respond(fmt.Appendf(nil, `{"config":{},"cluster":%s,"state":{"messages":%d,"first_seq":1,"last_seq":%d}}`, cluster, r.reportedSeq, cmp.Or(r.leaderSeq, r.reportedSeq)))
 		},
 	} {
 		sub, err := nc.Subscribe(subject, answer)
@@ -86,13 +92,13 @@ func (r *fakeReplica) sendBatch(m *nats.Msg) {
 	r.sizes = append(r.sizes, a.Batch)
 	time.Sleep(r.batchDelay)
 	sent := 0
-	for seq := a.Seq; seq <= r.storedSeq && sent < a.Batch; seq++ {
+	for seq := max(a.Seq, r.firstSeq); seq <= r.storedSeq && sent < a.Batch; seq++ {
 		r.send(m, seq)
 		sent++
 	}
 	if sent == 0 {
 		end = nats.Header{"Status": {"404"}, "Description": {"Message Not Found"}}
-	} else if left := r.storedSeq + 1 - a.Seq - uint64(sent); left > 0 {
+	} else if left := r.storedSeq + 1 - max(a.Seq, r.firstSeq) - uint64(sent); left > 0 {
 		end.Set("Nats-Num-Pending", fmt.Sprint(left))
 	}
 	m.RespondMsg(&nats.Msg{Header: end})
@@ -239,5 +245,38 @@ func TestBatchSizeShrinksAfterSlowRead(t *testing.T) {
 		if was := r.sizes[i]; size > was || size < 20 && i < len(r.sizes)-2 || size == was && was > 20 {
 			t.Fatalf("batches of %v", r.sizes)
 		}
+	}
+}
+
+type clusterFacts struct{ mayLackDeletions, hasLeader bool }
+
+func (c clusterFacts) MayLackDeletions() bool { return c.mayLackDeletions }
+func (c clusterFacts) HasLeader() bool        { return c.hasLeader }
+
+func TestOutdatedStateHidesNoGapAndNoDeletion(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name    string
+		replica fakeReplica
+		cluster clusterFacts
+		want    error
+	}{
+		{"the last replica", fakeReplica{storedSeq: 9, reportedSeq: 9, isLeaderless: true}, clusterFacts{}, nil},
+		{"a leader", fakeReplica{storedSeq: 9, reportedSeq: 9}, clusterFacts{hasLeader: true}, nil},
+		{"a newer replica plans the read", fakeReplica{firstSeq: 7, storedSeq: 9, reportedSeq: 9, leaderSeq: 5, isLeaderless: true}, clusterFacts{}, history.ErrUnavailable},
+		{"a newer replica serves the batch", fakeReplica{firstSeq: 7, storedSeq: 9, reportedSeq: 5, isLeaderless: true}, clusterFacts{}, history.ErrUnavailable},
+		{"a follower that is cut from the leader", fakeReplica{firstSeq: 3, storedSeq: 5, reportedSeq: 5, isLeaderless: true}, clusterFacts{hasLeader: true}, history.ErrUnavailable},
+		{"an isolated leader", fakeReplica{storedSeq: 9, reportedSeq: 9}, clusterFacts{mayLackDeletions: true}, history.ErrUnavailable},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			nc, _ := startServerWith(t, false)
+			c.replica.serve(t, nc)
+			reader := history.NewReader(nc)
+			reader.UseCluster(c.cluster)
+			b, err := reader.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 200)
+			if !errors.Is(err, c.want) {
+				t.Errorf("got %d messages and %v, want %v", len(b.Messages), err, c.want)
+			}
+		})
 	}
 }

@@ -79,9 +79,8 @@ func (r *Reader) State(ctx context.Context) (State, error) {
 	return State{Epoch: state.epoch, Created: state.created, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
 }
 
-// streamState requests the stream's state, with message counts for the matching subjects unless
-// subjects is "".
-func (r *Reader) streamState(ctx context.Context, subjects string) (streamState, error) {
+// requestState makes one request, to which any replica may reply.
+func (r *Reader) requestState(ctx context.Context, subjects string) (streamState, error) {
 	body, err := json.Marshal(infoRequest{SubjectsFilter: subjects})
 	if err != nil {
 		return streamState{}, fmt.Errorf("read the stream's state: %w", err)
@@ -99,10 +98,8 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 	if a.Error != nil {
 		return streamState{}, fmt.Errorf("read the stream's state: %w: %s", ErrUnavailable, a.Error.Description)
 	}
-	epoch := EpochOf(a.Created, a.Config.Metadata)
-	r.epoch.set(epoch)
-	state := streamState{
-		epoch:    epoch,
+	return streamState{
+		epoch:    EpochOf(a.Created, a.Config.Metadata),
 		created:  a.Created,
 		messages: a.State.Messages, bytes: a.State.Bytes,
 		first: max(a.State.FirstSeq, 1), firstTime: a.State.FirstTime,
@@ -111,10 +108,7 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 		counts:        a.State.Subjects,
 		marks:         readTruncationMarks(a.Config.Metadata, a.Created),
 		leaderless:    !leader.Replied(a.Cluster),
-	}
-	r.segments.observeState(state)
-	r.onSequence(state.last)
-	return state, nil
+	}, nil
 }
 
 // droppedBefore returns an upper bound for the storage time of messages dropped from the start

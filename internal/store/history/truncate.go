@@ -47,11 +47,13 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		}
 		return truncation{}, ErrEpochMismatch
 	}
+	// A follower that is behind the read cannot tell what retention had removed by then.
+	if state.leaderless && max(p.highestPosition(), p.pass.upTo, read.newest) > state.last {
+		p.pass = nil
+		return truncation{}, ErrUnavailable
+	}
 	// The replies may come from two replicas with different last sequences.
 	if p.highestPosition() > max(state.last, p.pass.upTo) {
-		if state.leaderless {
-			return truncation{}, ErrUnavailable
-		}
 		return truncation{}, ErrAheadOfStream
 	}
 	oldestStored, err := p.oldestOfFullSubjects(ctx, state)
