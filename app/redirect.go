@@ -24,6 +24,8 @@ func (a *App) startRedirects(context.Context) error {
 		Services:   a.listServices,
 		Disconnect: a.engine.DisconnectClient,
 		Logger:     a.log,
+
+		AbortLongPolls: a.runs.AbortLongPolls,
 	})
 	a.steps.add("stop redirecting clients", a.redirector.Stop)
 	return nil

@@ -136,6 +136,12 @@ func (s *Service) do(ctx context.Context, call call) ([]byte, *status.Error) {
 	wait, _ := state.ParseWait(call.Request.Wait)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout+wait)
 	defer cancel()
+	if wait > 0 {
+		s.mu.Lock()
+		pollsCtx := s.pollsCtx
+		s.mu.Unlock()
+		defer context.AfterFunc(pollsCtx, cancel)()
+	}
 	if op := call.Request.Op; op == runop.Start || op == runop.Release || op == runop.End {
 		if statusErr := s.flushDeltas(ctx, journal.Key{Conversation: call.Conversation, Run: call.Request.Run}); statusErr != nil {
 			return nil, statusErr
@@ -156,6 +162,14 @@ func (s *Service) do(ctx context.Context, call call) ([]byte, *status.Error) {
 			return data, noOwnerError(call)
 		}
 	}
+}
+
+// AbortLongPolls ends the long polls that have arrived on this node, as if they had timed out.
+func (s *Service) AbortLongPolls() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.abortPolls()
+	s.pollsCtx, s.abortPolls = context.WithCancel(context.Background())
 }
 
 // noOwnerError is the error for a call that has waited for an owner in vain.

@@ -56,6 +56,8 @@ type Service struct {
 	mu          sync.Mutex // guards the fields below
 	remoteCtx   context.Context
 	abortRemote context.CancelFunc // aborts requests to an owner that was replaced
+	pollsCtx    context.Context
+	abortPolls  context.CancelFunc // see AbortLongPolls
 }
 
 // New creates a Service without starting it.
@@ -73,6 +75,7 @@ func New(deps Deps, o Options) *Service {
 	s.losses.added = make(chan struct{}, 1)
 	s.counts.ended = map[status.RunState]uint64{}
 	s.remoteCtx, s.abortRemote = context.WithCancel(s.tasks.Context())
+	s.pollsCtx, s.abortPolls = context.WithCancel(context.Background())
 	return s
 }
 

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
@@ -61,6 +63,31 @@ func TestEdgeThatIsCutFromOneLeaderServesNoBlockedUser(t *testing.T) {
 	}
 }
 
+type pollResult struct {
+	code        int
+	hasTimedOut bool
+}
+
+// startLongPoll starts a run in c1, and waits for a change for as long as the server allows.
+func startLongPoll(t *testing.T, n *clusterNode) <-chan pollResult {
+	const wait = time.Minute
+	service := connectAs(t, n.statuswire, "service")
+	var run status.Run
+	testkit.Eventually(t, "the run starts", func() bool {
+		reply, err := service.Request("status.c1._run", []byte(`{"op":"start","run":"r1","title":"waits"}`), testkit.WaitLimit)
+		return err == nil && status.ErrorOf(reply.Data) == nil && json.Unmarshal(reply.Data, &run) == nil
+	})
+	service.Close()
+	key := n.run(t, "key", "create", "worker", "--role", "service", "--bearer")
+	result := make(chan pollResult, 1)
+	go func() {
+		start := time.Now()
+		code, _ := n.get(t, fmt.Sprintf("/v1/conversations/c1/runs/r1?wait=%v&rev=%d", wait, run.Rev), key)
+		result <- pollResult{code, time.Since(start) >= wait}
+	}()
+	return result
+}
+
 // The remaining node cannot tell frozen nodes from a partition, so it closes some connections.
 func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	t.Parallel()
@@ -84,6 +111,8 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	publish("kept 0")
 	testkit.Eventually(t, "the page receives", func() bool { return page.missing(0, 1) == 0 })
 
+	polled := startLongPoll(t, survivor)
+
 	var thaws []func()
 	for _, n := range c.others(survivor) {
 		thaws = append(thaws, n.freeze(t))
@@ -98,6 +127,12 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 		count++
 		return strings.Contains(survivor.Log(), "so that their clients try another node")
 	})
+	if code, body := survivor.get(t, "/v1/conversations/c1/history", token); code != http.StatusServiceUnavailable {
+		t.Errorf("got %d %s, although the other nodes may have deleted the conversation", code, body)
+	}
+	if poll := <-polled; poll.code != http.StatusServiceUnavailable || poll.hasTimedOut {
+		t.Errorf("a worker's long poll is not sent elsewhere: %+v", poll)
+	}
 	res, err := http.Get(survivor.HTTP + "/healthz")
 	testkit.Must(t, err)
 	res.Body.Close()

@@ -24,6 +24,10 @@ const (
 	steadyServing = 10 * time.Second
 	// minAge is how long a client stays that has come back to this node.
 	minAge = 15 * time.Second
+	// A NATS SDK first tries the address that this node has advertised. For the first secondTryWindow,
+	// a service that comes back stays only for secondTryAge.
+	secondTryWindow = 5 * time.Second
+	secondTryAge    = 2 * time.Second
 )
 
 // Deps holds the dependencies of a Redirector.
@@ -44,7 +48,9 @@ type Deps struct {
 	Services func() []Service
 	// Disconnect closes one of them.
 	Disconnect func(id uint64)
-	Logger     *slog.Logger
+	// AbortLongPolls ends the requests in which workers wait for an answer or a cancel.
+	AbortLongPolls func()
+	Logger         *slog.Logger
 }
 
 // Redirector is safe for concurrent use.
@@ -54,9 +60,10 @@ type Redirector struct {
 	isActive atomic.Bool
 
 	// Used only by check.
-	outageSince time.Time // zero without an outage
-	lastAlone   time.Time // when no other node was serving
-	services    *serviceWatch
+	outageSince  time.Time // zero without an outage
+	closingSince time.Time // zero until connections are closed in this outage
+	lastAlone    time.Time // when no other node was serving
+	services     *serviceWatch
 }
 
 // Start returns a Redirector that runs until Stop is called.
@@ -84,7 +91,11 @@ func (r *Redirector) check() {
 	r.isActive.Store(cause != nil)
 	if cause == nil {
 		r.outageSince = time.Time{}
+		r.closingSince = time.Time{}
 		return
+	}
+	if !r.deps.CanStore() { // then the runs' owner is out of reach too
+		r.deps.AbortLongPolls()
 	}
 	if r.outageSince.IsZero() {
 		r.outageSince = time.Now()
@@ -96,9 +107,11 @@ func (r *Redirector) check() {
 	if !isCertain && !r.deps.MayHaveQuorumElsewhere(r.tasks.Context()) {
 		return
 	}
-	openedBefore := time.Now().Add(-minAge)
-	pages := r.deps.ClosePages(openedBefore, isCertain)
-	services := r.closeServices(openedBefore, isCertain)
+	if r.closingSince.IsZero() {
+		r.closingSince = time.Now()
+	}
+	pages := r.deps.ClosePages(time.Now().Add(-minAge), isCertain)
+	services := r.closeServices(isCertain)
 	if pages+services > 0 {
 		r.deps.Logger.Warn("closing connections, so that their clients try another node", "clients", pages, "services", services, "cause", cause)
 	}
@@ -113,12 +126,16 @@ func (r *Redirector) watchServices() {
 	}
 }
 
-func (r *Redirector) closeServices(openedBefore time.Time, all bool) (count int) {
+func (r *Redirector) closeServices(all bool) (count int) {
 	if r.services == nil {
 		return 0
 	}
+	age := minAge
+	if time.Since(r.closingSince) < secondTryWindow {
+		age = secondTryAge
+	}
 	for _, s := range r.deps.Services() {
-		if s.OpenedAt.Before(openedBefore) && (all || r.services.shouldTry(s)) {
+		if time.Since(s.OpenedAt) > age && (all || r.services.shouldTry(s)) {
 			r.deps.Disconnect(s.ID)
 			count++
 		}

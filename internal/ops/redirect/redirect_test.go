@@ -91,7 +91,8 @@ func TestWhoIsSentElsewhere(t *testing.T) {
 						defer n.mu.Unlock()
 						n.disconnected = append(n.disconnected, id)
 					},
-					Logger: slog.New(slog.DiscardHandler),
+					AbortLongPolls: func() {},
+					Logger:         slog.New(slog.DiscardHandler),
 				})
 				time.Sleep(time.Minute)
 				if err := r.Stop(t.Context()); err != nil {
@@ -107,4 +108,37 @@ func TestWhoIsSentElsewhere(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The Go publisher retries for 30 s, of which 20 have passed at the first disconnect.
+func TestServiceThatComesBackGetsSecondTrySoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		var openedAt time.Time
+		var disconnects []time.Duration
+		r := redirect.Start(redirect.Deps{
+			Outage:                 func() error { return errors.New("no quorum") },
+			CanStore:               func() bool { return false },
+			IsAnotherServing:       func() bool { return false },
+			MayHaveQuorumElsewhere: func(context.Context) bool { return true },
+			ClosePages:             func(time.Time, bool) int { return 0 },
+			Services: func() []redirect.Service {
+				count := int64(time.Since(start) / time.Second)
+				return []redirect.Service{{ID: uint64(len(disconnects)), OpenedAt: openedAt, Published: count, Received: count}}
+			},
+			Disconnect: func(uint64) {
+				openedAt = time.Now()
+				disconnects = append(disconnects, time.Since(start))
+			},
+			AbortLongPolls: func() {},
+			Logger:         slog.New(slog.DiscardHandler),
+		})
+		time.Sleep(30 * time.Second)
+		if err := r.Stop(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if want := []time.Duration{6 * time.Second, 9 * time.Second, 25 * time.Second}; !slices.Equal(disconnects, want) {
+			t.Errorf("got disconnects at %v, want %v", disconnects, want)
+		}
+	})
 }
