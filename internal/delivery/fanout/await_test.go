@@ -2,12 +2,16 @@ package fanout_test
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Replayed statuses must wait like live ones, because they may have been stored after a user
@@ -37,4 +41,36 @@ func TestDeliveryWaitsForAccessData(t *testing.T) {
 	close(accessReady)
 	live.waitFor(t, 1)
 	resumed.waitFor(t, 2)
+}
+
+func TestNextOwnerGetsNoStatusThatWaitedSinceBeforeDeletion(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"", "group"} {
+		var limit atomic.Pointer[cutoff.Cutoff]
+		limit.Store(&cutoff.Cutoff{})
+		isWaiting := make(chan struct{}, 1)
+		accessReady := make(chan struct{})
+		r := newFixture(t, fanout.Options{
+			Cutoffs: func(status.ConversationID) cutoff.Cutoff { return *limit.Load() },
+			Await: func(context.Context) error {
+				select {
+				case isWaiting <- struct{}{}:
+				default:
+				}
+				<-accessReady
+				return nil
+			},
+		})
+		page := newCollector()
+		r.subscribe("status.c1.engine", queue, page)
+		r.store("c1", "engine", "deleted")
+		<-isWaiting
+		limit.Store(&cutoff.Cutoff{Statuses: 1, Time: time.Now()})
+		close(accessReady)
+		r.store("c1", "engine", "new")
+		page.waitFor(t, 1)
+		if got := page.sequences(); !slices.Equal(got, []uint64{2}) {
+			t.Errorf("queue %q: got the sequences %v, want only 2", queue, got)
+		}
+	}
 }

@@ -109,7 +109,7 @@ func (s *upstreamSet) dispatch(all []shardItem, msgs []*topic.Message) {
 		if f.key.queue != "" {
 			if first.isBarrier() {
 				s.releaseBarrier(first.message)
-			} else {
+			} else if !s.shared.IsDeleted(first.message) {
 				s.deliverToGroup(f.key, first.message)
 			}
 			continue

@@ -163,6 +163,9 @@ func (t *Topic) deliverMissing(page recovery.Page, end uint64) {
 	for _, st := range page.Statuses {
 		if st.Sequence <= end && t.tracker.IsMissing(st.Subject, st.Sequence) {
 			m := storedMessage(st, t.tracker.Last(st.Subject))
+			if t.skipIfDeletedLocked(m) {
+				continue
+			}
 			t.advanceLocked(m)
 			t.send(m)
 			t.shared.Counters.Recovered.Add(1)

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -60,6 +61,7 @@ type Options struct {
 	RetryWindow    time.Duration
 	RetryWait      time.Duration
 	OnDelivered    func(m *Message, receivers int) // may be nil
+	Cutoffs        cutoff.Lookup                   // may be nil
 	Logger         *slog.Logger
 }
 

@@ -97,6 +97,9 @@ func (t *Topic) acceptLocked(m *Message) bool {
 	case recovery.Recover:
 		t.startRecoveryLocked(pendingItem{message: m})
 	case recovery.Deliver:
+		if t.skipIfDeletedLocked(m) {
+			return false
+		}
 		t.advanceLocked(m)
 		return true
 	}
