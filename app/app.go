@@ -421,7 +421,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
 	if guard := a.fence.Load(); guard != nil {
 		opts.Await = guard.Wait
-		opts.Cutoffs = a.directoryBucket.Cutoff
+		opts.DeletedUpTo = a.deletedUpTo
 		a.awaitAccessData = guard.WaitGeneration
 	}
 	a.startLatest(live, replays[:], opts.Await)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
-	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -46,12 +45,11 @@ func TestDeliveryWaitsForAccessData(t *testing.T) {
 func TestNextOwnerGetsNoStatusThatWaitedSinceBeforeDeletion(t *testing.T) {
 	t.Parallel()
 	for _, queue := range []string{"", "group"} {
-		var limit atomic.Pointer[cutoff.Cutoff]
-		limit.Store(&cutoff.Cutoff{})
+		var limit atomic.Uint64
 		isWaiting := make(chan struct{}, 1)
 		accessReady := make(chan struct{})
 		r := newFixture(t, fanout.Options{
-			Cutoffs: func(status.ConversationID) cutoff.Cutoff { return *limit.Load() },
+			DeletedUpTo: func(status.ConversationID) (uint64, time.Time) { return limit.Load(), time.Now() },
 			Await: func(context.Context) error {
 				select {
 				case isWaiting <- struct{}{}:
@@ -65,7 +63,7 @@ func TestNextOwnerGetsNoStatusThatWaitedSinceBeforeDeletion(t *testing.T) {
 		r.subscribe("status.c1.engine", queue, page)
 		r.store("c1", "engine", "deleted")
 		<-isWaiting
-		limit.Store(&cutoff.Cutoff{Statuses: 1, Time: time.Now()})
+		limit.Store(1)
 		close(accessReady)
 		r.store("c1", "engine", "new")
 		page.waitFor(t, 1)

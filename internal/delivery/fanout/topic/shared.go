@@ -10,7 +10,6 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
-	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -60,8 +59,8 @@ type Options struct {
 	RepairAttempts int
 	RetryWindow    time.Duration
 	RetryWait      time.Duration
-	OnDelivered    func(m *Message, receivers int) // may be nil
-	Cutoffs        cutoff.Lookup                   // may be nil
+	OnDelivered    func(m *Message, receivers int)                 // may be nil
+	DeletedUpTo    func(status.ConversationID) (uint64, time.Time) // may be nil
 	Logger         *slog.Logger
 }
 
