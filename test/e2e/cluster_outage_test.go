@@ -113,13 +113,14 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 
 	polled := startLongPoll(t, survivor)
 
+	earlierLog := len(survivor.Log()) // a status can also wait just after the start
 	var thaws []func()
 	for _, n := range c.others(survivor) {
 		thaws = append(thaws, n.freeze(t))
 	}
 	testkit.Eventually(t, "statuses wait", func() bool {
 		publish("at risk")
-		return strings.Contains(survivor.Log(), "wait until they can be stored")
+		return strings.Contains(survivor.Log()[earlierLog:], "wait until they can be stored")
 	})
 	count := 1
 	testkit.Eventually(t, "the node closes connections", func() bool {

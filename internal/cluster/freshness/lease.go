@@ -44,9 +44,9 @@ type Deps struct {
 	AwaitClients func(context.Context)
 	// CanStore reports whether this node reaches a stream that accepts statuses. It must not block.
 	CanStore func() bool
-	// MayHaveQuorumElsewhere reports whether a majority may be running beyond this node's reach. It may
-	// take a few seconds.
-	MayHaveQuorumElsewhere func(context.Context) bool
+	// IsMajoritySilent reports whether a majority of the data nodes neither answers nor is known to be
+	// down. It may take a few seconds.
+	IsMajoritySilent func(context.Context) bool
 }
 
 // Lease is safe for concurrent use.

@@ -40,6 +40,8 @@ type Result struct {
 	// Problem explains why this node cannot form a route to the server, or is "" if none was
 	// found.
 	Problem string
+	// IsSilent is true if nothing at that address has refused or closed the connection either.
+	IsSilent bool
 }
 
 // Probe probes all routes concurrently and returns the results in the same order, within about
@@ -51,6 +53,8 @@ func (p Prober) Probe(ctx context.Context, routes []*url.URL) []Result {
 		wg.Go(func() { // exits within probeTimeout
 			self, err := p.probeOne(ctx, r)
 			results[i] = Result{Host: displayHost(routes, r), Self: self, DuplicateName: err == p.duplicateNameError(), Problem: describeError(err)}
+			wasClosed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+			results[i].IsSilent = results[i].Problem == noAnswer && !wasClosed
 		})
 	}
 	wg.Wait()

@@ -33,11 +33,20 @@ func Summarize(results []Result, isDataNode, firstStart bool) (text string, hasQ
 // MayHideMajority reports whether a majority of the probed nodes may be running without this one. A node
 // whose port refuses connections is not running.
 func MayHideMajority(results []Result) bool {
-	hidden := 0
+	return isMajority(results, func(r Result) bool { return r.Problem == noAnswer || r.Problem == noSuchHost })
+}
+
+// IsMajoritySilent is like MayHideMajority, but also believes a proxy or a DNS server that a node is gone.
+func IsMajoritySilent(results []Result) bool {
+	return isMajority(results, func(r Result) bool { return r.IsSilent })
+}
+
+func isMajority(results []Result, matches func(Result) bool) bool {
+	count := 0
 	for _, r := range results {
-		if r.Problem == noAnswer || r.Problem == noSuchHost {
-			hidden++
+		if matches(r) {
+			count++
 		}
 	}
-	return hidden >= quorum.Majority(len(results))
+	return count >= quorum.Majority(len(results))
 }

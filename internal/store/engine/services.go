@@ -50,3 +50,9 @@ func (e *Engine) MayHaveQuorumElsewhere(ctx context.Context) bool {
 	srv := e.running()
 	return srv != nil && routeprobe.MayHideMajority(e.probe(ctx, srv))
 }
+
+// IsMajoritySilent is like MayHaveQuorumElsewhere, but false if anything says that those nodes are gone.
+func (e *Engine) IsMajoritySilent(ctx context.Context) bool {
+	srv := e.running()
+	return srv != nil && routeprobe.IsMajoritySilent(e.probe(ctx, srv))
+}
