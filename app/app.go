@@ -421,11 +421,13 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
 	if guard := a.fence.Load(); guard != nil {
 		opts.Await = guard.Wait
-		opts.DeletedUpTo = a.deletedUpTo
 		a.awaitAccessData = guard.WaitGeneration
 	}
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
+	if a.engine.Clustered() { // only a cluster node pauses
+		a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
+	}
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
 }
 

@@ -65,12 +65,6 @@ func (a *App) confirmedDeletions(ctx context.Context) (map[status.ConversationID
 	return deletions, nil
 }
 
-// deletedUpTo implements fanout.Options.DeletedUpTo.
-func (a *App) deletedUpTo(id status.ConversationID) (uint64, time.Time) {
-	limit := a.directoryBucket.Cutoff(id)
-	return limit.Statuses, limit.Time
-}
-
 // connectForCutoffs connects in advance, so that a deletion also works at the limit of connections.
 func (a *App) connectForCutoffs() (err error) {
 	if a.cutoffConns.Statuses, err = a.connect(natsconf.ComponentEdge); err != nil {

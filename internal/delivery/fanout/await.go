@@ -6,8 +6,13 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
+
+// UseCutoffs drops the statuses of deleted conversations, which may have waited for Options.Await since
+// before the deletion. Call it before the first subscription.
+func (f *Fanout) UseCutoffs(cutoffs cutoff.Lookup) { f.set.shared.Cutoffs = cutoffs }
 
 // awaitAccessData blocks until statuses may be delivered, unless the batch contains none. It
 // returns false if the wait fails, as it does when the fan-out stops.

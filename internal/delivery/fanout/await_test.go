@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -45,11 +46,11 @@ func TestDeliveryWaitsForAccessData(t *testing.T) {
 func TestNextOwnerGetsNoStatusThatWaitedSinceBeforeDeletion(t *testing.T) {
 	t.Parallel()
 	for _, queue := range []string{"", "group"} {
-		var limit atomic.Uint64
+		var limit atomic.Pointer[cutoff.Cutoff]
+		limit.Store(&cutoff.Cutoff{})
 		isWaiting := make(chan struct{}, 1)
 		accessReady := make(chan struct{})
 		r := newFixture(t, fanout.Options{
-			DeletedUpTo: func(status.ConversationID) (uint64, time.Time) { return limit.Load(), time.Now() },
 			Await: func(context.Context) error {
 				select {
 				case isWaiting <- struct{}{}:
@@ -59,11 +60,12 @@ func TestNextOwnerGetsNoStatusThatWaitedSinceBeforeDeletion(t *testing.T) {
 				return nil
 			},
 		})
+		r.fanout.UseCutoffs(func(status.ConversationID) cutoff.Cutoff { return *limit.Load() })
 		page := newCollector()
 		r.subscribe("status.c1.engine", queue, page)
 		r.store("c1", "engine", "deleted")
 		<-isWaiting
-		limit.Store(1)
+		limit.Store(&cutoff.Cutoff{Statuses: 1, Time: time.Now()})
 		close(accessReady)
 		r.store("c1", "engine", "new")
 		page.waitFor(t, 1)

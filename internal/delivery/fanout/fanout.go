@@ -17,7 +17,6 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
-	"github.com/statuswire/statuswire/status"
 )
 
 // Options configures a Fanout. A zero field selects its default.
@@ -89,9 +88,6 @@ type Options struct {
 	// Await, if set, blocks until the node's access data is up to date. If it returns an error,
 	// the statuses are not delivered and are later recovered as a gap.
 	Await func(context.Context) error
-	// DeletedUpTo, if set, returns the sequence and the time at which an id's deleted conversations end.
-	// Their statuses are dropped, because they may have waited for Await since before the deletion.
-	DeletedUpTo func(status.ConversationID) (uint64, time.Time)
 	// OnDelivered, if set, is called with the number of receivers that accepted a message: once
 	// for all live receivers of its topic, and separately for each receiver that is catching
 	// up. It must return quickly and must not call the Fanout.
@@ -136,7 +132,7 @@ func (o Options) topicOptions() topic.Options {
 		MaxWaiting: o.MaxWaiting, MaxHeld: o.MaxHeld, MaxHeldBytes: o.MaxHeldBytes,
 		RepairTimeout: o.RepairTimeout, ReplayTimeout: o.ReplayTimeout,
 		RepairAttempts: o.RepairAttempts, RetryWindow: o.Patience, RetryWait: o.RetryWait,
-		OnDelivered: o.OnDelivered, DeletedUpTo: o.DeletedUpTo, Logger: o.Logger,
+		OnDelivered: o.OnDelivered, Logger: o.Logger,
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,6 +38,7 @@ type Shared struct {
 	Reader     recovery.StreamReader
 	CacheStore *replaycache.Store // nil disables the replay cache
 	Counters   Counters
+	Cutoffs    cutoff.Lookup // may be nil
 	// ReplayQueue schedules stream reads fairly among users.
 	ReplayQueue *fairqueue.Queue[status.UserID]
 	// Go runs do in a new goroutine. It returns false if the fan-out has stopped.
@@ -59,8 +61,7 @@ type Options struct {
 	RepairAttempts int
 	RetryWindow    time.Duration
 	RetryWait      time.Duration
-	OnDelivered    func(m *Message, receivers int)                 // may be nil
-	DeletedUpTo    func(status.ConversationID) (uint64, time.Time) // may be nil
+	OnDelivered    func(m *Message, receivers int) // may be nil
 	Logger         *slog.Logger
 }
 
