@@ -11,5 +11,11 @@ var _ = faults.add("isolate", fault{needsCluster: true, lasting: true, begin: fu
 		w.drop(victim, other)
 		w.drop(other, victim)
 	}
-	return w.repairNetwork
+	from := w.now()
+	return func() {
+		w.mu.Lock()
+		w.isolations = append(w.isolations, [2]moment{from, w.now()})
+		w.mu.Unlock()
+		w.repairNetwork()
+	}
 }})

@@ -38,6 +38,11 @@ func (e example) loseAccess(from, until moment) {
 	e.denials = append(e.denials, &denial{user: "alice", cause: "the block", from: from, until: until})
 }
 
+func (e example) isolateSilently() {
+	e.end = 112 * time.Second
+	e.isolations = [][2]moment{{50 * time.Second, e.end}}
+}
+
 func (e example) reportGap(first uint64) {
 	e.watch.gaps = append(e.watch.gaps, gap{first: first, at: 25 * time.Second})
 }
@@ -83,6 +88,8 @@ func TestOracleFindsViolations(t *testing.T) {
 		{"a silent page", all, func(e example) { e.end = 112 * second }, "no progress from 51.000s"},
 		{"a silent page after a new fault", all, func(e example) { e.end = 112 * second; e.nodeFaults = []moment{60 * second} }, ""},
 		{"a silent page with one node", all, func(e example) { e.end = 112 * second; e.watch.page.link.pinned = &node{} }, ""},
+		{"a silent page during an isolation", all, func(e example) { e.isolateSilently() }, "no progress from 51.000s"},
+		{"a page that an isolated node keeps", all, func(e example) { e.isolateSilently(); e.watch.page.kind.resumesByName = true }, ""},
 		{"a silent service", all, func(e example) { e.end = 61 * second; e.services = []*service{{link: &link{name: "npm"}}} }, "npm made no progress"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -39,7 +39,9 @@ func (r *record) check() []violation {
 		for _, status := range s.statuses {
 			progress = append(progress, status.stored)
 		}
-		if at, problem := r.checkRecovery(s.link, s.started, r.end, progress); problem != "" {
+		at, problem := r.checkRecovery(s.link, s.started, r.end, progress)
+		isKept := s.link.name == plainPublisher && r.hadIsolatedNode(at)
+		if problem != "" && !isKept {
 			all = append(all, violation{ruleRecovery, at, nil, s.link.name + " " + problem})
 		}
 	}
@@ -184,8 +186,7 @@ func (r *record) wasToldOfGap(w *watch, s *published) bool {
 }
 
 func (r *record) checkPageRecovery(w *watch) (at moment, problem string) {
-	mayStayOnIsolatedNode := w.page.kind.resumesByName // ADR 0057; the manual's pages also use ?history=
-	if w.page.link.pinned != nil || mayStayOnIsolatedNode {
+	if w.page.link.pinned != nil {
 		return 0, ""
 	}
 	seen := map[*published]bool{}
@@ -196,7 +197,17 @@ func (r *record) checkPageRecovery(w *watch) (at moment, problem string) {
 		}
 		seen[a.status] = true
 	}
-	return r.checkRecovery(w.page.link, w.page.opened, min(w.released, r.end), progress)
+	at, problem = r.checkRecovery(w.page.link, w.page.opened, min(w.released, r.end), progress)
+	if w.page.kind.resumesByName && r.hadIsolatedNode(at) {
+		return 0, ""
+	}
+	return at, problem
+}
+
+// hadIsolatedNode excuses the clients that such a node keeps, because they could give up or lose
+// statuses: plain publishers, and named pages without ?history=. See ADR 0057.
+func (r *record) hadIsolatedNode(at moment) bool {
+	return slices.ContainsFunc(r.isolations, func(period [2]moment) bool { return period[0] <= at && at <= period[1] })
 }
 
 // checkRecovery looks for a minute between from and to with neither progress nor a new fault.

@@ -28,6 +28,7 @@ type record struct {
 	denials    []*denial
 	services   []*service
 	nodeFaults []moment    // each beginning and each repair
+	isolations [][2]moment // from and until
 	violations []violation // those that an operation or a client has noticed itself
 	end        moment      // when the publishers stopped
 	due        moment      // the pages have had time to receive what was sent before

@@ -16,11 +16,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+const plainPublisher = "the plain NATS publisher"
+
 var (
 	_ = serviceKinds.add("the acknowledged NATS publisher", serviceKind{"engine", (*node).natsAddress, func(w *world, address string) sendFunc {
 		return w.sendSomeTwice(w.connectNATS(address, quickPings...))
 	}})
-	_ = serviceKinds.add("the plain NATS publisher", serviceKind{"info", (*node).natsAddress, func(w *world, address string) sendFunc {
+	_ = serviceKinds.add(plainPublisher, serviceKind{"info", (*node).natsAddress, func(w *world, address string) sendFunc {
 		return w.sendPlain(w.connectNATS(address, quickPings...))
 	}})
 )
