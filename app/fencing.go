@@ -26,7 +26,7 @@ func (a *App) startFencing(ctx context.Context) error {
 		AwaitClients: a.awaitClients,
 		CanStore:     func() bool { return a.quorum.Err() == nil },
 
-		IsMajoritySilent: a.engine.IsMajoritySilent,
+		MayOthersCommit: a.engine.MayOthersCommit,
 	})
 	if err := a.steps.start(ctx, lease, "stop confirming the access data"); err != nil {
 		return err

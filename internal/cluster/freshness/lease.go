@@ -44,9 +44,9 @@ type Deps struct {
 	AwaitClients func(context.Context)
 	// CanStore reports whether this node reaches a stream that accepts statuses. It must not block.
 	CanStore func() bool
-	// IsMajoritySilent reports whether a majority of the data nodes neither answers nor is known to be
-	// down. It may take a few seconds.
-	IsMajoritySilent func(context.Context) bool
+	// MayOthersCommit reports whether the other data nodes that are not known to be down are a majority.
+	// It may take a few seconds.
+	MayOthersCommit func(context.Context) bool
 }
 
 // Lease is safe for concurrent use.

@@ -70,7 +70,7 @@ func startNodes(t *testing.T) (nodes []*node, committed *atomic.Uint64) {
 			AwaitClients: func(context.Context) { n.appliedToClients.Store(n.Revision()) },
 			CanStore:     func() bool { return true },
 
-			IsMajoritySilent: func(context.Context) bool { return true },
+			MayOthersCommit: func(context.Context) bool { return true },
 		})
 		testkit.Must(t, n.Start(t.Context()))
 		t.Cleanup(func() { testkit.Must(t, errors.Join(n.Stop(context.Background()), p.Stop(context.Background()))) })

@@ -15,7 +15,7 @@ func (l *Lease) HasLeader() bool { return l.deps.Peers.IsAnotherServing() }
 
 func (l *Lease) probe() {
 	_, mayHaveNewer := l.Contact()
-	l.isClusterDown.Store(!mayHaveNewer && !l.deps.IsMajoritySilent(l.tasks.Context()))
+	l.isClusterDown.Store(!mayHaveNewer && !l.deps.MayOthersCommit(l.tasks.Context()))
 }
 
 func (l *Lease) isValid() bool { return time.Now().Before(l.expires()) }

@@ -36,9 +36,11 @@ func MayHideMajority(results []Result) bool {
 	return isMajority(results, func(r Result) bool { return r.Problem == noAnswer || r.Problem == noSuchHost })
 }
 
-// IsMajoritySilent is like MayHideMajority, but also believes a proxy or a DNS server that a node is gone.
-func IsMajoritySilent(results []Result) bool {
-	return isMajority(results, func(r Result) bool { return r.IsSilent })
+// MayOthersCommit reports whether a majority of the probed nodes, without this one, is not known to be
+// down. It believes a proxy or a DNS server that says so. After a partition, nodes answer before their
+// routes are back.
+func MayOthersCommit(results []Result) bool {
+	return isMajority(results, func(r Result) bool { return r.IsSilent || r.Problem == "" && !r.Self })
 }
 
 func isMajority(results []Result, matches func(Result) bool) bool {

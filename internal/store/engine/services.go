@@ -51,8 +51,8 @@ func (e *Engine) MayHaveQuorumElsewhere(ctx context.Context) bool {
 	return srv != nil && routeprobe.MayHideMajority(e.probe(ctx, srv))
 }
 
-// IsMajoritySilent is like MayHaveQuorumElsewhere, but false if anything says that those nodes are gone.
-func (e *Engine) IsMajoritySilent(ctx context.Context) bool {
+// MayOthersCommit probes the data nodes too, and returns the result of routeprobe.MayOthersCommit.
+func (e *Engine) MayOthersCommit(ctx context.Context) bool {
 	srv := e.running()
-	return srv != nil && routeprobe.IsMajoritySilent(e.probe(ctx, srv))
+	return srv != nil && routeprobe.MayOthersCommit(e.probe(ctx, srv))
 }
