@@ -22,7 +22,7 @@ func (a *App) startCheckpoints(ctx context.Context) error {
 	if a.checkpoints, err = checkpoint.New(opts); err != nil {
 		return err
 	}
-	if a.checkpointKeeper, err = checkpoint.NewKeeper(nc, engine.StreamCheckpoints, a.engine.Node(), a.checkpoints); err != nil {
+	if a.checkpointKeeper, err = checkpoint.NewKeeper(nc, engine.StreamCheckpoints, a.engine.Node(), a.checkpoints, a.peers.Detours); err != nil {
 		return err
 	}
 	if err := a.steps.start(ctx, a.checkpointKeeper, "write checkpoints"); err != nil {

@@ -63,6 +63,49 @@ func TestEdgeThatIsCutFromOneLeaderServesNoBlockedUser(t *testing.T) {
 	}
 }
 
+func TestClientResumesAcrossACutLink(t *testing.T) {
+	t.Parallel()
+	c := startPartitionableCluster(t, 1)
+	c.create(t, "c1")
+	const edgeIndex = 3
+	edge := c.Nodes[edgeIndex]
+	leader := c.leader(t, "STATUS")
+	follower := c.others(leader)[0]
+	token := leader.run(t, "token", "--user", "alice")
+	js := leader.service(t)
+	c.cut(edgeIndex, slices.Index(c.Nodes, follower))
+
+	subscribe := func(n *clusterNode, name string) (*nats.Conn, *nats.Subscription) {
+		var nc *nats.Conn
+		testkit.Eventually(t, "alice logs in at "+n.Name, func() bool {
+			var err error
+			nc, err = nats.Connect(n.WS, nats.Token(token), nats.Name(name), nats.NoReconnect())
+			return err == nil
+		})
+		t.Cleanup(nc.Close)
+		sub, err := nc.SubscribeSync("status.c1.engine")
+		testkit.Must(t, err)
+		testkit.Must(t, nc.FlushTimeout(testkit.WaitLimit))
+		return nc, sub
+	}
+	for _, move := range [][2]*clusterNode{{edge, follower}, {follower, edge}} {
+		from, to := move[0], move[1]
+		checkpoints := func() float64 { return parseMetrics(t, metricsText(t, to.statuswire))[`statuswire_marks{state="ended"}`] }
+		before := checkpoints()
+		name := nuid.Next()
+		nc, _ := subscribe(from, name)
+		testkit.Eventually(t, to.Name+" has the checkpoint", func() bool { return checkpoints() > before })
+		nc.Close()
+		text := "on the way to " + to.Name
+		testkit.Eventually(t, "the status is stored", func() bool { return leader.publish(t, js, text) == nil })
+		_, sub := subscribe(to, name)
+		m, err := sub.NextMsg(testkit.WaitLimit)
+		if err != nil || !strings.Contains(string(m.Data), text) {
+			t.Fatalf("at %s, alice got %v, %v", to.Name, m, err)
+		}
+	}
+}
+
 type pollResult struct {
 	code        int
 	hasTimedOut bool

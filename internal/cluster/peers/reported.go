@@ -58,6 +58,28 @@ func (p *Peers) PartlyCut() bool {
 	return false
 }
 
+// Detours maps each other running node to a data node that is in contact with both. That is the
+// first by name, so that messages keep their order. With cutOnly, it omits the nodes that this one is
+// in contact with.
+func (p *Peers) Detours(cutOnly bool) map[string]string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	detours := map[string]string{}
+	for name := range p.reportedLocked(now) {
+		if m := p.others[name]; cutOnly && m != nil && !p.silentLocked(m, now) {
+			continue
+		}
+		for _, via := range slices.Sorted(maps.Keys(p.others)) {
+			if m := p.others[via]; !p.silentLocked(m, now) && slices.Contains(m.contacts, name) {
+				detours[name] = via
+				break
+			}
+		}
+	}
+	return detours
+}
+
 // isolatedLocked reports whether this node knows other data nodes and all of them are silent.
 func (p *Peers) isolatedLocked(now time.Time) (isolated bool) {
 	for _, m := range p.others {

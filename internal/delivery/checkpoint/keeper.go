@@ -24,7 +24,9 @@ type Keeper struct {
 	nc       *nats.Conn
 	js       jetstream.JetStream
 	stream   string
-	node     string               // name of this node
+	node     string // name of this node
+	detours  Detours
+	repeats  repeatFilter
 	peerSubs []*nats.Subscription // subscriptions to other nodes' records
 
 	mu            sync.Mutex // guards the fields below
@@ -48,12 +50,14 @@ type KeeperStats struct {
 
 // NewKeeper creates a Keeper for the store without starting it. nc needs the permissions of the
 // checkpoint component. stream is the name of the stream and node the name of this node.
-func NewKeeper(nc *nats.Conn, stream, node string, store *Store) (*Keeper, error) {
+func NewKeeper(nc *nats.Conn, stream, node string, store *Store, detours Detours) (*Keeper, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
-	return &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node}, nil
+	k := &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node, detours: detours}
+	k.repeats.lastDirect = map[string]int64{}
+	return k, nil
 }
 
 // Start loads the checkpoints of the previous process and starts writing. A failure to load is
@@ -97,7 +101,7 @@ func (k *Keeper) Stop(ctx context.Context) error {
 	if !first {
 		return nil
 	}
-	if _, err := k.write(ctx, k.store.dueKeys()); err != nil {
+	if _, err := k.write(ctx, k.store.dueKeys(), periodic); err != nil {
 		if len(k.peerSubs) > 0 {
 			k.opts.Logger.Warn("failed to write final checkpoints; the other nodes have copies", "error", err)
 			return nil
@@ -120,11 +124,11 @@ func (k *Keeper) run() {
 	timer := time.NewTimer(k.opts.WriteEvery)
 	defer timer.Stop()
 	failing := false
-	write := func(keys []Key) (minDelay time.Duration) {
+	write := func(keys []Key, u urgency) (minDelay time.Duration) {
 		if len(keys) == 0 {
 			return 0 // leave failing unchanged
 		}
-		size, err := k.write(context.Background(), keys)
+		size, err := k.write(context.Background(), keys, u)
 		if err != nil && !failing {
 			k.opts.Logger.Warn("failed to write checkpoints; retrying", "error", err)
 		}
@@ -135,9 +139,9 @@ func (k *Keeper) run() {
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(max(k.opts.WriteEvery, write(k.store.dueKeys())))
+			timer.Reset(max(k.opts.WriteEvery, write(k.store.dueKeys(), periodic)))
 		case <-k.store.urgentSignal:
-			if !pause.For(k.tasks.Done(), urgentWriteDelay) || !pause.For(k.tasks.Done(), write(k.store.urgentKeys())) {
+			if !pause.For(k.tasks.Done(), urgentWriteDelay) || !pause.For(k.tasks.Done(), write(k.store.urgentKeys(), urgent)) {
 				return
 			}
 		case <-k.tasks.Done():
@@ -157,14 +161,14 @@ const (
 )
 
 // write publishes the records of the keys and returns the number of bytes written.
-func (k *Keeper) write(ctx context.Context, keys []Key) (size int, err error) {
+func (k *Keeper) write(ctx context.Context, keys []Key, u urgency) (size int, err error) {
 	var message []byte
 	var pending []record
 	send := func() error {
 		if len(pending) == 0 {
 			return nil
 		}
-		err := k.publish(ctx, newMessageWithClock(subjectRoot+k.node, message))
+		err := k.publish(ctx, k.newMessage(subjectRoot+k.node, message, u))
 		if err != nil {
 			k.store.markWriteFailed(pending)
 			k.failures.Add(1)

@@ -71,7 +71,7 @@ func (s *server) startNode(opts checkpoint.Options) (*checkpoint.Store, *checkpo
 		opts.WriteEvery = time.Hour // write only on Stop
 	}
 	store := newStore(s.t, opts)
-	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, "n1", store)
+	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, "n1", store, noDetours)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -55,9 +55,10 @@ func nodeOf(subject string) string {
 
 func (k *Keeper) handlePeerMessage(m *nats.Msg) {
 	node := nodeOf(m.Subject)
-	if node == k.node {
+	if node == k.node || !k.repeats.accept(m, k.node) {
 		return
 	}
+	k.passOn(m)
 	records, err := readRecords(m.Data)
 	if err != nil {
 		k.opts.Logger.Warn("ignoring invalid checkpoints from another node", "node", node, "error", err)
@@ -73,7 +74,7 @@ func (k *Keeper) handlePeerMessage(m *nats.Msg) {
 func (k *Keeper) broadcastPending() {
 	var lines []byte
 	send := func() {
-		if err := k.nc.PublishMsg(newMessageWithClock(subjectRoot+k.node+broadcastSuffix, lines)); err != nil {
+		if err := k.nc.PublishMsg(k.newMessage(subjectRoot+k.node+broadcastSuffix, lines, urgent)); err != nil {
 			k.opts.Logger.Warn("failed to send checkpoints to other nodes; they will be updated later", "error", err)
 		}
 		lines = nil
