@@ -55,11 +55,15 @@ func (a *App) enforcer(bucket string) func(context.Context, uint64) error {
 	}
 }
 
-func (a *App) awaitClients(ctx context.Context) {
-	if a.gatewayUp.Load() { // otherwise no client has logged in yet
-		//lint:ignore SA1019 deprecated only for other modules
-		a.gateway.AwaitChanges(ctx)
+func (a *App) awaitClients(ctx context.Context) error {
+	if !a.gatewayUp.Load() { // no client has logged in yet
+		return nil
 	}
+	if guard := a.fence.Load(); guard != nil && guard.WillRecheck() { // the checks wait for the lease
+		return nil
+	}
+	//lint:ignore SA1019 deprecated only for other modules
+	return a.gateway.AwaitChanges(ctx, a.bucketDecidesAccess())
 }
 
 func (a *App) recheckClients(since time.Time) {

@@ -216,11 +216,13 @@ func (g *Gateway) LookAgain(since time.Time, conversations bool) {
 	g.access.RecheckAll(since, conversations)
 }
 
-// AwaitChanges returns when the changes and revocations that were reported so far have ended their
-// subscriptions, or ctx ends.
+// AwaitChanges returns nil when the revocations that were reported so far have ended their
+// subscriptions. If conversations is set, so must the changes of conversations.
 //
 // Deprecated: Run the server with package app.
-func (g *Gateway) AwaitChanges(ctx context.Context) { g.hub.AwaitChanges(ctx) }
+func (g *Gateway) AwaitChanges(ctx context.Context, conversations bool) error {
+	return g.hub.AwaitChanges(ctx, conversations)
+}
 
 // Redirect closes the connections that were opened before a time with a temporary error, and returns
 // their number. Unless all is set, it spares clients that may not reconnect or resume.

@@ -335,15 +335,14 @@ func TestAccessChangeDuringDecisionTriggersReview(t *testing.T) {
 		r := newFixture(t)
 		r.setMember("c1", "alice", true)
 		b := r.mustLogin(1, "alice")
-		r.setLatency("c1", time.Millisecond) // the review after the grant sees the loss
-		var once sync.Once
-		r.update(func() {
-			r.beforeDecision = func() { once.Do(func() { r.Changed("c1"); synctest.Wait() }) }
+		r.setLatency("c1", time.Second)
+		remove := sync.OnceFunc(func() {
+			r.setMember("c1", "alice", false)
+			r.Changed("c1")
+			synctest.Wait()
 		})
+		r.update(func() { r.afterDecision = remove })
 		testkit.Must(t, b.join("c1"))
-		r.setMember("c1", "alice", false)
-		time.Sleep(time.Second)
-		synctest.Wait()
 		if b.covers("c1") {
 			t.Error("access lost during the decision is still granted")
 		}

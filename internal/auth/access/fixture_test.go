@@ -28,16 +28,16 @@ type fixture struct {
 	t *testing.T
 	*access.Access
 
-	mu             sync.Mutex      // guards the fields below
-	members        map[string]bool // keyed by "<conversation> <user>"
-	err            error           // if set, returned by the directory and the authorizer
-	denied         *session.Denial // if set, returned by the authorizer
-	lifetime       time.Duration   // grant lifetime; 0 for no expiry
-	requests       []session.AccessRequest
-	queries        int                                     // number of Admits calls
-	beforeDecision func()                                  // called before each decision
-	latency        map[status.ConversationID]time.Duration // directory latency per conversation
-	unavailable    status.ConversationID                   // lookups of this conversation fail
+	mu            sync.Mutex      // guards the fields below
+	members       map[string]bool // keyed by "<conversation> <user>"
+	err           error           // if set, returned by the directory and the authorizer
+	denied        *session.Denial // if set, returned by the authorizer
+	lifetime      time.Duration   // grant lifetime; 0 for no expiry
+	requests      []session.AccessRequest
+	queries       int                                     // number of Admits calls
+	afterDecision func()                                  // called between each decision and its reply
+	latency       map[status.ConversationID]time.Duration // directory latency per conversation
+	unavailable   status.ConversationID                   // lookups of this conversation fail
 }
 
 func newFixture(t *testing.T, change ...func(*access.Options, *access.Deps)) *fixture {
@@ -122,10 +122,10 @@ func (r *fixture) Categories(_ context.Context, c status.ConversationID) ([]stat
 // Decide implements access.Authorizer.
 func (r *fixture) Decide(_ context.Context, login session.Login, request session.AccessRequest) (*session.Grant, error) {
 	r.mu.Lock()
-	before := r.beforeDecision
+	after := r.afterDecision
 	r.mu.Unlock()
-	if before != nil {
-		before()
+	if after != nil {
+		defer after()
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -27,9 +28,9 @@ type reviews struct {
 
 	spellings spellingChanges
 
-	mu       sync.Mutex // guards the fields below
-	pending  map[status.ConversationID]struct{}
-	inReview map[status.ConversationID]struct{}
+	mu       sync.Mutex                         // guards the fields below
+	pending  map[status.ConversationID]uint64   // with the number of the oldest change
+	inReview map[status.ConversationID]uint64   // likewise
 	failed   map[status.ConversationID]struct{} // directory lookup failed; to be retried
 	backoff  pause.Backoff                      // delay before the next retry
 }
@@ -39,8 +40,8 @@ func newReviews(a *Access) *reviews {
 		access:   a,
 		wake:     make(chan struct{}, 1),
 		slots:    make(chan struct{}, maxConcurrentRegrants),
-		pending:  map[status.ConversationID]struct{}{},
-		inReview: map[status.ConversationID]struct{}{},
+		pending:  map[status.ConversationID]uint64{},
+		inReview: map[status.ConversationID]uint64{},
 		failed:   map[status.ConversationID]struct{}{},
 		backoff:  pause.Backoff{First: minRetryDelay, Max: maxRetryDelay},
 	}
@@ -81,13 +82,18 @@ func (a *Access) AllChanged() {
 func (a *Access) Changes() uint64 { return a.reviews.changes.Load() }
 
 func (r *reviews) add(changed ...status.ConversationID) {
-	r.changes.Add(1)
 	r.mu.Lock()
-	for _, c := range changed {
-		r.pending[c] = struct{}{}
-	}
+	r.queueLocked(slices.Values(changed), r.changes.Add(1))
 	r.mu.Unlock()
 	r.signal()
+}
+
+func (r *reviews) queueLocked(ids iter.Seq[status.ConversationID], change uint64) {
+	for id := range ids {
+		if _, isPending := r.pending[id]; !isPending {
+			r.pending[id] = change
+		}
+	}
 }
 
 func (r *reviews) signal() {
@@ -99,13 +105,13 @@ func (r *reviews) signal() {
 func (r *reviews) claimPending() (claimed []status.ConversationID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for id := range r.pending {
+	for id, change := range r.pending {
 		if len(r.inReview) == maxConcurrentReviews {
 			break
 		}
 		if _, busy := r.inReview[id]; !busy {
 			delete(r.pending, id)
-			r.inReview[id] = struct{}{}
+			r.inReview[id] = change
 			claimed = append(claimed, id)
 		}
 	}
@@ -146,7 +152,7 @@ func (r *reviews) scheduleRetry(failed []status.ConversationID) {
 
 func (r *reviews) retryFailed() {
 	r.mu.Lock()
-	maps.Copy(r.pending, r.failed)
+	r.queueLocked(maps.Keys(r.failed), r.changes.Load())
 	clear(r.failed)
 	r.mu.Unlock()
 	r.signal()
@@ -337,7 +343,8 @@ func (c *Credential) removeLostAccess(covered []status.ConversationID) (lost boo
 		}
 	}
 	if len(revoked) > 0 && !c.removeConversations(g, revoked) {
-		c.scheduleReview(revoked) // the grant was replaced concurrently
+		_, failedAgain := c.removeLostAccess(revoked) // the grant was replaced concurrently
+		failed = append(failed, failedAgain...)
 	}
 	return lost, failed
 }

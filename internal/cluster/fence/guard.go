@@ -195,6 +195,13 @@ func (g *Guard) Err() error {
 	return nil
 }
 
+// WillRecheck reports whether Deps.RecheckClients will be called before any newer status is delivered.
+func (g *Guard) WillRecheck() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !g.isCurrent
+}
+
 // StalledAt returns when a stall began, until the node has recovered from it. Otherwise it returns the
 // zero time. What the node reads meanwhile may have been sent at any time since then.
 func (g *Guard) StalledAt() time.Time {

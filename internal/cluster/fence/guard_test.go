@@ -178,9 +178,12 @@ func TestUnconfirmedViewsAreStale(t *testing.T) {
 		if !s.view.stale.Load() || s.Err() == nil {
 			t.Errorf("view stale: %v, error: %v", s.view.stale.Load(), s.Err())
 		}
+		if !s.WillRecheck() {
+			t.Error("no recheck is announced")
+		}
 		s.silent.Store(false)
-		if s.wait(t); s.Err() != nil {
-			t.Errorf("after the confirmation: %v", s.Err())
+		if s.wait(t); s.Err() != nil || s.WillRecheck() {
+			t.Errorf("after the confirmation: %v, will recheck: %v", s.Err(), s.WillRecheck())
 		}
 	})
 }

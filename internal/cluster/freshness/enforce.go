@@ -113,8 +113,7 @@ func (l *Lease) apply(ctx context.Context, r removal) (confirmation, error) {
 			return confirmation{}, err
 		}
 	}
-	l.awaitClients(ctx)
-	return confirmation{}, nil
+	return confirmation{}, l.awaitClients(ctx)
 }
 
 // deferRemoval reports whether the lease has ended. If so, only a later read from the leaders renews it.

@@ -2,6 +2,7 @@ package freshness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -21,9 +22,9 @@ const (
 	leaderReadAfter = 2250 * time.Millisecond
 	renewInterval   = 250 * time.Millisecond
 	renewTimeout    = time.Second
-	// applyTimeout limits the wait for clients to lose access, which an external directory can prolong.
-	applyTimeout = 400 * time.Millisecond
 )
+
+var errClientsPending = errors.New("a change of access has not been applied to all clients yet")
 
 // View is a node's copy of a bucket with access data.
 type View interface {
@@ -40,8 +41,8 @@ type View interface {
 type Deps struct {
 	Peers *peers.Peers
 	Views map[string]View // by the bucket's name
-	// AwaitClients returns when the clients have lost the access that the views' listeners have removed.
-	AwaitClients func(context.Context)
+	// AwaitClients returns nil when the clients have lost the access that the views' listeners have removed.
+	AwaitClients func(context.Context) error
 	// CanStore reports whether this node reaches a stream that accepts statuses. It must not block.
 	CanStore func() bool
 	// MayOthersCommit reports whether the other data nodes that are not known to be down are a majority.
@@ -201,8 +202,7 @@ func (l *Lease) updateViews(ctx context.Context, update func(context.Context, st
 			return fmt.Errorf("the leader of the bucket %s cannot be reached", name)
 		}
 	}
-	l.awaitClients(ctx)
-	return nil
+	return l.awaitClients(ctx)
 }
 
 func (l *Lease) extend(asOf time.Time) {
@@ -213,8 +213,16 @@ func (l *Lease) extend(asOf time.Time) {
 	}
 }
 
-func (l *Lease) awaitClients(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, applyTimeout)
-	defer cancel()
-	l.deps.AwaitClients(ctx)
+// awaitClients fails if a check of the clients is slow, as while a bucket has no leader. A cluster node
+// tries again, and loses its lease if that goes on.
+func (l *Lease) awaitClients(ctx context.Context) error {
+	if !l.deps.Peers.Alone() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, renewTimeout)
+		defer cancel()
+	}
+	if l.deps.AwaitClients(ctx) != nil {
+		return errClientsPending
+	}
+	return nil
 }

@@ -26,6 +26,7 @@ type node struct {
 	revision         atomic.Uint64
 	appliedToClients atomic.Uint64
 	isCut            atomic.Bool
+	hasSlowChecks    atomic.Bool
 }
 
 func (n *node) Revision() uint64 { return n.revision.Load() }
@@ -42,6 +43,15 @@ func (n *node) Refresh(context.Context) error {
 		return errors.New("no leader")
 	}
 	n.revision.Store(n.committed.Load())
+	return nil
+}
+
+func (n *node) awaitClients(ctx context.Context) error {
+	if n.hasSlowChecks.Load() {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	n.appliedToClients.Store(n.Revision())
 	return nil
 }
 
@@ -67,7 +77,7 @@ func startNodes(t *testing.T) (nodes []*node, committed *atomic.Uint64) {
 		n.Lease = freshness.New(freshness.Deps{
 			Peers:        p,
 			Views:        map[string]freshness.View{bucket: n},
-			AwaitClients: func(context.Context) { n.appliedToClients.Store(n.Revision()) },
+			AwaitClients: n.awaitClients,
 			CanStore:     func() bool { return true },
 
 			MayOthersCommit: func(context.Context) bool { return true },
@@ -117,6 +127,24 @@ func TestRemovalOutlastsLeaseOfNodeThatLacksIt(t *testing.T) {
 	testkit.Eventually(t, "the edge has its lease again", edge.isCurrent)
 	if edge.appliedToClients.Load() != committed.Load() {
 		t.Error("the edge has its lease without the removals")
+	}
+}
+
+func TestRemovalOutlastsLeaseOfNodeWhoseClientsStillHaveAccess(t *testing.T) {
+	t.Parallel()
+	for name, index := range map[string]int{"the writing node": 0, "an edge": 3} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes, committed := startNodes(t)
+			slow := nodes[index]
+			slow.hasSlowChecks.Store(true)
+			testkit.Must(t, nodes[0].Enforce(t.Context(), bucket, committed.Add(1)))
+			if slow.isCurrent() {
+				t.Error("the removal is confirmed while the node serves clients without it")
+			}
+			slow.hasSlowChecks.Store(false)
+			testkit.Eventually(t, "the node has its lease again", slow.isCurrent)
+		})
 	}
 }
 

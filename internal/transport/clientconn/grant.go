@@ -64,12 +64,25 @@ func (s *Session) ApplyGrant() bool {
 // A loss of access is confirmed only when its subscriptions have ended. Until then they may deliver
 // what is published after the confirmation.
 
-const settlePollInterval = 200 * time.Microsecond
+const (
+	settlePollInterval = 200 * time.Microsecond
+	// maxSettleWait exceeds the default of Options.SettleTimeout. It ends the wait on a server where
+	// other subscriptions keep losing access.
+	maxSettleWait = 400 * time.Millisecond
+)
 
-// AwaitChanges returns when the changes of access that were reported so far have ended their
-// subscriptions, or ctx ends.
-func (h *Hub) AwaitChanges(ctx context.Context) {
-	pollUntil(ctx, func() bool { return h.deps.Access.IsSettled() && h.settling.Load() == 0 })
+// AwaitChanges returns nil when the revocations that were reported so far have ended their
+// subscriptions. If conversations is set, so must the changes of conversations.
+func (h *Hub) AwaitChanges(ctx context.Context, conversations bool) error {
+	if !pollUntil(ctx, h.deps.Access.Progress(conversations)) {
+		return ctx.Err()
+	}
+	limited, cancel := context.WithTimeout(ctx, maxSettleWait)
+	defer cancel()
+	if !pollUntil(limited, func() bool { return h.settling.Load() == 0 }) {
+		return ctx.Err() // nil after maxSettleWait
+	}
+	return nil
 }
 
 // awaitSettled returns when the subscriptions outside the session's grant have ended.
@@ -77,10 +90,15 @@ func (s *Session) awaitSettled() {
 	pollUntil(s.ctx, func() bool { return s.settling.Load() == 0 })
 }
 
-func pollUntil(ctx context.Context, isDone func() bool) {
+// pollUntil returns false if ctx ends first.
+func pollUntil(ctx context.Context, isDone func() bool) bool {
 	backoff := pause.Backoff{First: settlePollInterval, Max: 50 * settlePollInterval}
-	for !isDone() && backoff.Wait(ctx.Done()) {
+	for !isDone() {
+		if !backoff.Wait(ctx.Done()) {
+			return false
+		}
 	}
+	return true
 }
 
 // endAfterSettle ends subscriptions that lost access, after delivering the statuses that the
