@@ -42,6 +42,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketDirectory)),
 		Sync:          a.durable.Sync,
 		Enforce:       a.enforcer(engine.BucketDirectory),
+		IsCutOff:      a.isCutOff,
 		Peers:         clusteradmin.PeerWriters(a.peers, engine.BucketDirectory),
 		Logger:        a.log,
 	})

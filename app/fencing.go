@@ -75,6 +75,13 @@ func (a *App) recheckClients(since time.Time) {
 	}
 }
 
+// isCutOff implements kvcache.Options.IsCutOff. Checks of clients fail meanwhile, so it is true only
+// if the fence will repeat them.
+func (a *App) isCutOff() bool {
+	guard := a.fence.Load()
+	return guard != nil && guard.WillRecheck() && a.lease.Load().MayLackDeletions()
+}
+
 // accessErr returns why a cluster node cannot rely on its access data.
 func (a *App) accessErr() error {
 	guard := a.fence.Load()

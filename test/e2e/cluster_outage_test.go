@@ -138,6 +138,7 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	c.create(t, "c1")
 	survivor := c.others(c.leader(t, "STATUS"))[0]
 	token := survivor.run(t, "token", "--user", "alice")
+	newMember := survivor.run(t, "token", "--user", "bob")
 	page := startNumberReceiverAt(t, token, survivor.WS+"/?history=10")
 	var mayGiveUp []*nats.Conn
 	for _, name := range []string{"", nuid.Next()} {
@@ -173,6 +174,9 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	})
 	if code, body := survivor.get(t, "/v1/conversations/c1/history", token); code != http.StatusServiceUnavailable {
 		t.Errorf("got %d %s, although the other nodes may have deleted the conversation", code, body)
+	}
+	if code, body := survivor.get(t, "/v1/conversations/c1/history", newMember); code != http.StatusServiceUnavailable {
+		t.Errorf("got %d %s, although the other nodes may have added the member", code, body)
 	}
 	if poll := <-polled; poll.code != http.StatusServiceUnavailable || poll.hasTimedOut {
 		t.Errorf("a worker's long poll is not sent elsewhere: %+v", poll)

@@ -118,6 +118,9 @@ func (b *Bucket[T]) onPeerWrite(key string, revision uint64) {
 	})
 }
 
+// IsCutOff returns the result of Options.IsCutOff.
+func (b *Bucket[T]) IsCutOff() bool { return b.opts.IsCutOff() }
+
 // AwaitsWrite reports whether the view may lack a write that a node has announced.
 func (b *Bucket[T]) AwaitsWrite() bool { return b.awaited.Load() > 0 }
 

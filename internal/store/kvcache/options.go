@@ -34,6 +34,9 @@ type Options struct {
 	// Enforce returns when a revision is in effect on every node. It is called after Sync, except for
 	// a change of Entry.Cutoff. Default: it returns at once.
 	Enforce func(ctx context.Context, revision uint64) error
+	// IsCutOff reports whether other nodes may be making changes that cannot reach this one. It must
+	// not block.
+	IsCutOff func() bool
 	// Logger records undecodable entries and watch failures. Default: discard.
 	Logger *slog.Logger
 }
@@ -54,6 +57,7 @@ func DefaultOptions() Options {
 		Heartbeat:     time.Second,
 		CheckWritable: func() error { return nil },
 		Enforce:       func(context.Context, uint64) error { return nil },
+		IsCutOff:      func() bool { return false },
 		Logger:        slog.New(slog.DiscardHandler),
 	}
 }

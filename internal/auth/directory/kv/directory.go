@@ -106,7 +106,15 @@ func (d *Directory) Confirm(ctx context.Context, id status.ConversationID) error
 // the conversation does not exist. The error wraps directory.ErrUnavailable.
 func (d *Directory) Admits(ctx context.Context, id status.ConversationID, user status.UserID) (bool, error) {
 	e, err := d.find(ctx, id, func(c directory.Conversation) bool { return c.Admits(user) })
-	return err == nil && e.State == kvcache.Live && e.Value.Admits(user), err
+	switch {
+	case err != nil:
+		return false, err
+	case e.State == kvcache.Live && e.Value.Admits(user):
+		return true, nil
+	case d.bucket.IsCutOff(): // a client takes a denial as final, and would not try another node
+		return false, fmt.Errorf("%w: this node cannot tell whether the user has been added", directory.ErrUnavailable)
+	}
+	return false, nil
 }
 
 // find returns the cached entry if it satisfies accept. Otherwise it checks the bucket, because
