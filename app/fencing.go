@@ -59,7 +59,7 @@ func (a *App) awaitClients(ctx context.Context) error {
 	if !a.gatewayUp.Load() { // no client has logged in yet
 		return nil
 	}
-	if guard := a.fence.Load(); guard != nil && guard.WillRecheck() { // the checks wait for the lease
+	if guard := a.fence.Load(); guard != nil && guard.WillRecheck() { // until then, the checks wait for the views
 		return nil
 	}
 	//lint:ignore SA1019 deprecated only for other modules

@@ -289,14 +289,7 @@ func (c *Credential) ensure(ctx context.Context, b Client, login session.Login, 
 	if kept != nil {
 		c.setCalloutConn(kept)
 	}
-	c.setGrant(grant)
-	if c.access.Changes() != changes {
-		// Access changed while the callout decided: it may have seen the old state. The removal may
-		// already be confirmed, so the caller must not subscribe with this grant.
-		if lost, failed := c.removeLostAccess(grant.Conversations); lost || len(failed) > 0 {
-			c.scheduleReview(grant.Conversations)
-		}
-	}
+	c.adoptGrant(grant, changes)
 	return nil
 }
 

@@ -1,7 +1,7 @@
 package access
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"iter"
 	"maps"
@@ -11,9 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,11 +26,21 @@ type reviews struct {
 
 	spellings spellingChanges
 
-	mu       sync.Mutex                         // guards the fields below
-	pending  map[status.ConversationID]uint64   // with the number of the oldest change
-	inReview map[status.ConversationID]uint64   // likewise
+	mu       sync.Mutex // guards the fields below
+	reported changeNumbers
+	matching changeNumbers // being matched with the grants
+	pending  map[status.ConversationID]pendingReview
+	inReview changeNumbers
 	failed   map[status.ConversationID]struct{} // directory lookup failed; to be retried
 	backoff  pause.Backoff                      // delay before the next retry
+}
+
+// changeNumbers has the number of each conversation's oldest change.
+type changeNumbers map[status.ConversationID]uint64
+
+type pendingReview struct {
+	change   uint64
+	covering []*Credential
 }
 
 func newReviews(a *Access) *reviews {
@@ -40,8 +48,9 @@ func newReviews(a *Access) *reviews {
 		access:   a,
 		wake:     make(chan struct{}, 1),
 		slots:    make(chan struct{}, maxConcurrentRegrants),
-		pending:  map[status.ConversationID]uint64{},
-		inReview: map[status.ConversationID]uint64{},
+		reported: changeNumbers{},
+		pending:  map[status.ConversationID]pendingReview{},
+		inReview: changeNumbers{},
 		failed:   map[status.ConversationID]struct{}{},
 		backoff:  pause.Backoff{First: minRetryDelay, Max: maxRetryDelay},
 	}
@@ -90,8 +99,8 @@ func (r *reviews) add(changed ...status.ConversationID) {
 
 func (r *reviews) queueLocked(ids iter.Seq[status.ConversationID], change uint64) {
 	for id := range ids {
-		if _, isPending := r.pending[id]; !isPending {
-			r.pending[id] = change
+		if _, isReported := r.reported[id]; !isReported {
+			r.reported[id] = change
 		}
 	}
 }
@@ -100,19 +109,52 @@ func (r *reviews) signal() {
 	pause.Wake(r.wake)
 }
 
-// claimPending marks pending conversations as in review and returns them. It skips those
-// already in review, and at most maxConcurrentReviews are in review at once.
-func (r *reviews) claimPending() (claimed []status.ConversationID) {
+// matchReported makes the reported conversations pending, if a grant covers them. It reads the grants
+// once for all of them, because an import changes many.
+func (r *reviews) matchReported() {
+	r.mu.Lock()
+	batch := r.reported
+	if len(batch) == 0 {
+		r.mu.Unlock()
+		return
+	}
+	r.matching = batch
+	r.reported = changeNumbers{}
+	r.mu.Unlock()
+	covering := map[status.ConversationID][]*Credential{}
+	for _, c := range r.access.allCredentials() {
+		g := c.Grant()
+		if g == nil {
+			continue
+		}
+		for _, id := range g.Conversations {
+			if _, hasChanged := batch[id]; hasChanged {
+				covering[id] = append(covering[id], c)
+			}
+		}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for id, change := range r.pending {
+	r.matching = nil
+	for id, credentials := range covering {
+		r.pending[id] = pendingReview{change: cmp.Or(r.pending[id].change, batch[id]), covering: credentials}
+	}
+}
+
+// claimPending marks pending conversations as in review and returns them. It skips those
+// already in review, and at most maxConcurrentReviews are in review at once.
+func (r *reviews) claimPending() map[status.ConversationID][]*Credential {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	claimed := map[status.ConversationID][]*Credential{}
+	for id, waiting := range r.pending {
 		if len(r.inReview) == maxConcurrentReviews {
 			break
 		}
 		if _, busy := r.inReview[id]; !busy {
 			delete(r.pending, id)
-			r.inReview[id] = change
-			claimed = append(claimed, id)
+			r.inReview[id] = waiting.change
+			claimed[id] = waiting.covering
 		}
 	}
 	return claimed
@@ -187,27 +229,19 @@ func (r *reviews) run() {
 			return
 		case <-r.wake:
 		}
-		for _, id := range r.claimPending() {
+		r.matchReported()
+		for id, covering := range r.claimPending() {
 			r.access.tasks.Go(func() { // exits when the lookups finish, or on Stop
 				defer r.finishReview(id)
-				r.reviewConversation(id)
+				r.reviewConversation(id, covering)
 			})
 		}
 		r.reviewSpellings()
 	}
 }
 
-// reviewConversation rechecks access for every credential whose grant covers the conversation.
-func (r *reviews) reviewConversation(id status.ConversationID) {
-	var covering []*Credential
-	for _, c := range r.access.allCredentials() {
-		if g := c.Grant(); g != nil && g.Covers(id) {
-			covering = append(covering, c)
-		}
-	}
-	if len(covering) == 0 {
-		return
-	}
+// reviewConversation rechecks access for the credentials whose grant covers the conversation.
+func (r *reviews) reviewConversation(id status.ConversationID, covering []*Credential) {
 	var lookups sync.WaitGroup
 	defer lookups.Wait()
 	lookups.Go(func() {
@@ -235,133 +269,4 @@ func (r *reviews) reviewConversation(id status.ConversationID) {
 			}
 		})
 	}
-}
-
-// scheduleReview reviews the conversations as soon as minReviewInterval has passed since the
-// credential's last review. Conversations added in the meantime join the same review.
-func (c *Credential) scheduleReview(ids []status.ConversationID) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	scheduled := len(c.pendingReview) > 0
-	for _, id := range ids {
-		if c.pendingReview == nil {
-			c.pendingReview = map[status.ConversationID]struct{}{}
-		}
-		c.pendingReview[id] = struct{}{}
-	}
-	if scheduled || len(c.pendingReview) == 0 {
-		return
-	}
-	wait := max(0, minReviewInterval-time.Since(c.lastReview))
-	c.access.tasks.Go(func() { c.runPendingReview(wait) }) // exits after the review, or on Stop
-}
-
-// runPendingReview waits and then reviews the pending conversations.
-func (c *Credential) runPendingReview(wait time.Duration) {
-	r := c.access.reviews
-	if !pause.For(r.access.tasks.Closing(), wait) {
-		return
-	}
-	select {
-	case r.slots <- struct{}{}:
-		defer func() { <-r.slots }()
-	case <-r.access.tasks.Closing():
-		return
-	}
-	c.mu.Lock()
-	ids := slices.Collect(maps.Keys(c.pendingReview))
-	c.pendingReview = nil
-	c.lastReview = time.Now()
-	c.mu.Unlock()
-	c.review(ids)
-}
-
-// setCategories passes a conversation's current categories to the attached clients.
-func (c *Credential) setCategories(id status.ConversationID, categories []string) {
-	for _, b := range c.attachedClients() {
-		b.SetCategories(id, categories)
-	}
-}
-
-// review removes from the grant any of the given conversations that the user has lost, and then
-// requests a new grant. If that fails transiently, the reduced grant stays in effect.
-func (c *Credential) review(covered []status.ConversationID) {
-	lost, failed := c.removeLostAccess(covered)
-	if !lost && len(failed) == 0 {
-		return
-	}
-	if dropped := c.access.dropIfIdle(c); dropped {
-		return
-	}
-	c.access.reviews.scheduleRetry(failed)
-	if !lost {
-		return
-	}
-	err := c.regrant()
-	var denial *session.Denial
-	switch {
-	case err == nil:
-	case errors.Is(err, errNoClient):
-		c.invalidateIfUnattached() // a login in progress requests a new grant
-	case errors.As(err, &denial) && denial.Final:
-		c.closeAll(clienterr.CloseDenied(denial.Reason))
-	default:
-		c.access.opts.Logger.Warn("cannot renew a grant after access was revoked; clients keep the remaining permissions of the old grant", "error", err)
-	}
-}
-
-// invalidateIfUnattached drops the grant unless a client is attached.
-func (c *Credential) invalidateIfUnattached() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.clients) == 0 {
-		c.invalidateLocked()
-	}
-}
-
-// removeLostAccess checks the conversations against the directory and removes those that the
-// user may no longer access from the grant, even if other lookups fail. It reports whether any
-// access was lost, and which lookups failed.
-func (c *Credential) removeLostAccess(covered []status.ConversationID) (lost bool, failed []status.ConversationID) {
-	ctx, cancel := context.WithTimeout(c.WithClaim(c.access.tasks.Context()), c.access.opts.DecisionTimeout)
-	defer cancel()
-	g := c.Grant()
-	if g == nil {
-		return false, nil
-	}
-	var revoked []status.ConversationID
-	for _, id := range covered {
-		admitted, err := c.access.deps.Directory.Admits(ctx, id, g.User)
-		if err != nil {
-			failed = append(failed, id)
-			continue
-		}
-		c.access.reviews.resetRetryDelay()
-		lost = lost || !admitted
-		if !admitted && g.Covers(id) {
-			revoked = append(revoked, id)
-		}
-	}
-	if len(revoked) > 0 && !c.removeConversations(g, revoked) {
-		_, failedAgain := c.removeLostAccess(revoked) // the grant was replaced concurrently
-		failed = append(failed, failedAgain...)
-	}
-	return lost, failed
-}
-
-// removeConversations removes the conversations from grant g for all attached clients. It
-// returns false if g is no longer the current grant.
-func (c *Credential) removeConversations(g *session.Grant, lost []status.ConversationID) bool {
-	c.mu.Lock()
-	if c.grant != g {
-		c.mu.Unlock()
-		return false
-	}
-	c.replaceLocked(g.Without(lost))
-	c.scheduleRenewalLocked()
-	c.mu.Unlock()
-	for _, b := range c.attachedClients() {
-		b.ApplyGrant()
-	}
-	return true
 }

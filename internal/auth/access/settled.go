@@ -1,9 +1,8 @@
 package access
 
 import (
+	"iter"
 	"maps"
-
-	"github.com/statuswire/statuswire/status"
 )
 
 // Progress returns a function that reports whether the revocations that were reported before this
@@ -13,6 +12,9 @@ func (a *Access) Progress(conversations bool) (isApplied func() bool) {
 	generation := a.revocations.generation.Load()
 	change := a.reviews.changes.Load()
 	return func() bool {
+		if a.tasks.Closed() { // Stop is called when no client is left
+			return true
+		}
 		if a.revocations.checked.Load() < generation {
 			return false
 		}
@@ -24,11 +26,16 @@ func (a *Access) Progress(conversations bool) (isApplied func() bool) {
 func (r *reviews) hasReviewed(change uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, open := range []map[status.ConversationID]uint64{r.inReview, r.pending} {
-		for oldest := range maps.Values(open) {
+	for _, stage := range []iter.Seq[uint64]{maps.Values(r.reported), maps.Values(r.matching), maps.Values(r.inReview)} {
+		for oldest := range stage {
 			if oldest <= change {
 				return false
 			}
+		}
+	}
+	for _, waiting := range r.pending {
+		if waiting.change <= change {
+			return false
 		}
 	}
 	return true

@@ -2,6 +2,7 @@ package access_test
 
 import (
 	"context"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,4 +65,39 @@ func TestConcurrentRemovalsFromOneGrantAreAppliedTogether(t *testing.T) {
 		time.Sleep(time.Hour)
 		r.Stop(context.Background())
 	})
+}
+
+func TestGrantFromBeforeARemovalReachesNoOtherTab(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newFixture(t)
+		r.setMember("c1", "alice", true)
+		joining, other := r.mustLogin(1, "alice"), r.mustLogin(2, "alice")
+		r.setLatency("c1", 2*time.Second)
+		removed := make(chan struct{})
+		remove := sync.OnceFunc(func() {
+			r.setMember("c1", "alice", false)
+			r.Changed("c1")
+			close(removed)
+		})
+		r.update(func() { r.afterDecision = remove })
+		go func() { _ = joining.join("c1") }()
+		<-removed
+		for range 10 {
+			time.Sleep(time.Second)
+			if other.covers("c1") {
+				t.Error("the other tab could subscribe")
+			}
+		}
+		r.Stop(context.Background())
+	})
+}
+
+func TestProgressIsCompleteAfterStop(t *testing.T) {
+	r := newFixture(t)
+	r.Stop(t.Context())
+	r.Changed("c1")
+	r.NotifyRevoked("alice")
+	if !r.Progress(true)() {
+		t.Error("a stopping node would delay removals")
+	}
 }

@@ -73,6 +73,7 @@ type Guard struct {
 	isCurrent   bool       // the last result of Contact
 	isolated    bool       // disconnected, with no messages in transit
 	reloading   bool
+	recheckDue  bool          // no call of RecheckClients has begun since the last fencing event
 	changed     chan struct{} // closed to wake waiters; nil unless fenced
 	lastCurrent time.Time     // when the views were last current; valid while fenced
 	generation  uint64        // number of fencing events so far
@@ -199,7 +200,7 @@ func (g *Guard) Err() error {
 func (g *Guard) WillRecheck() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return !g.isCurrent
+	return !g.isCurrent || g.recheckDue
 }
 
 // StalledAt returns when a stall began, until the node has recovered from it. Otherwise it returns the
@@ -214,6 +215,7 @@ func (g *Guard) StalledAt() time.Time {
 
 func (g *Guard) fenceLocked(since time.Time, stalled bool) {
 	g.generation++
+	g.recheckDue = true
 	if stalled {
 		g.stalledAt.CompareAndSwap(nil, &since)
 	}
@@ -254,6 +256,7 @@ func (g *Guard) reload() {
 				}
 			}
 		}
+		g.beginRecheck(generation)
 		g.deps.RecheckClients(since)
 		if g.finishReload(generation) {
 			g.deps.Logger.Info("access data reloaded; resuming delivery", "after", time.Since(start).Round(time.Millisecond))
@@ -263,6 +266,12 @@ func (g *Guard) reload() {
 			return
 		}
 	}
+}
+
+func (g *Guard) beginRecheck(generation uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.recheckDue = g.generation != generation
 }
 
 // abortIfIsolated ends the reload and returns true if the node is isolated again. The cached

@@ -182,6 +182,10 @@ func TestUnconfirmedViewsAreStale(t *testing.T) {
 			t.Error("no recheck is announced")
 		}
 		s.silent.Store(false)
+		time.Sleep(time.Second)
+		if !s.WillRecheck() {
+			t.Error("no recheck is announced during the reload")
+		}
 		if s.wait(t); s.Err() != nil || s.WillRecheck() {
 			t.Errorf("after the confirmation: %v, will recheck: %v", s.Err(), s.WillRecheck())
 		}
