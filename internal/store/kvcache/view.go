@@ -194,6 +194,17 @@ func (v *view[T]) beginLoad() *table[T] {
 	return v.newTable()
 }
 
+func (v *view[T]) hasKeyMissingFrom(t *table[T]) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for key := range v.table.entries {
+		if t.entries[key] == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // skip advances the revision past a message that is not a valid entry.
 func (v *view[T]) skip(revision uint64) {
 	v.mu.Lock()

@@ -1,6 +1,7 @@
 package kvcache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,7 @@ const (
 	openTimeout          = 2 * time.Second
 	deleteTimeout        = time.Second
 	loadIdleTimeout      = 5 * time.Second // between two messages during a load
+	maxReplacedRounds    = 10              // ends readReplaced on a busy bucket, if the key is really gone
 )
 
 // Reasons why a watch counts as broken.
@@ -147,18 +149,27 @@ func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	if err = b.readUntil(ctx, w, t, w.isComplete); err == nil {
+		t.revision = max(t.revision, w.lastRevision)
+		err = b.readReplaced(ctx, w, t)
+	}
+	if err != nil {
+		b.closeWatch(w)
+		return nil, nil, fmt.Errorf("load bucket %q: %w", b.name, err)
+	}
+	return w, t, nil
+}
+
+// readUntil adds messages to t until isDone accepts its revision.
+func (b *Bucket[T]) readUntil(ctx context.Context, w *watch, t *table[T], isDone func(revision uint64) bool) error {
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	idleTimer := time.AfterFunc(loadIdleTimeout, func() { cancel(errLoadTimeout) })
 	defer idleTimer.Stop()
-	for !w.isComplete(t.revision) {
+	for !isDone(t.revision) {
 		key, e, revision, err := b.next(reading, w)
 		if err != nil {
-			b.closeWatch(w)
-			if cause := context.Cause(reading); cause != nil {
-				err = cause
-			}
-			return nil, nil, fmt.Errorf("load bucket %q: %w", b.name, err)
+			return cmp.Or(context.Cause(reading), err)
 		}
 		idleTimer.Reset(loadIdleTimeout)
 		if e != nil {
@@ -166,8 +177,28 @@ func (b *Bucket[T]) load(ctx context.Context) (*watch, *table[T], error) {
 		}
 		t.revision = max(t.revision, revision)
 	}
-	t.revision = max(t.revision, w.lastRevision)
-	return w, t, nil
+	return nil
+}
+
+// readReplaced reads on while t lacks a key that the view has. The consumer skips an entry that is
+// replaced during the load, and the key would look deleted until its new entry arrives.
+func (b *Bucket[T]) readReplaced(ctx context.Context, w *watch, t *table[T]) error {
+	for round := 0; round < maxReplacedRounds && b.view.hasKeyMissingFrom(t); round++ {
+		asking, cancel := context.WithTimeout(ctx, openTimeout)
+		stream, err := b.js.Stream(asking, b.stream)
+		cancel()
+		if err != nil {
+			return err
+		}
+		last := stream.CachedInfo().State.LastSeq
+		if last <= t.revision {
+			return nil
+		}
+		if err := b.readUntil(ctx, w, t, func(revision uint64) bool { return revision >= last }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // retryDelayLimit returns the maximum delay between load attempts, which is shorter while
