@@ -100,7 +100,7 @@ func (r *record) checkDelivery(w *watch, due moment) (at moment, problem string)
 		case s.generation.id != w.generation.id || !slices.Contains(w.categories, s.category):
 			return a.at, fmt.Sprintf("received %s of %s.%s, which it has not subscribed to", s.text, s.generation.id, s.category)
 		case a.seq != 0 && a.seq != s.seq:
-			return a.at, fmt.Sprintf("received %s as sequence %d, but it is also stored as %d", s.text, a.seq, s.seq)
+			return a.at, fmt.Sprintf("received %s of %s as sequence %d, but it is also stored as %d", s.text, s.category, a.seq, s.seq)
 		case s.seq != 0 && s.generation == w.generation:
 			arrivals[s.category] = append(arrivals[s.category], a)
 		}
