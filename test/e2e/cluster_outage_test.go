@@ -90,7 +90,9 @@ func TestClientResumesAcrossACutLink(t *testing.T) {
 	}
 	for _, move := range [][2]*clusterNode{{edge, follower}, {follower, edge}} {
 		from, to := move[0], move[1]
-		checkpoints := func() float64 { return parseMetrics(t, metricsText(t, to.statuswire))[`statuswire_marks{state="ended"}`] }
+		checkpoints := func() float64 {
+			return parseMetrics(t, metricsText(t, to.statuswire))[`statuswire_marks{state="ended"}`]
+		}
 		before := checkpoints()
 		name := nuid.Next()
 		nc, _ := subscribe(from, name)
