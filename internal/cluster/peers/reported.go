@@ -65,12 +65,13 @@ func (p *Peers) Detours(cutOnly bool) map[string]string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
+	candidates := slices.Sorted(maps.Keys(p.others))
 	detours := map[string]string{}
 	for name := range p.reportedLocked(now) {
 		if m := p.others[name]; cutOnly && m != nil && !p.silentLocked(m, now) {
 			continue
 		}
-		for _, via := range slices.Sorted(maps.Keys(p.others)) {
+		for _, via := range candidates {
 			if m := p.others[via]; !p.silentLocked(m, now) && slices.Contains(m.contacts, name) {
 				detours[name] = via
 				break

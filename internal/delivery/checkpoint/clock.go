@@ -21,12 +21,18 @@ func newMessageWithClock(subject string, records []byte) *nats.Msg {
 	return m
 }
 
+// senderClock returns the value of clockHeader. Without the header, it returns 0 and false.
+func senderClock(header nats.Header) (millis int64, ok bool) {
+	millis, err := strconv.ParseInt(header.Get(clockHeader), 10, 64)
+	return millis, err == nil
+}
+
 // adjustForClockSkew converts the records' expiry times to this node's clock. createdAt is the
 // creation time of the message by this node's clock. Messages from earlier versions have no
 // clockHeader and are not adjusted.
 func adjustForClockSkew(records []record, header nats.Header, createdAt time.Time) {
-	senderMillis, err := strconv.ParseInt(header.Get(clockHeader), 10, 64)
-	if err != nil {
+	senderMillis, ok := senderClock(header)
+	if !ok {
 		return
 	}
 	skew := createdAt.Sub(time.UnixMilli(senderMillis))

@@ -2,7 +2,6 @@ package checkpoint
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -50,7 +49,7 @@ func (k *Keeper) passOn(m *nats.Msg) {
 		return
 	}
 	header := nats.Header{clockHeader: m.Header.Values(clockHeader), recipientHeader: recipients}
-	repeated := &nats.Msg{Subject: subjectRoot + nodeOf(m.Subject) + broadcastSuffix, Header: header, Data: m.Data}
+	repeated := &nats.Msg{Subject: broadcastSubject(nodeOf(m.Subject)), Header: header, Data: m.Data}
 	if err := k.nc.PublishMsg(repeated); err != nil {
 		k.opts.Logger.Warn("failed to pass on another node's checkpoints", "error", err)
 	}
@@ -65,7 +64,7 @@ type repeatFilter struct {
 // accept is false for a repeated message that is for other nodes, or has also arrived directly.
 func (f *repeatFilter) accept(m *nats.Msg, self string) bool {
 	sender := nodeOf(m.Subject)
-	clock, _ := strconv.ParseInt(m.Header.Get(clockHeader), 10, 64) // 0 without the header
+	clock, _ := senderClock(m.Header)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if recipients := m.Header.Values(recipientHeader); len(recipients) > 0 {

@@ -19,7 +19,7 @@ const (
 
 // startPeerSync starts exchanging records with the other nodes, until Stop is called.
 func (k *Keeper) startPeerSync() error {
-	for _, subject := range []string{subjectRoot + "*", subjectRoot + "*" + broadcastSuffix} {
+	for _, subject := range []string{subjectRoot + "*", broadcastSubject("*")} {
 		sub, err := k.nc.Subscribe(subject, k.handlePeerMessage)
 		if err != nil {
 			return fmt.Errorf("checkpoint: subscribe to other nodes: %w", err)
@@ -48,6 +48,8 @@ func (k *Keeper) stopPeerSync() {
 	}
 }
 
+func broadcastSubject(node string) string { return subjectRoot + node + broadcastSuffix }
+
 // nodeOf returns the node that publishes on the subject.
 func nodeOf(subject string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(subject, subjectRoot), broadcastSuffix)
@@ -74,7 +76,7 @@ func (k *Keeper) handlePeerMessage(m *nats.Msg) {
 func (k *Keeper) broadcastPending() {
 	var lines []byte
 	send := func() {
-		if err := k.nc.PublishMsg(k.newMessage(subjectRoot+k.node+broadcastSuffix, lines, urgent)); err != nil {
+		if err := k.nc.PublishMsg(k.newMessage(broadcastSubject(k.node), lines, urgent)); err != nil {
 			k.opts.Logger.Warn("failed to send checkpoints to other nodes; they will be updated later", "error", err)
 		}
 		lines = nil
