@@ -121,7 +121,11 @@ func TestPartitionedNodeDropsDeletedStatusesFromCache(t *testing.T) {
 	// subscription.
 	fresh := 0
 	testkit.Eventually(t, "a new client receives a new status", func() bool {
-		tab, n := startNumberReceiver(t, []*clusterNode{farNode}, token), 5+fresh
+		tab, err := tryNumberReceiver(t, token, farNode.WS)
+		if err != nil { // the node may still be reloading its access data
+			return false
+		}
+		n := 5 + fresh
 		publish(n)
 		fresh++
 		testkit.Eventually(t, fmt.Sprint(n, " is delivered or refused"), func() bool { return tab.missing(n, n+1) == 0 || tab.isRefused() })

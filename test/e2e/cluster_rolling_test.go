@@ -93,6 +93,15 @@ func startNumberReceiver(t *testing.T, nodes []*clusterNode, token string) *numb
 
 func startNumberReceiverAt(t *testing.T, token string, addresses ...string) *numberReceiver {
 	t.Helper()
+	h, err := tryNumberReceiver(t, token, addresses...)
+	testkit.Must(t, err)
+	return h
+}
+
+// tryNumberReceiver is for a node that may be recovering from a fault, and then closes a new
+// connection with a temporary error. A permanent refusal fails the test.
+func tryNumberReceiver(t *testing.T, token string, addresses ...string) (*numberReceiver, error) {
+	t.Helper()
 	h := &numberReceiver{got: map[int]bool{}, last: time.Now()}
 	nc, err := nats.Connect(strings.Join(addresses, ","), nats.DontRandomize(), nats.Token(token), nats.Name(nuid.Next()),
 		nats.MaxReconnects(-1), nats.ReconnectWait(100*time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(testkit.WaitLimit),
@@ -101,17 +110,17 @@ func startNumberReceiverAt(t *testing.T, token string, addresses ...string) *num
 			defer h.mu.Unlock()
 			h.errors = append(h.errors, err.Error())
 		}))
-	if err != nil {
+	if errors.Is(err, nats.ErrAuthorization) {
 		t.Fatal(err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	t.Cleanup(nc.Close)
-	if _, err = nc.Subscribe("status.c1.engine", h.handle); err == nil {
-		err = nc.FlushTimeout(testkit.WaitLimit)
+	if _, err = nc.Subscribe("status.c1.engine", h.handle); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return h
+	return h, nc.FlushTimeout(testkit.WaitLimit)
 }
 
 func (h *numberReceiver) handle(m *nats.Msg) {
