@@ -3,8 +3,11 @@
 package e2e
 
 import (
+	"errors"
 	"syscall"
 	"testing"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // freeze pauses the process, like a machine that is swapping or being migrated. Its connections
@@ -17,5 +20,11 @@ func (n *clusterNode) freeze(t testing.TB) (thaw func()) {
 	}
 	thaw = func() { _ = process.Signal(syscall.SIGCONT) } // fails if the process has exited
 	t.Cleanup(thaw)
-	return thaw
+	for { // on a busy machine, some threads go on running after the signal
+		_, err := syscall.Wait4(process.Pid, nil, syscall.WUNTRACED, nil)
+		if !errors.Is(err, syscall.EINTR) {
+			testkit.Must(t, err)
+			return thaw
+		}
+	}
 }
