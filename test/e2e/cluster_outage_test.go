@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -105,6 +106,30 @@ func TestClientResumesAcrossACutLink(t *testing.T) {
 		if err != nil || !strings.Contains(string(m.Data), text) {
 			t.Fatalf("at %s, alice got %v, %v", to.Name, m, err)
 		}
+	}
+}
+
+// The checkpoint would stay on that node, so the page would miss statuses if it moved.
+func TestPartitionedNodeConfirmsNoFirstSubscriptionOfNamedPage(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	c.create(t, "c1")
+	node := c.Nodes[0]
+	token := node.run(t, "token", "--user", "alice")
+	startNumberReceiverAt(t, token, node.WS+"/?history=0") // the next subscription need not read the stream
+	nc, err := nats.Connect(node.WS, nats.Token(token), nats.Name(nuid.Next()), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	defer nc.Close()
+	_, err = nc.Request("edge.c1.join", nil, testkit.WaitLimit)
+	testkit.Must(t, err)
+
+	for _, n := range c.others(node) { // to the node, this is a partition
+		defer n.freeze(t)()
+	}
+	_, err = nc.SubscribeSync("status.c1.engine")
+	testkit.Must(t, err)
+	if err := nc.FlushTimeout(testkit.WaitLimit); !errors.Is(err, nats.ErrConnectionClosed) {
+		t.Errorf("got %v, want the page to be sent elsewhere", err)
 	}
 }
 

@@ -57,6 +57,9 @@ type Lease struct {
 
 	isClusterDown atomic.Bool // this node is isolated, and no majority runs without it
 
+	pingTurn  chan struct{} // held by one caller of AwaitPeer at a time; guards repliedAt
+	repliedAt time.Time
+
 	mu         sync.Mutex // guards the fields below
 	asOf       time.Time  // the views have every removal that was confirmed before
 	deferredAt time.Time  // of the last deferred removal, until the leaders have been read
@@ -64,7 +67,7 @@ type Lease struct {
 }
 
 // New returns a Lease that is not valid yet. The views must be loaded.
-func New(deps Deps) *Lease { return &Lease{deps: deps} }
+func New(deps Deps) *Lease { return &Lease{deps: deps, pingTurn: make(chan struct{}, 1)} }
 
 // Start makes a first attempt to get the lease, and keeps renewing it. A standalone server needs none.
 func (l *Lease) Start(ctx context.Context) error {

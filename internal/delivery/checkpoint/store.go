@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"sync"
@@ -98,7 +99,8 @@ type Stats struct {
 // Store holds the checkpoints of one process. It is safe for concurrent use, and makes no
 // external calls while it holds its lock.
 type Store struct {
-	opts Options
+	opts      Options
+	awaitPeer func(context.Context) error // nil on a standalone server
 
 	mu                 sync.Mutex // guards the fields below and those of each entry and Holder
 	entries            map[Key]*entry

@@ -107,6 +107,11 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 		if from, known := s.resumption.holder.Take(sub.subject); known {
 			return true, s.resume(sub, to, from)
 		}
+		if !s.HasHistory() { // otherwise a lost checkpoint is reported by headerHistory
+			if err := s.hub.deps.Checkpoints.AwaitSharing(s.ctx); err != nil {
+				return false, err
+			}
+		}
 	}
 	s.chooseFilter(sub, fanout.Filter{})
 	withHistory := s.HasHistory() && sub.resumable()

@@ -1,0 +1,65 @@
+package freshness_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/cluster/freshness"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// startIsolatedNode returns the lease of a data node that reaches no other.
+func startIsolatedNode(t *testing.T, mayOthersCommit bool) *freshness.Lease {
+	nc := enginetest.Connect(t, enginetest.Start(t, enginetest.Options(t)), natsconf.ComponentPeers, nats.NoEcho())
+	p, err := peers.New(nc, peers.Node{Name: "n1", Stores: true}, peers.Options{Connected: func() map[string]time.Time { return nil }})
+	testkit.Must(t, err)
+	testkit.Must(t, p.Start(t.Context()))
+	view := &node{}
+	view.isCut.Store(true)
+	lease := freshness.New(freshness.Deps{
+		Peers:        p,
+		Views:        map[string]freshness.View{bucket: view},
+		AwaitClients: func(context.Context) error { return nil },
+		CanStore:     func() bool { return false },
+
+		MayOthersCommit: func(context.Context) bool { return mayOthersCommit },
+	})
+	testkit.Must(t, lease.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, errors.Join(lease.Stop(context.Background()), p.Stop(context.Background()))) })
+	return lease
+}
+
+func TestEveryConnectedNodeReachesAPeer(t *testing.T) {
+	t.Parallel()
+	nodes, _ := startNodes(t)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
+	defer cancel()
+	for _, n := range nodes {
+		testkit.Must(t, n.AwaitPeer(ctx))
+	}
+}
+
+func TestIsolatedNodeWaitsForAPeer(t *testing.T) {
+	t.Parallel()
+	lease := startIsolatedNode(t, true)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if lease.AwaitPeer(ctx) == nil {
+		t.Error("the node does not wait")
+	}
+}
+
+func TestLastRunningNodeNeedsNoPeer(t *testing.T) {
+	t.Parallel()
+	lease := startIsolatedNode(t, false)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
+	defer cancel()
+	testkit.Must(t, lease.AwaitPeer(ctx))
+}
