@@ -28,7 +28,15 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	self := peers.Node{Name: a.engine.Node(), Version: buildinfo.Read().WithCommit(), Stores: a.engine.Stores(), Durable: true, Since: time.Now().UTC(), Settings: a.sharedSettings()}
+	self := peers.Node{
+		Name:              a.engine.Node(),
+		Version:           buildinfo.Read().WithCommit(),
+		Stores:            a.engine.Stores(),
+		Durable:           true,
+		KnowsGeneratedIDs: true,
+		Since:             time.Now().UTC(),
+		Settings:          a.sharedSettings(),
+	}
 	self.Route = a.engine.RouteAddress()
 	if a.peers, err = peers.New(nc, self, peers.Options{Connected: a.engine.Linked, Logger: a.log}); err != nil {
 		return err

@@ -46,6 +46,8 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		OnRejected:        a.recordRejection,
 		Publishers:        a.keyGuard.Publishers,
 		Authorize:         a.runAccess.Authorize, Audit: a.audit.Record, Logger: a.log,
+
+		OwnerKnowsGeneratedIDs: a.peers.AllKnowGeneratedIDs,
 	}
 	if deps.Reads, err = a.connect(natsconf.ComponentBroadcaster, shortQueue); err != nil {
 		return err

@@ -65,6 +65,7 @@ func (a *acceptor) take(valid *ingest.Status) ingest.Verdict {
 	delta, parseErr := text.Parse(valid.Category, valid.Run, id, valid.Data, run.rec.Replace)
 	pending := a.pipeline.newPendingLocked(delta, valid.Reply)
 	pending.attempt = run.rec.LaterAttempt()
+	pending.hasPublishersID = isPublishersID(id)
 	a.table.recordHeartbeatLocked(run, pending.sent)
 	a.noteWriterLocked(run, pending, id)
 

@@ -61,7 +61,7 @@ func (s *Service) Lost(valid *ingest.Status, reason *status.Error) {
 		return
 	}
 	changesText := text != "" || string(fields.Raw("replace")) == "true"
-	if !changesText || !countsAsLoss(valid.Reply, lost.ID != "", reason) {
+	if !changesText || !countsAsLoss(valid.Reply, isPublishersID(lost.ID), reason) {
 		return
 	}
 	if _, number := deltaid.Parse(lost.ID); number != 0 && !lost.Unanswered { // its writer waits for the error

@@ -61,6 +61,8 @@ type pendingStatus struct {
 	reply       []byte        // the publisher's reply subject
 	response    []byte        // empty until known
 	settled     chan struct{} // closed when it leaves the queue; nil if nobody waits
+
+	hasPublishersID bool // see isPublishersID
 }
 
 func (ps *pendingStatus) hasReplySubject() bool { return len(ps.reply) > 0 }

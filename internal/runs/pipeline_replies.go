@@ -82,7 +82,7 @@ func (p *pipeline) abandonLocked(r *run, reason *status.Error) {
 // reportUnstoredLocked is Lost for a status that the owner has taken.
 func (p *pipeline) reportUnstoredLocked(r *run, pending *pendingStatus, reason *status.Error) {
 	isAwaited := pending.followsPace && pending.hasReplySubject()
-	if pending.ChangesText() && !isAwaited && countsAsLoss(pending.reply, pending.HasID(), reason) {
+	if pending.ChangesText() && !isAwaited && countsAsLoss(pending.reply, pending.hasPublishersID, reason) {
 		p.losses.add(r.key(), loss{Attempt: pending.attempt, Hash: pending.ID, Unanswered: !pending.hasReplySubject()})
 	}
 }

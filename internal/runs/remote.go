@@ -26,10 +26,17 @@ type remoteBatch struct {
 	header natsproto.Header
 	packs  bool   // the owner gets one message
 	packed []byte // that message: see appendPacked
+
+	generatesIDs bool
 }
 
-func newRemoteBatch(nc *nats.Conn, packs bool) *remoteBatch {
-	return &remoteBatch{nc: nc, out: inproc.NewWriter(nc), packs: packs}
+func newRemoteBatch(deps *Deps, order ingest.Order) *remoteBatch {
+	return &remoteBatch{
+		nc:           deps.Ingest,
+		out:          inproc.NewWriter(deps.Ingest),
+		packs:        order == ingest.AnyOrder && deps.OwnerTakesBatches(),
+		generatesIDs: deps.OwnerKnowsGeneratedIDs(),
+	}
 }
 
 func (b *remoteBatch) add(valid *ingest.Status) error {
@@ -39,6 +46,9 @@ func (b *remoteBatch) add(valid *ingest.Status) error {
 	}
 	b.header = natsproto.AppendField(b.header, headerReply, valid.Reply)
 	b.header = append(b.header, valid.Header...)
+	if b.generatesIDs && valid.Header.Value(status.HeaderMsgID) == nil {
+		b.header = natsproto.AppendField(b.header, status.HeaderMsgID, generateID(valid))
+	}
 	if b.packs {
 		if packed := appendPacked(b.packed, b.header, valid.Data); int64(len(packed)) <= b.nc.MaxPayload() {
 			b.packed = packed

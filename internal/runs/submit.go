@@ -67,7 +67,7 @@ func (b *batch) Submit(valid *ingest.Status) ingest.Verdict {
 		return s.submitWithoutOwner(valid)
 	}
 	if b.remote == nil {
-		b.remote = newRemoteBatch(s.deps.Ingest, b.order == ingest.AnyOrder && s.deps.OwnerTakesBatches())
+		b.remote = newRemoteBatch(&s.deps, b.order)
 	}
 	s.routes.noteForwarded(valid)
 	if err := b.remote.add(valid); err != nil {

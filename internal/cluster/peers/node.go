@@ -25,6 +25,9 @@ type Node struct {
 	Stores bool `json:"stores,omitempty"`
 	// Durable is true for versions that sync a stream on request and detect power cuts.
 	Durable bool `json:"durable,omitempty"`
+	// KnowsGeneratedIDs is true for versions whose owner of the runs tells a generated message id
+	// from a publisher's.
+	KnowsGeneratedIDs bool `json:"knows_generated_ids,omitempty"`
 	// Since is the process start time, in UTC.
 	Since time.Time `json:"since"`
 	// Settings holds digests of the settings that should match on all nodes, keyed by the name
@@ -114,6 +117,18 @@ func (p *Peers) Others() []NodeState {
 	}
 	slices.SortFunc(list, func(a, b NodeState) int { return strings.Compare(a.Name, b.Name) })
 	return list
+}
+
+// AllKnowGeneratedIDs reports whether every other known data node has Node.KnowsGeneratedIDs.
+func (p *Peers) AllKnowGeneratedIDs() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range p.others {
+		if m.Stores && !m.KnowsGeneratedIDs {
+			return false
+		}
+	}
+	return true
 }
 
 // Stats describes the cluster membership for metrics.

@@ -1,0 +1,95 @@
+package runs_test
+
+import (
+	"encoding/json"
+	"slices"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/store/streams"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+// forward submits statuses on another node.
+func (s *server) forward(ownerKnowsGeneratedIDs bool, statuses ...*ingest.Status) {
+	deps := s.deps
+	deps.Clustered = true
+	deps.HasOwner = func() bool { return true }
+	deps.OwnerKnowsGeneratedIDs = func() bool { return ownerKnowsGeneratedIDs }
+	batch := runs.New(deps, runs.Options{}).NewBatch(ingest.InOrder)
+	for _, m := range statuses {
+		if verdict := batch.Submit(m); verdict != ingest.Taken {
+			s.t.Fatalf("%s is not forwarded: %v", m.Data, verdict)
+		}
+	}
+	batch.Flush()
+	testkit.Must(s.t, s.deps.Ingest.FlushTimeout(testkit.WaitLimit))
+}
+
+// When a partition ends, the former owner receives forwarded statuses beside its successor.
+func TestStatusWithoutIDIsStoredOnceByTwoOwners(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	var owners []*nats.Subscription
+	for range 2 {
+		sub, err := s.AcceptForwarded()
+		testkit.Must(t, err)
+		owners = append(owners, sub)
+	}
+	s.forward(true,
+		s.message("engine", `{"run":"r","append":"a","text":"delta"}`, ""),
+		s.message("engine", `{"run":"r","append":"b","text":"acknowledged delta"}`, s.inbox().Subject),
+		s.message("engine", `{"run":"r","text":"of the run"}`, ""),
+		s.message("engine", `{"run":"unknown","text":"of no run"}`, ""),
+		s.message("engine", `{"text":"plain"}`, ""),
+		s.message("engine", `{"text":"plain"}`, ""),
+		s.message("engine", `{"text":"acknowledged"}`, s.inbox().Subject),
+	)
+	for _, sub := range owners {
+		testkit.Eventually(t, "the owner has handled all", func() bool { waiting, _, _ := sub.Pending(); return waiting == 0 })
+	}
+	run := s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+	testkit.Must(t, runs.Settle(t.Context(), s.deps))
+
+	var got []string
+	testkit.Must(t, scan(t.Context(), s.client, "STATUS", status.Subject(s.c, "engine"), func(_ uint64, _ nats.Header, data []byte) bool {
+		var m storedStatus
+		testkit.Must(t, json.Unmarshal(data, &m))
+		got = append(got, m.Text)
+		return true
+	}))
+	slices.Sort(got)
+	if want := []string{"acknowledged", "acknowledged delta", "delta", "of no run", "of the run", "plain", "plain"}; !slices.Equal(got, want) {
+		t.Errorf("stored %q, want %q", got, want)
+	}
+	if parts := s.get("r").Parts; run.State != status.RunCompleted || parts["a"] != "delta" || parts["b"] != "acknowledged delta" {
+		t.Errorf("the run is %s with the text %q", run.State, parts)
+	}
+}
+
+func TestRunCompletesAfterRetryOfForwardedDeltaWithoutID(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	forwarded, err := s.deps.Ingest.SubscribeSync(runs.StatusSubject)
+	testkit.Must(t, err)
+	const payload = `{"run":"r","append":"a","text":"A"}`
+	for _, ownerKnows := range []bool{false, true} {
+		rejected := s.message("engine", payload, s.inbox().Subject)
+		s.forward(ownerKnows, rejected)
+		m, err := forwarded.NextMsg(testkit.WaitLimit)
+		testkit.Must(t, err)
+		id := m.Header.Get(status.HeaderMsgID)
+		if (id != "") != ownerKnows {
+			t.Fatalf("the id is %q, and the owner knows generated ids: %v", id, ownerKnows)
+		}
+		rejected.Header = natsproto.AppendField(rejected.Header[:0], status.HeaderMsgID, id)
+		s.Lost(rejected, status.ErrUnavailable)
+	}
+	s.check("the retry", s.publish("engine", payload), nil)
+	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+}
