@@ -43,6 +43,12 @@ func (e example) isolateSilently() {
 	e.isolations = [][2]moment{{50 * time.Second, e.end}}
 }
 
+func (e example) beginIsolated(ready moment) {
+	e.isolations = [][2]moment{{0, ready}}
+	e.watch.page.kind.resumesByName = true
+	e.watch.ready = ready
+}
+
 func (e example) reportGap(first uint64) {
 	e.watch.gaps = append(e.watch.gaps, gap{first: first, at: 25 * time.Second})
 }
@@ -62,6 +68,8 @@ func TestOracleFindsViolations(t *testing.T) {
 		{"two in the middle are lost", []int{1, 4, 5}, nil, "lacks 2 statuses of engine, first s2"},
 		{"the last is lost", all[:4], nil, "first s5"},
 		{"the wrong order", []int{1, 3, 2, 4, 5}, nil, "received s2 after s3"},
+		{"a replay from an isolated node's checkpoint", []int{4, 2, 3, 4, 5}, func(e example) { e.beginIsolated(35 * second) }, ""},
+		{"the wrong order after that start", []int{5, 4}, func(e example) { e.beginIsolated(35 * second) }, "received s4 after s5"},
 		{"a replay", []int{1, 2, 3, 2, 3, 4, 5}, nil, ""},
 		{"a replay to our client", []int{1, 2, 2, 3, 4, 5}, func(e example) { e.watch.page.kind.exactlyOnce = true }, "received s2 twice"},
 		{"stored twice", all, func(e example) { e.watch.arrivals[4].seq = 6 }, "also stored as 5"},

@@ -123,7 +123,7 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 		switch {
 		case seen[a.status] && w.page.kind.exactlyOnce:
 			return a.at, "received " + a.status.text + " twice"
-		case seen[a.status]:
+		case seen[a.status], r.isFromIsolatedStart(w, a.status):
 		case newest.status != nil && a.status.seq < newest.status.seq:
 			return a.at, "received " + a.status.text + " after " + newest.status.text
 		default:
@@ -149,6 +149,13 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 	first := missing[0]
 	return first.stored, fmt.Sprintf("lacks %d statuses of %s, first %s with sequence %d, published at %s%s",
 		len(missing), category, first.text, first.seq, format(first.sent), describeNeighbours(w, first.seq))
+}
+
+// isFromIsolatedStart reports whether s is older than the page's subscription, but newer than an attempt
+// that an isolated node has not confirmed. That node shares its checkpoint later, and the lower
+// position wins.
+func (r *record) isFromIsolatedStart(w *watch, s *published) bool {
+	return w.page.kind.resumesByName && r.hadIsolatedNode(w.page.opened) && s.sent < w.ready
 }
 
 // describeNeighbours names what a page received, in any category, before and after a sequence.

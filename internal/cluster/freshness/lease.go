@@ -57,8 +57,8 @@ type Lease struct {
 
 	isClusterDown atomic.Bool // this node is isolated, and no majority runs without it
 
-	pingTurn  chan struct{} // held by one caller of AwaitPeer at a time; guards repliedAt
-	repliedAt time.Time
+	pingTurn chan struct{} // held by one caller of AwaitMajority at a time; guards pingedAt
+	pingedAt time.Time     // when the last ping was sent to which a majority replied
 
 	mu         sync.Mutex // guards the fields below
 	asOf       time.Time  // the views have every removal that was confirmed before

@@ -2,39 +2,28 @@ package freshness
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-const (
-	// pingValidity is how long one reply serves all callers of AwaitPeer.
-	pingValidity = 100 * time.Millisecond
-	pingTimeout  = time.Second
-)
+const pingTimeout = time.Second
 
-var errPartitioned = errors.New("no other node replies")
-
-// AwaitPeer returns nil when another node has just replied, or no majority can be running without this
-// one. The lease cannot tell that, because it outlasts the start of a partition by seconds.
-func (l *Lease) AwaitPeer(ctx context.Context) error {
-	if l.deps.Peers.Alone() {
+// AwaitMajority returns nil when this node has been in contact with a majority after the given time, or
+// none can be running without it. Concurrent callers share their round trips.
+func (l *Lease) AwaitMajority(ctx context.Context, after time.Time) error {
+	if l.deps.Peers.Alone() || l.confirmedAt().After(after) {
 		return nil
 	}
 	select {
 	case l.pingTurn <- struct{}{}:
 		defer func() { <-l.pingTurn }()
 	case <-ctx.Done():
-		return errPartitioned
+		return ctx.Err()
 	}
-	for time.Since(l.repliedAt) >= pingValidity && !l.isClusterDown.Load() {
-		if l.ping(ctx) {
-			l.repliedAt = time.Now()
-			return nil
-		}
-		if !pause.For(ctx.Done(), retryDelay) {
-			return errPartitioned
+	for !l.pingedAt.After(after) && !l.confirmedAt().After(after) && !l.isClusterDown.Load() {
+		if !l.ping(ctx) && !pause.For(ctx.Done(), retryDelay) {
+			return ctx.Err()
 		}
 	}
 	return nil
@@ -43,5 +32,10 @@ func (l *Lease) AwaitPeer(ctx context.Context) error {
 func (l *Lease) ping(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	return l.deps.Peers.Ping(ctx)
+	sentAt := time.Now()
+	if !l.deps.Peers.PingMajority(ctx) {
+		return false
+	}
+	l.pingedAt = sentAt
+	return true
 }

@@ -2,7 +2,6 @@ package freshness_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -15,12 +14,20 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// startIsolatedNode returns the lease of a data node that reaches no other.
+// startIsolatedNode returns the lease of a data node that reaches only an edge.
 func startIsolatedNode(t *testing.T, mayOthersCommit bool) *freshness.Lease {
-	nc := enginetest.Connect(t, enginetest.Start(t, enginetest.Options(t)), natsconf.ComponentPeers, nats.NoEcho())
-	p, err := peers.New(nc, peers.Node{Name: "n1", Stores: true}, peers.Options{Connected: func() map[string]time.Time { return nil }})
-	testkit.Must(t, err)
-	testkit.Must(t, p.Start(t.Context()))
+	e := enginetest.Start(t, enginetest.Options(t))
+	start := func(self peers.Node) *peers.Peers {
+		nc := enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho())
+		p, err := peers.New(nc, self, peers.Options{Connected: func() map[string]time.Time { return nil }})
+		testkit.Must(t, err)
+		testkit.Must(t, p.Start(t.Context()))
+		t.Cleanup(func() { testkit.Must(t, p.Stop(context.Background())) })
+		return p
+	}
+	start(peers.Node{Name: "edge"})
+	p := start(peers.Node{Name: "n1", Stores: true})
+	testkit.Eventually(t, "the edge is known", func() bool { return len(p.Others()) == 1 })
 	view := &node{}
 	view.isCut.Store(true)
 	lease := freshness.New(freshness.Deps{
@@ -32,34 +39,34 @@ func startIsolatedNode(t *testing.T, mayOthersCommit bool) *freshness.Lease {
 		MayOthersCommit: func(context.Context) bool { return mayOthersCommit },
 	})
 	testkit.Must(t, lease.Start(t.Context()))
-	t.Cleanup(func() { testkit.Must(t, errors.Join(lease.Stop(context.Background()), p.Stop(context.Background()))) })
+	t.Cleanup(func() { testkit.Must(t, lease.Stop(context.Background())) })
 	return lease
 }
 
-func TestEveryConnectedNodeReachesAPeer(t *testing.T) {
+func TestEveryConnectedNodeReachesAMajority(t *testing.T) {
 	t.Parallel()
 	nodes, _ := startNodes(t)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
 	for _, n := range nodes {
-		testkit.Must(t, n.AwaitPeer(ctx))
+		testkit.Must(t, n.AwaitMajority(ctx, time.Now()))
 	}
 }
 
-func TestIsolatedNodeWaitsForAPeer(t *testing.T) {
+func TestNodeThatReachesOnlyAnEdgeWaitsForAMajority(t *testing.T) {
 	t.Parallel()
 	lease := startIsolatedNode(t, true)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
-	if lease.AwaitPeer(ctx) == nil {
+	if lease.AwaitMajority(ctx, time.Now()) == nil {
 		t.Error("the node does not wait")
 	}
 }
 
-func TestLastRunningNodeNeedsNoPeer(t *testing.T) {
+func TestLastRunningNodeNeedsNoMajority(t *testing.T) {
 	t.Parallel()
 	lease := startIsolatedNode(t, false)
 	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
 	defer cancel()
-	testkit.Must(t, lease.AwaitPeer(ctx))
+	testkit.Must(t, lease.AwaitMajority(ctx, time.Now()))
 }

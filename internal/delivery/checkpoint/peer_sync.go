@@ -18,24 +18,17 @@ const (
 	broadcastSuffix = ".now" // follows the node name in broadcast subjects
 )
 
-// sharingTimeout equals the time for which a subscription waits for the stream.
-const sharingTimeout = 15 * time.Second
+// UseCluster sets the function that AwaitSharing calls. Call it before the first Open.
+func (s *Store) UseCluster(awaitMajority func(ctx context.Context, after time.Time) error) {
+	s.awaitMajority = awaitMajority
+}
 
-// UseCluster sets the function that AwaitSharing waits for. Call it before the first Open.
-func (s *Store) UseCluster(awaitPeer func(context.Context) error) { s.awaitPeer = awaitPeer }
-
-// AwaitSharing returns nil when a new checkpoint can reach the other nodes. One that stays on a
-// partitioned node is of no use to a client that moves, which would miss statuses without notice.
-func (s *Store) AwaitSharing(ctx context.Context) error {
-	if s.awaitPeer == nil {
+// AwaitSharing returns nil when a checkpoint that was set at the given time can reach the other nodes.
+func (s *Store) AwaitSharing(ctx context.Context, setAt time.Time) error {
+	if s.awaitMajority == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, sharingTimeout)
-	defer cancel()
-	if err := s.awaitPeer(ctx); err != nil {
-		return fmt.Errorf("share a checkpoint: %w", err)
-	}
-	return nil
+	return s.awaitMajority(ctx, setAt)
 }
 
 // startPeerSync starts exchanging records with the other nodes, until Stop is called.

@@ -99,8 +99,8 @@ type Stats struct {
 // Store holds the checkpoints of one process. It is safe for concurrent use, and makes no
 // external calls while it holds its lock.
 type Store struct {
-	opts      Options
-	awaitPeer func(context.Context) error // nil on a standalone server
+	opts          Options
+	awaitMajority func(context.Context, time.Time) error // may be nil
 
 	mu                 sync.Mutex // guards the fields below and those of each entry and Holder
 	entries            map[Key]*entry

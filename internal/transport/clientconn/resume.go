@@ -23,6 +23,8 @@ type resumption struct {
 	pending     []pendingAck // positions awaiting a PONG; nil if no PING is outstanding
 	refreshedAt time.Time    // when the positions were last confirmed
 	ended       bool         // EndResumption was called
+	unsharedAt  time.Time    // of the last subscription, until the other nodes can know it
+	heldReplies int          // calls of Confirm that wait for that
 }
 
 // BeginResumption makes a logged-in session resumable if its connection name qualifies. ping
@@ -106,11 +108,6 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 	if s.resumption != nil && sub.resumable() {
 		if from, known := s.resumption.holder.Take(sub.subject); known {
 			return true, s.resume(sub, to, from)
-		}
-		if !s.HasHistory() { // otherwise a lost checkpoint is reported by headerHistory
-			if err := s.hub.deps.Checkpoints.AwaitSharing(s.ctx); err != nil {
-				return false, err
-			}
 		}
 	}
 	s.chooseFilter(sub, fanout.Filter{})

@@ -52,6 +52,7 @@ func (s *Session) subscribe(sub *Subscription, connect func() (replays bool, err
 		}
 	}
 	if s.Register(sub) {
+		s.noteSubscribed(sub)
 		if replays && s.resumption != nil { // acknowledge early, or a quick reconnect replays it all again
 			sub.upstream.WhenCaughtUp(func() { s.hub.ackScheduler.CallSoon(s) })
 		}

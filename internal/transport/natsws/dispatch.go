@@ -27,7 +27,7 @@ func (s *Socket) dispatch(op *natsproto.Operation) error {
 	switch op.Kind {
 	case natsproto.Ping:
 		// All earlier operations have taken effect, including SUBs at nats-server.
-		s.send([]byte(natsproto.PongLine))
+		s.Confirm(s.sendPong)
 	case natsproto.Sub:
 		if op.After != nil {
 			s.doSubAfter(string(op.Subject), string(op.SID), op.After)
@@ -41,6 +41,8 @@ func (s *Socket) dispatch(op *natsproto.Operation) error {
 	}
 	return nil
 }
+
+func (s *Socket) sendPong() { s.send([]byte(natsproto.PongLine)) }
 
 // sendOK sends +OK if the client is in verbose mode.
 func (s *Socket) sendOK() {
