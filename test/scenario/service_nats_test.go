@@ -79,7 +79,9 @@ func (w *world) sendSomeTwice(nc *nats.Conn) sendFunc {
 	send := w.sendAcknowledged(nc)
 	return func(ctx context.Context, s *published) (uint64, error) {
 		switch {
-		case strings.HasSuffix(s.text, "0"):
+		// A frozen node can keep this copy until the original has expired. A replica that has skipped
+		// the original does not know its id.
+		case strings.HasSuffix(s.text, "0") && !w.plan.smallRetention:
 			_ = nc.Publish(subjectOf(s), encode(w.message(s))) // the next attempt reports any error
 		case strings.HasSuffix(s.text, "1"):
 			if seq, err := send(ctx, s); err == nil {
