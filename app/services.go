@@ -69,7 +69,7 @@ func (a *App) outageCheck() func() error {
 			return err
 		}
 		mayBeRecovering := time.Since(lastOutage) < runOwnerWait
-		if mayBeRecovering && !a.runs.Available(a.engine.HasStateSubscriber) {
+		if mayBeRecovering && !a.runs.Available() {
 			return intake.ErrRecovering
 		}
 		return nil

@@ -1,8 +1,11 @@
 package runs_test
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -10,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -92,4 +96,40 @@ func TestRunCompletesAfterRetryOfForwardedDeltaWithoutID(t *testing.T) {
 	}
 	s.check("the retry", s.publish("engine", payload), nil)
 	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+}
+
+func TestRequestThatWaitsForAnOwnerSurvivesItsElection(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	var attempts atomic.Int32
+	deps := s.deps
+	deps.Clustered = true
+	deps.IsLeader = func() bool { return false }
+	deps.HasOwner = func() bool { return true }
+	deps.Authorize = func(context.Context, status.ConversationID, runs.Sender) *status.Error {
+		attempts.Add(1)
+		return nil
+	}
+	node := runs.New(deps, runs.Options{})
+	testkit.Must(t, node.Start(t.Context()))
+	defer node.Crash()
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	result := make(chan *status.Error, 1)
+	go func() {
+		_, statusErr := node.Do(ctx, s.c, runs.Sender{Role: runs.RoleService}, []byte(`{"op":"start","run":"r"}`))
+		result <- statusErr
+	}()
+	owner := s.connect(natsconf.ComponentRuns)
+	defer owner.Close()
+	for attempts.Load() < 10 && len(result) == 0 { // an announcement coincides with some attempt
+		for range 100 {
+			testkit.Must(t, owner.Publish("runs.elected", nil))
+		}
+		testkit.Must(t, owner.FlushTimeout(testkit.WaitLimit))
+	}
+	cancel()
+	if statusErr := <-result; statusErr == nil || !strings.Contains(statusErr.Description, "no node owns the runs") {
+		t.Errorf("got %v, want the request to wait until it is cancelled", statusErr)
+	}
 }

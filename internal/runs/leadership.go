@@ -34,13 +34,12 @@ func (s *Service) Reload() {
 	}
 }
 
-// Available reports whether some node owns the runs and has recovered them. hasSubscriber reports
-// whether any node subscribes to a subject of Deps.State.
-func (s *Service) Available(hasSubscriber func(subject string) bool) bool {
+// Available reports whether some node owns the runs and has recovered them.
+func (s *Service) Available() bool {
 	if o := s.owner.Load(); o != nil {
 		return o.ctx.Err() == nil
 	}
-	return s.deps.Clustered && hasSubscriber(requestSubject)
+	return s.deps.Clustered && s.deps.HasStateSubscriber(requestSubject)
 }
 
 func (s *Service) handleElected(*nats.Msg) {

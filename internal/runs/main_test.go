@@ -79,7 +79,8 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 				(*f)(e)
 			}
 		},
-		Logger: slog.New(slog.NewTextHandler(&log, nil)),
+		HasStateSubscriber: s.engine.HasStateSubscriber,
+		Logger:             slog.New(slog.NewTextHandler(&log, nil)),
 	}
 	s.restart()
 	t.Cleanup(func() {

@@ -43,6 +43,8 @@ type Deps struct {
 	// IsLeader reports whether this node leads STATUS, and HasOwner whether any node subscribes
 	// to StatusSubject.
 	IsLeader, HasOwner func() bool
+	// HasStateSubscriber reports whether any node subscribes to a subject of State.
+	HasStateSubscriber func(subject string) bool
 	// OwnerTakesBatches reports whether any node subscribes to BatchSubject.
 	OwnerTakesBatches func() bool
 	// OwnerKnowsGeneratedIDs is false while a data node of release 0.8 or earlier may become the owner.

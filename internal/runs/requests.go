@@ -201,6 +201,10 @@ func (s *Service) executeLocally(ctx context.Context, c call) ([]byte, *status.E
 }
 
 func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.Error) {
+	// A new owner's announcement aborts the requests in flight, even one that nobody has received.
+	if !s.deps.HasStateSubscriber(c.subject()) {
+		return nil, errNotOwner
+	}
 	if r := c.Request; r.Op == runop.Get && r.Wait == "" && (r.Parts == nil || *r.Parts) {
 		if err := s.forwardedReads.Acquire(ctx, 1); err != nil {
 			return nil, errUnavailable
