@@ -3,6 +3,7 @@ package runs_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -132,4 +133,25 @@ func TestRequestThatWaitsForAnOwnerSurvivesItsElection(t *testing.T) {
 	if statusErr := <-result; statusErr == nil || !strings.Contains(statusErr.Description, "no node owns the runs") {
 		t.Errorf("got %v, want the request to wait until it is cancelled", statusErr)
 	}
+}
+
+func TestPartitionedOwnerDeniesNoRunOfItsSuccessor(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	var isPartitioned atomic.Bool
+	s.deps.Clustered = true
+	s.deps.HasOwner = func() bool { return false }
+	s.deps.CheckWritable = func() error {
+		if isPartitioned.Load() {
+			return errors.New("no quorum")
+		}
+		return nil
+	}
+	s.restart()
+	testkit.Eventually(t, "the node owns the runs", s.Recovered)
+	s.do("", nil, `{"op":"start","run":"known"}`)
+	s.do("", status.ErrRunNotFound, `{"op":"get","run":"other"}`)
+
+	isPartitioned.Store(true)
+	s.do("", status.ErrUnavailable, `{"op":"get","run":"other"}`)
+	s.do("", nil, `{"op":"get","run":"known","parts":false}`)
 }

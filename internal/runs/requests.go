@@ -194,11 +194,17 @@ func (s *Service) executeLocally(ctx context.Context, c call) ([]byte, *status.E
 	if err != nil && (!errors.As(err, &statusErr) || statusErr.ErrCode < 20000) { // lower codes are JetStream's
 		statusErr = errUnavailable
 	}
+	if statusErr != nil && statusErr.Is(status.ErrRunNotFound) && s.mayBeDeposed() { // its successor may have the run
+		statusErr = errUnavailable
+	}
 	if statusErr == errUnavailable && o.ctx.Err() != nil && c.has(runop.Reads) && c.Request.Wait == "" {
 		statusErr = errNotOwner // the next owner can repeat it
 	}
 	return data, statusErr
 }
+
+// mayBeDeposed is true for a partitioned owner, which leads STATUS for seconds after the others' election.
+func (s *Service) mayBeDeposed() bool { return s.deps.Clustered && s.deps.CheckWritable() != nil }
 
 func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.Error) {
 	// A new owner's announcement aborts the requests in flight, even one that nobody has received.
