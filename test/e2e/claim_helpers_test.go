@@ -15,8 +15,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-const accessInToken = "directory { kind: token }\n"
-
 // claimToken returns a token of alice for the conversations.
 func claimToken(t *testing.T, s *statuswire, conversations ...string) string {
 	t.Helper()

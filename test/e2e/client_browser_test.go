@@ -15,13 +15,17 @@ func TestTabsShareConnection(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
 	modules := httptest.NewServer(http.FileServer(http.Dir("../../client/dist")))
-	defer modules.Close()
-	s := startStatuswire(t, "--config", writeConfig(t, fmt.Sprintf("allowed_origins: [%q]\nlimits { categories: 10 }\n", modules.URL)))
-	runNodeTests(t, "page", append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+modules.URL), "configured/shared.mjs")
+	t.Cleanup(modules.Close)
+	config := fmt.Sprintf("allowed_origins: [%q]\nlimits { categories: 10 }\n", modules.URL)
+	withEachDirectory(t, func(t *testing.T, d directoryKind) {
+		s := startStatuswire(t, "--config", writeConfig(t, d.config+config))
+		env := append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+modules.URL)
+		runNodeTests(t, "page", d.env(env...), "configured/shared.mjs")
+	})
 }
 
 // TestHooks runs page/configured/hooks.mjs: React, Vue and Svelte in Chromium, with the
-// client's in-memory server.
+// client's in-memory server. No real server takes part, so there is no kind of directory to vary.
 func TestHooks(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { connect, nkeyAuthenticator } from "@nats-io/transport-node";
+import { Conversations } from "./directory.mjs";
 import { noteSecret } from "./ledger.mjs";
 import { RETRY_LOGIN, until } from "./until.mjs";
 
@@ -27,19 +28,19 @@ export async function statuswire(...args) {
   return stdout.trim();
 }
 
+export const conversations = new Conversations(statuswire);
+
 const unique = () => randomBytes(6).toString("hex");
 
 /** A user of this test alone, so that no test spends another's limits. */
 export async function newUser(name = "user") {
   const user = `${name}-${unique()}`;
-  return { user, token: noteSecret(await statuswire("token", "--user", user)) };
+  return { user, token: noteSecret(await conversations.firstToken(user)) };
 }
 
 /** A new conversation of that user; answers its id. */
-export async function newConversation(owner, ...flags) {
-  const id = `c-${unique()}`;
-  await statuswire("conversation", "create", id, "--owner", owner, ...flags);
-  return id;
+export function newConversation(owner, ...flags) {
+  return conversations.create(conversations.newId(owner), owner, ...flags);
 }
 
 /** Waits until the server has so many connections of the user: a closed one may end a moment later. */
@@ -52,7 +53,7 @@ export async function connectionsOf(user, count) {
 export async function signToken(claims) {
   const secret = (await readFile(join(data, "keys", "token.secret"), "utf8")).trim();
   const part = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
-  const head = `${part({ alg: "HS256", typ: "JWT" })}.${part(claims)}`;
+  const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ ...conversations.claimsOf(claims.sub), ...claims })}`;
   return noteSecret(`${head}.${createHmac("sha256", secret).update(head).digest("base64url")}`);
 }
 

@@ -11,6 +11,7 @@ import { jetstream } from "@nats-io/jetstream";
 import { connect as connectService, nkeyAuthenticator } from "@nats-io/transport-node";
 import WebSocket from "ws";
 import * as statuswire from "../../../client/dist/mod.js";
+import { accessInToken, Conversations, directoryConfig } from "../directory.mjs";
 import { RETRY_LOGIN, until } from "../until.mjs";
 import { freePort } from "./port.mjs";
 
@@ -32,13 +33,14 @@ export class Server {
   #ports;
   #endpoints;
   #services = [];
+  conversations = new Conversations((...args) => this.run(...args));
 
   /** Starts one, with more flags of `serve` if any; it ends with the test, or with the file when `t` is left out. */
   static async start(t, config = "", ...flags) {
     const server = new Server();
     server.#flags = flags;
     server.#config = join(server.#data, "statuswire.conf");
-    writeFileSync(server.#config, freeListeners + config);
+    writeFileSync(server.#config, freeListeners + directoryConfig + config);
     await server.launch();
     t?.after(() => server.close());
     return server;
@@ -128,18 +130,17 @@ export class Server {
 
   async newUser(name = "user") {
     const user = `${name}-${unique()}`;
-    return { user, token: await this.run("token", "--user", user) };
+    return { user, token: await this.conversations.firstToken(user) };
   }
 
-  async newConversation(owner, ...flags) {
-    const id = `c-${unique()}`;
-    await this.run("conversation", "create", id, "--owner", owner, ...flags);
-    return id;
+  newConversation(owner, ...flags) {
+    return this.conversations.create(this.conversations.newId(owner), owner, ...flags);
   }
 
   /** So many with one command: as many processes at once would starve the server. */
   async newConversations(owner, count) {
-    const ids = Array.from({ length: count }, () => `c-${unique()}`);
+    const ids = Array.from({ length: count }, () => this.conversations.newId(owner));
+    if (accessInToken) return Promise.all(ids.map((id) => this.conversations.create(id, owner)));
     const file = join(this.#data, `${ids[0]}.json`);
     writeFileSync(file, JSON.stringify(ids.map((id) => ({ id, owner }))));
     await this.run("conversation", "import", file);
@@ -151,7 +152,7 @@ export class Server {
     secret ??= (await readFile(join(this.#data, "keys", "token.secret"), "utf8")).trim();
     const part = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
     const exp = Math.floor(Date.now() / 1000) + seconds;
-    const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ sub: user, exp, jti: unique(), ...claims })}`;
+    const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ sub: user, exp, jti: unique(), ...this.conversations.claimsOf(user), ...claims })}`;
     return `${head}.${createHmac("sha256", secret).update(head).digest("base64url")}`;
   }
 
