@@ -44,43 +44,41 @@ func runPageTests(t *testing.T, files []string) {
 // origin. It also saves screenshots.
 func TestElementInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
+	runElementTests(t, "element.mjs")
+}
+
+// runElementTests runs files of page/configured with each kind of directory.
+func runElementTests(t *testing.T, files ...string) {
 	needClient(t)
-	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element.mjs")
+	for _, file := range files {
+		t.Run(file, func(t *testing.T) {
+			withEachDirectory(t, func(t *testing.T, d directoryKind) {
+				runNodeTests(t, "page", d.env("STATUSWIRE_BIN="+binary(t)), "configured/"+file)
+			})
+		})
+	}
 }
 
 // TestElementShowsTheWholeRun runs page/configured/element-run.mjs: statuses, details, times,
 // results and Markdown, and pages that move the element or have shortcuts.
 func TestElementShowsTheWholeRun(t *testing.T) {
 	t.Parallel() // mostly idle
-	needClient(t)
-	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/element-run.mjs")
+	runElementTests(t, "element-run.mjs")
 }
 
 // TestLogsAndLinksInChromium runs the tests of logs, retries and Markdown, of the manual's script tag
 // during an outage, and of a read-only link's page. It also saves screenshots.
 func TestLogsAndLinksInChromium(t *testing.T) {
 	t.Parallel() // mostly idle
-	needClient(t)
-	for _, file := range []string{
-		"element-log.mjs", "element-search.mjs", "element-retry.mjs", "element-markdown.mjs", "element-loading.mjs",
-		"share.mjs", "share-terms.mjs",
-	} {
-		t.Run(file, func(t *testing.T) {
-			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
-		})
-	}
+	runElementTests(t, "element-log.mjs", "element-search.mjs", "element-retry.mjs", "element-markdown.mjs", "element-loading.mjs",
+		"share.mjs", "share-terms.mjs")
 }
 
 // TestElementActsForThePersonAtTheScreen runs page/configured/element-user.mjs, in which the page's
 // user changes, and element-clicks.mjs, in which buttons appear and move under the pointer.
 func TestElementActsForThePersonAtTheScreen(t *testing.T) {
 	t.Parallel() // mostly idle
-	needClient(t)
-	for _, file := range []string{"element-user.mjs", "element-clicks.mjs"} {
-		t.Run(file, func(t *testing.T) {
-			runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/"+file)
-		})
-	}
+	runElementTests(t, "element-user.mjs", "element-clicks.mjs")
 }
 
 // TestPageErrorStates runs page/configured/trouble.mjs, which checks what the page shows for

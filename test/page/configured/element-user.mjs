@@ -21,7 +21,7 @@ const notice = (page) => page.locator(".notice:visible");
 const encode = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
 function sign(sub, { seconds = 3_600, ...claims } = {}) {
-  const signed = `${encode({ alg: "HS256", typ: "JWT" })}.${encode({ sub, exp: Math.floor(Date.now() / 1_000) + seconds, jti: randomUUID(), ...claims })}`;
+  const signed = `${encode({ alg: "HS256", typ: "JWT" })}.${encode({ sub, exp: Math.floor(Date.now() / 1_000) + seconds, jti: randomUUID(), ...host.server.conversations.claimsOf(sub), ...claims })}`;
   return `${signed}.${createHmac("sha256", secret).update(signed).digest("base64url")}`;
 }
 
