@@ -16,6 +16,11 @@ export function needsDirectory(reason, options = {}) {
   return accessInToken ? { ...options, skip: reason } : options;
 }
 
+/** Gives a connected client its user's current access. With a directory, the server does that by itself. */
+export async function applyAccess(client) {
+  if (accessInToken) await client.renewToken();
+}
+
 const unique = () => randomBytes(6).toString("hex");
 
 /**

@@ -7,6 +7,7 @@ import { inspect } from "node:util";
 import { Webhook } from "standardwebhooks";
 import { runsOf } from "../../../client/dist/runs.js";
 import { createPublisher, signToken, verifyWebhook } from "../../../client/dist/server.js";
+import { needsDirectory } from "../directory.mjs";
 import { MAY_HANG } from "../until.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -70,7 +71,7 @@ describe("a back end", { concurrency: true }, () => {
     return createPublisher({ url: server.http, token });
   }
 
-  test("manages the conversations under its prefix", MAY_HANG, async (t) => {
+  test("manages the conversations under its prefix", needsDirectory("it stores owners, members and titles", MAY_HANG), async (t) => {
     const publisher = await publisherWith("shop", "--conversation", "shop-", "--manage-conversations");
     assert.equal(await publisher.getConversation("shop-1"), undefined);
     const stored = { id: "shop-1", owner: "alice", members: ["42"], title: "Refund 🙂", categories: ["billing"] };
@@ -95,7 +96,7 @@ describe("a back end", { concurrency: true }, () => {
     }
   });
 
-  test("answers and cancels for a user", MAY_HANG, async (t) => {
+  test("answers and cancels for a user", needsDirectory("a key can act only for the members that a directory lists", MAY_HANG), async (t) => {
     const c = await server.newConversation("7");
     const [acting, worker] = [await publisherWith("approvals", "--act-for-users"), await publisherWith("worker")];
     const run = await worker.startRun(c, { id: "jobs/1", attempt: 2, controllers: [7] });
@@ -115,7 +116,7 @@ describe("a back end", { concurrency: true }, () => {
   test("signs tokens that the server accepts", MAY_HANG, async (t) => {
     for (const user of ["auth0|zoë", 42]) {
       const c = await server.newConversation(`${user}`);
-      const token = await signToken({ secret: `${secret}\r\n`, user, expiresIn: "7d", ...claims });
+      const token = await signToken({ secret: `${secret}\r\n`, user, expiresIn: "7d", ...claims, ...server.conversations.claimsOf(`${user}`) });
       const { iat, exp } = JSON.parse(Buffer.from(token.split(".")[1], "base64url"));
       assert.equal(exp - iat, 7 * 86_400);
       await (await server.connect(t, { token })).conversation(c).join();

@@ -4,6 +4,7 @@ import { after, before, describe, test } from "node:test";
 import WebSocket from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { httpFallback } from "../../../client/dist/http.js";
+import { applyAccess } from "../directory.mjs";
 import { MAY_HANG, sleep, until } from "../until.mjs";
 import { startProxy } from "./http-proxy.mjs";
 import { Proxy } from "./proxy.mjs";
@@ -59,8 +60,8 @@ describe("where no WebSocket passes", () => {
   });
 
   test("they come too where a proxy holds an answer back until it has ended", MAY_HANG, async (t) => {
-    const c = await server.newConversation(alice.user);
-    const { client } = await open(t, alice.token, { holdsBack: true, patienceMillis: 500 });
+    const c = await server.newConversation("carol");
+    const { client } = await open(t, server.tokensOf("carol"), { holdsBack: true, patienceMillis: 500 });
     const texts = [];
     const has = (...all) => until(() => texts.length >= all.length, () => `${all}; there is ${texts}`).then(() => assert.deepEqual(texts, all));
     await publish(c, "engine", "before");
@@ -73,18 +74,19 @@ describe("where no WebSocket passes", () => {
     await has("before", "one", "two", "of the filter");
     await subscription.setCategories();
     await has("before", "one", "two", "of the filter", "left out for a while");
-    await server.run("conversation", "delete", c);
+    await server.conversations.delete(c);
+    await applyAccess(client);
     assert.equal((await subscription.closed)?.name, "AccessError");
   });
 
   test("the latest feed is polled where responses are buffered", MAY_HANG, async (t) => {
-    const { user, token } = await server.newUser();
-    const [kept, deleted] = [await server.newConversation(user), await server.newConversation(user)];
-    const { client } = await open(t, token, { holdsBack: true, patienceMillis: 500 });
+    const [kept, deleted] = await server.newConversations("dan", 2);
+    const { client } = await open(t, server.tokensOf("dan"), { holdsBack: true, patienceMillis: 500 });
     const feed = await client.latest();
     assert.equal(feed.conversations.size, 2);
     await publish(kept, "engine", "polled");
-    await server.run("conversation", "delete", deleted);
+    await server.conversations.delete(deleted);
+    await applyAccess(client);
     await until(() => feed.conversations.size === 1 && feed.conversations.get(kept)?.text === "polled", "the next poll");
   });
 
@@ -202,12 +204,14 @@ describe("where no WebSocket passes", () => {
   });
 
   test("what is refused is refused in the same words", MAY_HANG, async (t) => {
-    const { client } = await open(t, alice.token);
+    const { client } = await open(t, server.tokensOf(alice.user));
     await assert.rejects(client.conversation("nobodys").subscribe(), { name: "AccessError", kind: "not_theirs" });
     await assert.rejects(client.conversation("nobodys").history().next(), { name: "AccessError", kind: "not_theirs" });
     const c = await server.newConversation("bob", "--member", alice.user);
+    await applyAccess(client);
     const subscription = await client.conversation(c).subscribe();
-    await server.run("conversation", "remove", c, "--member", alice.user);
+    await server.conversations.removeMember(c, alice.user);
+    await applyAccess(client);
     assert.equal((await subscription.closed)?.name, "AccessError");
     const expired = await open(t, await server.sign(alice.user, -60));
     void expired.client.conversation(c).subscribe().catch(() => {});

@@ -22,7 +22,7 @@ after(() => {
   return server.close();
 });
 
-const sign = (claims, seconds = 600) => server.sign("application", seconds, { iss: "app", ...claims }, secret);
+const sign = (claims, seconds = 600) => server.sign("application", seconds, { iss: "app", ...server.conversations.claimsOf(claims.uid), ...claims }, secret);
 
 async function openSite(t) {
   const network = await Proxy.start(t, server.port);

@@ -15,6 +15,7 @@ import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
 import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
 import { TurnFollower } from "../../../client/dist/turns/follower.js";
+import { accessInToken, applyAccess } from "../directory.mjs";
 import { until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
 import { installLocks } from "./locks.mjs";
@@ -77,7 +78,7 @@ async function open(t, Socket = WebSocket, servers = server.ws) {
       this.on("message", (data) => limited.push(...(Buffer.from(data).toString().match(/\[too_many_\w+/g) ?? [])));
     }
   }
-  const site = new Site({ servers, token, WebSocket: Socket === WebSocket ? Watched : Socket });
+  const site = new Site({ servers, token: server.tokensOf(user), WebSocket: Socket === WebSocket ? Watched : Socket });
   t.after(() => site.client.close());
   return { user, token, site, limited };
 }
@@ -175,8 +176,9 @@ describe("an inbox", { concurrency: true }, () => {
       for (const page of pages) await page.reaches((values) => isRefused(values) && isOverdue(values));
       const used = (await site.client.subscriptions()).limits.grant_changes?.used ?? 0;
       assert.ok(used <= 30, `${used} grant changes`);
-      await server.run("conversation", "create", created, "--owner", user);
-      await server.run("conversation", "add", shared, "--member", user);
+      await server.conversations.create(created, user);
+      await server.conversations.addMember(shared, user);
+      await applyAccess(site.client);
       for (const [i, c] of [created, shared].entries()) {
         await (await fill(c)).ask("q", "Allow it?");
         await pages[i].reaches((values) => hasText(c)(values) && isLive(values) && values.run.run.state === "waiting" && values.members.members.length === 1 && !values.history.isLoading);
@@ -216,12 +218,13 @@ describe("a sidebar", { concurrency: true }, () => {
   for (const [name, Socket] of Object.entries({ ...transports, polling: httpFallback({ WebSocket: Blocked, patienceMillis: 2_000 }) })) {
     test(`over ${name}, the sidebar has titles, previews and open runs`, patience, async (t) => {
       const { user, site } = await open(t, Socket, name === "polling" ? (await startProxy(t, server.port, { holdsBack: true })).ws : server.ws);
-      const c = await server.newConversation(user, "--title", "Refund");
+      const title = accessInToken ? undefined : "Refund"; // only a directory stores titles
+      const c = await server.newConversation(user, ...(title ? ["--title", title] : []));
       await publish(c, "error", "an old error");
       const sidebar = conversationsOf(site, ["error"]);
       t.after(sidebar.subscribe(() => {}));
       const shows = (preview, runs) => {
-        const isThere = () => isDeepStrictEqual({ ...sidebar.get().conversations[0], status: undefined }, { id: c, status: undefined, title: "Refund", preview, runs });
+        const isThere = () => isDeepStrictEqual({ ...sidebar.get().conversations[0], status: undefined }, { id: c, status: undefined, title, preview, runs });
         return until(isThere, () => `${preview}; there is ${JSON.stringify(sidebar.get())}`);
       };
       await shows("an old error", []);

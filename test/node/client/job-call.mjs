@@ -7,6 +7,7 @@ import { promisify } from "node:util";
 import { deferred } from "../../../client/dist/deferred.js";
 import { runsOf } from "../../../client/dist/runs.js";
 import { createPublisher } from "../../../client/dist/server.js";
+import { accessInToken } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { jobsOn, untilStopped } from "./job-fixture.mjs";
 import { Server } from "./statuswire.mjs";
@@ -33,7 +34,8 @@ describe("the job call", { concurrency: 3 }, () => {
 
   jobTest("a mistake in the call is raised before the work", async ({ worker, job }) => {
     const work = mock.fn();
-    await assert.rejects(worker.job("unknown", "j", work), { retryable: false });
+    const noConversation = accessInToken ? "not.an.id" : "unknown"; // without a directory, every valid id is one
+    await assert.rejects(worker.job(noConversation, "j", work), { retryable: false });
     await assert.rejects(job(work, { ifExists: true }), { code: "run_not_found" });
     for (const options of [{ timeout: 5 }, { queue: {} }, { signal: true }, { category: "No" }, { bufferLength: 0 }]) await assert.rejects(job(work, options), { name: "RequestError" });
     assert.equal(work.mock.callCount(), 0);

@@ -32,7 +32,7 @@ describe("jobs", { concurrency: true }, () => {
   let count = 0;
   async function begin(t) {
     const c = `jobs-${++count}`;
-    await manager.putConversation(c, { owner: "alice", members: ["bob"] });
+    await server.conversations.create(c, "alice", "--member", "bob");
     const [client, bob] = await Promise.all(["alice", "bob"].map(async (user) => server.connect(t, { token: await server.sign(user, 3_600), timeoutMillis: 60_000 })));
     const mount = (store) => {
       t.after(store.subscribe(() => {}));

@@ -4,6 +4,7 @@ import { after, before, describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { WebSocket } from "ws";
 import { httpFallback } from "../../../client/dist/http.js";
+import { applyAccess } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Server } from "./statuswire.mjs";
@@ -31,18 +32,19 @@ describe("the latest feed", { concurrency: true }, () => {
 
   for (const [name, Socket] of Object.entries({ "a WebSocket": WebSocket, HTTP: httpFallback({ WebSocket: Blocked }) })) {
     test(`over ${name} follows statuses and ownership, also across a reconnect`, MAY_HANG, async (t) => {
-      const { user, token } = await server.newUser();
+      const { user } = await server.newUser();
       const [a, b] = [await server.newConversation(user), await server.newConversation("other")];
       await publish(a, "tool", "tool");
       const sequence = await publish(a, "engine", "stored", { metadata: { step: 1 } });
       const network = await Proxy.start(t, server.port);
-      const client = await server.connect(t, { servers: network.ws, token, WebSocket: Socket });
+      const client = await server.connect(t, { servers: network.ws, token: server.tokensOf(user), WebSocket: Socket });
       const [feed, tools] = [await client.latest(), await client.latest(["tool", "info"])];
       assert.deepEqual([texts(feed), texts(tools), feed.truncated], [{ [a]: "stored" }, { [a]: "tool" }, false]);
       const status = feed.conversations.get(a);
       assert.deepEqual([status.conversation, status.category, status.sequence, status.metadata], [a, "engine", sequence, { step: 1 }]);
 
-      await server.run("conversation", "add", b, "--member", user);
+      await server.conversations.addMember(b, user);
+      await applyAccess(client);
       await shows(feed, { [a]: "stored", [b]: undefined });
       await publish(b, "engine", "live");
       await shows(feed, { [a]: "stored", [b]: "live" });
@@ -51,10 +53,12 @@ describe("the latest feed", { concurrency: true }, () => {
       network.cut();
       await publish(a, "engine", "meanwhile");
       await shows(feed, { [a]: "meanwhile", [b]: "live" });
-      await server.run("conversation", "remove", b, "--member", user);
+      await server.conversations.removeMember(b, user);
+      await applyAccess(client);
       await shows(feed, { [a]: "meanwhile" });
 
       for (let i = 0; i < 3; i++) await server.newConversation(user);
+      await applyAccess(client);
       await until(() => feed.truncated && feed.conversations.size === 3, "the feed to be cut short");
     });
   }

@@ -22,13 +22,13 @@ describe("who is present", () => {
     const changes = [];
     const presence = await client.conversation(c).presence({ onChange: (change) => changes.push(change) });
     assert.deepEqual([usersOf(presence.members), presence.truncated], [["alice"], false]);
-    const other = await server.connect(t, { token: bob.token });
+    const other = await server.connect(t, { token: server.tokensOf(bob.user) });
     await other.conversation(c).subscribe(["engine"]);
     await until(() => presence.members.length === 2, "bob");
     const [, second] = presence.members;
     assert.deepEqual([second.user, second.connections], [bob.user, 1]);
     assert.ok(Math.abs(second.since.getTime() - Date.now()) < 60_000);
-    const third = await server.connect(t, { token: bob.token });
+    const third = await server.connect(t, { token: server.tokensOf(bob.user) });
     await third.conversation(c).subscribe(["engine"]);
     await until(() => presence.members[1]?.connections === 2, "bob's second tab");
     await Promise.all([other.close(), third.close()]);
@@ -46,7 +46,7 @@ describe("who is present", () => {
     for await (const { members, joined } of presence) {
       steps.push([usersOf(members), usersOf(joined)]);
       if (members.length === 2) break;
-      if (steps.length === 1) await (await server.connect(t, { token: bob.token })).conversation(c).presence();
+      if (steps.length === 1) await (await server.connect(t, { token: server.tokensOf(bob.user) })).conversation(c).presence();
     }
     assert.deepEqual(steps[0], [["alice"], ["alice"]]);
     assert.deepEqual(steps.at(-1), [["alice", "bob"], ["bob"]]);
@@ -62,7 +62,7 @@ describe("who is present", () => {
     proxy.refuse(true);
     proxy.cut();
     await events.atLeast(1, "disconnected");
-    const other = await server.connect(t, { token: bob.token });
+    const other = await server.connect(t, { token: server.tokensOf(bob.user) });
     await other.conversation(c).subscribe();
     proxy.refuse(false);
     await until(() => presence.members.length === 2, () => `bob; there are ${JSON.stringify(presence.members)}`);

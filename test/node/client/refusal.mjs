@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import WebSocket from "ws";
 import { AccessError, AuthenticationError, connect, ConnectionError, LimitError, RequestError } from "../../../client/dist/mod.js";
+import { applyAccess } from "../directory.mjs";
 import { Proxy } from "./proxy.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
 import { sleep, until } from "../until.mjs";
@@ -37,7 +38,7 @@ describe("being refused", () => {
     const [alice, bob] = [await server.newUser("alice"), await server.newUser("bob")];
     const shared = await server.newConversation(bob.user, "--member", alice.user);
     const mine = await server.newConversation(alice.user);
-    const client = await server.connect(t, { token: alice.token });
+    const client = await server.connect(t, { token: server.tokensOf(alice.user) });
     const ends = [];
     const subscription = await client.conversation(shared).subscribe(["engine", "tool"], { onEnd: (error) => ends.push(error) });
     const presence = await client.conversation(shared).presence();
@@ -45,7 +46,8 @@ describe("being refused", () => {
     const { statuses, end } = collect(subscription);
     await publish(shared, "engine", "while a member");
     await until(() => statuses.length === 1, "a status");
-    await server.run("conversation", "remove", shared, "--member", alice.user);
+    await server.conversations.removeMember(shared, alice.user);
+    await applyAccess(client);
     const error = await end;
     assert.ok(error instanceof AccessError, String(error));
     assert.equal(error.kind, "access_ended");

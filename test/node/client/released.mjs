@@ -10,6 +10,7 @@ import { pagesOf } from "../../../client/dist/stores/pages.js";
 import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
 import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
+import { applyAccess } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
 import { Server } from "./statuswire.mjs";
@@ -43,10 +44,14 @@ describe("released behaviour", { concurrency: true }, () => {
   after(() => server.close());
 
   async function begin(t, Socket = WebSocket) {
-    const { user, token } = await server.newUser();
-    const client = await server.connect(t, { token, WebSocket: Socket, timeoutMillis: 60_000 });
+    const { user } = await server.newUser();
+    const client = await server.connect(t, { token: server.tokensOf(user), WebSocket: Socket, timeoutMillis: 60_000 });
     const c = `of-${user}`;
-    return { c, client, site: new Site({ client }), runs: runsOf(client, c), create: () => server.run("conversation", "create", c, "--owner", user) };
+    async function create() {
+      await server.conversations.create(c, user);
+      await applyAccess(client);
+    }
+    return { c, client, site: new Site({ client }), runs: runsOf(client, c), create };
   }
 
   for (const [name, Socket] of Object.entries(transports)) {
@@ -107,7 +112,8 @@ describe("released behaviour", { concurrency: true }, () => {
       await present(1);
       await second.end("failed", { attempt: 2 });
       await allReach(followers, ({ state }) => state === "ended");
-      await server.run("conversation", "delete", c);
+      await server.conversations.delete(c);
+      await applyAccess(client);
       await allReach(followers, ({ state, reason }) => state === "ended" && reason?.name === "AccessError");
     });
   }

@@ -4,6 +4,7 @@ import { after, before, describe, test } from "node:test";
 import { WebSocket } from "ws";
 import { httpFallback } from "../../../client/dist/http.js";
 import { runsOf } from "../../../client/dist/runs.js";
+import { accessInToken, needsDirectory } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
 import { Proxy } from "./proxy.mjs";
@@ -24,7 +25,7 @@ describe("runs", { concurrency: true }, () => {
   let server;
   let service;
   before(async () => {
-    server = await Server.start(undefined, "", "--demo");
+    server = await (accessInToken ? Server.start() : Server.start(undefined, "", "--demo"));
     service = await server.service();
   });
   after(() => server.close());
@@ -73,7 +74,7 @@ describe("runs", { concurrency: true }, () => {
     });
   }
 
-  test("the demo streams a reply, takes an approval, and its next run can be cancelled", MAY_HANG, async (t) => {
+  test("the demo streams a reply, takes an approval, and its next run can be cancelled", needsDirectory("--demo stores its conversation in the directory", MAY_HANG), async (t) => {
     const runs = runsOf(await server.connect(t, { token: await server.run("token", "--user", "alice"), timeoutMillis: 60_000 }), "demo");
     const open = runs.watch({ states: ["running", "waiting"] });
     await reaches(open, (view) => view.runs.length > 0);

@@ -156,6 +156,11 @@ export class Server {
     return `${head}.${createHmac("sha256", secret).update(head).digest("base64url")}`;
   }
 
+  /** Returns a token function, whose tokens have the access that the user has at each call. */
+  tokensOf(user) {
+    return () => this.sign(user, 3_600);
+  }
+
   /** What a service logs in with, as options of its connection. */
   async serviceKey() {
     const seed = (await readFile(join(this.#data, "keys", "service.nk"), "utf8")).trim();

@@ -75,13 +75,13 @@ describe("an interface that shows conversations", () => {
   });
 
   test("shows a conversation that is created after it was opened", MAY_HANG, async (t) => {
-    const { user, token } = await server.newUser();
-    const site = new Site({ servers: server.ws, token, WebSocket });
+    const { user } = await server.newUser();
+    const site = new Site({ servers: server.ws, token: server.tokensOf(user), WebSocket });
     t.after(() => site.client.close());
     const timeline = new TimelineStore(site, `of-${user}`);
     t.after(timeline.subscribe(() => {}));
     await until(() => timeline.get().reason?.kind === "not_theirs", "the refusal");
-    await server.run("conversation", "create", `of-${user}`, "--owner", user);
+    await server.conversations.create(`of-${user}`, user);
     await publish(`of-${user}`, "info", "created");
     await until(() => timeline.get().statuses[0]?.text === "created", () => `the status; there is ${JSON.stringify(timeline.get())}`);
   });

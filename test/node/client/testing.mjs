@@ -10,6 +10,7 @@ import WebSocket from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { Parser } from "../../../client/dist/nats/parser.js";
 import { createTestServer } from "../../../client/dist/testing.js";
+import { applyAccess } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Server } from "./statuswire.mjs";
@@ -18,11 +19,10 @@ import { Server } from "./statuswire.mjs";
 async function real(t) {
   const server = await Server.start(t);
   const network = await Proxy.start(t, server.port);
-  await server.run("conversation", "create", "demo", "--owner", "owner");
-  await server.run("conversation", "add", "demo", "--member", "alice");
+  await server.conversations.create("demo", "owner", "--member", "alice");
   const publish = await server.publisher();
   return {
-    options: { servers: network.ws, token: await server.run("token", "--user", "alice"), WebSocket, reconnect: { firstMillis: 10, lastMillis: 100 } },
+    options: { servers: network.ws, token: server.tokensOf("alice"), WebSocket, reconnect: { firstMillis: 10, lastMillis: 100 } },
     publish,
     async whileCut(act) {
       network.refuse(true);
@@ -30,7 +30,10 @@ async function real(t) {
       await act();
       network.refuse(false);
     },
-    removeMember: () => server.run("conversation", "remove", "demo", "--member", "alice"),
+    async removeMember(client) {
+      await server.conversations.removeMember("demo", "alice");
+      await applyAccess(client);
+    },
   };
 }
 
@@ -114,8 +117,9 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       await publish("demo", "engine", "before: é😀 it's");
       await publish("demo", "engine", "with everything", { metadata: { step: 1, of: [2] }, priority: "low", id: "one" });
       const talk = await Talk.open(options);
+      const current = typeof options.token === "function" ? await options.token() : options.token;
       const login = (token) => `CONNECT ${JSON.stringify({ auth_token: token, headers: true, no_responders: true, verbose: false })}`;
-      told.push(await talk.say([login(options.token), "SUB _INBOX.a.* 1"]));
+      told.push(await talk.say([login(current), "SUB _INBOX.a.* 1"]));
       told.push(await talk.say(["SUB status.demo.* 2", "SUB presence.demo 3"]));
       told.push(await talk.say(["SUB status.nobodys.* 4", "SUB orders 5", "SUB status.demo 6", "SUB presence.nobodys 7"]));
       told.push(await talk.say(["SUB $KV.a 11", "SUB > 12", "SUB status.> 13", ...ask("$JS.API.INFO", 11), ...ask("orders", 12)]));
@@ -130,7 +134,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       told.push(await talk.say(ask("edge.demo.history", 6, '{"epoch":"another"}'), 1));
       told.push(await talk.say([...ask("edge.nobodys.join", 7), ...ask("status.demo.engine", 8, "{}")]));
       told.push(await talk.say(["UNSUB 3", "SUB status.demo.tool 8", ...ask("gateway.subscriptions", 9)], 1));
-      told.push(await talk.say(["UNSUB 2", "UNSUB 8", ...ask("gateway.token", 10, options.token)], 1));
+      told.push(await talk.say(["UNSUB 2", "UNSUB 8", ...ask("gateway.token", 10, current)], 1));
       told.push(await talk.say(['SUB status.demo.* 9 AFTER {"epoch":"another"}', 'SUB status.nobodys.* 10 AFTER {"epoch":"another"}']));
       talk.close();
       const refused = await Talk.open(options);
@@ -166,7 +170,7 @@ describe("the server in memory speaks as the real one", { concurrency: false }, 
       const wrong = [() => client.conversation("nobodys").subscribe(), () => conversation.subscribe(["enginee"]), () => conversation.history({ after: 99 }).next()];
       for (const act of wrong) told.push(await act().then(() => "no error", failure));
       const count = told.length;
-      await removeMember();
+      await removeMember(client);
       await until(() => told.length > count, "the end of the access");
       await client.close();
       return told;
