@@ -428,6 +428,9 @@ func (a *App) startFanout(ctx context.Context) error {
 	if a.engine.Clustered() { // only a cluster node pauses
 		a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
 	}
+	if a.tokenDirectory != nil {
+		a.fanout.UseDeletions(a.directoryBucket)
+	}
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
 }
 

@@ -39,6 +39,9 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader.OnSequence(a.engine.SawSequence)
 	reader.UseSeenSequence(a.fanout.Newest)
 	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
+	if a.tokenDirectory != nil {
+		deps.Deletions = a.directoryBucket.Cutoff
+	}
 	if !a.opts.ExternalCallout {
 		deps.Identify = a.identifyNative
 		deps.ClaimOf = a.claimOf

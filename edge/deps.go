@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -46,6 +47,9 @@ type Deps struct {
 	Identify func(ctx context.Context, token string) (status.UserID, error)
 	// ClaimOf returns the conversations that such a token lists. If it is nil, tokens list none.
 	ClaimOf func(ctx context.Context, token string) credential.Conversations
+	// Deletions is set if clients keep their access to a deleted conversation. Replies then report its
+	// last deletion.
+	Deletions cutoff.Lookup
 	// Known blocks until this node's access data is up to date. It returns the number of times
 	// the node has been fenced, that is, may have missed a loss of access. If Known is nil, the
 	// data is always considered up to date.

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -104,9 +105,10 @@ type historyReply struct {
 	job     job
 	request request
 
-	unsent           []*nats.Msg // see emit
-	flow             *flow       // nil for operators, who have no flow control
-	remaining        int         // statuses that may still be sent
+	from             streampos.Position // of the request
+	unsent           []*nats.Msg        // see emit
+	flow             *flow              // nil for operators, who have no flow control
+	remaining        int                // statuses that may still be sent
 	sentBytes        int
 	count            int
 	nextAfter        uint64
@@ -170,7 +172,9 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 		req.categories = r.service.categoriesOfLink(r.request.user)
 	}
 	r.remaining = req.limit
-	replay := r.service.deps.History.Replay(req.query(r.request.conversation))
+	query := req.query(r.request.conversation)
+	r.from = query.Place
+	replay := r.service.deps.History.Replay(query)
 	if req.last > 0 {
 		if err := r.seek(ctx, replay); err != nil {
 			return err
@@ -319,6 +323,7 @@ func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 		msg := r.statusMessage(m)
 		if r.count == 0 { // lets the client continue a reply that breaks off
 			msg.Header.Set(status.HeaderEpoch, b.Epoch)
+			r.reportDeletion(msg.Header)
 		}
 		if r.pendingTruncated > 0 {
 			msg.Header.Set(status.HeaderTruncated, strconv.FormatUint(r.pendingTruncated, 10))
@@ -369,8 +374,16 @@ func (r *historyReply) sendEnd() {
 	if r.truncated > 0 {
 		last.Header.Set(status.HeaderTruncated, strconv.FormatUint(r.truncated, 10))
 	}
+	r.reportDeletion(last.Header)
 	r.emit(last)
 	r.flush()
+}
+
+// reportDeletion adds status.HeaderDeleted if the client may have statuses that were deleted.
+func (r *historyReply) reportDeletion(h nats.Header) {
+	if upTo := r.service.deps.Deletions.Of(r.request.conversation).MissedAt(r.from, r.epoch); upTo > 0 {
+		h.Set(status.HeaderDeleted, strconv.FormatUint(upTo, 10))
+	}
 }
 
 // emit publishes a message of the reply. For a local request it buffers the message until

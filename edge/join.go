@@ -18,6 +18,7 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	deletion := s.deps.Deletions.Of(r.conversation) // first, so that the snapshot has nothing that it covers
 	snapshot, err := s.deps.History.Snapshot(ctx, r.conversation)
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)
@@ -35,6 +36,7 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 		Presence:          members,
 		PresenceTruncated: len(members) < len(list),
 		Epoch:             snapshot.Epoch,
+		Deleted:           deletion.LastStatus(snapshot.Epoch),
 		Snapshot:          s.snapshot(snapshot, s.replyCapacity()-size),
 	}.encode()
 }

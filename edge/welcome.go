@@ -24,6 +24,8 @@ type Welcome struct {
 	// Clients must store it with every position.
 	Epoch    string   `json:"epoch"`
 	Snapshot Snapshot `json:"snapshot"`
+	// Deleted is the value of status.HeaderDeleted for the last deletion before the snapshot, or 0.
+	Deleted uint64 `json:"deleted,omitempty"`
 }
 
 // Snapshot holds the last status of each category, as of one stream sequence.

@@ -23,6 +23,7 @@ func (s blockingSubscriber) Deliver(*fanout.Message, *fanout.Subscription) {
 }
 
 func (blockingSubscriber) Ended(*fanout.Subscription, string) {}
+func (blockingSubscriber) Deleted(uint64)                     {}
 
 // blockDelivery blocks statuses on the subject from reaching later subscribers until release is
 // called.

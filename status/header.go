@@ -28,6 +28,11 @@ const (
 // message of a history reply. Its value is the first stream sequence still available.
 const HeaderTruncated = "Status-Truncated"
 
+// HeaderDeleted says that the conversation was deleted, with all its statuses up to this sequence. It is
+// set on a notice to subscribers, and on the first and the final message of a history. Only a server
+// whose tokens give access to conversations sets it.
+const HeaderDeleted = "Status-Deleted"
+
 // NormalizeHeader validates the headers of a published status and returns those to store, or
 // nil if there are none. Publishers may use Nats-Msg-Id, traceparent, tracestate and custom
 // names. Status, Status-* and all other Nats-* headers are reserved and rejected in any letter

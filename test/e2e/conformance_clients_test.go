@@ -235,6 +235,7 @@ func statusText(payload []byte) string { return curlEvent{"data": string(payload
 type natsTransport struct {
 	*clientBase
 	name    string
+	query   string // of the URL
 	socket  *clientSocket
 	sid     int
 	replies chan string // an error code, or "" for a PONG
@@ -244,7 +245,7 @@ func (c *natsTransport) subscribe(o subscribeOptions) (code string) {
 	c.t.Helper()
 	var ops strings.Builder
 	if !c.socket.isOpen() {
-		if c.socket, code = c.dial("/"); code != "" {
+		if c.socket, code = c.dial("/" + c.query); code != "" {
 			return code
 		}
 		socket, replies := c.socket, make(chan string, 64)

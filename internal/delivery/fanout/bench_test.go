@@ -18,6 +18,7 @@ func (c *counter) Deliver(m *fanout.Message, s *fanout.Subscription) {
 }
 
 func (c *counter) Ended(*fanout.Subscription, string) {}
+func (c *counter) Deleted(uint64)                     {}
 
 // BenchmarkDeliver measures the delivery of one status to 1000 receivers with a few distinct
 // sids, including the sequence check, the member list and the shared frame. "floor" is the

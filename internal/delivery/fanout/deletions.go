@@ -6,6 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -37,15 +38,37 @@ func (f *Fanout) handleDeleteRequest(m *nats.Msg, queueFull bool) {
 	f.set.suspendCaches(request.Filter)
 }
 
-// Forget invalidates the replay cache of a conversation, or of all conversations if c is empty.
-// A partitioned node misses purge requests, and only learns later that a conversation was
-// deleted or re-created.
+// UseDeletions makes the fan-out tell receivers when their conversation is deleted. Call it before the first
+// subscription.
+func (f *Fanout) UseDeletions(d topic.Deletions) { f.set.shared.Deletions = d }
+
+// Forget invalidates the replay cache of a conversation, or of all conversations if c is empty, and tells
+// the receivers of those that were deleted. A partitioned node misses purge requests, and only learns
+// later that a conversation was deleted or re-created.
 func (f *Fanout) Forget(c status.ConversationID) {
-	if c == "" {
-		f.set.suspendCaches("")
+	filter := ""
+	if c != "" {
+		filter = status.ConversationSubjects(c)
+	}
+	f.set.suspendCaches(filter)
+	f.set.reportDeletions(c)
+}
+
+func (s *upstreamSet) reportDeletions(c status.ConversationID) {
+	if s.shared.Deletions == nil {
 		return
 	}
-	f.set.suspendCaches(status.ConversationSubjects(c))
+	s.mu.Lock()
+	var affected []*upstream
+	for _, u := range s.upstreams {
+		if of, _ := status.ConversationOf(u.key.subject); u.IsResumable() && (c == "" || of == c) {
+			affected = append(affected, u)
+		}
+	}
+	s.mu.Unlock()
+	for _, u := range affected {
+		u.ReportDeletion()
+	}
 }
 
 // disableCacheIfDeletionsDenied disables the replay cache if the server has rejected the

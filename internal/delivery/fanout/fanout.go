@@ -224,6 +224,16 @@ func (f *Fanout) SubscribeAfter(ctx context.Context, subject, sid string, r Rece
 //
 // Began returns the position without the rewind, and so may Place until r has received a status.
 func (f *Fanout) SubscribeRewound(ctx context.Context, subject, sid string, r Receiver, from *streampos.Position, rewind recovery.Rewind) (*Subscription, error) {
+	return f.subscribeFrom(ctx, subject, sid, r, from, topic.Start{Rewind: rewind, Resumes: from != nil})
+}
+
+// SubscribeAt is like SubscribeAfter, for a receiver that has no statuses from before pos. It is not told
+// of an earlier deletion.
+func (f *Fanout) SubscribeAt(ctx context.Context, subject, sid string, r Receiver, pos streampos.Position) (*Subscription, error) {
+	return f.subscribeFrom(ctx, subject, sid, r, &pos, topic.Start{})
+}
+
+func (f *Fanout) subscribeFrom(ctx context.Context, subject, sid string, r Receiver, from *streampos.Position, start topic.Start) (*Subscription, error) {
 	s := topic.NewSubscription(subject, "", sid, r)
 	for {
 		t, err := f.set.join(ctx, subject, "", topic.UserOf(r), from != nil)
@@ -236,7 +246,7 @@ func (f *Fanout) SubscribeRewound(ctx context.Context, subject, sid string, r Re
 		} else {
 			pos, _ = t.Position() // AddAfter rejects a topic that has none
 		}
-		added, catchUp, err := t.AddAfter(s, pos, rewind)
+		added, catchUp, err := t.AddAfter(s, pos, start)
 		switch {
 		case !added:
 			t.Leave()

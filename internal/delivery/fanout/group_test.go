@@ -21,6 +21,7 @@ func (b teeReceiver) Deliver(m *fanout.Message, s *fanout.Subscription) {
 }
 
 func (b teeReceiver) Ended(*fanout.Subscription, string) {}
+func (b teeReceiver) Deleted(uint64)                     {}
 
 // limitedCollector is a collector that accepts a limited number of offers.
 type limitedCollector struct {

@@ -413,6 +413,8 @@ func (c *collector) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	c.wake()
 }
 
+func (c *collector) Deleted(uint64) {}
+
 func (c *collector) Ended(_ *fanout.Subscription, reason string) {
 	c.mu.Lock()
 	c.ended = append(c.ended, reason)

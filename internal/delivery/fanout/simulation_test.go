@@ -230,6 +230,8 @@ func (w *simReceiver) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	w.got = append(w.got, delivery{m.Subject, m.Sequence, truncated})
 }
 
+func (w *simReceiver) Deleted(uint64) {}
+
 func (w *simReceiver) Ended(_ *fanout.Subscription, reason string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -294,7 +294,7 @@ paths:
       responses:
         <<: *errors
         "200":
-          description: The events `status`, `position`, `heartbeat`, `truncated` and, last, `error`.
+          description: The events `status`, `position`, `heartbeat`, `truncated`, `deleted` and, last, `error`.
           content:
             text/event-stream:
               schema: *string
@@ -1537,6 +1537,7 @@ components:
             properties: {user: *userID, connections: *count, since: *time}
         presence_truncated: *boolean
         epoch: *epoch
+        deleted: {<<: *count, description: "An earlier deletion of the conversation removed its statuses up to this sequence."}
         snapshot:
           type: object
           description: The last status of each category.
@@ -1565,6 +1566,7 @@ components:
                 epoch: *epoch
                 more: *boolean
                 truncated: {<<: *count, description: "Requested statuses are no longer stored; this is the first available sequence."}
+                deleted: {<<: *count, description: "The conversation was deleted, with its statuses up to this sequence."}
     EventData:
       description: The data of a server-sent event of a conversation.
       anyOf:
@@ -1572,6 +1574,7 @@ components:
         - $ref: "#/components/schemas/ErrorReply"
         - {title: truncated, type: object, required: [first_seq], properties: {first_seq: *count}}
         - {title: position, type: object, maxProperties: 0}
+        - {title: deleted, type: object, required: [up_to_seq], properties: {up_to_seq: *count}}
     StreamHeartbeat:
       description: The data of a `heartbeat` event. It is sent only on request, so `EventData` and `LatestEvent` omit it.
       type: object

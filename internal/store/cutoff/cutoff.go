@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
 )
@@ -95,8 +96,36 @@ func (c Cutoff) Covers(s Stream, seq uint64, stored time.Time) bool {
 	return seq <= last && !stored.After(c.Time)
 }
 
+// LastStatus returns the sequence up to which the conversation's statuses are deleted, or 0 if the cutoff
+// is older than the epoch, whose sequences are unrelated. An epoch is the time at which it began.
+func (c Cutoff) LastStatus(epoch string) uint64 {
+	if began, err := strconv.ParseInt(epoch, 36, 64); err == nil && time.Unix(0, began).After(c.Time) {
+		return 0
+	}
+	return c.Statuses
+}
+
+// MissedAt returns LastStatus if a client that resumes at p may not know of the deletion, and otherwise
+// 0. A client that has received a later status knows, and one without a position has nothing to drop.
+func (c Cutoff) MissedAt(p streampos.Position, epoch string) uint64 {
+	hasPosition := p.Epoch != "" || p.Highest() > 0
+	isOtherEpoch := p.Epoch != "" && p.Epoch != epoch
+	if !hasPosition || isOtherEpoch || p.Highest() > c.Statuses {
+		return 0
+	}
+	return c.LastStatus(epoch)
+}
+
 // Lookup returns the cutoff of an id without blocking. A nil Lookup knows none.
 type Lookup func(status.ConversationID) Cutoff
+
+// Of returns the cutoff of an id.
+func (l Lookup) Of(c status.ConversationID) Cutoff {
+	if l == nil {
+		return Cutoff{}
+	}
+	return l(c)
+}
 
 // Hides reports whether a message belongs to a deleted conversation.
 func (l Lookup) Hides(s Stream, m directget.Message) bool {

@@ -57,8 +57,11 @@ func Begin(b *clientconn.Session, c status.ConversationID, r Request) (Start, er
 
 // Subscribe subscribes upstream, and returns once nats-server has registered the subscription.
 func (s Start) Subscribe(ctx context.Context, f *fanout.Fanout, subject string, to fanout.Receiver) (*fanout.Subscription, error) {
-	if s.position != nil {
+	switch {
+	case s.request.Resumed || len(s.snapshot.Statuses) > 0: // the snapshot may have been deleted since
 		return f.SubscribeAfter(ctx, subject, "", to, *s.position)
+	case s.position != nil:
+		return f.SubscribeAt(ctx, subject, "", to, *s.position)
 	}
 	return f.Subscribe(ctx, subject, "", "", to)
 }

@@ -25,6 +25,7 @@ type connectOptions struct {
 	Headers      bool   `json:"headers"`
 	NoResponders bool   `json:"no_responders"`
 	SplitReplies bool   `json:"split_replies"`
+	Deletions    bool   `json:"deletions"`
 }
 
 // ownClientLang is the language that @statuswire/client reports.
@@ -68,6 +69,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	s.verbose = opts.Verbose
 	s.pedantic = opts.Pedantic
 	s.splitsReplies = opts.SplitReplies
+	s.wantsDeletions = opts.Deletions || s.HasHistory()
 	if opts.Headers {
 		s.variant = variantHeaders
 		s.noResponders = opts.NoResponders

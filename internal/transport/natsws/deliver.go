@@ -8,8 +8,15 @@ import (
 
 // receiver is a subscription that the fan-out delivers to.
 type receiver struct {
-	variant uint8 // copied from the socket
+	variant        uint8 // copied from the socket
+	wantsDeletions bool  // the same
 	clientconn.Subscription
+}
+
+func (s *Socket) newReceiver(subject, queue, sid string) *receiver {
+	r := &receiver{variant: s.variant, wantsDeletions: s.wantsDeletions}
+	r.Init(&s.Session, subject, queue, sid)
+	return r
 }
 
 // Deliver implements fanout.Receiver.

@@ -1,16 +1,12 @@
 package natsws
 
 import (
-	"fmt"
 	"net/url"
 	"strconv"
 	"strings"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/protocol/historylimit"
-	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,14 +61,7 @@ func (r historyReceiver) DeliverBatch(batch *fanout.Batch, up *fanout.Subscripti
 	r.receiver.DeliverBatch(batch, up)
 }
 
-// Gap implements fanout.GapReceiver. The notice is JSON with a text, so that a page that takes it
-// for a status shows it instead of failing.
+// Gap implements fanout.GapReceiver.
 func (r historyReceiver) Gap(first uint64) {
-	notice := natsproto.Msg{Subject: r.Subject(), SID: r.SID()}
-	notice.Payload = fmt.Appendf(nil, `{"text":"Some statuses may be missing.","first_seq":%d}`, first)
-	if r.variant&variantHeaders != 0 {
-		notice.Header = appendHeaderBlock(nil, nats.Header{status.HeaderTruncated: {strconv.FormatUint(first, 10)}})
-	}
-	r.Outbox().Put(appendMessageFrame(nil, notice))
-	r.Outbox().SetUnacked()
+	r.sendNotice(status.HeaderTruncated, first, `{"text":"Some statuses may be missing.","first_seq":%d}`)
 }

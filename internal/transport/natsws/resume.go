@@ -19,8 +19,7 @@ func (s *Socket) doSubAfter(subject, sid string, position []byte) {
 		}
 		return
 	}
-	to := &receiver{variant: s.variant}
-	to.Init(&s.Session, subject, "", sid)
+	to := s.newReceiver(subject, "", sid)
 	switch r, ok, resumed := s.SubscribeAfter(&to.Subscription, s.deliveryTarget(to), from); {
 	case r.IsRefused():
 		s.refuseSub(subject, "", r)

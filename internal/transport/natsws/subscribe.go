@@ -12,8 +12,7 @@ func (s *Socket) doSub(subject, queue, sid string) {
 		s.subscribeLatest(subject, queue, sid)
 		return
 	}
-	to := &receiver{variant: s.variant}
-	to.Init(&s.Session, subject, queue, sid)
+	to := s.newReceiver(subject, queue, sid)
 	r, ok := s.Subscribe(&to.Subscription, s.deliveryTarget(to))
 	if r.IsRefused() {
 		s.refuseSub(subject, queue, r)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -117,6 +118,11 @@ func (f format) gapBefore(m *fanout.Message) pushBody {
 // gap returns a gap event with the first sequence that is still stored.
 func (f format) gap(c status.ConversationID, first string) pushBody {
 	return f.body(c, "gap", []byte(`{"first_seq":`+first+`}`))
+}
+
+// deleted returns the event that reports the deletion of the statuses up to a sequence.
+func (f format) deleted(c status.ConversationID, upTo uint64) pushBody {
+	return f.body(c, "deleted", fmt.Appendf(nil, `{"up_to_seq":%d}`, upTo))
 }
 
 // status returns a status_update. It skips a payload that is not a JSON object, which

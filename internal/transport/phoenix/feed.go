@@ -35,7 +35,7 @@ type statusFeed struct {
 	released chan struct{}
 }
 
-// delivery holds encoded frames. to is nil if they contain only a gap event.
+// delivery holds encoded frames. to is nil if they contain only a gap or deleted event.
 type delivery struct {
 	to     *clientconn.Subscription
 	frames []byte
@@ -254,6 +254,15 @@ func (f *statusFeed) Gap(first uint64) {
 	defer f.mu.Unlock()
 	if len(f.categories) > 0 {
 		f.writeLocked(delivery{frames: f.format.gap(f.channel.conversation, strconv.FormatUint(first, 10)).append(nil, f.joinRef)})
+	}
+}
+
+// Deleted implements fanout.Receiver.
+func (f *statusFeed) Deleted(upTo uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.categories) > 0 {
+		f.writeLocked(delivery{frames: f.format.deleted(f.channel.conversation, upTo).append(nil, f.joinRef)})
 	}
 }
 

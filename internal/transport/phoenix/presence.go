@@ -226,3 +226,6 @@ func (r *roster) Ended(*fanout.Subscription, string) {
 		go ch.end(eventError) // end unsubscribes, and the fan-out may hold its locks here
 	}
 }
+
+// Deleted implements fanout.Receiver. A deletion does not change who is present.
+func (*roster) Deleted(uint64) {}

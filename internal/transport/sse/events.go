@@ -2,6 +2,7 @@ package sse
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -193,6 +194,12 @@ func (e *events) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	for _, m := range r.Messages {
 		e.Deliver(m, nil)
 	}
+}
+
+// Deleted implements fanout.Receiver.
+func (e *events) Deleted(upTo uint64) {
+	event := appendEvent(nil, "deleted", fmt.Appendf(nil, `{"up_to_seq":%d}`, upTo))
+	e.stream.Outbox().Put(e.framing.frame(event, 0))
 }
 
 // HasRoom implements fanout.Pacer.

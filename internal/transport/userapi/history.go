@@ -184,5 +184,9 @@ func historyEnd(count int, header nats.Header) []byte {
 		b = append(b, `,"truncated":`...)
 		b = append(b, first...)
 	}
+	if upTo := header.Get(status.HeaderDeleted); upTo != "" {
+		b = append(b, `,"deleted":`...)
+		b = append(b, upTo...)
+	}
 	return append(b, "}}\n"...)
 }

@@ -9,7 +9,7 @@ import (
 // AddFromCache is like AddAfter, but adds s only if the replay cache can deliver all statuses
 // after pos immediately. Otherwise it delivers nothing, and s must not be used again.
 func (t *Topic) AddFromCache(s *Subscription, pos streampos.Position) bool {
-	added, catchUp, _ := t.AddAfter(s, pos, recovery.Rewind{}) // after an error, s is not added
+	added, catchUp, _ := t.AddAfter(s, pos, Start{Resumes: true}) // after an error, s is not added
 	if catchUp == nil {
 		return added
 	}
@@ -19,13 +19,17 @@ func (t *Topic) AddFromCache(s *Subscription, pos streampos.Position) bool {
 
 // join adds the subscription to its topic. served is true if all missed statuses were in the
 // replay cache and were delivered immediately, in a single batch.
-func (c *catchUp) join() (added, served bool) {
+func (c *catchUp) join(resumes bool) (added, served bool) {
 	t := c.topic
 	state, known := c.stateForCache()
 	t.order.Lock()
 	defer t.order.Unlock()
+	t.reportDeletionLocked() // a restored topic opens before the node listens for changes
 	if !t.add(c.sub) {
 		return false, false
+	}
+	if resumes {
+		c.reportMissedDeletionLocked()
 	}
 	if !known || c.rewind.Statuses > 0 || !c.receiverIsReady() {
 		return true, false
@@ -136,5 +140,7 @@ func (c *catchUp) isCached(state recovery.StreamState) bool {
 // missedLocked returns the cached statuses after the receiver's position. topic.order must be
 // held.
 func (c *catchUp) missedLocked(state recovery.StreamState) (missed []replaycache.Status, covered bool) {
-	return c.topic.missedLocked(streampos.Position{Epoch: c.epoch, After: c.upTo, Seen: c.seen}, state)
+	missed, covered = c.topic.missedLocked(streampos.Position{Epoch: c.epoch, After: c.upTo, Seen: c.seen}, state)
+	hasDeleted := len(missed) > 0 && missed[0].Sequence <= c.deletedUpTo
+	return missed, covered && !hasDeleted
 }

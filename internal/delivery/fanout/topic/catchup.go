@@ -49,6 +49,7 @@ type catchUp struct {
 	buffered      []*Message
 	bufferedBytes int
 	truncated     uint64 // if not 0, the first retained sequence, still to be reported
+	deletedUpTo   uint64 // the receiver was told that the statuses up to here are deleted
 }
 
 type phase uint8
@@ -59,11 +60,19 @@ const (
 	following
 )
 
-// AddAfter adds s as a member that first receives the stored statuses after pos, preceded by those
-// of rewind. If the replay cache cannot serve all of them immediately, the caller must run catchUp
+// Start says what a new member receives besides the stored statuses after its position.
+type Start struct {
+	Rewind recovery.Rewind // selects earlier statuses
+	// Resumes is true if the receiver may have statuses from before the position. It is then told if they
+	// were deleted.
+	Resumes bool
+}
+
+// AddAfter adds s as a member that first receives the stored statuses after pos, preceded by what
+// start selects. If the replay cache cannot serve all of them immediately, the caller must run catchUp
 // in a goroutine; it delivers the rest, and exits at the latest when the subscription ends. added
 // is false if the topic is retired.
-func (t *Topic) AddAfter(s *Subscription, pos streampos.Position, rewind recovery.Rewind) (added bool, catchUp func(), err error) {
+func (t *Topic) AddAfter(s *Subscription, pos streampos.Position, start Start) (added bool, catchUp func(), err error) {
 	s.topic = t
 	switch {
 	case !t.IsStored(): // nothing to replay
@@ -76,10 +85,10 @@ func (t *Topic) AddAfter(s *Subscription, pos streampos.Position, rewind recover
 	s.hasStart = true
 	c := newCatchUp(s, pos)
 	if pos.Highest() > 0 { // otherwise nothing precedes it
-		c.rewind = rewind
+		c.rewind = start.Rewind
 	}
 	s.catchUp.Store(c)
-	added, served := c.join()
+	added, served := c.join(start.Resumes)
 	switch {
 	case served:
 		return true, nil, nil
@@ -152,7 +161,7 @@ func (c *catchUp) followLocked(m *Message) {
 }
 
 func (c *catchUp) isNewLocked(subject string, seq uint64) bool {
-	return seq > c.startAfter && seq > c.seen[subject]
+	return seq > c.startAfter && seq > c.deletedUpTo && seq > c.seen[subject]
 }
 
 // deliverLiveLocked is like deliverLocked, for a message shared with other receivers. It

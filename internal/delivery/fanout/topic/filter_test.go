@@ -46,6 +46,7 @@ func (r *filterFixture) Ready(context.Context) error       { return nil }
 func (r *filterFixture) User() status.UserID               { return "alice" }
 func (r *filterFixture) Skip(*topic.Message)               {}
 func (r *filterFixture) Ended(*topic.Subscription, string) {}
+func (r *filterFixture) Deleted(uint64)                    {}
 
 func (r *filterFixture) Deliver(m *topic.Message, _ *topic.Subscription) {
 	r.mu.Lock()

@@ -11,6 +11,9 @@ type Receiver interface {
 	// Deliver receives m for the subscription s. It must not block. The only Fanout method that
 	// it may call is Unsubscribe, for example after a last message.
 	Deliver(m *Message, s *Subscription)
+	// Deleted is called when the conversation was deleted with its statuses up to a sequence, none of
+	// which follows. It may be repeated, and must not block. See deleted.go.
+	Deleted(upTo uint64)
 	// Ended is called when the fan-out has ended the subscription s on its own.
 	Ended(s *Subscription, reason string)
 }

@@ -55,6 +55,7 @@ type chanReceiver chan uint64
 
 func (h chanReceiver) Deliver(m *topic.Message, _ *topic.Subscription) { h <- m.Sequence }
 func (h chanReceiver) Ended(*topic.Subscription, string)               { close(h) }
+func (h chanReceiver) Deleted(uint64)                                  {}
 
 // A live message queued during recovery must not be replaced by a gap, or it would never be
 // delivered.

@@ -282,6 +282,7 @@ func (c *catchUp) restart() {
 	c.epoch = ""
 	c.startAfter = 0
 	c.upTo = 0
+	c.deletedUpTo = 0
 	clear(c.seen)
 	c.truncated = 1
 }

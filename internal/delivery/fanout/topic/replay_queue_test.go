@@ -65,7 +65,7 @@ func TestReplayCooldownEqualsReadTime(t *testing.T) {
 			user, _, _ := strings.Cut(suffix, ".")
 			missed := shared.NewTopic("status."+suffix, false, stubUpstream{})
 			missed.Start(topic.InitialState{})
-			_, catchUp, err := missed.AddAfter(topic.NewSubscription("status."+suffix, "", "1", userReceiver{make(chanReceiver, 10), status.UserID(user)}), streampos.Position{After: 1}, recovery.Rewind{})
+			_, catchUp, err := missed.AddAfter(topic.NewSubscription("status."+suffix, "", "1", userReceiver{make(chanReceiver, 10), status.UserID(user)}), streampos.Position{After: 1}, topic.Start{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -39,6 +39,7 @@ type Shared struct {
 	CacheStore *replaycache.Store // nil disables the replay cache
 	Counters   Counters
 	Cutoffs    cutoff.Lookup // may be nil
+	Deletions  Deletions     // nil if subscriptions end with their conversation
 	// ReplayQueue schedules stream reads fairly among users.
 	ReplayQueue *fairqueue.Queue[status.UserID]
 	// Go runs do in a new goroutine. It returns false if the fan-out has stopped.

@@ -34,6 +34,7 @@ type Topic struct {
 	// truncated is the first retained sequence if retention removed statuses before they could
 	// be recovered, and otherwise 0. The next message reports it.
 	truncated uint64
+	deletion  deletion // the last one that the members know of
 }
 
 // NewTopic creates a topic for the subject. A topic in a queue group only tracks its members. A
@@ -41,10 +42,11 @@ type Topic struct {
 func (s *Shared) NewTopic(subject string, inGroup bool, upstream Upstream) *Topic {
 	t := &Topic{shared: s, upstream: upstream, subject: subject}
 	if !inGroup && status.CarriesStatuses(subject) {
-		_, resumable := status.ConversationOf(subject)
+		c, resumable := status.ConversationOf(subject)
 		t.tracker = recovery.NewTracker(subject, resumable)
 		if resumable {
 			t.recovering = true // buffers messages until Start
+			t.deletion.cutoff = s.cutoffOf(c)
 			if s.CacheStore != nil {
 				t.cache = s.CacheStore.NewCache(t.tracker.LiteralSubject())
 			}
