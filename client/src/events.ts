@@ -23,6 +23,13 @@ export interface Truncation {
   readonly reason: TruncationReason;
 }
 
+/** A conversation was deleted. Only a server whose tokens give access to conversations reports that. */
+export interface Deletion {
+  readonly conversation: string;
+  /** Its statuses up to this sequence are gone, and so are its runs. Later statuses are new. */
+  readonly lastSequence: number;
+}
+
 export type ClientEvent =
   /** There is a connection, the first one or one more. */
   | { readonly type: "connected"; readonly again: boolean }

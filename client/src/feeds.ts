@@ -166,9 +166,12 @@ export class Feeds {
           return;
         }
         for (const listener of [...feed.listeners]) listener.message(message);
-        const served = this.#feeds.get(message.subject);
-        if (!served || served === feed || served.ready) return;
-        for (const listener of [...served.listeners]) listener.message(message);
+        // A notice has the subject of its SUB, and concerns all categories.
+        const names = message.subject.endsWith("*") ? [...this.#feeds.keys()].filter((name) => this.#wildcardOf(name) === feed) : [message.subject];
+        for (const served of names.map((name) => this.#feeds.get(name))) {
+          if (!served || served === feed || served.ready) continue;
+          for (const listener of [...served.listeners]) listener.message(message);
+        }
       },
       (error) => {
         if (isCurrent()) this.#refused(subject, feed, error);

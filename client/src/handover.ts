@@ -2,7 +2,7 @@
 // that has come.
 
 import { RequestError } from "./errors.ts";
-import { callSafely, type Truncation } from "./events.ts";
+import { callSafely, type Deletion, type Truncation } from "./events.ts";
 import { leavable } from "./iterator.ts";
 import { Queue } from "./queue.ts";
 import type { Place } from "./recovery.ts";
@@ -12,9 +12,10 @@ export interface Takers {
   /** Without it the statuses wait for an iteration. */
   readonly onStatus?: ((status: Status) => void) | undefined;
   readonly onTruncated: (truncation: Truncation) => void;
+  readonly onDeleted?: ((deletion: Deletion) => void) | undefined;
 }
 
-type Entry = { readonly status: Status } | { readonly truncation: Truncation } | { readonly known: Place };
+type Entry = { readonly status: Status } | { readonly truncation: Truncation } | { readonly deletion: Deletion } | { readonly known: Place };
 
 const nowhere: Place = { epoch: undefined, after: 0, seen: {} };
 
@@ -52,6 +53,10 @@ export class Handover {
 
   truncated(truncation: Truncation): void {
     this.#inTurn({ truncation });
+  }
+
+  deleted(deletion: Deletion): void {
+    this.#inTurn({ deletion });
   }
 
   known(known: Place): void {
@@ -98,6 +103,7 @@ export class Handover {
       return;
     }
     if ("known" in entry) this.#move(entry.known);
+    else if ("deletion" in entry) callSafely(() => this.#takers.onDeleted?.(entry.deletion));
     else {
       if (entry.truncation.reason === "reset") this.#move(nowhere);
       this.#takers.onTruncated(entry.truncation);

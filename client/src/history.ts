@@ -4,7 +4,7 @@ import { againOf, connection, type Context, retryMillis } from "./context.ts";
 import { check, checkCallbacks, checkCategories, checkPlace, checkPriority, checkSignal, isSequence } from "./checks.ts";
 import { pause, throwIfAborted, unlessAborted } from "./deferred.ts";
 import { StatuswireError } from "./errors.ts";
-import { callSafely, type Truncation } from "./events.ts";
+import { callSafely, type Deletion, type Truncation } from "./events.ts";
 import { leavable } from "./iterator.ts";
 import type { Page } from "./page.ts";
 import type { Place } from "./recovery.ts";
@@ -33,6 +33,8 @@ export interface HistoryOptions {
   readonly limit?: number;
   /** Called before the first status after a gap that retention has left. */
   readonly onTruncated?: (truncation: Truncation) => void;
+  /** Called if the conversation was deleted with the statuses up to `after`, or with some that were read. */
+  readonly onDeleted?: (deletion: Deletion) => void;
   /** Ends it, with the signal's reason. */
   readonly signal?: AbortSignal;
 }
@@ -49,11 +51,12 @@ export function readHistory(context: Context, conversation: string, options: His
 
 async function* readPages(context: Context, conversation: string, options: HistoryOptions, gone: AbortSignal): AsyncGenerator<Status, void, void> {
   const categories = checkCategories(options.categories);
-  const { after = 0, since, maxAgeMillis, minPriority, deltas, limit = Infinity, onTruncated, signal } = options;
+  const { after = 0, since, maxAgeMillis, minPriority, deltas, limit = Infinity, onTruncated, onDeleted, signal } = options;
   let { last } = options;
   checkOptions(options);
   let place: Place = typeof after === "number" ? { after, seen: {} } : after;
   let rest: Page["rest"];
+  let lastSequence = 0; // of a deletion
   for (let left = Math.min(limit, last ?? limit); left > 0; last = undefined) {
     const query: PageQuery = { conversation, categories, place, since, maxAgeMillis, last, minPriority, deltas, limit: Math.min(pageSize, left) };
     const reading = unlessAborted(readPage(context, query, signal, gone, rest), signal);
@@ -64,6 +67,10 @@ async function* readPages(context: Context, conversation: string, options: Histo
     const report = (firstSequence: number | undefined): void => {
       if (firstSequence) callSafely(() => onTruncated?.({ conversation, firstSequence, reason: "retention" }));
     };
+    if (page.deleted && page.deleted > lastSequence) {
+      lastSequence = page.deleted;
+      callSafely(() => onDeleted?.({ conversation, lastSequence }));
+    }
     report(page.truncated);
     for (const { status, truncated } of page.parts.slice(0, left)) {
       throwIfAborted(signal);
@@ -77,7 +84,7 @@ async function* readPages(context: Context, conversation: string, options: Histo
   }
 }
 
-function checkOptions({ after, since, maxAgeMillis, last, minPriority, deltas, limit, onTruncated, signal }: HistoryOptions): void {
+function checkOptions({ after, since, maxAgeMillis, last, minPriority, deltas, limit, onTruncated, onDeleted, signal }: HistoryOptions): void {
   if (!isSequence(after)) checkPlace("after", after);
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
   checkPriority(minPriority);
@@ -85,7 +92,7 @@ function checkOptions({ after, since, maxAgeMillis, last, minPriority, deltas, l
   check("limit", limit, limit === Infinity || isSequence(limit), "a non-negative integer");
   check("last", last, isSequence(last), "a non-negative integer");
   check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a positive integer");
-  checkCallbacks({ onTruncated });
+  checkCallbacks({ onTruncated, onDeleted });
   checkSignal(signal);
 }
 

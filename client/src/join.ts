@@ -21,6 +21,8 @@ export interface Welcome {
   readonly membersTruncated: boolean;
   /** The stream that the sequences are of: another one when the server's data was reset. */
   readonly epoch: string | undefined;
+  /** `lastSequence` of an earlier deletion of the conversation, if the server reports deletions. */
+  readonly deleted?: number;
   /** The last status of each category, all true at one sequence. */
   readonly snapshot: {
     /** Everything that is newer than the snapshot has a greater sequence. */
@@ -86,7 +88,7 @@ export function completed(welcome: Welcome, missing: readonly LeftOut[], statuse
 
 /** Reads the answer; throws an UnavailableError for what is none. */
 export function readJoined(answer: unknown): Joined {
-  const { conversation, categories, limits, presence, presence_truncated, epoch, snapshot } = fieldsOf(answer);
+  const { conversation, categories, limits, presence, presence_truncated, epoch, deleted, snapshot } = fieldsOf(answer);
   const { up_to_seq: upTo, statuses: stored, left_out: missing, truncated } = fieldsOf(snapshot);
   if (typeof conversation !== "string" || !isSequence(upTo)) throw new UnavailableError("unavailable", "invalid join reply from the server");
   return {
@@ -96,6 +98,7 @@ export function readJoined(answer: unknown): Joined {
     members: readMembers(presence),
     membersTruncated: presence_truncated === true,
     epoch: typeof epoch === "string" ? epoch : undefined,
+    ...(isSequence(deleted) && { deleted }),
     snapshot: {
       upTo,
       statuses: Array.isArray(stored) ? stored.flatMap(readStored).sort((a, b) => a.sequence - b.sequence) : [],

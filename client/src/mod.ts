@@ -14,7 +14,7 @@ export {
   StatuswireError,
   UnavailableError,
 } from "./errors.ts";
-export type { ClientEvent, ClientState, Truncation } from "./events.ts";
+export type { ClientEvent, ClientState, Deletion, Truncation } from "./events.ts";
 export type { HistoryOptions } from "./history.ts";
 export type { Welcome } from "./join.ts";
 export type { ConversationSummary, LatestChange, LatestFeed, LatestOptions, LatestState, OpenRun } from "./latest.ts";

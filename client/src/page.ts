@@ -4,7 +4,15 @@ import { deferred } from "./deferred.ts";
 import { RequestError } from "./errors.ts";
 import type { Message } from "./nats/message.ts";
 import { answerError } from "./refusal.ts";
-import { ownHeaders, parseJson, readStatus, sequenceHeader, type Status, truncatedHeader } from "./status.ts";
+import {
+  deletedHeader,
+  ownHeaders,
+  parseJson,
+  readStatus,
+  sequenceHeader,
+  type Status,
+  truncatedHeader,
+} from "./status.ts";
 
 /** How often the statuses of an unfinished page are handed over. */
 const sliceMillis = 1_000;
@@ -19,6 +27,8 @@ export interface Page {
   readonly more: boolean;
   /** First sequence that can be had, when some of what was asked for are gone and no part says so. */
   readonly truncated?: number | undefined;
+  /** The conversation was deleted up to this sequence, and the request's place was not beyond it. */
+  readonly deleted?: number;
   /** Set if this is only what has arrived so far. It resolves with what follows. */
   readonly rest?: Promise<Page>;
 }
@@ -37,6 +47,7 @@ export class PageReader {
   #next = deferred<Page>();
   /** The last gap that a status has reported. The final message repeats it. */
   #reportedGap: number | undefined;
+  #deletion: Pick<Page, "deleted"> = {};
 
   constructor(epoch: string | undefined) {
     this.#epoch = epoch;
@@ -54,6 +65,8 @@ export class PageReader {
         )
       );
     this.#epoch = headers?.get("Status-Epoch") || this.#epoch;
+    const deleted = deletedHeader(headers);
+    if (deleted) this.#deletion = { deleted };
     const truncated = truncatedHeader(headers);
     if (message.data.length > 0) {
       this.#parts.push({ status: statusOf(message), truncated });
@@ -61,6 +74,7 @@ export class PageReader {
       return undefined;
     }
     return {
+      ...this.#deletion,
       parts: this.#parts,
       epoch: this.#epoch,
       nextAfter: sequenceHeader(headers, "Status-Next-After"),
@@ -88,6 +102,7 @@ export class PageReader {
     const { resolve } = this.#next;
     this.#next = deferred();
     resolve({
+      ...this.#deletion,
       parts: this.#parts.splice(0),
       epoch: this.#epoch,
       nextAfter: newest.status.sequence,

@@ -26,6 +26,9 @@
 // next SUBs. If the server resumes all of them, the missed statuses arrive like live ones,
 // with the same checks, and no page is requested.
 //
+// A deletion is reported at once, and what it covers is no longer delivered. The server may repeat
+// it, with a higher sequence too. It is news only if it covers something that the consumer may have.
+//
 // While a page is asked for, live statuses are held. There is room for a bounded
 // number; when it does not do, they are thrown away, and the history is read on
 // until it has them. A consumer that is too slow is treated in the same way:
@@ -83,8 +86,12 @@ export type Event<T> =
   /** The server has refused or ended a subject. */
   | ({ readonly type: "refused" } & Failure)
   | { readonly type: "live"; readonly live: Live<T> }
+  /** The conversation was deleted, with everything up to this sequence. */
+  | { readonly type: "deleted"; readonly upTo: number }
   | {
       readonly type: "joined";
+      /** `upTo` of a deletion before the join. */
+      readonly deleted?: number | undefined;
       readonly id: number;
       readonly epoch?: string | undefined;
       readonly upTo: number;
@@ -93,6 +100,8 @@ export type Event<T> =
     }
   | {
       readonly type: "page";
+      /** `upTo` of a deletion, if the place was not beyond it. */
+      readonly deleted?: number | undefined;
       readonly id: number;
       readonly epoch?: string | undefined;
       /** In the order of the stream. */
@@ -128,6 +137,8 @@ export type Action<T> =
   | { readonly type: "deliver"; readonly item: Item<T>; readonly origin: Origin }
   /** Something between the last delivery and the next one is missing. */
   | { readonly type: "truncated"; readonly firstSequence: number; readonly reason: TruncationReason }
+  /** What was delivered up to this sequence has been deleted. */
+  | { readonly type: "deleted"; readonly upTo: number }
   /** Everything up to this place has been delivered. */
   | { readonly type: "known"; readonly place: Place }
   /** The subscription has begun. Once. */
@@ -186,6 +197,8 @@ export class Recovery<T> {
   /** Where each category stands that is not wanted just now, as far as that is not `#begin`. */
   #left: ReadonlyMap<string, number> = new Map();
   #begin = 0;
+  #deleted = 0; // everything up to here
+  #newsFrom = 0; // a deletion that ends below it is not reported
   #room: number;
   #held: Live<T>[] = [];
   #thrownAway = 0; // highest sequence of what was held and is no longer
@@ -210,6 +223,7 @@ export class Recovery<T> {
       this.#move(options.from.after, options.from.seen);
       this.#begin = this.#after;
       this.#left = new Map(this.#seen);
+      this.#newsFrom = Math.max(this.#after, ...this.#seen.values());
     }
   }
 
@@ -252,6 +266,9 @@ export class Recovery<T> {
         break;
       case "live":
         this.#takeLive(event.live);
+        break;
+      case "deleted":
+        this.#takeDeletion(event.upTo);
         break;
       case "joined":
         if (this.#phase === "joining" && event.id === this.#id) this.#takeJoin(event);
@@ -382,6 +399,8 @@ export class Recovery<T> {
     this.#after = 0;
     this.#left = new Map();
     this.#begin = 0;
+    this.#deleted = 0;
+    this.#newsFrom = 0;
     this.#do({ type: "truncated", firstSequence: 1, reason: "reset" });
   }
 
@@ -402,16 +421,25 @@ export class Recovery<T> {
     if (this.#isMore && (this.#phase === "live" || this.#phase === "paused")) this.#ask();
   }
 
+  #takeDeletion(upTo = 0): void {
+    if (upTo <= this.#deleted) return;
+    this.#deleted = upTo;
+    if (upTo < this.#newsFrom) return;
+    this.#newsFrom = Infinity;
+    this.#do({ type: "deleted", upTo });
+  }
+
   #takeJoin(event: Extract<Event<T>, { type: "joined" }>): void {
     this.#attempt = 0;
     this.#placed = true;
     this.#take(event.epoch);
     this.#begin = event.upTo;
+    this.#deleted = Math.max(this.#deleted, event.deleted ?? 0);
     if (this.#snapshot) {
       const others = event.statuses.filter((status) => !this.#wants(status));
       this.#left = new Map(others.map(({ category, sequence }) => [category, sequence - 1])); // it comes first when it is wanted
       if (event.truncated) this.#do({ type: "truncated", firstSequence: event.upTo + 1, reason: "snapshot" });
-      for (const item of event.statuses.filter((status) => this.#wants(status))) {
+      for (const item of event.statuses.filter((status) => this.#wants(status) && status.sequence > this.#deleted)) {
         this.#move(item.sequence - 1, {}); // who goes on from here wants nothing that is older
         this.#deliver(item, "snapshot");
       }
@@ -431,6 +459,7 @@ export class Recovery<T> {
     this.#ahead = 0;
     if (this.#epoch === undefined && event.epoch !== undefined) this.#throwAway(); // it may be of the stream before
     this.#take(event.epoch);
+    this.#takeDeletion(event.deleted);
     this.#reportGap(event.truncated);
     // The first status after a gap is marked; it may be one that is left out here.
     for (const item of event.items) {
@@ -518,6 +547,7 @@ export class Recovery<T> {
 
   #deliver(item: Item<T>, origin: Origin): void {
     this.#room--;
+    this.#newsFrom = Math.min(this.#newsFrom, item.sequence);
     this.#seen.set(item.category, item.sequence);
     this.#do({ type: "deliver", item: { category: item.category, sequence: item.sequence, value: item.value }, origin });
   }
@@ -534,7 +564,7 @@ export class Recovery<T> {
   }
 
   #isNew({ category, sequence }: Item<T>): boolean {
-    return sequence > this.#position(category);
+    return sequence > Math.max(this.#position(category), this.#deleted);
   }
 
   #position(category: string): number {

@@ -92,6 +92,11 @@ export function truncatedHeader(headers: MessageHeaders | undefined): number | u
   return sequenceHeader(headers, "Status-Truncated") || undefined;
 }
 
+/** `Status-Deleted`: the sequence up to which the conversation was deleted. */
+export function deletedHeader(headers: MessageHeaders | undefined): number | undefined {
+  return sequenceHeader(headers, "Status-Deleted") || undefined;
+}
+
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

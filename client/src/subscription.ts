@@ -7,7 +7,7 @@ import { againOf, type Context, type Participant, retryMillis } from "./context.
 import { check, checkCallbacks, checkCategories, checkPlace, checkSignal } from "./checks.ts";
 import { type Deferred, deferred, leavingQuietly, reasonOf, throwIfAborted } from "./deferred.ts";
 import { ClosedError, type StatuswireError } from "./errors.ts";
-import { callSafely, type Truncation } from "./events.ts";
+import { callSafely, type Deletion, type Truncation } from "./events.ts";
 import type { Listener } from "./feeds.ts";
 import { Handover } from "./handover.ts";
 import { join } from "./join.ts";
@@ -15,7 +15,7 @@ import { keepPlace, keptPlace, keyOf, type Persist } from "./kept.ts";
 import type { Message } from "./nats/message.ts";
 import type { Wire } from "./nats/wire.ts";
 import { type Action, type Event, type Failure, type Item, type Place, Recovery } from "./recovery.ts";
-import { type Metadata, ownHeaders, parseJson, readStatus, sequenceHeader, type Status, truncatedHeader } from "./status.ts";
+import { deletedHeader, type Metadata, ownHeaders, parseJson, readStatus, sequenceHeader, type Status, truncatedHeader } from "./status.ts";
 import { Throttle, type ThrottleOptions } from "./throttle.ts";
 
 export interface SubscribeOptions<M = Metadata> extends ThrottleOptions {
@@ -36,6 +36,11 @@ export interface SubscribeOptions<M = Metadata> extends ThrottleOptions {
   readonly onStatus?: (status: Status<M>) => void;
   /** Called when statuses are missing for good, between the one before and the one after them. */
   readonly onTruncated?: (truncation: Truncation) => void;
+  /**
+   * Called when the conversation was deleted, before the statuses that are published afterwards: drop the
+   * earlier ones. The subscription goes on. With a directory, it ends instead.
+   */
+  readonly onDeleted?: (deletion: Deletion) => void;
   /**
    * Called when its `state` has changed, from before it has begun on: a subscription
    * that a limit has wait tells so here, and begins by itself.
@@ -108,19 +113,19 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #ended = false;
 
   constructor(context: Context, conversation: string, categories: readonly string[] | undefined, options: SubscribeOptions) {
-    const { snapshot = false, onStatus, onTruncated, onState, onEnd, queue = defaultQueue, signal } = options;
+    const { snapshot = false, onStatus, onTruncated, onDeleted, onState, onEnd, queue = defaultQueue, signal } = options;
     this.#categories = checkCategories(categories);
     checkPlace("from", options.from ?? undefined);
     this.#key = keyOf("place", conversation, options.persist);
     const from = keptPlace(this.#key) ?? options.from ?? undefined;
     check("queue", queue, queue >= leastQueue, `a number of at least ${leastQueue}`);
-    checkCallbacks({ onStatus, onTruncated, onState, onEnd });
+    checkCallbacks({ onStatus, onTruncated, onDeleted, onState, onEnd });
     checkSignal(signal);
     this.#context = context;
     this.#options = options;
     this.conversation = conversation;
     this.#subjects = subjectsOf(conversation, this.#categories);
-    this.#handover = new Handover({ onStatus, onTruncated: (truncation) => this.#truncated(truncation) }, from);
+    this.#handover = new Handover({ onStatus, onDeleted, onTruncated: (truncation) => this.#truncated(truncation) }, from);
     this.#throttle = new Throttle(options, this.#handover, () => this.#handle({ type: "consumed", count: 0 })); // saves the place
     this.#recovery = new Recovery({
       from,
@@ -280,6 +285,8 @@ export class StatusSubscription implements Participant, Listener, Changing {
 
   message(message: Message): void {
     const { subject, headers } = message;
+    const upTo = deletedHeader(headers);
+    if (upTo) return this.#handle({ type: "deleted", upTo });
     const sequence = sequenceHeader(headers, "Nats-Sequence");
     const value = readStatus(subject, sequence, parseJson(message.string()), ownHeaders(headers));
     const last = sequenceHeader(headers, "Nats-Last-Sequence");
@@ -329,6 +336,9 @@ export class StatusSubscription implements Participant, Listener, Changing {
       case "truncated":
         this.#handover.truncated({ conversation: this.conversation, firstSequence: action.firstSequence, reason: action.reason });
         break;
+      case "deleted":
+        this.#handover.deleted({ conversation: this.conversation, lastSequence: action.upTo });
+        break;
       case "known":
         this.#handover.known(action.place);
         break;
@@ -342,9 +352,9 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   async #join(id: number, wire: Wire): Promise<Event<Status>> {
-    const { epoch, snapshot, categories } = await join(this.#context.requests, wire, this.conversation, this.#categories, this.#options.signal);
+    const { epoch, snapshot, categories, deleted } = await join(this.#context.requests, wire, this.conversation, this.#categories, this.#options.signal);
     this.#existing = categories;
-    return { type: "joined", id, epoch, ...snapshot, statuses: snapshot.statuses.map(itemOf) };
+    return { type: "joined", id, epoch, deleted, ...snapshot, statuses: snapshot.statuses.map(itemOf) };
   }
 
   async #page({ id, place, limit }: Extract<Action<Status>, { type: "history" }>, wire: Wire): Promise<Event<Status>> {

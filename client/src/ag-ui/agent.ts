@@ -229,6 +229,7 @@ export class StatuswireAgent extends AbstractAgent {
     ) {
       return;
     }
+    if (thread.takeDeletion()) this.clear();
     const { version } = thread;
     if (version === undefined || version === this.unplayable || !(thread.isBehind || thread.shown.hasUnsent)) {
       return this.planResume(thread);
@@ -236,6 +237,13 @@ export class StatuswireAgent extends AbstractAgent {
     this.pendingInterrupts = [];
     const fail = (): void => void (this.unplayable = version);
     void this.alone(async () => super.connectAgent().catch(fail)).then(() => this.follow());
+  }
+
+  private clear(): void {
+    this.played = undefined;
+    this.pendingInterrupts = [];
+    this.setMessages([]);
+    this.setState({});
   }
 
   /**

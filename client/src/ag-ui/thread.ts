@@ -67,6 +67,7 @@ export class Thread {
   /** Set until its turn has started. */
   #own: { readonly runId: string; readonly left: AbortController; isSent: boolean } | undefined;
   #cancelling: Promise<unknown> = Promise.resolve();
+  #deletions = 0; // those that the agent has applied
 
   constructor(options: ThreadOptions, conversation: string, shown: Shown) {
     this.#options = options;
@@ -92,6 +93,15 @@ export class Thread {
   /** Whether the stored thread differs from what has been played. */
   get isBehind(): boolean {
     return (this.version ?? this.shown.version) !== this.shown.version;
+  }
+
+  /** True once after a deletion of the conversation. The agent must then drop what it shows. */
+  takeDeletion(): boolean {
+    if (this.#deletions === this.turns.deletions) return false;
+    this.#deletions = this.turns.deletions;
+    delete this.shown.id;
+    delete this.shown.version;
+    return true;
   }
 
   /** Ends the streams. That cancels nothing. */

@@ -1,7 +1,7 @@
 // One run or step: a heading with its state, times and buttons, and a body while the run is followed.
 
 import { LimitError } from "../errors.ts";
-import { RunRequests } from "../runs/requests.ts";
+import { isNotFound, RunRequests } from "../runs/requests.ts";
 import { hasEnded, type RunSummary } from "../runs/run.ts";
 import { ActionList } from "./actions.ts";
 import { RunBody, type Steps } from "./body.ts";
@@ -55,7 +55,7 @@ export class RunCard implements View {
   #suggested: Detail = "heading";
   /** The user's choice, which outranks the suggestion. */
   #isExpanded: boolean | undefined;
-  #followed: { readonly body: RunBody; readonly stop: () => void; view?: TailView } | undefined;
+  #followed: { body: RunBody; readonly stop: () => void; view?: TailView } | undefined;
   #isSending = false;
   #refusal: { readonly text: string; readonly attempt: number | undefined } | undefined;
 
@@ -115,19 +115,36 @@ export class RunCard implements View {
     this.#draw();
   }
 
-  #follow(): void {
+  #addBody(): RunBody {
     const body = new RunBody(this.#scene, {
       makeSteps: () => this.#makeSteps(this.#id),
       loadEarlier: () => this.#followed?.view?.loadEarlier?.(),
       act: (request) => this.#send(request),
     });
-    const stop = drawEach(tailOf(this.#scene, this.#id), (view) => {
-      if (this.#followed) this.#followed.view = view;
-      this.#draw();
-    });
-    this.#followed = { body, stop };
     body.element.hidden = true;
     this.#times.after(body.element);
+    return body;
+  }
+
+  #follow(): void {
+    const stop = drawEach(tailOf(this.#scene, this.#id), (view) => {
+      this.#take(view);
+      this.#draw();
+    });
+    this.#followed = { body: this.#addBody(), stop };
+  }
+
+  /** Nothing of a deleted run stays in the page, because another run may get its id. */
+  #take(view: TailView): void {
+    const followed = this.#followed;
+    if (!followed) return;
+    if (followed.view?.run && !view.run && isNotFound(view.reason)) {
+      followed.body.stop();
+      followed.body.element.remove();
+      followed.body = this.#addBody();
+      this.#refusal = undefined;
+    }
+    followed.view = view;
   }
 
   async #fetch(summary: RunSummary): Promise<void> {

@@ -136,6 +136,7 @@ export class Content implements View {
     const shared = new Following(site, conversation, undefined, {
       onStatus: ignore,
       onTruncated: ignore,
+      onDeleted: ignore,
       changed: ignore,
     });
     this.#stops.push(

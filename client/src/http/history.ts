@@ -41,6 +41,7 @@ export async function* historyOf(
   let characters = 0;
   let gap: number | undefined;
   let reportedGap: number | undefined;
+  let deletion = {};
   for (;;) {
     parameters.set("limit", `${Math.min(size.begin(), limit - count)}`);
     const body = await read(parameters).catch(() => "");
@@ -50,6 +51,7 @@ export async function* historyOf(
     if (end === undefined) throw new Error("the history broke off");
     size.end(end);
     gap = end.truncated ?? gap;
+    if (end.deleted !== undefined) deletion = { "Status-Deleted": `${end.deleted}` };
     for (const { seq, subject, time, status } of lines) {
       if (seq <= (seen[subject.slice(subject.lastIndexOf(".") + 1)] ?? 0)) continue;
       const headers = {
@@ -57,6 +59,7 @@ export async function* historyOf(
         "Nats-Subject": subject,
         "Nats-Time-Stamp": time,
         "Status-Epoch": end.epoch,
+        ...deletion,
         ...gapHeader(gap === reportedGap ? undefined : gap),
       };
       reportedGap = gap;
@@ -65,7 +68,7 @@ export async function* historyOf(
     }
     characters += body.length;
     const isFull = count >= limit || characters >= maxCharacters;
-    if (!end.more || isFull) return yield endOf(end, count, gap);
+    if (!end.more || isFull) return yield endOf(end, count, { ...deletion, ...gapHeader(gap) });
     parameters.delete("last");
     parameters.set("epoch", end.epoch);
     parameters.set("after", `${end.next_after}`);
@@ -80,13 +83,13 @@ const refusalOf = (error: unknown): Reply => ({
   payload: JSON.stringify({ error }),
 });
 
-const endOf = ({ next_after, epoch, more }: PageEnd, count: number, gap: number | undefined): Reply => ({
+const endOf = ({ next_after, epoch, more }: PageEnd, count: number, notices: Record<string, string>): Reply => ({
   headers: {
     "Status-Count": `${count}`,
     "Status-Next-After": `${next_after}`,
     "Status-Epoch": epoch,
     ...(more ? { "Status-More": "true" } : {}),
-    ...gapHeader(gap),
+    ...notices,
   },
   status: " 204 EOB",
   payload: "",

@@ -20,6 +20,7 @@ export interface PageEnd {
   readonly epoch: string;
   readonly more: boolean;
   readonly truncated?: number;
+  readonly deleted?: number;
 }
 
 export interface HttpPage {

@@ -59,6 +59,7 @@ export class Polls implements Following {
     if (end !== undefined) {
       this.#size.end(end);
       this.#place = { epoch: end.epoch, after: `${end.next_after}` };
+      if (end.deleted !== undefined) this.#takers.deleted(`${end.deleted}`);
       if (end.truncated !== undefined) this.#truncated ??= `${end.truncated}`;
       for (const { seq, subject, status } of lines ?? []) this.#take(`${seq}`, `${subject}`, JSON.stringify(status));
     }

@@ -187,6 +187,7 @@ export class HttpSession {
     }
     const takers = {
       status: (status: Streamed): void => this.#tell(conversation, status),
+      deleted: (upTo: string): void => this.#tellDeletion(prefix, upTo),
       progress: (): void => this.#deliver(ok),
       refused: (why: Refused): void => this.#refused(conversation, why),
       lost: (): void => this.#end(1006, ""),
@@ -205,6 +206,12 @@ export class HttpSession {
   #tell(conversation: string, { category, sequence, payload, truncated }: Streamed): void {
     const headers = { "Nats-Sequence": sequence, ...(truncated === undefined ? {} : { "Status-Truncated": truncated }) };
     this.#send({ subject: `status.${conversation}.${category}`, headers, payload });
+  }
+
+  #tellDeletion(prefix: string, upTo: string): void {
+    for (const [sid, subject] of this.#subjects) {
+      if (subject.startsWith(prefix)) this.#deliver(message(sid, { subject, headers: { "Status-Deleted": upTo }, payload: "" }));
+    }
   }
 
   #refused(conversation: string, why: Refused): void {

@@ -16,6 +16,8 @@ export interface Streamed {
 
 export interface StreamTakers {
   status(status: Streamed): void;
+  /** The conversation was deleted up to this sequence. */
+  deleted(upTo: string): void;
   /** More of a reply has arrived, which the answer to a ping may be waiting for. */
   progress(): void;
   refused(why: Refused): void;
@@ -92,7 +94,8 @@ export class EventStream implements Following {
       for await (const event of eventsOf(answer.body, heard)) {
         if (current !== this.#current) return;
         if (event.name === "") this.#lastId = event.id; // where the stream begins
-        if (event.name === "truncated") truncated = firstOf(event);
+        if (event.name === "truncated") truncated = fieldOf(event, "first_seq");
+        if (event.name === "deleted") this.#takers.deleted(fieldOf(event, "up_to_seq"));
         if (event.name === "status") {
           this.#take(current, event, truncated);
           truncated = undefined;
@@ -138,7 +141,7 @@ export class EventStream implements Following {
   }
 }
 
-function firstOf({ data }: ServerEvent): string {
+function fieldOf({ data }: ServerEvent, name: string): string {
   const body = parseJson(data);
-  return isObject(body) ? `${body.first_seq}` : "";
+  return isObject(body) ? `${body[name]}` : "";
 }

@@ -20,7 +20,7 @@ export interface Login {
 export const version = "0.9.0";
 
 export function connect({ name, token }: Login): string {
-  const fields = { lang: "statuswire", version, name, auth_token: token, verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true };
+  const fields = { lang: "statuswire", version, name, auth_token: token, verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true };
   return `CONNECT ${JSON.stringify(fields)}${end}`;
 }
 

@@ -79,6 +79,8 @@ export class RunFollower extends Tracker {
   #unwatch: (() => void) | undefined; // while it is dormant
   #isFinal = false; // it is dormant, but expects no restart
   #hasSteps = false; // an event of one has arrived
+  #hasDeletionNotice = false; // since the last get that found the run
+  #awaitsSuccessor = false; // the run was deleted with its conversation, and its id may be used again
   readonly #refresh = new Coalescer(() => (this.isDormant ? this.#checkEnded() : this.#countSteps()));
   /** Whether it stays dormant after any end, to notice changes of the run's steps and its deletion. */
   outlivesEnd = false;
@@ -108,6 +110,10 @@ export class RunFollower extends Tracker {
     };
   }
 
+  override get isOverdue(): boolean {
+    return (this.#awaitsSuccessor && isNotFound(this.obstacle)) || super.isOverdue;
+  }
+
   readonly #cancel = (): Promise<void> => this.#requests.cancel(this.#id);
   #answer = this.#answerer();
 
@@ -128,6 +134,7 @@ export class RunFollower extends Tracker {
 
   override stop(): void {
     super.stop();
+    this.#awaitsSuccessor = false;
     this.#unwatch?.();
     this.#refresh.cancel();
     this.#loading?.abort();
@@ -135,6 +142,11 @@ export class RunFollower extends Tracker {
 
   protected onGap(): void {
     void this.#load();
+  }
+
+  protected override onDeleted(): void {
+    this.#hasDeletionNotice = true;
+    this.onGap();
   }
 
   protected onStatus(status: Status): void {
@@ -174,13 +186,18 @@ export class RunFollower extends Tracker {
 
   /** A run that was there is missing. It stays in the view if it has only expired, or the server's data was reset. */
   async #lose(run: Run, error: unknown, signal: AbortSignal): Promise<void> {
-    const wasDeleted = await this.#requests.wasDeleted(this.#id, this.#place, signal);
+    const deleted = this.#hasDeletionNotice
+      ? "conversation"
+      : await this.#requests.findDeletion(this.#id, this.#place, signal);
     if (signal.aborted) return;
-    if (wasDeleted) {
+    if (deleted) {
       this.#run = undefined;
       for (const [part, text] of Object.entries(run.parts)) this.#tellChange(part, text, "");
     }
-    if (wasDeleted || !this.isDormant) return this.end(error);
+    // Applications need not stop a follower after the run's end, so that one must not subscribe again.
+    const mayGoOn = this.#canReset && (this.outlivesEnd || !this.isDormant) && !signal.aborted;
+    if (deleted === "conversation" && mayGoOn) return this.#awaitSuccessor(error as StatuswireError);
+    if (deleted || !this.isDormant) return this.end(error);
     // The event of a deletion follows the deletion itself, so it may still come.
     this.#loading = undefined;
     this.isLoading = false;
@@ -241,7 +258,18 @@ export class RunFollower extends Tracker {
     if (this.#held.splice(0).some((status) => revOf(status) !== undefined)) void this.#load();
   }
 
+  #awaitSuccessor(error: StatuswireError): void {
+    this.#unwatch?.();
+    this.#refresh.cancel();
+    this.isDormant = false;
+    this.#awaitsSuccessor = true;
+    this.#answer = this.#answerer();
+    this.#awaitStart(error);
+  }
+
   #replace({ run, place }: Snapshot): void {
+    this.#hasDeletionNotice = false;
+    this.#awaitsSuccessor = false;
     const before = this.#run;
     const changes = Object.keys({ ...before?.parts, ...run.parts }).map(
       (part) => [part, textOf(before, part), textOf(run, part)] as const,

@@ -192,18 +192,21 @@ export class RunRequests {
     }
   }
 
-  /** Whether the history after a place reports the run's deletion. False if it cannot be read. */
-  async wasDeleted(id: string, after: Place, signal: AbortSignal): Promise<boolean> {
+  /** What the history after a place reports as deleted: the run, or its conversation. Nothing if it cannot be read. */
+  async findDeletion(id: string, after: Place, signal: AbortSignal): Promise<"run" | "conversation" | undefined> {
+    let found: "conversation" | undefined;
+    const onDeleted = (): void => void (found = "conversation");
     try {
       for await (const status of this.#client
         .conversation(this.conversation)
-        .history({ categories: ["workflow"], after, signal })) {
-        if (status.run === id && isDeletion(status)) return true;
+        .history({ categories: ["workflow"], after, signal, onDeleted })) {
+        if (found) break;
+        if (status.run === id && isDeletion(status)) return "run";
       }
     } catch {
       // The caller knows already that the run is missing.
     }
-    return false;
+    return found;
   }
 
   async list(options: ListOptions, signal?: AbortSignal): Promise<RunPage> {

@@ -107,6 +107,7 @@ class Restarts {
     const isOpenIn = (feed: LatestState | undefined): boolean =>
       feed?.summaries.get(run.conversation)?.runs.some(({ id }) => id === run.id) === true;
     const last = lastIn(now);
+    if (lastIn(before) && !last) return check(); // the conversation may have been deleted
     if (last?.run === run.id && revOf(last) === run.rev) return; // its end is still the newest event
     if (isFinal() && (!last || last.sequence <= Math.max(upTo, lastIn(before)?.sequence ?? 0))) return;
     // Only a live status that follows a known one proves that no event was missed.

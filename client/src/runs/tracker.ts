@@ -45,6 +45,11 @@ export abstract class Tracker implements Standing {
   /** The subscription has begun, waits for a limit, or has missed statuses for good. */
   protected abstract onGap(): void;
 
+  /** The conversation was deleted, with its runs. */
+  protected onDeleted(): void {
+    this.onGap();
+  }
+
   /** It is reported as ended because the conversation is missing, but begins if access arrives. */
   get isOverdue(): boolean {
     if (this.waitsForAccess) return false;
@@ -140,6 +145,7 @@ export abstract class Tracker implements Standing {
       {
         onStatus: (status) => this.onStatus(status),
         onTruncated: () => this.onGap(),
+        onDeleted: () => this.onDeleted(),
         onReady,
         onLimited: onReady,
         changed,

@@ -1,5 +1,5 @@
-// Remembers which runs were deleted, because their statuses can arrive after that event: in another
-// category, or in a history that was requested before.
+// Remembers the deletions of runs and of their conversation, because deleted statuses can arrive later: in
+// another category, or in a history that was requested before.
 
 import { isDeletion } from "../runs/run.ts";
 import type { Status } from "../status.ts";
@@ -9,6 +9,8 @@ const maxRuns = 2_000;
 
 export class Deletions {
   readonly #sequences = new Map<string | undefined, number>(); // of the event, by run
+  /** The conversation was deleted up to this sequence. */
+  upTo = 0;
 
   /** True if the status reports a deletion. */
   note(status: Status<unknown>): boolean {
@@ -18,8 +20,8 @@ export class Deletions {
     return true;
   }
 
-  /** Whether the status was deleted with its run. */
+  /** Whether the status was deleted with its run or its conversation. */
   covers({ run, sequence }: Status<unknown>): boolean {
-    return sequence < (this.#sequences.get(run) ?? 0);
+    return sequence <= this.upTo || sequence < (this.#sequences.get(run) ?? 0);
   }
 }

@@ -3,7 +3,7 @@
 import { retryMillis } from "../context.ts";
 import { pause, throwIfAborted } from "../deferred.ts";
 import { LimitError, type StatuswireError } from "../errors.ts";
-import type { Truncation } from "../events.ts";
+import type { Deletion, Truncation } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Subscription, SubscriptionState } from "../subscription.ts";
@@ -24,6 +24,7 @@ export interface Standing {
 export interface Followed<M> {
   onStatus(status: Status<M>): void;
   onTruncated(truncation: Truncation): void;
+  onDeleted(deletion: Deletion): void;
   /** The subscription has begun, or begun again, or has other categories now. */
   onReady?(): void;
   /** A limit keeps the subscription from beginning. What is stored can be read meanwhile. */
@@ -117,6 +118,7 @@ export class Following<M> implements Standing {
       signal: this.#leaving.signal,
       onStatus: (status) => followed.onStatus(status),
       onTruncated: (truncation) => followed.onTruncated(truncation),
+      onDeleted: (deletion) => followed.onDeleted(deletion),
       onState: (state, reason) => {
         if (state !== "ended" && (!isAgain || state !== "catching up" || this.#subscription !== undefined)) this.#stands(state, reason);
       },

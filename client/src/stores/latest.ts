@@ -47,11 +47,12 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
         stored.forEach(note);
         changed();
       };
+      const dropDeleted = (): void => {
+        latest = Object.fromEntries(Object.entries(latest).filter(([, other]) => !deletions.covers(other)));
+        if (progress && deletions.covers(progress.status)) progress = undefined;
+      };
       const take = (status: Status<M>): void => {
-        if (deletions.note(status)) {
-          latest = Object.fromEntries(Object.entries(latest).filter(([, other]) => !deletions.covers(other)));
-          if (progress && deletions.covers(progress.status)) progress = undefined;
-        }
+        if (deletions.note(status)) dropDeleted();
         if (deletions.covers(status)) return;
         latest = { ...latest, [status.category]: status };
         note(status);
@@ -76,6 +77,11 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
             searching.abort();
             [latest, progress, searching, deletions] = [{}, undefined, new AbortController(), new Deletions()];
           }
+          changed();
+        },
+        onDeleted({ lastSequence }) {
+          deletions.upTo = lastSequence;
+          dropDeleted();
           changed();
         },
         onReady: searchIfNeeded,

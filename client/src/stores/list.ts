@@ -32,10 +32,18 @@ export class StatusList<M> {
 
   /** False for a status of a deleted run. The event of a deletion removes those, also while the list is held. */
   #admit(status: Status<M>): boolean {
-    if (this.#deletions.note(status)) {
-      for (const list of [this.#all, this.#unseen, this.#held ?? []]) list.splice(0, list.length, ...list.filter((other) => !this.#deletions.covers(other)));
-    }
+    if (this.#deletions.note(status)) this.#dropDeleted();
     return !this.#deletions.covers(status);
+  }
+
+  /** The conversation was deleted up to this sequence. */
+  deleteUpTo(sequence: number): void {
+    this.#deletions.upTo = sequence;
+    this.#dropDeleted();
+  }
+
+  #dropDeleted(): void {
+    for (const list of [this.#all, this.#unseen, this.#held ?? []]) list.splice(0, list.length, ...list.filter((other) => !this.#deletions.covers(other)));
   }
 
   /** What was there is of another stream. */

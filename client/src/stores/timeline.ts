@@ -89,6 +89,11 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         }
         changed();
       },
+      onDeleted: ({ lastSequence }) => {
+        this.#truncated = undefined;
+        list.deleteUpTo(lastSequence);
+        changed();
+      },
       onReady() {
         isReady = true;
         fill();

@@ -61,6 +61,9 @@ export class TurnFollower extends Tracker {
   #needsList = false;
   #working: AbortSignal | undefined; // of the session that has a loop running
   #hasLoaded = false;
+  #needsClearing = false;
+  /** How often the turns were dropped because the conversation was deleted. */
+  deletions = 0;
 
   constructor(host: Host, conversation: string, options: TurnsOptions) {
     const requests = new RunRequests(host.client, conversation);
@@ -138,6 +141,10 @@ export class TurnFollower extends Tracker {
 
   override stop(): void {
     super.stop();
+    this.#stopFollowers();
+  }
+
+  #stopFollowers(): void {
     for (const follower of this.#followers.values()) follower.stop();
     this.#followers.clear();
   }
@@ -145,6 +152,19 @@ export class TurnFollower extends Tracker {
   protected onGap(): void {
     this.#needsList = true;
     void this.#work();
+  }
+
+  /** The next list clears the turns, because a request that is under way could bring them back. */
+  protected override onDeleted(): void {
+    this.#needsClearing = true;
+    this.onGap();
+  }
+
+  #clear(): void {
+    this.#needsClearing = false;
+    this.#stopFollowers();
+    for (const runs of [this.#runs, this.#cache, this.#hints, this.#others]) runs.clear();
+    this.deletions++;
   }
 
   protected onStatus(status: Status): void {
@@ -188,6 +208,7 @@ export class TurnFollower extends Tracker {
 
   async #list(signal: AbortSignal): Promise<void> {
     this.#needsList = false;
+    if (this.#needsClearing) this.#clear();
     const { limit } = this.#options;
     const list = (exclusive: string | undefined, count: number) =>
       this.persist(() => this.requests.list({ exclusive, limit: count }, signal), signal);

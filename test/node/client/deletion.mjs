@@ -1,0 +1,180 @@
+// With access in the token, open pages learn that their conversation was deleted, and go on.
+import assert from "node:assert/strict";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { isDeepStrictEqual } from "node:util";
+import { WebSocket } from "ws";
+import { MAY_HANG, until } from "../until.mjs";
+import { startRun } from "../worker.mjs";
+import { newProject } from "./peers.mjs";
+import { Proxy } from "./proxy.mjs";
+import { Server } from "./statuswire.mjs";
+import { transports } from "./transports.mjs";
+import { runsOf } from "../../../client/dist/runs.js";
+import { latestOf } from "../../../client/dist/stores/latest.js";
+import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
+import { Site } from "../../../client/dist/stores/site.js";
+import { TimelineStore } from "../../../client/dist/stores/timeline.js";
+import { TurnFollower } from "../../../client/dist/turns/follower.js";
+
+let server;
+let service;
+let publish;
+let count = 0;
+before(async () => {
+  server = await Server.start(undefined, "directory { kind: token }\n");
+  service = await server.service();
+  publish = await server.publisher();
+  await publish("other", "info", "kept"); // otherwise a purge looks like retention
+}, MAY_HANG);
+after(() => server.close());
+
+const becomes = (read, wanted) =>
+  until(() => isDeepStrictEqual(read(), wanted), () => `${JSON.stringify(wanted)}; it is ${JSON.stringify(read())}`);
+const tokenFor = (c) => server.sign(`user-${c}`, 3_600, { conversations: [c] });
+const remove = (c) => server.run("conversation", "delete", c);
+
+/** A page with its own conversation and network. */
+async function openPage(t, transport = transports["a WebSocket"]) {
+  const c = `c${++count}`;
+  const proxy = await Proxy.start(t, server.port);
+  const { port, Socket } = await transport(t, Number(new URL(proxy.ws).port));
+  const reconnect = { firstMillis: 50, lastMillis: 200 };
+  const site = new Site({ servers: `ws://127.0.0.1:${port}`, token: await tokenFor(c), WebSocket: Socket, reconnect });
+  t.after(() => site.client.close());
+  return {
+    c,
+    site,
+    /** Returns the texts that a subscription gets, with "deleted" for each deletion. */
+    async subscribe(categories, options) {
+      const events = [];
+      await site.client.conversation(c).subscribe(categories, {
+        onStatus: ({ text }) => events.push(text),
+        onDeleted: () => events.push("deleted"),
+        ...options,
+      });
+      return () => events;
+    },
+    show(store) {
+      t.after(store.subscribe(() => {}));
+      return store;
+    },
+    async whileOffline(act) {
+      proxy.refuse(true);
+      proxy.cut();
+      await until(() => site.client.state !== "connected", "the connection to end");
+      await act();
+      proxy.refuse(false);
+    },
+  };
+}
+
+describe("a deleted conversation", { concurrency: 4 }, () => {
+  for (const [name, transport] of Object.entries(transports)) {
+    test(`is reported once, online and offline, over ${name}`, MAY_HANG, async (t) => {
+      const { c, subscribe, whileOffline } = await openPage(t, transport);
+      const all = await subscribe(undefined);
+      const some = await subscribe(["info", "tool"]);
+      const shows = (...wanted) => Promise.all([becomes(all, wanted), becomes(some, wanted)]);
+      await publish(c, "info", "1");
+      await shows("1");
+      await remove(c);
+      await shows("1", "deleted");
+
+      const late = await subscribe(undefined, { snapshot: true });
+      await whileOffline(() => publish(c, "info", "2"));
+      await shows("1", "deleted", "2");
+      await becomes(late, ["2"]);
+
+      await whileOffline(async () => {
+        await remove(c);
+        await publish(c, "tool", "3");
+      });
+      await shows("1", "deleted", "2", "deleted", "3");
+      await becomes(late, ["2", "deleted", "3"]);
+    });
+  }
+
+  for (const isOffline of [false, true]) {
+    test(`leaves the stores of a page that is ${isOffline ? "offline" : "online"}`, MAY_HANG, async (t) => {
+      const { c, site, show, whileOffline } = await openPage(t);
+      const turn = { exclusive: "chat", metadata: { format: "test" } };
+      await (await startRun(service, c, "done")).end("completed");
+      await (await startRun(service, c, "open", turn)).append("answer", "old");
+      const timeline = show(new TimelineStore(site, c));
+      const latest = show(latestOf(site, c));
+      const list = show(runListOf(site, c));
+      const open = show(runOf(site, c, "open"));
+      const done = show(runOf(site, c, "done"));
+      const turns = new TurnFollower(site, c, { format: "test", limit: 10 });
+      turns.start();
+      t.after(() => turns.stop());
+      const shown = () => ({
+        timeline: timeline.get().statuses.filter(({ append }) => append).map(({ text }) => text),
+        latest: latest.get().latest.engine?.text,
+        list: list.get().runs.map(({ id }) => id).toSorted(),
+        open: open.get().run?.parts.answer ?? open.get().reason?.code,
+        done: done.get().run?.state ?? done.get().reason?.code,
+        turns: turns.view.turns.map(({ parts }) => parts.answer),
+      });
+      const having = (text, state) => ({ timeline: [text], latest: text, list: ["done", "open"], open: text, done: state, turns: [text] });
+      await becomes(shown, having("old", "completed"));
+      const isFeed = ({ subject, delivered }) => subject.startsWith("latest.") && delivered >= 2;
+      await until(async () => (await site.client.subscriptions()).subscriptions.some(isFeed), "the feed that watches ended runs");
+
+      await (isOffline ? whileOffline(() => remove(c)) : remove(c));
+      await becomes(shown, { timeline: [], latest: undefined, list: [], open: "run_not_found", done: "run_not_found", turns: [] });
+      assert.deepEqual(timeline.get().statuses, []);
+
+      await startRun(service, c, "done");
+      await (await startRun(service, c, "open", turn)).append("answer", "new");
+      await becomes(shown, having("new", "running"));
+    });
+  }
+
+  test("ends a follower that is awaited, and resets one that goes on", MAY_HANG, async (t) => {
+    const { c, site } = await openPage(t);
+    await (await startRun(service, c, "r")).append("answer", "old");
+    const runs = runsOf(site.client, c);
+    let text = "";
+    const awaited = runs.follow("r");
+    const { closed } = awaited;
+    const lasting = runs.follow("r", { onText: (_, piece) => (text += piece), onReset: () => (text = "") });
+    t.after(() => lasting.stop());
+    await becomes(() => [text, awaited.current.state, lasting.current.state], ["old", "live", "live"]);
+    await remove(c);
+    assert.equal((await closed).code, "run_not_found");
+    await becomes(() => [text, lasting.current.run], ["", undefined]);
+    await (await startRun(service, c, "r")).append("answer", "new");
+    await becomes(() => [text, lasting.current.state], ["new", "live"]);
+  });
+
+  test("empties an AG-UI agent, which then takes a new turn", MAY_HANG, async (t) => {
+    const project = await newProject(6, ["@ag-ui/client", "rxjs"]);
+    t.after(() => project.remove());
+    const { of } = await project.load("rxjs");
+    const { connect } = await project.load("@statuswire/client");
+    const { StatuswireAgent } = await project.load("@statuswire/client/ag-ui");
+    const { streamAgUi } = await project.load("@statuswire/client/ag-ui/server");
+    const { createPublisher } = await project.load("@statuswire/client/server");
+    const c = `c${++count}`;
+    const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
+    const client = await connect({ servers: server.ws, WebSocket, token: await tokenFor(c) });
+    t.after(() => client.close());
+    const send = (request) => streamAgUi(publisher, request, () => of({ type: "RUN_FINISHED", threadId: c, runId: "r" }));
+    const agents = [0, 1].map(() => new StatuswireAgent({ client, threadId: c, send }));
+    t.after(() => agents.forEach((agent) => agent.close()));
+    const shown = () => agents.map(({ messages }) => messages.map(({ content }) => content).join());
+    const say = async (content) => {
+      agents[0].addMessage({ id: content, role: "user", content });
+      await agents[0].runAgent();
+      await becomes(shown, [content, content]);
+    };
+    await agents[1].connectAgent();
+    await say("old");
+    await remove(c);
+    await becomes(shown, ["", ""]);
+    await say("new");
+  });
+});
