@@ -539,6 +539,8 @@ func (a *App) startGateway(ctx context.Context) error {
 		Metrics:   a.metrics,
 		Hear:      a.directoryWebhook(),
 		Peers:     a.peers,
+
+		TokenAccess: a.tokenDirectory != nil,
 	}, opts)
 	if err != nil {
 		return err

@@ -20,6 +20,17 @@ func (p pageOrigin) setCORSHeaders(h http.Header) {
 	}
 }
 
+// tokenAccessHeader is what token_access is in INFO.
+const tokenAccessHeader = "Status-Token-Access"
+
+// announceTokenAccess tells the client if tokens list the conversations.
+func (g *Gateway) announceTokenAccess(h http.Header) {
+	if g.deps.TokenAccess {
+		h.Set(tokenAccessHeader, "true")
+		h.Add("Access-Control-Expose-Headers", tokenAccessHeader)
+	}
+}
+
 // checkOrigin rejects a request from a page that is not allowed, and sets the CORS headers.
 func (g *Gateway) checkOrigin(r *httpapi.Request) error {
 	page, ok := g.resolveOrigin(r.Request)

@@ -39,6 +39,9 @@ type Deps struct {
 	Links     access.CalloutDialer
 	Directory access.Directory
 	Fanout    *fanout.Fanout
+	// TokenAccess is set if tokens list the conversations. Clients are told, so that they get a
+	// new token when a conversation is refused.
+	TokenAccess bool
 	// Latest serves latest feeds. If it is nil, they are rejected.
 	Latest *latest.Hub
 	// Requests is the connection on which the gateway forwards requests to the edge of Node,
@@ -141,8 +144,10 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 		Connections: g.admission.users, Failures: g.admission.failures, AddChanges: g.hub.AddRemoteChanges,
 	})
 	g.streams = sse.New(g.hub, deps.Fanout, g.opts.streamOptions())
+	socketOptions := g.opts.socketOptions()
+	socketOptions.TokenAccess = deps.TokenAccess
 	var err error
-	g.sockets, err = natsws.New(g.hub, g.opts.socketOptions())
+	g.sockets, err = natsws.New(g.hub, socketOptions)
 	return g, err
 }
 

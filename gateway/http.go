@@ -51,6 +51,7 @@ func (g *Gateway) API() http.Handler {
 	users := httpapi.Handler(func(r *httpapi.Request) error {
 		err := g.checkOrigin(r)
 		if err == nil {
+			g.announceTokenAccess(r.Writer.Header())
 			router.ServeHTTP(r.Writer, r.Request)
 		}
 		return err

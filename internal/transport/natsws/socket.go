@@ -28,6 +28,7 @@ type Options struct {
 	ConnectTimeout     time.Duration // from the upgrade to a complete CONNECT
 	PingInterval       time.Duration // how often an idle client is pinged
 	PongTimeout        time.Duration // how long it may take to respond
+	TokenAccess        bool          // INFO says that tokens list the conversations
 	Logger             *slog.Logger
 }
 
@@ -76,6 +77,7 @@ type serverInfo struct {
 	MaxPayload   int    `json:"max_payload"`
 	AuthRequired bool   `json:"auth_required"`
 	SubAfter     bool   `json:"sub_after"` // SUB accepts a position; see resume.go
+	TokenAccess  bool   `json:"token_access,omitempty"`
 }
 
 // New creates an endpoint whose sockets are sessions of hub.
@@ -89,6 +91,7 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 		MaxPayload:   opts.maxPublishBytes(),
 		AuthRequired: true,
 		SubAfter:     true,
+		TokenAccess:  opts.TokenAccess,
 	})
 	if err != nil {
 		return nil, err
