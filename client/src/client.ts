@@ -8,7 +8,7 @@ import { Adopted } from "./adopted.ts";
 import { bad, check, checkSignal, shown } from "./checks.ts";
 import type { Added } from "./compatible.ts";
 import { ask, type Context, type Participant, whileOpen } from "./context.ts";
-import { Credential } from "./credential.ts";
+import { Credential, type Issued } from "./credential.ts";
 import { leavingQuietly, throwIfAborted, unlessAborted } from "./deferred.ts";
 import { Dialer } from "./dialer.ts";
 import type { StatuswireError } from "./errors.ts";
@@ -21,7 +21,7 @@ import { type Attached, Link, type Source } from "./link.ts";
 import { type ClientOptions, type ConnectOptions, settingsOf } from "./options.ts";
 import { Pacer } from "./pacer.ts";
 import { Renewal } from "./renewal.ts";
-import { Requests } from "./request.ts";
+import { type PrepareRemedy, Requests } from "./request.ts";
 import { fieldsOf, isConversationId, type Metadata, type Status } from "./status.ts";
 import { StatusSubscription, type SubscribeOptions, type Subscription } from "./subscription.ts";
 import { type Presence, type PresenceOptions, PresenceWatch } from "./watch.ts";
@@ -34,7 +34,7 @@ export interface Usage {
 }
 
 /** A connection to Statuswire that comes back by itself. */
-export interface Client extends AsyncDisposable, Added<LatestCalls> {
+export interface Client extends AsyncDisposable, Added<LatestCalls>, Added<TokenCalls> {
   readonly state: ClientState;
   /** Why there is no connection just now: `reason.message` says it to a person. Undefined while there is one. */
   readonly reason: StatuswireError | undefined;
@@ -56,8 +56,20 @@ export interface Client extends AsyncDisposable, Added<LatestCalls> {
   probe(): Promise<boolean>;
   /** @internal Sends a request and returns the JSON reply, for the package's other entry points. */
   request(subject: string, payload: string, signal?: AbortSignal): Promise<unknown>;
+  /** @internal The last token that the server has accepted. */
+  acceptedToken(): string | undefined;
+  /** @internal Hands in a token that the element has requested itself, unless a newer one is current. */
+  offerToken(issued: Issued): Promise<void>;
   /** Ends it and all that lives on it. Twice is fine. */
   close(): Promise<void>;
+}
+
+interface TokenCalls {
+  /**
+   * Calls the token function, and resolves when the server has the new token. Waits while there is
+   * no connection. Rejects with the cause, and with a RequestError if there is no token function.
+   */
+  renewToken(): Promise<void>;
 }
 
 interface LatestCalls {
@@ -94,15 +106,17 @@ export function createClient(options: ClientOptions): Client {
   if (options.onEvent) events.add(options.onEvent);
   const pacer = new Pacer();
   const link = new Link(events);
-  const requests = new Requests(pacer, settings.timeoutMillis);
-  const feeds = new Feeds(pacer, options.connection ? undefined : requests); // an application's connection has subscriptions of its own
+  const credential = new Credential(options.connection ? undefined : (options.token ?? undefined), link.ending);
+  const prepareRemedy: PrepareRemedy = () => renewal.remedy();
+  const requests = new Requests(pacer, settings.timeoutMillis, prepareRemedy);
+  const renewal = new Renewal(credential, requests, events, link);
+  const feeds = new Feeds(pacer, options.connection ? undefined : requests, prepareRemedy); // an application's connection has subscriptions of its own
   const participants = new Set<Participant>();
   link.attach(crowd(feeds, participants));
+  link.attach(renewal);
   const context = { settings, link, feeds, requests, events, participants };
-  if (options.connection) return begin(context, new Adopted(options.connection, link));
-  const credential = new Credential(options.token ?? undefined, link.ending);
-  link.attach(new Renewal(credential, requests, events, link));
-  return begin(context, new Dialer(settings, credential, link));
+  const source = options.connection ? new Adopted(options.connection, link) : new Dialer(settings, credential, link);
+  return begin(context, source, credential, renewal);
 }
 
 /** Connects, and waits until there is a connection. Rejects with the reason if there will be none. */
@@ -129,12 +143,17 @@ async function connected(options: ConnectOptions, signal: AbortSignal | undefine
 /** Such a signal says how long to wait, and not what was in the way. */
 const isTimeout = (error: unknown): boolean => error instanceof Error && error.name === "TimeoutError";
 
-function begin(context: Context, source: Source): Client {
+function begin(context: Context, source: Source, credential: Credential, renewal: Renewal): Client {
   const { link, events } = context;
   link.begin(source);
   const close = async (): Promise<void> => {
     link.close();
     await link.closed;
+  };
+  const renewToken = async (): Promise<void> => {
+    if (!credential.isRenewable) bad("renewToken needs a function as the option token: it cannot renew a string, a cookie or your own connection");
+    if (!link.wire) void source.probe(); // the next attempt comes sooner
+    await renewal.renew();
   };
   return {
     get state() {
@@ -160,6 +179,9 @@ function begin(context: Context, source: Source): Client {
     }) as Client["latest"],
     subscriptions: () => usage(context),
     request: (subject, payload, signal) => ask(context, subject, payload, signal),
+    renewToken: () => leavingQuietly(renewToken(), undefined),
+    acceptedToken: () => credential.last?.token,
+    offerToken: (issued) => whileOpen(context, (wire) => renewal.offer(wire, issued)),
     probe: () => source.probe(),
     close,
     [Symbol.asyncDispose]: close,

@@ -1,5 +1,5 @@
-// The application's token: asked for when there is none yet, when the old one has
-// ended, and when the server has refused it; not at each attempt to connect.
+// The one owner of the current token. The application is asked for one when there is none yet,
+// when it must be renewed, and when the server has refused it; not at each attempt to connect.
 
 import { unlessAborted, within } from "./deferred.ts";
 import { AuthenticationError, messageOf } from "./errors.ts";
@@ -7,6 +7,17 @@ import { expiryOf } from "./token.ts";
 
 /** Null says that nobody is logged in. */
 export type AskToken = () => string | null | Promise<string | null>;
+
+/** A token, and when it was requested. Replies may overtake each other, so the later request has the newer one. */
+export interface Issued {
+  readonly token: string;
+  readonly order: number;
+}
+
+let lastOrder = 0;
+
+/** A number for the present moment: greater than any before. */
+export const nextOrder = (): number => ++lastOrder;
 
 /** How long the application may take to get a token. */
 const timeoutMillis = 60_000;
@@ -16,7 +27,7 @@ export class Credential {
   readonly #ending: AbortSignal;
   #ends = 0; // by this machine's clock
   /** The last one that was kept, also after its end. */
-  last: string | undefined;
+  last: Issued | undefined;
 
   constructor(source: string | AskToken | undefined, ending: AbortSignal) {
     this.#source = source;
@@ -28,22 +39,38 @@ export class Credential {
     return typeof this.#source === "string";
   }
 
+  /** The application has a function that returns tokens. */
+  get isRenewable(): boolean {
+    return typeof this.#source === "function";
+  }
+
   /** The one that holds; undefined if there is none, or an HttpOnly cookie has it. */
-  get current(): string | undefined {
+  get current(): Issued | undefined {
     return Date.now() < this.#ends ? this.last : undefined;
   }
 
-  /** Asks for another one. Fails with an AuthenticationError, which may pass unless it is `logged_out`. */
-  async fresh(): Promise<string | undefined> {
-    return typeof this.#source === "function" ? this.#ask(this.#source) : this.#source;
+  hasNewerThan(order: number): boolean {
+    return this.last !== undefined && this.last.order > order;
+  }
+
+  /** Asks for another one; undefined for a cookie. Fails with an AuthenticationError, which may pass unless it is `logged_out`. */
+  async fresh(): Promise<Issued | undefined> {
+    const order = nextOrder();
+    const token = typeof this.#source === "function" ? await this.#ask(this.#source) : this.#source;
+    return token === undefined ? undefined : { token, order };
   }
 
   /** The server has taken this one. It ends then by this machine's clock, or as it says itself. */
-  keep(token: string | undefined, ends = token === undefined ? undefined : expiryOf(token)): void {
+  keep(issued: Issued | undefined, ends = issued && expiryOf(issued.token)): void {
     if (this.isFixed) return;
-    this.last = token;
+    this.last = issued;
     // One that has ended and was just taken: it is the clock that is wrong.
     this.#ends = ends === undefined || ends <= Date.now() ? Infinity : ends;
+  }
+
+  /** A later request has returned the current one again. */
+  confirm(issued: Issued): void {
+    this.last = issued;
   }
 
   /** It has ended, or was refused. */

@@ -6,7 +6,7 @@
 // on the next.
 
 import { backoffMillis } from "./backoff.ts";
-import type { Credential } from "./credential.ts";
+import type { Credential, Issued } from "./credential.ts";
 import { deferred, unlessAborted, within } from "./deferred.ts";
 import { AuthenticationError, messageOf, RequestError, type StatuswireError, UnavailableError } from "./errors.ts";
 import type { Link, Source } from "./link.ts";
@@ -74,30 +74,29 @@ export class Dialer implements Source {
     for (let turn = 0; !link.isClosed; turn++) {
       const began = performance.now();
       const kept = this.#credential.current;
-      let token: string | undefined;
+      let issued: Issued | undefined;
       let failure: StatuswireError;
       try {
-        token = kept ?? (await this.#credential.fresh());
+        issued = kept ?? (await this.#credential.fresh());
         if (link.isClosed) return;
-        this.#rejections.check(token);
-        const open = await this.#dialEitherPath(urls, turn % urls.length, token);
-        this.#credential.keep(token);
+        this.#rejections.check(issued?.token);
+        const open = await this.#dialEitherPath(urls, turn % urls.length, issued?.token);
+        this.#credential.keep(issued);
         failure = await this.#follow(open);
         const wasSteady = performance.now() - began >= steadyMillis;
         if (wasSteady) attempt = 0;
-        // Over HTTP, the server first sees the token after the connection is up.
-        hasLoggedIn ||= wasSteady || !isRefused(failure);
-        this.#rejections = new Rejections(hasLoggedIn, this.#credential.last);
+        hasLoggedIn ||= !open.isLoginPending || wasSteady || !isRefused(failure);
+        this.#rejections = new Rejections(hasLoggedIn);
       } catch (error) {
         failure = error as StatuswireError;
       }
       if (failure.kind === "token_not_yet_valid") {
         // This token will become valid; a fresh one would be just as early.
-        if (kept === undefined) this.#credential.keep(token, Date.now() + earlyTokenMillis);
+        if (kept === undefined) this.#credential.keep(issued, Date.now() + earlyTokenMillis);
       } else if (failure instanceof AuthenticationError || failure.kind === "grant_expired") this.#credential.drop();
       const isRejected = isRefused(failure);
       if (isRejected && kept !== undefined) continue; // at once, with a fresh token
-      const reason = isRejected ? !this.#credential.isFixed && this.#rejections.add(token, failure) : failure;
+      const reason = isRejected ? !this.#credential.isFixed && this.#rejections.add(issued?.token, failure) : failure;
       if (!reason || this.#isFinal(failure)) link.close(failure);
       else if (!link.isClosed) await this.#wait(began, attempt++, reason, isRejected);
     }

@@ -39,7 +39,7 @@ export type ClientEvent =
   | { readonly type: "reconnecting"; readonly attempt: number; readonly delayMillis: number; readonly error: StatuswireError }
   /** A fresh token was handed in. */
   | { readonly type: "token"; readonly expires: Date | undefined }
-  /** A fresh token could not be handed in; the client tries again. */
+  /** A fresh token could not be handed in; the client tries again before the old one ends. */
   | { readonly type: "token failed"; readonly error: StatuswireError }
   /** A subscription misses something for good. */
   | ({ readonly type: "truncated" } & Truncation)

@@ -19,7 +19,7 @@ import type { Wire } from "./nats/wire.ts";
 import type { Pacer } from "./pacer.ts";
 import { commonPosition } from "./position.ts";
 import type { Place } from "./recovery.ts";
-import type { Requests } from "./request.ts";
+import type { PrepareRemedy, Remedy, Requests } from "./request.ts";
 import { fieldsOf } from "./status.ts";
 
 export interface Listener {
@@ -40,6 +40,10 @@ interface Feed {
   ready: boolean;
   /** The listeners whose place the last SUB carried, unless the server has declined it. */
   resumed?: readonly Listener[];
+  /** For a refusal of its SUB. Each new listener brings another. */
+  remedy?: Remedy | undefined;
+  /** Its SUB waits for a new token. */
+  isHeld?: boolean;
 }
 
 /** How long it lingers after somebody has come or gone. */
@@ -62,6 +66,7 @@ const conversationOf = (subject: string): string | undefined => subject.split(".
 export class Feeds {
   readonly #pacer: Pacer;
   readonly #requests: Requests | undefined;
+  readonly #prepareRemedy: PrepareRemedy | undefined;
   readonly #feeds = new Map<string, Feed>();
   /** The conversations that were last reported as left, oldest first. Undefined if this connection keeps none. */
   #away: readonly unknown[] | undefined;
@@ -73,15 +78,17 @@ export class Feeds {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Without `requests` no conversation is kept. */
-  constructor(pacer: Pacer, requests?: Requests) {
+  constructor(pacer: Pacer, requests?: Requests, prepareRemedy?: PrepareRemedy) {
     this.#pacer = pacer;
     this.#requests = requests;
+    this.#prepareRemedy = prepareRemedy;
   }
 
   /** Listens to a subject; `ready` follows, also when somebody listens already. */
   listen(subject: string, listener: Listener): void {
     const feed = this.#feeds.get(subject) ?? { listeners: new Set(), unsubscribe: undefined, ready: false };
     this.#feeds.set(subject, feed);
+    if (!feed.listeners.has(listener)) feed.remedy = this.#prepareRemedy?.();
     feed.listeners.add(listener);
     if (this.#timer) this.#tidyLater();
     void this.#work();
@@ -139,7 +146,7 @@ export class Feeds {
   async #subscribe(wire: Wire, isMissing: (subject: string) => boolean): Promise<void> {
     const sent = new Map<string, Feed>();
     for (const [subject, feed] of this.#feeds) {
-      if (feed.unsubscribe || feed.listeners.size === 0 || !isMissing(subject)) continue;
+      if (feed.unsubscribe || feed.isHeld || feed.listeners.size === 0 || !isMissing(subject)) continue;
       await this.#pacer.take();
       if (wire !== this.#wire || wire.isClosed) return;
       if (this.#feeds.get(subject) !== feed) continue; // left meanwhile
@@ -203,11 +210,24 @@ export class Feeds {
       void this.#work();
       return;
     }
+    // Once it was ready, its listeners would not notice the gap.
+    const renewed = !ready && feed.listeners.size > 0 && feed.remedy?.(this.#wire as Wire, error);
+    if (renewed) {
+      void this.#hold(feed, renewed);
+      return;
+    }
     const ended = ready ? this.#servedBy(subject) : [];
     for (const [name, { listeners }] of [[subject, feed] as const, ...ended]) {
       this.#feeds.delete(name);
       for (const listener of listeners) listener.refused(name, error);
     }
+  }
+
+  async #hold(feed: Feed, renewed: Promise<unknown>): Promise<void> {
+    feed.isHeld = true;
+    await renewed.catch(() => {}); // the client has ended, and tells the listeners itself
+    feed.isHeld = false;
+    void this.#work();
   }
 
   /** Whether what is published there arrives, by its own SUB or by the wildcard's. */

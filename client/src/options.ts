@@ -11,7 +11,8 @@ export interface ClientOptions {
   /**
    * The application's token for the user: a string, or a function that is asked for
    * one when there is none yet, before the old one ends, and when the server has
-   * refused it. Null says that nobody is logged in, and ends the client. Leave it out
+   * refused it. If tokens give access, it is also asked when a conversation is refused.
+   * Null says that nobody is logged in, and ends the client. Leave it out
    * if an HttpOnly cookie holds the token.
    */
   readonly token?: string | AskToken;

@@ -1,51 +1,73 @@
-// Decides when rejected tokens end the client. An application's cache may keep returning an
-// expired token for a while, so a client that has logged in before waits for a new one. Pure.
+// Decides when rejected tokens end the client. Pure.
+//
+// A client that has logged in waits two minutes for a token that the server accepts: a cache may
+// keep returning an expired one, a revocation also covers the tokens signed in its second, and the
+// server may learn a new secret after the application. It does not wait if the user is blocked, the
+// cookie is gone, or the application insists on a revoked token.
 
-import { AuthenticationError, type StatuswireError } from "./errors.ts";
+import { AuthenticationError, type ErrorKind, type StatuswireError } from "./errors.ts";
 
 const maxWaitMillis = 120_000;
+/** A page that loads just after a revocation waits so long, as the application's clock may lag. */
+const firstLoginWaitMillis = 3_000;
 /** A timer that is so late shows that the device slept. */
 const sleepMillis = 5_000;
+/** Tokens that are signed within one second can be identical. After this pause, that second is over. */
+const revokedPauseMillis = 1_100;
+/** An address may fail 20 logins a minute by default (`limits.failed_logins`), for all its pages. */
+const failedLoginPauseMillis = 4_000;
 
 /** The server does not want the token, and will not want it later either. */
 export const isRefused = (error: StatuswireError): boolean => error instanceof AuthenticationError && !error.retryable;
 
+/** The least time before the next token is requested. */
+function pauseAfter(kind: ErrorKind): number | undefined {
+  if (kind === "token_revoked") return revokedPauseMillis;
+  const isUnverified = /^token_(signature|algorithm|issuer|malformed|too_long|refused)/.test(kind);
+  return isUnverified ? failedLoginPauseMillis : undefined;
+}
+
 /** The rejections since the last login. A token is undefined if a cookie holds it. */
 export class Rejections {
   readonly #hasLoggedIn: boolean;
-  /** The tokens that are not new, each with its error if sending it again cannot help. */
-  readonly #known = new Map<string | undefined, StatuswireError | undefined>();
-  /** The first new token may have expired on its way. */
+  /** The tokens that would fail again, each with its error. */
+  readonly #hopeless = new Map<string | undefined, StatuswireError>();
+  /** A client that does not wait still tries once more: its token may have expired on the way. */
   #spareTokens = 1;
   #waitedMillis = 0;
 
-  constructor(hasLoggedIn: boolean, lastToken?: string) {
+  constructor(hasLoggedIn: boolean) {
     this.#hasLoggedIn = hasLoggedIn;
-    this.#known.set(lastToken, undefined);
   }
 
   /** Throws for a token that would fail again, which might count towards the address's limit of failed logins. */
   check(token: string | undefined): void {
-    const error = this.#known.get(token);
+    const error = this.#hopeless.get(token);
     if (error) throw error;
   }
 
   /** Records a rejection. Returns the reason to report until the next attempt, or false if the client must end. */
   add(token: string | undefined, error: StatuswireError): StatuswireError | false {
     const { kind, message } = error;
-    const isWithdrawn = ["no_token", "token_revoked", "user_blocked"].includes(kind);
-    const isLate = this.#hasLoggedIn && this.#known.has(token) && !isWithdrawn;
+    const patienceMillis = this.#patienceFor(kind);
+    if (patienceMillis === 0) return this.#spareTokens-- > 0 && error;
+    const isStillRevoked = kind === "token_revoked" && this.#hopeless.has(token);
+    if (isStillRevoked || this.#waitedMillis >= patienceMillis) return false;
     // A cookie may change at any time, and the server may yet learn a signing key.
-    const isHopeless = isLate && token && kind !== "token_signature";
-    this.#known.set(token, isHopeless ? error : undefined);
-    if (!isLate) return this.#spareTokens-- > 0 && error;
-    if (this.#waitedMillis >= maxWaitMillis) return false;
-    return new AuthenticationError(kind, `waiting for a new token: ${message}`, { ...error, retryable: true });
+    if (token && kind !== "token_signature") this.#hopeless.set(token, error);
+    const details = { ...error, retryable: true, retryAfterMillis: pauseAfter(kind) };
+    return new AuthenticationError(kind, `waiting for a new token: ${message}`, details);
   }
 
   /** Records a pause between attempts. An outage does not count, and after a sleep the application starts afresh. */
   waited(millis: number, plannedMillis: number, wasRejected: boolean): void {
     if (millis > plannedMillis + sleepMillis) this.#waitedMillis = 0;
     else if (wasRejected) this.#waitedMillis += millis;
+  }
+
+  #patienceFor(kind: ErrorKind): number {
+    if (kind === "user_blocked" || kind === "no_token") return 0;
+    if (this.#hasLoggedIn) return maxWaitMillis;
+    return kind === "token_revoked" ? firstLoginWaitMillis : 0;
   }
 }

@@ -1,14 +1,16 @@
-// Hands in a fresh token before the old one ends, so that the connection stays.
+// Hands in a fresh token while the connection stays: before the old one ends, when the
+// application asks for it, and when a conversation is refused that a newer token may list.
 //
 // Times are of this machine's clock, which may be hours off. So the server says for
 // how long a login holds; what a token says itself is believed only until then.
 
-import type { Credential } from "./credential.ts";
+import { type Credential, type Issued, nextOrder } from "./credential.ts";
+import { pause } from "./deferred.ts";
 import type { StatuswireError } from "./errors.ts";
 import type { ClientEvent, Listeners } from "./events.ts";
 import type { Attached, Link } from "./link.ts";
 import type { Wire } from "./nats/wire.ts";
-import type { Requests } from "./request.ts";
+import type { Remedy, Requests } from "./request.ts";
 import { fieldsOf } from "./status.ts";
 import { expiryOf, renewInMillis, retryInMillis } from "./token.ts";
 
@@ -18,6 +20,12 @@ import { expiryOf, renewInMillis, retryInMillis } from "./token.ts";
  */
 const learnAfterMillis = 2_000;
 
+/** Refused conversations cause at most one request for a token in this time. */
+const remedyGapMillis = 2_000;
+
+/** A renewal fails when it has lost so many connections: its token may be what closes them. */
+const maxConnections = 3;
+
 /** A login as it holds now. */
 interface Login {
   /** By the server's clock. */
@@ -26,13 +34,26 @@ interface Login {
   readonly ends: number | undefined;
 }
 
+/** A renewal for refused conversations. */
+interface Round {
+  /** Infinity until it asks for its token. */
+  order: number;
+  /** From then until it is done. */
+  isRunning: boolean;
+  readonly done: Promise<void>;
+}
+
 export class Renewal implements Attached {
   readonly #credential: Credential;
   readonly #requests: Requests;
   readonly #events: Listeners<ClientEvent>;
   readonly #link: Link;
-  #wire: Wire | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
+  /** Settles when no token is on its way to the server. */
+  #idle: Promise<unknown> = Promise.resolve();
+  #round: Round | undefined;
+  /** Resolves when the next round may begin. */
+  #gap: Promise<void> = Promise.resolve();
 
   constructor(credential: Credential, requests: Requests, events: Listeners<ClientEvent>, link: Link) {
     this.#credential = credential;
@@ -42,23 +63,96 @@ export class Renewal implements Attached {
   }
 
   connected(wire: Wire): void {
-    const token = this.#credential.current;
-    if (token === undefined) return; // there will be no other
-    this.#wire = wire;
-    const ends = expiryOf(token);
+    const issued = this.#credential.current;
+    if (!issued) return; // there will be no other
+    const ends = expiryOf(issued.token);
     const left = ends === undefined ? Infinity : ends - Date.now();
     // One that has none left has just been accepted: it is the clock that is wrong.
-    if (ends !== undefined && left > 0 && left < 10 * learnAfterMillis) this.#renewBefore(ends);
-    else this.#later(learnAfterMillis * (1 + 2 * Math.random()), () => this.#learn(token, ends));
+    if (ends !== undefined && left > 0 && left < 10 * learnAfterMillis) this.#renewBefore(wire, ends);
+    else this.#later(learnAfterMillis * (1 + 2 * Math.random()), () => this.#inTurn(() => this.#learn(wire)));
   }
 
   disconnected(): void {
-    this.#wire = undefined;
     clearTimeout(this.#timer);
   }
 
   shut(): void {
     this.disconnected();
+  }
+
+  /** Resolves when the server has a token that was requested after `since`. Waits while there is no connection. */
+  async renew(since = nextOrder()): Promise<void> {
+    for (let connections = 1; ; connections++) {
+      const wire = await this.#connection();
+      if (this.#credential.hasNewerThan(since)) return;
+      try {
+        return await this.offer(wire, (await this.#credential.fresh()) as Issued);
+      } catch (error) {
+        // A shared connection sends a tab away whose token has other claims. It then logs in with a fresh one.
+        if (wire !== this.#link.wire && connections < maxConnections) continue;
+        this.#failed(error as StatuswireError);
+        throw error;
+      }
+    }
+  }
+
+  /** Makes it the current token, unless a newer one is. Rejects if the server refuses it. */
+  offer(wire: Wire, issued: Issued): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#credential.hasNewerThan(issued.order)) return;
+      if (issued.token === this.#credential.current?.token) return this.#credential.confirm(issued);
+      const { expires, ends } = await this.#handIn(wire, issued.token);
+      this.#credential.keep(issued, ends);
+      this.#renewBefore(wire, ends);
+      this.#events.tell({ type: "token", expires });
+    });
+  }
+
+  /**
+   * For an operation that begins now. Only a token that is requested from now on surely lists what
+   * was shared before. One that is on its way probably does, so it is tried first.
+   */
+  remedy(): Remedy {
+    const since = nextOrder();
+    const earlier = this.#round?.isRunning ? this.#round.done : undefined;
+    const renewals = [() => this.#renewSoon(since)];
+    if (earlier) renewals.unshift(() => earlier);
+    return (wire, { kind }) => {
+      const mayHelp = kind === "not_theirs" && wire.hasTokenAccess && this.#credential.isRenewable;
+      const renew = mayHelp ? renewals.shift() : undefined;
+      return renew?.().then(() => this.#connection());
+    };
+  }
+
+  /** Operations share a round, unless it asked for its token before they began. */
+  async #renewSoon(since: number): Promise<void> {
+    if (this.#credential.hasNewerThan(since)) return;
+    if (!this.#round || this.#round.order < since) this.#round = this.#nextRound();
+    await this.#round.done;
+  }
+
+  #nextRound(): Round {
+    const run = async (): Promise<void> => {
+      this.#gap = pause(remedyGapMillis, this.#link.ending);
+      round.order = nextOrder();
+      round.isRunning = true;
+      await this.renew(round.order).catch(() => {}); // it was reported, and the operation is refused again
+      round.isRunning = false;
+    };
+    const round: Round = { order: Infinity, isRunning: false, done: this.#gap.then(run) };
+    return round;
+  }
+
+  async #connection(): Promise<Wire> {
+    while (!this.#link.wire) await this.#link.connected;
+    return this.#link.wire;
+  }
+
+  /** One token at a time, because the server keeps the last one that it gets. */
+  #inTurn(act: () => Promise<void>): Promise<void> {
+    const done = this.#idle.then(act);
+    this.#idle = done.catch(() => {});
+    return done;
   }
 
   #later(millis: number, then: () => Promise<void>): void {
@@ -67,51 +161,41 @@ export class Renewal implements Attached {
   }
 
   /** Asks when the login ends, by handing in its own token once more. */
-  async #learn(token: string, tokenEnds: number | undefined): Promise<void> {
-    const wire = this.#wire;
-    if (!wire) return;
+  async #learn(wire: Wire): Promise<void> {
+    const issued = this.#credential.last as Issued;
+    const tokenEnds = expiryOf(issued.token);
     let ends = tokenEnds !== undefined && tokenEnds > Date.now() ? tokenEnds : undefined; // else the clock is wrong
     try {
-      ends = (await this.#handIn(wire, token)).ends ?? ends;
-      if (wire === this.#wire) this.#credential.keep(token, ends);
+      ends = (await this.#handIn(wire, issued.token)).ends ?? ends;
+      if (wire === this.#link.wire) this.#credential.keep(issued, ends);
     } catch {
       // Then what the token says has to do; and without that, the reconnect.
     }
-    if (wire === this.#wire && ends !== undefined) this.#renewBefore(ends);
+    this.#renewBefore(wire, ends);
   }
 
-  #renewBefore(ends: number): void {
-    this.#later(renewInMillis(ends - Date.now(), Math.random()), () => this.#renew(ends));
+  #renewBefore(wire: Wire, ends: number | undefined): void {
+    if (wire !== this.#link.wire) return;
+    if (ends === undefined) clearTimeout(this.#timer);
+    else this.#later(renewInMillis(ends - Date.now(), Math.random()), () => this.#renewInTime(wire, ends));
   }
 
-  async #renew(ends: number): Promise<void> {
-    const wire = this.#wire;
-    if (!wire) return;
-    const old = this.#credential.current;
+  async #renewInTime(wire: Wire, ends: number): Promise<void> {
+    const old = this.#credential.last?.token;
     try {
-      const fresh = await this.#credential.fresh();
-      if (wire !== this.#wire || fresh === undefined) return;
-      if (fresh === old) return this.#retry(ends);
-      const next = await this.#handIn(wire, fresh);
-      if (wire !== this.#wire) return;
-      this.#credential.keep(fresh, next.ends);
-      this.#events.tell({ type: "token", expires: next.expires });
-      if (next.ends !== undefined) this.#renewBefore(next.ends);
+      await this.offer(wire, (await this.#credential.fresh()) as Issued);
     } catch (error) {
-      if (wire !== this.#wire) return;
-      if ((error as StatuswireError).kind === "logged_out") {
-        this.#link.close(error as StatuswireError);
-        return;
-      }
-      this.#events.tell({ type: "token failed", error: error as StatuswireError });
-      this.#retry(ends);
+      if (wire === this.#link.wire) this.#failed(error as StatuswireError);
     }
-  }
-
-  #retry(ends: number): void {
+    if (wire !== this.#link.wire || this.#credential.last?.token !== old) return;
     const left = ends - Date.now();
     if (left <= 0) return; // the server closes the connection, and the next one has a fresh token
-    this.#later(retryInMillis(left, Math.random()), () => this.#renew(ends));
+    this.#later(retryInMillis(left, Math.random()), () => this.#renewInTime(wire, ends));
+  }
+
+  #failed(error: StatuswireError): void {
+    if (error.kind === "logged_out") this.#link.close(error);
+    else this.#events.tell({ type: "token failed", error });
   }
 
   async #handIn(wire: Wire, token: string): Promise<Login> {

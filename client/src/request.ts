@@ -1,8 +1,8 @@
 // Requests to the server: asked one connection at a time, paced, bounded in
 // number and in time, answered with JSON or a typed error.
 
-import { throwIfAborted } from "./deferred.ts";
-import { ConnectionError, UnavailableError } from "./errors.ts";
+import { throwIfAborted, unlessAborted, within } from "./deferred.ts";
+import { ConnectionError, type StatuswireError, UnavailableError } from "./errors.ts";
 import type { Message } from "./nats/message.ts";
 import type { Wire } from "./nats/wire.ts";
 import type { Pacer } from "./pacer.ts";
@@ -18,6 +18,17 @@ const maxAtOnce = 16;
 const maxPagesAtOnce = 2;
 /** On a slow link: statuses in a page, so that conversations take turns. */
 const slowPageSize = 100;
+/** How long a refused request waits for a new token. Later, its caller may no longer want it sent. */
+const remedyMillis = 30_000;
+
+/**
+ * Returns undefined unless a new token may cure an operation's refusal. Otherwise it renews the
+ * token, and resolves with the connection on which to try again. It gets one token of its own.
+ */
+export type Remedy = (wire: Wire, error: StatuswireError) => Promise<Wire> | undefined;
+
+/** Called when an operation begins. */
+export type PrepareRemedy = () => Remedy | undefined;
 
 export interface PageQuery {
   readonly conversation: string;
@@ -34,6 +45,7 @@ export interface PageQuery {
 export class Requests {
   readonly #pacer: Pacer;
   readonly #timeoutMillis: number;
+  readonly #prepareRemedy: PrepareRemedy | undefined;
   readonly #all = new Lanes(maxAtOnce);
   readonly #pages = new Lanes(maxPagesAtOnce);
   /** For large replies on a slow link. More at once would overflow the server's send queue. */
@@ -41,13 +53,36 @@ export class Requests {
   /** The last request took long, or lost its connection. */
   #isSlow = false;
 
-  constructor(pacer: Pacer, timeoutMillis: number) {
+  constructor(pacer: Pacer, timeoutMillis: number, prepareRemedy?: PrepareRemedy) {
     this.#pacer = pacer;
+    this.#prepareRemedy = prepareRemedy;
     this.#timeoutMillis = timeoutMillis;
   }
 
   /** Asks and answers the JSON; rejects with a StatuswireError. */
   json(wire: Wire, subject: string, payload = "", signal?: AbortSignal): Promise<unknown> {
+    return this.#withRemedy(wire, signal, (current) => this.#json(current, subject, payload, signal));
+  }
+
+  /** Asks for one page of the history. A slow or broken reply comes in slices, so that nothing is downloaded twice. */
+  page(wire: Wire, query: PageQuery, signal?: AbortSignal): Promise<Page> {
+    return this.#withRemedy(wire, signal, (current) => this.#page(current, query, signal));
+  }
+
+  async #withRemedy<T>(wire: Wire, signal: AbortSignal | undefined, send: (wire: Wire) => Promise<T>): Promise<T> {
+    const remedy = this.#prepareRemedy?.();
+    for (;;) {
+      try {
+        return await send(wire);
+      } catch (error) {
+        const renewed = !signal?.aborted && remedy?.(wire, error as StatuswireError);
+        if (!renewed) throw error;
+        wire = await within(unlessAborted(renewed, signal), remedyMillis, timedOut);
+      }
+    }
+  }
+
+  #json(wire: Wire, subject: string, payload: string, signal: AbortSignal | undefined): Promise<unknown> {
     const mayBeLarge = subject.endsWith(".join") || payload.includes('"op":"get"');
     return this.#turn(this.#isSlow && mayBeLarge ? this.#slow : this.#all, wire, signal, async () => {
       const answer = parseJson((await ask(wire, subject, payload, this.#timeoutMillis, (message) => message)).string());
@@ -57,8 +92,7 @@ export class Requests {
     });
   }
 
-  /** Asks for one page of the history. A slow or broken reply comes in slices, so that nothing is downloaded twice. */
-  page(wire: Wire, query: PageQuery, signal?: AbortSignal): Promise<Page> {
+  #page(wire: Wire, query: PageQuery, signal: AbortSignal | undefined): Promise<Page> {
     const { conversation, place, since, minPriority, maxAgeMillis, ...others } = query;
     const payload = {
       ...others, // JSON leaves out what is undefined
@@ -104,7 +138,7 @@ function ask<T>(wire: Wire, subject: string, payload: string, patienceMillis: nu
       leave();
       settle(value);
     };
-    const late = (): void => end(reject, new UnavailableError("timeout", "the request timed out"));
+    const late = (): void => end(reject, timedOut());
     const hear = (message: Message): void => {
       endWait();
       endWait = onOverdue(wire, patienceMillis, late);
@@ -121,6 +155,8 @@ function ask<T>(wire: Wire, subject: string, payload: string, patienceMillis: nu
     const leave = wire.ask(subject, payload, hear, (error) => end(reject, error));
   });
 }
+
+const timedOut = (): Error => new UnavailableError("timeout", "the request timed out");
 
 /** Calls back when the connection is silent for so long, or answers a ping after that time. Returns what cancels that. */
 function onOverdue(wire: Wire, millis: number, late: () => void): () => void {

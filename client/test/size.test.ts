@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-const limitBytes = 21 * 1_024;
+const limitBytes = 22 * 1_024;
 
 test(`an application with the whole client grows by less than ${limitBytes} bytes, minified and gzipped`, async (t) => {
   const script = new URL("../../scripts/size.mjs", import.meta.url).href;

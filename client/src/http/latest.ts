@@ -44,6 +44,11 @@ export class HttpFeed {
     void this.#open();
   }
 
+  /** Goes on with the current token. */
+  reopen(): void {
+    void this.#open();
+  }
+
   stop(): void {
     this.#current.abort();
   }

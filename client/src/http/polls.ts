@@ -46,6 +46,9 @@ export class Polls implements Following {
     return true;
   }
 
+  /** Each poll has the current token. */
+  reopen(): void {}
+
   stop(): void {
     clearTimeout(this.#timer);
     this.#current.abort();

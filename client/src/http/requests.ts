@@ -19,26 +19,40 @@ export interface Refused {
 export class HttpRequests {
   readonly #address: string;
   readonly #ending: AbortSignal;
+  readonly #learned: () => void;
   readonly #clock = new ServerClock();
   /** None if a cookie holds it. */
   token: string | undefined;
   /** The server has accepted a request. */
   hasLoggedIn = false;
+  /** The server has said that tokens give access. */
+  hasTokenAccess = false;
 
-  constructor(address: string, ending: AbortSignal) {
+  /** `learned` is called when `hasLoggedIn` or `hasTokenAccess` changes. */
+  constructor(address: string, ending: AbortSignal, learned: () => void) {
+    this.#learned = learned;
     this.#address = address;
     this.#ending = ending;
   }
 
   /** Asks for something of a conversation, by POST if there is a body. Fails when the server cannot be reached. */
-  async get(path: string, { signal = this.#ending, lastEventId = "", body = "" } = {}): Promise<Response | Refused> {
-    const headers = { ...(this.token === undefined ? {} : { Authorization: `Bearer ${this.token}` }), ...(lastEventId && { "Last-Event-ID": lastEventId }) };
-    const credentials = this.token === undefined ? "include" : "omit";
+  async get(path: string, { signal = this.#ending, lastEventId = "", body = "", token = this.token } = {}): Promise<Response | Refused> {
+    const headers = { ...(token === undefined ? {} : { Authorization: `Bearer ${token}` }), ...(lastEventId && { "Last-Event-ID": lastEventId }) };
+    const credentials = token === undefined ? "include" : "omit";
     const post = body && { method: "POST", body, headers: { ...headers, "Content-Type": "application/json" } };
     const response = await fetch(`${this.#address}/v1/conversations/${path}`, { cache: "no-store", credentials, headers, signal, ...post });
     this.#clock.read(response);
-    this.hasLoggedIn ||= response.ok;
+    this.#learnFrom(response);
     return response.ok ? response : refusedBy(await response.text(), response.status);
+  }
+
+  #learnFrom({ ok, headers }: Response): void {
+    const hasLoggedIn = this.hasLoggedIn || ok;
+    const hasTokenAccess = this.hasTokenAccess || headers.get("Status-Token-Access") === "true";
+    if (hasLoggedIn === this.hasLoggedIn && hasTokenAccess === this.hasTokenAccess) return;
+    this.hasLoggedIn = hasLoggedIn;
+    this.hasTokenAccess = hasTokenAccess;
+    this.#learned();
   }
 
   /** Milliseconds until a token expires at `ends`, by the server's clock; undefined if that cannot be known. */

@@ -1,6 +1,7 @@
 // The server's end of a client's socket, where there is none: what the client sends is
 // asked for over HTTP, and the answers come as it knows them.
 
+import { identityOf } from "../identity.ts";
 import { feedCategories } from "../peer/latest.ts";
 import { operationsOf } from "../peer/operations.ts";
 import { info, message, ok, pong, refusal, type Sent } from "../peer/units.ts";
@@ -56,11 +57,13 @@ export class HttpSession {
   constructor(address: string, client: Client, memory: Memory) {
     this.#client = client;
     this.#memory = memory;
-    this.#requests = new HttpRequests(address, this.#ending.signal);
+    this.#requests = new HttpRequests(address, this.#ending.signal, () => this.greet());
   }
 
+  /** Only the first INFO makes the client log in. `login_pending` is no field of the server. */
   greet(): void {
-    this.#deliver(info(""));
+    const { hasLoggedIn, hasTokenAccess } = this.#requests;
+    this.#deliver(info("", { login_pending: !hasLoggedIn, token_access: hasTokenAccess }));
   }
 
   receive(text: string): void {
@@ -272,11 +275,27 @@ export class HttpSession {
 
   /** The next requests have this token, and so have the streams that are opened by then. */
   async #renew(token: string): Promise<object> {
-    this.#requests.token = token;
+    const { token: old = "" } = this.#requests;
     const ends = expiryOf(token);
+    const left = ends === undefined ? undefined : await this.#requests.leftOf(token, ends);
+    const isNewAccess = this.#requests.hasTokenAccess && token !== old;
+    const refused = isNewAccess && (await this.#refusalOf(token));
+    if (refused) return fieldsOf(parseJson(refused.text));
+    this.#requests.token = token;
+    // A stream keeps the access of the token that opened it.
+    if (isNewAccess && identityOf(token) !== identityOf(old)) {
+      for (const stream of [...this.#streams.values(), ...this.#feeds.values()]) stream.reopen();
+    }
     if (ends === undefined) return {};
-    const left = await this.#requests.leftOf(token, ends);
     return { expires: new Date(ends).toISOString(), expires_in: left === undefined ? undefined : Math.floor(left / 1_000) };
+  }
+
+  /** Has the server check a token, by the one request that needs no conversation. */
+  async #refusalOf(token: string): Promise<Refused | undefined> {
+    const answer = await this.#requests.get("../latest?follow=false&categories=error", { token });
+    if (!(answer instanceof Response)) return answer.code === 401 ? answer : undefined;
+    void answer.body?.cancel().catch(() => {});
+    return undefined;
   }
 
   async #history(conversation: string, reply: string, query: unknown): Promise<void> {

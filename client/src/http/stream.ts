@@ -31,6 +31,8 @@ export interface Following {
   readonly heardAt: number;
   /** Has it bring these, or all. Resolves when everything new arrives, or it is refused; false if nothing comes. */
   show(categories: readonly string[] | undefined): Promise<boolean>;
+  /** Goes on with the current token. */
+  reopen(): void;
   stop(): void;
 }
 
@@ -59,6 +61,10 @@ export class EventStream implements Following {
     if (wanted === this.#categories) return true;
     this.#categories = wanted;
     return this.#open();
+  }
+
+  reopen(): void {
+    if (this.#current) void this.#open();
   }
 
   stop(): void {

@@ -47,6 +47,9 @@ export class Connection implements Wire {
   hasOpened = false;
   isClosed = false;
   canResume = false;
+  hasTokenAccess = false;
+  /** Over HTTP, the server first sees the token with a request. */
+  isLoginPending = false;
   receivedAt = 0;
 
   constructor(socket: WebSocket, login: Login) {
@@ -122,6 +125,9 @@ export class Connection implements Wire {
     if (this.isClosed) return; // by what came before in the same frame
     switch (event.type) {
       case "info":
+        // The HTTP fallback and a shared connection learn these later, and send another INFO.
+        this.hasTokenAccess = event.tokenAccess;
+        this.isLoginPending = event.loginPending;
         if (this.#isGreeted) break;
         this.#isGreeted = true;
         this.canResume = event.subAfter;

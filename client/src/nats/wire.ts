@@ -14,6 +14,8 @@ export interface Wire extends Peer {
   readonly isClosed: boolean;
   /** The server accepts a position as `after`: docs/reference/protocol.md, "Resuming from a position". */
   readonly canResume?: boolean;
+  /** The token lists the user's conversations, so a newer one may give more access. */
+  readonly hasTokenAccess?: boolean;
   /** Answers what unsubscribes. A connection that ends says nothing here. */
   subscribe(subject: string, onMessage: OnMessage, onError: OnError, after?: string): () => void;
   /** Sends a request, which may have many answers; answers what stops listening to them. */

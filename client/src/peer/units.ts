@@ -8,8 +8,8 @@ const encoder = typeof TextEncoder === "undefined" ? undefined : new TextEncoder
 export const pong = bytesOf(`PONG${end}`);
 export const ok = bytesOf(`+OK${end}`);
 
-export const info = (version: string, subAfter?: true): Uint8Array =>
-  bytesOf(`INFO ${JSON.stringify({ server_id: "statuswire", server_name: "statuswire", version, proto: 1, headers: true, max_payload: 65_536, auth_required: true, sub_after: subAfter })}${end}`);
+export const info = (version: string, features: Readonly<Record<string, boolean | undefined>>): Uint8Array =>
+  bytesOf(`INFO ${JSON.stringify({ server_id: "statuswire", server_name: "statuswire", version, proto: 1, headers: true, max_payload: 65_536, auth_required: true, ...features })}${end}`);
 
 /** An apostrophe would end the text. */
 export const refusal = (text: string): Uint8Array => bytesOf(`-ERR '${text.replaceAll("'", "`")}'${end}`);

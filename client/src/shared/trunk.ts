@@ -38,6 +38,8 @@ export class Trunk {
   readonly #away = new Away();
   readonly #queue: string[]; // to be sent
   #isSending = true; // not before the server has greeted
+  /** The last INFO. Its sockets were greeted without it. */
+  #info: Unit | undefined;
   #lastSid = 0;
   readonly #units = new Units();
   readonly #unanswered = new Set<string>(); // sockets that have sent a ping since the last frame
@@ -65,6 +67,7 @@ export class Trunk {
   join(socket: string, token: string): void {
     this.sockets.add(socket);
     this.login.join(socket, token);
+    if (this.#info) this.#outlet.unit([socket], this.#info);
   }
 
   #showLife(): void {
@@ -180,10 +183,16 @@ export class Trunk {
     if (unit.body !== undefined) {
       const subject = this.#subjects.get(sid);
       if (subject !== undefined) this.#outlet.unit([...(this.#feeds.get(subject)?.sockets ?? [])], unit, subject);
-    } else if (operation === "INFO") void this.#drain();
+    } else if (operation === "INFO") this.#inform(unit);
     else if (operation === "PING") this.#send("PONG");
     else if (operation === "PONG") this.#outlet.unit(this.#pings.shift() ?? [], unit);
     else if (operation === "-ERR") this.#refused(unit);
+  }
+
+  #inform(info: Unit): void {
+    if (!this.#info) void this.#drain();
+    this.#info = info;
+    this.#outlet.unit([...this.sockets], info);
   }
 
   /** The server has rejected one token. The tabs that have another one try theirs. */

@@ -56,7 +56,7 @@ export class Session implements Peer {
   constructor(house: House, socket: MemorySocket) {
     this.#house = house;
     this.#socket = socket;
-    socket.deliver(info(version, true));
+    socket.deliver(info(version, { sub_after: true }));
   }
 
   receive(text: string): void {

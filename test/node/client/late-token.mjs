@@ -53,7 +53,6 @@ describe("a late token", { concurrency: true }, () => {
 
   for (const [name, kind, next] of [
     ["null", "logged_out", () => null],
-    ["the second new token that is rejected", "token_expired", (user) => server.sign(user, -60)],
     ["a block", "user_blocked", (user) => server.run("user", "block", user).then(() => server.sign(user, 600))],
   ]) {
     test(`${name} ends the wait`, MAY_HANG, async (t) => {
@@ -64,6 +63,15 @@ describe("a late token", { concurrency: true }, () => {
       assert.ok(page.token.mock.callCount() <= 2);
     });
   }
+
+  test("new tokens that are rejected do not end the wait", MAY_HANG, async (t) => {
+    const page = await open(t, transports["a WebSocket"], 10);
+    await waits(page);
+    page.token = t.mock.fn(() => server.sign(page.user, -60));
+    await until(() => page.token.mock.callCount() > 3, "four new tokens");
+    page.token = () => server.sign(page.user, 600);
+    await page.client.connected;
+  });
 
   test("one tab's expired token does not end another tab", MAY_HANG, async (t) => {
     const page = await open(t, transports["a shared connection"], 10);

@@ -1,0 +1,188 @@
+// An open page while its application shares a conversation, revokes tokens or changes its secret.
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, test } from "node:test";
+import { runsOf } from "../../../client/dist/runs.js";
+import { MAY_HANG, until } from "../until.mjs";
+import { collect, Events, Server } from "./statuswire.mjs";
+import { newTab, transports } from "./transports.mjs";
+
+const secret = "a secret of the application, for this test only";
+const directory = mkdtempSync(join(tmpdir(), "statuswire-secret-"));
+const [secretFile, nextSecretFile] = [join(directory, "secret"), join(directory, "next")];
+
+let server, builtIn, publish;
+let users = 0;
+before(async () => {
+  for (const file of [secretFile, nextSecretFile]) writeFileSync(file, secret, { mode: 0o600 });
+  const issuer = `{ issuer: app, algorithms: HS256, secret_files: ["${secretFile}", "${nextSecretFile}"] }`;
+  const config = `token { issuers: [${issuer}] }\n`;
+  [server, builtIn] = await Promise.all([
+    Server.start(undefined, `${config}directory { kind: token, claim: rooms }\n`),
+    Server.start(undefined, config),
+  ]);
+  publish = await server.publisher();
+});
+after(async () => {
+  await Promise.all([server.close(), builtIn.close()]);
+  rmSync(directory, { recursive: true });
+});
+
+/** A user's page. Its tokens have no `jti`, so that those of one second are identical, and no claim while it has no rooms. */
+async function open(t, transport = transports["a WebSocket"], { to = server, user = `user${users++}`, rooms = [] } = {}) {
+  const { port, Socket } = await transport(t, to.port);
+  const page = { user, rooms, secret, calls: [], events: new Events(), servers: `ws://127.0.0.1:${port}` };
+  page.sign = () => {
+    const iat = Math.floor(Date.now() / 1_000);
+    const claims = { iss: "app", iat, exp: iat + 600, jti: undefined, rooms: page.rooms.length > 0 ? [...page.rooms] : undefined };
+    return to.sign(user, 0, claims, page.secret);
+  };
+  page.token = page.sign;
+  page.share = (name) => (page.rooms.push(`${user}-${name}`), page.client.conversation(`${user}-${name}`));
+  const token = () => (page.calls.push(performance.now()), page.token());
+  page.client = await to.connect(t, { servers: page.servers, WebSocket: Socket, token, onEvent: page.events.add });
+  return page;
+}
+
+/** Subscribes, and returns a function that checks that a new status arrives. */
+async function follow(conversation) {
+  const { statuses } = collect(await conversation.subscribe());
+  return async () => {
+    const count = statuses.length;
+    await publish(conversation.id, "info", "news");
+    await until(() => statuses.length === count + 1, `a status of ${conversation.id}`);
+  };
+}
+
+const revoke = ({ user }) => server.run("token", "revoke", "--user", user);
+
+for (const [name, transport] of Object.entries(transports)) {
+  describe(`over ${name}`, { concurrency: true }, () => {
+    test("a newly shared conversation opens, and its operations share one token", MAY_HANG, async (t) => {
+      const page = await open(t, transport);
+      const shared = page.share("a");
+      const [isLive] = await Promise.all([
+        follow(shared), shared.join(), shared.presence(), shared.history().next(), runsOf(page.client, shared.id).list(),
+      ]);
+      await isLive();
+      assert.equal(page.calls.length, 2);
+      const isSecondLive = await follow(page.share("b"));
+      await Promise.all([isLive(), isSecondLive()]);
+      assert.deepEqual([page.calls.length, page.events.count("disconnected")], [3, 0]);
+    });
+
+    test("a stranger's conversation is refused after one new token, at a bounded rate", MAY_HANG, async (t) => {
+      const page = await open(t, transport);
+      const theirs = page.client.conversation("theirs");
+      await assert.rejects(theirs.subscribe(), { kind: "not_theirs" });
+      await assert.rejects(theirs.join(), { kind: "not_theirs" });
+      assert.equal(page.calls.length, 3);
+      assert.ok(page.calls[2] - page.calls[1] > 1_900, `${page.calls}`);
+    });
+
+    test("with a directory, a refusal asks for no token", MAY_HANG, async (t) => {
+      const page = await open(t, transport, { to: builtIn });
+      await assert.rejects(page.client.conversation("theirs").subscribe(), { kind: "not_theirs" });
+      await assert.rejects(page.client.conversation("theirs").join(), { kind: "not_theirs" });
+      assert.equal(page.calls.length, 1);
+    });
+
+    test("renewToken applies the new token to what is open, and rejects with the cause", MAY_HANG, async (t) => {
+      const page = await open(t, transport);
+      const [kept, removed] = [page.share("kept"), page.share("removed")];
+      const [isLive, subscription, feed] = await Promise.all([follow(kept), removed.subscribe(), page.client.latest()]);
+      page.rooms.pop();
+      const added = page.share("added");
+      await page.client.renewToken();
+      assert.equal((await subscription.closed).name, "AccessError");
+      await until(() => feed.conversations.has(added.id), "the feed to list the new conversation");
+      page.token = () => server.sign(page.user, -60, { iss: "app" }, secret);
+      await assert.rejects(page.client.renewToken(), { kind: "token_expired" });
+      await isLive();
+    });
+
+    test("the page outlasts the revoked second", MAY_HANG, async (t) => {
+      const page = await open(t, transport);
+      const isLive = await follow(page.share("a"));
+      // The application's clock lags, so that several new tokens count as revoked.
+      const claims = { iss: "app", rooms: page.rooms, iat: Math.floor(Date.now() / 1_000) - 1 };
+      const late = await Promise.all([1, 2, 3].map(() => server.sign(page.user, 600, claims, secret)));
+      page.token = () => late.pop() ?? page.sign();
+      await revoke(page);
+      await until(() => late.length === 0 && page.client.state !== "reconnecting", "the next login");
+      await isLive();
+    });
+
+    test("the same revoked token ends the page", MAY_HANG, async (t) => {
+      const page = await open(t, transport);
+      await follow(page.share("a"));
+      const cached = await page.sign();
+      page.token = () => cached;
+      await revoke(page);
+      assert.equal((await page.client.closed).kind, "token_revoked");
+      assert.ok(page.calls.length <= 5, `${page.calls.length} calls`);
+    });
+  });
+}
+
+describe("renewals", { concurrency: true }, () => {
+  test("a page that loads in the revoked second logs in", MAY_HANG, async (t) => {
+    const user = "reloading";
+    const tokens = [await server.sign(user, 600, { iss: "app", iat: Math.floor(Date.now() / 1_000) }, secret)];
+    await revoke({ user });
+    const sign = () => server.sign(user, 600, { iss: "app", iat: Math.floor(Date.now() / 1_000), jti: undefined }, secret);
+    await server.connect(t, { token: () => tokens.pop() ?? sign() });
+  });
+
+  test("a page waits until the server has the application's new secret", MAY_HANG, async (t) => {
+    const page = await open(t);
+    const isLive = await follow(page.share("a"));
+    page.secret = `${secret}, second edition`;
+    await revoke(page);
+    await until(() => page.events.list.filter(({ error }) => error?.kind === "token_signature").length >= 2, "two rejections");
+    assert.equal(page.client.state, "reconnecting");
+    const renewed = page.client.renewToken();
+    writeFileSync(nextSecretFile, page.secret);
+    await renewed;
+    await isLive();
+  });
+
+  test("a slow reply of the token route does not replace a newer token", MAY_HANG, async (t) => {
+    const page = await open(t);
+    let release;
+    page.token = () => page.sign().then((older) => new Promise((resolve) => (release = () => resolve(older))));
+    page.share("a");
+    const slow = page.client.renewToken();
+    await until(() => release, "the first request");
+    page.token = page.sign;
+    const isLive = await follow(page.share("b"));
+    release();
+    await slow;
+    await isLive();
+    assert.equal(page.events.count("token"), 1);
+  });
+
+  test("a tab that shares its connection opens a new conversation, and the other tab goes on", MAY_HANG, async (t) => {
+    const options = () => ({ user: "tabs", rooms: ["tabs-old"] });
+    const tab = (_, port) => ({ port, Socket: newTab() });
+    const [one, other] = [await open(t, tab, options()), await open(t, tab, options())];
+    const isOldLive = await follow(other.client.conversation("tabs-old"));
+    const shared = one.share("new");
+    const [isLive] = await Promise.all([follow(shared), shared.join()]);
+    await Promise.all([isLive(), isOldLive()]);
+    assert.deepEqual([one.events.count("disconnected"), other.events.count("disconnected")], [1, 0]);
+    await other.share("third").join();
+  });
+
+  test("a fixed token cannot be renewed, and null ends the client", MAY_HANG, async (t) => {
+    const page = await open(t);
+    const fixed = await server.connect(t, { token: await page.sign() });
+    await assert.rejects(fixed.renewToken(), { kind: "bad_request", message: /needs a function/ });
+    await assert.rejects(fixed.conversation("theirs").subscribe(), { kind: "not_theirs" });
+    page.token = () => null;
+    await assert.rejects(page.client.renewToken(), { kind: "logged_out" });
+    assert.equal(page.client.state, "refused");
+  });
+});
