@@ -8,11 +8,12 @@ import { RunBody, type Steps } from "./body.ts";
 import { keepingFocus, make, makeButton, setNames, setText } from "./dom.ts";
 import { Guard } from "./guard.ts";
 import { fill } from "./labels.ts";
+import { textOf } from "./notice.ts";
 import { makeQueue } from "./read-queue.ts";
 import { drawEach, type RunRequest, type Scene, type View } from "./scene.ts";
 import { tailOf, type TailView } from "./tail.ts";
 import { timesOf } from "./times.ts";
-import { awaitsRetry, mayAwaitRetry, sentence, shownStateOf, titleOf, triesOf } from "./words.ts";
+import { awaitsRetry, mayAwaitRetry, shownStateOf, titleOf, triesOf } from "./words.ts";
 
 /**
  * `heading` needs only a list's entry.
@@ -57,6 +58,8 @@ export class RunCard implements View {
   #isExpanded: boolean | undefined;
   #followed: { body: RunBody; readonly stop: () => void; view?: TailView } | undefined;
   #isSending = false;
+  /** The kind of the error that keeps it from following the run. */
+  #failure: string | undefined;
   #refusal: { readonly text: string; readonly attempt: number | undefined } | undefined;
 
   constructor(scene: Scene, id: string, placement: Placement, makeSteps: (parent: string) => Steps) {
@@ -204,7 +207,10 @@ export class RunCard implements View {
       const cannotFollow = view?.state === "ended" ? !run : view?.reason instanceof LimitError;
       const failure = this.#placement !== "alone" && cannotFollow ? view?.reason : undefined;
       const refusal = this.#refusal?.attempt === newest.attempt ? this.#refusal.text : "";
-      setText(this.#problem, failure ? sentence(failure.message) : refusal);
+      setText(this.#problem, failure ? textOf(failure, this.#scene.labels) : refusal);
+      const reported = this.#failure;
+      this.#failure = failure?.kind;
+      if (failure && failure.kind !== reported) this.#scene.emit("statuswire-error", { error: failure });
     });
   };
 
@@ -258,7 +264,7 @@ export class RunCard implements View {
       await work();
     } catch (thrown) {
       const error = thrown instanceof Error ? thrown : new Error(String(thrown));
-      this.#refusal = { text: sentence(error.message), attempt };
+      this.#refusal = { text: textOf(error, this.#scene.labels), attempt };
       this.#scene.emit("statuswire-error", { error });
     }
     this.#isSending = false;

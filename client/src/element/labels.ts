@@ -33,6 +33,14 @@ const laterLabels = {
   toEnd: "End",
   download: "Download",
   toolsMissing: "Not loaded. Reload the page.",
+  sessionEnded: "Your session has ended. Sign in again.",
+  signInFailed: "Your sign-in could not be confirmed.",
+  userBlocked: "Your account is blocked.",
+  noAccess: "This does not exist, or you do not have access to it.",
+  accessEnded: "You no longer have access to this.",
+  limitReached: "A limit was reached. Try again later.",
+  unavailable: "The service is not available right now.",
+  rejected: "The request was not accepted.",
 };
 
 export const defaultLabels = {

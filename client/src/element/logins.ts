@@ -1,6 +1,7 @@
 // The ways to log in, and how each tells whether its connection still belongs to the page's user.
 
 import { type Client, createClient } from "../client.ts";
+import { type Issued, nextOrder } from "../credential.ts";
 import { AuthenticationError, StatuswireError } from "../errors.ts";
 import type { ClientEvent } from "../events.ts";
 import { identityOf } from "../identity.ts";
@@ -82,8 +83,8 @@ export class TokenLogin implements Login {
   readonly site: Site;
   readonly #url: string;
   readonly #onChange: () => void;
-  /** The last one that the client got. Null if nobody was signed in. */
-  #token: string | null | undefined;
+  /** The token function's last result, for when no client has a token. Null if nobody was signed in. */
+  #lastResult: string | null | undefined;
   #asking: Promise<unknown> = Promise.resolve();
   #wasConnected = false;
   /** Reading `site.client` for this would open a client that has been closed. */
@@ -104,32 +105,36 @@ export class TokenLogin implements Login {
   async ifCurrent(_conversations: readonly string[], request: Request): Promise<void> {
     if (!this.#wasConnected) await this.#asking.catch(() => {});
     // Without a token, nothing is shown, and the client will ask after this moment.
-    if (this.#token === undefined || (await this.#tokenOfSameUser()) !== undefined) await request(this.site.client);
+    if (this.#lastResult === undefined || (await this.#tokenOfSameUser()) !== undefined)
+      await request(this.site.client);
   }
 
   async #nextToken(): Promise<string | null> {
     const token = await (this.#wasConnected ? this.#tokenOfSameUser() : fetchToken(this.#url));
-    if (token !== undefined) return (this.#token = token);
+    if (token !== undefined) return (this.#lastResult = token);
     this.#onChange();
     return null;
   }
 
   /** Undefined if the route has another user, or no longer gives a token. */
   async #tokenOfSameUser(): Promise<string | null | undefined> {
+    const order = nextOrder();
     const token = await fetchToken(this.#url).catch((error: unknown) =>
       error instanceof TokenUrlError && !error.isTemporary ? undefined : Promise.reject(error),
     );
-    if (token === this.#token) return token;
-    const isSameUser = token && this.#token && (await this.#isSameUser(this.#token, token));
+    const accepted = this.#state === "closed" ? undefined : this.site.client.acceptedToken();
+    const known = accepted ?? this.#lastResult;
+    if (token === known) return token;
+    const isSameUser = token && known && (await this.#isSameUser(known, { token, order }));
     return isSameUser ? token : undefined;
   }
 
   /** Only the server knows which claim names the user, or whose an opaque token is. In doubt, it is another user's. */
-  async #isSameUser(known: string, token: string): Promise<boolean> {
+  async #isSameUser(known: string, issued: Issued): Promise<boolean> {
     if (this.#state === "closed") return false;
-    if (identityOf(token) === identityOf(known)) return true;
+    if (identityOf(issued.token) === identityOf(known)) return true;
     if (this.#state !== "connected") return false;
-    return this.site.client.request("gateway.token", token).then(
+    return this.site.client.offerToken(issued).then(
       () => true,
       (error: unknown) => (error instanceof StatuswireError && error.retryable ? Promise.reject(error) : false),
     );

@@ -1,11 +1,12 @@
 // Says why an element shows nothing, or nothing current.
 
-import { ConnectionError, type StatuswireError, UnavailableError } from "../errors.ts";
+import { AuthenticationError, ConnectionError, LimitError, StatuswireError, UnavailableError } from "../errors.ts";
 import { isNotFound } from "../runs/requests.ts";
 import type { Connection } from "../stores/connection.ts";
 import type { Standing } from "../stores/following.ts";
 import { make, makeButton, setNames, setText } from "./dom.ts";
-import { fill, type Labels } from "./labels.ts";
+import { type AllLabels, fill } from "./labels.ts";
+import { TokenUrlError } from "./token-url.ts";
 import { sentence } from "./words.ts";
 
 export interface Notice {
@@ -26,13 +27,13 @@ export interface Situation {
   readonly content: "loading" | "empty" | "shown";
 }
 
-export function noticeOf(situation: Situation, labels: Labels): Notice | undefined {
+export function noticeOf(situation: Situation, labels: AllLabels): Notice | undefined {
   const { connection, wasConnected, blocked, standing, run, content } = situation;
   const error = connection.reason;
   // A user needs no details of an interruption, but a developer needs those of a first failure.
   const interrupted: Notice = { kind: "temporary", text: labels.reconnecting };
   if (connection.state === "refused" || connection.state === "closed") {
-    return { kind: "problem", text: error ? causeOf(error, labels) : labels.disconnected, error };
+    return { kind: "problem", text: error ? textOf(error, labels) : labels.disconnected, error };
   }
   if (connection.state !== "connected" && (error || wasConnected)) {
     if (blocked !== undefined && !wasConnected) {
@@ -43,13 +44,13 @@ export function noticeOf(situation: Situation, labels: Labels): Notice | undefin
       };
     }
     if (!error || (wasConnected && isInterruption(error))) return interrupted;
-    return { kind: "temporary", text: `${labels.reconnecting} ${causeOf(error, labels)}`, error };
+    return reconnectingNotice(error, labels);
   }
   const { state, reason } = standing;
   if (isNotFound(reason)) return { kind: "missing", text: fill(labels.notFound, { run: run ?? "" }) };
   if (content === "shown" && state !== "ended" && isInterruption(reason)) return interrupted;
   if (reason) {
-    return { kind: state === "ended" ? "problem" : "temporary", text: sentence(reason.message), error: reason };
+    return { kind: state === "ended" ? "problem" : "temporary", text: textOf(reason, labels), error: reason };
   }
   if (content === "shown") return undefined;
   return content === "empty" ? { kind: "missing", text: labels.noRuns } : { kind: "loading", text: labels.loading };
@@ -58,11 +59,43 @@ export function noticeOf(situation: Situation, labels: Labels): Notice | undefin
 const isInterruption = (error: unknown): boolean =>
   error instanceof ConnectionError || error instanceof UnavailableError;
 
-function causeOf({ kind, message }: StatuswireError, labels: Labels): string {
-  if (kind === "origin_not_allowed") {
-    return `The Statuswire server does not allow this origin: add "${location.origin}" to its allowed_origins.`;
-  }
-  return kind === "logged_out" ? labels.signedOut : sentence(message);
+export function reconnectingNotice(error: Error, labels: AllLabels): Notice {
+  const label = labelOf(error);
+  // The user has nothing to do while it tries again, so only a limit or a developer's mistake adds a sentence.
+  const isExplained = label === undefined || label === "limitReached";
+  const text = isExplained ? `${labels.reconnecting} ${textOf(error, labels)}` : labels.reconnecting;
+  return { kind: "temporary", text, error };
+}
+
+/** What the page's user reads about an error. The developer gets the error itself, with `statuswire-error`. */
+export function textOf(error: Error, labels: AllLabels): string {
+  const label = labelOf(error);
+  if (label) return labels[label];
+  if ((error as StatuswireError).kind !== "origin_not_allowed") return sentence(error.message);
+  return `The Statuswire server does not allow this origin: add "${location.origin}" to its allowed_origins.`;
+}
+
+const labelsByKind: Partial<Record<StatuswireError["kind"], keyof AllLabels>> = {
+  logged_out: "signedOut",
+  no_token: "signedOut",
+  token_expired: "sessionEnded",
+  token_revoked: "sessionEnded",
+  user_blocked: "userBlocked",
+  not_theirs: "noAccess",
+  access_ended: "accessEnded",
+  refused: "rejected",
+  not_served: "rejected",
+  connection_lost: "disconnected",
+};
+
+/** Undefined for the page's own errors, and for mistakes in its set-up. */
+function labelOf(error: Error): keyof AllLabels | undefined {
+  const route = error.cause instanceof TokenUrlError ? error.cause : error;
+  if (route instanceof TokenUrlError) return route.isTemporary ? "unavailable" : undefined;
+  if (!(error instanceof StatuswireError)) return undefined;
+  if (error instanceof LimitError) return "limitReached";
+  if (error instanceof UnavailableError) return "unavailable";
+  return labelsByKind[error.kind] ?? (error instanceof AuthenticationError ? "signInFailed" : undefined);
 }
 
 export class NoticeView {

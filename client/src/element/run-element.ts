@@ -9,11 +9,10 @@ import { Content } from "./content.ts";
 import type { Emit } from "./events.ts";
 import { Hooks } from "./hooks.ts";
 import type { Labels } from "./labels.ts";
-import { type Notice, NoticeView } from "./notice.ts";
+import { type Notice, NoticeView, reconnectingNotice } from "./notice.ts";
 import type { RunRequest } from "./scene.ts";
 import { attributeNames, readSettings, type Settings } from "./settings.ts";
 import { styleSheet } from "./styles.ts";
-import { sentence } from "./words.ts";
 
 /** A server that renders pages can import this module, but has no DOM. */
 const Base = (globalThis.HTMLElement ?? Object) as typeof HTMLElement;
@@ -141,6 +140,14 @@ export class RunElement extends Base {
     this.#share?.replace();
   }
 
+  /**
+   * Gets a new token, and keeps the connection and the content. Resolves when the server has it.
+   * An element that has not started yet needs none.
+   */
+  async renewToken(): Promise<void> {
+    await this.#share?.site.client.renewToken();
+  }
+
   connectedCallback(): void {
     this.#root.adoptedStyleSheets = [styleSheet(this.ownerDocument)];
     this.#bookmark.restore();
@@ -184,6 +191,7 @@ export class RunElement extends Base {
   }
 
   readonly #emit: Emit = (type, detail) => {
+    if ("error" in detail) console.warn(`<${this.localName}>:`, detail.error); // the page shows only a label
     const event = new CustomEvent(type, {
       detail,
       bubbles: true,
@@ -202,9 +210,9 @@ export class RunElement extends Base {
       const { conversation, labels } = settings;
       const checked = (error?: Error): void => {
         if (this.#content) return;
-        if (error) {
-          this.#show(noticeOf({ kind: "temporary", text: `${labels.reconnecting} ${sentence(error.message)}` }));
-        } else this.#orShowMistake(() => this.#showContent(settings, joined));
+        if (!error) return this.#orShowMistake(() => this.#showContent(settings, joined));
+        this.#show(noticeOf(reconnectingNotice(error, labels)));
+        this.#emit("statuswire-error", { error });
       };
       const joined = (this.#share = share(settings.source, { conversation, restart: this.#restart, checked }));
       if (joined.isConfirmed) this.#showContent(settings, joined);

@@ -108,9 +108,11 @@ test("on a slow link, the element outlasts a token-url that is cached and then f
   host.routes.set("/late", async () => [200, await (cached ??= host.server.sign(team.owner, 10))]);
   const tag = `<statuswire-run server="${ws}" conversation="${team.c}" run="late" token-url="/late"></statuswire-run>`;
   const page = await openPage(t, browser, { url: host.page(tag, { connect: "* ws:" }) });
-  await shows(page.locator(".notice"), /Waiting for a new token/);
+  const warning = (cause) => page.waitForEvent("console", (message) => cause.test(message.text()));
+  await warning(/waiting for a new token/);
+  await shows(page.locator(".notice"), /^Not connected\. Trying again…/);
   host.routes.set("/late", [503, ""]);
-  await shows(page.locator(".notice"), /503/);
+  await warning(/503/);
   await worker.append("log", "meanwhile");
   host.routes.set("/late", [200, await host.server.sign(team.owner, 600)]);
   await shows(page.locator("article"), /meanwhile/);

@@ -115,13 +115,13 @@ describe("when the page's user changes", { concurrency: 2 }, () => {
     session.reply = () => [503, ""];
     await focus();
     await button(page, "yes").click();
-    await shows(card.getByRole("alert"), /replied with status 503/);
+    await shows(card.getByRole("alert"), /^The service is not available right now/);
     await worker.append("answer", "still live");
     await shows(card, /still live/);
     await isUntouched();
 
-    await visit(page);
-    await shows(notice(page), /Trying again.*503/);
+    await Promise.all([page.waitForEvent("console", (message) => /replied with status 503/.test(message.text())), visit(page)]);
+    await shows(notice(page), /Trying again/);
     assert.equal(await card.count(), 0);
     session.signIn(member);
     await shows(card, /No answer yet/);
@@ -143,7 +143,7 @@ describe("when the page's user changes", { concurrency: 2 }, () => {
     await setCookie(owner);
     await visit(page);
     await button(page, "yes").waitFor();
-    for (const [change, want] of [[() => setCookie("outsider"), /not found or not yours/], [() => page.context().clearCookies(), /No token/]]) {
+    for (const [change, want] of [[() => setCookie("outsider"), /you do not have access/], [() => page.context().clearCookies(), /You are not signed in/]]) {
       await change();
       await focus();
       await shows(notice(page), want);

@@ -308,12 +308,12 @@ describe("the element", { concurrency: 2 }, () => {
       [tag('run-url="/jobs"'), /run-url must contain \{run\}/],
       [tag("labels=\"{cancel: 'x'}\""), /labels must be a JSON object/],
       [tag(`labels='{"cancle":"x"}'`), /"cancle" is not a label: expected .*cancel/],
-      [tag("", other.owner), /not found or not yours/],
+      [tag("", other.owner), /you do not have access/],
       [withToken("/t404", 404, "secret"), /token-url http:\S+\/t404 replied with status 404/],
       [withToken("/thtml", 200, "<!doctype html>secret"), /must reply with the token as text/],
       [withToken("/t401", 401, ""), /You are not signed in/],
-      [withToken("/tbad", 200, "secret"), /token/i],
-      [withToken("/tjson", 200, `\ufeff{"token":"${await host.server.sign(other.owner, 3_600)}"}`), /not found or not yours/],
+      [withToken("/tbad", 200, "secret"), /^Your sign-in could not be confirmed/],
+      [withToken("/tjson", 200, `\ufeff{"token":"${await host.server.sign(other.owner, 3_600)}"}`), /you do not have access/],
     ];
     const { page, events } = await open(t, cases.map(([html]) => html).join(""));
     for (const [i, [, want]] of cases.entries()) await shows(notice(page.locator("statuswire-run").nth(i)), want);
