@@ -90,6 +90,12 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 	return limit.Statuses, false, a.directoryBucket.SetCutoff(ctx, id, limit)
 }
 
+// lastDeletion implements edge.Deps.LastDeletion.
+func (a *App) lastDeletion(id status.ConversationID) (sequence uint64, at time.Time) {
+	limit := a.directoryBucket.Cutoff(id)
+	return limit.Statuses, limit.Time
+}
+
 // leftoversTimeout outlasts an election.
 const leftoversTimeout = 30 * time.Second
 

@@ -40,7 +40,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader.UseSeenSequence(a.fanout.Newest)
 	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
 	if a.tokenDirectory != nil {
-		deps.Deletions = a.directoryBucket.Cutoff
+		deps.LastDeletion = a.lastDeletion
 	}
 	if !a.opts.ExternalCallout {
 		deps.Identify = a.identifyNative

@@ -2,6 +2,7 @@ package edge
 
 import (
 	"context"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -47,11 +48,19 @@ type Deps struct {
 	Identify func(ctx context.Context, token string) (status.UserID, error)
 	// ClaimOf returns the conversations that such a token lists. If it is nil, tokens list none.
 	ClaimOf func(ctx context.Context, token string) credential.Conversations
-	// Deletions is set if clients keep their access to a deleted conversation. Replies then report its
-	// last deletion.
-	Deletions cutoff.Lookup
+	// LastDeletion returns the stream's last sequence and the time at a conversation's last deletion, or
+	// zeros. Set it only if clients keep their access to a deleted conversation. Replies then report it.
+	LastDeletion func(status.ConversationID) (sequence uint64, at time.Time)
 	// Known blocks until this node's access data is up to date. It returns the number of times
 	// the node has been fenced, that is, may have missed a loss of access. If Known is nil, the
 	// data is always considered up to date.
 	Known func(context.Context) (fenceCount uint64, err error)
+}
+
+// lastDeletion returns the result of LastDeletion as a cutoff.
+func (d *Deps) lastDeletion(c status.ConversationID) (limit cutoff.Cutoff) {
+	if d.LastDeletion != nil {
+		limit.Statuses, limit.Time = d.LastDeletion(c)
+	}
+	return limit
 }

@@ -381,7 +381,7 @@ func (r *historyReply) sendEnd() {
 
 // reportDeletion adds status.HeaderDeleted if the client may have statuses that were deleted.
 func (r *historyReply) reportDeletion(h nats.Header) {
-	if upTo := r.service.deps.Deletions.Of(r.request.conversation).MissedAt(r.from, r.epoch); upTo > 0 {
+	if upTo := r.service.deps.lastDeletion(r.request.conversation).MissedAt(r.from, r.epoch); upTo > 0 {
 		h.Set(status.HeaderDeleted, strconv.FormatUint(upTo, 10))
 	}
 }

@@ -18,7 +18,7 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	deletion := s.deps.Deletions.Of(r.conversation) // first, so that the snapshot has nothing that it covers
+	deletion := s.deps.lastDeletion(r.conversation) // first, so that the snapshot has nothing that it covers
 	snapshot, err := s.deps.History.Snapshot(ctx, r.conversation)
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)

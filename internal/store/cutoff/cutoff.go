@@ -119,14 +119,6 @@ func (c Cutoff) MissedAt(p streampos.Position, epoch string) uint64 {
 // Lookup returns the cutoff of an id without blocking. A nil Lookup knows none.
 type Lookup func(status.ConversationID) Cutoff
 
-// Of returns the cutoff of an id.
-func (l Lookup) Of(c status.ConversationID) Cutoff {
-	if l == nil {
-		return Cutoff{}
-	}
-	return l(c)
-}
-
 // Hides reports whether a message belongs to a deleted conversation.
 func (l Lookup) Hides(s Stream, m directget.Message) bool {
 	if l == nil {
