@@ -323,6 +323,7 @@ export class RunFollower extends Tracker {
       run,
       upTo,
       isFinal: () => this.#isFinal,
+      isChecking: () => this.#loading !== undefined,
       check,
       checkSoon: () => this.#refresh.request(),
     });

@@ -22,6 +22,8 @@ interface Waiter {
   readonly run: RunSummary;
   /** No restart is expected, so it is never polled. */
   readonly isFinal: () => boolean;
+  /** A check is under way. A poll would start it over, so a slow one would never end. */
+  readonly isChecking: () => boolean;
   /** The sequence up to which `run` is current. */
   readonly upTo: number;
   /** The run may have changed, or the client has ended. */
@@ -79,7 +81,8 @@ class Restarts {
 
   #poll(isBackstop: boolean): void {
     const waiter = [...this.#waiters].find(
-      ({ run, isFinal }) => !isFinal() && (isBackstop || !this.#feed?.conversations.has(run.conversation)),
+      ({ run, isFinal, isChecking }) =>
+        !isFinal() && !isChecking() && (isBackstop || !this.#feed?.conversations.has(run.conversation)),
     );
     if (!waiter) return;
     this.#waiters.delete(waiter);

@@ -10,7 +10,7 @@ import { pagesOf } from "../../../client/dist/stores/pages.js";
 import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
 import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
-import { applyAccess } from "../directory.mjs";
+import { accessInToken, applyAccess } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
 import { Server } from "./statuswire.mjs";
@@ -51,7 +51,7 @@ describe("released behaviour", { concurrency: true }, () => {
       await server.conversations.create(c, user);
       await applyAccess(client);
     }
-    return { c, client, site: new Site({ client }), runs: runsOf(client, c), create };
+    return { c, user, client, site: new Site({ client }), runs: runsOf(client, c), create };
   }
 
   for (const [name, Socket] of Object.entries(transports)) {
@@ -113,10 +113,24 @@ describe("released behaviour", { concurrency: true }, () => {
       await second.end("failed", { attempt: 2 });
       await allReach(followers, ({ state }) => state === "ended");
       await server.conversations.delete(c);
-      await applyAccess(client);
-      await allReach(followers, ({ state, reason }) => state === "ended" && reason?.name === "AccessError");
+      // A token still gives access to a deleted conversation.
+      const isGone = ({ run, reason }) => (accessInToken ? run === undefined && reason?.code === "run_not_found" : reason?.name === "AccessError");
+      await allReach(followers, (view) => view.state === "ended" && isGone(view));
     });
   }
+
+  test("followers of a failed run notice lost access, although a refusal takes longer than a poll", MAY_HANG, async (t) => {
+    const { c, user, client, runs } = await begin(t);
+    client.latest = () => Promise.reject(new Error("cannot list"));
+    await server.conversations.create(c, "other", "--member", user);
+    await applyAccess(client);
+    await (await startRun(service, c, "r", { attempt: 1 })).end("failed");
+    const followers = [1, 2, 3].map(() => runs.follow("r", { onReset() {} }));
+    await allReach(followers, ({ state, run }) => state === "ended" && run?.state === "failed");
+    await server.conversations.removeMember(c, user);
+    await applyAccess(client);
+    await allReach(followers, ({ reason }) => reason?.name === "AccessError");
+  });
 
   test("a timeline never exceeds its limit", MAY_HANG, async (t) => {
     const { c, site, create } = await begin(t);
