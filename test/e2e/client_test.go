@@ -29,7 +29,9 @@ func runClientTests(t *testing.T, files ...string) {
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(file, ".mjs"), func(t *testing.T) {
 			t.Parallel()
-			runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/"+file)
+			withEachDirectory(t, func(t *testing.T, d directoryKind) {
+				runNodeTests(t, "node", d.env("STATUSWIRE_BIN="+binary(t)), "client/"+file)
+			})
 		})
 	}
 }

@@ -175,7 +175,8 @@ describe("an inbox", { concurrency: true }, () => {
       const isOverdue = ({ timeline, latest, runs, run, turns }) => [timeline, latest, runs, run].every(({ state }) => state === "ended") && turns.state === "waiting";
       for (const page of pages) await page.reaches((values) => isRefused(values) && isOverdue(values));
       const used = (await site.client.subscriptions()).limits.grant_changes?.used ?? 0;
-      assert.ok(used <= 30, `${used} grant changes`);
+      const triesPerRefusal = accessInToken ? 2 : 1; // the second has a new token
+      assert.ok(used <= 30 * triesPerRefusal, `${used} grant changes`);
       await server.conversations.create(created, user);
       await server.conversations.addMember(shared, user);
       await applyAccess(site.client);

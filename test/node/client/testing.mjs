@@ -10,7 +10,7 @@ import WebSocket from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { Parser } from "../../../client/dist/nats/parser.js";
 import { createTestServer } from "../../../client/dist/testing.js";
-import { applyAccess } from "../directory.mjs";
+import { accessInToken, applyAccess } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { Proxy } from "./proxy.mjs";
 import { Server } from "./statuswire.mjs";
@@ -85,6 +85,8 @@ class Talk {
 const isPresence = ({ message }) => message?.subject === "presence.demo";
 
 function heard(event) {
+  // The server in memory stores members, so its greeting never says that tokens give access.
+  if (event.type === "info" && accessInToken) return { ...event, tokenAccess: false };
   if (event.type !== "message") return event;
   const { subject, headers } = event.message;
   const text = event.message.string();
