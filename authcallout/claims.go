@@ -1,6 +1,7 @@
 package authcallout
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"time"
 
@@ -12,14 +13,22 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+// nativeInbox returns a client's inbox prefix on nats-server's own WebSocket listener, where all
+// clients share one space of subjects. The user id is not part of the first token, so that a user
+// named "edge" cannot receive the edge service's replies.
+func (o Options) nativeInbox(user status.UserID, token string) string {
+	prefix := status.ReplyUser + "." + user.Token()
+	if o.NativeInboxPerToken {
+		return fmt.Sprintf("%s.%x", prefix, sha256.Sum256([]byte(token)))
+	}
+	return prefix
+}
+
 // privateInbox returns the subjects on which the client may receive replies. Behind the
-// gateway, inboxes are local to the socket, so the default inbox prefix is safe. On
-// nats-server's own WebSocket listener inboxes are shared, so each user gets a separate prefix
-// to keep replies private. The user id is not part of the first token, so that a user named
-// "edge" cannot receive the edge service's replies.
+// gateway, inboxes are local to the socket, so the default inbox prefix is safe.
 func (g grant) privateInbox() string {
 	if g.connectionType == jwt.ConnectionTypeWebsocket {
-		return status.ReplyUser + "." + g.user.Token() + ".>"
+		return g.nativeInbox + ".>"
 	}
 	return status.ReplyDefault + ".>"
 }
@@ -38,6 +47,7 @@ type grant struct {
 	categories    []status.Category // of a read-only link; empty means all
 	// connectionType is the only connection type for which the grant is valid.
 	connectionType string
+	nativeInbox    string // set for jwt.ConnectionTypeWebsocket
 }
 
 // expiry returns the earlier of the token's expiry and the end of the grant's lifetime, rounded

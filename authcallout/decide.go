@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
@@ -30,7 +31,8 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 	if watched {
 		generation = s.deps.Native.Generation()
 	}
-	id, err := s.identify(identity.WithoutKeyFetchWait(ctx), cmp.Or(req.ConnectOptions.Token, req.ConnectOptions.Password))
+	token := cmp.Or(req.ConnectOptions.Token, req.ConnectOptions.Password)
+	id, err := s.identify(identity.WithoutKeyFetchWait(ctx), token)
 	if err != nil {
 		return g, err
 	}
@@ -38,6 +40,7 @@ func (s *Service) decide(ctx context.Context, req *jwt.AuthorizationRequestClaim
 	ctx = credential.With(ctx, &id.Conversations)
 	if native {
 		g.connectionType = jwt.ConnectionTypeWebsocket
+		g.nativeInbox = s.opts.nativeInbox(id.User, token)
 		if request, err = s.nativeAccessRequest(ctx, id.User, req.ConnectOptions.Username); err != nil {
 			return g, err
 		}
@@ -95,8 +98,8 @@ func (s *Service) checkRevocation(ctx context.Context, id identity.Identity) err
 	if e, blocked := s.deps.Revocations.Blocked(id.User); blocked {
 		return &blockedError{user: id.User, reason: e.Reason}
 	}
-	if s.deps.Revocations.Revoked(id.User, id.TokenID, id.Issued) {
-		return &revokedError{user: id.User}
+	if reason := revocation.Reason(s.deps.Revocations, id.User, id.TokenID, id.Issued); reason != "" {
+		return &revokedError{user: id.User, reason: reason}
 	}
 	return nil
 }

@@ -49,8 +49,8 @@ func denialOf(err error) (session.Denial, Cause) {
 		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.reason), Final: true, User: blocked.user}, CauseRevoked
 
 	case errors.As(err, &revoked):
-		// Does not reveal why or how the token was revoked.
-		return session.Denial{Reason: clienterr.ReasonRevoked, Final: true, User: revoked.user}, CauseRevoked
+		// Does not reveal why the token was revoked.
+		return session.Denial{Reason: revoked.reason, Final: true, User: revoked.user}, CauseRevoked
 
 	case errors.As(err, &accessDenied):
 		// Does not reveal whether the conversation exists. Permanent even if the conversation
@@ -108,7 +108,10 @@ type blockedError struct {
 func (e *blockedError) Error() string { return "the user is blocked" }
 
 // revokedError reports a revoked token.
-type revokedError struct{ user status.UserID }
+type revokedError struct {
+	user   status.UserID
+	reason string
+}
 
 func (e *revokedError) Error() string { return "the token is revoked" }
 

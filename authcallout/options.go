@@ -45,6 +45,10 @@ type Options struct {
 	// NativeWebSocket allows clients of nats-server's own WebSocket listener, which bypass the
 	// gateway and its rate limits. By default they are denied.
 	NativeWebSocket bool
+	// NativeInboxPerToken gives each token its own inbox prefix on that listener:
+	// _INBOX_user.<user>.<SHA-256 of the token in hex>. By default a user's tokens share
+	// _INBOX_user.<user>, so each can read the replies to the others.
+	NativeInboxPerToken bool
 	// OnVerdict, if set, is called with each authorization decision, for audit and metrics. It
 	// runs on a worker goroutine and must not block.
 	OnVerdict func(Verdict)

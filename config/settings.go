@@ -36,6 +36,7 @@ func settings() []setting {
 		{"native_websocket", boolean(
 			func(o *o) *bool { return &o.Engine.NativeWebSocket },
 			func(o *o) *bool { return &o.Callout.NativeWebSocket })},
+		{"native_inbox", choice("user", "token", func(o *o) *bool { return &o.Callout.NativeInboxPerToken })},
 
 		{"tls.cert_file", path(func(o *o) *string { return &o.TLS.Cert })},
 		{"tls.key_file", path(func(o *o) *string { return &o.TLS.Key })},

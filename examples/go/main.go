@@ -102,7 +102,8 @@ func page(w http.ResponseWriter, r *http.Request, _ string) error {
 
 // access returns the Statuswire URL and a token for the user.
 func (a *app) access(w http.ResponseWriter, _ *http.Request, user string) error {
-	claims := jwt.MapClaims{"iss": "reports", "sub": user, "exp": time.Now().Add(15 * time.Minute).Unix()}
+	now := time.Now()
+	claims := jwt.MapClaims{"iss": "reports", "sub": user, "iat": now.Unix(), "exp": now.Add(15 * time.Minute).Unix()}
 	token, err := jwt.NewWithClaims(jwt.SigningMethodES256, claims).SignedString(a.signing)
 	if err != nil {
 		return err

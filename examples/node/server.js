@@ -23,7 +23,7 @@ async function signedIn(request) {
 }
 
 const token = (user) =>
-  new SignJWT().setProtectedHeader({ alg: "HS256" }).setIssuer("chats").setSubject(user).setExpirationTime("15m").sign(secret);
+  new SignJWT().setProtectedHeader({ alg: "HS256" }).setIssuer("chats").setSubject(user).setIssuedAt().setExpirationTime("15m").sign(secret);
 
 /** The job's work. Everyone in the conversation sees its statuses, and a cancel aborts its signal. */
 async function answer({ publish, signal }, question) {

@@ -146,7 +146,7 @@ func (d *Diagnosis) conclude() (finding, summary string) {
 	case len(d.Sessions) > 0:
 		return "not_subscribed", fmt.Sprintf("%s has access and is connected, but has not subscribed to %s.", d.User, d.Access.Subject)
 	case !d.RevokedBefore.IsZero():
-		return "not_connected", fmt.Sprintf("%s has access but is not connected. Tokens issued before %s are revoked, so the client needs a newer one.", d.User, d.RevokedBefore.Format(time.RFC3339))
+		return "not_connected", fmt.Sprintf("%s has access but is not connected. Tokens issued before %s are revoked, so the client needs a newer one, with the claim iat.", d.User, d.RevokedBefore.Format(time.RFC3339))
 	}
 	return "not_connected", fmt.Sprintf("%s has access but is not connected.", d.User)
 }

@@ -10,6 +10,10 @@ import (
 // ReasonRevoked is the message for a revoked token.
 const ReasonRevoked = "token revoked: get a fresh one"
 
+// ReasonRevokedWithoutTime is the message for a token that counts as revoked because it does not say when
+// it was issued.
+const ReasonRevokedWithoutTime = ReasonRevoked + " with the claim iat, because this user's tokens without iat stay revoked"
+
 // reasonBlocked is the message for any token of a blocked user.
 const reasonBlocked = "user blocked: contact the operator of this service"
 

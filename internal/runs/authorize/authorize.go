@@ -98,9 +98,12 @@ func (a *Checker) authorizeUser(ctx context.Context, c status.ConversationID, se
 	if e, blocked := a.Revocations.Blocked(sender.User); blocked {
 		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonBlocked(e.Reason))
 	}
-	switch t := sender.Token; {
-	case t != nil && !a.ExternalCallout && a.Revocations.Revoked(sender.User, t.ID, t.Issued):
-		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonRevoked)
+	if t := sender.Token; t != nil && !a.ExternalCallout {
+		if reason := revocation.Reason(a.Revocations, sender.User, t.ID, t.Issued); reason != "" {
+			return status.ErrUnauthorized.Withf("%s", reason)
+		}
+	}
+	switch {
 	case errors.Is(err, directory.ErrNeedsToken):
 		return status.ErrNotGranted.Withf("a key cannot act for a user, because %v: send the request with a token of that user", err)
 	case err != nil:
