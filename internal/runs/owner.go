@@ -81,6 +81,8 @@ func (o *owner) execute(ctx context.Context, call call) (any, error) {
 	case call.Losses != nil:
 		o.writer.recordLosses(journal.Key{Conversation: call.Conversation, Run: call.Request.Run}, call.Losses...)
 		return struct{}{}, nil
+	case call.Role == roleFeed && call.ListAfter != nil:
+		return o.reader.conversationsAfter(*call.ListAfter), nil
 	case call.Role == roleFeed:
 		return o.reader.summaries(call), nil
 	case call.Inspection.Counts:

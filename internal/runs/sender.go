@@ -55,6 +55,8 @@ type call struct {
 	Losses []loss `json:"losses,omitempty"`
 	// Conversations replaces Conversation for roleFeed.
 	Conversations []status.ConversationID `json:"conversations,omitempty"`
+	// ListAfter makes roleFeed list the conversations with a greater id, instead of summaries.
+	ListAfter *status.ConversationID `json:"list_after,omitempty"`
 }
 
 // request returns the call as the rules take it.

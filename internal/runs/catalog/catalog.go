@@ -217,6 +217,16 @@ func (x *Catalog) Remove(e *Entry) {
 	}
 }
 
+// ConversationsAfter returns the conversations that have a run and a greater id, in no order.
+func (x *Catalog) ConversationsAfter(after status.ConversationID) (ids []status.ConversationID) {
+	for c := range x.conversations {
+		if c > after {
+			ids = append(ids, c)
+		}
+	}
+	return ids
+}
+
 // Of returns the runs of a conversation.
 func (x *Catalog) Of(c status.ConversationID) []*Entry {
 	if in := x.conversations[c]; in != nil {

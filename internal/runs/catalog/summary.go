@@ -28,6 +28,9 @@ type Summary struct {
 	ActiveAt time.Time `json:"active_at,omitzero"`
 }
 
+// HasRuns reports whether the summary describes any run.
+func (s *Summary) HasRuns() bool { return len(s.Open) > 0 || !s.ActiveAt.IsZero() }
+
 // Waiting reports whether a run waits for an answer.
 func (s *Summary) Waiting() bool { return len(s.Open) > 0 && s.Open[0].State == status.RunWaiting }
 
