@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/console"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -42,6 +43,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	}
 	a.adminAPI = adminhttp.New(adminhttp.Deps{
 		Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern, Cutoffs: a.directoryBucket.Cutoff,
+		DirectoryKind: string(cmp.Or(a.opts.Directory.Kind, external.KV)),
 		Import: func(ctx context.Context, key string, file io.Reader) (any, error) {
 			summary, err := adminclient.New(nc, key).Import(ctx, file, nil)
 			summary.Errors = summary.Errors[:min(len(summary.Errors), maxImportErrors)]

@@ -60,6 +60,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 	"github.com/statuswire/statuswire/internal/transport/externalnats"
@@ -117,6 +118,7 @@ type App struct {
 	directoryBucket   *kv.Directory         // conversations, or the deletions of another kind
 	externalDirectory *external.Directory   // nil unless the directory is external
 	tokenDirectory    *tokenclaim.Directory // nil unless the directory has the kind token
+	latestReader      *history.Reader
 	cutoffConns       cutoff.Conns
 	durable           *durable.Streams
 	keyring           *keyring.Ring
@@ -277,6 +279,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"check for lost writes", a.checkPowerLoss},
 		{"directory", a.startDirectory},
 		{"purge of deleted conversations", a.purgeLeftovers},
+		{"check of the directory's kind", a.checkDirectoryKind},
 		{"keyring", a.startKeyring},
 		{"revocations", a.startRevocations},
 		{"audit", a.startAudit},
@@ -540,7 +543,7 @@ func (a *App) startGateway(ctx context.Context) error {
 		Hear:      a.directoryWebhook(),
 		Peers:     a.peers,
 
-		TokenAccess: a.tokenDirectory != nil,
+		AccessClaim: a.accessClaim(),
 	}, opts)
 	if err != nil {
 		return err

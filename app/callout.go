@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/statuswire/statuswire/authcallout"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -21,7 +22,7 @@ func (a *App) createCallout(context.Context) error {
 		return err
 	}
 	if claim := a.opts.Directory.Token; a.tokenDirectory != nil {
-		verifier.ReadConversations(claim.ClaimName(), claim.AllowAll)
+		verifier.ReadConversations(tokenclaim.PathOf(claim), claim.AllowAll)
 	}
 	a.verifier = verifier
 	verifier.Start()

@@ -51,7 +51,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 		return a.useDirectory(ctx, a.conversations)
 	}
 	if a.opts.Directory.Kind == external.Token {
-		if a.tokenDirectory, err = tokenclaim.New(a.directoryBucket, a.opts.Directory.Token); err != nil {
+		if a.tokenDirectory, err = tokenclaim.New(a.directoryBucket, a.storedConversations, a.opts.Directory.Token); err != nil {
 			return err
 		}
 		return a.useDirectory(ctx, a.tokenDirectory)
@@ -65,6 +65,27 @@ func (a *App) startDirectory(ctx context.Context) error {
 	}
 	a.externalDirectory.Deletions = a.directoryBucket
 	return a.useDirectory(ctx, a.externalDirectory)
+}
+
+// storedConversations implements tokenclaim.Stored. Its sources start before the admin service.
+func (a *App) storedConversations(ctx context.Context) (map[status.ConversationID]struct{}, error) {
+	stored, err := a.latestReader.Conversations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	withRuns, err := a.runs.Conversations(ctx)
+	for _, id := range withRuns {
+		stored[id] = struct{}{}
+	}
+	return stored, err
+}
+
+// accessClaim implements gateway.Deps.AccessClaim.
+func (a *App) accessClaim() string {
+	if a.tokenDirectory == nil {
+		return ""
+	}
+	return tokenclaim.PathOf(a.opts.Directory.Token)[0]
 }
 
 func (a *App) useDirectory(ctx context.Context, d directoryBackend) error {

@@ -17,6 +17,7 @@ import (
 // startLatest creates the hub of the latest feeds, which shares the fan-out's connections.
 func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(context.Context) error) {
 	reader := a.newHistoryReader(reads...)
+	a.latestReader = reader
 	deps := latest.Deps{Conn: live, Stream: reader, Await: await, Logger: a.log}
 	deps.Summaries = func(ctx context.Context, ids []status.ConversationID, previews bool) ([]catalog.Summary, error) {
 		return a.runs.Summaries(ctx, ids, previews) // the service starts later, but before any feed
@@ -24,6 +25,7 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 	switch {
 	case a.tokenDirectory != nil:
 		deps.Stored = reader.Conversations
+		deps.WithRuns = func(ctx context.Context) ([]status.ConversationID, error) { return a.runs.Conversations(ctx) }
 	case a.conversations != nil:
 		deps.Directory = a.conversations
 		deps.Cached = a.conversations.CachedUsers

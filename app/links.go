@@ -19,7 +19,7 @@ func (a *App) startLinks(ctx context.Context) error {
 		return err
 	}
 	deps := sharelink.Deps{
-		Secret: seed, Records: a.revocations, Keys: a.keyring,
+		Secret: seed, Records: a.revocations, Keys: a.keyring, Created: a.directoryBucket.CachedCreation,
 		KeepsRuns: a.opts.Runs.MaxAge == 0, RunsKeptUntil: a.runsKeptUntil, Audit: a.audit.Record, Logger: a.log,
 	}
 	if a.externalDirectory == nil {

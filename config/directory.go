@@ -43,7 +43,7 @@ func directorySettings() []setting {
 	type o = app.Options
 	return []setting{
 		{"directory.kind", directoryKindSetting(func(o *o) *external.Kind { return &o.Directory.Kind })},
-		{"directory.claim", text(func(o *o) *string { return &o.Directory.Token.Claim })},
+		{"directory.claim", directoryClaim()},
 		{"directory.custom_categories", list("directory.custom_categories", "billing", status.ParseCategory,
 			func(o *o, all []status.Category) { o.Directory.Token.Categories = all })},
 		{"directory.allow_all", boolean(func(o *o) *bool { return &o.Directory.Token.AllowAll })},
@@ -113,9 +113,17 @@ func (p *parser) validatePostgres() {
 	}
 }
 
+// directoryClaim parses directory.claim: one name, or a list of names as a path.
+func directoryClaim() kind {
+	name := text(func(o *app.Options) *string { return &o.Directory.Token.Claim })
+	path := list("directory.claim", "app_metadata", func(s string) (string, error) { return s, nil },
+		func(o *app.Options, all []string) { o.Directory.Token.ClaimPath = all })
+	return textOrList(`text, or a path like ["app_metadata", "conversations"]`, name, path)
+}
+
 func (p *parser) validateTokenDirectory() {
 	token := p.options.Directory.Token
-	if err := (tokenclaim.Options{Claim: token.Claim}).Validate(); err != nil {
+	if err := (tokenclaim.Options{Claim: token.Claim, ClaimPath: token.ClaimPath}).Validate(); err != nil {
 		p.errs.add(p.seen["directory.claim"].position, "directory.claim: %v", err)
 	}
 	if err := (tokenclaim.Options{Categories: token.Categories}).Validate(); err != nil {

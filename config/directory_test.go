@@ -43,6 +43,9 @@ func TestTokenDirectorySettings(t *testing.T) {
 		"directory { claim: rooms }":                            "directory.claim",
 		"directory { kind: token, claim: exp }":                 "directory.claim",
 		`directory { kind: token, custom_categories: ["a.b"] }`: `bad category "a.b"`,
+		"directory { kind: token, claim: [sub, rooms] }":        "registered claim",
+		`directory { kind: token, claim: [app, ""] }`:           "empty name",
+		"directory { kind: token, claim: [] }":                  "a path like",
 		"directory { kind: token, subject: a }":                 "directory.subject",
 		"directory { kind: token }\ncallout { external: true }": "nothing verifies the claim",
 	} {

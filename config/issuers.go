@@ -49,17 +49,7 @@ func audience(key string, of func(*app.Options) *identity.Issuer) kind {
 		return s, nil
 	}, func(o *app.Options, all []string) { of(o).Audiences = all })
 	one := text(func(o *app.Options) *string { return &of(o).Audience })
-	return kind{want: `text, or a list like ["web", "mobile"]`, set: func(o *app.Options, v value) error {
-		switch items, isList := v.data.([]any); {
-		case v.data == "":
-			return nil
-		case !isList:
-			return one.set(o, v)
-		case len(items) == 0:
-			return errInvalidValue
-		}
-		return several.set(o, v)
-	}}
+	return textOrList(`text, or a list like ["web", "mobile"]`, one, several)
 }
 
 func readPath(s string) (string, error) {

@@ -136,3 +136,18 @@ func path(to field[string]) kind {
 		return err
 	}}
 }
+
+// textOrList passes text to one, and a list to several. Empty text selects the default.
+func textOrList(want string, one, several kind) kind {
+	return kind{want: want, set: func(o *app.Options, v value) error {
+		switch items, isList := v.data.([]any); {
+		case v.data == "":
+			return nil
+		case !isList:
+			return one.set(o, v)
+		case len(items) == 0:
+			return errInvalidValue
+		}
+		return several.set(o, v)
+	}}
+}

@@ -25,7 +25,7 @@ const tokenAccessHeader = "Status-Token-Access"
 
 // announceTokenAccess tells the client if tokens list the conversations.
 func (g *Gateway) announceTokenAccess(h http.Header) {
-	if g.deps.TokenAccess {
+	if g.deps.AccessClaim != "" {
 		h.Set(tokenAccessHeader, "true")
 		h.Add("Access-Control-Expose-Headers", tokenAccessHeader)
 	}

@@ -64,10 +64,11 @@ func (g *Gateway) Explain(ctx context.Context, q session.Question, ev Evidence) 
 // explainer builds a session.Explanation step by step.
 type explainer struct {
 	session.Explanation
-	gateway  *Gateway
-	ev       Evidence
-	sessions []*clientconn.Session
-	next     clientconn.Outcome // the outcome for a future connection
+	gateway   *Gateway
+	ev        Evidence
+	sessions  []*clientconn.Session
+	evaluated []evaluated        // the sessions that have a grant
+	next      clientconn.Outcome // the outcome for a future connection
 }
 
 func (e *explainer) add(name, from, format string, args ...any) {
@@ -98,7 +99,7 @@ func (e *explainer) explainRevocation() bool {
 		return true
 	}
 	if since := e.ev.TokensSince(e.User); !since.IsZero() {
-		e.add("revocation", from, "tokens of %q issued before %s are revoked: a login needs a newer token", e.User, since.UTC().Format(time.RFC3339Nano))
+		e.add("revocation", from, "tokens of %q issued before %s are revoked: a login needs a newer token, with the claim iat", e.User, since.UTC().Format(time.RFC3339Nano))
 	}
 	return false
 }
@@ -196,14 +197,17 @@ func (e *explainer) explainGrant(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		from := "current grant of the connection"
-		if o.Joined {
-			from = "current grant, extended as the auth callout would now"
-		}
-		e.addGrantStep(from, fmt.Sprintf("connection %v", b.SessionID()), o)
 		e.Sessions = append(e.Sessions, session.Decision{ID: b.SessionID(), Allowed: !o.Refused.IsRefused(), Answer: e.errorText(o)})
 		e.next = o
-		e.addLimitsStep(fmt.Sprintf("connection %v", b.SessionID()), o)
+		e.evaluated = append(e.evaluated, evaluated{b, o})
+	}
+	for _, group := range groupBy(e.evaluated, func(c evaluated) string { return e.describeGrant(c.outcome, time.Time{}) }) {
+		from := "current grant of the connection"
+		if group[0].outcome.Joined {
+			from = "current grant, extended as the auth callout would now"
+		}
+		first := slices.MinFunc(group, func(a, b evaluated) int { return a.outcome.Grant.Expires.Compare(b.outcome.Grant.Expires) })
+		e.addGrantStep(from, nameConnections(group), first.outcome)
 	}
 	return nil
 }
@@ -219,6 +223,11 @@ func (e *explainer) isAllowedBy(grant *session.Grant) bool {
 }
 
 func (e *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
+	e.add("grant", from, "the grant of %s%s", owner, e.describeGrant(o, o.Grant.Expires))
+}
+
+// describeGrant returns the rest of a sentence about the grant. expires may be zero.
+func (e *explainer) describeGrant(o clientconn.Outcome, expires time.Time) string {
 	covers := "covers " + listConversations(o.Grant.Conversations)
 	allows := "does not allow"
 	if e.isAllowedBy(o.Grant) {
@@ -229,10 +238,10 @@ func (e *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 		extended = " would be extended to this conversation; it then"
 	}
 	until := ""
-	if !o.Grant.Expires.IsZero() {
-		until = " until " + o.Grant.Expires.UTC().Format(time.RFC3339)
+	if !expires.IsZero() {
+		until = " until " + expires.UTC().Format(time.RFC3339)
 	}
-	e.add("grant", from, "the grant of %s%s %s%s, and %s %s on %q", owner, extended, covers, until, allows, e.Action, e.Subject)
+	return fmt.Sprintf("%s %s%s, and %s %s on %q", extended, covers, until, allows, e.Action, e.Subject)
 }
 
 // listConversations formats at most ten ids.
@@ -254,6 +263,13 @@ func listConversations(ids []status.ConversationID) string {
 func (e *explainer) explainLimits(context.Context) error {
 	if len(e.sessions) == 0 {
 		e.addLimitsStep("the next connection", e.next)
+	}
+	for _, group := range groupBy(e.evaluated, describeLimits) {
+		owner := nameConnections(group)
+		if len(group) > 1 {
+			owner += " uses at most"
+		}
+		e.addLimitsStep(owner, withHighestUsage(group))
 	}
 	return nil
 }

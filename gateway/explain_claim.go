@@ -6,6 +6,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -17,11 +18,11 @@ func (e *explainer) explainClaims(ctx context.Context, id status.ConversationID)
 		return err
 	}
 	describe := func(token string, claim credential.Conversations) {
+		text := describeClaim(claim, id)
 		if claim.Contains(id) {
-			e.add("membership", session.FromClaim, "%s lists %q%s", token, id, e.unknownCategoryWarning(id, categories))
-		} else {
-			e.add("membership", session.FromClaim, "%s does not list %q: it has [%.200s]", token, id, claim)
+			text += e.unknownCategoryWarning(id, categories)
 		}
+		e.add("membership", session.FromClaim, "%s %s", token, text)
 	}
 	switch {
 	case e.Claim != nil:
@@ -30,9 +31,16 @@ func (e *explainer) explainClaims(ctx context.Context, id status.ConversationID)
 		e.NeedsToken = true
 		e.add("membership", session.FromClaim, "only a token of %q can give access to %q, and the server has none to look at", e.User, id)
 	default:
-		for _, s := range e.sessions {
-			describe(fmt.Sprintf("the token of connection %v", s.SessionID()), s.Claim())
+		for _, group := range groupBy(e.sessions, func(s *clientconn.Session) string { return describeClaim(s.Claim(), id) }) {
+			describe("the token of "+nameConnections(group), group[0].Claim())
 		}
 	}
 	return nil
+}
+
+func describeClaim(claim credential.Conversations, id status.ConversationID) string {
+	if claim.Contains(id) {
+		return fmt.Sprintf("lists %q", id)
+	}
+	return fmt.Sprintf("does not list %q: it has [%.200s]", id, claim)
 }

@@ -39,9 +39,9 @@ type Deps struct {
 	Links     access.CalloutDialer
 	Directory access.Directory
 	Fanout    *fanout.Fanout
-	// TokenAccess is set if tokens list the conversations. Clients are told, so that they get a
-	// new token when a conversation is refused.
-	TokenAccess bool
+	// AccessClaim is set if tokens list the conversations, and names the top-level claim that has
+	// the list. Clients are told, so that they get a new token when a conversation is refused.
+	AccessClaim string
 	// Latest serves latest feeds. If it is nil, they are rejected.
 	Latest *latest.Hub
 	// Requests is the connection on which the gateway forwards requests to the edge of Node,
@@ -145,7 +145,7 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 	})
 	g.streams = sse.New(g.hub, deps.Fanout, g.opts.streamOptions())
 	socketOptions := g.opts.socketOptions()
-	socketOptions.TokenAccess = deps.TokenAccess
+	socketOptions.AccessClaim = deps.AccessClaim
 	var err error
 	g.sockets, err = natsws.New(g.hub, socketOptions)
 	return g, err

@@ -10,6 +10,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -32,8 +33,9 @@ type tokenCommand struct {
 type tokenIssueCommand struct {
 	dataFlag
 	User         string        `required:"" placeholder:"ID" help:"User to issue the token for."`
-	Conversation []string      `sep:"none" placeholder:"ID" help:"Conversation that the token gives access to, or a prefix such as 'alice-*'. Needs directory { kind: token }. May be repeated."`
+	Conversation []string      `sep:"none" placeholder:"ID" help:"Conversation that the token gives access to, or a prefix that ends with *. Needs directory { kind: token }. May be repeated."`
 	TTL          time.Duration `name:"ttl" default:"1h" placeholder:"1h" help:"Token lifetime. Default: ${default}."`
+	AsIssuer     bool          `help:"If token issuers are configured, sign with the first one that has an HS256 secret. For tests."`
 	Config       string        `env:"STATUSWIRE_CONFIG" placeholder:"FILE" help:"Statuswire configuration file, read for token issuers and the directory. Default: ./statuswire.conf if it exists."`
 }
 
@@ -53,18 +55,21 @@ func (c *tokenIssueCommand) Run(std streams) error {
 	if err != nil {
 		return err
 	}
-	if names := issuerNames(opts); names != nil {
+	if names := issuerNames(opts); names != nil && !c.AsIssuer {
 		return fmt.Errorf("development tokens are disabled because a token issuer is configured: get a token from %s", strings.Join(names, " or "))
 	}
 	claims, err := c.accessClaim(std, opts.Directory)
 	if err != nil {
 		return err
 	}
-	secret, err := keys.ReadTokenSecret(c.Data)
-	if err != nil {
-		return err
+	if !opts.Token.HasKeys() {
+		secret, err := keys.ReadTokenSecret(c.Data)
+		if err != nil {
+			return err
+		}
+		opts.Token = identity.SharedSecret(secret)
 	}
-	token, err := identity.IssueWith(secret, user, c.TTL, time.Now(), claims)
+	token, err := identity.IssueAs(opts.Token, user, c.TTL, time.Now(), claims)
 	if err != nil {
 		return err
 	}
@@ -87,7 +92,7 @@ func (c *tokenIssueCommand) accessClaim(std streams, directory external.Options)
 	if len(c.Conversation) == 0 {
 		return nil, nil
 	}
-	return map[string]any{directory.Token.ClaimName(): c.Conversation}, nil
+	return tokenclaim.ClaimsWith(directory.Token, c.Conversation), nil
 }
 
 // issuerNames returns the configured issuers, whose tokens replace development tokens.

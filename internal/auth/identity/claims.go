@@ -36,8 +36,8 @@ type claimRules struct {
 // names returns the claims that the rules read.
 func (r claimRules) names() []string {
 	names := []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.userClaim}
-	if r.conversations.claim != "" {
-		names = append(names, r.conversations.claim)
+	if path := r.conversations.path; len(path) > 0 {
+		names = append(names, path[0])
 	}
 	return names
 }

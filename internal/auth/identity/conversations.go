@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -12,24 +13,45 @@ import (
 
 // conversationsRule says how a token lists its conversations. The zero value ignores any such claim.
 type conversationsRule struct {
-	claim    string
+	path     []string // a claim, and the names inside it
 	allowAll bool
 }
 
-// ReadConversations makes Verify fill Identity.Conversations from a claim, and reject a token in which
-// that claim is invalid. allowAll accepts the entry "*". Call it before the first Verify.
-func (v *Verifier) ReadConversations(claim string, allowAll bool) {
+// ReadConversations makes Verify fill Identity.Conversations from the list at a path, and reject a token in
+// which that list is invalid. allowAll accepts the entry "*". Call it before the first Verify.
+func (v *Verifier) ReadConversations(path []string, allowAll bool) {
 	for _, is := range v.issuers {
-		is.rules.conversations = conversationsRule{claim, allowAll}
+		is.rules.conversations = conversationsRule{path, allowAll}
 	}
-	v.addClaims(claim)
+	v.addClaims(path[0])
+}
+
+// find returns the value at the path, or nil if it is absent.
+func (r conversationsRule) find(fields map[string]json.RawMessage) (raw json.RawMessage, err error) {
+	if len(r.path) == 0 {
+		return nil, nil
+	}
+	raw = fields[r.path[0]]
+	for i, name := range r.path[1:] {
+		if raw == nil {
+			break
+		}
+		if fields, err = strictjson.Select(raw, name); err != nil {
+			return nil, fmt.Errorf("%s is not an object with distinct names", r.path[i])
+		}
+		raw = fields[name]
+	}
+	return raw, nil
 }
 
 // read returns the claim's value. detail quotes an invalid entry, so only operators may see it.
 func (r conversationsRule) read(fields map[string]json.RawMessage) (_ credential.Conversations, _ *TokenError, detail error) {
 	var none credential.Conversations
-	raw, present := fields[r.claim]
-	if r.claim == "" || !present {
+	raw, err := r.find(fields)
+	if err != nil {
+		return none, ErrConversationsNotList, err
+	}
+	if raw == nil {
 		return none, nil, nil
 	}
 	entries, ok := strictjson.Texts(raw)
@@ -49,7 +71,8 @@ func (r conversationsRule) read(fields map[string]json.RawMessage) (_ credential
 }
 
 func (r conversationsRule) describe(fields map[string]json.RawMessage) Finding {
-	text := fmt.Sprintf("%s is %s", r.claim, formatClaim(fields[r.claim]))
+	raw, _ := r.find(fields) // read reports the error
+	text := fmt.Sprintf("%s is %s", strings.Join(r.path, " > "), formatClaim(raw))
 	conversations, _, detail := r.read(fields)
 	switch {
 	case detail != nil:

@@ -61,7 +61,7 @@ func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Ti
 		{"audience", fmt.Sprintf("%s is %s; %s", r.audienceClaim, formatClaim(claims[r.audienceClaim]), audience)},
 		{"user", fmt.Sprintf("%s is %s", r.userClaim, formatClaim(claims[r.userClaim]))},
 	}
-	if r.conversations.claim != "" {
+	if len(r.conversations.path) > 0 {
 		findings = append(findings, r.conversations.describe(claims))
 	}
 	return findings

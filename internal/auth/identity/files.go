@@ -23,19 +23,9 @@ type keyReader func(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 // bytes differ from that (a byte order mark, UTF-16, a blank first line), they are returned as
 // a second key, because an application that reads the same file may sign with either.
 func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
-	const space = " \t\r\n"
-	raw, err := keys.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
+	secret, raw, err := readSecretFile(path)
 	if err != nil {
 		return nil, err
-	}
-	secret, err := keys.Decode(raw)
-	if err != nil {
-		return nil, err
-	}
-	raw = bytes.TrimRight(raw, space)
-	secret = bytes.TrimRight(secret, space)
-	if utf8.Valid(secret) {
-		secret = bytes.TrimLeft(secret, space)
 	}
 	k, err := jwk.NewSecretKey(secret, algorithms...)
 	if err != nil {
@@ -46,6 +36,25 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 		all = append(all, asBytes)
 	}
 	return all, nil
+}
+
+// readSecretFile returns the file's trimmed text, and its bytes without white space at the end.
+func readSecretFile(path string) (secret, raw []byte, err error) {
+	const space = " \t\r\n"
+	raw, err = keys.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
+	if err != nil {
+		return nil, nil, err
+	}
+	secret, err = keys.Decode(raw)
+	if err != nil {
+		return nil, nil, err
+	}
+	raw = bytes.TrimRight(raw, space)
+	secret = bytes.TrimRight(secret, space)
+	if utf8.Valid(secret) {
+		secret = bytes.TrimLeft(secret, space)
+	}
+	return secret, raw, nil
 }
 
 // inlineKeys returns the key of Issuer.Secret. If a byte order mark or white space surrounds it, the

@@ -1,8 +1,10 @@
 package identity
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -16,6 +18,40 @@ import (
 // the application issues its own tokens.
 func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) (string, error) {
 	return IssueWith(secret, user, ttl, now, nil)
+}
+
+// IssueAs is IssueWith for the first issuer in o that has an HS256 secret. The token has that issuer's name,
+// audience and user claim.
+func IssueAs(o Options, user status.UserID, ttl time.Duration, now time.Time, further map[string]any) (string, error) {
+	issuers := o.ApplyDeprecated().Issuers
+	i := slices.IndexFunc(issuers, func(is Issuer) bool {
+		return slices.Contains(is.Algorithms, jwk.HS256) && (len(is.Secret) > 0 || len(is.SecretFiles) > 0)
+	})
+	if i < 0 {
+		return "", errors.New("no token issuer has an HS256 secret to sign with: add one to the settings of the test")
+	}
+	is := issuers[i].withDefaults()
+	secret, err := is.signingSecret()
+	if err != nil {
+		return "", err
+	}
+	claims := map[string]any{is.UserClaim: user}
+	maps.Copy(claims, further)
+	if is.Name != "" {
+		claims["iss"] = is.Name
+	}
+	if audiences := is.audiences(); len(audiences) > 0 {
+		claims[is.AudienceClaim] = audiences[0]
+	}
+	return IssueWith(secret, user, ttl, now, claims)
+}
+
+func (is Issuer) signingSecret() ([]byte, error) {
+	if len(is.Secret) > 0 {
+		return is.Secret, nil
+	}
+	secret, _, err := readSecretFile(is.SecretFiles[0])
+	return secret, err
 }
 
 // IssueWith is Issue with further claims.

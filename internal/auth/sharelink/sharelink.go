@@ -52,6 +52,9 @@ type Deps struct {
 	}
 	// External is the same directory, or nil if that is the built-in one. It needs a Watcher.
 	External External
+	// Created returns when the built-in directory has stored a conversation, even if another kind is in use
+	// now, or the zero time.
+	Created func(status.ConversationID) time.Time
 	// KeepsRuns is false if the operator has limited the age of runs.
 	KeepsRuns bool
 	// RunsKeptUntil returns the time from which a run may be deleted, or any listed run if run is empty.
@@ -109,9 +112,11 @@ func (l Link) PathTo(run string) string {
 // Issue returns a link with a new id, without storing the record. Its errors are the directory's.
 func (l *Links) Issue(ctx context.Context, record revocation.Link) (link Link, err error) {
 	link = Link{Conversation: record.Conversation, ExpiresAt: record.Expires}
-	if link.ID, err = l.idFor(ctx, record.Conversation, rand.Text()[:nonceLength], record.Categories); err != nil {
+	created, err := l.creationOf(ctx, record.Conversation)
+	if err != nil {
 		return Link{}, err
 	}
+	link.ID = l.idFor(record.Conversation, created, rand.Text()[:nonceLength], record.Categories)
 	link.Token, err = l.signToken(link)
 	link.Path = link.PathTo(record.Run)
 	return link, err
@@ -119,16 +124,12 @@ func (l *Links) Issue(ctx context.Context, record revocation.Link) (link Link, e
 
 // idFor binds an id to the conversation that exists now, and to no later one with the same id. It also
 // signs the categories, so that a limited link shows nothing where its record is unknown.
-func (l *Links) idFor(ctx context.Context, c status.ConversationID, nonce string, categories []status.Category) (string, error) {
-	created, err := l.creationOf(ctx, c)
-	if err != nil {
-		return "", err
-	}
+func (l *Links) idFor(c status.ConversationID, created time.Time, nonce string, categories []status.Category) string {
 	signed := fmt.Sprintf("%q %q %q %d", nonce, c, l.Generation(c), created.UnixMilli())
 	for _, category := range categories {
 		signed += " " + string(category)
 	}
-	return (nonce + base32.StdEncoding.EncodeToString(sign(l.idKey, signed)))[:credential.LinkIDLength], nil
+	return (nonce + base32.StdEncoding.EncodeToString(sign(l.idKey, signed)))[:credential.LinkIDLength]
 }
 
 // creationOf does not ask an external directory, which has no such times.
@@ -143,11 +144,26 @@ func (l *Links) creationOf(ctx context.Context, c status.ConversationID) (time.T
 // IsFor reports whether the id is that of a link to these categories of the conversation, even one
 // that has ended. No categories means the whole conversation.
 func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string, categories []status.Category) (bool, error) {
-	want, err := l.idFor(ctx, c, id[:min(len(id), nonceLength)], categories)
+	created, err := l.creationOf(ctx, c)
 	if errors.Is(err, directory.ErrNotFound) {
 		return false, nil
 	}
-	return err == nil && hmac.Equal([]byte(id), []byte(want)), err
+	if err != nil {
+		return false, err
+	}
+	isSignedWith := func(created time.Time) bool {
+		return hmac.Equal([]byte(id), []byte(l.idFor(c, created, id[:min(len(id), nonceLength)], categories)))
+	}
+	return isSignedWith(created) || isSignedWith(l.creationUnderOtherKind(c, created)), nil
+}
+
+// creationUnderOtherKind lets a link outlast a change of the directory's kind. Only the built-in directory signs a
+// time of creation. An external directory does not take over its links, which lack what planEnd notes.
+func (l *Links) creationUnderOtherKind(c status.ConversationID, created time.Time) time.Time {
+	if l.deps.External != nil || !created.IsZero() {
+		return time.Time{}
+	}
+	return l.deps.Created(c)
 }
 
 // Admits implements Directory. A revoked link is refused by its token instead.

@@ -102,6 +102,9 @@ func (w *Watcher) review(c status.ConversationID) bool {
 	l := w.links
 	links := l.deps.Records.LinksOf(c)
 	for _, link := range links {
+		if isFor, _ := l.IsFor(ctx, c, link.ID, link.Categories); !isFor && link.Generation == l.Generation(c) {
+			continue // the built-in directory has made it, and may be used again
+		}
 		members := link.Members
 		if link.FollowsMembers { // before the check, so that the id's next owner is not among them
 			members = l.withKnownMembers(ctx, link)

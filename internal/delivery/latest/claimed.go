@@ -10,7 +10,7 @@ import (
 )
 
 // This file lists a feed's conversations if tokens give access to them: the ids in the claim, and the
-// conversations with a stored status that its prefixes match.
+// conversations with a stored status or a run that its prefixes match.
 
 func (h *Hub) usesClaims() bool { return h.deps.Stored != nil }
 
@@ -20,7 +20,7 @@ func (f *Feed) claimed() (ids []status.ConversationID, active []time.Time, err e
 	named, prefixes := f.req.Claim().Split()
 	f.named = named
 	f.watchPrefixes(prefixes) // before the read, so that no new conversation falls in between
-	matched, err := f.hub.stored.withPrefixes(f.hub.tasks.Context(), prefixes, f.hub.deps.Stored)
+	matched, err := f.hub.storedWithPrefixes(prefixes)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -40,6 +40,37 @@ func (f *Feed) claimed() (ids []status.ConversationID, active []time.Time, err e
 		add(c)
 	}
 	return ids, active, nil
+}
+
+func (h *Hub) storedWithPrefixes(prefixes []string) ([]storedConversation, error) {
+	if len(prefixes) == 0 {
+		return nil, nil
+	}
+	if err := h.stored.load(h.tasks.Context(), h.deps.Stored, h.readWithRuns); err != nil {
+		return nil, err
+	}
+	return h.stored.withPrefixes(prefixes), nil
+}
+
+func (h *Hub) readWithRuns(ctx context.Context) ([]status.ConversationID, error) {
+	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
+	defer cancel()
+	return h.deps.WithRuns(ctx)
+}
+
+// completeStored adds the conversations with runs, if the index was loaded while runs were unavailable.
+func (h *Hub) completeStored(ctx context.Context) {
+	if !h.usesClaims() || !h.stored.lacksRuns() {
+		return
+	}
+	ids, err := h.readWithRuns(ctx)
+	if err != nil {
+		return // the next tick tries again
+	}
+	h.stored.addRuns(ids)
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	h.eachFeedLocked((*Feed).relistSoon)
 }
 
 // watchPrefixes makes the hub report new conversations under exactly these prefixes.
@@ -71,12 +102,32 @@ func (h *Hub) noteStoredLocked(c status.ConversationID) {
 	}
 }
 
-// dropIfOnlyMatchedLocked takes an entry that had no stored status at readAt, because its statuses were
-// deleted or have expired. Unless the claim names it, the next listing leaves it out.
-func (f *Feed) dropIfOnlyMatchedLocked(e *entry, readAt time.Time) {
-	if !f.hub.usesClaims() || slices.Contains(f.named, e.id) {
-		return
+// emptyMatches returns the conversations that only a prefix puts into the feed, and that have neither a
+// status, according to hasStatus, nor a run. While runs are unavailable, it returns none.
+func (f *Feed) emptyMatches(ids []status.ConversationID, hasStatus func(status.ConversationID) bool) (empty []status.ConversationID) {
+	if !f.hub.usesClaims() {
+		return nil
 	}
+	ids = slices.DeleteFunc(slices.Clone(ids), func(c status.ConversationID) bool {
+		return hasStatus(c) || slices.Contains(f.named, c)
+	})
+	if len(ids) == 0 {
+		return nil
+	}
+	found, err := f.hub.readSummaries(f.ctx, ids, false)
+	if err != nil {
+		return nil
+	}
+	for i, c := range ids {
+		if !found[i].HasRuns() {
+			empty = append(empty, c)
+		}
+	}
+	return empty
+}
+
+// dropLocked makes the next listing leave out an entry that was among the emptyMatches at readAt.
+func (f *Feed) dropLocked(e *entry, readAt time.Time) {
 	f.hub.stored.forget(e.id, readAt)
 	f.relist = true
 	e.held = !e.announced // a live status ends this

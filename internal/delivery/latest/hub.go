@@ -55,6 +55,8 @@ type Deps struct {
 	// Stored is set if tokens give access to conversations. Feeds then list them from Request.Claim,
 	// and Directory is not used.
 	Stored StoredFunc
+	// WithRuns is runs.Service.Conversations. Stored requires it, and Summaries.
+	WithRuns func(context.Context) ([]status.ConversationID, error)
 	// Title returns a conversation's title from memory. It may be nil.
 	Title func(status.ConversationID) string
 	// Summaries is runs.Service.Summaries. It may be nil.

@@ -296,6 +296,7 @@ func (f *Feed) load() (more bool, err error) {
 		}
 		plain[u.conversation] = append(plain[u.conversation], u)
 	}
+	empty := f.emptyMatches(batch, func(c status.ConversationID) bool { return len(plain[c]) > 0 })
 
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -305,8 +306,8 @@ func (f *Feed) load() (more bool, err error) {
 	for _, id := range batch {
 		e := f.entries[id] // only this goroutine and its checks remove entries
 		e.loaded = true
-		if len(plain[id]) == 0 {
-			f.dropIfOnlyMatchedLocked(e, readAt)
+		if slices.Contains(empty, id) {
+			f.dropLocked(e, readAt)
 		}
 		for _, u := range plain[id] {
 			e.notePlain(u)

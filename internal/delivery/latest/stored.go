@@ -3,6 +3,8 @@ package latest
 import (
 	"cmp"
 	"context"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -19,9 +21,9 @@ const (
 	idleAfter = time.Minute
 )
 
-// storedIndex has the conversations with a stored status, because the stream cannot be searched by a
-// prefix of an id. It is read from the stream when a feed first needs it, and follows the live statuses
-// from then on. The zero value is ready, and safe for concurrent use.
+// storedIndex has the conversations with a stored status or a run, because the stream cannot be searched
+// by a prefix of an id. It is read when a feed first needs it, and follows the live statuses from then
+// on. The zero value is ready, and safe for concurrent use.
 type storedIndex struct {
 	loadMu sync.Mutex // held while the stream is read
 
@@ -29,6 +31,7 @@ type storedIndex struct {
 	sorted   []storedConversation
 	inUse    bool
 	loadedAt time.Time // zero if the stream must be read
+	noRuns   bool      // the last read had to go without the runs
 	resets   int
 }
 
@@ -74,17 +77,12 @@ func (x *storedIndex) reset() {
 	x.sorted = nil
 	x.inUse = false
 	x.loadedAt = time.Time{}
+	x.noRuns = false
 	x.resets++
 }
 
 // withPrefixes returns the conversations that match, once for each matching prefix.
-func (x *storedIndex) withPrefixes(ctx context.Context, prefixes []string, read StoredFunc) (matched []storedConversation, err error) {
-	if len(prefixes) == 0 {
-		return nil, nil
-	}
-	if err := x.load(ctx, read); err != nil {
-		return nil, err
-	}
+func (x *storedIndex) withPrefixes(prefixes []string) (matched []storedConversation) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, prefix := range slices.Compact(slices.Sorted(slices.Values(prefixes))) {
@@ -93,11 +91,11 @@ func (x *storedIndex) withPrefixes(ctx context.Context, prefixes []string, read 
 			matched = append(matched, x.sorted[i])
 		}
 	}
-	return matched, nil
+	return matched
 }
 
-// load reads the stream, unless that was done recently.
-func (x *storedIndex) load(ctx context.Context, read StoredFunc) error {
+// load reads the stream and the runs, unless that was done recently. It also succeeds without the runs.
+func (x *storedIndex) load(ctx context.Context, read StoredFunc, readRuns func(context.Context) ([]status.ConversationID, error)) error {
 	x.loadMu.Lock()
 	defer x.loadMu.Unlock()
 	startedAt := time.Now()
@@ -113,24 +111,57 @@ func (x *storedIndex) load(ctx context.Context, read StoredFunc) error {
 	if err != nil {
 		return err
 	}
+	withRuns, runsErr := readRuns(ctx)
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.resets == resets { // otherwise the feeds list again
-		x.replaceLocked(stored, startedAt)
+	if x.resets != resets { // the feeds list again
+		return nil
 	}
+	for _, id := range withRuns {
+		stored[id] = struct{}{}
+	}
+	x.noRuns = runsErr != nil
+	if !x.noRuns { // otherwise any of them may have a run
+		x.removeOthersLocked(stored, startedAt)
+	}
+	x.addLocked(maps.Keys(stored))
+	x.loadedAt = startedAt
 	return nil
 }
 
-// replaceLocked keeps the known times, and the conversations that were active during the read.
-func (x *storedIndex) replaceLocked(stored map[status.ConversationID]struct{}, readAt time.Time) {
+// lacksRuns reports whether addRuns is needed.
+func (x *storedIndex) lacksRuns() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.noRuns
+}
+
+// addRuns completes a load that had no runs.
+func (x *storedIndex) addRuns(ids []status.ConversationID) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.noRuns {
+		x.addLocked(slices.Values(ids))
+		x.noRuns = false
+	}
+}
+
+// removeOthersLocked keeps the conversations that were active during the read.
+func (x *storedIndex) removeOthersLocked(stored map[status.ConversationID]struct{}, readAt time.Time) {
 	x.sorted = slices.DeleteFunc(x.sorted, func(e storedConversation) bool {
 		_, isStored := stored[e.id]
-		delete(stored, e.id)
 		return !isStored && e.activeAt < readAt.UnixNano()
 	})
-	for id := range stored {
-		x.sorted = append(x.sorted, storedConversation{id: id})
+}
+
+// addLocked takes distinct ids, and keeps the times of those that it knows.
+func (x *storedIndex) addLocked(ids iter.Seq[status.ConversationID]) {
+	var added []storedConversation
+	for id := range ids {
+		if _, isKnown := x.searchLocked(id); !isKnown {
+			added = append(added, storedConversation{id: id})
+		}
 	}
+	x.sorted = append(x.sorted, added...)
 	slices.SortFunc(x.sorted, func(a, b storedConversation) int { return cmp.Compare(a.id, b.id) })
-	x.loadedAt = readAt
 }

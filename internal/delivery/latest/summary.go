@@ -92,6 +92,7 @@ func (h *Hub) fetchSummaries(ctx context.Context) {
 			h.updateSummaries(ctx, h.summaries.take(false))
 		case <-ticker.C:
 			h.updateSummaries(ctx, h.summaries.take(true))
+			h.completeStored(ctx)
 		case <-ctx.Done():
 			return
 		}

@@ -45,6 +45,8 @@ type Deps struct {
 	Pattern func(role string) (account string, p jwt.Permissions, err error)
 	// Cutoffs keeps the statuses of deleted conversations out of every read.
 	Cutoffs cutoff.Lookup
+	// DirectoryKind is the setting directory.kind.
+	DirectoryKind string
 	// Import imports a file of conversations under the key's name and returns the summary.
 	Import func(ctx context.Context, key string, file io.Reader) (any, error)
 }

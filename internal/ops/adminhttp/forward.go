@@ -151,7 +151,22 @@ func withBody(code int) func(*call) error {
 }
 
 func whoami(c *call) error {
-	return c.r.Reply(http.StatusOK, fields{"name": c.key(), "role": c.identity.Key.Role, "max_payload": c.api.deps.Conn.MaxPayload()})
+	return c.r.Reply(http.StatusOK, fields{
+		"name": c.key(), "role": c.identity.Key.Role,
+		"max_payload": c.api.deps.Conn.MaxPayload(), "directory": c.api.deps.DirectoryKind,
+	})
+}
+
+// showConversation adds when the id was last deleted, by which a viewer knows that what it has read is gone.
+func showConversation(c *call) error {
+	var reply map[string]json.RawMessage
+	if err := c.request(c.operation, c.urlFields(), &reply); err != nil {
+		return err
+	}
+	if deleted := c.api.deps.Cutoffs(status.ConversationID(c.pathValues()["id"])).Time; deleted.Unix() > 0 {
+		reply["last_deleted"], _ = deleted.UTC().MarshalJSON() // a stored time always encodes
+	}
+	return c.r.Reply(http.StatusOK, reply)
 }
 
 func putConversation(c *call) error {

@@ -49,7 +49,7 @@ func routes() []route {
 
 		on(get, "/conversations?owner member q activity limit cursor", "conversation.list", listConversations),
 		on(post, "/conversations", "conversation.create", withBody(http.StatusCreated)),
-		on(get, "/conversations/{id}", "conversation.show", forward),
+		on(get, "/conversations/{id}", "conversation.show", showConversation),
 		on(put, "/conversations/{id}", "conversation.put", putConversation),
 		on(del, "/conversations/{id}", "conversation.delete", forward),
 		on(get, "/conversations/{id}/history?categories min_priority run q since until last order after epoch limit cursor", directGet+"STATUS", readHistory),

@@ -1772,6 +1772,7 @@ components:
         name: *string
         role: {$ref: "#/components/schemas/Role"}
         max_payload: {<<: *count, description: "The largest JSON body, in bytes."}
+        directory: {type: string, description: "The setting `directory.kind`, such as kv or token. Only kv stores conversations and members."}
     WebhookEvent:
       type: object
       required: [type, timestamp, data]
@@ -1819,6 +1820,7 @@ components:
           type: object
           required: [connections, users, categories]
           properties: {connections: *count, users: *count, categories: *counts}
+        last_deleted: {<<: *time, description: "When a conversation with this id was last deleted, if ever."}
         silent: *silent
         warnings: *strings
     PutResult:

@@ -28,7 +28,7 @@ type Options struct {
 	ConnectTimeout     time.Duration // from the upgrade to a complete CONNECT
 	PingInterval       time.Duration // how often an idle client is pinged
 	PongTimeout        time.Duration // how long it may take to respond
-	TokenAccess        bool          // INFO says that tokens list the conversations
+	AccessClaim        string        // see gateway.Deps
 	Logger             *slog.Logger
 }
 
@@ -78,6 +78,7 @@ type serverInfo struct {
 	AuthRequired bool   `json:"auth_required"`
 	SubAfter     bool   `json:"sub_after"` // SUB accepts a position; see resume.go
 	TokenAccess  bool   `json:"token_access,omitempty"`
+	AccessClaim  string `json:"access_claim,omitempty"`
 }
 
 // New creates an endpoint whose sockets are sessions of hub.
@@ -91,7 +92,8 @@ func New(hub *clientconn.Hub, opts Options) (*Endpoint, error) {
 		MaxPayload:   opts.maxPublishBytes(),
 		AuthRequired: true,
 		SubAfter:     true,
-		TokenAccess:  opts.TokenAccess,
+		TokenAccess:  opts.AccessClaim != "",
+		AccessClaim:  opts.AccessClaim,
 	})
 	if err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -45,19 +46,23 @@ type Options struct {
 // Elsewhere reports whether the built-in directory is replaced.
 func (o Options) Elsewhere() bool { return o.Kind != "" && o.Kind != KV }
 
-// Warnings reports settings that are valid but unsafe. It does not connect.
+// Warnings reports settings that are valid but unsafe, or probably unintended. It does not connect.
 func (o Options) Warnings() []error {
-	if o.Kind != Postgres {
-		return nil
+	switch o.Kind {
+	case Postgres:
+		return o.Postgres.Warnings()
+	case Token:
+		return tokenclaim.Warnings(o.Token)
 	}
-	return o.Postgres.Warnings()
+	return nil
 }
 
 // Answers returns a summary of the settings that affect lookup results. It should be the same
 // on all nodes.
 func (o Options) Answers() string {
 	if o.Kind == Token {
-		return fmt.Sprintf("%s %q %v %v", o.Kind, o.Token.ClaimName(), o.Token.AllowAll, o.Token.AllCategories())
+		claim := strings.Join(tokenclaim.PathOf(o.Token), "\n") // differs from one name with dots
+		return fmt.Sprintf("%s %q %v %v", o.Kind, claim, o.Token.AllowAll, o.Token.AllCategories())
 	}
 	return fmt.Sprintf("%s %+v", cmp.Or(o.Kind, KV), o.Cache)
 }

@@ -26,6 +26,7 @@ type Directory struct {
 	bucket       *kvcache.Bucket[directory.Conversation]
 	singleWriter bool                                                               // no other node writes, so the cache is complete
 	purge        atomic.Pointer[func(context.Context, status.ConversationID) error] // see BeforeReuse
+	inUseSince   time.Time                                                          // see InUseSince
 }
 
 // New returns a Directory that is not yet started. nc must be allowed to read and write the

@@ -48,3 +48,8 @@ func (d *Directory) CachedUsers(id status.ConversationID) (owner status.UserID, 
 	}
 	return "", nil
 }
+
+// CachedCreation returns when a conversation was created, from memory, or the zero time if it is not stored.
+func (d *Directory) CachedCreation(id status.ConversationID) time.Time {
+	return d.bucket.Get(string(id)).Value.Created
+}

@@ -3,7 +3,9 @@ package kv
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
@@ -16,12 +18,23 @@ func (d *Directory) BeforeReuse(purge func(context.Context, status.ConversationI
 	d.purge.Store(&purge)
 }
 
+// InUseSince says when this directory has replaced another kind. Call it before the first write.
+//
+// Other kinds let services publish to a deleted id again. So what is stored for an id that was deleted before
+// that time is no leftover, and reusing the id keeps it. The id's cutoff still hides what was deleted.
+func (d *Directory) InUseSince(t time.Time) { d.inUseSince = t }
+
+func (d *Directory) mayHaveLeftovers(e *entry) bool {
+	deleted := cutoff.Parse(e.Cutoff).Time
+	return isDeleteMarker(e) && (deleted.IsZero() || !deleted.Before(d.inUseSince))
+}
+
 // reuse tracks one write of an id that may have been deleted, by the generations of delete markers.
 type reuse struct{ found, purged string }
 
 // checkReuse returns errNotPurged if a write over e has to call prepareReuse first.
 func (d *Directory) checkReuse(r *reuse, e *entry) error {
-	if !isDeleteMarker(e) || e.Generation == r.purged || d.purge.Load() == nil {
+	if !d.mayHaveLeftovers(e) || e.Generation == r.purged || d.purge.Load() == nil {
 		return nil
 	}
 	r.found = e.Generation

@@ -28,10 +28,11 @@ type Directory struct {
 	directory.ReadOnly
 	Deletions
 	custom, all []status.Category
+	stored      Stored
 }
 
 // New returns a Directory that is not yet started.
-func New(deletions Deletions, opts Options) (*Directory, error) {
+func New(deletions Deletions, stored Stored, opts Options) (*Directory, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory: %w", err)
 	}
@@ -42,6 +43,7 @@ func New(deletions Deletions, opts Options) (*Directory, error) {
 		Deletions: deletions,
 		custom:    opts.customCategories(),
 		all:       opts.AllCategories(),
+		stored:    stored,
 	}, nil
 }
 
@@ -94,12 +96,6 @@ func (d *Directory) KnowsCategory(c status.ConversationID, category status.Categ
 
 // Remembers returns true, because no lookup waits.
 func (*Directory) Remembers(status.ConversationID) bool { return true }
-
-// Page returns an error, because no list is stored.
-func (d *Directory) Page(context.Context, status.UserID, status.ConversationID, int) ([]directory.Conversation, error) {
-	return nil, status.ErrBadRequest.Withf("conversations are not stored, because the users' tokens give access to them (directory { kind: token }): " +
-		"`nats stream subjects STATUS` lists those that have statuses")
-}
 
 // Delete begins a new generation of the id, which ends its links. The admin service purges its data.
 func (d *Directory) Delete(ctx context.Context, c status.ConversationID) error {

@@ -2,8 +2,11 @@ package tokenclaim
 
 import (
 	"cmp"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
@@ -16,6 +19,8 @@ const DefaultClaim = "conversations"
 type Options struct {
 	// Claim is the name of the claim that lists a token's conversations. Default "conversations".
 	Claim string
+	// ClaimPath replaces Claim for a list inside an object, such as {"app_metadata", "conversations"}.
+	ClaimPath []string
 	// Categories are the custom categories of every conversation. Default: none.
 	Categories []status.Category
 	// AllowAll accepts the entry "*". An application that builds "<prefix>*" from an empty prefix then
@@ -23,13 +28,47 @@ type Options struct {
 	AllowAll bool
 }
 
-// ClaimName returns Claim or its default.
-func (o Options) ClaimName() string { return cmp.Or(o.Claim, DefaultClaim) }
+// ClaimName returns Claim or its default. It joins the names of a ClaimPath with dots.
+func (o Options) ClaimName() string { return strings.Join(PathOf(o), ".") }
+
+// PathOf returns the names that lead to the list in a token. There is at least one.
+func PathOf(o Options) []string {
+	if len(o.ClaimPath) > 0 {
+		return o.ClaimPath
+	}
+	return []string{cmp.Or(o.Claim, DefaultClaim)}
+}
+
+// ClaimsWith returns the claims of a token that lists the entries.
+func ClaimsWith(o Options, entries []string) map[string]any {
+	path := PathOf(o)
+	claims := map[string]any{path[len(path)-1]: entries}
+	for _, name := range slices.Backward(path[:len(path)-1]) {
+		claims = map[string]any{name: claims}
+	}
+	return claims
+}
+
+// Warnings reports a Claim that was probably meant as a path. The dots of a URL or a URN are not.
+func Warnings(o Options) []error {
+	if !strings.Contains(o.Claim, ".") || strings.ContainsAny(o.Claim, "/:") {
+		return nil
+	}
+	asPath, _ := json.Marshal(strings.Split(o.Claim, ".")) // strings always encode
+	return []error{fmt.Errorf("directory.claim is %q, which is one name with dots, so a list inside an object gives no access: "+
+		"write %s for such a list, or [%q] to confirm the name", o.Claim, asPath, o.Claim)}
+}
 
 // Validate reports the first invalid option.
 func (o Options) Validate() error {
-	if slices.Contains([]string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti"}, o.Claim) {
-		return fmt.Errorf("%q is a registered claim with another meaning: use a claim of your own, such as %q", o.Claim, DefaultClaim)
+	path := PathOf(o)
+	switch {
+	case o.Claim != "" && len(o.ClaimPath) > 0:
+		return errors.New("both Claim and ClaimPath are set: remove one of them")
+	case slices.Contains(path, ""):
+		return errors.New("the path has an empty name")
+	case slices.Contains([]string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti"}, path[0]):
+		return fmt.Errorf("%q is a registered claim with another meaning: use a claim of your own, such as %q", path[0], DefaultClaim)
 	}
 	for _, category := range o.Categories {
 		if _, err := status.ParseCategory(string(category)); err != nil {
