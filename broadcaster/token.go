@@ -22,8 +22,8 @@ type TokenOptions struct {
 	ExpiresIn time.Duration
 	// Issuer and Audience are needed if the server is configured to check them.
 	Issuer, Audience string
-	// Conversations returns the claim "conversations" for a user: the ids, or prefixes such as
-	// "alice-*", that the token gives access to if the server has directory { kind: token }. For a
+	// Conversations returns the claim "conversations" for a user: the ids, or prefixes that end
+	// with "*", that the token gives access to if the server has directory { kind: token }. For a
 	// claim with another name, use Claims.
 	Conversations func(status.UserID) []string
 	// Claims are added to the token. They cannot replace the claims that SignToken sets.

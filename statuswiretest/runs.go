@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,6 +36,10 @@ func (s *Server) WaitForEnd(c status.ConversationID, run string) status.Run {
 func (s *Server) Cancel(c status.ConversationID, run string, user status.UserID) {
 	s.t.Helper()
 	s.wait(c, run, "begin", func(status.Run) bool { return true })
+	if s.tokensGiveAccess() {
+		s.must("cancel", s.requestAs(user, c, status.RunRequest{Op: runop.Cancel, Run: run}))
+		return
+	}
 	_, err := s.Publisher.CancelRun(context.Background(), c, run, user)
 	s.must("cancel", err)
 }
@@ -48,6 +54,12 @@ func (s *Server) Answer(c status.ConversationID, run string, user status.UserID,
 		id = oldestOpenQuestion(r, user)
 		return id != ""
 	}).Questions[id]
+	if s.tokensGiveAccess() {
+		encoded, err := strictjson.Encode(value)
+		s.must("answer", err)
+		s.must("answer", s.requestAs(user, c, status.RunRequest{Op: runop.Answer, Run: run, Question: id, Value: encoded, AskedAt: asked.AskedAt}))
+		return asked
+	}
 	_, err := s.Publisher.AnswerRun(context.Background(), c, run, broadcaster.UserAnswer{User: user, Question: id, Value: value, AskedAt: asked.AskedAt})
 	s.must("answer", err)
 	return asked

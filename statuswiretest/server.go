@@ -14,10 +14,13 @@ package statuswiretest
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"testing"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -30,8 +33,12 @@ type Server struct {
 	// STATUSWIRE_TOKEN. Token has the rights of Publisher.
 	URL, Token string
 
-	t           testing.TB
-	tokenSecret string
+	t         testing.TB
+	tokens    identity.Options
+	directory external.Options
+
+	mu      sync.Mutex                                // guards members
+	members map[status.ConversationID][]status.UserID // only if tokens give access
 }
 
 // Start starts a server on a free loopback port, and stops it and deletes its data when the test
@@ -46,7 +53,7 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	for _, change := range configure {
 		change(&opts)
 	}
-	s := &Server{t: t}
+	s := &Server{t: t, directory: opts.Directory, members: map[status.ConversationID][]status.UserID{}}
 	server, err := app.New(opts)
 	s.must("start the server", err)
 	t.Cleanup(func() {
@@ -61,24 +68,8 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	s.must("read the keys", err)
 	s.Publisher = server.Publisher()
 	s.URL = server.Endpoints().HTTP
-	s.tokenSecret = string(set.TokenSecret)
+	s.tokens = opts.Token.ApplyDeprecated().OrSharedSecret(set.TokenSecret)
 	return s
-}
-
-// CreateConversation creates a conversation that its owner and its members may see.
-func (s *Server) CreateConversation(c status.ConversationID, owner status.UserID, members ...status.UserID) {
-	s.t.Helper()
-	_, err := s.Publisher.PutConversation(context.Background(), broadcaster.Conversation{ID: c, Owner: owner, Members: members})
-	s.must("create a conversation", err)
-}
-
-// UserToken returns a token with which a client logs in as the user, unless the test has configured
-// its own Token.Issuers.
-func (s *Server) UserToken(user status.UserID) string {
-	s.t.Helper()
-	token, err := broadcaster.SignToken(s.tokenSecret, user, broadcaster.TokenOptions{})
-	s.must("sign a token", err)
-	return token
 }
 
 func (s *Server) must(action string, err error) {

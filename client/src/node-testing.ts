@@ -4,6 +4,7 @@
 import { findBinary } from "./node-testing/binary.ts";
 import { ServerProcess } from "./node-testing/process.ts";
 import { type WaitingCalls, waitingCalls } from "./node-testing/runs.ts";
+import { tokenFor, userCalls } from "./node-testing/users.ts";
 import { createPublisher, type Publisher } from "./server/publisher.ts";
 
 export interface ServerOptions {
@@ -21,8 +22,14 @@ export interface RunningServer extends WaitingCalls {
   readonly token: string;
   /** Uses that key. */
   readonly publisher: Publisher<string | number, string | null | undefined>;
-  /** Resolves with the options with which `createClient` or a provider connects as this user. */
-  optionsFor(user: string | number): Promise<{ readonly servers: string; readonly token: string }>;
+  /**
+   * Resolves with the options with which `createClient` or a provider connects as this user. With
+   * `directory { kind: token }`, the token gives access to `conversations`, by default to all.
+   */
+  optionsFor(
+    user: string | number,
+    access?: { readonly conversations?: readonly (string | number)[] | undefined },
+  ): Promise<{ readonly servers: string; readonly token: string }>;
   /** Resolves when the process has ended and its data is deleted. It may be called twice. */
   stop(): Promise<void>;
 }
@@ -43,9 +50,9 @@ export async function startServer({ binary, config = "" }: ServerOptions = {}): 
       url,
       token,
       publisher,
-      optionsFor: async (user) => ({ servers, token: await server.command("token", `--user=${user}`) }),
+      optionsFor: async (user, access) => ({ servers, token: await tokenFor(server, user, access?.conversations) }),
       stop: () => server.stop(),
-      ...waitingCalls(publisher),
+      ...waitingCalls(publisher, userCalls(server, url, publisher)),
     };
   } catch (error) {
     await server.stop();

@@ -19,9 +19,21 @@ def refund(sw, conversation, id, load, pay):
             pay(amount)
 
 
-def test_a_worker_with_an_answer_and_a_cancel():
+ACCESS_IN_TOKEN = "directory { kind: token }"
+OWN_SECRET = 'directory { kind: token, claim: [app, rooms] }\ntoken { secret: "' + "s" * 32 + '" }'
+
+
+def test_a_user_who_is_no_member_is_refused_with_access_in_the_token():
+    with Server(binary=BINARY, config=ACCESS_IN_TOKEN) as server:
+        server.client.queue_run(server.conversation, id="a")
+        with pytest.raises(statuswire.StatuswireError, match="not yours"):
+            server.cancel("a", user="mallory")
+
+
+@pytest.mark.parametrize("config", ["", ACCESS_IN_TOKEN, OWN_SECRET], ids=["built-in", "token", "secret"])
+def test_a_worker_with_an_answer_and_a_cancel(config):
     paid = []
-    with Server(binary=BINARY) as server:
+    with Server(binary=BINARY, config=config) as server:
         server.will_answer("yes")
         server.will_answer("no", user="bob")
         refund(server.client, server.conversation, "a", lambda: 40, paid.append)

@@ -6,6 +6,7 @@ import { isFinal } from "../server/outcome.ts";
 import type { Publisher } from "../server/publisher.ts";
 import type { StoredRun } from "../server/stored.ts";
 import { poll } from "./poll.ts";
+import type { UserCalls } from "./users.ts";
 
 type Id = string | number;
 
@@ -21,17 +22,17 @@ export interface WaitingCalls {
   answer(conversation: Id, id: Id, answer: { readonly user: Id; readonly value: unknown }): Promise<Question>;
 }
 
-export const waitingCalls = (calls: Publisher): WaitingCalls => ({
+export const waitingCalls = (calls: Publisher, users: UserCalls): WaitingCalls => ({
   waitFor: (conversation, id, condition) => wait(calls, conversation, id, "meet the condition", condition),
   waitForEnd: (conversation, id) => wait(calls, conversation, id, "end", ({ state }) => isFinal(state)),
   async cancel(conversation, id, options) {
     await wait(calls, conversation, id, "begin", () => true);
-    await calls.cancelRun(conversation, id, options);
+    await users.cancelRun(conversation, id, options);
   },
   async answer(conversation, id, { user, value }) {
     const questionIn = (run: StoredRun): Question | undefined => oldestOpenQuestion(run, `${user}`);
     const question = questionIn(await wait(calls, conversation, id, `ask ${user} a question`, questionIn)) as Question;
-    await calls.answerRun(conversation, id, { question: question.id, value, user, askedAt: question.askedAt });
+    await users.answerRun(conversation, id, { question: question.id, value, user, askedAt: question.askedAt });
     return question;
   },
 });

@@ -17,7 +17,7 @@ export interface TokenOptions {
   /** The claims `iss` and `aud`, if the server requires them. */
   readonly issuer?: string | undefined;
   readonly audience?: string | undefined;
-  /** The ids, or prefixes such as `"alice-*"`, that the token gives access to with `directory { kind: token }`. */
+  /** The ids, or prefixes that end with `*`, that the token gives access to with `directory { kind: token }`. */
   readonly conversations?: readonly string[] | undefined;
 }
 
@@ -35,7 +35,7 @@ export async function signToken(options: TokenOptions): Promise<string> {
   const seconds = Math.floor(millisOf(expiresIn) / 1_000);
   check("expiresIn", expiresIn, seconds >= 1, `a duration of at least a second, such as "15m" or "7d"`);
   const isList = conversations === undefined || (Array.isArray(conversations) && conversations.every(isEntry));
-  check("conversations", conversations, isList, `a list of conversation ids, or of prefixes such as "alice-*"`);
+  check("conversations", conversations, isList, `a list of conversation ids, or of prefixes that end with "*"`);
   const now = Math.floor(Date.now() / 1_000);
   const sub = checkUser("user", user);
   const claims = { sub, iat: now, exp: now + seconds, iss: issuer, aud: audience, conversations };

@@ -10,15 +10,15 @@ import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import TypeVar
 
 from ._arguments import Id
 from ._background import wait
 from ._client import Client
-from ._errors import ConflictError, StatuswireError, UnavailableError
+from ._errors import BadRequestError, ConflictError, StatuswireError, UnavailableError
 from ._models import StoredRun
 from ._worker import open_workers
 
@@ -28,6 +28,7 @@ T = TypeVar("T")
 
 _MAY_HANG_SECONDS = 60
 _POLL_SECONDS = 0.02
+_MEMBERS = ("alice", "bob")  # the first is the owner
 
 
 class Server:
@@ -51,6 +52,7 @@ class Server:
         self._answers: list[tuple[object, Id, str | None]] = []
         self._stopping = threading.Event()
         self._failure: StatuswireError | None = None
+        self._tokens_give_access = False
 
     @property
     def environment(self) -> dict[str, str]:
@@ -59,7 +61,8 @@ class Server:
 
     def cancel(self, run: Id, *, user: Id = "alice") -> None:
         """Cancels a run. When this returns, its workers in this process know, so their next call raises."""
-        self.client.cancel_run(self.conversation, run, user=user)
+        with self._acting_as(user) as (client, acting_for):
+            client.cancel_run(self.conversation, run, user=acting_for)
         wait(self._tell_workers(str(run)))
 
     def will_answer(self, value: object, *, user: Id = "alice", question: str | None = None) -> None:
@@ -74,7 +77,7 @@ class Server:
         questions = [one.id for one in self.get_run(run).questions.values() if one.state == "open"]
         if len(questions) != 1:
             raise ConflictError(f"the run {run!r} has {len(questions)} open questions, but needs one")
-        self.client.answer_run(self.conversation, run, question=questions[0], value=value, user=user)
+        self._answer(run, questions[0], value, user)
 
     def get_run(self, run: Id) -> StoredRun:
         return self.client.get_run(self.conversation, run)
@@ -84,7 +87,7 @@ class Server:
             directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="statuswire-")))
             self._start(directory, cleanup)
             self.client = cleanup.enter_context(Client(self.url, self.token))
-            self.client.put_conversation(self.conversation, owner="alice", members=["bob"])
+            self._create_conversation()
             self._stopping.clear()
             user = threading.Thread(target=self._answer_questions, name="statuswire-testing", daemon=True)
             user.start()
@@ -102,22 +105,44 @@ class Server:
         config, log, endpoints = directory / "statuswire.conf", directory / "log", directory / "data/endpoints.json"
         config.write_text(f'admin_http: "127.0.0.1:0"\nmetrics: "127.0.0.1:0"\n{self._config}\n')
         config.chmod(0o600)
-        # The application's own settings could point the commands at another server.
-        env = {name: value for name, value in os.environ.items() if not name.startswith("STATUSWIRE_")}
+        self._directory = directory
         serve = [self._binary, "serve", "--data=data", "--http=127.0.0.1:0", "--nats-listen=127.0.0.1:0"]
         with log.open("wb") as output:
-            process = subprocess.Popen(serve, cwd=directory, env=env, stdout=output, stderr=output)
+            process = subprocess.Popen(serve, cwd=directory, env=_environment(), stdout=output, stderr=output)
         cleanup.callback(process.wait)
         cleanup.callback(process.kill)
         if not _until(lambda: endpoints.exists() or process.poll() is not None) or not endpoints.exists():
             raise UnavailableError(f"the test server did not start: {log.read_text(errors='replace')[-2_000:]}")
         self.url = json.loads(endpoints.read_text())["http"].rstrip("/")
-        key = [self._binary, "key", "create", "test", "--data=data", "--role=service", "--bearer"]
         rights = ["--manage-conversations", "--act-for-users", f"--conversation={self.conversation}"]
-        created = subprocess.run(key + rights, cwd=directory, env=env, capture_output=True, text=True)
-        if created.returncode:
-            raise UnavailableError(f"the test server did not create a key: {created.stderr}")
-        self.token = created.stdout.strip()
+        self.token = self._command("key", "create", "test", "--role=service", "--bearer", *rights)
+
+    def _command(self, *words: str) -> str:
+        command = [self._binary, *words, "--data=data"]
+        result = subprocess.run(command, cwd=self._directory, env=_environment(), capture_output=True, text=True)
+        if result.returncode:
+            raise UnavailableError(f"the test server did not run `statuswire {words[0]}`: {result.stderr}")
+        return result.stdout.strip()
+
+    def _create_conversation(self) -> None:
+        try:
+            self.client.put_conversation(self.conversation, owner=_MEMBERS[0], members=_MEMBERS[1:])
+        except BadRequestError:  # this kind of directory stores no conversations
+            self._tokens_give_access = True
+
+    @contextmanager
+    def _acting_as(self, user: Id) -> Iterator[tuple[Client, Id | None]]:
+        """Yields a client, and the `user` of its calls. If tokens give access, no key can act for a user."""
+        if not self._tokens_give_access:
+            yield self.client, user
+            return
+        access = [f"--conversation={self.conversation}"] if user in _MEMBERS else []
+        with Client(self.url, self._command("token", f"--user={user}", "--as-issuer", *access)) as client:
+            yield client, None
+
+    def _answer(self, run: Id, question: str, value: object, user: Id, attempt: int | None = None) -> None:
+        with self._acting_as(user) as (client, acting_for):
+            client.answer_run(self.conversation, run, question=question, value=value, user=acting_for, attempt=attempt)
 
     async def _tell_workers(self, id: str) -> None:
         for worker in list(open_workers.get()):
@@ -141,9 +166,7 @@ class Server:
                 continue
             value, user, _ = self._answers[index]
             try:
-                self.client.answer_run(
-                    run.conversation, run.id, question=question.id, value=value, user=user, attempt=run.attempt
-                )
+                self._answer(run.id, question.id, value, user, run.attempt)
             except ConflictError:  # the question has just closed
                 continue
             except StatuswireError as error:  # otherwise the worker would wait for a day
@@ -151,6 +174,11 @@ class Server:
                 self.client.end_run(run.conversation, run.id, error=error, attempt=run.attempt)
                 return
             del self._answers[index]
+
+
+def _environment() -> dict[str, str]:
+    """Leaves out the application's own settings, which could point the commands at another server."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("STATUSWIRE_")}
 
 
 def _until(condition: Callable[[], T]) -> T:

@@ -1,0 +1,82 @@
+package statuswiretest
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
+	"github.com/statuswire/statuswire/internal/auth/identity"
+	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/status"
+)
+
+func (s *Server) tokensGiveAccess() bool { return s.directory.Kind == external.Token }
+
+// CreateConversation creates a conversation that its owner and its members may see. With the directory
+// kind token, it adds the conversation to the tokens that UserToken returns for them from now on.
+func (s *Server) CreateConversation(c status.ConversationID, owner status.UserID, members ...status.UserID) {
+	s.t.Helper()
+	if !s.tokensGiveAccess() {
+		_, err := s.Publisher.PutConversation(context.Background(), broadcaster.Conversation{ID: c, Owner: owner, Members: members})
+		s.must("create a conversation", err)
+		return
+	}
+	_, err := status.ParseConversationID(string(c))
+	s.must("create a conversation", err)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.members[c] = append([]status.UserID{owner}, members...)
+}
+
+// UserToken returns a token with which a client logs in as the user. If the test has configured its own
+// Token.Issuers, one of them must have an HS256 secret.
+func (s *Server) UserToken(user status.UserID) string {
+	s.t.Helper()
+	s.mu.Lock()
+	all := slices.Sorted(maps.Keys(s.members))
+	s.mu.Unlock()
+	return s.sign(user, all)
+}
+
+// sign returns a token for those of the conversations from which CreateConversation has not left the user out.
+func (s *Server) sign(user status.UserID, conversations []status.ConversationID) string {
+	s.t.Helper()
+	var claims map[string]any
+	if s.tokensGiveAccess() {
+		entries := []string{}
+		for _, c := range conversations {
+			if s.admits(c, user) {
+				entries = append(entries, string(c))
+			}
+		}
+		claims = tokenclaim.ClaimsWith(s.directory.Token, entries)
+	}
+	token, err := identity.IssueAs(s.tokens, user, time.Hour, time.Now(), claims)
+	s.must("sign a token", err)
+	return token
+}
+
+func (s *Server) admits(c status.ConversationID, user status.UserID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	members, isCreated := s.members[c]
+	return !isCreated || slices.Contains(members, user)
+}
+
+// requestAs sends a request with a token of the user. If tokens give access, no key can act for a user.
+func (s *Server) requestAs(user status.UserID, c status.ConversationID, request status.RunRequest) error {
+	s.t.Helper()
+	connections := &http.Transport{}
+	defer connections.CloseIdleConnections()
+	server := apiclient.Server{URL: s.URL, Token: s.sign(user, []status.ConversationID{c}), Client: &http.Client{Transport: connections}}
+	transport := apiclient.NewHTTP(func() (apiclient.Server, error) { return server, nil })
+	ctx, cancel := context.WithTimeout(context.Background(), waitLimit)
+	defer cancel()
+	_, err := apiclient.Client{Transport: transport, Conversation: c}.Do(ctx, request)
+	return err
+}
