@@ -6,9 +6,12 @@ import { claimsOf } from "./token.ts";
 /** Those of RFC 7519, of OpenID Connect and of Microsoft Entra ID. */
 const perToken = /^(exp|iat|nbf|jti|at_hash|c_hash|nonce|uti|aio|rh)$/;
 
-/** Equal for a token and its renewals. It is the token itself if its claims prove nothing, so keep it secret. */
-export function identityOf(token: string): string {
-  const claims = Object.entries(claimsOf(token) ?? {}).filter(([name]) => !perToken.test(name));
+/**
+ * Equal for a token and its renewals. It is the token itself if its claims prove nothing, so keep it secret.
+ * It ignores `accessClaim`, the claim that lists the conversations, and then stands only for the user.
+ */
+export function identityOf(token: string, accessClaim?: string): string {
+  const claims = Object.entries(claimsOf(token) ?? {}).filter(([name]) => !perToken.test(name) && name !== accessClaim);
   let isRounded = false;
   const check = (_name: string, value: unknown): unknown => {
     // JSON.parse rounds long numbers, so that two users' ids can look equal.

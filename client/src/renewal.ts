@@ -54,6 +54,8 @@ export class Renewal implements Attached {
   #round: Round | undefined;
   /** Resolves when the next round may begin. */
   #gap: Promise<void> = Promise.resolve();
+  /** Of the last connection. */
+  accessClaim: string | undefined;
 
   constructor(credential: Credential, requests: Requests, events: Listeners<ClientEvent>, link: Link) {
     this.#credential = credential;
@@ -63,6 +65,7 @@ export class Renewal implements Attached {
   }
 
   connected(wire: Wire): void {
+    this.accessClaim = wire.accessClaim;
     const issued = this.#credential.current;
     if (!issued) return; // there will be no other
     const ends = expiryOf(issued.token);

@@ -133,7 +133,10 @@ export class TokenLogin implements Login {
   async #isSameUser(known: string, issued: Issued): Promise<boolean> {
     if (this.#state === "closed") return false;
     if (identityOf(issued.token) === identityOf(known)) return true;
-    if (this.#state !== "connected") return false;
+    if (this.#state !== "connected") {
+      const accessClaim = this.site.client.accessClaim(); // a removal changes it, and closes the connection
+      return identityOf(issued.token, accessClaim) === identityOf(known, accessClaim);
+    }
     return this.site.client.offerToken(issued).then(
       () => true,
       (error: unknown) => (error instanceof StatuswireError && error.retryable ? Promise.reject(error) : false),

@@ -48,6 +48,7 @@ export class Connection implements Wire {
   isClosed = false;
   canResume = false;
   hasTokenAccess = false;
+  accessClaim: string | undefined;
   /** Over HTTP, the server first sees the token with a request. */
   isLoginPending = false;
   receivedAt = 0;
@@ -127,6 +128,7 @@ export class Connection implements Wire {
       case "info":
         // The HTTP fallback and a shared connection learn these later, and send another INFO.
         this.hasTokenAccess = event.tokenAccess;
+        this.accessClaim = event.accessClaim;
         this.isLoginPending = event.loginPending;
         if (this.#isGreeted) break;
         this.#isGreeted = true;

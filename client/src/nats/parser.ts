@@ -11,7 +11,7 @@
 import { type Message, readHeaders, textOf } from "./message.ts";
 
 export type Event =
-  | { readonly type: "info"; readonly subAfter: boolean; readonly tokenAccess: boolean; readonly loginPending: boolean }
+  | { readonly type: "info"; readonly subAfter: boolean; readonly tokenAccess: boolean; readonly accessClaim?: string; readonly loginPending: boolean }
   | { readonly type: "ping" | "pong" | "ok" }
   | { readonly type: "error"; readonly text: string }
   | { readonly type: "message"; readonly sid: number; readonly message: Message };
@@ -92,10 +92,17 @@ export function joined(pieces: readonly Uint8Array[]): Uint8Array {
   return bytes;
 }
 
+/** Leaves out a name with escapes. */
+function accessClaimOf(line: string): { accessClaim?: string } {
+  const accessClaim = /"access_claim":"([^"\\]+)"/.exec(line)?.[1];
+  return accessClaim ? { accessClaim } : {};
+}
+
 const infoOf = (line: string): Event => ({
   type: "info",
   subAfter: line.includes('"sub_after":true'),
   tokenAccess: line.includes('"token_access":true'),
+  ...accessClaimOf(line),
   loginPending: line.includes('"login_pending":true'),
 });
 const errorOf = (line: string): Event => ({ type: "error", text: line.slice(4).trim().replace(/^'(.*)'$/s, "$1") });

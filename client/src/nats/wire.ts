@@ -16,6 +16,8 @@ export interface Wire extends Peer {
   readonly canResume?: boolean;
   /** The token lists the user's conversations, so a newer one may give more access. */
   readonly hasTokenAccess?: boolean;
+  /** The claim that has that list, if the server names it. */
+  readonly accessClaim?: string | undefined;
   /** Answers what unsubscribes. A connection that ends says nothing here. */
   subscribe(subject: string, onMessage: OnMessage, onError: OnError, after?: string): () => void;
   /** Sends a request, which may have many answers; answers what stops listening to them. */

@@ -19,6 +19,8 @@ const restartMillis = 10_000;
 /** The later pauses: without a feed, and with one that has all conversations. */
 const pollMillis = 4_000;
 const backstopMillis = 30_000;
+/** If tokens list the conversations, the feed knows of a share only after a request has renewed the token. */
+const tokenBackstopMillis = 8_000;
 /** Opening and ending the feed are subscription changes, and one new chat often follows another. */
 const feedLingerMillis = 20_000;
 /** The hooks of one page become overdue within this time, and share one request. */
@@ -100,6 +102,10 @@ class Access {
     this.#feeds.delete(owner);
   }
 
+  get #backstopMillis(): number {
+    return this.#client.accessClaim?.() ? tokenBackstopMillis : backstopMillis;
+  }
+
   get #isClosed(): boolean {
     return this.#client.state === "closed" || this.#client.state === "refused";
   }
@@ -142,7 +148,7 @@ class Access {
       if (signal.aborted) continue;
       quietMillis += millis;
       if (this.#waiting.size === 0) this.#ownFeed?.abort();
-      else if (this.#step++ < quickMillis.length || quietMillis >= backstopMillis || !this.#isAnnounced) {
+      else if (this.#step++ < quickMillis.length || quietMillis >= this.#backstopMillis || !this.#isAnnounced) {
         quietMillis = 0;
         await this.#ask();
       }

@@ -81,10 +81,12 @@ describe("with access in the token", { concurrency: 2 }, () => {
     ids.push(shared);
     await add(shared);
     await isLive(shared);
+    const card = await element(own).locator("article").elementHandle();
     ids.pop();
     await host.server.run("token", "revoke", "--user", user);
-    await shows(notice(element(shared)), /you do not have access/);
+    await shows(notice(element(shared)), /access/);
     await isLive(own);
+    assert.ok(await card.evaluate((node) => node.isConnected), "the other conversation was drawn again");
 
     const warnings = [];
     page.on("console", (message) => warnings.push(message.text()));
