@@ -9,8 +9,10 @@ import type { Identity } from "./api/types.ts";
 export interface Rights {
   /** Read statuses, sessions, keys, nodes and the audit log. */
   readonly inspect: boolean;
-  /** Create and delete conversations, and change their members. */
+  /** Delete conversations. */
   readonly manage: boolean;
+  /** Create conversations and change their members, which only the built-in directory allows. */
+  readonly edit: boolean;
   /** Publish, end runs, kick, block, revoke and change keys. */
   readonly operate: boolean;
 }
@@ -23,8 +25,16 @@ export interface Session {
   readonly notify: (text: string) => void;
 }
 
-export function rightsOf({ role }: Identity): Rights {
-  return { inspect: role === "operator" || role === "viewer", manage: role === "operator" || role === "manager", operate: role === "operator" };
+export function rightsOf(key: Identity): Rights {
+  const { role } = key;
+  const manage = role === "operator" || role === "manager";
+  return { inspect: role === "operator" || role === "viewer", manage, edit: manage && directoryOf(key) === "built-in", operate: role === "operator" };
+}
+
+/** What decides who has access to a conversation. */
+export function directoryOf({ directory = "kv" }: Identity): "built-in" | "token" | "external" {
+  if (directory === "kv") return "built-in";
+  return directory === "token" ? "token" : "external";
 }
 
 export const SessionContext = createContext<Session | null>(null);

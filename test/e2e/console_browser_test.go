@@ -16,18 +16,22 @@ func TestConsoleInChromium(t *testing.T) {
 	t.Parallel()
 	receiver := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(receiver.Close)
-	c := startCluster(t, 3, "--config", webhookConfig(t, receiver.URL), "--admin-http", "127.0.0.1:0")
-	first := c.Nodes[0]
-	env := append(nodeEnv(t, c.Nodes[1].statuswire), "STATUSWIRE_ADMIN="+first.Admin, "STATUSWIRE_OTHER_WS="+c.Nodes[2].WS)
-	runNodeTests(t, "page", env, "configured/console.mjs")
-	if want := "console    " + first.Admin + "/console/\n"; !strings.Contains(first.logWithBanner(t), want) {
-		t.Errorf("the start banner lacks %q", want)
-	}
-	wantNoConsole(t, first.statuswire)
+	withEachDirectory(t, func(t *testing.T, d directoryKind) {
+		c := startCluster(t, 3, "--config", webhookConfig(t, receiver.URL, d.config), "--admin-http", "127.0.0.1:0")
+		first := c.Nodes[0]
+		env := append(nodeEnv(t, c.Nodes[1].statuswire), "STATUSWIRE_ADMIN="+first.Admin, "STATUSWIRE_OTHER_WS="+c.Nodes[2].WS)
+		runNodeTests(t, "page", d.env(env...), "configured/console.mjs")
+		if want := "console    " + first.Admin + "/console/\n"; !strings.Contains(first.logWithBanner(t), want) {
+			t.Errorf("the start banner lacks %q", want)
+		}
+		wantNoConsole(t, first.statuswire)
+	})
 }
 
 func TestWhyNamesOrdinaryCausesInChromium(t *testing.T) {
 	t.Parallel()
 	needClient(t)
-	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/why.mjs")
+	withEachDirectory(t, func(t *testing.T, d directoryKind) {
+		runNodeTests(t, "page", d.env("STATUSWIRE_BIN="+binary(t)), "configured/why.mjs")
+	})
 }

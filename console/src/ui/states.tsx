@@ -26,8 +26,14 @@ export function describe(error: ApiError): string {
   return text;
 }
 
+/** Shows a text of the server, with its commands as code instead of between backticks. */
+export function Prose({ text }: { text: string }): VNode {
+  const pieces = text.split(/`((?:statuswire|nats) [^`]+)`/);
+  return <bdi>{pieces.map((piece, i) => (i % 2 === 1 ? <code key={piece}>{piece}</code> : piece))}</bdi>;
+}
+
 export function FormError({ error }: { error: ApiError | undefined }): VNode | null {
-  return error ? <Notice tone="bad">{describe(error)}</Notice> : null;
+  return error ? <Notice tone="bad"><Prose text={describe(error)} /></Notice> : null;
 }
 
 /** Shows a resource once it has loaded, and until then why it has not. */
@@ -36,7 +42,7 @@ export function Loaded<T>({ from: { data, error, reload }, children }: { from: R
     <>
       {error && (
         <Notice tone="bad">
-          <p>{describe(error)}{data !== undefined && " What is shown may be out of date."}</p>
+          <p><Prose text={describe(error)} />{data !== undefined && " What is shown may be out of date."}</p>
           {isTemporary(error) && <button type="button" class="small" onClick={reload}>Try again</button>}
         </Notice>
       )}

@@ -6,7 +6,7 @@ import { path } from "../api/client.ts";
 import { refreshMillis, useResource } from "../api/hooks.ts";
 import type { Categories, ConversationReply } from "../api/types.ts";
 import { conversationHref, href, navigate } from "../router.ts";
-import { useSession } from "../session.ts";
+import { directoryOf, useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
 import { ActionButton } from "../ui/forms.tsx";
 import { Page, Tabs } from "../ui/layout.tsx";
@@ -18,6 +18,12 @@ import { RunView } from "./runs.tsx";
 import { History, Live } from "./statuses.tsx";
 
 const tabs = [["", "Live"], ["history", "History"], ["runs", "Runs"], ["members", "Members"]] as const;
+
+const deletionEffects = {
+  "built-in": "Its statuses and runs are deleted, and its members lose access.",
+  token: "Its statuses and runs are deleted, and its links end. Tokens that list the id keep their access to it.",
+  external: "Its statuses and runs are deleted. Remove it from the external directory first.",
+};
 
 interface Props {
   readonly id: string;
@@ -61,7 +67,7 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
       {may.inspect && <Tabs label="Conversation" tabs={tabs.map(([to, name]) => ({ name, href: conversationHref(id, to), current: to === tab }))} />}
       <Silent nodes={reply.data?.silent} />
       {/* A conversation that is deleted and created again has none of the old statuses. */}
-      <Loaded key={conversation?.created} from={reply}>
+      <Loaded key={`${conversation?.created} ${reply.data?.last_deleted}`} from={reply}>
         {(loaded) => {
           if (tab === "members" || !may.inspect) return <Members conversation={loaded.conversation} onChange={reply.reload} />;
           if (tab === "runs") return run ? <RunView conversation={id} id={run} /> : <Runs conversation={id} query={query} />;
@@ -77,14 +83,14 @@ export function ConversationView({ id, tab = "", run, query }: Props): VNode {
 }
 
 function Delete({ id }: { id: string }): VNode {
-  const { api } = useSession();
+  const { api, key } = useSession();
   const remove = async (): Promise<string> => {
     await api.send("DELETE", path`/conversations/${id}`);
     return `Deleted ${id}.`;
   };
   return (
     <ActionButton label="Delete conversation" target={id} title={`Delete ${id}?`} look="danger" perform={remove} onDone={() => navigate(href("conversations"))}>
-      <p>Its statuses and runs are deleted, and its members lose access. This cannot be undone.</p>
+      <p>{deletionEffects[directoryOf(key)]} This cannot be undone.</p>
     </ActionButton>
   );
 }

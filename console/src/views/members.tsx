@@ -5,7 +5,7 @@ import { path } from "../api/client.ts";
 import { refreshMillis, usePaged, useSlice } from "../api/hooks.ts";
 import type { Conversation, PresencePage } from "../api/types.ts";
 import { href } from "../router.ts";
-import { useSession } from "../session.ts";
+import { directoryOf, useSession } from "../session.ts";
 import { count, plural } from "../ui/format.ts";
 import { ActionButton, Field, type Values } from "../ui/forms.tsx";
 import { Card, Pager, Table } from "../ui/layout.tsx";
@@ -13,8 +13,9 @@ import { Empty, Loaded } from "../ui/states.tsx";
 import { Tag, Time, UserLink } from "../ui/values.tsx";
 
 export function Members({ conversation: { id, owner, members = [] }, onChange }: { conversation: Conversation; onChange: () => void }): VNode {
-  const { api, may } = useSession();
+  const { api, key, may } = useSession();
   const all = owner ? [owner, ...members] : members;
+  const decider = directoryOf(key) === "token" ? "The users’ tokens decide" : "An external directory decides";
   const list = useSlice("members", all);
   const add = async (value: Values): Promise<string> => {
     await api.send("POST", path`/conversations/${id}/members`, { member: value("user") });
@@ -27,7 +28,7 @@ export function Members({ conversation: { id, owner, members = [] }, onChange }:
   const actions = (user: string): VNode => (
     <>
       {may.inspect && <a class="button small" href={href("why", { user, conversation: id })} aria-label={`Explain ${user}`}>Explain</a>}
-      {may.manage && user !== owner && (
+      {may.edit && user !== owner && (
         <ActionButton label="Remove" target={user} title={`Remove ${user}?`} look="danger" small perform={() => remove(user)} onDone={onChange}>
           <p>The user’s subscriptions to {id} end at once.</p>
         </ActionButton>
@@ -38,14 +39,14 @@ export function Members({ conversation: { id, owner, members = [] }, onChange }:
     <div class="columns">
       <Card
         title="Members"
-        lead={`${plural(all.length, "user")} may subscribe.`}
-        actions={may.manage && (
+        lead={all.length > 0 && `${plural(all.length, "user")} may subscribe.`}
+        actions={may.edit && (
           <ActionButton label="Add member" title="Add a member" small perform={add} onDone={onChange}>
             <Field name="user" label="User id" required hint="The user can then read this conversation, including its history." />
           </ActionButton>
         )}
       >
-        {all.length === 0 ? <Empty title="No members are listed">An external directory decides who has access. Use “Explain access” to check a user.</Empty> : (
+        {all.length === 0 ? <Empty title="No members are listed">{decider} who has access. Use “Explain access” to check a user.</Empty> : (
           <Table
             label="Members"
             rows={list.items}

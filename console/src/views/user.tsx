@@ -5,7 +5,7 @@ import { path, withQuery } from "../api/client.ts";
 import { refreshMillis, usePaged, useResource } from "../api/hooks.ts";
 import type { ConversationPage, Kicked, SessionPage, UserAccess } from "../api/types.ts";
 import { href } from "../router.ts";
-import { useSession } from "../session.ts";
+import { directoryOf, useSession } from "../session.ts";
 import { plural } from "../ui/format.ts";
 import { ActionButton, Field, type Values } from "../ui/forms.tsx";
 import { Card, Page, Pager, Table } from "../ui/layout.tsx";
@@ -14,7 +14,7 @@ import { ConversationLink, Tag, Time } from "../ui/values.tsx";
 import { SessionTable } from "./sessions.tsx";
 
 export function UserView({ user }: { user: string }): VNode {
-  const { may } = useSession();
+  const { key, may } = useSession();
   const access = useResource<UserAccess>(path`/users/${user}`, refreshMillis);
   const list = usePaged<SessionPage>("/sessions", { user }, refreshMillis);
   const reload = (): void => {
@@ -36,7 +36,11 @@ export function UserView({ user }: { user: string }): VNode {
         </Loaded>
         <Pager paging={list} />
       </Card>
-      <Memberships user={user} />
+      <Card title="Conversations" actions={<a class="button small" href={href("why", { user })}>Explain access</a>}>
+        {directoryOf(key) === "token"
+          ? <Empty title="The user’s token lists them">Use “Explain access” while the user is connected.</Empty>
+          : <Memberships user={user} />}
+      </Card>
     </Page>
   );
 }
@@ -53,7 +57,7 @@ export function Restrictions({ access: { block, tokens_revoked_before } }: { acc
 function Memberships({ user }: { user: string }): VNode {
   const list = usePaged<ConversationPage>("/conversations", { member: user });
   return (
-    <Card title="Conversations" actions={<a class="button small" href={href("why", { user })}>Explain access</a>}>
+    <>
       <Loaded from={list}>
         {({ conversations }) => conversations.length === 0 ? <Empty title="Not a member of any conversation" paging={list}>Check the user id, or add the user on a conversation’s “Members” tab.</Empty> : (
           <Table
@@ -68,7 +72,7 @@ function Memberships({ user }: { user: string }): VNode {
         )}
       </Loaded>
       <Pager paging={list} />
-    </Card>
+    </>
   );
 }
 
@@ -93,7 +97,7 @@ function Actions({ user, blocked, onDone }: { user: string; blocked: boolean; on
         <Field name="reason" label="Reason" hint="Optional. The client receives it, and the audit log records it." />
       </ActionButton>
       <ActionButton label="Revoke tokens" title={`Revoke the tokens of ${user}?`} look="danger" perform={revoke} onDone={onDone}>
-        <p>Every token issued until now is rejected, and the sessions that use one are closed. A new token works.</p>
+        <p>Every token issued until now is rejected, and the sessions that use one are closed. A new token works if it has the claim <code>iat</code>.</p>
       </ActionButton>
       {blocked ? <Unblock user={user} onDone={onDone} /> : (
         <ActionButton label="Block" title={`Block ${user}?`} look="danger" perform={block} onDone={onDone}>

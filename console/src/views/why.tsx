@@ -9,7 +9,7 @@ import { conversationHref, href, userHref } from "../router.ts";
 import { sentence } from "../ui/format.ts";
 import { Filters } from "../ui/forms.tsx";
 import { Card, Page } from "../ui/layout.tsx";
-import { Empty, Loaded, Silent } from "../ui/states.tsx";
+import { Empty, Loaded, Prose, Silent } from "../ui/states.tsx";
 import { Tag, Time, type Tone } from "../ui/values.tsx";
 import { AuditTable } from "./audit.tsx";
 import { SessionTable } from "./sessions.tsx";
@@ -57,7 +57,7 @@ function Answer({ url }: { url: string }): VNode {
           <>
             <div class={`verdict ${tone}`} role="status">
               <strong>{headline}</strong>
-              <p><bdi>{diagnosis.summary}</bdi></p>
+              <p><Prose text={diagnosis.summary} /></p>
               <p><a href={userHref(user)}>Open the user</a> · <a href={conversationHref(conversation, "members")}>Open the conversation</a></p>
             </div>
             <Silent nodes={diagnosis.silent} />
@@ -98,7 +98,7 @@ function Causes({ causes }: { causes: NonNullable<Diagnosis["causes"]> }): VNode
             <strong>{unattributed ? "unattributed" : "cause"}</strong>
             <div>
               <bdi>{problem}</bdi>
-              <p>Fix: <bdi>{fix}</bdi></p>
+              <p>Fix: <Prose text={fix} /></p>
               {last_seen && <p class="hint">Last seen <Time at={last_seen} /></p>}
             </div>
           </li>
@@ -108,18 +108,34 @@ function Causes({ causes }: { causes: NonNullable<Diagnosis["causes"]> }): VNode
   );
 }
 
+/** Joins the steps that differ only in their node. */
+function acrossNodes(steps: readonly Step[]): { step: Step; nodes: string[] }[] {
+  const groups = new Map<string, { step: Step; nodes: string[] }>();
+  for (const step of steps) {
+    const key = `${step.step} ${step.found}`;
+    const group = groups.get(key) ?? { step, nodes: [] };
+    if (step.node) group.nodes.push(step.node);
+    groups.set(key, group);
+  }
+  return [...groups.values()];
+}
+
 function Steps({ steps }: { steps: readonly Step[] }): VNode {
   return (
     <ol class="steps">
-      {steps.map(({ step, found, from, node }) => (
-        <li key={`${step} ${node} ${found}`}>
-          <strong>{step}</strong>
-          <div>
-            <bdi>{found}</bdi>
-            {(from || node) && <p class="hint"><bdi>{sentence([from && `source: ${from}`, node && `node ${node}`].filter(Boolean).join(", "))}</bdi></p>}
-          </div>
-        </li>
-      ))}
+      {acrossNodes(steps).map(({ step: { step, found, from }, nodes }) => {
+        const where = nodes.length > 0 && `${nodes.length > 1 ? "nodes" : "node"} ${nodes.join(", ")}`;
+        const hint = [from && `source: ${from}`, where].filter(Boolean).join(", ");
+        return (
+          <li key={`${step} ${found}`}>
+            <strong>{step}</strong>
+            <div>
+              <bdi>{found}</bdi>
+              {hint && <p class="hint"><bdi>{sentence(hint)}</bdi></p>}
+            </div>
+          </li>
+        );
+      })}
     </ol>
   );
 }

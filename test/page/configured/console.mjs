@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import axe from "axe-core";
 import { clients } from "../../node/clients.mjs";
-import { inSeconds, signToken } from "../../node/server.mjs";
+import { accessInToken, needsDirectory } from "../../node/directory.mjs";
+import { conversations, inSeconds, signToken } from "../../node/server.mjs";
 import { MAY_HANG, sleep, until } from "../../node/until.mjs";
 import { http, isShort, launch, newContext, shows } from "../chromium.mjs";
 
@@ -87,6 +88,7 @@ let inspected = 0;
 /** Checks what is shown with axe, for width and for injected markup: in one look, or in all for screenshots. */
 async function inspect(name) {
   assert.equal(await page.locator("body :is(img, b, i)").count(), 0, `${name} renders markup`);
+  assert.doesNotMatch(await page.locator("body").innerText(), /`/, `${name} shows backticks`);
   if (isShort) return;
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
   for (const [look, colorScheme, viewport] of shots ? looks : [looks[inspected++ % looks.length]]) {
@@ -132,8 +134,17 @@ before(async () => {
   for (const [name, role] of [["on-call", "operator"], ["support", "viewer"], ["backend", "manager"]]) {
     tokens[name] = (await operate("POST", "/keys", { name, role })).token;
   }
-  await operate("POST", "/conversations", { id: conversation, title: "Double payment", owner: "alice", members: ["bob", markupUser] });
-  await operate("POST", "/imports", Array.from({ length: 52 }, (_, i) => ({ id: `ticket-${1000 + i}`, owner: `user-${i}` })));
+  const tickets = Array.from({ length: 52 }, (_, i) => ({ id: `ticket-${1000 + i}`, owner: `user-${i}` }));
+  if (accessInToken) {
+    await conversations.create(conversation, "alice", "--member", "bob", "--member", markupUser);
+    for (const { id, owner } of tickets) {
+      await conversations.create(id, owner);
+      await work(id, "POST", "/statuses", { category: "info", text: "Ticket opened", id: "opened" });
+    }
+  } else {
+    await operate("POST", "/conversations", { id: conversation, title: "Double payment", owner: "alice", members: ["bob", markupUser] });
+    await operate("POST", "/imports", tickets);
+  }
   await operate("PUT", "/users/spammer/block", { reason: markup });
   await operate("POST", "/revocations", { user: "carol" });
   await serve("PUT", "/runs/refund", { title: `Refund ${markup}`, timeout: "24h" });
@@ -167,7 +178,7 @@ test("an operator pages, finds a conversation, watches a status arrive and publi
   assert.equal(await page.locator("tbody tr").count(), 50);
   await button("Next").click();
   await link("ticket-1051").click();
-  await sees("Waiting for the first status");
+  await sees(accessInToken ? "Ticket opened" : "Waiting for the first status");
   await page.goBack();
   await sees("Page 2");
   await page.reload();
@@ -241,8 +252,8 @@ test("a kick by keyboard closes a session on another node, and is audited under 
   await row("kicked").filter({ hasText: "on-call" }).filter({ hasText: "bob" }).filter({ hasText: "node n3" }).waitFor();
   await row("conversation_read").first().waitFor();
   await row(markup).first().waitFor();
-  await call(tokens["on-call"], "PUT", `${admin}/v1/admin/conversations/ticket-1000/members/dave`);
-  await row("member_added").filter({ hasText: "dave" }).waitFor();
+  await call(tokens["on-call"], "POST", `${admin}/v1/admin/revocations`, { user: "dave" });
+  await row("token_revoked").filter({ hasText: "dave" }).waitFor();
 });
 
 const work = (id, method, path, body) => call(tokens.service, method, `${http}/v1/conversations/${id}${path}`, body);
@@ -477,6 +488,9 @@ test("each chart has several time labels from its first sample on, also on a pho
   await visit("why", "Enter a user");
 });
 
+// With access in the token, every id is a conversation.
+const unusedConversation = accessInToken ? "Waiting for the first status" : "does not exist";
+
 // Each view, with a text that shows that it has loaded.
 const views = [
   ["overview", "", "3 of 3 nodes ready"],
@@ -506,7 +520,7 @@ const views = [
   ["audit", "audit?user=spammer", markup],
   ["refusals", "audit/security", "mallory"],
   ["keys", "keys", "on-call"],
-  ["missing", "conversations/none", "does not exist"],
+  ["missing", "conversations/none", unusedConversation],
 ];
 
 /** Goes to a view as the back button does, without loading the console again. */
@@ -679,7 +693,7 @@ test("a refresh that moves a row costs neither the focus nor a click", async (t)
 });
 
 test("Why keeps the spaces around a user id from a link", async () => {
-  await visit(`why?user=alice+&conversation=${conversation}`, "Access is denied");
+  await visit(`why?user=alice+&conversation=${conversation}`, accessInToken ? "Not connected" : "Access is denied");
   await button("Explain").click();
   assert.equal(new URL(page.url()).searchParams.get("user"), "alice ");
 });
@@ -690,8 +704,8 @@ test("an open conversation is not stale after it is created, fails or is replace
     window.setTimeout = (callback, millis) => real(callback, millis / 5);
     return { undo: () => void (window.setTimeout = real) };
   });
-  await visit("conversations/%6Cate", "does not exist");
-  await operate("PUT", "/conversations/late", { owner: "alice" });
+  await visit("conversations/%6Cate", unusedConversation);
+  if (!accessInToken) await operate("PUT", "/conversations/late", { owner: "alice" });
   await operate("POST", "/conversations/late/statuses", { category: "info", text: "first life", id: "1" });
   await sees("first life");
 
@@ -704,15 +718,15 @@ test("an open conversation is not stale after it is created, fails or is replace
   });
   await sees("Interrupted");
   await operate("DELETE", "/conversations/late");
-  await operate("PUT", "/conversations/late", { owner: "bob", categories: ["billing"] });
+  if (!accessInToken) await operate("PUT", "/conversations/late", { owner: "bob", categories: ["billing"] });
   cutOff = false;
   await sees("Waiting for the first status");
-  await field("Category").selectOption("billing");
+  if (!accessInToken) await field("Category").selectOption("billing");
   await fasterRefresh.evaluate(({ undo }) => undo());
   await page.unrouteAll({ behavior: "ignoreErrors" });
 });
 
-test("an operator blocks, unblocks and revokes, and manages members and keys", async () => {
+test("an operator blocks, unblocks and revokes", async () => {
   await visit("users?user=a%2Fb", "Not connected");
   await act("Block", { Reason: "abuse" });
   await sees("Blocked by on-call");
@@ -720,7 +734,9 @@ test("an operator blocks, unblocks and revokes, and manages members and keys", a
   await button("Block").waitFor();
   await act("Revoke tokens");
   await sees("are revoked");
+});
 
+test("an operator manages conversations and members", needsDirectory("only a directory stores conversations and members"), async () => {
   await visit("conversations", "ticket-1000");
   await act("Create conversation", { Id: "not valid", Owner: "zoë" });
   await dialog().getByRole("alert").waitFor();
@@ -732,7 +748,42 @@ test("an operator blocks, unblocks and revokes, and manages members and keys", a
   await row("dave").waitFor({ state: "detached" });
   await act("Delete conversation scratch", {}, "Delete conversation");
   await page.waitForURL(/conversations$/);
+});
 
+test("the console opens a typed id, and offers no change of members", { skip: !accessInToken && "the built-in directory lists every conversation" }, async () => {
+  await visit("conversations", "ticket-1000");
+  assert.equal(await button("Create conversation").or(field("Member")).count(), 0);
+  await act("Open conversation", { Id: "not valid" });
+  await dialog().getByRole("alert").waitFor();
+  await field("Id").fill("scratch");
+  await page.keyboard.press("Enter");
+  await field("Text").fill("Hello");
+  await button("Publish").click();
+  await page.locator(".statuses li").waitFor();
+  await link("Members").click();
+  await sees("tokens decide");
+  assert.equal(await button("Add member").count(), 0);
+  await visit("conversations?q=scr", "scratch");
+  await link("scratch").click();
+  await act("Delete conversation scratch", {}, "Delete conversation");
+  await page.waitForURL(/conversations$/);
+  await visit("conversations?q=scr", "No conversation matches");
+});
+
+test("Why describes a user's connections together", async () => {
+  await connect("alice");
+  await connect("alice");
+  await until(async () => {
+    await visit("keys", "on-call");
+    await visit(`why?user=alice&conversation=${conversation}`, "Access decision");
+    return (await row("n3/").count()) === 3; // the answer leaves out a node that replies late
+  }, "alice's sessions", patience);
+  const names = await page.locator(".steps li > strong").allTextContents();
+  assert.deepEqual(names.filter((name) => /^(membership|grant|limits)$/.test(name)), ["membership", "grant", "limits"]);
+  await sees(/each of the connections n3\/\d+, n3\/\d+, n3\/\d+/);
+});
+
+test("an operator manages keys", async () => {
   await link("Keys").click();
   await act("Create key", { Name: "temporary" });
   assert.equal((await call(await field("Token").inputValue(), "GET", `${admin}/v1/admin/whoami`)).role, "viewer");
@@ -749,8 +800,8 @@ test("a manager sees only conversations and members", async () => {
   await switchTo(tokens.backend);
   await sees("needs an operator or viewer key");
   assert.deepEqual(await page.getByRole("navigation").getByRole("link").allTextContents(), ["Conversations"]);
-  await visit(`conversations/${conversation}`, markupUser);
-  await button("Add member").waitFor();
+  await visit(`conversations/${conversation}`, accessInToken ? "tokens decide" : markupUser);
+  assert.equal(await button("Add member").count(), accessInToken ? 0 : 1);
 });
 
 test("a viewer sees every view and no action, and is signed out when the key is revoked", async () => {
@@ -759,7 +810,7 @@ test("a viewer sees every view and no action, and is signed out when the key is 
   for (const [name, path, text] of views) {
     await visit(path, name === "live" || name === "history" ? "tick" : text);
     const buttons = await main().getByRole("button").allTextContents();
-    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Try again|Show earlier text|Show records|\d+ steps: .*)$/.test(label)), [], name);
+    assert.deepEqual(buttons.filter((label) => !/^(#\d+|Pause|Refresh|Previous|Next|Explain|Open conversation|Try again|Show earlier text|Show records|\d+ steps: .*)$/.test(label)), [], name);
   }
   await operate("DELETE", "/keys/support");
   await sees("You were signed out");

@@ -6,6 +6,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { promisify } from "node:util";
+import { accessInToken } from "../../node/directory.mjs";
 import { until } from "../../node/until.mjs";
 import { launch, newContext } from "../chromium.mjs";
 import { startHost } from "../host.mjs";
@@ -26,7 +27,7 @@ after(() => Promise.all([browser?.close(), host?.close()]));
 
 function sign(claims, key) {
   const encode = (part) => Buffer.from(JSON.stringify(part)).toString("base64url");
-  const signed = `${encode({ alg: "HS256" })}.${encode({ aud: "shop", exp: 4_000_000_000, ...claims })}`;
+  const signed = `${encode({ alg: "HS256" })}.${encode({ aud: "shop", exp: 4_000_000_000, ...host.server.conversations.claimsOf(claims.sub), ...claims })}`;
   return `${signed}.${createHmac("sha256", key).update(signed).digest("base64url")}`;
 }
 
@@ -46,6 +47,7 @@ test("a service's wrong key is no cause", async () => {
   await until(async () => (await audited()).length > 0, "its audit record");
   const { causes } = await diagnose("--user", owner, "--conversation", c);
   assert.deepEqual(causes.map(({ code }) => code), ["no_refusal"]);
+  if (accessInToken) return; // every id is a conversation
   const missing = await diagnose("--user", owner, "--subject", "status.missing.engine");
   assert.deepEqual(missing.causes.map(({ code }) => code), ["conversation_not_found"]);
 });
@@ -55,8 +57,8 @@ const mistakes = {
   token_signature: { key: "another secret of thirty-two bytes", unattributed: true, says: /wrong signature.*secret/s },
   token_audience: { claims: { aud: "blog" }, says: /wrong audience.*claim aud/s },
   token_expired: { claims: { exp: 1_000_000_000 }, says: /expired.*new token/s },
-  other_conversation: { typo: "x", says: /x", which does not exist.*spelling/s },
-  not_theirs: { user: "eve", says: /eve is not a member.*add the user/s },
+  other_conversation: { typo: "x", says: accessInToken ? /x" is not found or not yours.*spelling/s : /x", which does not exist.*spelling/s },
+  not_theirs: { user: "eve", says: accessInToken ? /token of eve does not list.*Add the id/s : /eve is not a member.*add the user/s },
 };
 
 for (const [code, mistake] of Object.entries(mistakes)) {
@@ -82,7 +84,7 @@ for (const [code, mistake] of Object.entries(mistakes)) {
     await consolePage.getByLabel("Conversation", { exact: true }).fill(c);
     await consolePage.keyboard.press("Enter");
     const shown = consolePage.getByRole("listitem").filter({ hasText: cause.problem });
-    await shown.getByText(cause.fix).waitFor();
+    await shown.getByText(cause.fix.replaceAll("`", "")).waitFor();
     const shots = process.env.STATUSWIRE_SHOTS;
     if (shots) await consolePage.screenshot({ path: join(shots, `why-${code}.png`), fullPage: true });
   });
