@@ -40,3 +40,35 @@ func TestTokenGuideSettingsParse(t *testing.T) {
 		}
 	}
 }
+
+// Without iat, revoking a user's tokens locks the user out. A prefix from the user id matches other users' ids.
+func TestTokenRecipesAreSafe(t *testing.T) {
+	signsExpiry := regexp.MustCompile(`setExpirationTime|["']exp["'] ?(:|=>)|\bexp: `)
+	signsIssueTime := regexp.MustCompile(`setIssuedAt|\biat\b`)
+	endsPrefix := regexp.MustCompile("-\\*[\"'`]")
+	recipes := 0
+	for _, pattern := range []string{"*/*.md", "../README.md", "../*/README.md", "../examples/*/*.go", "../examples/*/*.js"} {
+		files, _ := filepath.Glob(pattern) // the patterns are valid
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for code := range strings.SplitSeq(string(text), "```") {
+				if !signsExpiry.MatchString(code) {
+					continue
+				}
+				recipes++
+				if !signsIssueTime.MatchString(code) {
+					t.Errorf("%s signs a token without iat:\n%s", file, code)
+				}
+				if endsPrefix.MatchString(code) && !strings.Contains(strings.ToLower(code), "sha256") {
+					t.Errorf("%s signs a prefix that is no hash:\n%s", file, code)
+				}
+			}
+		}
+	}
+	if recipes < 10 {
+		t.Errorf("only %d recipes were found: is the pattern still right?", recipes)
+	}
+}

@@ -1,6 +1,7 @@
 // Runs the Auth.js snippets of docs/how-to/configure-tokens.md against @auth/core. The
 // next-auth package needs a Next.js server, so its wrapper around @auth/core is replaced.
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -39,8 +40,8 @@ function requestToken(cookie, options) {
 
 async function subjectOf(response) {
   assert.equal(response.status, 200);
-  const { payload } = await jwtVerify(await response.text(), Buffer.from(appSecret), { issuer: "app", algorithms: ["HS256"], requiredClaims: ["exp"] });
-  assert.deepEqual(payload.conversations, [`user-${payload.sub}-*`]);
+  const { payload } = await jwtVerify(await response.text(), Buffer.from(appSecret), { issuer: "app", algorithms: ["HS256"], requiredClaims: ["iat", "exp"] });
+  assert.deepEqual(payload.conversations, [`${createHash("sha256").update(payload.sub).digest("hex")}-*`]);
   return payload.sub;
 }
 
