@@ -20,7 +20,15 @@ func TestClientDetails(t *testing.T) {
 	t.Parallel() // mostly idle
 	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
 		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs", "job-call.mjs", "job-results.mjs",
-		"real-server.mjs", "real-server-token.mjs")
+		"real-server.mjs")
+}
+
+// TestClientTestServerWithAccessInToken runs node/client/real-server-token.mjs, which sets the kind
+// of directory itself.
+func TestClientTestServerWithAccessInToken(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/real-server-token.mjs")
 }
 
 func runClientTests(t *testing.T, files ...string) {

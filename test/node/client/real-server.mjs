@@ -10,6 +10,7 @@ import { promisify } from "node:util";
 import { WebSocket } from "ws";
 import { createClient } from "../../../client/dist/mod.js";
 import { startServer } from "../../../client/dist/node-testing.js";
+import { accessInToken, directoryConfig, needsDirectory } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 
 const client = fileURLToPath(new URL("../../../client", import.meta.url)); // where the package's own name leads to itself
@@ -39,16 +40,16 @@ function runNode(type, code) {
 
 const isDown = (url) => fetch(`${url}/readyz`).then(() => false, () => true);
 
-test("the test that the README shows passes", MAY_HANG, async () => {
+test("the test that the README shows passes", needsDirectory("the README's test starts a server with the default settings", MAY_HANG), async () => {
   const [, snippet] = /```js\n(import [^`]*startServer[^`]*)```/.exec(readFileSync(join(client, "README.md"), "utf8"));
   assert.match((await runNode("module", snippet)).stdout, /^(#|ℹ) pass 1$/m);
 });
 
 test("a test plays the users of a job", MAY_HANG, async (t) => {
-  const server = await startServer();
+  const server = await startServer({ config: directoryConfig });
   t.after(server.stop);
   const { publisher } = server;
-  await publisher.putConversation("c", { owner: "alice", members: ["bob"] });
+  if (!accessInToken) await publisher.putConversation("c", { owner: "alice", members: ["bob"] });
 
   await t.test("each user answers their own question", async () => {
     const answered = server.answer("c", "ask", { user: "bob", value: "b" }); // before the run exists
@@ -82,7 +83,7 @@ test("it finds the program on the PATH, ignores the application's settings, and 
   const path = directoryFor(t);
   symlinkSync(binary, join(path, "statuswire"));
   const temporary = isolate(t, { PATH: path, STATUSWIRE_BIN: "", STATUSWIRE_CONFIG: join(path, "missing.conf") });
-  const server = await startServer({ config: "metrics: http" });
+  const server = await startServer({ config: `${directoryConfig}metrics: http` });
   t.after(server.stop);
   assert.match(await (await fetch(`${server.url}/metrics`)).text(), /statuswire_/);
   assert.equal(readdirSync(temporary).length, 1);
@@ -104,7 +105,8 @@ test("a program that is missing or does not start is reported, and leaves nothin
 
 test("a CommonJS test that forgets to stop its server ends, and so does the server", MAY_HANG, async (t) => {
   const temporary = isolate(t);
-  const { stdout } = await runNode("commonjs", 'require("@statuswire/client/testing/node").startServer().then(({ url }) => console.log(url))');
+  const options = JSON.stringify({ config: directoryConfig });
+  const { stdout } = await runNode("commonjs", `require("@statuswire/client/testing/node").startServer(${options}).then(({ url }) => console.log(url))`);
   await until(() => isDown(stdout.trim()), "the server to end");
   assert.deepEqual(readdirSync(temporary), []);
 });

@@ -86,7 +86,10 @@ const isPresence = ({ message }) => message?.subject === "presence.demo";
 
 function heard(event) {
   // The server in memory stores members, so its greeting never says that tokens give access.
-  if (event.type === "info" && accessInToken) return { ...event, tokenAccess: false };
+  if (event.type === "info" && accessInToken) {
+    const { tokenAccess: _isSet, accessClaim: _name, ...common } = event;
+    return common;
+  }
   if (event.type !== "message") return event;
   const { subject, headers } = event.message;
   const text = event.message.string();
