@@ -228,6 +228,8 @@ func (s *testSession) SubscriptionEnded(sub *clientconn.Subscription, r clienter
 type subscription struct{ clientconn.Subscription }
 
 // Deliver implements fanout.Receiver.
+func (*subscription) Deleted(uint64) {}
+
 func (s *subscription) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	if !s.MayReceive(m.Subject) {
 		s.Withhold(m)
