@@ -118,6 +118,7 @@ type App struct {
 	directoryBucket   *kv.Directory         // conversations, or the deletions of another kind
 	externalDirectory *external.Directory   // nil unless the directory is external
 	tokenDirectory    *tokenclaim.Directory // nil unless the directory has the kind token
+	previousDirectory external.Kind         // see engine.DirectoryUse.Previous
 	latestReader      *history.Reader
 	cutoffConns       cutoff.Conns
 	durable           *durable.Streams

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
@@ -16,35 +17,33 @@ const kindCheckTimeout = 30 * time.Second
 func (a *App) checkDirectoryKind(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, kindCheckTimeout)
 	defer cancel()
-	if err := a.noteDirectoryKind(limited); err != nil && ctx.Err() == nil {
+	use, err := a.noteDirectoryKind(limited)
+	if err != nil && ctx.Err() == nil {
 		a.log.Warn("failed to compare directory.kind with the stored one; the next start tries again", "error", err)
 	}
+	a.directoryBucket.InUseSince(use.Since)
+	a.previousDirectory = external.Kind(use.Previous)
 	return ctx.Err()
 }
 
-func (a *App) noteDirectoryKind(ctx context.Context) error {
-	recorded, hasStatuses, err := a.engine.DirectoryUse(ctx)
-	if err != nil {
-		return err
-	}
+// noteDirectoryKind returns the use that applies from now on, also if it could not be stored.
+func (a *App) noteDirectoryKind(ctx context.Context) (engine.DirectoryUse, error) {
 	kind := cmp.Or(a.opts.Directory.Kind, external.KV)
-	if recorded.Kind == string(kind) {
-		a.directoryBucket.InUseSince(recorded.Since)
-		return nil
+	recorded, hasStatuses, err := a.engine.DirectoryUse(ctx)
+	if err != nil || recorded.Kind == string(kind) {
+		return recorded, err
+	}
+	use := engine.DirectoryUse{Kind: string(kind), Previous: recorded.Kind}
+	if use.Previous != "" {
+		use.Since = time.Now()
 	}
 	builtIn, err := a.directoryBucket.List(ctx, "")
 	if err != nil {
-		return err
+		return use, err
 	}
-	previous := external.PreviousKind(external.Kind(recorded.Kind), kind, len(builtIn) > 0, hasStatuses)
-	if previous != kind {
-		effects := external.DescribeChange(previous, a.opts.Directory, builtIn)
-		a.log.Warn("directory.kind has changed", "from", string(previous), "to", string(kind), "effects", effects)
+	change := external.Change{Recorded: external.Kind(recorded.Kind), To: a.opts.Directory, BuiltIn: builtIn, HasStatuses: hasStatuses}
+	for _, effect := range change.Effects() {
+		loglimit.Always(a.log).Warn("directory.kind has changed to " + string(kind) + ": " + effect)
 	}
-	if recorded.Kind == "" && kind == external.KV { // the default needs no record
-		return nil
-	}
-	use := engine.DirectoryUse{Kind: string(kind), Since: time.Now()}
-	a.directoryBucket.InUseSince(use.Since)
-	return a.engine.RecordDirectoryUse(ctx, use)
+	return use, a.engine.RecordDirectoryUse(ctx, use)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -19,7 +20,7 @@ func (a *App) startLinks(ctx context.Context) error {
 		return err
 	}
 	deps := sharelink.Deps{
-		Secret: seed, Records: a.revocations, Keys: a.keyring, Created: a.directoryBucket.CachedCreation,
+		Secret: seed, Records: a.revocations, Keys: a.keyring, EarlierCreation: a.earlierCreation(),
 		KeepsRuns: a.opts.Runs.MaxAge == 0, RunsKeptUntil: a.runsKeptUntil, Audit: a.audit.Record, Logger: a.log,
 	}
 	if a.externalDirectory == nil {
@@ -31,6 +32,18 @@ func (a *App) startLinks(ctx context.Context) error {
 	watcher := sharelink.NewWatcher(a.links)
 	a.linkWatcher.Store(watcher)
 	return a.steps.start(ctx, watcher, "stop watching links")
+}
+
+// earlierCreation implements sharelink.Deps.EarlierCreation. Only the built-in directory signs a time. Links that
+// a change has ended under release 0.8 stay ended, and an external directory lacks its notes on earlier links.
+func (a *App) earlierCreation() func(status.ConversationID) time.Time {
+	switch {
+	case a.conversations != nil && a.previousDirectory != "":
+		return func(status.ConversationID) time.Time { return time.Time{} }
+	case a.tokenDirectory != nil && a.previousDirectory == external.KV:
+		return a.directoryBucket.CachedCreation
+	}
+	return nil
 }
 
 // runsKeptUntil implements sharelink.Deps.RunsKeptUntil. It reads what the link's page will read.

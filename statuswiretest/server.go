@@ -33,9 +33,10 @@ type Server struct {
 	// STATUSWIRE_TOKEN. Token has the rights of Publisher.
 	URL, Token string
 
-	t         testing.TB
-	tokens    identity.Options
-	directory external.Options
+	t                 testing.TB
+	tokens            identity.Options
+	developmentSecret []byte
+	directory         external.Options
 
 	mu      sync.Mutex                                // guards members
 	members map[status.ConversationID][]status.UserID // only if tokens give access
@@ -68,6 +69,7 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	s.must("read the keys", err)
 	s.Publisher = server.Publisher()
 	s.URL = server.Endpoints().HTTP
+	s.developmentSecret = set.TokenSecret
 	s.tokens = opts.Token.ApplyDeprecated().OrSharedSecret(set.TokenSecret)
 	return s
 }

@@ -57,6 +57,9 @@ func (s *Server) sign(user status.UserID, conversations []status.ConversationID)
 		claims = tokenclaim.ClaimsWith(s.directory.Token, entries)
 	}
 	token, err := identity.IssueAs(s.tokens, user, time.Hour, time.Now(), claims)
+	if err != nil && !s.tokensGiveAccess() { // the server then refuses the token
+		token, err = identity.Issue(s.developmentSecret, user, time.Hour, time.Now())
+	}
 	s.must("sign a token", err)
 	return token
 }

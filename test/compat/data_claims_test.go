@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -30,6 +31,25 @@ func TestReleasedDataOpensWithAccessInToken(t *testing.T) {
 				}
 			}
 			n.call(t, 404, token, "GET /v1/conversations/bob-1/history", "")
+			n.stop(t)
+		}
+	})
+}
+
+// The release ends links when the kind of directory changes. The id may have another owner since.
+func TestLinkThatAChangeOfKindHasEndedStaysEnded(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, "01cf7da5", func(t *testing.T, r *release) {
+		builtIn := tempFile(t, "builtin.conf", freeListeners(r.Binary(t)))
+		inToken := tempFile(t, "token.conf", freeListeners(r.Binary(t))+"directory { kind: token }\n")
+		n := newNode(t).start(t, r.Binary(t), "--config", inToken)
+		token := regexp.MustCompile(`token=([^&\s]+)`).FindStringSubmatch(n.cli(t, "share", "c1"))[1]
+		n.call(t, 200, token, "GET /v1/conversations/c1/history", "")
+		n.stop(t)
+		n.start(t, r.Binary(t), "--config", builtIn).cli(t, "conversation", "create", "c1", "--owner", "bob")
+		n.stop(t)
+		for _, bin := range []string{r.Binary(t), currentBinary(t), currentBinary(t)} {
+			n.start(t, bin, "--config", builtIn).call(t, 404, token, "GET /v1/conversations/c1/history", "")
 			n.stop(t)
 		}
 	})

@@ -187,7 +187,7 @@ func TestChangeOfKindKeepsLinksAndData(t *testing.T) {
 	first := s.share(t, "first")
 	restart("")
 
-	restart(accessInToken, warning, "(1 conversations) are kept", "billing")
+	restart(accessInToken, warning, "(1 conversations) are kept", "directory.custom_categories", "billing")
 	wantHistory(first, "first", "with a directory")
 	publishTexts(t, s, "status.second.info", "deleted")
 	ended := s.share(t, "second")

@@ -52,9 +52,9 @@ type Deps struct {
 	}
 	// External is the same directory, or nil if that is the built-in one. It needs a Watcher.
 	External External
-	// Created returns when the built-in directory has stored a conversation, even if another kind is in use
-	// now, or the zero time.
-	Created func(status.ConversationID) time.Time
+	// EarlierCreation returns the time of creation with which the previous kind of directory has signed a
+	// conversation's links. It is nil unless those links go on.
+	EarlierCreation func(status.ConversationID) time.Time
 	// KeepsRuns is false if the operator has limited the age of runs.
 	KeepsRuns bool
 	// RunsKeptUntil returns the time from which a run may be deleted, or any listed run if run is empty.
@@ -154,16 +154,7 @@ func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string, c
 	isSignedWith := func(created time.Time) bool {
 		return hmac.Equal([]byte(id), []byte(l.idFor(c, created, id[:min(len(id), nonceLength)], categories)))
 	}
-	return isSignedWith(created) || isSignedWith(l.creationUnderOtherKind(c, created)), nil
-}
-
-// creationUnderOtherKind lets a link outlast a change of the directory's kind. Only the built-in directory signs a
-// time of creation. An external directory does not take over its links, which lack what planEnd notes.
-func (l *Links) creationUnderOtherKind(c status.ConversationID, created time.Time) time.Time {
-	if l.deps.External != nil || !created.IsZero() {
-		return time.Time{}
-	}
-	return l.deps.Created(c)
+	return isSignedWith(created) || l.deps.EarlierCreation != nil && isSignedWith(l.deps.EarlierCreation(c)), nil
 }
 
 // Admits implements Directory. A revoked link is refused by its token instead.

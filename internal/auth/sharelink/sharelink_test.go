@@ -26,7 +26,7 @@ func (everyConversation) Conversation(_ context.Context, id status.ConversationI
 
 // The fuzzer changes a valid link, which differs in each process.
 func FuzzChangedLinkIsRefused(f *testing.F) {
-	links := sharelink.New(everyConversation{}, sharelink.Deps{Secret: []byte("this server"), Created: neverStored})
+	links := sharelink.New(everyConversation{}, sharelink.Deps{Secret: []byte("this server")})
 	link, err := links.Issue(f.Context(), revocation.Link{Conversation: "c1", Expires: time.Now().Add(time.Hour)})
 	testkit.Must(f, err)
 	users, err := identity.New(identity.Options{}.OrSharedSecret([]byte(strings.Repeat("s", 32))))
@@ -52,5 +52,3 @@ func FuzzChangedLinkIsRefused(f *testing.F) {
 		}
 	})
 }
-
-func neverStored(status.ConversationID) time.Time { return time.Time{} }

@@ -11,14 +11,17 @@ import (
 
 // These keys are in the metadata of STATUS, which all nodes share and every release keeps.
 const (
-	metadataDirectoryKind  = "statuswire.directory"
-	metadataDirectorySince = "statuswire.directory_since"
+	metadataDirectoryKind     = "statuswire.directory"
+	metadataDirectorySince    = "statuswire.directory_since"
+	metadataDirectoryPrevious = "statuswire.directory_previous"
 )
 
 // DirectoryUse says which kind of directory decides who reads the stored statuses.
 type DirectoryUse struct {
-	Kind  string    // empty if none is recorded
-	Since time.Time // zero if none is recorded
+	Kind string // empty if only release 0.8 or earlier has used the stream
+	// Previous and Since describe the last change between two recorded kinds. They are zero without one.
+	Previous string
+	Since    time.Time
 }
 
 // DirectoryUse returns the recorded use, and whether any status is stored.
@@ -29,6 +32,7 @@ func (e *Engine) DirectoryUse(ctx context.Context) (use DirectoryUse, hasStatuse
 			return err
 		}
 		use.Kind = info.Config.Metadata[metadataDirectoryKind]
+		use.Previous = info.Config.Metadata[metadataDirectoryPrevious]
 		use.Since, _ = time.Parse(time.RFC3339Nano, info.Config.Metadata[metadataDirectorySince])
 		hasStatuses = info.State.Msgs > 0
 		return nil
@@ -38,7 +42,11 @@ func (e *Engine) DirectoryUse(ctx context.Context) (use DirectoryUse, hasStatuse
 
 // RecordDirectoryUse stores the use, unless another node has just recorded the same kind.
 func (e *Engine) RecordDirectoryUse(ctx context.Context, use DirectoryUse) error {
-	metadata := map[string]string{metadataDirectoryKind: use.Kind, metadataDirectorySince: use.Since.UTC().Format(time.RFC3339Nano)}
+	metadata := map[string]string{metadataDirectoryKind: use.Kind}
+	if use.Previous != "" {
+		metadata[metadataDirectoryPrevious] = use.Previous
+		metadata[metadataDirectorySince] = use.Since.UTC().Format(time.RFC3339Nano)
+	}
 	return guardedStream{e}.manage(func(js jetstream.JetStream) error {
 		return streams.Annotate(ctx, js, StreamStatus, metadata, func(info *jetstream.StreamInfo) bool {
 			return info.Config.Metadata[metadataDirectoryKind] != use.Kind

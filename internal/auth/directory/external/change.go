@@ -3,57 +3,55 @@ package external
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/status"
 )
 
-// UnknownKind is probably a kind other than KV. An interrupted deletion can look the same.
-const UnknownKind Kind = "another kind"
-
-// PreviousKind returns the kind that was in use before this start. Release 0.8 and earlier record none, and
-// neither does a server that has always used KV. The stored data decides then.
-func PreviousKind(recorded, current Kind, hasConversations, hasStatuses bool) Kind {
-	switch {
-	case recorded != "":
-		return recorded
-	case hasConversations:
-		return KV
-	case hasStatuses && current == KV:
-		return UnknownKind
-	}
-	return current
+// Change has the facts of a start whose kind of directory is not the recorded one.
+type Change struct {
+	Recorded    Kind // empty after release 0.8 or earlier, and for a new server
+	To          Options
+	BuiltIn     []directory.Conversation // the conversations of the built-in directory
+	HasStatuses bool
 }
 
-// DescribeChange says what a change from another kind to that of o means for access and data. builtIn has the
-// conversations of the built-in directory.
-func DescribeChange(from Kind, o Options, builtIn []directory.Conversation) string {
-	var effects []string
+// leavesBuiltIn and returnsToBuiltIn go by the stored data if no kind is recorded.
+func (c Change) leavesBuiltIn() bool {
+	return c.To.Elsewhere() && (c.Recorded == KV || c.Recorded == "" && len(c.BuiltIn) > 0)
+}
+
+func (c Change) returnsToBuiltIn() bool {
+	return !c.To.Elsewhere() && (c.Recorded != "" || len(c.BuiltIn) == 0 && c.HasStatuses)
+}
+
+// Effects says what the change means for access and data. It is empty if nothing points to a change.
+func (c Change) Effects() (effects []string) {
+	add := func(format string, args ...any) { effects = append(effects, fmt.Sprintf(format, args...)) }
 	switch {
-	case !o.Elsewhere():
-		effects = append(effects,
-			fmt.Sprintf("only the conversations in the built-in directory (%d) exist now, with the members that were stored there", len(builtIn)),
-			"any other has no access, no working link and takes no status until you create or import it, and its members then see its stored statuses and runs")
-		if from == UnknownKind {
-			effects = append(effects, "creating an id that was ever deleted deletes what is stored for it, unless you first start once with the previous kind")
-		}
-	case from == KV:
-		effects = append(effects,
-			fmt.Sprintf("the members, titles and categories in the built-in directory (%d conversations) are kept, but have no effect", len(builtIn)))
+	case c.returnsToBuiltIn():
+		add("only the conversations in the built-in directory (%d) exist now, with the members that were stored there", len(c.BuiltIn))
+		add("any other conversation has no access and takes no status until you create or import it; its members then see its stored statuses and runs")
+	case c.leavesBuiltIn():
+		add("the members, titles and categories in the built-in directory (%d conversations) are kept, but have no effect", len(c.BuiltIn))
+	case c.Recorded == "":
+		return nil
 	}
 	switch {
-	case o.Kind == Token:
-		effects = append(effects, fmt.Sprintf("a user has access only to what the token's claim %q lists", o.Token.ClaimName()))
-		if missing := missingCategories(builtIn, o.Token.AllCategories()); len(missing) > 0 {
-			effects = append(effects, fmt.Sprintf("statuses in the categories %q are rejected unless you add those to directory.custom_categories", missing))
+	case c.To.Kind == Token:
+		add("a user has access only to what the token's claim %q lists", c.To.Token.ClaimName())
+		if missing := missingCategories(c.BuiltIn, c.To.Token.AllCategories()); len(missing) > 0 {
+			add("unless directory.custom_categories lists them, these categories are rejected: %q", missing)
 		}
-	case o.Elsewhere():
-		effects = append(effects,
-			"a user has access only where the new directory gives it",
-			"links that were made with the kind kv do not work, and other links end permanently if the new directory lacks their conversation")
+	case c.To.Elsewhere():
+		add("a user has access only where the new directory gives it")
+		add("links that were made with the kind kv do not work, and other links end permanently if the new directory lacks their conversation")
 	}
-	return strings.Join(effects, "; ")
+	if c.Recorded == "" {
+		add("this happened with the upgrade or before it, so earlier links do not work, and creating an id that was once deleted deletes its data; " +
+			"to keep both, start once with the previous kind")
+	}
+	return effects
 }
 
 // missingCategories returns some of the custom categories that are not known, sorted.
