@@ -32,7 +32,7 @@ func openNoticePages(t *testing.T, nodes []*statuswire, user string, options sub
 			token := signedToken(t, s, map[string]any{"sub": name, "conversations": []string{options.conversation}})
 			page := noticePage{newTransportClient(t, transport, s, token), t, name, options}
 			if overNATS, ok := page.transportClient.(*natsTransport); ok {
-				overNATS.query = "?history=0"
+				overNATS.query = "?history=0&deletions=true"
 			}
 			page.connect()
 			pages = append(pages, page)

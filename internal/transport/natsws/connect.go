@@ -69,7 +69,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	s.verbose = opts.Verbose
 	s.pedantic = opts.Pedantic
 	s.splitsReplies = opts.SplitReplies
-	s.wantsDeletions = opts.Deletions || s.HasHistory()
+	s.wantsDeletions = s.wantsDeletions || opts.Deletions
 	if opts.Headers {
 		s.variant = variantHeaders
 		s.noResponders = opts.NoResponders
