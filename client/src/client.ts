@@ -58,7 +58,7 @@ export interface Client extends AsyncDisposable, Added<LatestCalls>, Added<Token
   request(subject: string, payload: string, signal?: AbortSignal): Promise<unknown>;
   /** @internal The last token that the server has accepted. */
   acceptedToken(): string | undefined;
-  /** @internal The claim that lists the conversations, if the server has named one. */
+  /** @internal The claim that lists the conversations, if the server has named one and the token can be renewed. */
   accessClaim(): string | undefined;
   /** @internal Hands in a token that the element has requested itself, unless a newer one is current. */
   offerToken(issued: Issued): Promise<void>;
@@ -183,7 +183,7 @@ function begin(context: Context, source: Source, credential: Credential, renewal
     request: (subject, payload, signal) => ask(context, subject, payload, signal),
     renewToken: () => leavingQuietly(renewToken(), undefined),
     acceptedToken: () => credential.last?.token,
-    accessClaim: () => renewal.accessClaim,
+    accessClaim: () => (credential.isRenewable ? renewal.accessClaim : undefined),
     offerToken: (issued) => whileOpen(context, (wire) => renewal.offer(wire, issued)),
     probe: () => source.probe(),
     close,

@@ -3,13 +3,14 @@
 // A client that has logged in waits two minutes for a token that the server accepts: a cache may
 // keep returning an expired one, a revocation also covers the tokens signed in its second, and the
 // server may learn a new secret after the application. It does not wait if the user is blocked, the
-// cookie is gone, or the application insists on a revoked token.
+// cookie is gone, or the application insists on a revoked token. A revoked cookie may be the same
+// token each time, so it gets only a moment.
 
 import { AuthenticationError, type ErrorKind, type StatuswireError } from "./errors.ts";
 
 const maxWaitMillis = 120_000;
-/** A page that loads just after a revocation waits so long, as the application's clock may lag. */
-const firstLoginWaitMillis = 3_000;
+/** Outlasts the revoked second, also if the application's clock lags. */
+const shortWaitMillis = 3_000;
 /** A timer that is so late shows that the device slept. */
 const sleepMillis = 5_000;
 /** Tokens that are signed within one second can be identical. After this pause, that second is over. */
@@ -49,7 +50,7 @@ export class Rejections {
   /** Records a rejection. Returns the reason to report until the next attempt, or false if the client must end. */
   add(token: string | undefined, error: StatuswireError): StatuswireError | false {
     const { kind, message } = error;
-    const patienceMillis = this.#patienceFor(kind);
+    const patienceMillis = this.#patienceFor(kind, token);
     if (patienceMillis === 0) return this.#spareTokens-- > 0 && error;
     const isStillRevoked = kind === "token_revoked" && this.#hopeless.has(token);
     if (isStillRevoked || this.#waitedMillis >= patienceMillis) return false;
@@ -65,9 +66,9 @@ export class Rejections {
     else if (wasRejected) this.#waitedMillis += millis;
   }
 
-  #patienceFor(kind: ErrorKind): number {
+  #patienceFor(kind: ErrorKind, token: string | undefined): number {
     if (kind === "user_blocked" || kind === "no_token") return 0;
-    if (this.#hasLoggedIn) return maxWaitMillis;
-    return kind === "token_revoked" ? firstLoginWaitMillis : 0;
+    if (kind === "token_revoked" && (!this.#hasLoggedIn || token === undefined)) return shortWaitMillis;
+    return this.#hasLoggedIn ? maxWaitMillis : 0;
   }
 }

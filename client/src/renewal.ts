@@ -5,7 +5,7 @@
 // how long a login holds; what a token says itself is believed only until then.
 
 import { type Credential, type Issued, nextOrder } from "./credential.ts";
-import { pause } from "./deferred.ts";
+import { pause, within } from "./deferred.ts";
 import type { StatuswireError } from "./errors.ts";
 import type { ClientEvent, Listeners } from "./events.ts";
 import type { Attached, Link } from "./link.ts";
@@ -22,6 +22,9 @@ const learnAfterMillis = 2_000;
 
 /** Refused conversations cause at most one request for a token in this time. */
 const remedyGapMillis = 2_000;
+
+/** A refusal stands if the application takes longer to give a token. */
+const remedyWaitMillis = 5_000;
 
 /** A renewal fails when it has lost so many connections: its token may be what closes them. */
 const maxConnections = 3;
@@ -83,8 +86,15 @@ export class Renewal implements Attached {
     this.disconnected();
   }
 
-  /** Resolves when the server has a token that was requested after `since`. Waits while there is no connection. */
-  async renew(since = nextOrder()): Promise<void> {
+  /** Resolves when the server has a token that was requested from now on. Waits while there is no connection. */
+  renew(): Promise<void> {
+    return this.#renewAfter(nextOrder()).catch((error: StatuswireError) => {
+      this.#failed(error);
+      throw error;
+    });
+  }
+
+  async #renewAfter(since: number): Promise<void> {
     for (let connections = 1; ; connections++) {
       const wire = await this.#connection();
       if (this.#credential.hasNewerThan(since)) return;
@@ -92,9 +102,7 @@ export class Renewal implements Attached {
         return await this.offer(wire, (await this.#credential.fresh()) as Issued);
       } catch (error) {
         // A shared connection sends a tab away whose token has other claims. It then logs in with a fresh one.
-        if (wire !== this.#link.wire && connections < maxConnections) continue;
-        this.#failed(error as StatuswireError);
-        throw error;
+        if (wire === this.#link.wire || connections >= maxConnections) throw error;
       }
     }
   }
@@ -139,7 +147,11 @@ export class Renewal implements Attached {
       this.#gap = pause(remedyGapMillis, this.#link.ending);
       round.order = nextOrder();
       round.isRunning = true;
-      await this.renew(round.order).catch(() => {}); // it was reported, and the operation is refused again
+      // After a failure, the operation is refused again. The current token stays, also if the function returns null.
+      const renewed = this.#renewAfter(round.order).catch((error: StatuswireError) => {
+        this.#events.tell({ type: "token failed", error });
+      });
+      await within(renewed, remedyWaitMillis).catch(() => {});
       round.isRunning = false;
     };
     const round: Round = { order: Infinity, isRunning: false, done: this.#gap.then(run) };

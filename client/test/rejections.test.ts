@@ -62,6 +62,13 @@ test("a revoked token is final when it returns after its second", () => {
   }
 });
 
+test("a revoked cookie is final within seconds", () => {
+  const rejections = new Rejections(true);
+  assert.ok(rejections.add(undefined, revoked));
+  rejections.waited(3_000, 3_000, true);
+  assert.equal(rejections.add(undefined, revoked), false);
+});
+
 test("a first login outlasts the revoked second, and waits for nothing else", () => {
   const millis = sum(pausesUntilEnd(new Rejections(false), revoked));
   assert.ok(millis > 1_000 && millis < 5_000, `${millis}`);

@@ -1,6 +1,6 @@
 // All that an element shows for one set of settings: a notice, and the run or the list.
 
-import { AuthenticationError } from "../errors.ts";
+import { AccessError, AuthenticationError } from "../errors.ts";
 import { maxPageSize } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
 import { type Connection, connectionOf } from "../stores/connection.ts";
@@ -36,6 +36,12 @@ export class Content implements View {
   #wasConnected = false;
   #blocked: string | undefined;
   #lastError = "";
+  #hadAccess = false;
+  /**
+   * Called when a conversation that was shown is refused, and a later token may list it again. The content has
+   * stopped by then. With a directory, it stays until the user tries again.
+   */
+  onAccessLost: () => void = ignore;
 
   /** Throws if the server's address is invalid. */
   constructor(settings: Settings, share: Share, hooks: Hooks, emit: Emit, send: Scene["send"]) {
@@ -71,7 +77,7 @@ export class Content implements View {
     for (const stop of this.#stops.splice(0)) stop();
   }
 
-  /** A user who is no longer signed in sees only the notice. */
+  /** A user who is no longer signed in, or has lost access, sees only the notice. */
   #clear(): void {
     this.stop();
     this.runs = [];
@@ -153,6 +159,11 @@ export class Content implements View {
     else this.#content = isLoading ? "loading" : "empty";
     this.#drawNotice();
     if (!isLoading) this.#report(runs);
+    this.#hadAccess ||= runs.length > 0 || standing.state === "live";
+    if (this.#hadAccess && standing.reason instanceof AccessError && this.#scene.site.client.accessClaim?.()) {
+      this.#clear();
+      this.onAccessLost();
+    }
   }
 
   #drawNotice(): void {

@@ -56,7 +56,7 @@ export function noticeOf(situation: Situation, labels: AllLabels): Notice | unde
   return content === "empty" ? { kind: "missing", text: labels.noRuns } : { kind: "loading", text: labels.loading };
 }
 
-const isInterruption = (error: unknown): boolean =>
+export const isInterruption = (error: unknown): boolean =>
   error instanceof ConnectionError || error instanceof UnavailableError;
 
 export function reconnectingNotice(error: Error, labels: AllLabels): Notice {

@@ -3,13 +3,14 @@
 import type { Client } from "../client.ts";
 import { RunRequests } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
+import { endOthers } from "../stores/store.ts";
 import { Bookmark } from "./bookmark.ts";
 import { type Share, share } from "./connections.ts";
 import { Content } from "./content.ts";
 import type { Emit } from "./events.ts";
 import { Hooks } from "./hooks.ts";
 import type { Labels } from "./labels.ts";
-import { type Notice, NoticeView, reconnectingNotice } from "./notice.ts";
+import { isInterruption, type Notice, NoticeView, reconnectingNotice } from "./notice.ts";
 import type { RunRequest } from "./scene.ts";
 import { attributeNames, readSettings, type Settings } from "./settings.ts";
 import { styleSheet } from "./styles.ts";
@@ -208,11 +209,13 @@ export class RunElement extends Base {
     this.#orShowMistake(() => {
       const settings = readSettings(this, { client: this.#client, labels: this.#labels });
       const { conversation, labels } = settings;
+      let lastCause: string | undefined;
       const checked = (error?: Error): void => {
         if (this.#content) return;
         if (!error) return this.#orShowMistake(() => this.#showContent(settings, joined));
         this.#show(noticeOf(reconnectingNotice(error, labels)));
-        this.#emit("statuswire-error", { error });
+        if (!isInterruption(error) && error.message !== lastCause) this.#emit("statuswire-error", { error });
+        lastCause = error.message;
       };
       const joined = (this.#share = share(settings.source, { conversation, restart: this.#restart, checked }));
       if (joined.isConfirmed) this.#showContent(settings, joined);
@@ -228,8 +231,17 @@ export class RunElement extends Base {
       this.#root.prepend((this.#unsent ??= noticeOf({ kind: "problem", text })));
       throw new Error(text);
     };
-    this.#content = new Content(settings, joined, this.#hooks, this.#emit, send);
-    this.#show(this.#content.element);
+    const content = (this.#content = new Content(settings, joined, this.#hooks, this.#emit, send));
+    // By the next task, the other elements have let go of the conversation's stores too.
+    content.onAccessLost = () => setTimeout(() => this.#content === content && this.#awaitAccess(settings, joined));
+    this.#show(content.element);
+  }
+
+  /** Starts again with new stores, which have no content and wait for the conversation. */
+  #awaitAccess(settings: Settings, joined: Share): void {
+    const { accessEnded } = settings.labels;
+    endOthers(joined.site.lingering, "");
+    this.#showContent({ ...settings, labels: { ...settings.labels, noAccess: accessEnded } }, joined);
   }
 
   #orShowMistake(begin: () => void): void {

@@ -176,6 +176,16 @@ describe("renewals", { concurrency: true }, () => {
     await other.share("third").join();
   });
 
+  test("a refusal stands, and ends nothing else, if the token function hangs or returns null", MAY_HANG, async (t) => {
+    const page = await open(t);
+    const isLive = await follow(page.share("a"));
+    for (const token of [() => null, () => new Promise(() => {})]) {
+      page.token = token;
+      await assert.rejects(page.client.conversation("theirs").subscribe({ signal: AbortSignal.timeout(40_000) }), { kind: "not_theirs" });
+      await isLive();
+    }
+  });
+
   test("a fixed token cannot be renewed, and null ends the client", MAY_HANG, async (t) => {
     const page = await open(t);
     const fixed = await server.connect(t, { token: await page.sign() });

@@ -54,7 +54,7 @@ test("alice shares a conversation with bob, removes him, and deletes it", { time
   await alice.sees("alice-import", "first row");
   await bob.sees("bob-import", "own row 1");
   await bob.sees("alice-import", noAccess);
-  assert.equal(await act("share/alice-import/bob", "bob"), 404);
+  for (const user of ["bob", "alice-2", "alice.smith"]) assert.equal(await act("share/alice-import/bob", user), 404);
 
   assert.equal(await act("share/alice-import/bob"), 200);
   await bob.sees("alice-import", "first row");
@@ -65,7 +65,7 @@ test("alice shares a conversation with bob, removes him, and deletes it", { time
   await Promise.all([report("alice-import", "private row"), report("bob-import", "own row 2")]);
   await Promise.all([alice.sees("alice-import", "private row"), bob.sees("bob-import", "own row 2")]);
   await bob.sees("alice-import", noAccess);
-  assert.equal(await bob.count("alice-import", "private row"), 0);
+  assert.equal(await bob.count("alice-import", /row|Running/), 0);
 
   assert.equal(await act("share/alice-import/bob"), 200);
   await bob.sees("alice-import", "private row");
