@@ -8,5 +8,6 @@ import "testing"
 func TestClientLearnsOfDeletion(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
+	needNodeModules(t, "peers")
 	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/deletion.mjs")
 }

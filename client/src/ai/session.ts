@@ -31,7 +31,7 @@ import { onAbort } from "./output.ts";
 import { approvalIdOf, concluded, responded, withAnswers, withToolParts } from "./parts.ts";
 import { sendQueued, setStatus } from "./state.ts";
 import { quietEnd, streamTurn } from "./stream.ts";
-import { Transcript } from "./transcript.ts";
+import { type Messages, Transcript } from "./transcript.ts";
 
 type SdkRequest<M extends UIMessage> = Parameters<ChatTransport<M>["sendMessages"]>[0];
 
@@ -75,8 +75,9 @@ export class Session<M extends UIMessage> {
   readonly #options: () => SharedChatOptions<M>;
   readonly #onChange: (view: SharedChatView<M>) => void;
   readonly #turns: TurnFollower;
-  readonly #transcript: Transcript<M>;
   readonly #closed = new AbortController();
+  #transcript: Transcript<M>;
+  #deletions = 0; // those that the transcript has applied
   #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
   #after: string | null | undefined; // the newest turn in the chat's messages; undefined before the first
   #written: readonly M[] = []; // the messages as this or the SDK left them; any difference is the application's
@@ -288,7 +289,7 @@ export class Session<M extends UIMessage> {
     let messages = given;
     if (this.#after === undefined) {
       const view = await this.#turns.until(({ isLoading }) => !isLoading, signal);
-      const stored = (await this.#transcript.of(view)).messages;
+      const stored = (await this.#messagesOf(view)).messages;
       const last = given.at(-1);
       const index = stored.findIndex(({ id }) => id === last?.id);
       const earlier = index < 0 ? stored : stored.slice(0, index);
@@ -300,6 +301,15 @@ export class Session<M extends UIMessage> {
     await this.#cancelling;
     throwIfAborted(signal);
     return messages.map((message, index) => (index < messages.length - 1 ? concluded(message) : message));
+  }
+
+  /** A deletion of the conversation also drops the messages that the application has passed in. */
+  #messagesOf(view: TurnsView): Promise<Messages<M>> {
+    if (this.#deletions !== this.#turns.deletions) {
+      this.#deletions = this.#turns.deletions;
+      this.#transcript = new Transcript<M>([]);
+    }
+    return this.#transcript.of(view);
   }
 
   #moveTo(after: string | null): void {
@@ -334,7 +344,7 @@ export class Session<M extends UIMessage> {
     const { view } = this.#turns;
     const own = this.#own;
     if (this.#requests > 0 || view.isLoading) return;
-    const { messages, error: turnError } = await this.#transcript.of(view);
+    const { messages, error: turnError } = await this.#messagesOf(view);
     if (this.#requests > 0 || own !== this.#own || this.#closed.signal.aborted) return;
     const turn = view.turns.at(-1);
     // A request whose reply was lost has arrived after all, or its job was retried.

@@ -177,4 +177,58 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     await becomes(shown, ["", ""]);
     await say("new");
   });
+
+  test("empties the AI SDK's shared chat, which then takes a new turn", MAY_HANG, async (t) => {
+    const project = await newProject(7);
+    t.after(() => project.remove());
+    const { Chat } = await project.load("@ai-sdk/react");
+    const { connect } = await project.load("@statuswire/client");
+    const { shareChat } = await project.load("@statuswire/client/ai/shared");
+    const { createPublisher, streamChat } = await project.load("@statuswire/client/server");
+    const c = `c${++count}`;
+    const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
+    const client = await connect({ servers: server.ws, WebSocket, token: await tokenFor(c) });
+    t.after(() => client.close());
+    const textsOf = (messages) => messages.map(({ parts }) => parts.at(-1)?.text);
+    let prompt;
+    function send(request) {
+      prompt = textsOf(request.messages);
+      const answer = new ReadableStream({
+        start(controller) {
+          controller.enqueue({ type: "text-start", id: "0" });
+          controller.enqueue({ type: "text-delta", id: "0", delta: "answer" });
+          if (prompt.at(-1) !== "endless") controller.close();
+        },
+      });
+      return streamChat(publisher, { ...request, onError: () => "It failed." }, () => answer);
+    }
+    const chats = [];
+    function open(messages) {
+      const shared = shareChat(Chat, { client, id: c, send, messages });
+      t.after(() => shared.close());
+      chats.push(shared.chat);
+      return shared.chat;
+    }
+    const shown = () => chats.map(({ status, messages }) => [status, ...textsOf(messages)]);
+    const allShow = (...wanted) => becomes(shown, chats.map(() => wanted));
+
+    const first = open([]);
+    await first.sendMessage({ text: "old" });
+    const withSavedMessages = open(structuredClone(first.messages));
+    await withSavedMessages.sendMessage({ text: "more" });
+    await allShow("ready", "old", "answer", "more", "answer");
+    await remove(c);
+    await allShow("ready");
+
+    await withSavedMessages.sendMessage({ text: "new" });
+    await allShow("ready", "new", "answer");
+    assert.deepEqual(prompt, ["new"]);
+
+    void first.sendMessage({ text: "endless" });
+    await allShow("streaming", "new", "answer", "endless", "answer");
+    await remove(c);
+    await becomes(() => chats.map(({ messages }) => messages), [[], []]);
+    await first.sendMessage({ text: "last" });
+    await allShow("ready", "last", "answer");
+  });
 });
