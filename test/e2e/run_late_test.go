@@ -10,5 +10,7 @@ func TestLateWorkersAndAnswers(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
 	needNodeModules(t, "peers")
-	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/late.mjs")
+	withEachDirectory(t, func(t *testing.T, d directoryKind) {
+		runNodeTests(t, "node", d.env("STATUSWIRE_BIN="+binary(t)), "client/late.mjs")
+	})
 }

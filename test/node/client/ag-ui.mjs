@@ -63,7 +63,7 @@ class Room {
   }
 
   async create() {
-    await server.run("conversation", "create", this.id, "--owner", "alice", "--member", "bob");
+    await server.conversations.create(this.id, "alice", "--member", "bob");
   }
 
   send = (request, more) => {
@@ -82,7 +82,7 @@ class Room {
   }
 
   async client(user) {
-    const client = await connect({ servers: server.ws, WebSocket, token: await server.sign(user, 3_600), reconnect: { firstMillis: 50, lastMillis: 200 } });
+    const client = await connect({ servers: server.ws, WebSocket, token: server.tokensOf(user), reconnect: { firstMillis: 50, lastMillis: 200 } });
     this.t.after(() => client.close());
     return client;
   }

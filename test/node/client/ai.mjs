@@ -9,6 +9,7 @@ import { WebSocket } from "ws";
 import { chatTransport } from "../../../client/dist/ai.js";
 import { runsOf } from "../../../client/dist/runs.js";
 import { createPublisher, streamChat } from "../../../client/dist/server.js";
+import { needsDirectory } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { newProject, sdkVersion } from "./peers.mjs";
 import { Server } from "./statuswire.mjs";
@@ -35,14 +36,9 @@ let count = 0;
 /** A new user's conversation. */
 async function newChat({ exists = true } = {}) {
   const [user, id] = [`user-${++count}`, `chat-${count}`];
-  const operator = (await readFile(join(server.data, "keys", "operator.token"), "utf8")).trim();
-  const { admin } = JSON.parse(await readFile(join(server.data, "endpoints.json"), "utf8"));
-  const create = async () => {
-    const response = await fetch(`${admin}/v1/admin/conversations/${id}`, { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body: JSON.stringify({ owner: user }) });
-    assert.ok(response.ok, await response.text());
-  };
+  const create = () => server.putConversation(id, user);
   if (exists) await create();
-  return { id, user, create, token: await server.sign(user, 3_600) };
+  return { id, user, create, token: server.tokensOf(user) };
 }
 
 /** A page with a chat. `bytes` counts what it downloads. */
@@ -110,7 +106,6 @@ describe("a worker", { concurrency: true }, () => {
     const status = { category: "tool", text: "once", id: "s1" };
     const { sequence } = await publisher.publish(place.id, status);
     assert.deepEqual(await publisher.publish(place.id, status), { sequence, duplicate: true });
-    await assert.rejects(publisher.publish("missing", status), { errCode: 20002, retryable: false });
     await assert.rejects(createPublisher({ ...service, token: "wrong" }).publish(place.id, status), { name: "AuthenticationError" });
 
     const run = await publisher.startRun(place.id, { title: "Deploy" });
@@ -125,6 +120,10 @@ describe("a worker", { concurrency: true }, () => {
     const stored = await runs.get(run.id);
     assert.deepEqual([stored.state, stored.parts.answer === text, run.signal.aborted], ["failed", true, false]);
     assert.equal((await publisher.startRun(place.id, { id: run.id })).signal.aborted, true);
+  });
+
+  test("cannot publish to an unknown conversation", needsDirectory("without one, services publish to any valid id", MAY_HANG), async () => {
+    await assert.rejects(publisher.publish("missing", { category: "tool", text: "once" }), { errCode: 20002, retryable: false });
   });
 
   test("sends heartbeats, and learns of a timeout", MAY_HANG, async () => {

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { describe, test } from "node:test";
+import { needsDirectory } from "../directory.mjs";
 import { MAY_HANG } from "../until.mjs";
 import { asked, eventually, project, refunded, Room } from "./room.mjs";
 import { Server } from "./statuswire.mjs";
@@ -133,7 +134,7 @@ describe("late", { concurrency: true }, () => {
     assert.deepEqual([ended[0].conversation, ended[0].run, ended[0].state], [room.id, "job", "failed"]);
   });
 
-  test("an answer by mail counts only for the question in the mail", MAY_HANG, async (t) => {
+  test("an answer by mail counts only for the question in the mail", needsDirectory("a key can act only for the members that a directory lists", MAY_HANG), async (t) => {
     const room = await Room.create(t);
     const token = await room.server.run("key", "create", "mail", "--role", "service", "--bearer", "--act-for-users");
     const mail = createPublisher({ url: room.server.http, token });

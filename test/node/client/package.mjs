@@ -313,8 +313,9 @@ describe("the package in an application", { concurrency: false }, () => {
     test("what the README says works as pasted", MAY_HANG, async (t) => {
       const origin = await freePort();
       const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${origin}"]\n`);
-      const { user, token } = await server.newUser();
-      await server.run("conversation", "create", "demo", "--owner", user);
+      const { user } = await server.newUser();
+      await server.conversations.create("demo", user);
+      const token = await server.sign(user, 3_600);
       const publish = await server.publisher();
       await publish("demo", "engine", "before");
       const source = (await readmeSnippet()).replace("wss://status.example.com", server.ws);
@@ -332,7 +333,7 @@ describe("the package in an application", { concurrency: false }, () => {
       const origin = await freePort();
       const server = await Server.start(t, `allowed_origins: ["http://127.0.0.1:${origin}"]\n`);
       const { user } = await server.newUser();
-      await server.run("conversation", "create", "demo", "--owner", user);
+      await server.conversations.create("demo", user);
       const source = (await readmeSnippet()).replace("wss://status.example.com", server.ws);
       let asked = 0;
       const answerToken = async (response) => response.end(await server.sign(user, ++asked < 3 ? 4 : 600));

@@ -113,7 +113,7 @@ for (const [name, [method, requestOf, events]] of Object.entries(turns)) {
   test(`both libraries store the same ${name}`, MAY_HANG, async () => {
     const [python, node] = await Promise.all([inPython, inNode].map(async (write) => {
       const conversation = `${name}-${write.name}`;
-      await server.run("conversation", "create", conversation, "--owner", "alice");
+      await server.conversations.create(conversation, "alice");
       await write(method, conversation, requestOf(conversation), events);
       return stored(conversation);
     }));
@@ -124,7 +124,7 @@ for (const [name, [method, requestOf, events]] of Object.entries(turns)) {
 }
 
 test("the AG-UI client reads a Python agent and resumes its interrupt", MAY_HANG, async (t) => {
-  await server.run("conversation", "create", "thread", "--owner", "alice");
+  await server.conversations.create("thread", "alice");
   const client = await connect({ servers: server.ws, WebSocket, token: await server.sign("alice", 3_600) });
   const result = [{ type: "TOOL_CALL_RESULT", messageId: "t", toolCallId: "c1", content: "paid" }, finished];
   const agent = new StatuswireAgent({ client, threadId: "thread", send: (request) => inPython("ag_ui", "thread", request, request.input.resume ? result : agUiEvents) });

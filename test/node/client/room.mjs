@@ -1,5 +1,4 @@
 // A conversation with tabs and a back end for the chat tests: the AI SDK's own chat, `streamText` and a real server.
-import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, before } from "node:test";
@@ -75,12 +74,8 @@ export class Room {
     return `${name}-${this.id}`;
   }
 
-  async create(members = [this.user("bob")]) {
-    const operator = (await readFile(join(this.server.data, "keys", "operator.token"), "utf8")).trim();
-    const { admin } = JSON.parse(await readFile(join(this.server.data, "endpoints.json"), "utf8"));
-    const body = JSON.stringify({ owner: this.user("alice"), members });
-    const response = await fetch(`${admin}/v1/admin/conversations/${this.id}`, { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body });
-    assert.ok(response.ok, await response.text());
+  create(members = [this.user("bob")]) {
+    return this.server.putConversation(this.id, this.user("alice"), members);
   }
 
   hold() {
@@ -117,7 +112,7 @@ export class Room {
   };
 
   async #connect(name, socket = WebSocket) {
-    const client = await connect({ servers: this.server.ws, token: await this.server.sign(this.user(name), 3_600), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
+    const client = await connect({ servers: this.server.ws, token: this.server.tokensOf(this.user(name)), WebSocket: socket, timeoutMillis: MAY_HANG.timeout });
     this.t.after(() => client.close());
     return client;
   }
@@ -138,6 +133,7 @@ export class Room {
   #tab(client, chat, more) {
     const lines = () => chat.messages.map(lineOf);
     return {
+      client,
       chat,
       runs: runsOf(client, this.id),
       shows: (wanted, status = "ready") => eventually(() => isDeepStrictEqual([lines(), chat.status], [wanted, status]), () => `${wanted} (${status}); it shows ${lines()} (${chat.status}, ${chat.error})`),

@@ -137,6 +137,18 @@ export class Server {
     return this.conversations.create(this.conversations.newId(owner), owner, ...flags);
   }
 
+  /** Creates a conversation or replaces its members, as a back end does. It starts no process. */
+  async putConversation(id, owner, members = []) {
+    if (accessInToken) {
+      await this.conversations.create(id, owner, ...members.flatMap((member) => ["--member", member]));
+      return;
+    }
+    const operator = (await readFile(join(this.#data, "keys", "operator.token"), "utf8")).trim();
+    const request = { method: "PUT", headers: { Authorization: `Bearer ${operator}` }, body: JSON.stringify({ owner, members }) };
+    const response = await fetch(`${this.#endpoints.admin}/v1/admin/conversations/${id}`, request);
+    if (!response.ok) throw new Error(await response.text());
+  }
+
   /** So many with one command: as many processes at once would starve the server. */
   async newConversations(owner, count) {
     const ids = Array.from({ length: count }, () => this.conversations.newId(owner));

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { describe, test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
+import { applyAccess } from "../directory.mjs";
 import { MAY_HANG } from "../until.mjs";
 import { sdkVersion } from "./peers.mjs";
 import { asked, denied, eventually, holdEnds, lineOf, plain, project, publisher, refunded, Room, service } from "./room.mjs";
@@ -314,6 +315,7 @@ describe("a shared chat", { concurrency: 4 }, () => {
     const bob = await room.shared("bob");
     await bob.chat.sendMessage({ text: "one" });
     await room.create([]);
+    await applyAccess(bob.client);
     await eventually(() => bob.chat.error?.name === "AccessError");
   });
 
