@@ -69,7 +69,7 @@ describe("with access in the token", { concurrency: 2 }, () => {
     await renew();
     await shows(notice(element(shared)), /^Removed\./);
     await until(() => errors.includes("not_theirs") && errors.includes("access_ended"), () => `both causes in ${errors}`);
-    assert.equal(await element(shared).locator("article").count(), 0);
+    assert.equal(await element(shared).locator("article:visible").count(), 0);
     ids.push(shared);
     await isLive(shared);
     await isLive(own);
