@@ -124,6 +124,7 @@ func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 	thief, tab, noIATClient, bob := connectAndSubscribe(t, s, stolen), connectAndSubscribe(t, s, old), connectAndSubscribe(t, s, withoutIAT), connectAndSubscribe(t, s, bobs)
 
 	const message = "token revoked: get a fresh one"
+	const messageWithoutIAT = message + " with the claim iat, because all tokens of this user without iat stay revoked"
 	wantContains(t, "revoke", s.run(t, "token", "revoke", "--jti", "stolen"), "revoked the token stolen")
 	thief.wantClosed(t, "who has the stolen token", message)
 	wantLoginRejected(t, s, stolen, message)
@@ -133,10 +134,10 @@ func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 
 	s.run(t, "token", "revoke", "--user", "alice", "--before", time.Now().Add(-30*time.Minute).UTC().Format(time.RFC3339))
 	tab.wantClosed(t, "alice", message)
-	noIATClient.wantClosed(t, "alice without iat", message)
+	noIATClient.wantClosed(t, "alice without iat", messageWithoutIAT)
 	bob.wantConnected(t, "bob")
 	wantLoginRejected(t, s, old, message)
-	wantLoginRejected(t, s, withoutIAT, message)
+	wantLoginRejected(t, s, withoutIAT, messageWithoutIAT)
 	// A newly issued token works, both for a new connection and for a renewal.
 	fresh := connectAndSubscribe(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "new", "iat": time.Now().Unix()}))
 	for token, want := range map[string]string{old: `"description":"token revoked`, signedToken(t, s, jwt.MapClaims{"sub": "alice", "iat": time.Now().Unix()}): `"expires"`} {

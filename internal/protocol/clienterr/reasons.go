@@ -12,7 +12,7 @@ const ReasonRevoked = "token revoked: get a fresh one"
 
 // ReasonRevokedWithoutTime is the message for a token that counts as revoked because it does not say when
 // it was issued.
-const ReasonRevokedWithoutTime = ReasonRevoked + " with the claim iat, because this user's tokens without iat stay revoked"
+const ReasonRevokedWithoutTime = ReasonRevoked + " with the claim iat, because all tokens of this user without iat stay revoked"
 
 // reasonBlocked is the message for any token of a blocked user.
 const reasonBlocked = "user blocked: contact the operator of this service"
