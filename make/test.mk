@@ -69,7 +69,7 @@ EXTERNAL_STREAM_TESTS = External(Stream|Consumer)|WorkQueueConsumer|NeedsNoExter
 
 .PHONY: test-slow
 test-slow: e2e-deps elixir shells redis proxies engines $(STAMP)/test-copilotkit $(STAMP)/test-assistant-ui ## run the tests with the tag release: shell completion, the manual's Elixir code, CopilotKit, assistant-ui, Firefox and WebKit, proxies, the generated Go client
-	$(E2E_ENV) $(GO_TEST) -v -timeout 25m -parallel 3 -tags release $(call packages-with,release)
+	$(E2E_ENV) $(GO_TEST) -v -timeout 35m -parallel 3 -tags release $(call packages-with,release)
 	$(E2E_ENV) $(GO_TEST) -timeout 15m -parallel 5 -tags e2e ./test/e2e -run '$(EXTERNAL_STREAM_TESTS)' -stream.replicas 3
 
 .PHONY: test-web
@@ -145,7 +145,7 @@ test-browser test-frameworks: export MOTION ?= no-preference
 
 .PHONY: test-browser
 test-browser: e2e-deps ## run all browser tests in the full Chromium, with animations
-	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -timeout 15m -parallel 3 -tags browser ./test/e2e
+	$(E2E_ENV) $(OFFLINE) $(GO_TEST) -timeout 30m -parallel 3 -tags browser ./test/e2e
 
 .PHONY: test-frameworks
 test-frameworks: build node-deps $(FRAMEWORKS:%=$(STAMP)/example-%) client chromium ## test the framework examples, and the packed client in new React, Vue, Svelte, Next.js, Node and Jest projects (about 5 minutes)

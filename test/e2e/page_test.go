@@ -47,14 +47,23 @@ func TestElementInChromium(t *testing.T) {
 	runElementTests(t, "element.mjs")
 }
 
-// runElementTests runs files of page/configured with each kind of directory.
+// elementAccessTests are the files that test who may see and do what. The others test how a run is drawn.
+var elementAccessTests = []string{"element.mjs", "element-user.mjs", "share.mjs"}
+
+// runElementTests runs files of page/configured with each kind of directory. CI has time for the second
+// kind only in elementAccessTests.
 func runElementTests(t *testing.T, files ...string) {
 	needClient(t)
 	for _, file := range files {
 		t.Run(file, func(t *testing.T) {
-			withEachDirectory(t, func(t *testing.T, d directoryKind) {
+			run := func(t *testing.T, d directoryKind) {
 				runNodeTests(t, "page", d.env("STATUSWIRE_BIN="+binary(t)), "configured/"+file)
-			})
+			}
+			if os.Getenv("STATUSWIRE_SHORT") != "" && !slices.Contains(elementAccessTests, file) {
+				run(t, builtInDirectory)
+			} else {
+				withEachDirectory(t, run)
+			}
 		})
 	}
 }
