@@ -14,13 +14,10 @@ package statuswiretest
 import (
 	"context"
 	"log/slog"
-	"sync"
 	"testing"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/internal/auth/directory/external"
-	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/status"
 )
@@ -33,13 +30,8 @@ type Server struct {
 	// STATUSWIRE_TOKEN. Token has the rights of Publisher.
 	URL, Token string
 
-	t                 testing.TB
-	tokens            identity.Options
-	developmentSecret []byte
-	directory         external.Options
-
-	mu      sync.Mutex                                // guards members
-	members map[status.ConversationID][]status.UserID // only if tokens give access
+	t     testing.TB
+	users *users // a pointer keeps Server comparable
 }
 
 // Start starts a server on a free loopback port, and stops it and deletes its data when the test
@@ -54,7 +46,7 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	for _, change := range configure {
 		change(&opts)
 	}
-	s := &Server{t: t, directory: opts.Directory, members: map[status.ConversationID][]status.UserID{}}
+	s := &Server{t: t}
 	server, err := app.New(opts)
 	s.must("start the server", err)
 	t.Cleanup(func() {
@@ -69,8 +61,12 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	s.must("read the keys", err)
 	s.Publisher = server.Publisher()
 	s.URL = server.Endpoints().HTTP
-	s.developmentSecret = set.TokenSecret
-	s.tokens = opts.Token.ApplyDeprecated().OrSharedSecret(set.TokenSecret)
+	s.users = &users{
+		tokens:            opts.Token.ApplyDeprecated().OrSharedSecret(set.TokenSecret),
+		developmentSecret: set.TokenSecret,
+		directory:         opts.Directory,
+		members:           map[status.ConversationID][]status.UserID{},
+	}
 	return s
 }
 

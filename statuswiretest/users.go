@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/broadcaster"
@@ -15,7 +16,17 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func (s *Server) tokensGiveAccess() bool { return s.directory.Kind == external.Token }
+// users has what the tokens of a server's users are made from.
+type users struct {
+	tokens            identity.Options
+	developmentSecret []byte
+	directory         external.Options
+
+	mu      sync.Mutex                                // guards members
+	members map[status.ConversationID][]status.UserID // only if tokens give access
+}
+
+func (s *Server) tokensGiveAccess() bool { return s.users.directory.Kind == external.Token }
 
 // CreateConversation creates a conversation that its owner and its members may see. With the directory
 // kind token, it adds the conversation to the tokens that UserToken returns for them from now on.
@@ -28,18 +39,18 @@ func (s *Server) CreateConversation(c status.ConversationID, owner status.UserID
 	}
 	_, err := status.ParseConversationID(string(c))
 	s.must("create a conversation", err)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.members[c] = append([]status.UserID{owner}, members...)
+	s.users.mu.Lock()
+	defer s.users.mu.Unlock()
+	s.users.members[c] = append([]status.UserID{owner}, members...)
 }
 
 // UserToken returns a token with which a client logs in as the user. If the test has configured its own
 // Token.Issuers, one of them must have an HS256 secret.
 func (s *Server) UserToken(user status.UserID) string {
 	s.t.Helper()
-	s.mu.Lock()
-	all := slices.Sorted(maps.Keys(s.members))
-	s.mu.Unlock()
+	s.users.mu.Lock()
+	all := slices.Sorted(maps.Keys(s.users.members))
+	s.users.mu.Unlock()
 	return s.sign(user, all)
 }
 
@@ -54,20 +65,20 @@ func (s *Server) sign(user status.UserID, conversations []status.ConversationID)
 				entries = append(entries, string(c))
 			}
 		}
-		claims = tokenclaim.ClaimsWith(s.directory.Token, entries)
+		claims = tokenclaim.ClaimsWith(s.users.directory.Token, entries)
 	}
-	token, err := identity.IssueAs(s.tokens, user, time.Hour, time.Now(), claims)
+	token, err := identity.IssueAs(s.users.tokens, user, time.Hour, time.Now(), claims)
 	if err != nil && !s.tokensGiveAccess() { // the server then refuses the token
-		token, err = identity.Issue(s.developmentSecret, user, time.Hour, time.Now())
+		token, err = identity.Issue(s.users.developmentSecret, user, time.Hour, time.Now())
 	}
 	s.must("sign a token", err)
 	return token
 }
 
 func (s *Server) admits(c status.ConversationID, user status.UserID) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	members, isCreated := s.members[c]
+	s.users.mu.Lock()
+	defer s.users.mu.Unlock()
+	members, isCreated := s.users.members[c]
 	return !isCreated || slices.Contains(members, user)
 }
 
