@@ -10,7 +10,6 @@ import (
 
 	"github.com/statuswire/statuswire/admin/adminclient"
 	"github.com/statuswire/statuswire/console"
-	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -43,7 +42,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	}
 	a.adminAPI = adminhttp.New(adminhttp.Deps{
 		Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern, Cutoffs: a.directoryBucket.Cutoff,
-		DirectoryKind: string(cmp.Or(a.opts.Directory.Kind, external.KV)),
+		DirectoryKind: string(a.directoryKind()),
 		Import: func(ctx context.Context, key string, file io.Reader) (any, error) {
 			summary, err := adminclient.New(nc, key).Import(ctx, file, nil)
 			summary.Errors = summary.Errors[:min(len(summary.Errors), maxImportErrors)]

@@ -13,6 +13,8 @@ import (
 // kindCheckTimeout outlasts an election.
 const kindCheckTimeout = 30 * time.Second
 
+func (a *App) directoryKind() external.Kind { return cmp.Or(a.opts.Directory.Kind, external.KV) }
+
 // checkDirectoryKind warns if directory.kind has changed. A failure, as on a full disk, does not stop the server.
 func (a *App) checkDirectoryKind(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, kindCheckTimeout)
@@ -28,7 +30,7 @@ func (a *App) checkDirectoryKind(ctx context.Context) error {
 
 // noteDirectoryKind returns the use that applies from now on, also if it could not be stored.
 func (a *App) noteDirectoryKind(ctx context.Context) (engine.DirectoryUse, error) {
-	kind := cmp.Or(a.opts.Directory.Kind, external.KV)
+	kind := a.directoryKind()
 	recorded, hasStatuses, err := a.engine.DirectoryUse(ctx)
 	if err != nil || recorded.Kind == string(kind) {
 		return recorded, err

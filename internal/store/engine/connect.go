@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -75,6 +76,17 @@ func (e *Engine) withConn(component natsconf.Component, do func(*nats.Conn) erro
 	}
 	defer nc.Close()
 	return do(nc)
+}
+
+// manageStreams calls do with a temporary connection that may read and change the configuration of STATUS.
+func (e *Engine) manageStreams(do func(jetstream.JetStream) error) error {
+	return e.withConn(natsconf.ComponentStreams, func(nc *nats.Conn) error {
+		js, err := jetstream.New(nc)
+		if err != nil {
+			return err
+		}
+		return do(js)
+	})
 }
 
 // trackConn records a connection for Stop to close. It returns false if Stop was already

@@ -26,7 +26,7 @@ type DirectoryUse struct {
 
 // DirectoryUse returns the recorded use, and whether any status is stored.
 func (e *Engine) DirectoryUse(ctx context.Context) (use DirectoryUse, hasStatuses bool, err error) {
-	err = guardedStream{e}.manage(func(js jetstream.JetStream) error {
+	err = e.manageStreams(func(js jetstream.JetStream) error {
 		info, err := streams.Current(ctx, js, StreamStatus)
 		if err != nil {
 			return err
@@ -47,7 +47,7 @@ func (e *Engine) RecordDirectoryUse(ctx context.Context, use DirectoryUse) error
 		metadata[metadataDirectoryPrevious] = use.Previous
 		metadata[metadataDirectorySince] = use.Since.UTC().Format(time.RFC3339Nano)
 	}
-	return guardedStream{e}.manage(func(js jetstream.JetStream) error {
+	return e.manageStreams(func(js jetstream.JetStream) error {
 		return streams.Annotate(ctx, js, StreamStatus, metadata, func(info *jetstream.StreamInfo) bool {
 			return info.Config.Metadata[metadataDirectoryKind] != use.Kind
 		})

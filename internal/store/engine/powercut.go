@@ -5,7 +5,6 @@ import (
 	"context"
 	"net"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
@@ -70,7 +69,7 @@ func (g guardedStream) Local() (powercut.State, bool) {
 }
 
 func (g guardedStream) Current(ctx context.Context) (s powercut.State, err error) {
-	err = g.manage(func(js jetstream.JetStream) error {
+	err = g.e.manageStreams(func(js jetstream.JetStream) error {
 		info, err := streams.Current(ctx, js, StreamStatus)
 		if err != nil {
 			return err
@@ -88,20 +87,10 @@ func (g guardedStream) Current(ctx context.Context) (s powercut.State, err error
 }
 
 func (g guardedStream) Annotate(ctx context.Context, epoch string, metadata map[string]string) error {
-	return g.manage(func(js jetstream.JetStream) error {
+	return g.e.manageStreams(func(js jetstream.JetStream) error {
 		return streams.Annotate(ctx, js, StreamStatus, metadata, func(info *jetstream.StreamInfo) bool {
 			return history.EpochOf(info.Created, info.Config.Metadata) == epoch
 		})
-	})
-}
-
-func (g guardedStream) manage(do func(jetstream.JetStream) error) error {
-	return g.e.withConn(natsconf.ComponentStreams, func(nc *nats.Conn) error {
-		js, err := jetstream.New(nc)
-		if err != nil {
-			return err
-		}
-		return do(js)
 	})
 }
 
