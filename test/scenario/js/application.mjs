@@ -1,21 +1,14 @@
 // A page with @statuswire/client, and the token route of its application.
-import { createHmac } from "node:crypto";
 import { createClient } from "../../../client/dist/mod.js";
+import { signToken } from "../../../client/dist/server.js";
 import { aborted } from "./pages.mjs";
 
 /** By name: { conversations, follow }. */
 const pages = new Map();
 
-function sign(secret, claims) {
-  const encode = (part) => Buffer.from(JSON.stringify(part)).toString("base64url");
-  const iat = Math.floor(Date.now() / 1000);
-  const signed = `${encode({ alg: "HS256" })}.${encode({ ...claims, iat, exp: iat + 3600 })}`;
-  return `${signed}.${createHmac("sha256", secret).update(signed).digest("base64url")}`;
-}
-
 export async function open({ name, address, user, secret, conversation }, signal, report) {
   const page = { conversations: [conversation], follow };
-  const token = () => sign(secret, { sub: user, conversations: page.conversations });
+  const token = () => signToken({ secret, user, conversations: page.conversations });
   const client = createClient({ servers: `ws://${address}`, token });
   client.on(({ type, error }) => {
     if (type === "closed") report({ ended: `the client has given up: ${error}` });
