@@ -73,7 +73,7 @@ for (const [name, transport] of Object.entries(transports)) {
       assert.deepEqual([page.calls.length, page.events.count("disconnected")], [3, 0]);
     });
 
-    test("a stranger's conversation is refused after one new token, at a bounded rate", MAY_HANG, async (t) => {
+    test("another user's conversation is refused after one new token, at a bounded rate", MAY_HANG, async (t) => {
       const page = await open(t, transport);
       const theirs = page.client.conversation("theirs");
       await assert.rejects(theirs.subscribe(), { kind: "not_theirs" });

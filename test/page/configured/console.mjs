@@ -254,6 +254,9 @@ test("a kick by keyboard closes a session on another node, and is audited under 
   await row(markup).first().waitFor();
   await call(tokens["on-call"], "POST", `${admin}/v1/admin/revocations`, { user: "dave" });
   await row("token_revoked").filter({ hasText: "dave" }).waitFor();
+  if (accessInToken) return; // only a directory has members
+  await call(tokens["on-call"], "PUT", `${admin}/v1/admin/conversations/ticket-1000/members/dave`);
+  await row("member_added").filter({ hasText: "dave" }).waitFor();
 });
 
 const work = (id, method, path, body) => call(tokens.service, method, `${http}/v1/conversations/${id}${path}`, body);

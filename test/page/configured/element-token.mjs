@@ -84,7 +84,7 @@ describe("with access in the token", { concurrency: 2 }, () => {
     const card = await element(own).locator("article").elementHandle();
     ids.pop();
     await host.server.run("token", "revoke", "--user", user);
-    await shows(notice(element(shared)), /access/);
+    await shows(notice(element(shared)), /^You no longer have access to this\./);
     await isLive(own);
     assert.ok(await card.evaluate((node) => node.isConnected), "the other conversation was drawn again");
 
