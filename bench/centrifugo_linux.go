@@ -126,7 +126,8 @@ func (s *centrifugoServer) launch() (err error) {
 		"http_api":    map[string]any{"key": s.key},
 		"client":      map[string]any{"token": map[string]any{"hmac_secret_key": s.secret}},
 		"channel": map[string]any{"without_namespace": map[string]any{
-			"allow_subscribe_for_client": true, "force_recovery": true, "history_size": centrifugoHistory, "history_ttl": "1h",
+			"allow_subscribe_for_client": true, "allow_history_for_subscriber": true,
+			"force_recovery": true, "history_size": centrifugoHistory, "history_ttl": "1h",
 		}},
 	})
 	file := filepath.Join(s.dir, "config.json")

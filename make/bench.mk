@@ -63,6 +63,10 @@ bench-broadcast: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## compare one subje
 bench-store: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure joins, history and memory with 10,000 and 100,000 conversations (about 4 minutes)
 	go run ./bench/cmd store -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
+.PHONY: bench-pages
+bench-pages: build $(TOOLS)/centrifugo redis $(TOOLS)/statuswire-01cf7da5 ## compare opening and reloading pages with release 0.8 and Centrifugo; FLAGS adds flags (about 8 minutes)
+	go run ./bench/cmd pages -statuswire $(BIN) $(WITH_REDIS) -before $(TOOLS)/statuswire-01cf7da5 $(FLAGS)
+
 .PHONY: bench-deliver
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
 	go run ./bench/cmd deliver -statuswire $(BIN)

@@ -72,6 +72,14 @@ func (f *flags) int(p *int, name, usage string)                { f.IntVar(p, nam
 func (f *flags) duration(p *time.Duration, name, usage string) { f.DurationVar(p, name, *p, usage) }
 func (f *flags) rounds(p *int)                                 { f.int(p, "rounds", "number of rounds") }
 
+// list defines a flag whose values are separated by commas.
+func (f *flags) list(p *[]string, name, usage string) {
+	f.Func(name, usage+" (default "+strings.Join(*p, ",")+")", func(list string) error {
+		*p = strings.Split(list, ",")
+		return nil
+	})
+}
+
 // common defines -statuswire and -v.
 func (f *flags) common(statuswire *string, log *io.Writer) {
 	f.StringVar(statuswire, "statuswire", "bin/statuswire", "path of the Statuswire binary")
@@ -105,10 +113,7 @@ func (f *flags) load(opts *bench.Options) {
 	f.int(&opts.Row.Sockets, "sockets", "number of sockets")
 	f.int(&opts.Row.Subjects, "subjects", "number of subjects; sockets are divided evenly among them")
 	f.int(&opts.Publishers, "publishers", "number of NATS connections that publish to statuswire and jetstream")
-	f.Func("servers", "servers to measure, of statuswire, jetstream and centrifugo (default "+strings.Join(opts.Servers, ",")+")", func(list string) error {
-		opts.Servers = strings.Split(list, ",")
-		return nil
-	})
+	f.list(&opts.Servers, "servers", "servers to measure, of statuswire, jetstream and centrifugo")
 }
 
 func (f *flags) parse() error {

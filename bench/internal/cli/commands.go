@@ -28,6 +28,7 @@ var commands = []command{
 	{"idle", "memory per idle connection, against Centrifugo", runIdle},
 	{"latency", "latency from publisher to client, against Centrifugo", runLatency},
 	{"overload", "delivered against offered rate, beside bare JetStream and Centrifugo", runOverload},
+	{"pages", "time and CPU of pages that open with their history, against Centrifugo", runPages},
 	{"publish", "CPU time of publishing over HTTP, against Centrifugo and NATS", runPublish},
 	{"reconnect", "recovery when all clients reconnect at once, against Centrifugo", runReconnect},
 	{"replay", "memory and live latency during long history reads", runReplay},
