@@ -34,9 +34,10 @@ type StreamReader interface {
 
 // Rewind selects the newest stored statuses before a position. The zero value selects none.
 type Rewind struct {
-	Statuses    int
-	Categories  []status.Category // of a wildcard, those that count; nil for all
-	MinPriority status.Priority   // statuses of a lower priority do not count
+	Statuses      int
+	Categories    []status.Category // of a wildcard, those that count; nil for all
+	MinPriority   status.Priority   // statuses of a lower priority do not count
+	WithoutDeltas bool              // deltas neither count nor are sent
 }
 
 // Search finds the start of a Rewind, one read at a time. It is not safe for concurrent use.
@@ -45,6 +46,8 @@ type Search interface {
 	Seek(ctx context.Context) (done bool, err error)
 	// Start returns the result, once Seek is done.
 	Start() streampos.Position
+	// HasOlder reports whether the Rewind would select statuses before Start, if it were longer.
+	HasOlder() bool
 }
 
 // StreamState is the state that the stream reports.

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"math"
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
@@ -36,8 +37,11 @@ func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if s.missing == 0 || p.pass.ended() || s.end < p.pass.next {
+	if p.hasOlder || p.pass.ended() || s.end < p.pass.next {
 		p.search = nil
+		if s.missing == 0 && p.end == math.MaxUint64 {
+			p.after = p.start
+		}
 	}
 	return p.search == nil, nil
 }
@@ -47,6 +51,9 @@ func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
 func (p *Replay) Start() streampos.Position {
 	return streampos.Position{Epoch: p.epoch, After: p.start}
 }
+
+// HasOlder reports whether a completed search has found selected statuses before the last Query.Last.
+func (p *Replay) HasOlder() bool { return p.hasOlder }
 
 // beginSearch plans the pass. The search only moves the start of the pass, so statuses stored
 // during the search are not included.
@@ -98,12 +105,13 @@ func (p *Replay) searchWindow(ctx context.Context) error {
 	switch {
 	case partial:
 		s.resume = pg.messages[n-1].Sequence + 1
-	case len(s.found) >= s.missing:
-		first := s.found[len(s.found)-s.missing]
-		p.start = first - 1
-		p.after = first - 1
-		p.pass.next = first
-		s.missing = 0
+	case len(s.found) > s.missing:
+		if s.missing > 0 {
+			p.start = s.found[len(s.found)-s.missing] - 1
+		}
+		p.after = p.start
+		p.pass.next = p.start + 1
+		p.hasOlder = true
 	default:
 		if len(s.found) > 0 {
 			p.start = s.found[0] - 1

@@ -25,6 +25,8 @@ type Query struct {
 	MinPriority status.Priority
 	// WithoutDeltas excludes statuses that append to a part of a run, or replace it.
 	WithoutDeltas bool
+	// Before excludes this sequence and all later ones. Zero excludes none.
+	Before uint64
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
 	// LastUpTo makes Last count only the statuses up to this sequence, and keep all later ones.
@@ -65,9 +67,11 @@ type Replay struct {
 	after uint64            // all selected messages up to here were returned
 	seen  map[string]uint64 // as in Query.Place.Seen
 	floor uint64            // the last sequence that Since is known to exclude
+	end   uint64            // the last sequence that Before allows
 
-	search *search // nil once the start is known
-	start  uint64  // the sequence before the oldest status that the search has found
+	search   *search // nil once the start is known
+	start    uint64  // the sequence before the oldest status that the search has found
+	hasOlder bool
 
 	batchSize  int   // limit for the next batch
 	pass       *pass // nil between passes
@@ -106,6 +110,10 @@ func (r *Reader) Replay(q Query) *Replay {
 	p := &Replay{r: r, filter: newFilter(q), epoch: q.Place.Epoch, epochFixed: q.Place.Epoch != "", after: q.Place.After, seen: maps.Clone(q.Place.Seen), batchSize: initialBatchSize}
 	if p.seen == nil {
 		p.seen = map[string]uint64{}
+	}
+	p.end = math.MaxUint64
+	if q.Before > 0 {
+		p.end = q.Before - 1
 	}
 	if q.Last > 0 {
 		p.search = &search{missing: q.Last, end: cmp.Or(q.LastUpTo, math.MaxUint64)}
@@ -179,7 +187,7 @@ func (p *Replay) beginPass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ps := &pass{subject: p.filter.coveringSubject, upTo: s.UpToSequence, updated: map[string]uint64{}}
+	ps := &pass{subject: p.filter.coveringSubject, upTo: min(s.UpToSequence, p.end), updated: map[string]uint64{}}
 	for _, m := range s.Messages {
 		known := p.positionOf(m.Subject)
 		if m.Sequence <= known || m.Time.Before(p.filter.since) {
@@ -189,7 +197,7 @@ func (p *Replay) beginPass(ctx context.Context) error {
 			ps.next = known + 1
 		}
 		ps.updated[m.Subject] = m.Sequence
-		ps.target = max(ps.target, m.Sequence)
+		ps.target = max(ps.target, min(m.Sequence, p.end))
 	}
 	if len(ps.updated) == 1 {
 		for subject := range ps.updated {

@@ -55,6 +55,7 @@ func (r StreamReader) Search(subject string, pos streampos.Position, rewind reco
 	q.Last = rewind.Statuses
 	q.LastUpTo = pos.Highest()
 	q.MinPriority = rewind.MinPriority
+	q.WithoutDeltas = rewind.WithoutDeltas
 	if q.Categories == nil {
 		q.Categories = rewind.Categories
 	}

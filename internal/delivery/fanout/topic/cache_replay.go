@@ -109,11 +109,13 @@ func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing b
 	if more = n < len(missed); more && allOrNothing {
 		return true, true
 	}
-	ms := make([]*Message, n)
-	for i, st := range missed[:n] {
-		ms[i] = fromCacheEntry(st, c.epoch)
-		ms[i].basePosition = &c.start
-		c.setLastSequenceLocked(ms[i])
+	ms := make([]*Message, 0, n)
+	for _, st := range missed[:n] {
+		if m := fromCacheEntry(st, c.epoch); !c.omits(m) {
+			m.basePosition = &c.start
+			c.setLastSequenceLocked(m)
+			ms = append(ms, m)
+		}
 		c.seen[st.Subject] = st.Sequence
 	}
 	c.deliverLocked(ms...)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/statusheader"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -237,13 +238,7 @@ func (m *Message) markTruncated(first uint64) {
 }
 
 func isLow(h natsproto.Header) bool {
-	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !mustDeliver(h)
-}
-
-// mustDeliver is like status.MustDeliver, for a natsproto.Header.
-func mustDeliver(h natsproto.Header) bool {
-	kind := h.Value(status.HeaderRun)
-	return kind != nil && string(kind) != status.RunHeaderStatus
+	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !statusheader.MustDeliver(h)
 }
 
 func formatSequence(n uint64) string { return strconv.FormatUint(n, 10) }

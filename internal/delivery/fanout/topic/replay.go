@@ -143,6 +143,9 @@ func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 			continue
 		}
 		m := replayedMessage(st)
+		if c.omits(m) {
+			continue
+		}
 		m.Replayed = true
 		m.Epoch = c.epoch
 		m.basePosition = &c.start

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/statusheader"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -46,6 +47,7 @@ func (c *catchUp) searchStart() (streampos.Position, error) {
 			return streampos.Position{}, err
 		}
 	}
+	c.sub.hasOlder.Store(search.HasOlder())
 	return search.Start(), nil
 }
 
@@ -57,4 +59,9 @@ func (c *catchUp) startAt(start streampos.Position) {
 	c.upTo = start.After
 	clear(c.seen)
 	c.publishPositionLocked()
+}
+
+// omits reports whether m is a delta that the rewind leaves out.
+func (c *catchUp) omits(m *Message) bool {
+	return c.rewind.WithoutDeltas && m.Sequence <= c.sub.start.Highest() && statusheader.IsDelta(m.Header, m.Data)
 }

@@ -19,8 +19,9 @@ type Subscription struct {
 	hasStart   bool
 	catchUp    atomic.Pointer[catchUp]     // replaces the receiver until it is live; then nil
 	filter     atomic.Pointer[filterStage] // nil until a filter is set
-	readFailed bool                        // ended because the stream could not be read
-	index      int                         // index in topic.members; guarded by topic.mu
+	hasOlder   atomic.Bool
+	readFailed bool // ended because the stream could not be read
+	index      int  // index in topic.members; guarded by topic.mu
 	isMember   bool
 }
 
@@ -61,6 +62,10 @@ func (s *Subscription) Place() (p streampos.Position, ok bool) {
 
 // Began returns the position at which s started.
 func (s *Subscription) Began() (p streampos.Position, ok bool) { return s.start, s.hasStart }
+
+// HasOlder reports whether statuses are stored before those that the subscription's rewind has
+// selected. It is valid from the first delivery on.
+func (s *Subscription) HasOlder() bool { return s.hasOlder.Load() }
 
 // Live reports whether s has caught up, so that the topic delivers to its receiver directly.
 func (s *Subscription) Live() bool { return s.catchUp.Load() == nil }
