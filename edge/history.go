@@ -105,7 +105,7 @@ type historyReply struct {
 	job     job
 	request request
 
-	from             streampos.Position // of the request
+	from             streampos.Position // see heldPosition
 	unsent           []*nats.Msg        // see emit
 	flow             *flow              // nil for operators, who have no flow control
 	remaining        int                // statuses that may still be sent
@@ -116,6 +116,7 @@ type historyReply struct {
 	truncated        uint64
 	pendingTruncated uint64 // copy of truncated, cleared once sent in a status header
 	more             bool
+	hasOlder         bool // "last" left out older statuses
 	hasReadBatch     bool
 	hasSlot          bool      // holds a read slot
 	lastReadyAt      time.Time // time of the request or of the gateway's last ready signal
@@ -173,12 +174,13 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 	}
 	r.remaining = req.limit
 	query := req.query(r.request.conversation)
-	r.from = query.Place
+	r.from = heldPosition(query)
 	replay := r.service.deps.History.Replay(query)
 	if req.last > 0 {
 		if err := r.seek(ctx, replay); err != nil {
 			return err
 		}
+		r.hasOlder = replay.HasOlder()
 	}
 	for {
 		// The user may lose access while the reply is being sent.
@@ -323,6 +325,7 @@ func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 		msg := r.statusMessage(m)
 		if r.count == 0 { // lets the client continue a reply that breaks off
 			msg.Header.Set(status.HeaderEpoch, b.Epoch)
+			r.reportOlder(msg.Header)
 			r.reportDeletion(msg.Header)
 		}
 		if r.pendingTruncated > 0 {
@@ -374,9 +377,16 @@ func (r *historyReply) sendEnd() {
 	if r.truncated > 0 {
 		last.Header.Set(status.HeaderTruncated, strconv.FormatUint(r.truncated, 10))
 	}
+	r.reportOlder(last.Header)
 	r.reportDeletion(last.Header)
 	r.emit(last)
 	r.flush()
+}
+
+func (r *historyReply) reportOlder(h nats.Header) {
+	if r.hasOlder {
+		h.Set(status.HeaderOlder, "true")
+	}
 }
 
 // reportDeletion adds status.HeaderDeleted if the client may have statuses that were deleted.

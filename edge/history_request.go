@@ -40,6 +40,7 @@ type historyRequest struct {
 	categories  []status.Category
 	epoch       string
 	after       uint64
+	before      uint64 // 0 means no upper bound
 	seen        map[status.Category]uint64
 	since       time.Time
 	maxAge      time.Duration // 0 means any age
@@ -109,6 +110,8 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 		}
 	case "after":
 		return setSequence(&r.after, name, value)
+	case "before":
+		return r.setBefore(value)
 	case "seen":
 		return r.setSeen(value)
 	case "since":
@@ -139,7 +142,15 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 			return status.ErrBadRequest.Withf("deltas is %s: it must be true or false", status.Quote(string(value)))
 		}
 	default:
-		return status.ErrBadRequest.Withf("unknown field %s: valid fields are categories, epoch, after, seen, since, limit, min_priority, last, max_age_ms, deltas", status.Quote(name))
+		return status.ErrBadRequest.Withf("unknown field %s: valid fields are categories, epoch, after, before, seen, since, limit, min_priority, last, max_age_ms, deltas", status.Quote(name))
+	}
+	return nil
+}
+
+// setBefore rejects 0. A page that has no status yet would otherwise get the newest ones as older ones.
+func (r *historyRequest) setBefore(value json.RawMessage) error {
+	if setSequence(&r.before, "before", value) != nil || r.before == 0 {
+		return status.ErrBadRequest.Withf("before is %s: it must be a sequence number above 0", status.Quote(string(value)))
 	}
 	return nil
 }
@@ -210,12 +221,22 @@ func quoteText(value json.RawMessage) string {
 	return status.Quote(text)
 }
 
+// heldPosition returns the position that decides whether the client has deleted statuses. A
+// client that pages backwards has the statuses from before on.
+func heldPosition(q history.Query) streampos.Position {
+	if q.Place.Highest() > 0 {
+		return q.Place
+	}
+	return streampos.Position{Epoch: q.Place.Epoch, After: q.Before}
+}
+
 // query converts the request to a history.Query for conversation c.
 func (r historyRequest) query(c status.ConversationID) history.Query {
 	q := history.Query{
 		Conversation:  c,
 		Categories:    r.categories,
 		Place:         streampos.Position{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
+		Before:        r.before,
 		Since:         r.since,
 		MinPriority:   r.minPriority,
 		WithoutDeltas: !r.deltas,

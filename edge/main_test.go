@@ -17,6 +17,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -42,6 +43,9 @@ type fixtureOptions struct {
 	presence  edge.Presence
 	known     func(context.Context) (uint64, error)
 	opts      edge.Options
+
+	lastDeletion func(status.ConversationID) (uint64, time.Time)
+	retention    streams.Retention
 }
 
 func newFixture(tb testing.TB, s fixtureOptions) *fixture {
@@ -51,7 +55,7 @@ func newFixture(tb testing.TB, s fixtureOptions) *fixture {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set})
+	e, err := engine.New(engine.Options{Listen: "127.0.0.1:0", StoreDir: dir, Keys: set, Retention: s.retention})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -89,7 +93,7 @@ func (r *fixture) startDirectory(tb testing.TB) {
 func (r *fixture) startEdge(tb testing.TB, s fixtureOptions) {
 	tb.Helper()
 	nc := connect(tb, r.engine, natsconf.ComponentEdge)
-	deps := edge.Deps{Directory: s.directory, History: s.history, Presence: s.presence, Known: s.known}
+	deps := edge.Deps{Directory: s.directory, History: s.history, Presence: s.presence, Known: s.known, LastDeletion: s.lastDeletion}
 	if deps.Directory == nil {
 		deps.Directory = r.directory
 	}

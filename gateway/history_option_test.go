@@ -2,11 +2,15 @@ package gateway_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/gobwas/ws"
 	"github.com/nats-io/jwt/v2"
+
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 const (
@@ -78,6 +82,49 @@ func TestHistoryOptionBeginsWithNewestStatuses(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestHistoryStartTellsOfOlderStatuses(t *testing.T) {
+	t.Parallel()
+	for n, wantOlder := range map[int]bool{2: true, 3: false, 4: false} {
+		r := newHistoryFixture(t, n)
+		r.storeAll("engine", "1", "2", "3")
+		for range 2 { // the second client is served from the replay cache
+			b := r.login("alice")
+			b.send("SUB status.c1.* 1")
+			first := b.nextNonPing()
+			hasOlder := strings.Contains(first, "Status-Older: true\r\n")
+			hasEpoch := regexp.MustCompile(`Status-Epoch: \w+\r\n`).MatchString(first)
+			if second := b.nextNonPing(); hasOlder != wantOlder || hasEpoch != wantOlder || strings.Contains(second, "Status-Older") {
+				t.Errorf("history=%d: got %q and %q", n, first, second)
+			}
+		}
+	}
+}
+
+func TestHistoryOptionLeavesOutOnlyStoredDeltas(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 2)
+	r.url += "&deltas=false"
+	r.storeAll("engine", "1", "2")
+	r.storeDelta("stored")
+	r.storeAll("engine", "3")
+	r.storeDelta("stored")
+	b := r.login("alice")
+	b.send("SUB status.c1.* 1")
+	b.expectStatus("2", historyMark)
+	b.expectStatus("3", "")
+	r.storeDelta("live")
+	if line := b.nextNonPing(); !strings.Contains(line, `"live"`) {
+		t.Errorf("got %q, want the live delta", line)
+	}
+}
+
+func (r *fixture) storeDelta(text string) {
+	r.t.Helper()
+	delta := fmt.Appendf(nil, `{"text":%q,"run":"r","append":"answer"}`, text)
+	_, err := r.ingest.Request(status.IngestSubject("c1", "engine"), delta, testkit.WaitLimit)
+	testkit.Must(r.t, err)
 }
 
 func TestEmptyHistoryIsNoGap(t *testing.T) {
@@ -240,7 +287,14 @@ func TestInvalidHistoryOptionFailsTheLogin(t *testing.T) {
 		b.expect("-ERR 'Authorization Violation: history in the URL must be one number from 0 to 10000")
 		b.expectClosed(ws.StatusPolicyViolation)
 	}
-	r.url = base + "?other=%zz;"
+	for _, value := range []string{"", "no", "false&deltas=true"} {
+		r.url = base + "?history=5&deltas=" + value
+		b := r.dial()
+		b.send(`CONNECT {"auth_token":"alice"}`)
+		b.expect("-ERR 'Authorization Violation: deltas in the URL must be either true or false")
+		b.expectClosed(ws.StatusPolicyViolation)
+	}
+	r.url = base + "?deltas=no&other=%zz;"
 	r.login("alice").sub("status.c1.*", "1")
 }
 

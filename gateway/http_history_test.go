@@ -37,6 +37,7 @@ type historyLine struct {
 		NextAfter int `json:"next_after"`
 		Epoch     string
 		More      *bool
+		Older     bool
 		Truncated int
 	}
 	Error *status.Error
@@ -124,6 +125,24 @@ func TestHTTPHistoryReturnsJSONLines(t *testing.T) {
 		t.Errorf("got %v and %+v", sequences(some), last.End)
 	}
 	testkit.Eventually(t, "all limits are released", func() bool { return r.gateway.Held() == gateway.Held{} && r.gateway.Stats().Sockets == 0 })
+}
+
+func TestHTTPHistoryPagesBackwards(t *testing.T) {
+	t.Parallel()
+	r := newFixtureWithEdge(t, gateway.Options{}, edge.HistoryOptions{})
+	r.members.set("c1", "alice", true)
+	r.storeAll("engine", "1", "2", "3")
+	got, last := r.history("c1/history?last=2", bearer("alice"))
+	if !slices.Equal(sequences(got), []int{2, 3}) || !last.End.Older {
+		t.Fatalf("got %v, %+v", sequences(got), last.End)
+	}
+	got, last = r.history("c1/history?last=2&before=2&epoch="+last.End.Epoch, bearer("alice"))
+	if !slices.Equal(sequences(got), []int{1}) || last.End.Older {
+		t.Errorf("got %v, %+v", sequences(got), last.End)
+	}
+	r.mustRefuseHTTP("c1/history?before=0", 400, 20101, "above 0", bearer("alice"))
+	r.mustRefuseHTTP("c1/history?before=x", 400, 20101, "a sequence number", bearer("alice"))
+	r.mustRefuseHTTP("c1/history?before=2&epoch=another", 409, 20121, "another epoch", bearer("alice"))
 }
 
 func TestHTTPHistoryErrorResponses(t *testing.T) {
@@ -364,6 +383,10 @@ func TestHTTPHistoryIsFilteredByGrant(t *testing.T) {
 	for _, user := range []string{"alice", "bob"} {
 		if got, _ := r.history("c1/history", bearer(user)); !slices.Equal(sequences(got), []int{1, 3}) {
 			t.Errorf("%s gets %v", user, sequences(got))
+		}
+		// The denied status does not use up the page.
+		if got, last := r.history("c1/history?before=3&last=1", bearer(user)); !slices.Equal(sequences(got), []int{1}) || last.End.Older {
+			t.Errorf("%s gets %v before 3, and %+v", user, sequences(got), last.End)
 		}
 		r.mustRefuseHTTP("c1/history?categories=engine,tool", 403, 20204, "the login does not cover it", bearer(user))
 	}

@@ -65,6 +65,7 @@ const (
 	HeaderNextAfter = "Status-Next-After" // the reply is complete up to this sequence: pass it as "after"
 	HeaderEpoch     = "Status-Epoch"      // stream epoch of HeaderNextAfter: pass it as "epoch"
 	HeaderMore      = "Status-More"       // "true" if the reply was cut short: request the rest right away
+	HeaderOlder     = "Status-Older"      // "true" if "last" left out older statuses: request them with "before"
 )
 
 // Errors of edge requests. Temporary failures are ErrUnavailable and ErrOverloaded.

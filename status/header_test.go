@@ -84,6 +84,7 @@ func TestNormalizeHeaderRejectsInvalidHeaders(t *testing.T) {
 		{"a second stream expected", header{"Nats-Expected-Stream": {"STATUS", "status"}}, status.ErrWrongStream, "does not match"},
 		{"a sequence expected", header{"Nats-Expected-Last-Sequence": {"1"}}, status.ErrHeaderNotAllowed, `"Nats-Expected-Last-Sequence"`},
 		{"a trace destination", header{"Nats-Trace-Dest": {"x"}}, status.ErrHeaderNotAllowed, `"Nats-Trace-Dest"`},
+		{"a mark of the history", header{status.HeaderOlder: {"true"}}, status.ErrHeaderNotAllowed, `"Status-Older"`},
 		{"a reserved name", header{"Status-Priority": {"urgent"}}, status.ErrHeaderNotAllowed, `"Status-Priority"`},
 		{"a reserved name in lower case", header{"status-id": {"1"}}, status.ErrHeaderNotAllowed, `"status-id"`},
 		{"a control message's status", header{"Status": {"503"}}, status.ErrHeaderNotAllowed, `"Status"`},

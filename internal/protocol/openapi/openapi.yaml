@@ -311,7 +311,8 @@ paths:
         - *categoriesQuery
         - *minPriority
         - {name: after, in: query, description: Only statuses after this sequence., schema: *sequence}
-        - {name: epoch, in: query, description: The epoch of `after`., schema: {type: string, minLength: 1, maxLength: 32}}
+        - {name: before, in: query, description: "Only statuses before this sequence. With `last`, it pages backwards.", schema: {<<: *sequence, minimum: 1}}
+        - {name: epoch, in: query, description: The epoch of `after` and `before`., schema: {type: string, minLength: 1, maxLength: 32}}
         - {name: since, in: query, description: Only statuses stored from this time on., schema: *time}
         - {name: max_age_ms, in: query, description: Only statuses stored within so many milliseconds., schema: {<<: *sequence, minimum: 1}}
         - {name: deltas, in: query, description: "`false` leaves out the deltas of runs.", schema: {type: boolean, default: true}}
@@ -1565,6 +1566,7 @@ components:
                 next_after: {<<: *count, description: Send it as `after` to continue.}
                 epoch: *epoch
                 more: *boolean
+                older: {type: boolean, description: "`last` left out older statuses. Send the first status's `seq` as `before` to get them."}
                 truncated: {<<: *count, description: "Requested statuses are no longer stored; this is the first available sequence."}
                 deleted: {<<: *count, description: "The conversation was deleted, with its statuses up to this sequence."}
     EventData:

@@ -16,7 +16,8 @@ const headerHistory = "Status-History"
 
 // historyOption is the state of a session whose client has asked for the history.
 type historyOption struct {
-	statuses int
+	statuses   int
+	withDeltas bool
 
 	unchargedBytes atomic.Int64 // replayed, and not yet taken from the user's allowance
 	bytesSincePing atomic.Int64 // replayed since the last request for an acknowledgement
@@ -26,21 +27,33 @@ type historyOption struct {
 
 // EnableHistory makes each subscription that does not resume begin with this many of its newest
 // statuses, and the session's checkpoints long-lived. Call it before the login.
-func (s *Session) EnableHistory(statuses int) { s.history = &historyOption{statuses: statuses} }
+func (s *Session) EnableHistory(statuses int, withDeltas bool) {
+	s.history = &historyOption{statuses: statuses, withDeltas: withDeltas}
+}
 
 // HasHistory reports whether EnableHistory was called.
 func (s *Session) HasHistory() bool { return s.history != nil }
 
 // DeliverMarked passes m to deliver, with headerHistory if it is the first status that the
 // subscription may receive. It counts a replayed status for paceReplay.
-func (sub *Subscription) DeliverMarked(m *fanout.Message, deliver func(*fanout.Message)) {
+func (sub *Subscription) DeliverMarked(m *fanout.Message, up *fanout.Subscription, deliver func(*fanout.Message)) {
 	sub.CountReplayed(m)
 	if !sub.AtHistoryStart() || !sub.MayReceive(m.Subject) {
 		deliver(m)
 		return
 	}
-	deliver(withHeader(m, headerHistory, "start"))
+	deliver(markStart(m, up.HasOlder()))
 	sub.atHistoryStart.Store(false) // only now, or a PING could overtake the status
+}
+
+// markStart returns a copy of m that is marked as the start of the history. If older statuses
+// exist, it has the epoch with which the client requests them.
+func markStart(m *fanout.Message, hasOlder bool) *fanout.Message {
+	marked := withHeader(m, headerHistory, "start")
+	if hasOlder {
+		marked.Header = marked.Header.With(status.HeaderOlder, "true").With(status.HeaderEpoch, m.Epoch)
+	}
+	return marked
 }
 
 // AtHistoryStart reports whether the subscription has yet to deliver the status with headerHistory.
@@ -56,7 +69,7 @@ func (s *Session) historyOf(sub *Subscription) recovery.Rewind {
 	if !sub.AtHistoryStart() || !s.mayReadHistory(sub) {
 		return recovery.Rewind{}
 	}
-	rewind := recovery.Rewind{Statuses: s.history.statuses, MinPriority: sub.Filter().MinPriority}
+	rewind := recovery.Rewind{Statuses: s.history.statuses, MinPriority: sub.Filter().MinPriority, WithoutDeltas: !s.history.withDeltas}
 	if !sub.Filtered() {
 		return rewind
 	}

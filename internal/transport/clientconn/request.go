@@ -38,7 +38,7 @@ func (s *Session) Forward(subject string, body []byte, to relay.Receiver) error 
 	if to != nil {
 		to = &grantedReply{Receiver: to, session: s, subject: subject}
 	}
-	err := s.hub.deps.Relay.Forward(s, s.Grant().User, subject, s.requestHeader(subject), body, to)
+	err := s.hub.deps.Relay.Forward(s, s.Grant().User, subject, s.requestHeader(subject), s.narrowOlderRequest(subject, body), to)
 	if err != nil {
 		s.hub.opts.Logger.Error("failed to forward request", "subject", subject, "error", err)
 	}

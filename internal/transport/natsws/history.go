@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/historylimit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -25,10 +26,24 @@ func (s *Socket) ApplyQuery(rawQuery string) {
 	statuses, err := strconv.Atoi(strings.TrimSpace(values[0]))
 	inRange := statuses >= 0 && statuses <= historylimit.MaxStatuses
 	if err != nil || !inRange || len(values) > 1 {
-		s.hasBadHistory = true
+		s.urlError = clienterr.End(clienterr.CloseBadHistory(historylimit.MaxStatuses))
 		return
 	}
-	s.EnableHistory(statuses)
+	withDeltas, valid := parseDeltas(query["deltas"])
+	if !valid {
+		s.urlError = clienterr.End(clienterr.CloseBadDeltas())
+		return
+	}
+	s.EnableHistory(statuses, withDeltas)
+}
+
+// parseDeltas parses the values of the parameter deltas, whose default is true.
+func parseDeltas(values []string) (withDeltas, valid bool) {
+	if len(values) == 0 {
+		return true, true
+	}
+	withDeltas, err := strconv.ParseBool(values[0])
+	return withDeltas, err == nil && len(values) == 1
 }
 
 // historyReceiver is the receiver of a socket that has asked for the history.
@@ -46,7 +61,7 @@ func (s *Socket) deliveryTarget(r *receiver) fanout.Receiver {
 
 // Deliver implements fanout.Receiver.
 func (r historyReceiver) Deliver(m *fanout.Message, up *fanout.Subscription) {
-	r.DeliverMarked(m, func(m *fanout.Message) { r.receiver.Deliver(m, up) })
+	r.DeliverMarked(m, up, func(m *fanout.Message) { r.receiver.Deliver(m, up) })
 }
 
 // DeliverBatch implements fanout.BatchReceiver.

@@ -59,6 +59,7 @@ type historyQuery struct {
 	Categories   []status.Category `json:"categories,omitempty"` // empty means all
 	Epoch        string            `json:"epoch,omitempty"`
 	After        uint64            `json:"after,omitempty"`
+	Before       *uint64           `json:"before,omitempty"`
 	Since        string            `json:"since,omitempty"`
 	Limit        *int64            `json:"limit,omitempty"`
 	Last         *int64            `json:"last,omitempty"`
@@ -68,7 +69,7 @@ type historyQuery struct {
 }
 
 func parseHistoryQuery(raw string) (historyQuery, error) {
-	q, err := httpapi.ParseQuery(raw, "categories", "epoch", "after", "since", "limit", "min_priority", "last", "max_age_ms", "deltas")
+	q, err := httpapi.ParseQuery(raw, "categories", "epoch", "after", "before", "since", "limit", "min_priority", "last", "max_age_ms", "deltas")
 	if err != nil {
 		return historyQuery{}, err
 	}
@@ -78,7 +79,7 @@ func parseHistoryQuery(raw string) (historyQuery, error) {
 		}
 	}
 	h := historyQuery{Epoch: q["epoch"], Since: q["since"], MinPriority: q["min_priority"]}
-	var errs [6]error
+	var errs [7]error
 	h.Categories, errs[0] = q.Categories()
 	h.After, errs[1] = q.Sequence("after")
 	h.Limit, errs[2] = q.Int("limit")
@@ -86,6 +87,11 @@ func parseHistoryQuery(raw string) (historyQuery, error) {
 	h.MaxAgeMillis, errs[4] = q.Int("max_age_ms")
 	deltas, err := q.Bool("deltas", true)
 	errs[5] = err
+	before, err := q.Sequence("before")
+	errs[6] = err
+	if q["before"] != "" {
+		h.Before = &before
+	}
 	if !deltas {
 		h.Deltas = &deltas // only then, because an older node's edge rejects the field
 	}
@@ -180,6 +186,9 @@ func historyEnd(count int, header nats.Header) []byte {
 	b = append(b, header.Get(status.HeaderEpoch)...)
 	b = append(b, `","more":`...)
 	b = strconv.AppendBool(b, header.Get(status.HeaderMore) == "true")
+	if header.Get(status.HeaderOlder) == "true" {
+		b = append(b, `,"older":true`...)
+	}
 	if first := header.Get(status.HeaderTruncated); first != "" {
 		b = append(b, `,"truncated":`...)
 		b = append(b, first...)

@@ -17,7 +17,7 @@ import (
 func FuzzHistoryQuery(f *testing.F) {
 	for _, seed := range []string{
 		"", "categories=engine,tool&after=120&since=2026-01-19T12:00:00Z&limit=1000&min_priority=normal",
-		"limit=-1", "limit=1e3", "after=18446744073709551616", `since="}`, "min_priority=%22%2C%22after%22%3A1", "limit=&after=", "seen=1", "limit=0", "after=0", "epoch=d9fdx0sj3k3z&after=7", "epoch=%22",
+		"limit=-1", "limit=1e3", "after=18446744073709551616", `since="}`, "min_priority=%22%2C%22after%22%3A1", "limit=&after=", "seen=1", "limit=0", "after=0", "before=0", "before=7&last=2", "epoch=d9fdx0sj3k3z&after=7", "epoch=%22",
 	} {
 		f.Add(seed)
 	}
