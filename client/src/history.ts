@@ -11,6 +11,12 @@ import type { Place } from "./recovery.ts";
 import type { PageQuery } from "./request.ts";
 import type { Priority, Status } from "./status.ts";
 
+/** Where older statuses end. It can be kept as JSON. */
+export interface HistoryCursor {
+  readonly epoch: string | undefined;
+  readonly sequence: number;
+}
+
 export interface HistoryOptions {
   /** Of these categories; all if it is left out or empty. */
   readonly categories?: readonly string[];
@@ -19,6 +25,11 @@ export interface HistoryOptions {
    * `ahead_of_stream` when the server's data was reset since. Default: everything that is kept.
    */
   readonly after?: number | Place;
+  /**
+   * Only statuses below this sequence, or below a cursor from `onOlder`. A cursor from before a reset of the
+   * server's data is an error of kind `ahead_of_stream`.
+   */
+  readonly before?: number | HistoryCursor;
   /** What was stored at this time or later. */
   readonly since?: Date;
   /** What was stored within so many milliseconds, by the server's clock: that of the device may be wrong. */
@@ -31,9 +42,11 @@ export interface HistoryOptions {
   readonly deltas?: boolean;
   /** At most so many. Default: all. */
   readonly limit?: number;
+  /** Called once if `last` has left out older statuses. Pass the cursor as `before` to read them. */
+  readonly onOlder?: (before: HistoryCursor) => void;
   /** Called before the first status after a gap that retention has left. */
   readonly onTruncated?: (truncation: Truncation) => void;
-  /** Called if the conversation was deleted with the statuses up to `after`, or with some that were read. */
+  /** Called if the conversation was deleted with the status at `after` or `before`, or with some that were read. */
   readonly onDeleted?: (deletion: Deletion) => void;
   /** Ends it, with the signal's reason. */
   readonly signal?: AbortSignal;
@@ -52,13 +65,15 @@ export function readHistory(context: Context, conversation: string, options: His
 async function* readPages(context: Context, conversation: string, options: HistoryOptions, gone: AbortSignal): AsyncGenerator<Status, void, void> {
   const categories = checkCategories(options.categories);
   const { after = 0, since, maxAgeMillis, minPriority, deltas, limit = Infinity, onTruncated, onDeleted, signal } = options;
-  let { last } = options;
+  let { last, onOlder } = options;
   checkOptions(options);
-  let place: Place = typeof after === "number" ? { after, seen: {} } : after;
+  const { epoch, sequence: before } = cursorOf(options.before);
+  let place: Place = typeof after === "number" ? { epoch, after, seen: {} } : { epoch, ...after };
+  let oldest: number | undefined;
   let rest: Page["rest"];
   let lastSequence = 0; // of a deletion
   for (let left = Math.min(limit, last ?? limit); left > 0; last = undefined) {
-    const query: PageQuery = { conversation, categories, place, since, maxAgeMillis, last, minPriority, deltas, limit: Math.min(pageSize, left) };
+    const query: PageQuery = { conversation, categories, place, before, since, maxAgeMillis, last, minPriority, deltas, limit: Math.min(pageSize, left) };
     const reading = unlessAborted(readPage(context, query, signal, gone, rest), signal);
     const page = await unlessAborted(reading, gone).catch((error: unknown) => {
       if (!gone.aborted) throw error;
@@ -70,6 +85,12 @@ async function* readPages(context: Context, conversation: string, options: Histo
     if (page.deleted && page.deleted > lastSequence) {
       lastSequence = page.deleted;
       callSafely(() => onDeleted?.({ conversation, lastSequence }));
+    }
+    oldest ??= page.parts[0]?.status.sequence;
+    if (page.older) {
+      // A page is empty if the grant denies all of its statuses.
+      callSafely(() => onOlder?.({ epoch: page.epoch, sequence: oldest ?? page.nextAfter + 1 }));
+      onOlder = undefined;
     }
     report(page.truncated);
     for (const { status, truncated } of page.parts.slice(0, left)) {
@@ -84,15 +105,19 @@ async function* readPages(context: Context, conversation: string, options: Histo
   }
 }
 
-function checkOptions({ after, since, maxAgeMillis, last, minPriority, deltas, limit, onTruncated, onDeleted, signal }: HistoryOptions): void {
+const cursorOf = (before: HistoryOptions["before"]): Partial<HistoryCursor> => (typeof before === "number" ? { sequence: before } : { ...before });
+
+function checkOptions({ after, before, since, maxAgeMillis, last, minPriority, deltas, limit, onOlder, onTruncated, onDeleted, signal }: HistoryOptions): void {
   if (!isSequence(after)) checkPlace("after", after);
+  const { sequence } = cursorOf(before);
+  check("before", before, isSequence(sequence) && sequence > 0, "a positive integer or a cursor");
   check("since", since, !Number.isNaN(since?.getTime?.() ?? NaN), "a valid Date");
   checkPriority(minPriority);
   check("deltas", deltas, typeof deltas === "boolean", "a boolean");
   check("limit", limit, limit === Infinity || isSequence(limit), "a non-negative integer");
   check("last", last, isSequence(last), "a non-negative integer");
   check("maxAgeMillis", maxAgeMillis, isSequence(maxAgeMillis) && maxAgeMillis > 0, "a positive integer");
-  checkCallbacks({ onTruncated, onDeleted });
+  checkCallbacks({ onOlder, onTruncated, onDeleted });
   checkSignal(signal);
 }
 
@@ -117,11 +142,14 @@ async function readPage(context: Context, query: PageQuery, signal: AbortSignal 
 async function emulatePage(context: Context, { last, maxAgeMillis, deltas = true, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
   if (maxAgeMillis !== undefined) query.since = new Date(Math.max(Date.now() - maxAgeMillis, query.since?.getTime() ?? 0));
   let parts: Page["parts"] = [];
+  let older = false;
   for (let rest: Page["rest"]; ; ) {
     const page = await readPage(context, { ...query, limit: pageSize }, signal, gone, rest);
     rest = page.rest;
-    parts = [...parts, ...page.parts.filter(({ status }) => deltas || !status.append)].slice(-(last ?? 0));
-    if (!(last || rest) || !page.more) return { ...page, parts, truncated: parts.length === last ? undefined : page.truncated };
+    parts = [...parts, ...page.parts.filter(({ status }) => deltas || !status.append)];
+    older ||= parts.length > (last ?? Infinity);
+    parts = parts.slice(-(last ?? 0));
+    if (!(last || rest) || !page.more) return { ...page, parts, older, truncated: parts.length === last ? undefined : page.truncated };
     query.place = { ...query.place, epoch: page.epoch, after: page.nextAfter };
   }
 }

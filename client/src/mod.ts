@@ -15,7 +15,7 @@ export {
   UnavailableError,
 } from "./errors.ts";
 export type { ClientEvent, ClientState, Deletion, Truncation } from "./events.ts";
-export type { HistoryOptions } from "./history.ts";
+export type { HistoryCursor, HistoryOptions } from "./history.ts";
 export type { Welcome } from "./join.ts";
 export type { ConversationSummary, LatestChange, LatestFeed, LatestOptions, LatestState, OpenRun } from "./latest.ts";
 export type { ClientOptions, ConnectOptions, WebSocketConstructor } from "./options.ts";

@@ -29,6 +29,8 @@ export interface Page {
   readonly truncated?: number | undefined;
   /** The conversation was deleted up to this sequence, and the request's place was not beyond it. */
   readonly deleted?: number;
+  /** The request's `last` has left out older statuses. */
+  readonly older?: boolean;
   /** Set if this is only what has arrived so far. It resolves with what follows. */
   readonly rest?: Promise<Page>;
 }
@@ -47,7 +49,7 @@ export class PageReader {
   #next = deferred<Page>();
   /** The last gap that a status has reported. The final message repeats it. */
   #reportedGap: number | undefined;
-  #deletion: Pick<Page, "deleted"> = {};
+  readonly #notices: { deleted?: number; older?: boolean } = {};
 
   constructor(epoch: string | undefined) {
     this.#epoch = epoch;
@@ -66,7 +68,8 @@ export class PageReader {
       );
     this.#epoch = headers?.get("Status-Epoch") || this.#epoch;
     const deleted = deletedHeader(headers);
-    if (deleted) this.#deletion = { deleted };
+    if (deleted) this.#notices.deleted = deleted;
+    if (headers?.has("Status-Older")) this.#notices.older = true;
     const truncated = truncatedHeader(headers);
     if (message.data.length > 0) {
       this.#parts.push({ status: statusOf(message), truncated });
@@ -74,7 +77,7 @@ export class PageReader {
       return undefined;
     }
     return {
-      ...this.#deletion,
+      ...this.#notices,
       parts: this.#parts,
       epoch: this.#epoch,
       nextAfter: sequenceHeader(headers, "Status-Next-After"),
@@ -102,7 +105,7 @@ export class PageReader {
     const { resolve } = this.#next;
     this.#next = deferred();
     resolve({
-      ...this.#deletion,
+      ...this.#notices,
       parts: this.#parts.splice(0),
       epoch: this.#epoch,
       nextAfter: newest.status.sequence,

@@ -8,12 +8,12 @@ import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
-import { keepSince, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
+import { keepSince, type HistoryPages, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 
-export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 /**
  * Gives the hooks below it a client: the one in `client`, or one of its own that is made
@@ -60,7 +60,7 @@ export const usePresence = (conversation: string | undefined): Members => useSto
 export const useConnection = (): Connection => useStore(connectionOf(useSite()));
 
 /** What was published, page by page. */
-export function useHistory<M = Metadata>(conversation: string | undefined, options?: PagesOptions): Pages<M> {
+export function useHistory<M = Metadata>(conversation: string | undefined, options?: PagesOptions): HistoryPages<M> {
   const [kept] = useState(keepSince);
   return useStore(pagesOf<M>(useSite(), conversation, kept(options)));
 }

@@ -34,6 +34,7 @@ export interface PageQuery {
   readonly conversation: string;
   readonly categories?: readonly string[] | undefined;
   readonly place: Place;
+  readonly before?: number | undefined;
   readonly since?: Date | undefined;
   readonly minPriority?: Priority | undefined;
   readonly limit: number;

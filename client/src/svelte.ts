@@ -7,13 +7,13 @@ import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
-import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
+import { type HistoryPages, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 import { key, type Readable, useStore } from "./svelte/site.ts";
 
-export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, Readable, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, PagesOptions, Progress, ProgressState, Readable, SiteOptions, Timeline, TimelineOptions };
 
 /**
  * Gives this component and those below it a client: the one in `client`, or one of its own
@@ -82,5 +82,5 @@ export const usePresence = (conversation: string | undefined): Readable<Members>
 export const useConnection = (): Readable<Connection> => useStore(connectionOf);
 
 /** What was published, page by page. */
-export const useHistory = <M = Metadata>(conversation: string | undefined, options?: PagesOptions): Readable<Pages<M>> =>
+export const useHistory = <M = Metadata>(conversation: string | undefined, options?: PagesOptions): Readable<HistoryPages<M>> =>
   useStore((site) => pagesOf<M>(site, conversation, options));

@@ -5,13 +5,13 @@ import { type Connection, connectionOf } from "./stores/connection.ts";
 import { type Conversations, conversationsOf } from "./stores/conversations.ts";
 import { type Latest, latestOf, type Progress, type ProgressState } from "./stores/latest.ts";
 import { type Members, membersOf } from "./stores/members.ts";
-import { type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
+import { type HistoryPages, type Pages, type PagesOptions, pagesOf } from "./stores/pages.ts";
 import { Site, type SiteOptions } from "./stores/site.ts";
 import { type Timeline, type TimelineOptions, TimelineStore } from "./stores/timeline.ts";
 import type { Metadata } from "./status.ts";
 import { key, useSite, useStore } from "./vue/site.ts";
 
-export type { Connection, Conversations, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
+export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, PagesOptions, Progress, ProgressState, SiteOptions, Timeline, TimelineOptions };
 
 /**
  * Gives an application a client: the one in `client`, or one of its own that is made of
@@ -73,7 +73,7 @@ export function useConnection(): Readonly<ShallowRef<Connection>> {
 }
 
 /** What was published, page by page. */
-export function useHistory<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options?: MaybeRefOrGetter<PagesOptions>): Readonly<ShallowRef<Pages<M>>> {
+export function useHistory<M = Metadata>(conversation: MaybeRefOrGetter<string | undefined>, options?: MaybeRefOrGetter<PagesOptions>): Readonly<ShallowRef<HistoryPages<M>>> {
   const site = useSite();
   return useStore(() => pagesOf<M>(site.value, toValue(conversation), toValue(options)));
 }

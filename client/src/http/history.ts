@@ -41,7 +41,7 @@ export async function* historyOf(
   let characters = 0;
   let gap: number | undefined;
   let reportedGap: number | undefined;
-  let deletion = {};
+  const notices: Record<string, string> = {};
   for (;;) {
     parameters.set("limit", `${Math.min(size.begin(), limit - count)}`);
     const body = await read(parameters).catch(() => "");
@@ -51,7 +51,8 @@ export async function* historyOf(
     if (end === undefined) throw new Error("the history broke off");
     size.end(end);
     gap = end.truncated ?? gap;
-    if (end.deleted !== undefined) deletion = { "Status-Deleted": `${end.deleted}` };
+    if (end.deleted !== undefined) notices["Status-Deleted"] = `${end.deleted}`;
+    if (end.older) notices["Status-Older"] = "true";
     for (const { seq, subject, time, status } of lines) {
       if (seq <= (seen[subject.slice(subject.lastIndexOf(".") + 1)] ?? 0)) continue;
       const headers = {
@@ -59,7 +60,7 @@ export async function* historyOf(
         "Nats-Subject": subject,
         "Nats-Time-Stamp": time,
         "Status-Epoch": end.epoch,
-        ...deletion,
+        ...notices,
         ...gapHeader(gap === reportedGap ? undefined : gap),
       };
       reportedGap = gap;
@@ -68,7 +69,7 @@ export async function* historyOf(
     }
     characters += body.length;
     const isFull = count >= limit || characters >= maxCharacters;
-    if (!end.more || isFull) return yield endOf(end, count, { ...deletion, ...gapHeader(gap) });
+    if (!end.more || isFull) return yield endOf(end, count, { ...notices, ...gapHeader(gap) });
     parameters.delete("last");
     parameters.set("epoch", end.epoch);
     parameters.set("after", `${end.next_after}`);

@@ -19,6 +19,7 @@ export interface PageEnd {
   readonly next_after: number;
   readonly epoch: string;
   readonly more: boolean;
+  readonly older?: boolean;
   readonly truncated?: number;
   readonly deleted?: number;
 }

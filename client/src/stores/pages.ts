@@ -1,14 +1,16 @@
 // What was published, a page at a time.
 
 import type { StatuswireError } from "../errors.ts";
+import type { Truncation } from "../events.ts";
 import type { HistoryOptions } from "../history.ts";
 import type { Status } from "../status.ts";
 import { isNotTheirs } from "./access.ts";
 import { MissingConversation } from "./missing.ts";
+import { Older } from "./older.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
-export interface PagesOptions extends Pick<HistoryOptions, "categories" | "after" | "since" | "maxAgeMillis" | "last" | "minPriority" | "deltas"> {
+export interface PagesOptions extends Pick<HistoryOptions, "categories" | "after" | "before" | "since" | "maxAgeMillis" | "last" | "minPriority" | "deltas"> {
   /** How many statuses are one page. Default 50. */
   readonly pageSize?: number;
 }
@@ -25,6 +27,17 @@ export interface Pages<M> {
   more(): void;
 }
 
+/** Pages that can also go back from where `last` made them begin. */
+export interface HistoryPages<M> extends Pages<M> {
+  /** Statuses before the first one are stored. */
+  readonly hasOlder: boolean;
+  readonly isLoadingOlder: boolean;
+  /** Set if retention may have removed statuses before or between these. */
+  readonly truncated: Truncation | undefined;
+  /** Adds a page at the start. Does nothing while it reads one, or if there is none. After a failure, it tries again. */
+  loadOlder(): void;
+}
+
 /**
  * For who asks again with each drawing: a `since` that is as long ago as before, as
  * `new Date(Date.now() - …)` is each time, is the one of before, and no other question.
@@ -39,14 +52,31 @@ export function keepSince(): (options: PagesOptions | undefined) => PagesOptions
   };
 }
 
-const nothing: Pages<never> = { statuses: [], isLoading: true, hasMore: false, reason: undefined, more: () => {} };
+/** The server's limit for `last`. */
+const maxOlderPage = 10_000;
+
+const nothing: HistoryPages<never> = {
+  statuses: [],
+  isLoading: true,
+  hasMore: false,
+  reason: undefined,
+  more: () => {},
+  hasOlder: false,
+  isLoadingOlder: false,
+  truncated: undefined,
+  loadOlder: () => {},
+};
 
 /** Reads the first page when somebody listens. */
-export const pagesOf = <M>(site: Site, conversation: string | undefined, options: PagesOptions = {}): Store<Pages<M>> =>
-  conversation === undefined ? idle<Pages<M>>(nothing) : site.shared(["history", conversation, options], () =>
-    live<Pages<M>>(nothing, (changed) => {
-      const reader = new Reader<M>(site, conversation, options, changed);
-      reader.more();
+export const pagesOf = <M>(site: Site, conversation: string | undefined, options: PagesOptions = {}): Store<HistoryPages<M>> =>
+  conversation === undefined ? idle<HistoryPages<M>>(nothing) : site.shared(["history", conversation, options], () =>
+    live<HistoryPages<M>>(nothing, (changed) => {
+      let reader: Reader<M>;
+      const start = (): void => {
+        reader = new Reader<M>(site, conversation, options, changed, start);
+        reader.more();
+      };
+      start();
       return { value: () => reader.value, stop: () => reader.stop() };
     }),
   );
@@ -58,23 +88,54 @@ class Reader<M> {
   readonly #options: PagesOptions;
   readonly #changed: () => void;
   readonly #leaving = new AbortController();
+  readonly #older: Older<M>;
   #statuses: readonly Status<M>[] = [];
+  #olderCount = 0; // of #statuses; they do not count towards `last`
+  #truncated: Truncation | undefined;
   #rest: AsyncIterator<Status<M>> | undefined;
   #ahead: Status<M>[] = []; // the first one of the next page: it tells that there is one
   #isLoading = false;
   #hasMore = true;
   #reason: StatuswireError | undefined;
 
-  constructor(site: Site, conversation: string, options: PagesOptions, changed: () => void) {
+  /** `replace` starts another reader in place of this one. */
+  constructor(site: Site, conversation: string, options: PagesOptions, changed: () => void, replace: () => void) {
     this.#site = site;
     this.#missing = new MissingConversation(site, conversation, changed);
     this.#conversation = conversation;
     this.#options = options;
     this.#changed = changed;
+    this.#older = new Older({
+      read: (page) => this.#history({ ...page, last: Math.min(Math.ceil(this.#pageSize), maxOlderPage) }),
+      prepend: (statuses) => {
+        this.#statuses = [...statuses, ...this.#statuses];
+        this.#olderCount += statuses.length;
+      },
+      restart: () => {
+        if (this.#leaving.signal.aborted) return;
+        this.stop();
+        replace();
+      },
+      changed,
+    });
   }
 
-  get value(): Pages<M> {
-    return { statuses: this.#statuses, isLoading: this.#isLoading && !this.#missing.isOverdue, hasMore: this.#hasMore, reason: this.#reason, more: this.more };
+  get value(): HistoryPages<M> {
+    return {
+      statuses: this.#statuses,
+      isLoading: this.#isLoading && !this.#missing.isOverdue,
+      hasMore: this.#hasMore,
+      reason: this.#reason ?? this.#older.reason,
+      more: this.more,
+      hasOlder: this.#older.cursor !== undefined,
+      isLoadingOlder: this.#older.isLoading,
+      truncated: this.#truncated,
+      loadOlder: this.#older.load,
+    };
+  }
+
+  get #pageSize(): number {
+    return this.#options.pageSize ?? 50;
   }
 
   readonly more = (): void => {
@@ -89,18 +150,28 @@ class Reader<M> {
     this.#leaving.abort();
   }
 
+  /** Reads the part of the history that the filters and `range` select. */
+  #history(range: HistoryOptions): AsyncIterableIterator<Status<M>> {
+    const { pageSize: _pageSize, last: _last, ...filters } = this.#options;
+    return this.#site.client.conversation<M>(this.#conversation).history({
+      ...filters,
+      ...range,
+      onTruncated: (truncation) => (this.#truncated = truncation),
+      signal: this.#leaving.signal,
+    });
+  }
+
   async #read(): Promise<void> {
-    const { pageSize = 50, last, ...options } = this.#options;
+    const { last } = this.#options;
+    const pageSize = this.#pageSize;
     const page = this.#ahead.splice(0);
     if (!this.#missing.isOverdue) this.#reason = undefined;
     try {
       // After an error it goes on behind what has come.
-      const after = (page[0] ?? this.#statuses.at(-1))?.sequence ?? options.after;
-      const count = this.#statuses.length + page.length;
+      const after = (page[0] ?? this.#statuses.at(-1))?.sequence;
+      const count = this.#statuses.length - this.#olderCount + page.length;
       const end = last === undefined ? {} : count === 0 ? { last } : { limit: last - count };
-      this.#rest ??= this.#site.client
-        .conversation<M>(this.#conversation)
-        .history({ ...options, ...end, ...(after === undefined ? {} : { after }), signal: this.#leaving.signal });
+      this.#rest ??= this.#history({ ...end, ...(after === undefined ? {} : { after }), onOlder: (cursor) => (this.#older.cursor = cursor) });
       while (page.length <= pageSize && this.#hasMore) {
         const { done, value } = await this.#rest.next();
         if (done === true) this.#hasMore = false;

@@ -217,13 +217,14 @@ export class Session implements Peer {
       this.send({ subject: reply, headers, payload: JSON.stringify({ error: { code: 409, err_code: 20121, description } }) });
       return;
     }
-    const { statuses, nextAfter, more, truncated } = stream.find(conversation, query);
+    const { statuses, nextAfter, more, older, truncated } = stream.find(conversation, query);
     const gap = truncated === undefined ? {} : { "Status-Truncated": `${truncated}` };
+    const notices = older ? { ...gap, "Status-Older": "true" } : gap;
     for (const [i, one] of statuses.entries()) {
-      const headers = { ...one.headers, "Nats-Subject": subjectOf(one), "Nats-Time-Stamp": one.storedAt.toISOString(), ...(i === 0 ? { ...gap, "Status-Epoch": stream.epoch } : {}) };
+      const headers = { ...one.headers, "Nats-Subject": subjectOf(one), "Nats-Time-Stamp": one.storedAt.toISOString(), ...(i === 0 ? { ...notices, "Status-Epoch": stream.epoch } : {}) };
       this.send({ subject: reply, headers, payload: JSON.stringify(one.body) });
     }
-    const headers = { "Status-Count": `${statuses.length}`, "Status-Epoch": stream.epoch, "Status-Next-After": `${nextAfter}`, ...(more ? { "Status-More": "true" } : {}), ...gap };
+    const headers = { "Status-Count": `${statuses.length}`, "Status-Epoch": stream.epoch, "Status-Next-After": `${nextAfter}`, ...(more ? { "Status-More": "true" } : {}), ...notices };
     this.send({ subject: reply, headers, status: " 204 EOB", payload: "" });
   }
 

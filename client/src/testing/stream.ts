@@ -17,6 +17,7 @@ export interface Query {
   readonly categories?: readonly string[];
   readonly epoch?: string;
   readonly after?: number;
+  readonly before?: number;
   readonly seen?: Readonly<Record<string, number>>;
   readonly since?: string;
   readonly limit?: number;
@@ -30,6 +31,7 @@ export interface Found {
   readonly statuses: readonly Stored[];
   readonly nextAfter: number;
   readonly more: boolean;
+  readonly older: boolean;
   /** The first sequence that can be had, when retention has dropped something that is asked for. */
   readonly truncated: number | undefined;
 }
@@ -80,22 +82,25 @@ export class Stream {
     return epoch === this.epoch && Math.max(after, ...Object.values(seen)) <= this.last;
   }
 
-  find(conversation: string, { categories = [], after = 0, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low", deltas = true }: Query): Found {
+  find(conversation: string, { categories = [], after = 0, before = Infinity, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low", deltas = true }: Query): Found {
     const isWanted = (one: Stored): boolean =>
       one.conversation === conversation &&
       (categories.length === 0 || categories.includes(one.category)) &&
       one.sequence > Math.max(after, seen[one.category] ?? 0) &&
+      one.sequence < before &&
       (deltas || one.body.append === undefined) &&
       (since === undefined || one.storedAt >= new Date(since)) &&
       Date.now() - one.storedAt.getTime() <= max_age_ms &&
       priorities.indexOf(`${one.body.priority ?? "normal"}`) >= priorities.indexOf(min_priority);
-    const all = this.#stored.filter(isWanted).slice(-(last ?? Infinity));
+    const wanted = this.#stored.filter(isWanted);
+    const all = wanted.slice(-(last ?? Infinity));
     const statuses = all.slice(0, limit);
     const more = all.length > statuses.length;
     return {
       statuses,
-      nextAfter: more ? (statuses.at(-1)?.sequence ?? after) : this.last,
+      nextAfter: more ? (statuses.at(-1)?.sequence ?? after) : Math.max(after, Math.min(this.last, before - 1)),
       more,
+      older: wanted.length > all.length,
       truncated: all.length !== last && this.#dropped.some(isWanted) ? (this.#stored[0]?.sequence ?? this.last + 1) : undefined,
     };
   }
