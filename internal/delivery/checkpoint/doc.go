@@ -13,7 +13,8 @@
 //	                               Open       └─ evicted to free memory ───▶ (deleted)
 //
 // When positions conflict, the lower one wins: a client can detect a duplicate by its sequence,
-// but cannot detect a missing status.
+// but cannot detect a missing status. The exception is a client that has since begun again with the
+// marked history (history_start.go).
 //
 // Phoenix sockets have no name. They are kept in a second table of the Store (socket.go), which
 // the same Keeper persists and shares.

@@ -77,6 +77,7 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 	}
 	for subject, m := range checkpoints {
 		m.longLived = h.longLived
+		m.historyBegan = h.historyBeganLocked(subject, m)
 		prev, known := h.active[subject]
 		_, isResuming := h.resuming[subject]
 		if m.Subscriptions > prev.Subscriptions {
@@ -124,6 +125,7 @@ func (h *Holder) Leave(subject string, left Checkpoint) {
 	}
 	left.Subscriptions = 1
 	left.longLived = h.longLived
+	left.historyBegan = h.historyBeganLocked(subject, left)
 	cp := timedCheckpoint{left, time.Now().Add(s.keep(h.longLived))}
 	s.deleteLocked(h.resuming, subject)
 	if existing, ok := h.inherited[subject]; ok {

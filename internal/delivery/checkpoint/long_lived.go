@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -60,7 +61,12 @@ func (s *Store) adoptOrphansLocked(e *entry, now time.Time) {
 			}
 		}
 		e.predecessors = latestIDs(slices.Concat(e.predecessors, other.predecessors))
-		s.mergeLocked(e.closedCheckpoints, other.checkpoints)
+		both := []lineage{{checkpoints: maps.Clone(e.closedCheckpoints)}, {checkpoints: maps.Clone(other.checkpoints)}}
+		dropOutdated(both)
+		s.clearLocked(e.closedCheckpoints)
+		for _, l := range both {
+			s.mergeLocked(e.closedCheckpoints, l.checkpoints)
+		}
 		s.deleteRemoteLocked(e, node)
 		e.dirty = true
 	}

@@ -51,7 +51,8 @@ type Checkpoint struct {
 	// acknowledged its first status. The client then still lacks the history that precedes Place.
 	AtHistoryStart bool
 
-	longLived bool
+	longLived    bool
+	historyBegan uint64 // the sequence that the subscription's history preceded, or 0; see history_start.go
 }
 
 // Lower moves c back so that it skips nothing that other still has to receive.
@@ -60,10 +61,12 @@ func (c *Checkpoint) Lower(other Checkpoint) {
 	c.Filter = filter.Common(c.Filter, other.Filter)
 	c.AtHistoryStart = c.AtHistoryStart || other.AtHistoryStart
 	c.longLived = c.longLived || other.longLived
+	c.historyBegan = max(c.historyBegan, other.historyBegan)
 }
 
 // raise moves c forward to what the same client has acknowledged in either checkpoint.
 func (c *Checkpoint) raise(other Checkpoint) {
+	c.historyBegan = max(c.historyBegan, other.historyBegan)
 	switch {
 	case c.AtHistoryStart == other.AtHistoryStart:
 		c.Place = streampos.Higher(c.Place, other.Place)

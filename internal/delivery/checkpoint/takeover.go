@@ -195,6 +195,7 @@ func (h *Holder) inheritRemoteLocked(localIDs []string, multipleTabs bool, now t
 	for _, other := range e.remote {
 		all = append(all, lineage{slices.Concat(other.predecessors, other.ids), unexpired(other.checkpoints, now)})
 	}
+	dropOutdated(all)
 	all = mergeLineages(all)
 	s.clearLocked(h.inherited)
 	for _, t := range all {
