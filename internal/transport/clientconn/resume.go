@@ -106,6 +106,9 @@ func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from str
 // history, if the client has asked for that, or with new statuses.
 func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (replays bool, err error) {
 	if s.resumption != nil && sub.resumable() {
+		if s.HasHistory() && !s.isWithMajority() {
+			return false, errPartitioned
+		}
 		if from, known := s.resumption.holder.Take(sub.subject); known {
 			return true, s.resume(sub, to, from)
 		}
