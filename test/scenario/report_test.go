@@ -71,7 +71,10 @@ func (w *world) report() {
 		for _, v := range all[:min(len(all), violationsPerRule)] {
 			fmt.Fprintf(&text, "%9s %s\n", format(v.at), v.text)
 		}
-		w.t.Errorf("%d violations of the rule that %s:\n%swhat led to the first:\n%s", len(all), rule, &text, w.eventsBeforeLocked(all[0]))
+		// CI shows only the first and the last lines, so both have the first violation.
+		first := fmt.Sprintf("at %s, %s", format(all[0].at), all[0].text)
+		w.t.Errorf("%d violations of the rule that %s; first: %s\n%swhat led to the first:\n%s\nfirst violation: %s",
+			len(all), rule, first, &text, w.eventsBeforeLocked(all[0]), first)
 	}
 	arrivals := 0
 	for _, watch := range w.watches {
