@@ -20,7 +20,7 @@ func TestClientDetails(t *testing.T) {
 	t.Parallel() // mostly idle
 	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
 		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs", "job-call.mjs", "job-results.mjs",
-		"real-server.mjs")
+		"real-server.mjs", "older.mjs")
 }
 
 // TestClientTestServerWithAccessInToken runs node/client/real-server-token.mjs, which sets the kind
