@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +16,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/statuswire/statuswire/internal/testutil/docstest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // TestPageSnippetsProduceDocumentedOutput runs the snippets of each manual page against its own
@@ -35,24 +35,15 @@ func TestPageSnippetsProduceDocumentedOutput(t *testing.T) {
 // The guide's nats-core example keeps receiving statuses after the server's data is reset.
 func TestConnectGuideResumesAfterReset(t *testing.T) {
 	t.Parallel()
-	const page = "../../docs/how-to/connect.md"
 	dir := t.TempDir()
 	s := startStatuswireIn(t, dir)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.run(t, "publish", "c1", "tool", "Hello")
 	proxy := s.startProxy(t)
-	run := newPageRun(t, s)
-	run.Addresses = strings.NewReplacer("127.0.0.1:8080", proxy.Address(), `"demo"`, `"c1"`)
-	for _, snippet := range docstest.ReadSnippets(t, page) {
-		if strings.HasSuffix(snippet.Directive, "follow.mjs") || strings.Contains(snippet.Directive+snippet.Text, "main.mjs") {
-			run.Execute(t, page, snippet)
-		}
-	}
+	page := startGuidePage(t, s, "@nats-io/nats-core", proxy.Address(), signedToken(t, s, jwt.MapClaims{"sub": "alice"}))
 	wantOutput := func(what string) {
 		t.Helper()
-		if err := run.WaitForBackgroundOutput([]string{what}); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Eventually(t, what, func() bool { return page.Count(what) > 0 })
 	}
 	newPublisher(t, s).publish("engine", numberedTexts("old", 5)...)
 	wantOutput("engine old 5")
@@ -75,7 +66,6 @@ func TestConnectGuideResumesAfterReset(t *testing.T) {
 // expiry.
 func TestConnectGuideRefreshesToken(t *testing.T) {
 	t.Parallel()
-	const page = "../../docs/how-to/connect.md"
 	s := startStatuswire(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	s.run(t, "publish", "c1", "tool", "Hello")
@@ -85,19 +75,11 @@ func TestConnectGuideRefreshesToken(t *testing.T) {
 	}
 	application := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, <-tokens) }))
 	defer application.Close()
-	run := newPageRun(t, s)
-	run.Addresses = strings.NewReplacer("127.0.0.1:8080", strings.TrimPrefix(s.HTTP, "http://"), `"demo"`, `"c1"`,
-		"process.env.TOKEN", fmt.Sprintf("(await fetch(%q)).text()", application.URL))
-	for _, snippet := range docstest.ReadSnippets(t, page) {
-		if strings.HasSuffix(snippet.Directive, "follow.mjs") || strings.Contains(snippet.Directive+snippet.Text, "main.mjs") {
-			run.Execute(t, page, snippet)
-		}
-	}
+	page := startGuidePage(t, s, "@nats-io/nats-core", s.address(), application.URL)
+	testkit.Eventually(t, "the first login", func() bool { return page.Count("tool Hello") > 0 })
 	s.run(t, "token", "revoke", "--jti", "first")
 	newPublisher(t, s).publish("engine", "meanwhile")
-	if err := run.WaitForBackgroundOutput([]string{"engine meanwhile"}); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Eventually(t, "the second login", func() bool { return page.Count("engine meanwhile") > 0 })
 }
 
 var (

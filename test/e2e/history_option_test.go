@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -21,22 +22,14 @@ import (
 var historySeed = flag.Uint64("history-seed", 1, "seed of TestHistoryPageShowsEachStatusOnce")
 
 // startGuidePage runs the guide's page for NATS clients on c1, with short pauses between connections.
+// token may be the URL of a token route.
 func startGuidePage(t *testing.T, s *statuswire, client, address, token string) *logtest.Log {
 	t.Helper()
-	const guide = "../../docs/how-to/connect.md"
-	changes := []string{"127.0.0.1:8080", address, `"demo"`, `"c1"`, "1000 + 4000", "20 + 80"}
-	if client == "nats.ws" {
-		changes = append(changes, "wsconnect as ", "", "@nats-io/nats-core", client)
-	}
+	program, err := filepath.Abs("../node/print-manual-page.mjs")
+	testkit.Must(t, err)
 	run := newPageRun(t, s)
-	run.Addresses = strings.NewReplacer(changes...)
-	for _, snippet := range docstest.ReadSnippets(t, guide) {
-		if strings.HasPrefix(snippet.Directive, "file: ") {
-			run.Execute(t, guide, snippet)
-		}
-	}
-	run.Env = append(run.Env, "TOKEN="+token)
-	testkit.Must(t, run.Start(t, docstest.Snippet{Text: "node main.mjs"}))
+	run.Addresses = strings.NewReplacer()
+	testkit.Must(t, run.Start(t, docstest.Snippet{Text: fmt.Sprintf("node %q %q %q %q", program, client, address, token)}))
 	return run.Background
 }
 

@@ -22,10 +22,15 @@ export function replace(code, replacements) {
 
 const script = (code) => `<script type="module">${code}</script>`;
 
-const plainNats = (imports) => ({ ws, conversation }) => script(`
-  ${replace(snippet("how-to/connect.md", "file: follow.mjs"), imports)}
-  follow({ server: "${ws}", conversation: "${conversation}", token: page.fetchToken, show: page.show, warn: page.warn });
-`);
+const plainNats = (imported) => ({ ws, conversation }) => replace(snippet("how-to/connect.md", "file: index.html"), {
+  "<!doctype html>": "",
+  '{ connect } from "/nats.js"': imported,
+  '"/token"': '"/statuswire-token"',
+  "ws://127.0.0.1:8080": ws,
+  "alice-import": conversation,
+  "shown.add(id);": "shown.add(id); page.show(message.json());",
+  "catch (error) {": "catch (error) { page.warn(error);",
+});
 
 // The example is for Node. Here, its token comes from the application and its output goes to the page.
 const ownClient = ({ ws, conversation }) => script(`
@@ -77,8 +82,8 @@ export const subscribesOnce = (version) => ({
 
 /** `html` returns the page's content. A client with `run` shows that run's text instead of statuses. */
 export const clients = {
-  "nats.ws": { html: plainNats({ 'wsconnect as connect } from "@nats-io/nats-core"': 'connect } from "nats.ws"' }) },
-  "nats-core": { html: plainNats({}) },
+  "nats.ws": { html: plainNats('{ connect } from "nats.ws"') },
+  "nats-core": { html: plainNats('{ wsconnect as connect } from "@nats-io/nats-core"') },
   "@statuswire/client": { html: ownClient },
   "the element": { html: element, run: "import-7" },
   EventSource: { html: eventSource },

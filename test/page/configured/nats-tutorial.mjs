@@ -25,6 +25,7 @@ try {
   await page.reload();
   await awaitRows(200);
   assert.deepEqual(await page.locator("li").allTextContents(), rows.slice(-200));
+  assert.equal(await page.locator("#warning").textContent(), "Older statuses are not shown.");
   assert.deepEqual(errors, []);
 } finally {
   await browser.close();

@@ -1,9 +1,7 @@
 // The manual's page with ?history=.
 import { clients } from "../../node/clients.mjs";
-import { replace, snippet } from "../../page/badday/clients.mjs";
-import { allowRenewal, evaluate } from "./pages.mjs";
-
-const manual = snippet("how-to/connect.md", "file: follow.mjs");
+import { runManualPage } from "../../node/manual-page.mjs";
+import { allowRenewal } from "./pages.mjs";
 
 export function open(page, signal, report) {
   const [{ conversation }] = page.watches;
@@ -14,13 +12,14 @@ export function open(page, signal, report) {
     setImmediate(() => (state.connection = connection)); // the manual's code subscribes first
     return connection;
   }
-  const follow = evaluate(replace(manual, { "?history=200": `?history=${page.history}` }), { connect }, "follow");
-  return follow({
+  return runManualPage({
+    connect,
+    changes: { "?history=200": `?history=${page.history}` },
     server: `ws://${page.address}`,
     conversation,
     signal,
     token: async () => state.token,
     show: ({ category, text }) => report({ conversation, category, text }),
-    warn: (note) => report({ conversation, note, gap: note === "some statuses may be missing" }),
+    warn: (note) => report({ conversation, note, gap: note === "Some statuses may be missing." }),
   });
 }
