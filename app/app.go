@@ -429,9 +429,8 @@ func (a *App) startFanout(ctx context.Context) error {
 	}
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
-	if a.engine.Clustered() { // only a cluster node pauses
-		a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
-	}
+	read.ReplayReader.UseCache(historyadapter.Cache{Fanout: a.fanout})
+	a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
 	if a.tokenDirectory != nil {
 		a.fanout.UseDeletions(a.directoryBucket)
 	}

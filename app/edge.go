@@ -35,7 +35,7 @@ func (a *App) startEdge(ctx context.Context) error {
 		PayloadBytes:              a.opts.Callout.MaxPayloadBytes,
 	}
 	reader := a.newHistoryReader(reads...)
-	reader.UseRecent(historyadapter.Recent(a.fanout))
+	reader.UseCache(historyadapter.Cache{Fanout: a.fanout})
 	reader.OnSequence(a.engine.SawSequence)
 	reader.UseSeenSequence(a.fanout.Newest)
 	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}

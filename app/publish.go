@@ -90,6 +90,6 @@ func (h publishHistory) read(ctx context.Context, q history.Query, visit func(pu
 
 func visitAll(messages []history.Message, visit func(publishapi.Stored)) {
 	for _, m := range messages {
-		visit(publishapi.Stored{Sequence: m.Sequence, Header: m.Header})
+		visit(publishapi.Stored{Sequence: m.Sequence, Header: m.Header.Map()})
 	}
 }

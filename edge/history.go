@@ -350,15 +350,17 @@ func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	return false
 }
 
-// statusMessage builds the reply message for one status. It reuses and modifies m's header.
+// statusMessage builds the reply message for one status.
 func (r *historyReply) statusMessage(m history.Message) *nats.Msg {
-	if m.Header == nil {
-		m.Header = nats.Header{}
+	h := nats.Header{
+		status.HeaderSequence:  {strconv.FormatUint(m.Sequence, 10)},
+		status.HeaderSubject:   {m.Subject},
+		status.HeaderTimeStamp: {m.Time.Format(time.RFC3339Nano)},
 	}
-	m.Header.Set(status.HeaderSequence, strconv.FormatUint(m.Sequence, 10))
-	m.Header.Set(status.HeaderSubject, m.Subject)
-	m.Header.Set(status.HeaderTimeStamp, m.Time.Format(time.RFC3339Nano))
-	return &nats.Msg{Subject: r.job.reply, Header: m.Header, Data: m.Data}
+	for name, value := range m.Header.All() {
+		h.Add(string(name), string(value))
+	}
+	return &nats.Msg{Subject: r.job.reply, Header: h, Data: m.Data}
 }
 
 // sendEnd sends the last message. Its payload is empty, which is how requestMany in nats-core

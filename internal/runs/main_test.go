@@ -242,7 +242,7 @@ func scan(ctx context.Context, nc *nats.Conn, stream, filter string, f func(uint
 		}
 		for _, m := range batch {
 			seq = m.Sequence + 1
-			if !f(m.Sequence, m.Header, m.Data) {
+			if !f(m.Sequence, m.Header.Map(), m.Data) {
 				return nil
 			}
 		}

@@ -7,8 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/runs/text"
@@ -91,7 +90,7 @@ func (rc *recovery) findStatuses(replays []*replay, last uint64) error {
 	}
 	var all, quiet []*journal.Selection
 	for c, byID := range byConversation {
-		s := journal.SelectStatuses(c, func(seq uint64, h nats.Header, data []byte) {
+		s := journal.SelectStatuses(c, func(seq uint64, h natsproto.Header, data []byte) {
 			fields := status.RunFieldsOf(data)
 			if p := byID[fields.Run]; p != nil && seq > p.after {
 				p.add(fields, seq, h, data)
@@ -119,7 +118,7 @@ func (rc *recovery) findStatuses(replays []*replay, last uint64) error {
 	return reader.Read(rc.ctx, all)
 }
 
-func (p *replay) add(fields status.RunFields, seq uint64, h nats.Header, data []byte) {
+func (p *replay) add(fields status.RunFields, seq uint64, h natsproto.Header, data []byte) {
 	if h.Get(status.HeaderRun) == status.RunHeaderEvent {
 		var m struct{ Metadata *state.Event }
 		if json.Unmarshal(data, &m) == nil && m.Metadata != nil {

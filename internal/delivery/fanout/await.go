@@ -11,7 +11,7 @@ import (
 )
 
 // UseCutoffs drops the statuses of deleted conversations, which may have waited for Options.Await since
-// before the deletion. Call it before the first subscription.
+// before the deletion, or are still in the replay cache. Call it before the first subscription.
 func (f *Fanout) UseCutoffs(cutoffs cutoff.Lookup) { f.set.shared.Cutoffs = cutoffs }
 
 // awaitAccessData blocks until statuses may be delivered, unless the batch contains none. It
@@ -23,6 +23,16 @@ func (s *upstreamSet) awaitAccessData(all []shardItem) bool {
 	s.awaiting.Add(1)
 	defer s.awaiting.Add(-1)
 	return s.opts.Await(s.shared.Context) == nil
+}
+
+// hasAccessData reports whether statuses may be delivered without waiting.
+func (s *upstreamSet) hasAccessData() bool {
+	if s.opts.Await == nil {
+		return true
+	}
+	now, cancel := context.WithCancel(s.shared.Context)
+	cancel()
+	return s.opts.Await(now) == nil
 }
 
 // withAccessGate wraps reader so that its replays return no statuses until await allows it.
@@ -49,6 +59,12 @@ func (r gatedReader) RecoverGap(subject string, pos streampos.Position) recovery
 	return r.startReplay(r.StreamReader.RecoverGap, subject, pos)
 }
 
+// Search implements recovery.StreamReader.
+func (r gatedReader) Search(subject string, pos streampos.Position, rewind recovery.Rewind) recovery.Search {
+	_ = r.await(r.ctx) // as in startReplay
+	return gatedSearch{r.StreamReader.Search(subject, pos, rewind), r.await}
+}
+
 // startReplay waits before it creates the replay, so that the wait does not count against the
 // read timeout.
 func (r gatedReader) startReplay(read func(string, streampos.Position) recovery.Replay, subject string, pos streampos.Position) recovery.Replay {
@@ -68,4 +84,14 @@ func (r gatedReplay) Next(ctx context.Context) (recovery.Page, error) {
 		err = r.await(ctx) // the node may have been stalled or partitioned during the read
 	}
 	return page, err
+}
+
+type gatedSearch struct {
+	recovery.Search
+	await func(context.Context) error
+}
+
+// Next implements recovery.Replay.
+func (s gatedSearch) Next(ctx context.Context) (recovery.Page, error) {
+	return gatedReplay{s.Search, s.await}.Next(ctx)
 }

@@ -32,7 +32,7 @@ func readAll(t *testing.T, r *history.Reader, q history.Query) (all history.Batc
 // readers returns two readers of the same stream. The second one uses the replay cache.
 func (r *fixture) readers() (stream, cached *history.Reader) {
 	stream, cached = history.NewReader(r.newReadConn()), history.NewReader(r.newReadConn())
-	cached.UseRecent(historyadapter.Recent(r.fanout))
+	cached.UseCache(historyadapter.Cache{Fanout: r.fanout})
 	return stream, cached
 }
 

@@ -62,6 +62,7 @@ func newUpstreamSet(nc *nats.Conn, reader recovery.StreamReader, opts Options) *
 	s.shared = &topic.Shared{
 		Options: opts.topicOptions(), Context: ctx, Reader: withAccessGate(ctx, reader, opts.Await),
 		ReplayQueue: topic.NewReplayQueue(), Go: s.tasks.Go, State: s.stateForCache, TrimCache: s.trimCache,
+		Pauses: opts.Await != nil,
 	}
 	if opts.TailBytes > 0 {
 		s.shared.CacheStore = replaycache.NewStore(replaycache.Limits{Bytes: opts.TailBytes, TopicBytes: opts.MaxTailBytes, TopicStatuses: opts.MaxTail})

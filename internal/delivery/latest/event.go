@@ -6,8 +6,6 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -55,8 +53,11 @@ type update struct {
 	line    *string // nil until preview is called
 }
 
+// headers is a nats.Header of a live status, or a natsproto.Header of a stored one.
+type headers interface{ Get(name string) string }
+
 // newUpdate returns nil if the subject is not a status subject.
-func newUpdate(subject string, sequence uint64, header nats.Header, data []byte) *update {
+func newUpdate(subject string, sequence uint64, header headers, data []byte) *update {
 	c, category, err := status.ParseSubject(subject)
 	if err != nil {
 		return nil

@@ -210,7 +210,7 @@ func (h *Hub) eachFeedLocked(do func(*Feed)) {
 }
 
 // dispatch passes a status to the feeds that contain its conversation.
-func (h *Hub) dispatch(subject string, sequence uint64, header nats.Header, data []byte) {
+func (h *Hub) dispatch(subject string, sequence uint64, header headers, data []byte) {
 	h.lastSequence.Store(max(h.lastSequence.Load(), sequence)) // update first, so that a feed that misses the status loads it
 	c, _ := status.ConversationOf(subject)
 	h.mu.RLock()

@@ -3,10 +3,12 @@ package recovery
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/statusheader"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -40,11 +42,27 @@ type Rewind struct {
 	WithoutDeltas bool              // deltas neither count nor are sent
 }
 
-// Search finds the start of a Rewind, one read at a time. It is not safe for concurrent use.
+// Selects reports whether a status of the conversation counts.
+func (r Rewind) Selects(subject string, h natsproto.Header, data []byte) bool {
+	category := status.Category(subject[strings.LastIndexByte(subject, '.')+1:])
+	switch {
+	case r.Categories != nil && !slices.Contains(r.Categories, category):
+		return false
+	case r.WithoutDeltas && statusheader.IsDelta(h, data):
+		return false
+	}
+	return statusheader.Passes(h, r.MinPriority)
+}
+
+// Search finds the statuses of a Rewind, in short steps. It is not safe for concurrent use.
 type Search interface {
-	// Seek makes one read. Its errors are those of Replay.Next.
+	// Replay returns them, once Seek is done.
+	Replay
+	// InMemory reports whether Next has statuses that the search has kept.
+	InMemory() bool
+	// Seek makes one step. Its errors are those of Replay.Next.
 	Seek(ctx context.Context) (done bool, err error)
-	// Start returns the result, once Seek is done.
+	// Start returns the position before the statuses, once Seek is done.
 	Start() streampos.Position
 	// HasOlder reports whether the Rewind would select statuses before Start, if it were longer.
 	HasOlder() bool
@@ -78,8 +96,16 @@ type StoredStatus struct {
 	Subject  string
 	Sequence uint64
 	Time     time.Time // when it was stored; zero if unknown
-	Header   nats.Header
+	Header   natsproto.Header
 	Data     []byte
+}
+
+// Span holds all statuses of a subject in a range of sequences, in order.
+type Span struct {
+	Epoch       string
+	After, UpTo uint64
+	Messages    []StoredStatus
+	IsAll       bool // the stream has no earlier ones
 }
 
 // ErrAheadOfStream is returned by a Replay whose position is above the stream's last sequence

@@ -39,6 +39,7 @@ type Cache struct {
 	open        bool
 	base        uint64            // no subject is covered up to this sequence
 	floors      map[string]uint64 // the same per subject
+	isAll       bool              // the stream has no status before those that are covered
 }
 
 // NewCache returns a cache that is closed until Reset is called. literal is the topic's
@@ -138,9 +139,11 @@ func (c *Cache) After(p Query) (statuses []Status, covered bool) {
 		return nil, false
 	}
 	// Recovered statuses may have been added out of order.
-	slices.SortFunc(statuses, func(a, b Status) int { return cmp.Compare(a.Sequence, b.Sequence) })
+	slices.SortFunc(statuses, bySequence)
 	return statuses, true
 }
+
+func bySequence(a, b Status) int { return cmp.Compare(a.Sequence, b.Sequence) }
 
 // exceedsPerSubject reports whether a subject has more statuses than the stream retains.
 func exceedsPerSubject(statuses []Status, perSubject int) bool {
@@ -164,6 +167,10 @@ func (c *Cache) pushLocked(n *node) {
 		c.first = n
 	}
 	c.last = n
+	c.countLocked(n)
+}
+
+func (c *Cache) countLocked(n *node) {
 	c.statuses++
 	c.bytes += n.bytes()
 	c.store.linkLocked(n)
@@ -184,9 +191,11 @@ func (c *Cache) dropFirstLocked() {
 
 func (c *Cache) skipLocked(subject string, upTo uint64) {
 	c.floors[subject] = max(c.floors[subject], upTo)
+	c.isAll = false
 }
 
 func (c *Cache) clearLocked() {
+	c.isAll = false
 	for c.first != nil {
 		c.dropFirstLocked()
 	}

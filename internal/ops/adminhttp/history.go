@@ -176,7 +176,7 @@ func (h *historyRead) oldestFirst(ctx context.Context, a *API, from historyPosit
 				return 0, nil
 			}
 			scanned++
-			if scanned > maxScanned || !h.add(message{m.Sequence, m.Time, m.Subject, m.Header, m.Data}) {
+			if scanned > maxScanned || !h.add(message{m.Sequence, m.Time, m.Subject, m.Header.Map(), m.Data}) {
 				return upTo, nil
 			}
 			upTo = m.Sequence

@@ -156,7 +156,7 @@ func (s scan) fetch(ctx context.Context, q directget.Request) (batch []message, 
 	end, err := leader.RetryDuringElection(ctx, fetchTimeout, func(ctx context.Context) (directget.End, error) {
 		batch = nil
 		return directget.GetVisible(ctx, s.conn, s.stream, q, s.cutoffs.HidesStatus, func(m directget.Message) {
-			batch = append(batch, message{m.Sequence, m.Time, m.Subject, m.Header, m.Data})
+			batch = append(batch, message{m.Sequence, m.Time, m.Subject, m.Header.Map(), m.Data})
 		})
 	})
 	if err != nil {

@@ -134,6 +134,17 @@ func (h Header) appendWithout(dst Header, name string) Header {
 	return dst
 }
 
+// Pack copies the headers and a payload into one allocation. Empty headers become nil.
+func (h Header) Pack(data []byte) (Header, []byte) {
+	b := make([]byte, 0, len(h)+len(data))
+	b = append(b, h...)
+	b = append(b, data...)
+	if len(h) == 0 {
+		return nil, b
+	}
+	return b[:len(h):len(h)], b[len(h):]
+}
+
 // Map returns the headers as a map like nats.Header, or nil if there are none.
 func (h Header) Map() map[string][]string {
 	if len(h) == 0 {

@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
@@ -17,7 +16,7 @@ import (
 // OpenRecords returns the records that events may still replace, and the bookmark. A backup reads them before
 // its snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
 func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
-	err = s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	err = s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok && rec.MayChange() {
 			open = append(open, snapshot.Message{
 				Subject:  keyOf(&rec).subject(kindState),

@@ -71,7 +71,7 @@ func (s *Store) RecentHeaders(ctx context.Context, name string, visit func(value
 	info, _, err := s.AwaitEarlierWrites(ctx)
 	var isFound bool
 	for span := uint64(1 << 10); err == nil && !isFound && span <= recentSequences; span *= 8 {
-		err = scan(ctx, s.reads, streamStatus, ">", info.LastSeq-min(span, info.LastSeq), func(seq uint64, h nats.Header, _ []byte) bool {
+		err = scan(ctx, s.reads, streamStatus, ">", info.LastSeq-min(span, info.LastSeq), func(seq uint64, h natsproto.Header, _ []byte) bool {
 			if value := h.Get(name); value != "" {
 				isFound = true
 				visit(value)

@@ -5,8 +5,7 @@ import (
 	"context"
 	"encoding/json"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/directget"
@@ -38,7 +37,7 @@ func (s *Store) WriteChunk(ctx context.Context, k Key, generation string, last u
 // returns status.ErrInternal if any of them was damaged.
 func (s *Store) Chunks(ctx context.Context, k Key, generation string, after uint64, f func(StoredChunk) bool) error {
 	var damage error
-	err := s.scanRuns(ctx, k.subject(textKind(generation)), after, func(seq uint64, _ nats.Header, data []byte) bool {
+	err := s.scanRuns(ctx, k.subject(textKind(generation)), after, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		c := s.decodeChunk(k, seq, data)
 		if c.Damaged {
 			damage = status.ErrInternal
@@ -92,7 +91,7 @@ func (s *Store) LastChunks(ctx context.Context, k Key, generation string, minByt
 	if !wantsMore || from.Seq == last.Seq {
 		return nil
 	}
-	return s.scanRuns(ctx, subject, from.Seq, func(seq uint64, _ nats.Header, data []byte) bool {
+	return s.scanRuns(ctx, subject, from.Seq, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		return f(s.decodeChunk(k, seq, data).Chunk) && seq < last.Seq
 	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
@@ -116,7 +117,7 @@ func (s *Store) WriteEntries(ctx context.Context, last uint64, entries []byte) (
 
 // Entries visits the messages of the journal, and returns the sequence of the last, or 0.
 func (s *Store) Entries(ctx context.Context, f func([]Entry)) (last uint64, err error) {
-	err = scan(ctx, s.state, streamRuns, journalSubject, 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	err = scan(ctx, s.state, streamRuns, journalSubject, 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		var entries []Entry
 		last = seq
 		if json.Unmarshal(data, &entries) != nil {

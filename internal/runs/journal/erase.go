@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/history"
@@ -54,7 +55,7 @@ func (s *Store) FindStatuses(
 func (s *Store) FindLeftovers(
 	ctx context.Context, c status.ConversationID, runs map[string]bool, last uint64,
 ) (found []uint64, err error) {
-	err = scan(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(seq uint64, h nats.Header, data []byte) bool {
+	err = scan(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(seq uint64, h natsproto.Header, data []byte) bool {
 		if seq <= last && runs[status.RunFieldsOf(data).Run] && !reportsDeletion(h, data) {
 			found = append(found, seq)
 		}
@@ -63,7 +64,7 @@ func (s *Store) FindLeftovers(
 	return found, err
 }
 
-func reportsDeletion(h nats.Header, data []byte) bool {
+func reportsDeletion(h natsproto.Header, data []byte) bool {
 	var event struct{ Metadata state.Event }
 	if h.Get(status.HeaderRun) != status.RunHeaderEvent {
 		return false

@@ -3,8 +3,7 @@ package journal
 import (
 	"context"
 
-	"github.com/nats-io/nats.go"
-
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,7 +28,7 @@ func (s *Store) Record(ctx context.Context, k Key) (StoredRecord, error) {
 // Records visits the readable records of a conversation, or of all if c is "*". A lagging
 // replica, or a backup, may have a record that was replaced: a run's last one counts.
 func (s *Store) Records(ctx context.Context, c status.ConversationID, f func(StoredRecord)) error {
-	return s.scanRuns(ctx, subjectsOf(c, kindState), 0, func(seq uint64, _ nats.Header, data []byte) bool {
+	return s.scanRuns(ctx, subjectsOf(c, kindState), 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok {
 			f(StoredRecord{rec.Upgraded(), seq, len(data)})
 		} else {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
@@ -25,7 +26,7 @@ const (
 )
 
 // visitFunc handles a message, and returns false to end the scan.
-type visitFunc func(seq uint64, header nats.Header, data []byte) bool
+type visitFunc func(seq uint64, header natsproto.Header, data []byte) bool
 
 // scan visits the messages after a sequence, in order.
 func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64, f visitFunc) error {
@@ -40,11 +41,9 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 		if err != nil || m.Seq == 0 {
 			return err
 		}
-		var header nats.Header
-		if len(m.Header) > 0 {
-			if header, err = nats.DecodeHeadersMsg(m.Header); err != nil {
-				return err
-			}
+		header, ok := natsproto.ParseHeader(m.Header)
+		if !ok {
+			return nats.ErrBadHeaderMsg
 		}
 		after = m.Seq
 		if !f(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data, Time: m.Time}) {

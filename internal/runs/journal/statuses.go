@@ -67,7 +67,7 @@ func (s *Store) LastHeader(ctx context.Context, subject, name string, since time
 	if err != nil || first.Seq == 0 {
 		return "", err
 	}
-	err = scan(ctx, s.reads, streamStatus, subject, first.Seq-1, func(seq uint64, h nats.Header, _ []byte) bool {
+	err = scan(ctx, s.reads, streamStatus, subject, first.Seq-1, func(seq uint64, h natsproto.Header, _ []byte) bool {
 		value = cmp.Or(h.Get(name), value)
 		return seq < last.Seq
 	})
@@ -75,7 +75,7 @@ func (s *Store) LastHeader(ctx context.Context, subject, name string, since time
 }
 
 // SelectStatuses returns a selection of the statuses of a conversation's runs, for StatusReader.
-func SelectStatuses(c status.ConversationID, f func(seq uint64, h nats.Header, data []byte)) *Selection {
+func SelectStatuses(c status.ConversationID, f func(seq uint64, h natsproto.Header, data []byte)) *Selection {
 	return &Selection{filter: status.ConversationSubjects(c), visit: func(m directget.Message) {
 		if m.Header.Get(status.HeaderRun) != "" {
 			f(m.Sequence, m.Header, m.Data)
@@ -129,7 +129,7 @@ func (s *Store) FindCategories(ctx context.Context, k Key, upTo uint64, p text.P
 		return nil
 	}
 	filter := status.ConversationSubjects(k.Conversation)
-	return scan(ctx, s.reads, streamStatus, filter, 0, func(seq uint64, h nats.Header, data []byte) bool {
+	return scan(ctx, s.reads, streamStatus, filter, 0, func(seq uint64, h natsproto.Header, data []byte) bool {
 		if h.Get(status.HeaderRun) != status.RunHeaderDelta {
 			return seq < upTo
 		}

@@ -10,17 +10,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strconv"
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/protocol/inproc"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
 // SubjectPrefix, followed by a stream's name, is the subject on which that stream answers.
 const SubjectPrefix = "$JS.API.DIRECT.GET."
-
-// maxSubjects is the most messages that multi_last returns (nats-server 2.15.2).
-const maxSubjects = 1024
 
 // Request is a direct get request. Without Batch and MultiLast, it asks for a single message.
 type Request struct {
@@ -38,8 +37,8 @@ type Request struct {
 type Message struct {
 	Subject  string
 	Sequence uint64
-	Time     time.Time   // when it was stored
-	Header   nats.Header // without the headers that direct get adds; nil if there are no others
+	Time     time.Time        // when it was stored
+	Header   natsproto.Header // without the headers that direct get adds; nil if there are no others
 	Data     []byte
 }
 
@@ -70,14 +69,8 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 	if err != nil {
 		return End{}, err
 	}
-	maxMessages := req.Batch
-	multi := len(req.MultiLast) > 0
-	if multi {
-		maxMessages = maxSubjects
-	}
-	// SubscribeSync would allocate a channel of half a megabyte.
-	replies := make(chan *nats.Msg, maxMessages+1)
-	sub, err := nc.ChanSubscribe(nc.NewInbox(), replies)
+	r := newReply(req)
+	sub, err := inproc.Subscribe(nc, nc.NewInbox(), "", inproc.Handler{Message: r.receive})
 	if err != nil {
 		return End{}, err
 	}
@@ -85,25 +78,15 @@ func Get(ctx context.Context, nc *nats.Conn, stream string, req Request, visit f
 	if err := nc.PublishRequest(SubjectPrefix+stream, sub.Subject, body); err != nil {
 		return End{}, err
 	}
-	for first := true; first || maxMessages > 0; first = false {
-		var reply *nats.Msg
-		select {
-		case <-ctx.Done():
-			return End{}, ctx.Err()
-		case reply = <-replies:
-		}
-		// A publisher can set a Status header too, but only a stored message has a sequence.
-		if h := reply.Header; h.Get(headerStatus) != "" && len(reply.Data) == 0 && lastHeader(h, nats.JSSequence) == "" {
-			// For multi_last, "404 Message Not Found" means that a match could not be loaded.
-			return decodeEnd(h, first && (!multi || h.Get(headerDescription) == "No Results"))
-		}
-		m, err := decodeMessage(reply)
-		if err != nil {
-			return End{}, err
-		}
+	select {
+	case <-r.done:
+	case <-ctx.Done():
+		r.abort(ctx.Err())
+	}
+	for _, m := range r.messages {
 		visit(m)
 	}
-	return End{}, nil
+	return r.end, r.err
 }
 
 // GetVisible is Get without the messages for which hidden is true. If that empties a batch, it reads
@@ -126,56 +109,4 @@ func GetVisible(ctx context.Context, nc *nats.Conn, stream string, req Request, 
 		req.Seq = lastHidden + 1
 		req.StartTime = time.Time{}
 	}
-}
-
-const (
-	headerPending     = "Nats-Num-Pending"
-	headerUpTo        = "Nats-UpTo-Sequence"
-	headerStatus      = "Status"
-	headerDescription = "Description"
-)
-
-// decodeEnd decodes the status that ends a reply. mayBeEmpty accepts 404 as an empty result.
-func decodeEnd(h nats.Header, mayBeEmpty bool) (end End, err error) {
-	switch code, _ := strconv.Atoi(h.Get(headerStatus)); {
-	case code == 204:
-		end.Pending, _ = strconv.ParseUint(h.Get(headerPending), 10, 64)
-		end.UpTo, _ = strconv.ParseUint(h.Get(headerUpTo), 10, 64)
-	case code == 503:
-		err = nats.ErrNoResponders
-	case code != 404 || !mayBeEmpty:
-		err = &StatusError{Code: code, Description: h.Get(headerDescription)}
-	}
-	return end, err
-}
-
-// decodeMessage moves the server's headers from the reply into the fields of a Message.
-func decodeMessage(reply *nats.Msg) (m Message, err error) {
-	h := reply.Header
-	m = Message{Subject: lastHeader(h, nats.JSSubject), Data: reply.Data}
-	if m.Sequence, err = strconv.ParseUint(lastHeader(h, nats.JSSequence), 10, 64); err != nil {
-		return Message{}, fmt.Errorf("%w: sequence: %v", ErrBadReply, err)
-	}
-	if m.Time, err = time.Parse(time.RFC3339Nano, lastHeader(h, nats.JSTimeStamp)); err != nil {
-		return Message{}, fmt.Errorf("%w: timestamp of message %d: %v", ErrBadReply, m.Sequence, err)
-	}
-	if m.Subject == "" {
-		return Message{}, fmt.Errorf("%w: message %d has no subject", ErrBadReply, m.Sequence)
-	}
-	for _, name := range []string{nats.JSStream, nats.JSSubject, nats.JSSequence, nats.JSTimeStamp, nats.JSLastSequence, headerPending} {
-		delete(h, name)
-	}
-	if len(h) > 0 {
-		m.Header = h
-	}
-	return m, nil
-}
-
-// lastHeader returns the last value of a header. The server appends its headers after the publisher's
-// (nats-server 2.15.2), so only the last value can be trusted.
-func lastHeader(h nats.Header, name string) string {
-	if v := h[name]; len(v) > 0 {
-		return v[len(v)-1]
-	}
-	return ""
 }

@@ -69,7 +69,7 @@ func TestGetKeepsPublisherHeadersAndIgnoresForgedOnes(t *testing.T) {
 	var got directget.Message
 	_, err := directget.Get(t.Context(), nc, "S", directget.Request{Seq: 1, Batch: 2}, func(m directget.Message) { got = m })
 	testkit.Must(t, err)
-	if got.Subject != "s.a" || got.Sequence != 1 || got.Time.IsZero() || !reflect.DeepEqual(got.Header, nats.Header{"Status": {"404"}}) {
+	if got.Subject != "s.a" || got.Sequence != 1 || got.Time.IsZero() || !reflect.DeepEqual(nats.Header(got.Header.Map()), nats.Header{"Status": {"404"}}) {
 		t.Errorf("got %+v", got)
 	}
 }

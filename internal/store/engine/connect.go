@@ -37,7 +37,9 @@ func (e *Engine) Connect(component natsconf.Component, opts ...nats.Option) (*na
 	if component == natsconf.ComponentBroadcaster {
 		pipes = ingestPipes{currentServer{e}}
 	}
-	if component == natsconf.ComponentBroadcaster || component == natsconf.ComponentFanout || component == natsconf.ComponentExternalNATS { // these carry every status
+	switch component {
+	case natsconf.ComponentBroadcaster, natsconf.ComponentFanout, natsconf.ComponentExternalNATS, // these carry every status
+		natsconf.ComponentEdge, natsconf.ComponentRuns: // these read streams in bulk
 		pipes = inproc.NewTap(pipes)
 	}
 	all := append([]nats.Option{

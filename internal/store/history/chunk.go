@@ -2,11 +2,8 @@ package history
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
-
-	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -36,43 +33,14 @@ func newChunk(epoch string, from, last uint64, read []Message) *chunk {
 		c := conversationPrefix(m.Subject)
 		p.next[i] = p.first[c] // 0 can mean none, because index 0 never follows another
 		p.first[c] = i
-		p.bytes += messageOverheadBytes + len(m.Subject) + len(m.Data) + headerBytes(m.Header)
-		p.messages[i].Header = compactHeader(m.Header)
+		p.bytes += messageOverheadBytes + len(m.Subject) + len(m.Header) + len(m.Data)
 	}
 	return p
-}
-
-// compactHeader returns a copy of h without spare capacity, so that it is smaller and appends
-// cannot modify shared values.
-func compactHeader(h nats.Header) nats.Header {
-	if h == nil {
-		return nil
-	}
-	t := make(nats.Header, len(h))
-	for name, values := range h {
-		t[name] = slices.Clip(slices.Clone(values))
-	}
-	return t
 }
 
 // conversationPrefix returns the prefix status.<c>. of status.<c>.<cat>.
 func conversationPrefix(subject string) string {
 	return subject[:strings.LastIndexByte(subject, '.')+1]
-}
-
-// headerBytes estimates the memory that a header uses.
-func headerBytes(h nats.Header) int {
-	if h == nil {
-		return 0
-	}
-	n := 300
-	for name, values := range h {
-		n += len(name) + 16
-		for _, v := range values {
-			n += len(v) + 16
-		}
-	}
-	return n
 }
 
 func (p *chunk) contains(seq uint64) bool { return p.from <= seq && seq <= p.through }
@@ -119,8 +87,7 @@ func (p *chunk) firstGap(after, before uint64) uint64 {
 	return 0
 }
 
-// messagesOf iterates over a conversation's messages at or after from. They are shared; use
-// shallowCopy before passing them on.
+// messagesOf iterates over a conversation's messages at or after from.
 func (p *chunk) messagesOf(c status.ConversationID, from uint64) func(yield func(*Message) bool) {
 	return func(yield func(*Message) bool) {
 		i, ok := p.first[conversationPrefix(status.ConversationSubjects(c))]
@@ -132,12 +99,4 @@ func (p *chunk) messagesOf(c status.ConversationID, from uint64) func(yield func
 			ok = i > 0
 		}
 	}
-}
-
-// shallowCopy returns a copy whose header the receiver may modify. The data stays shared and
-// must not be modified.
-func (m *Message) shallowCopy() Message {
-	c := *m
-	c.Header = maps.Clone(m.Header)
-	return c
 }

@@ -113,12 +113,21 @@ func (r *Reader) updates(ctx context.Context, subjects []string, from uint64) (S
 	return own, err
 }
 
-// stateAfter returns the stream's state after a read. Per-subject counts need a separate
-// request, so they are omitted if too few messages follow the position to fill a subject.
+// stateAfter returns the stream's state after a read.
 func (p *Replay) stateAfter(ctx context.Context, read readResult) (streamState, error) {
-	if read.reachedTarget && p.lowestPosition() > 0 {
+	if !read.reachedTarget {
+		return p.r.streamState(ctx, p.filter.coveringSubject)
+	}
+	return p.stateWithFollowing(ctx, uint64(len(read.messages)))
+}
+
+// stateWithFollowing returns the stream's state, given the number of messages between the position and
+// the end of the pass. Per-subject counts need a separate request, so they are omitted if too few
+// messages follow the position to fill a subject.
+func (p *Replay) stateWithFollowing(ctx context.Context, inPass uint64) (streamState, error) {
+	if p.lowestPosition() > 0 {
 		state, err := p.r.sharedState.do(ctx, struct{}{})
-		following := uint64(len(read.messages)) + max(state.last, p.pass.upTo) - p.pass.upTo
+		following := inPass + max(state.last, p.pass.upTo) - p.pass.upTo
 		if err != nil || state.maxPerSubject <= 0 || following < uint64(state.maxPerSubject) {
 			return state, err
 		}

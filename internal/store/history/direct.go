@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
@@ -31,10 +32,12 @@ type page struct {
 func (r *Reader) get(ctx context.Context, req request) (page, error) {
 	req.MaxBytes = cmp.Or(req.MaxBytes, maxBatchBytes)
 	conns := r.batches
+	hidden := r.cutoffs
 	if len(req.MultiLast) > 0 {
 		conns = r.smallReads
+		hidden = nil // lastOfEach filters its own result
 	}
-	p, err := r.read(ctx, conns, req)
+	p, err := r.read(ctx, conns, req, hidden)
 	if n := len(p.messages); n > 0 {
 		r.onSequence(max(p.upTo, p.messages[n-1].Sequence))
 	}
@@ -43,22 +46,28 @@ func (r *Reader) get(ctx context.Context, req request) (page, error) {
 
 // getOne requests a single message. found is false if there is none.
 func (r *Reader) getOne(ctx context.Context, req request) (m Message, found bool, err error) {
-	p, err := r.read(ctx, r.smallReads, req)
+	p, err := r.read(ctx, r.smallReads, req, nil) // it serves only as a position
 	if err != nil || len(p.messages) == 0 {
 		return Message{}, false, err
 	}
 	return p.messages[0], true, nil
 }
 
-// read makes one direct get, and translates its errors to those of this package.
-func (r *Reader) read(ctx context.Context, conns pool, req request) (page, error) {
-	// Single messages serve only as positions, and lastOfEach filters its own result.
-	hidden := func(m directget.Message) bool {
-		return req.Batch > 0 && len(req.MultiLast) == 0 && r.cutoffs.HidesStatus(m)
+// count returns the number of a subject's stored messages from a sequence on, and the sequence of the first.
+func (r *Reader) count(ctx context.Context, subject string, from uint64) (n, first uint64, err error) {
+	p, err := r.read(ctx, r.batches, request{Seq: from, NextFor: subject, Batch: 1}, nil)
+	if err != nil || len(p.messages) == 0 {
+		return 0, 0, err
 	}
+	return 1 + p.pending, p.messages[0].Sequence, nil
+}
+
+// read makes one direct get, without the statuses that are hidden, and translates its errors to those
+// of this package.
+func (r *Reader) read(ctx context.Context, conns pool, req request, hidden cutoff.Lookup) (page, error) {
 	p, err := roundTrip(ctx, r, conns, func(ctx context.Context, nc *nats.Conn) (p page, err error) {
 		start := time.Now()
-		end, err := directget.GetVisible(ctx, nc, "STATUS", req, hidden, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
+		end, err := directget.GetVisible(ctx, nc, "STATUS", req, hidden.HidesStatus, func(m directget.Message) { p.messages = append(p.messages, Message(m)) })
 		p.pending = end.Pending
 		p.upTo = end.UpTo
 		p.took = time.Since(start)

@@ -19,6 +19,9 @@
 // A batch get blocks writers to the stream while it runs (nats-server 2.15.2), so a request is
 // limited to MaxBatch messages and maxBatchBytes bytes. Longer results are paged.
 //
+// A query for the last statuses searches backward, first in the fan-out's replay cache, and then in
+// the stream. It returns what it has read, and adds that to the cache (last.go).
+//
 // A conversation whose statuses are far apart is read subject by subject (sparse.go). Replays
 // that continue from a position share their small requests (coalesce.go).
 //

@@ -3,6 +3,7 @@ package history
 import (
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/statusheader"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -64,18 +65,8 @@ func (f filter) matches(m Message) bool {
 		return false
 	case m.Time.Before(f.since):
 		return false
-	case f.withoutDeltas && isDelta(m):
+	case f.withoutDeltas && statusheader.IsDelta(m.Header, m.Data):
 		return false
 	}
-	return f.priority == "" || status.MustDeliver(m.Header) || status.Priority(m.Header.Get(status.HeaderPriority)).AtLeast(f.priority)
-}
-
-// isDelta is also true for a delta whose run does not exist, which is stored without the header.
-// Subscribers cannot tell the two apart.
-func isDelta(m Message) bool {
-	if kind := m.Header.Get(status.HeaderRun); kind != "" {
-		return kind == status.RunHeaderDelta
-	}
-	f := status.RunFieldsOf(m.Data)
-	return f.Run != "" && f.Raw("append") != nil
+	return statusheader.Passes(m.Header, f.priority)
 }

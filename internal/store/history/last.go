@@ -2,52 +2,53 @@ package history
 
 import (
 	"context"
-	"math"
+	"errors"
+	"slices"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
-// search finds where the last Query.Last wanted statuses begin. Direct get only reads
-// forward, so the search walks backward in windows of sequences. A window that does
-// not fit into one batch is read to its end if all of it is needed, and halved otherwise.
-// After a complete window, the next is twice as wide.
+// search finds the last Query.Last selected statuses, and one more, which shows that older ones exist.
+//
+// It begins with the cache (recent.go). Direct get only reads forward, so the search then walks
+// backward in windows of sequences (window.go), and keeps what it reads (kept.go).
 type search struct {
-	missing int    // statuses still to be found
-	end     uint64 // last sequence of the next window; later ones are already counted
-	width   uint64 // width of the next window, in sequences
-	counted uint64 // messages read in this and earlier windows, wanted or not
+	query Query
+	end   uint64  // last sequence of the next window; all later statuses have been examined
+	width uint64  // stored statuses that the last window was to hold
+	open  *window // nil between windows
 
-	resume uint64   // where a partly read window continues; 0 between windows
-	found  []uint64 // sequences of that window's wanted statuses, ascending
+	counts     map[string]uint64 // stored statuses of each subject; nil until the stream is read
+	selected   []uint64          // sequences, in no order
+	kept       kept
+	emptyReads int // consecutive ones, although statuses were expected
+	restarts   int
 }
 
-// Seek runs one step, of at most one batch, of the search for the last Query.Last statuses. It
-// returns true when the search is complete, or immediately for a query without Last. Next seeks
-// automatically; Seek lets a caller interleave other reads between the steps.
+const (
+	// stepTime is the time after which Seek makes no further request.
+	stepTime = 5 * time.Millisecond
+	// maxRestarts limits how often a search begins again because the stream has changed under it.
+	maxRestarts = 2
+	// maxWindowGrowth limits the windows that double because a filter has rejected statuses.
+	maxWindowGrowth = 8192
+)
+
+// Seek runs one short step of the search for the last Query.Last statuses. It returns true when
+// the search is complete, or immediately for a query without Last. Next seeks automatically; Seek
+// lets a caller interleave other reads between the steps.
 func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
-	s := p.search
-	switch {
-	case s == nil:
-		return true, nil
-	case p.pass == nil:
-		err = p.beginSearch(ctx)
-	default:
-		err = p.searchWindow(ctx)
-	}
-	if err != nil {
-		return false, err
-	}
-	if p.hasOlder || p.pass.ended() || s.end < p.pass.next {
-		p.search = nil
-		if s.missing == 0 && p.end == math.MaxUint64 {
-			p.after = p.start
+	for began := time.Now(); p.search != nil && time.Since(began) < stepTime; {
+		if err := p.advanceSearch(ctx); err != nil {
+			return false, err
 		}
 	}
 	return p.search == nil, nil
 }
 
-// Start returns the position just before the statuses that a completed search has found. A replay
-// from there does not report what retention has removed before them.
+// Start returns the position just before the statuses that a completed search has found. Call it
+// before Next.
 func (p *Replay) Start() streampos.Position {
 	return streampos.Position{Epoch: p.epoch, After: p.start}
 }
@@ -55,72 +56,106 @@ func (p *Replay) Start() streampos.Position {
 // HasOlder reports whether a completed search has found selected statuses before the last Query.Last.
 func (p *Replay) HasOlder() bool { return p.hasOlder }
 
-// beginSearch plans the pass. The search only moves the start of the pass, so statuses stored
-// during the search are not included.
+// missing returns the number of statuses that are still to be found.
+func (s *search) missing() int { return s.query.Last + 1 - len(s.selected) }
+
+func (p *Replay) advanceSearch(ctx context.Context) error {
+	s := p.search
+	switch {
+	case p.pass == nil:
+		return p.beginSearch(ctx)
+	case s.open != nil:
+		return p.readWindow(ctx)
+	case s.missing() <= 0 || p.isSearchExhausted():
+		return p.finishSearch(ctx)
+	}
+	s.width = max(uint64(s.missing()), min(2*s.width, maxWindowGrowth))
+	return p.openWindow(ctx)
+}
+
+// isSearchExhausted reports whether the search has examined all statuses that the query can select.
+func (p *Replay) isSearchExhausted() bool { return p.pass.ended() || p.search.end < p.pass.next }
+
+// beginSearch plans the pass. Statuses that are stored later are not included.
 func (p *Replay) beginSearch(ctx context.Context) error {
-	state, err := p.r.streamState(ctx, "")
-	if err != nil {
-		return err
-	}
-	if p.epochFixed && p.epoch != state.epoch {
-		return ErrEpochMismatch
-	}
-	p.epoch = state.epoch
-	p.epochFixed = true // the search result is valid only in this epoch
 	if err := p.beginPass(ctx); err != nil {
 		return err
 	}
-	p.start = min(p.search.end, p.pass.upTo)
-	p.search.end = min(p.search.end, p.pass.target)
-	p.search.width = p.search.end
+	s := p.search
+	*s = search{query: s.query, end: p.pass.target, restarts: s.restarts}
+	p.searchCache()
 	return nil
 }
 
-// searchWindow reads one batch of the window, and counts the wanted statuses at its end.
-func (p *Replay) searchWindow(ctx context.Context) error {
-	s := p.search
-	width := min(s.width, s.end-p.pass.next+1)
-	from := s.end - width + 1
-	next := max(from, s.resume)
-	pg, err := p.readFrom(ctx, next, int(min(s.end-next+1, MaxBatch)))
-	if err != nil {
-		return err
-	}
-	n := len(pg.messages)
-	partial := n > 0 && pg.pending > 0 && pg.messages[n-1].Sequence < s.end
-	// Pending includes the messages above the window, which are already counted.
-	if partial && s.resume == 0 && uint64(n)+pg.pending > s.counted+uint64(s.missing) {
-		s.width = min(width/2, s.end-pg.messages[n-1].Sequence)
-		return nil
-	}
-	for _, m := range pg.messages {
-		if m.Sequence > s.end {
-			break
-		}
-		s.counted++
-		if m.Sequence > p.positionOf(m.Subject) && p.filter.matches(m) {
-			s.found = append(s.found, m.Sequence)
-		}
-	}
-	switch {
-	case partial:
-		s.resume = pg.messages[n-1].Sequence + 1
-	case len(s.found) > s.missing:
-		if s.missing > 0 {
-			p.start = s.found[len(s.found)-s.missing] - 1
-		}
-		p.after = p.start
-		p.pass.next = p.start + 1
-		p.hasOlder = true
-	default:
-		if len(s.found) > 0 {
-			p.start = s.found[0] - 1
-		}
-		s.missing -= len(s.found)
-		s.end = from - 1
-		s.width = 2 * width
-		s.resume = 0
-		s.found = s.found[:0]
+// restartSearch discards what the search has found.
+func (p *Replay) restartSearch() error {
+	p.pass = nil
+	p.search.restarts++
+	if p.search.restarts > maxRestarts {
+		return ErrReadFailed
 	}
 	return nil
+}
+
+// examine counts and keeps a status.
+func (p *Replay) examine(m Message) {
+	s := p.search
+	isSelected := p.selects(m)
+	if isSelected {
+		s.selected = append(s.selected, m.Sequence)
+	}
+	s.kept.add(m, isSelected)
+}
+
+// finishSearch moves the position to the first status of the result. It reads the stream's state last,
+// so that a status that retention has removed during the search is reported.
+func (p *Replay) finishSearch(ctx context.Context) error {
+	s := p.search
+	slices.Sort(s.selected)
+	result := s.selected[max(0, len(s.selected)-s.query.Last):]
+	start := p.pass.upTo
+	if len(result) > 0 {
+		start = result[0] - 1
+	}
+	hasOlder := len(s.selected) > len(result)
+	isFull := len(result) == s.query.Last && s.query.Before == 0 // a reader that pages backward must learn of a loss
+	skipsToStart := hasOlder || isFull || s.query.IgnoreEarlierLoss
+
+	// Check from the oldest status that was read, because the cache gets all of them.
+	checked := *p
+	if skipsToStart {
+		checked.after = max(p.after, min(start, s.kept.before()))
+	}
+	lost, err := checked.truncationOfSearch(ctx)
+	if errors.Is(err, ErrEpochMismatch) && !p.epochFixed {
+		p.epoch = checked.epoch
+		return p.restartSearch()
+	}
+	if err != nil {
+		p.pass = checked.pass
+		return err
+	}
+	p.fillCache(lost)
+
+	p.search = nil
+	p.epochFixed = true
+	p.start = start
+	p.hasOlder = hasOlder
+	if skipsToStart {
+		p.after = max(p.after, start)
+		p.pass.next = max(p.pass.next, start+1)
+	}
+	if messages, ok := s.kept.selectedAfter(start); ok {
+		p.found = &found{messages: messages, lost: lost.after(p.after)}
+	}
+	return nil
+}
+
+// truncationOfSearch returns what retention has removed after the position.
+func (p *Replay) truncationOfSearch(ctx context.Context) (truncation, error) {
+	state, err := p.stateWithFollowing(ctx, p.search.kept.examined)
+	if err != nil {
+		return truncation{}, err
+	}
+	return p.detectTruncation(ctx, &readResult{}, state)
 }

@@ -65,9 +65,9 @@ func TestLastReturnsSuffixOfFullReplay(t *testing.T) {
 					t.Errorf("%+v, by subject %v: got %v, want %v", q, reader == bySubject, got, want)
 				}
 				bounded := q
-				bounded.LastUpTo = 1 + random.Uint64N(1500)
-				counted, _ := slices.BinarySearch(all, bounded.LastUpTo+1)
-				if got, want := read(reader, bounded), all[max(0, counted-q.Last):]; !slices.Equal(got, want) {
+				bounded.Before = 1 + random.Uint64N(1500)
+				counted, _ := slices.BinarySearch(all, bounded.Before)
+				if got, want := read(reader, bounded), all[max(0, counted-q.Last):counted]; !slices.Equal(got, want) {
 					t.Errorf("%+v, by subject %v: got %v, want %v", bounded, reader == bySubject, got, want)
 				}
 			}

@@ -3,10 +3,10 @@ package history
 import (
 	"time"
 
-	"github.com/nats-io/nats.go"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 )
 
-// Message is one stored status.
+// Message is one stored status. Its bytes may be shared, and must not be modified.
 type Message struct {
 	// Subject is status.<conversation>.<category>.
 	Subject string
@@ -18,7 +18,13 @@ type Message struct {
 	// that direct get adds, such as Nats-Sequence, are removed. In particular, its
 	// Nats-Last-Sequence refers to the previous message in the reply rather than on the
 	// subject, and must not be confused with the live header.
-	Header nats.Header
+	Header natsproto.Header
 	// Data is the message as the intake stored it.
 	Data []byte
 }
+
+// size returns the bytes that count toward the limit of a batch.
+func (m *Message) size() int { return len(m.Subject) + len(m.Header) + len(m.Data) + serverHeaderBytes }
+
+// serverHeaderBytes is about what a client receives with each status, besides the publisher's headers.
+const serverHeaderBytes = 256

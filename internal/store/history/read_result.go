@@ -57,8 +57,8 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 			if len(read.messages) == limit || bytes >= maxReplayBytes {
 				return read, true, nil
 			}
-			bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header)
-			read.messages = append(read.messages, m.shallowCopy())
+			bytes += m.size()
+			read.messages = append(read.messages, *m)
 			read.upTo = m.Sequence
 		}
 		next = pc.through + 1

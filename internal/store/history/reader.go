@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
@@ -33,7 +32,7 @@ type Reader struct {
 	epoch        epochCache
 	probe        atomic.Pointer[probe] // the last one found; may be nil
 	segments     *segments
-	recent       RecentFunc                       // may be nil
+	cache        Cache                            // may be nil
 	seenSequence func() uint64                    // may be nil
 	wasPurged    func(status.ConversationID) bool // may be nil
 	cutoffs      cutoff.Lookup                    // may be nil
@@ -46,14 +45,9 @@ type Reader struct {
 	wideRange, sparseGap uint64 // set from the constants, except in tests
 }
 
-// RecentFunc serves a replay from memory. It returns the messages after position on the
-// subject, which is a literal or a conversation's wildcard, in order and possibly with extra
-// ones. It returns false unless memory has all of them up to each subject's newest sequence,
-// retention has removed none, and the position is in the current epoch.
-type RecentFunc func(subject string, position streampos.Position, newest map[string]uint64) ([]Message, bool)
-
-// UseRecent makes replays try recent before reading the stream. Call it before the first read.
-func (r *Reader) UseRecent(recent RecentFunc) { r.recent = recent }
+// UseCache makes replays try the cache before reading the stream, and searches fill it. Call it
+// before the first read.
+func (r *Reader) UseCache(c Cache) { r.cache = c }
 
 // BypassSegments makes the replays of purged conversations always read the stream, because the
 // shared segments may still have their statuses. Call it before the first read.
@@ -62,6 +56,9 @@ func (r *Reader) BypassSegments(wasPurged func(status.ConversationID) bool) { r.
 // UseCutoffs makes every read skip the statuses of deleted conversations. Call it before the first
 // read.
 func (r *Reader) UseCutoffs(cutoffs cutoff.Lookup) { r.cutoffs = cutoffs }
+
+// isHidden reports whether a status belongs to a deleted conversation.
+func (r *Reader) isHidden(m Message) bool { return r.cutoffs.HidesStatus(directget.Message(m)) }
 
 // UseCluster makes reads fail with ErrUnavailable while the stream's state may be outdated. Call it
 // before the first read.
@@ -163,7 +160,7 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 		}
 		s.Messages = append(s.Messages, p.messages...)
 		if p.pending == 0 || len(p.messages) == 0 {
-			s.Messages = slices.DeleteFunc(s.Messages, func(m Message) bool { return r.cutoffs.HidesStatus(directget.Message(m)) })
+			s.Messages = slices.DeleteFunc(s.Messages, r.isHidden)
 			return s, nil
 		}
 		req.Seq = s.Messages[len(s.Messages)-1].Sequence + 1

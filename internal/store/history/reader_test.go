@@ -139,7 +139,7 @@ func TestReadKeepsPublisherHeadersAndIgnoresForgedOnes(t *testing.T) {
 		t.Errorf("got forged sequence %d or subject %s", got[0].Sequence, got[0].Subject)
 	}
 	want := nats.Header{"Nats-Msg-Id": {"c1.engine.17"}, "traceparent": {"00-ab-cd-01"}}
-	if !maps.EqualFunc(got[0].Header, want, slices.Equal) {
+	if !maps.EqualFunc(got[0].Header.Map(), want, slices.Equal) {
 		t.Errorf("header = %v, want %v", got[0].Header, want)
 	}
 }

@@ -1,7 +1,6 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -29,9 +28,9 @@ type Query struct {
 	Before uint64
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
-	// LastUpTo makes Last count only the statuses up to this sequence, and keep all later ones.
-	// Zero counts all.
-	LastUpTo uint64
+	// IgnoreEarlierLoss makes a query with Last begin at its oldest status in any case. Otherwise one
+	// that finds too few reports what retention may have removed before them.
+	IgnoreEarlierLoss bool
 }
 
 // Batch is one part of a replay.
@@ -70,7 +69,8 @@ type Replay struct {
 	end   uint64            // the last sequence that Before allows
 
 	search   *search // nil once the start is known
-	start    uint64  // the sequence before the oldest status that the search has found
+	found    *found  // nil unless the search has kept its result
+	start    uint64  // the sequence before the oldest status of that result
 	hasOlder bool
 
 	batchSize  int   // limit for the next batch
@@ -116,7 +116,7 @@ func (r *Reader) Replay(q Query) *Replay {
 		p.end = q.Before - 1
 	}
 	if q.Last > 0 {
-		p.search = &search{missing: q.Last, end: cmp.Or(q.LastUpTo, math.MaxUint64)}
+		p.search = &search{query: q}
 	}
 	return p
 }
@@ -129,6 +129,9 @@ func (p *Replay) Next(ctx context.Context, limit int) (Batch, error) {
 		if _, err := p.Seek(ctx); err != nil {
 			return Batch{}, err
 		}
+	}
+	if p.found != nil {
+		return p.nextFound(limit), nil
 	}
 	for {
 		b, err := p.next(ctx, limit)
@@ -160,7 +163,7 @@ func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
 	p.epochFixed = true
 	b := Batch{Epoch: p.epoch, Truncated: truncated.first(), Done: read.reachedTarget}
 	for _, m := range read.messages {
-		if m.Sequence > p.positionOf(m.Subject) && p.filter.matches(m) {
+		if p.selects(m) {
 			b.Messages = append(b.Messages, m)
 		}
 	}
@@ -271,12 +274,7 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 	if err != nil {
 		return readResult{}, err
 	}
-	switch {
-	case pg.took > slowRead:
-		p.batchSize = max(p.batchSize/2, minBatchSize)
-	case pg.took < fastRead:
-		p.batchSize = min(p.batchSize*2, MaxBatch)
-	}
+	p.adaptBatchSize(pg.took)
 	read := readResult{messages: pg.messages, upTo: p.after}
 	for i, m := range pg.messages {
 		if m.Sequence > ps.upTo {
@@ -309,6 +307,20 @@ func (p *Replay) readFiltered(ctx context.Context, limit int) (readResult, error
 		return readResult{}, ErrReadFailed
 	}
 	return read, nil
+}
+
+func (p *Replay) adaptBatchSize(took time.Duration) {
+	switch {
+	case took > slowRead:
+		p.batchSize = max(p.batchSize/2, minBatchSize)
+	case took < fastRead:
+		p.batchSize = min(p.batchSize*2, MaxBatch)
+	}
+}
+
+// selects reports whether m follows the position, and passes the filter.
+func (p *Replay) selects(m Message) bool {
+	return m.Sequence > p.positionOf(m.Subject) && p.filter.matches(m)
 }
 
 // positionOf returns the sequence up to which the caller has the subject's messages.

@@ -44,7 +44,7 @@ const (
 	segmentLife = 2 * time.Second
 	// messageOverheadBytes estimates the memory that a cached message uses in addition to its
 	// subject, data and header.
-	messageOverheadBytes = 320
+	messageOverheadBytes = 160
 	// breakEvenScans is how many filtered scans of a range cost as much CPU as fetching all of
 	// it: 0.6 ms versus 45 ms for 10,000 statuses (BenchmarkConcurrentReplays).
 	breakEvenScans = 64

@@ -255,34 +255,6 @@ func TestSegmentsAreDroppedWhenStreamIsRecreated(t *testing.T) {
 	}
 }
 
-func TestSharedReplaysGetSeparateHeaders(t *testing.T) {
-	t.Parallel()
-	nc, _ := startStream(t)
-	for range 50 {
-		storeMsg(t, nc, &nats.Msg{Subject: "status.c1.engine", Header: nats.Header{"X-One": {"1"}, "X-Three": {"1", "2", "3"}}})
-	}
-	r := history.NewReader(nc)
-	r.ForceSharing()
-	var done sync.WaitGroup
-	for i := range 8 {
-		done.Go(func() {
-			b, err := r.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 200)
-			if err != nil || len(b.Messages) != 50 {
-				t.Error(len(b.Messages), err)
-			}
-			for _, m := range b.Messages {
-				if len(m.Header) != 2 || len(m.Header["X-Three"]) != 3 {
-					t.Errorf("header = %v", m.Header)
-				}
-				m.Header.Set("X-One", fmt.Sprint(i))
-				m.Header.Add("X-Three", fmt.Sprint(i))
-				m.Header.Set("X-New", fmt.Sprint(i))
-			}
-		})
-	}
-	done.Wait()
-}
-
 // If the caller that fetches a segment is canceled, a waiter fetches it instead. Each waiter
 // keeps its own deadline.
 func TestSegmentWaitersSurviveCanceledFetch(t *testing.T) {

@@ -67,7 +67,7 @@ func (p *Replay) readBySubject(ctx context.Context, from uint64, limit int) (all
 	bytes := 0
 	for ; n < min(len(all.messages), limit) && all.messages[n].Sequence <= complete && bytes < maxReplayBytes; n++ {
 		m := all.messages[n]
-		bytes += len(m.Subject) + len(m.Data) + headerBytes(m.Header)
+		bytes += m.size()
 	}
 	all.pending += uint64(len(all.messages) - n)
 	all.messages = all.messages[:n]

@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"maps"
 	"time"
 )
 
@@ -24,6 +25,25 @@ func (t truncation) first() uint64 {
 		}
 	}
 	return first
+}
+
+// lastRemoved returns a sequence after which retention has removed nothing.
+func (t truncation) lastRemoved() uint64 {
+	oldest := max(t.streamFirst, 1)
+	for _, first := range t.subjects {
+		oldest = max(oldest, first)
+	}
+	return oldest - 1
+}
+
+// after returns the part of t that a later position still lacks.
+func (t truncation) after(position uint64) truncation {
+	later := truncation{subjects: maps.Clone(t.subjects)}
+	if t.streamFirst > position+1 {
+		later.streamFirst = t.streamFirst
+	}
+	maps.DeleteFunc(later.subjects, func(_ string, oldest uint64) bool { return oldest <= position+1 })
+	return later
 }
 
 // skip advances the position past the truncated messages, so that they are reported only once.

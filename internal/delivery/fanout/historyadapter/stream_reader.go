@@ -1,5 +1,5 @@
 // Package historyadapter connects fanout and history, which do not import each other:
-// the fan-out recovers gaps through history readers, and history reads the replay cache.
+// the fan-out recovers gaps through history readers, and history reads and fills the replay cache.
 package historyadapter
 
 import (
@@ -53,7 +53,8 @@ func (r StreamReader) RecoverGap(subject string, pos streampos.Position) fanout.
 func (r StreamReader) Search(subject string, pos streampos.Position, rewind recovery.Rewind) recovery.Search {
 	q := newQuery(subject, streampos.Position{Epoch: pos.Epoch})
 	q.Last = rewind.Statuses
-	q.LastUpTo = pos.Highest()
+	q.Before = pos.Highest() + 1
+	q.IgnoreEarlierLoss = true
 	q.MinPriority = rewind.MinPriority
 	q.WithoutDeltas = rewind.WithoutDeltas
 	if q.Categories == nil {

@@ -1,13 +1,8 @@
 package topic
 
 import (
-	"time"
-
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
-	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -98,10 +93,8 @@ func (t *Topic) missedLocked(p streampos.Position, state recovery.StreamState) (
 func (t *Topic) ReadCache(pos streampos.Position, state recovery.StreamState, newest map[string]uint64) ([]recovery.StoredStatus, bool) {
 	t.order.Lock()
 	defer t.order.Unlock()
-	for subject, seq := range newest {
-		if t.tracker.IsMissing(subject, seq) {
-			return nil, false // still in flight, or lost
-		}
+	if !t.hasAcceptedLocked(newest) {
+		return nil, false
 	}
 	missed, covered := t.missedLocked(pos, state)
 	if !covered {
@@ -109,15 +102,19 @@ func (t *Topic) ReadCache(pos streampos.Position, state recovery.StreamState, ne
 	}
 	all := make([]recovery.StoredStatus, len(missed))
 	for i, st := range missed {
-		h := nats.Header(natsproto.Header(st.Header).Map())
-		storedAt, err := time.Parse(time.RFC3339Nano, h.Get(headerTime))
-		if err != nil {
+		if all[i], covered = storedStatusOf(st); !covered {
 			return nil, false
 		}
-		for _, name := range []string{headerSequence, headerLastSequence, headerTime} {
-			delete(h, name)
-		}
-		all[i] = recovery.StoredStatus{Subject: st.Subject, Sequence: st.Sequence, Time: storedAt, Header: h, Data: st.Data}
 	}
 	return all, true
+}
+
+// hasAcceptedLocked reports whether none of the sequences is still in flight, or lost. order must be held.
+func (t *Topic) hasAcceptedLocked(newest map[string]uint64) bool {
+	for subject, seq := range newest {
+		if t.tracker.IsMissing(subject, seq) {
+			return false
+		}
+	}
+	return true
 }

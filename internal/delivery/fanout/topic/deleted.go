@@ -34,7 +34,7 @@ func (s *Shared) cutoffOf(c status.ConversationID) cutoff.Cutoff {
 // IsDeleted reports whether m belongs to a deleted conversation. While a node pauses delivery, the id
 // can pass to another conversation, whose members may subscribe before m is delivered.
 func (s *Shared) IsDeleted(m *Message) bool {
-	if s.Cutoffs == nil || m.Sequence == 0 {
+	if !s.Pauses || s.Cutoffs == nil || m.Sequence == 0 {
 		return false
 	}
 	c, _ := status.ConversationOf(m.Subject)

@@ -125,15 +125,9 @@ func (f *MessageFactory) New(subject string, header natsproto.Header, data []byt
 	}
 	m.Subject = subject
 	m.packed = true
-	m.Header, m.Data = pack(kept, data)
+	m.Header, m.Data = kept.Pack(data)
 	m.Low = prioritized && isLow(m.Header)
 	return m
-}
-
-// pack copies a header and a payload into one allocation.
-func pack(header, data []byte) (packedHeader, packedData []byte) {
-	b := append(append(make([]byte, 0, len(header)+len(data)), header...), data...)
-	return b[:len(header):len(header)], b[len(header):]
 }
 
 // storedMessage converts a stored status to a message with the headers that it would have had
@@ -141,6 +135,7 @@ func pack(header, data []byte) (packedHeader, packedData []byte) {
 func storedMessage(st recovery.StoredStatus, prev uint64) *Message {
 	m := replayedMessage(st)
 	m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
+	m.packed = false
 	return m
 }
 
@@ -148,7 +143,7 @@ func storedMessage(st recovery.StoredStatus, prev uint64) *Message {
 func replayedMessage(st recovery.StoredStatus) *Message {
 	var buf [384]byte
 	h := natsproto.Header(buf[:0])
-	for name, value := range natsproto.AppendFields(make([]byte, 0, len(buf)), st.Header).All() {
+	for name, value := range st.Header.All() {
 		switch string(name) {
 		case headerStream, headerSubject, headerSequence:
 		case headerTime:
@@ -164,7 +159,8 @@ func replayedMessage(st recovery.StoredStatus) *Message {
 	if !st.Time.IsZero() {
 		h = natsproto.AppendField(h, headerTime, st.Time.UTC().AppendFormat(text[:0], time.RFC3339Nano))
 	}
-	m := &Message{Subject: st.Subject, Header: append(natsproto.Header(nil), h...), Data: st.Data, Sequence: st.Sequence}
+	m := &Message{Subject: st.Subject, Sequence: st.Sequence, packed: true}
+	m.Header, m.Data = h.Pack(st.Data)
 	m.Low = isLow(m.Header)
 	return m
 }

@@ -40,6 +40,7 @@ type Shared struct {
 	Counters   Counters
 	Cutoffs    cutoff.Lookup // may be nil
 	Deletions  Deletions     // nil if subscriptions end with their conversation
+	Pauses     bool          // live statuses can wait for the access data
 	// ReplayQueue schedules stream reads fairly among users.
 	ReplayQueue *fairqueue.Queue[status.UserID]
 	// Go runs do in a new goroutine. It returns false if the fan-out has stopped.
