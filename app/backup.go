@@ -4,6 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -24,6 +25,7 @@ func (a *App) restoreDir() string { return filepath.Join(a.opts.DataDir, "restor
 // startBackup starts the backup and restore service.
 func (a *App) startBackup(ctx context.Context) error {
 	deps := backup.Deps{Issuer: a.keys.Issuer, Authorize: a.keyGuard.PermitNamed, Audit: a.audit, OnReplacing: a.storage.SetReplacing, OpenRuns: a.runs.OpenRecords, UnloadRuns: a.runs.Reload, OnRestored: a.onRestored, Sync: a.durable.SyncRestored}
+	a.serveRestores()
 	var err error
 	if deps.Status, err = a.connect(natsconf.ComponentBackup); err != nil {
 		return err
@@ -42,10 +44,11 @@ func (a *App) startBackup(ctx context.Context) error {
 	return a.steps.start(ctx, service, "stop the backup service")
 }
 
-// onRestored makes this node's components reload their state from the streams. Other nodes do
-// so within a second.
+// onRestored makes the components reload their state from the streams. A node that does not get the
+// request notices the restore within a second.
 func (a *App) onRestored(ctx context.Context) {
-	a.fanout.CheckEpoch()
+	a.forgetStatuses()
+	peers.Request[struct{}](ctx, a.peers, kindRestored, struct{}{})
 	a.runs.Reload()
 	a.awaitAccessCaches()
 	a.compactClusterMetadata(ctx)

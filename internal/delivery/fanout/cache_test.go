@@ -338,6 +338,22 @@ func TestOperatorPurgeInvalidatesCache(t *testing.T) {
 	}
 }
 
+// Nobody tells this node of the restore, which keeps the epoch.
+func TestRestoredBackupInvalidatesCache(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, keepIdleOptions())
+	r.openIdleTopic("status.c1.engine")
+	r.store("c1", "engine", "1")
+	testkit.Eventually(t, "the status is cached", func() bool { return r.fanout.Stats().Tail.Statuses == 1 })
+	r.stream.mu.Lock()
+	r.stream.created = time.Now()
+	r.stream.mu.Unlock()
+	r.fanout.CheckEpoch()
+	if got := r.fanout.Stats(); got.Tail.Statuses != 0 || got.Topics != 1 {
+		t.Errorf("%d cached statuses and %d topics, want 0 and 1", got.Tail.Statuses, got.Topics)
+	}
+}
+
 func TestCacheIsDisabledIfDeletionsAreNotObservable(t *testing.T) {
 	t.Parallel()
 	log := &logtest.Log{}

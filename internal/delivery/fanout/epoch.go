@@ -10,6 +10,9 @@ import (
 // operator. Its sequences then restart, and new statuses would be dropped as duplicates. All
 // topics of the old stream are therefore ended. A client that reconnects has a position from
 // the old epoch and is notified of the gap.
+//
+// A restored backup may keep the epoch. The topics then go on, because the sequences do, but their
+// replay caches have statuses that the restore has undone.
 
 // CheckEpoch ends the topics that belong to an earlier instance of the stream. It runs once per
 // second by default; a caller that knows that the stream was re-created can call it directly.
@@ -23,6 +26,10 @@ func (f *Fanout) checkEpoch() recovery.StreamState {
 		return recovery.StreamState{} // the periodic checks log a stream that is unavailable
 	}
 	epoch := state.Epoch
+	if f.set.stream.replaced.Load() {
+		f.set.suspendCaches("")
+		f.set.stream.replaced.Store(false)
+	}
 	f.set.resumeCaches(purged, state.Last)
 	topics, changed := f.set.checks.takeUnverified(epoch)
 	if changed {

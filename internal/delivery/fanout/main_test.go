@@ -172,7 +172,8 @@ type faultyStream struct {
 
 	epoch          string // if set, overrides the stream's epoch
 	unknownEpoch   bool
-	laggingReplies int // upcoming LastSequences calls that see an empty stream
+	created        time.Time // reported as the stream's creation time
+	laggingReplies int       // upcoming LastSequences calls that see an empty stream
 	// onPositions, if set, is called by LastSequences.
 	onPositions func()
 
@@ -252,7 +253,7 @@ func (s *faultyStream) State(ctx context.Context) (fanout.StreamState, error) {
 	if s.unknownEpoch {
 		state.Epoch = ""
 	}
-	return fanout.StreamState{Epoch: state.Epoch, First: state.First, Last: state.Last, PerSubject: state.PerSubject}, err
+	return fanout.StreamState{Epoch: state.Epoch, First: state.First, Last: state.Last, PerSubject: state.PerSubject, Created: s.created}, err
 }
 
 // Range implements fanout.StreamReader.

@@ -21,6 +21,8 @@ var errStateUnavailable = errors.New("stream state is unavailable")
 // stateCache holds the last stream state that was read. It is safe for concurrent use.
 type stateCache struct {
 	stale atomic.Bool // forces a reload regardless of age
+	// replaced is true from when a state shows a restored backup until the replay caches are cleared.
+	replaced atomic.Bool
 
 	mu        sync.Mutex           // guards the fields below; held during the request
 	last      recovery.StreamState // zero if err is set
@@ -55,6 +57,9 @@ func (s *upstreamSet) readStateLocked() (recovery.StreamState, error) {
 	if err == nil {
 		if prev := s.stream.lastValid.Epoch; prev != "" && prev != last.Epoch {
 			s.newest.Store(last.Last) // the previous value belongs to the old stream
+		}
+		if prev := s.stream.lastValid; prev.Epoch != "" && !prev.Created.Equal(last.Created) {
+			s.stream.replaced.Store(true)
 		}
 		s.stream.lastValid = last
 	} else {
@@ -139,7 +144,7 @@ func (s *upstreamSet) stateForCache() (recovery.StreamState, bool) {
 		return recovery.StreamState{}, false
 	}
 	state, err := s.state()
-	return state, err == nil
+	return state, err == nil && !s.stream.replaced.Load()
 }
 
 // disableCache stops serving from the replay cache, because deletions cannot be observed. It

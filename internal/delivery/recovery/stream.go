@@ -73,6 +73,9 @@ type StreamState struct {
 	Epoch       string // identifies the instance of the stream; empty if unknown
 	First, Last uint64 // first retained and last assigned sequence
 	PerSubject  int    // maximum statuses retained per subject; ≤ 0 means unlimited
+
+	// Created changes with every restore from a backup, even one that keeps the epoch.
+	Created time.Time
 }
 
 // Replay reads a range of the stream page by page. It is not safe for concurrent use.
