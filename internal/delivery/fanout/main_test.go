@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -48,6 +49,12 @@ func newFixture(t testing.TB, opts fanout.Options) *fixture {
 // and new text.
 func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...string) *fixture {
 	t.Helper()
+	return newFixtureWithRetention(t, opts, streams.Retention{}, replacements...)
+}
+
+// newFixtureWithRetention is like newFixtureWithConfig, with limits for the stream.
+func newFixtureWithRetention(t testing.TB, opts fanout.Options, retention streams.Retention, replacements ...string) *fixture {
+	t.Helper()
 	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	if err != nil {
@@ -62,7 +69,7 @@ func newFixtureWithConfig(t testing.TB, opts fanout.Options, replacements ...str
 		}
 		conf = strings.Replace(conf, pair[0], pair[1], 1)
 	}
-	e, err := engine.New(engine.Options{Config: []byte(conf), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set})
+	e, err := engine.New(engine.Options{Config: []byte(conf), StoreDir: dir, Listen: "127.0.0.1:0", Keys: set, Retention: retention})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,7 +165,7 @@ func (r *fixture) flush() {
 
 // faultyStream wraps the real history reader with fault injection and counters.
 type faultyStream struct {
-	fanout.StreamReader // nil: these tests rewind nothing
+	fanout.StreamReader // serves Search; see useSearches
 
 	reader    *history.Reader
 	checkGate sync.RWMutex // read-locked by LastSequences

@@ -10,7 +10,7 @@ import (
 )
 
 // readAll reads all batches of a query.
-func readAll(t *testing.T, r *history.Reader, q history.Query) (all history.Batch) {
+func readAll(t testing.TB, r *history.Reader, q history.Query) (all history.Batch) {
 	t.Helper()
 	replay := r.Replay(q)
 	for {

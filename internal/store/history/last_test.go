@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -95,5 +96,48 @@ func TestSeekDoesNotRereadLargeStatuses(t *testing.T) {
 	}
 	if read := nc.Stats().InBytes - before; read < statuses*size || read > (statuses+2)*size {
 		t.Errorf("the search read %d bytes for %d bytes of statuses", read, statuses*size)
+	}
+}
+
+func TestLastReadsEachStatusOnce(t *testing.T) {
+	t.Parallel()
+	const stored, last = 3000, 200
+	// Each returns the number of other conversations' statuses that follow status i.
+	layouts := map[string]func(i int) int{
+		"evenly spread":    func(int) int { return 1 },
+		"a recent burst":   func(i int) int { return max(0, 20-i/10) },
+		"an old burst":     func(i int) int { return max(0, 20-(stored-i)/10) },
+		"a long pause":     func(i int) int { return 4000 * max(0, 1-(i-2900)*(i-2900)) },
+		"quiet since long": func(i int) int { return 4000 * (i / (stored - 1)) },
+	}
+	for name, othersAfter := range layouts {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nc, _ := startStream(t)
+			for i := range stored {
+				testkit.Must(t, nc.Publish("status.c1."+[]string{"engine", "engine", "tool", "info"}[i%4], []byte(`{}`)))
+				for range othersAfter(i) {
+					testkit.Must(t, nc.Publish("status.c2.engine", []byte(`{}`)))
+				}
+				if i%500 == 499 {
+					store(t, nc, "status.c2.engine")
+				}
+			}
+			reader := history.NewReader(nc)
+			q := history.Query{Conversation: "c1", Last: last}
+			for page := range stored / last {
+				received := nc.Stats().InMsgs
+				replay := reader.Replay(q)
+				b, err := replay.Next(t.Context(), history.MaxBatch)
+				if err != nil || len(b.Messages) != last || !b.Done || replay.HasOlder() != (page < stored/last-1) {
+					t.Fatalf("page %d: %d statuses, done %t, older %t, %v", page, len(b.Messages), b.Done, replay.HasOlder(), err)
+				}
+				// This includes what the search has read in excess, and two messages for each count.
+				if got := nc.Stats().InMsgs - received; got >= 2*last {
+					t.Errorf("page %d: received %d messages for %d statuses", page, got, last)
+				}
+				q.Before = b.Messages[0].Sequence
+			}
+		})
 	}
 }
