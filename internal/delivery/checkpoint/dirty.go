@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// dueKeys returns the keys that have changed since they were last written, or were last written
-// at least RewriteEvery ago.
+// dueKeys returns the keys that have changed since they were last written, and those with
+// short-lived checkpoints that were last written at least RewriteEvery ago.
 func (s *Store) dueKeys() []Key {
 	now := time.Now()
 	s.mu.Lock()
@@ -19,12 +19,18 @@ func (s *Store) dueKeys() []Key {
 	for key, e := range s.entries {
 		s.adoptOrphansLocked(e, now)
 		s.supersedeClosedLocked(e, now)
-		needsRewrite := e.stored && now.Sub(e.writtenAt) >= s.opts.RewriteEvery
+		needsRewrite := e.stored && !e.storedLongLived && now.Sub(e.writtenAt) >= s.opts.RewriteEvery
 		if e.dirty || needsRewrite {
 			keys = append(keys, key)
 		}
 	}
-	return keys
+	return slices.AppendSeq(keys, maps.Keys(s.evicted))
+}
+
+// shortRecordAge returns how long a record without long-lived checkpoints is valid. That is longer than
+// its node takes to write it again, plus Keep.
+func (s *Store) shortRecordAge() time.Duration {
+	return s.remoteOpenTTL() + s.opts.RewriteEvery/4
 }
 
 // markUrgentLocked schedules a prompt write for a key that has a new subscription. If the
@@ -55,6 +61,9 @@ func (s *Store) takeRecords(keys []Key) []record {
 			delete(s.urgent, key)
 			all = append(all, e.record())
 		}
+		if _, ok := s.evicted[key]; ok {
+			all = append(all, s.recordLocked(&entry{key: key}, now))
+		}
 		e := s.entries[key]
 		if e == nil {
 			continue
@@ -66,6 +75,7 @@ func (s *Store) takeRecords(keys []Key) []record {
 			continue
 		}
 		e.writtenAt = now
+		e.storedLongLived = r.isLongLived() || (e.storedLongLived && len(r.checkpoints) == 0)
 		all = append(all, r)
 	}
 	return all
@@ -114,11 +124,15 @@ func (s *Store) confirmWritten(records []record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range records {
+		if len(r.checkpoints) == 0 {
+			delete(s.evicted, r.key)
+		}
 		e := s.entries[r.key]
 		if e == nil {
 			continue
 		}
 		e.stored = len(r.checkpoints) > 0
+		e.storedLongLived = r.isLongLived()
 		isEmpty := len(e.holders) == 0 && len(e.closedCheckpoints) == 0 && len(e.remote) == 0
 		if !e.dirty && !e.stored && isEmpty {
 			s.dropLocked(e)
@@ -148,6 +162,7 @@ func (s *Store) restore(records []record) {
 	type expiringRecord struct {
 		record
 		expiresAt time.Time
+		wasOpen   bool
 	}
 	var all []expiringRecord
 	for _, r := range records {
@@ -157,6 +172,7 @@ func (s *Store) restore(records []record) {
 		}
 		expiring := expiringRecord{record: r}
 		for subject, cp := range r.checkpoints {
+			expiring.wasOpen = expiring.wasOpen || cp.expiresAt.IsZero()
 			if latest := now.Add(s.keep(cp.longLived)); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {
 				cp.expiresAt = latest
 			}
@@ -181,10 +197,15 @@ func (s *Store) restore(records []record) {
 		if e == nil {
 			e = s.addLocked(r.key)
 		}
+		e.stored = true
+		e.storedLongLived = r.isLongLived()
 		if slices.ContainsFunc(r.ids, e.hasSuccessor) {
+			e.dirty = true
 			continue // the client has already reconnected to another node
 		}
-		e.stored = true
+		if r.wasOpen && e.storedLongLived {
+			e.dirty = true // stores the expiry, or each restart would extend it
+		}
 		e.writtenAt = now
 		e.closedCount = r.connections
 		e.closedIDs = r.ids

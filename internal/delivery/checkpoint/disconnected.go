@@ -116,11 +116,17 @@ func (s *Store) evictToFitLocked() bool {
 	return true
 }
 
+// maxUnwrittenEvictions limits Store.evicted while the stream is unavailable.
+const maxUnwrittenEvictions = 100_000
+
 // evictLocked drops an entry before it expires. Old long-lived entries fill the store of any busy
 // site, so evicting them is no reason for an alert.
 func (s *Store) evictLocked(e *entry) {
 	if s.closedRecentlyLocked(e, time.Now()) {
 		s.stats.Forgotten++
+	}
+	if e.storedLongLived && len(s.evicted) < maxUnwrittenEvictions {
+		s.evicted[e.key] = struct{}{}
 	}
 	s.dropLocked(e)
 }

@@ -16,6 +16,8 @@
 // but cannot detect a missing status. The exception is a client that has since begun again with the
 // marked history (history_start.go).
 //
+// The stream is a log of records, which the Keepers compact (compact.go).
+//
 // Phoenix sockets have no name. They are kept in a second table of the Store (socket.go), which
 // the same Keeper persists and shares.
 package checkpoint

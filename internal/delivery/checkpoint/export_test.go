@@ -82,3 +82,12 @@ func (n Nodes) deliver(node string, all []record) {
 		}
 	}
 }
+
+// Heartbeat delivers the node's heartbeat to the other nodes.
+func (n Nodes) Heartbeat(node string) {
+	for name, s := range n {
+		if name != node {
+			s.noteHeartbeat(node)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"fmt"
+	"hash/maphash"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,11 +30,20 @@ type Keeper struct {
 	repeats  repeatFilter
 	peerSubs []*nats.Subscription // subscriptions to other nodes' records
 
+	ownLog   ownLog
+	received receivedSet
+
+	// Used by Start, and then only by maintain.
+	streamCreatedAt  time.Time
+	nextSeq          uint64 // the first message that has not been read
+	purges           []plannedPurge
+	maintenanceFails bool
+
 	mu            sync.Mutex // guards the fields below
 	started       bool
 	savedSubjects []string
 
-	tasks         lifecycle.Group // run
+	tasks         lifecycle.Group // run and maintain
 	broadcastLoop sync.WaitGroup
 
 	written, failures, bytes atomic.Uint64
@@ -57,6 +67,7 @@ func NewKeeper(nc *nats.Conn, stream, node string, store *Store, detours Detours
 	}
 	k := &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node, detours: detours}
 	k.repeats.lastDirect = map[string]int64{}
+	k.received.seed = maphash.MakeSeed()
 	return k, nil
 }
 
@@ -77,7 +88,9 @@ func (k *Keeper) Start(ctx context.Context) error {
 	if err := k.load(ctx); err != nil {
 		k.opts.Logger.Warn("failed to load checkpoints; reconnecting clients will receive only new statuses", "error", err)
 	}
+	k.sendHeartbeat()
 	k.tasks.Go(k.run) // ends with Stop
+	k.tasks.Every(k.opts.RewriteEvery, k.maintain)
 	return nil
 }
 
@@ -124,9 +137,9 @@ func (k *Keeper) run() {
 	timer := time.NewTimer(k.opts.WriteEvery)
 	defer timer.Stop()
 	failing := false
-	write := func(keys []Key, u urgency) (minDelay time.Duration) {
+	write := func(keys []Key, u urgency) (minDelay time.Duration, err error) {
 		if len(keys) == 0 {
-			return 0 // leave failing unchanged
+			return 0, nil // leave failing unchanged
 		}
 		size, err := k.write(context.Background(), keys, u)
 		if err != nil && !failing {
@@ -134,14 +147,23 @@ func (k *Keeper) run() {
 		}
 		failing = err != nil
 		// Delay the next write long enough to stay within MaxWriteRate.
-		return time.Duration(size) * time.Second / time.Duration(k.opts.MaxWriteRate)
+		return time.Duration(size) * time.Second / time.Duration(k.opts.MaxWriteRate), err
 	}
 	for {
 		select {
 		case <-timer.C:
-			timer.Reset(max(k.opts.WriteEvery, write(k.store.dueKeys(), periodic)))
+			dueAt := time.Now()
+			minDelay, err := write(k.store.dueKeys(), periodic)
+			if err == nil {
+				k.ownLog.setFlushedAt(dueAt)
+			}
+			timer.Reset(max(k.opts.WriteEvery, minDelay))
 		case <-k.store.urgentSignal:
-			if !pause.For(k.tasks.Done(), urgentWriteDelay) || !pause.For(k.tasks.Done(), write(k.store.urgentKeys(), urgent)) {
+			if !pause.For(k.tasks.Done(), urgentWriteDelay) {
+				return
+			}
+			minDelay, _ := write(k.store.urgentKeys(), urgent) // the periodic write retries
+			if !pause.For(k.tasks.Done(), minDelay) {
 				return
 			}
 		case <-k.tasks.Done():
@@ -168,12 +190,13 @@ func (k *Keeper) write(ctx context.Context, keys []Key, u urgency) (size int, er
 		if len(pending) == 0 {
 			return nil
 		}
-		err := k.publish(ctx, k.newMessage(subjectRoot+k.node, message, u))
+		seq, err := k.publish(ctx, k.newMessage(subjectRoot+k.node, message, u))
 		if err != nil {
 			k.store.markWriteFailed(pending)
 			k.failures.Add(1)
 		} else {
 			k.store.confirmWritten(pending)
+			k.ownLog.add(seq, time.Now(), len(pending))
 			k.written.Add(uint64(len(pending)))
 			k.bytes.Add(uint64(len(message)))
 			size += len(message)
@@ -208,9 +231,12 @@ func (k *Keeper) write(ctx context.Context, keys []Key, u urgency) (size int, er
 	return size, send()
 }
 
-func (k *Keeper) publish(ctx context.Context, m *nats.Msg) error {
+func (k *Keeper) publish(ctx context.Context, m *nats.Msg) (seq uint64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, k.opts.Timeout)
 	defer cancel()
-	_, err := k.js.PublishMsg(ctx, m, jetstream.WithRetryAttempts(0))
-	return err
+	ack, err := k.js.PublishMsg(ctx, m, jetstream.WithRetryAttempts(0))
+	if err != nil {
+		return 0, err
+	}
+	return ack.Sequence, nil
 }

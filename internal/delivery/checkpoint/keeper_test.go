@@ -64,6 +64,11 @@ func (s *server) connect() *nats.Conn {
 // startNode starts a store and its keeper, as one Statuswire process would.
 func (s *server) startNode(opts checkpoint.Options) (*checkpoint.Store, *checkpoint.Keeper) {
 	s.t.Helper()
+	return s.startNamedNode("n1", opts)
+}
+
+func (s *server) startNamedNode(node string, opts checkpoint.Options) (*checkpoint.Store, *checkpoint.Keeper) {
+	s.t.Helper()
 	if opts.RewriteEvery == 0 {
 		opts.RewriteEvery = time.Hour // a periodic rewrite would hide a missed write
 	}
@@ -71,7 +76,7 @@ func (s *server) startNode(opts checkpoint.Options) (*checkpoint.Store, *checkpo
 		opts.WriteEvery = time.Hour // write only on Stop
 	}
 	store := newStore(s.t, opts)
-	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, "n1", store, noDetours)
+	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, node, store, noDetours)
 	if err != nil {
 		s.t.Fatal(err)
 	}

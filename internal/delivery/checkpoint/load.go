@@ -1,6 +1,7 @@
 package checkpoint
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -27,23 +28,34 @@ const (
 
 var errReplicaBehind = errors.New("checkpoint: the replica that replied has not caught up with the stream")
 
-// loadState holds the records read from the stream so far.
-type loadState struct {
-	nextSeq uint64
-	newest  map[string]map[Key]record // by node
+// storedMessage is a message of the stream.
+type storedMessage struct {
+	*jetstream.RawStreamMsg
+	node      string
+	createdAt time.Time // by this node's clock
+}
+
+// newestRecords holds the last record of each key, by node.
+type newestRecords map[string]map[Key]record
+
+func (n newestRecords) put(node string, records []record) {
+	if n[node] == nil {
+		n[node] = map[Key]record{}
+	}
+	for _, r := range records {
+		n[node][r.key] = r
+	}
 }
 
 // load reads the stream and restores the last record of each key. While the stream does not
-// respond, it retries from the position reached. No record is skipped for its age: if the
-// previous process was also killed early, it may not have rewritten the records of the process
-// before it.
+// respond, it retries from the position reached.
 func (k *Keeper) load(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, maxReadAttempts*k.opts.Timeout)
 	defer cancel()
-	p := &loadState{newest: map[string]map[Key]record{}}
-	defer func() { k.restore(p.newest) }() // also restores a partial result after an error
+	newest := newestRecords{}
+	defer k.restore(newest) // also restores a partial result after an error
 	for {
-		err := k.readToEnd(ctx, p)
+		err := k.readToEnd(ctx, func(m storedMessage) { k.loadMessage(newest, m) })
 		if err == nil || errors.Is(err, jetstream.ErrStreamNotFound) || !pause.For(ctx.Done(), readRetryDelay) {
 			return err
 		}
@@ -51,17 +63,22 @@ func (k *Keeper) load(ctx context.Context) error {
 }
 
 // readToEnd reads up to the current end of the stream.
-func (k *Keeper) readToEnd(ctx context.Context, p *loadState) error {
+func (k *Keeper) readToEnd(ctx context.Context, handle func(storedMessage)) error {
 	ctx, cancel := context.WithTimeout(ctx, k.opts.Timeout)
 	defer cancel()
 	stream, err := k.js.Stream(ctx, k.stream)
 	if err != nil {
 		return err
 	}
-	state := stream.CachedInfo().State
+	k.streamCreatedAt = stream.CachedInfo().Created
+	return k.readUpTo(ctx, stream.CachedInfo(), handle)
+}
+
+// readUpTo passes the messages from k.nextSeq on to handle, at least up to the end that info has.
+func (k *Keeper) readUpTo(ctx context.Context, info *jetstream.StreamInfo, handle func(storedMessage)) error {
 	now := time.Now()
-	for p.nextSeq = max(p.nextSeq, state.FirstSeq, 1); p.nextSeq <= state.LastSeq; {
-		startSeq := p.nextSeq
+	for k.nextSeq = max(k.nextSeq, info.State.FirstSeq, 1); k.nextSeq <= info.State.LastSeq; {
+		startSeq := k.nextSeq
 		messages, err := jetstreamext.GetBatch(ctx, k.js, k.stream, readBatchMessages, jetstreamext.GetBatchSeq(startSeq), jetstreamext.GetBatchMaxBytes(readBatchBytes))
 		if err != nil {
 			return err
@@ -71,43 +88,61 @@ func (k *Keeper) readToEnd(ctx context.Context, p *loadState) error {
 				return err
 			}
 			if err == nil {
-				k.loadMessage(p, m, now.Add(m.Time.Sub(stream.CachedInfo().TimeStamp)))
+				handle(storedMessage{m, nodeOf(m.Subject), now.Add(m.Time.Sub(info.TimeStamp))})
+				k.nextSeq = m.Sequence + 1
 			}
 		}
-		if p.nextSeq == startSeq {
+		if k.nextSeq == startSeq {
 			return errReplicaBehind
 		}
 	}
 	return nil
 }
 
-// loadMessage adds the records in m to p. createdAt is m's creation time by this node's clock.
-func (k *Keeper) loadMessage(p *loadState, m *jetstream.RawStreamMsg, createdAt time.Time) {
+func (k *Keeper) loadMessage(newest newestRecords, m storedMessage) {
+	newest.put(m.node, k.validRecords(m))
+	if m.node != k.node {
+		return
+	}
+	k.ownLog.add(m.Sequence, m.createdAt, bytes.Count(m.Data, []byte("\n")))
+	if k.isRecent(m) {
+		k.savedSubjects = append(k.savedSubjects, strings.Fields(m.Header.Get(subjectsHeader))...)
+	}
+}
+
+func (k *Keeper) isRecent(m storedMessage) bool {
+	return time.Since(m.createdAt) <= k.store.shortRecordAge()
+}
+
+// validRecords returns the records in m, without what has expired. Of an old message, only the
+// long-lived checkpoints are valid.
+func (k *Keeper) validRecords(m storedMessage) []record {
 	records, err := readRecords(m.Data)
 	if err != nil {
 		k.opts.Logger.Warn("ignoring invalid stored checkpoints", "error", err)
 	}
-	adjustForClockSkew(records, m.Header, createdAt)
-	node := nodeOf(m.Subject)
-	if node == k.node {
-		k.savedSubjects = append(k.savedSubjects, strings.Fields(m.Header.Get(subjectsHeader))...)
-	}
-	if p.newest[node] == nil {
-		p.newest[node] = map[Key]record{}
-	}
+	adjustForClockSkew(records, m.Header, m.createdAt)
+	now := time.Now()
+	recent := k.isRecent(m)
 	for _, r := range records {
-		p.newest[node][r.key] = r
+		maps.DeleteFunc(r.checkpoints, func(_ string, cp timedCheckpoint) bool {
+			return cp.hasExpired(now) || !(recent || cp.longLived)
+		})
 	}
-	p.nextSeq = m.Sequence + 1
+	return slices.DeleteFunc(records, func(r record) bool { return r.socket != nil && !recent })
 }
 
-func (k *Keeper) restore(newest map[string]map[Key]record) {
+func (k *Keeper) restore(newest newestRecords) {
 	k.store.restore(slices.Collect(maps.Values(newest[k.node])))
 	delete(newest, k.node)
+	k.applyOthers(newest)
+	k.restored.Store(uint64(k.store.Stats().Keys))
+}
+
+func (k *Keeper) applyOthers(newest newestRecords) {
 	for node, records := range newest {
 		for _, r := range records {
 			k.store.applyRemote(node, r)
 		}
 	}
-	k.restored.Store(uint64(k.store.Stats().Keys))
 }

@@ -45,12 +45,43 @@ func latestLongLivedExpiry(checkpoints map[string]timedCheckpoint) (latest time.
 	return latest
 }
 
-// adoptOrphansLocked makes this node write the long-lived checkpoints that their own node has
-// stopped writing. Otherwise they would leave the stream, and a node that starts later would not
-// learn them. Several nodes may adopt them; the connection ids show that the copies are one.
+// isLongLived reports whether the record has checkpoints, and only long-lived ones.
+func (r record) isLongLived() bool {
+	for _, cp := range r.checkpoints {
+		if !cp.longLived {
+			return false
+		}
+	}
+	return len(r.checkpoints) > 0
+}
+
+// countLongLived returns the number of keys that rewriteLongLived would write.
+func (s *Store) countLongLived() (keys int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.entries {
+		if e.storedLongLived {
+			keys++
+		}
+	}
+	return keys
+}
+
+// rewriteLongLived makes the keys due that are otherwise written only when they change.
+func (s *Store) rewriteLongLived() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.entries {
+		e.dirty = e.dirty || e.storedLongLived
+	}
+}
+
+// adoptOrphansLocked makes this node write the long-lived checkpoints that their own node no longer
+// maintains. Otherwise nobody would delete them when their client moves on, and that node's records
+// could not be purged. Several nodes may adopt them; the connection ids show that the copies are one.
 func (s *Store) adoptOrphansLocked(e *entry, now time.Time) {
 	for node, other := range e.remote {
-		isOrphan := now.Sub(other.reportedAt) > s.remoteOpenTTL()
+		isOrphan := now.Sub(other.reportedAt) > s.remoteOpenTTL() && s.isSilentLocked(node, now)
 		if !isOrphan || !latestLongLivedExpiry(other.checkpoints).After(now) {
 			continue
 		}
@@ -61,6 +92,7 @@ func (s *Store) adoptOrphansLocked(e *entry, now time.Time) {
 			}
 		}
 		e.predecessors = latestIDs(slices.Concat(e.predecessors, other.predecessors))
+		s.limitExpiry(other.checkpoints, now)
 		both := []lineage{{checkpoints: maps.Clone(e.closedCheckpoints)}, {checkpoints: maps.Clone(other.checkpoints)}}
 		dropOutdated(both)
 		s.clearLocked(e.closedCheckpoints)
@@ -68,7 +100,18 @@ func (s *Store) adoptOrphansLocked(e *entry, now time.Time) {
 			s.mergeLocked(e.closedCheckpoints, l.checkpoints)
 		}
 		s.deleteRemoteLocked(e, node)
+		s.retainOrDropLocked(e, now)
 		e.dirty = true
+	}
+}
+
+// limitExpiry makes the checkpoints of an open connection expire as if it had closed now.
+func (s *Store) limitExpiry(checkpoints map[string]timedCheckpoint, now time.Time) {
+	for subject, cp := range checkpoints {
+		if latest := now.Add(s.keep(cp.longLived)); cp.expiresAt.After(latest) {
+			cp.expiresAt = latest
+			checkpoints[subject] = cp
+		}
 	}
 }
 
@@ -85,6 +128,9 @@ func (s *Store) supersedeClosedLocked(e *entry, now time.Time) {
 		return
 	}
 	h.settled = true
+	if e.closedCount == 0 && len(e.remote) == 0 {
+		return
+	}
 	ids := slices.Clone(e.closedIDs)
 	for node, other := range e.remote {
 		ids = append(ids, other.ids...)

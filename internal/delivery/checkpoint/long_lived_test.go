@@ -131,3 +131,57 @@ func TestPartlyReceivedHistoryContinuesAfterLateReport(t *testing.T) {
 		t.Errorf("resumes from %+v, want 900", got)
 	}
 }
+
+func TestUnchangedPagesAreNotWrittenAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes := threeNodes(t)
+		closeAt(nodes["n1"].OpenLongLived(key("alice", "closed")), 100)
+		setSequence(nodes["n1"].OpenLongLived(key("alice", "open")), engineSubject(1), 100)
+		for minute := range 60 {
+			for name := range nodes {
+				nodes.Heartbeat(name)
+			}
+			for name := range nodes {
+				if written := nodes.Write(name); len(written) > 0 && minute > 0 {
+					t.Fatalf("%s writes %d records in minute %d", name, len(written), minute)
+				}
+			}
+			time.Sleep(time.Minute)
+		}
+	})
+}
+
+func TestIdlePageResumesADayAfterItsNodeWasKilled(t *testing.T) {
+	t.Parallel()
+	for sleep, want := range map[time.Duration]uint64{24*time.Hour - time.Minute: 100, 24*time.Hour + 10*time.Minute: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes := threeNodes(t)
+			setSequence(nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 100)
+			nodes.Write("n1")
+			time.Sleep(11 * time.Hour)
+			nodes.Heartbeat("n1")
+			delete(nodes, "n1")
+			time.Sleep(5 * time.Minute)
+			nodes.Write("n2")
+			time.Sleep(sleep - 5*time.Minute)
+			wantResumesFrom(t, nodes["n2"].OpenLongLived(tabKey), engineSubject(1), want)
+		})
+	}
+}
+
+func TestRestartsDoNotProlongCheckpointOfKilledNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		nodes := checkpoint.Nodes{"n1": newStore(t, checkpoint.Options{})}
+		setSequence(nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 100)
+		for range 2 {
+			nodes.Restart("n1", newStore(t, checkpoint.Options{}), map[string]checkpoint.WrittenRecords{"n1": nodes.Write("n1")})
+			if got := nodes["n1"].Stats().Keys; got != 1 {
+				t.Fatalf("%d keys were restored", got)
+			}
+			time.Sleep(13 * time.Hour)
+		}
+		wantResumesFrom(t, nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 0)
+	})
+}

@@ -26,8 +26,8 @@ type Options struct {
 	// WriteEvery is the interval at which changes are written to the stream. After a crash,
 	// statuses from the last interval are delivered again. Default 2 s.
 	WriteEvery time.Duration
-	// RewriteEvery is the interval at which unchanged keys are written again, so that they
-	// outlive the stream's age limit. Default 1 min.
+	// RewriteEvery is the interval at which unchanged keys are written again, unless their
+	// checkpoints are long-lived, and at which the stream is checked for compaction. Default 1 min.
 	RewriteEvery time.Duration
 	// MaxWriteRate limits the average number of bytes written to the stream per second. Above
 	// it, writes become less frequent. Default 1 MiB.

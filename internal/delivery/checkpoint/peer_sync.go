@@ -75,6 +75,13 @@ func (k *Keeper) handlePeerMessage(m *nats.Msg) {
 		return
 	}
 	k.passOn(m)
+	if len(m.Data) == 0 {
+		k.store.noteHeartbeat(node)
+		return
+	}
+	if m.Subject == subjectRoot+node {
+		k.received.add(m.Data)
+	}
 	records, err := readRecords(m.Data)
 	if err != nil {
 		k.opts.Logger.Warn("ignoring invalid checkpoints from another node", "node", node, "error", err)

@@ -90,6 +90,10 @@ type timedCheckpoint struct {
 	expiresAt time.Time
 }
 
+func (c timedCheckpoint) hasExpired(now time.Time) bool {
+	return !c.expiresAt.IsZero() && !c.expiresAt.After(now)
+}
+
 // Stats holds a Store's current size and its counters since it was created.
 type Stats struct {
 	Keys      int    // current keys, of open and closed connections
@@ -110,8 +114,10 @@ type Store struct {
 	shortLived         expiryQueue // entries without an open connection
 	longLived          expiryQueue // the same, with long-lived checkpoints
 	disconnectedByUser map[status.UserID]map[*entry]struct{}
-	urgent             map[Key]struct{} // keys with a subject that has never been written
-	pendingBroadcasts  map[Key][]string // keys to broadcast, with the ids of connections that closed without checkpoints
+	urgent             map[Key]struct{}     // keys with a subject that has never been written
+	pendingBroadcasts  map[Key][]string     // keys to broadcast, with the ids of connections that closed without checkpoints
+	evicted            map[Key]struct{}     // evicted keys whose deletion has not been written
+	heartbeats         map[string]time.Time // the last one of each node
 	sockets            socketTable
 	clustered          bool
 	version            int64 // version of the last record; increases across restarts
@@ -140,9 +146,10 @@ type entry struct {
 	expiresAt  time.Time
 	queueIndex int32
 
-	dirty     bool // changed since the last write
-	stored    bool // the stream has checkpoints for this key
-	writtenAt time.Time
+	dirty           bool // changed since the last write
+	stored          bool // the stream has checkpoints for this key
+	storedLongLived bool // its last record has only long-lived checkpoints
+	writtenAt       time.Time
 }
 
 // New returns an empty Store.
@@ -156,6 +163,8 @@ func New(opts Options) (*Store, error) {
 		disconnectedByUser: map[status.UserID]map[*entry]struct{}{},
 		urgent:             map[Key]struct{}{},
 		pendingBroadcasts:  map[Key][]string{},
+		evicted:            map[Key]struct{}{},
+		heartbeats:         map[string]time.Time{},
 		sockets:            socketTable{byKey: map[Key]*socketEntry{}, byUser: map[status.UserID][]*socketEntry{}},
 		version:            time.Now().UnixMicro(),
 		urgentSignal:       make(chan struct{}, 1),
@@ -242,7 +251,7 @@ func (s *Store) Subjects(key Key) []string {
 	known := map[string]struct{}{}
 	collect := func(checkpoints map[string]timedCheckpoint) {
 		for subject, cp := range checkpoints {
-			if cp.expiresAt.IsZero() || cp.expiresAt.After(now) {
+			if !cp.hasExpired(now) {
 				known[subject] = struct{}{}
 			}
 		}
@@ -286,6 +295,12 @@ func (s *Store) Places() map[string]streampos.Position {
 
 func (s *Store) addLocked(key Key) *entry {
 	e := &entry{key: key, closedCheckpoints: map[string]timedCheckpoint{}}
+	if _, ok := s.evicted[key]; ok { // the new entry's record replaces the old one
+		delete(s.evicted, key)
+		e.stored = true
+		e.storedLongLived = true
+		e.dirty = true
+	}
 	s.entries[key] = e
 	s.stats.Bytes += e.baseBytes()
 	return e

@@ -24,7 +24,7 @@ func (k *Keeper) SaveSubjects(ctx context.Context, subjects []string) error {
 	for some := range slices.Chunk(subjects, subjectsPerMessage) {
 		m := nats.NewMsg(subjectRoot + k.node)
 		m.Header.Set(subjectsHeader, strings.Join(some, " "))
-		if err := k.publish(ctx, m); err != nil {
+		if _, err := k.publish(ctx, m); err != nil {
 			return fmt.Errorf("checkpoint: save subjects: %w", err)
 		}
 	}

@@ -102,7 +102,10 @@ func (s *Store) applyRemote(node string, r record) {
 		other := &remoteState{version: r.version, reportedAt: now, ids: ids, predecessors: r.predecessors, checkpoints: map[string]timedCheckpoint{}}
 		for subject, cp := range r.checkpoints {
 			if cp.expiresAt.IsZero() {
-				cp.expiresAt = now.Add(max(s.remoteOpenTTL(), s.keep(cp.longLived)))
+				cp.expiresAt = now.Add(s.remoteOpenTTL())
+				if cp.longLived { // it may stay open until its next report
+					cp.expiresAt = now.Add(longRewriteInterval + s.keep(true))
+				}
 			}
 			s.putLocked(other.checkpoints, subject, cp)
 		}

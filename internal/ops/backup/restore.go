@@ -26,7 +26,7 @@ type streamSpec struct {
 }
 
 // backupStreams returns the streams in restore order, with access data before content. MARKS is
-// omitted, because a checkpoint expires two minutes after its client disconnects.
+// omitted, because its positions are outdated by the time of a restore.
 func backupStreams() []streamSpec {
 	return []streamSpec{
 		{engine.BucketStream(engine.BucketRevoked), (*restorer).mergeBucket},

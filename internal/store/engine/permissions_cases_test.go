@@ -264,6 +264,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"marks.*.now", "marks.node.now"},
 			{"$JS.API.STREAM.INFO.MARKS", "$JS.API.STREAM.INFO.MARKS"},
 			{"$JS.API.DIRECT.GET.MARKS", "$JS.API.DIRECT.GET.MARKS"},
+			{"$JS.API.STREAM.PURGE.MARKS", "$JS.API.STREAM.PURGE.MARKS"},
 		},
 		subscribe: []permissionCase{{"marks.*", "marks.node"}, {"marks.*.now", "marks.node.now"}, {"_INBOX_marks.>", "_INBOX_marks.abc.1"}},
 	},

@@ -249,7 +249,7 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 			subscribe: []string{">", "audit.>", "_INBOX.>"},
 		},
 		"MARKS_KEY": {
-			publish:   []string{"status.c1.engine", "marks.node.x", "$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.KV_directory", "$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.PURGE.MARKS", "$JS.API.STREAM.DELETE.MARKS", "$JS.API.CONSUMER.CREATE.MARKS"},
+			publish:   []string{"status.c1.engine", "marks.node.x", "$JS.API.DIRECT.GET.STATUS", "$JS.API.DIRECT.GET.KV_directory", "$JS.API.STREAM.INFO.STATUS", "$JS.API.STREAM.PURGE.RUNS", "$JS.API.STREAM.DELETE.MARKS", "$JS.API.CONSUMER.CREATE.MARKS"},
 			subscribe: []string{">", "marks.*.*", "status.*.*", "_INBOX.>", "_INBOX_gateway.>"},
 		},
 		"RUNS_KEY": {

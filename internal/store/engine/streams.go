@@ -13,7 +13,7 @@ const (
 	StreamStatus      = "STATUS"      // every status, stored and republished on status.<c>.<cat>
 	StreamAudit       = "AUDIT"       // security events; cannot be deleted or purged
 	StreamAuditAdmin  = "AUDIT_ADMIN" // admin actions; separate so that other events cannot evict them
-	StreamCheckpoints = "MARKS"       // positions of resumable connections, kept for a few minutes
+	StreamCheckpoints = "MARKS"       // positions of resumable connections
 	StreamRuns        = "RUNS"        // state and text of runs
 	StreamWebhooks    = "WEBHOOKS"    // events that a receiver has not accepted; only with Options.Webhooks
 	BucketDirectory   = "directory"   // the conversations
@@ -47,9 +47,9 @@ const (
 
 	revocationsMaxBytes = 64 << 20
 
-	// A checkpoint is valid for two minutes after its connection ends, and an unchanged one is
-	// rewritten once a minute.
-	checkpointsMaxAge   = 3*time.Minute + 15*time.Second
+	// A checkpoint is valid for up to a day after its connection ends, and an unchanged one is
+	// rewritten twice a day. Package checkpoint purges outdated records long before these limits.
+	checkpointsMaxAge   = 48 * time.Hour
 	checkpointsMaxBytes = 128 << 20
 )
 

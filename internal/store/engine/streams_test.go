@@ -135,9 +135,8 @@ func TestStreamConfigurations(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A checkpoint is needed for two minutes after its connection ends, and may be a minute old
-	// by then.
-	if c := checkpoints.CachedInfo().Config; c.MaxAge < 3*time.Minute || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
+	// A checkpoint is needed for a day after its connection ends, and may be half a day old by then.
+	if c := checkpoints.CachedInfo().Config; c.MaxAge <= 36*time.Hour || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
 		t.Errorf("MARKS: %+v", c)
 	}
 	if _, err := js.KeyValue(t.Context(), engine.BucketDirectory); err != nil {

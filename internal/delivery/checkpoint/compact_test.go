@@ -1,0 +1,174 @@
+package checkpoint_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
+	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+)
+
+// quick shortens the keeper's intervals to milliseconds.
+var quick = checkpoint.Options{Keep: 20 * time.Millisecond, WriteEvery: 5 * time.Millisecond, RewriteEvery: 20 * time.Millisecond}
+
+// keeperStream returns the stream with a keeper's permissions.
+func (s *server) keeperStream() jetstream.Stream {
+	s.t.Helper()
+	js, err := jetstream.New(s.connect(), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	testkit.Must(s.t, err)
+	stream, err := js.Stream(s.t.Context(), engine.StreamCheckpoints)
+	testkit.Must(s.t, err)
+	return stream
+}
+
+func messagesOf(t *testing.T, stream jetstream.Stream, node string) uint64 {
+	t.Helper()
+	info, err := stream.Info(t.Context(), jetstream.WithSubjectFilter("marks."+node))
+	testkit.Must(t, err)
+	return info.State.Subjects["marks."+node]
+}
+
+func awaitWritten(t *testing.T, k *checkpoint.Keeper, records uint64) {
+	t.Helper()
+	testkit.Eventually(t, fmt.Sprint(records, " records are written"), func() bool { return k.Stats().Written >= records })
+}
+
+func TestOnlyLongLivedCheckpointsOutlastLongStop(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	// A page may have been idle for half a day before the stop.
+	if age := streamOf(t, s).CachedInfo().Config.MaxAge; age <= 36*time.Hour {
+		t.Fatalf("the stream keeps records for %v", age)
+	}
+	store, k := s.startNode(checkpoint.Options{})
+	closeAt(store.OpenLongLived(key("alice", "closed")), 100)
+	setSequence(store.OpenLongLived(key("alice", "open")), engineSubject(1), 200)
+	setSequence(mustOpen(t, store, key("alice", "without history")), engineSubject(1), 300)
+	stop(t, k)
+
+	// With these intervals, the stop has been a long one.
+	opts := checkpoint.Options{Keep: time.Millisecond, WriteEvery: time.Millisecond, RewriteEvery: time.Millisecond}
+	stoppedAt := time.Now()
+	testkit.Eventually(t, "the records are old", func() bool { return time.Since(stoppedAt) > 10*time.Millisecond })
+	for _, node := range []string{"n1", "joins-later"} {
+		store, k = s.startNamedNode(node, opts)
+		if got := k.Stats().Restored; got != 2 {
+			t.Errorf("%s has restored %d keys", node, got)
+		}
+		stop(t, k)
+		wantResumesFrom(t, store.OpenLongLived(key("alice", "closed")), engineSubject(1), 100)
+		wantResumesFrom(t, store.OpenLongLived(key("alice", "open")), engineSubject(1), 200)
+		wantResumesFrom(t, mustOpen(t, store, key("alice", "without history")), engineSubject(1), 0)
+	}
+}
+
+func TestEvictedCheckpointDoesNotReturn(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	store, k := s.startNode(checkpoint.Options{MaxKeys: 1})
+	closeAt(store.OpenLongLived(key("alice", "evicted")), 100)
+	awaitWritten(t, k, 1)
+	closeAt(store.OpenLongLived(key("alice", "kept")), 200)
+	stop(t, k)
+	store, _ = s.startNode(checkpoint.Options{})
+	wantResumesFrom(t, store.OpenLongLived(key("alice", "evicted")), engineSubject(1), 0)
+	wantResumesFrom(t, store.OpenLongLived(key("alice", "kept")), engineSubject(1), 200)
+}
+
+func TestOutdatedRecordsDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	stream := s.keeperStream()
+	opts := quick
+	opts.MaxKeys = 101
+	store, k := s.startNode(opts)
+	setSequence(store.OpenLongLived(key("alice", "idle")), engineSubject(1), 100)
+	awaitWritten(t, k, 1)
+	for load := 0; stream.CachedInfo().State.FirstSeq <= 1; load += 100 {
+		if load > 100_000 {
+			t.Fatal("the first message is still there")
+		}
+		written := k.Stats().Written
+		for i := load; i < load+100; i++ {
+			closeAt(store.OpenLongLived(key(fmt.Sprint("user", i), "1")), 200)
+		}
+		awaitWritten(t, k, written+100)
+		_, err := stream.Info(t.Context())
+		testkit.Must(t, err)
+	}
+	stop(t, k)
+	store, k = s.startNode(checkpoint.Options{})
+	if got := k.Stats().Restored; got != 101 {
+		t.Errorf("%d keys were restored", got)
+	}
+	wantResumesFrom(t, store.OpenLongLived(key("alice", "idle")), engineSubject(1), 100)
+}
+
+func TestRecordsOfRemovedNodeMoveToAnother(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	stream := s.keeperStream()
+	store, k := s.startNamedNode("removed", checkpoint.Options{})
+	closeAt(store.OpenLongLived(tabKey), 100)
+	stop(t, k)
+	_, k = s.startNode(quick)
+	testkit.Eventually(t, "its messages are purged", func() bool { return messagesOf(t, stream, "removed") == 0 })
+	stop(t, k)
+	store, _ = s.startNamedNode("joins-later", checkpoint.Options{})
+	wantResumesFrom(t, store.OpenLongLived(tabKey), engineSubject(1), 100)
+}
+
+// A reader waits for the stream's last sequence, and takes its absence for a lagging replica.
+func TestPurgeLeavesLastMessageOfStream(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	stream := s.keeperStream()
+	store, k := s.startNode(checkpoint.Options{})
+	closeAt(store.OpenLongLived(tabKey), 100)
+	stop(t, k)
+	store, k = s.startNamedNode("removed", checkpoint.Options{Keep: time.Millisecond})
+	setSequence(mustOpen(t, store, key("bob", "1")), engineSubject(1), 100)
+	stop(t, k)
+	s.startNode(quick)
+	testkit.Eventually(t, "its messages are purged", func() bool { return messagesOf(t, stream, "removed") == 0 })
+	_, err := stream.GetMsg(t.Context(), stream.CachedInfo().State.LastSeq)
+	testkit.Must(t, err)
+}
+
+// Without a cluster, the keepers receive nothing from each other, as in a partition.
+func TestNodeReadsWhatItHasMissed(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	partitioned, _ := s.startNamedNode("n2", checkpoint.Options{RewriteEvery: 10 * time.Millisecond})
+	store, _ := s.startNode(checkpoint.Options{})
+	closeAt(store.OpenLongLived(tabKey), 100)
+	testkit.Eventually(t, "the node has the checkpoint", func() bool { return len(partitioned.Subjects(tabKey)) == 1 })
+}
+
+// Release 0.8 sets the stream's age limit to 195 s when it starts.
+func TestRecordsAreWrittenAgainAfterStreamHasLostThem(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	stream := s.keeperStream()
+	store, k := s.startNode(quick)
+	closeAt(store.OpenLongLived(tabKey), 100)
+	awaitWritten(t, k, 1)
+	config := stream.CachedInfo().Config
+	config.MaxAge = 195 * time.Second
+	_, err := adminJetStream(t, s).UpdateStream(t.Context(), config)
+	testkit.Must(t, err)
+	awaitWritten(t, k, 5)
+	_, err = adminJetStream(t, s).UpdateStream(t.Context(), stream.CachedInfo().Config)
+	testkit.Must(t, err)
+
+	testkit.Must(t, stream.Purge(t.Context()))
+	testkit.Eventually(t, "a new process has the checkpoint", func() bool {
+		_, next := s.startNamedNode("reader", checkpoint.Options{})
+		stop(t, next)
+		return next.Stats().Restored == 1
+	})
+}
