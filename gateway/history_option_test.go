@@ -9,6 +9,7 @@ import (
 	"github.com/gobwas/ws"
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -19,9 +20,9 @@ const (
 )
 
 // newHistoryFixture returns a fixture whose clients connect with ?history=n.
-func newHistoryFixture(t *testing.T, n int) *fixture {
+func newHistoryFixture(t *testing.T, n int, change ...func(*gateway.Deps)) *fixture {
 	t.Helper()
-	r := newResumeFixture(t)
+	r := newResumeFixture(t, change...)
 	r.url += fmt.Sprint("?history=", n)
 	return r
 }

@@ -129,7 +129,7 @@ func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps
 		opts.CloseSpread = time.Millisecond
 	}
 	opts.Logger = slog.New(slog.NewTextHandler(r.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	r.checkpoints, err = checkpoint.New(checkpoint.Options{})
+	r.checkpoints, err = checkpoint.New(checkpoint.Options{ResubscribeWithin: time.Hour}) // a slow test is no late client
 	testkit.Must(t, err)
 	deps := gateway.Deps{
 		Verdicts: r.callout, Links: r.calloutConns, Directory: r.members, Fanout: r.fanout, Requests: connect(natsconf.ComponentGateway), Node: r.engine.Node(),

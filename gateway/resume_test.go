@@ -23,9 +23,9 @@ import (
 // tabName is a unique connection name, like the one a page generates for each tab.
 const tabName = "0b0a5ac8-8d3b-4b0e-9a0f-2b5a3a6f2c11"
 
-func newResumeFixture(t testing.TB) *fixture {
+func newResumeFixture(t testing.TB, change ...func(*gateway.Deps)) *fixture {
 	t.Helper()
-	r := newFixture(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond})
+	r := newFixture(t, gateway.Options{ReceiptInterval: 20 * time.Millisecond}, change...)
 	r.members.set("c1", "alice", true)
 	r.members.set("c1", "bob", true)
 	return r

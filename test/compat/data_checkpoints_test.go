@@ -5,6 +5,7 @@ package compat
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"testing"
 	"time"
 
@@ -70,12 +71,17 @@ func checkDayLongCheckpoint(t *testing.T, before, after string) {
 	}
 
 	sub := subscribe(page, "engine")
-	for _, want := range missed {
+	next := func() string {
 		m, err := sub.NextMsg(testkit.WaitLimit)
 		testkit.Must(t, err)
-		if got := textOf(m.Data); got != want {
-			t.Fatalf("the subscription resumes with %q, want %q", got, want)
-		}
+		return textOf(m.Data)
+	}
+	first := next()
+	if first == "seen" { // after 0.8, such a late SUB also gets the history
+		first = next()
+	}
+	if got := []string{first, next()}; !slices.Equal(got, missed) {
+		t.Fatalf("the subscription resumes with %q, want %q", got, missed)
 	}
 }
 

@@ -19,6 +19,9 @@ func (s *Store) dueKeys() []Key {
 	for key, e := range s.entries {
 		s.adoptOrphansLocked(e, now)
 		s.supersedeClosedLocked(e, now)
+		for _, h := range e.holders {
+			h.markUnclaimedLocked(now)
+		}
 		needsRewrite := e.stored && !e.storedLongLived && now.Sub(e.writtenAt) >= s.opts.RewriteEvery
 		if e.dirty || needsRewrite {
 			keys = append(keys, key)

@@ -26,6 +26,7 @@ type Holder struct {
 	takenOverAt      time.Time
 	lastSubscribedAt time.Time
 	unblockedAt      time.Time
+	resubscribeUntil time.Time // zero unless ExpectHistory was called
 
 	closed    bool
 	active    map[string]timedCheckpoint // checkpoints of current subscriptions
@@ -41,6 +42,10 @@ type Holder struct {
 func (h *Holder) Take(subject string) (_ Checkpoint, ok bool) {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
+	return h.takeLocked(subject)
+}
+
+func (h *Holder) takeLocked(subject string) (_ Checkpoint, ok bool) {
 	cp, ok := h.inherited[subject]
 	if !ok {
 		return Checkpoint{}, false
@@ -156,12 +161,12 @@ func (h *Holder) Heard() {
 // Blocked records that the connection's input was not read from the given time until now. If that
 // was long, the client may have given up and reconnected, so the queued input proves nothing.
 func (h *Holder) Blocked(since time.Time) {
-	if time.Since(since) < longBlock {
-		return
-	}
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	h.unblockedAt = time.Now()
+	h.excuseDelayLocked(since)
+	if time.Since(since) >= longBlock {
+		h.unblockedAt = time.Now()
+	}
 }
 
 // Close keeps the connection's checkpoints for the next connection with the same key. If the

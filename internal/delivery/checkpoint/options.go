@@ -13,6 +13,10 @@ type Options struct {
 	// Keep is how long checkpoints are retained after their connection has closed. Default 2
 	// min.
 	Keep time.Duration
+	// ResubscribeWithin is how soon after its login a client with the history repeats its
+	// subscriptions, not counting a round trip. A later one may be new, and also gets the history.
+	// Default 500 ms.
+	ResubscribeWithin time.Duration
 	// MaxKeys limits the number of keys, over open and closed connections. Above the limit, the
 	// oldest disconnected key is evicted, long-lived ones first. If all keys are connected, a new
 	// connection gets no checkpoints. Default 10,000.
@@ -41,15 +45,16 @@ type Options struct {
 // DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
-		Keep:           2 * time.Minute,
-		MaxKeys:        10_000,
-		MaxBytes:       32 << 20,
-		MaxAwayPerUser: 64,
-		WriteEvery:     2 * time.Second,
-		RewriteEvery:   time.Minute,
-		MaxWriteRate:   1 << 20,
-		Timeout:        5 * time.Second,
-		Logger:         slog.New(slog.DiscardHandler),
+		Keep:              2 * time.Minute,
+		ResubscribeWithin: 500 * time.Millisecond,
+		MaxKeys:           10_000,
+		MaxBytes:          32 << 20,
+		MaxAwayPerUser:    64,
+		WriteEvery:        2 * time.Second,
+		RewriteEvery:      time.Minute,
+		MaxWriteRate:      1 << 20,
+		Timeout:           5 * time.Second,
+		Logger:            slog.New(slog.DiscardHandler),
 	}
 }
 
@@ -58,6 +63,7 @@ func (o Options) Validate() error {
 	o = options.Fill(o, DefaultOptions())
 	return errors.Join(
 		options.AtLeast("checkpoint: Keep", o.Keep, time.Millisecond),
+		options.AtLeast("checkpoint: ResubscribeWithin", o.ResubscribeWithin, time.Nanosecond),
 		options.AtLeast("checkpoint: MaxKeys", o.MaxKeys, 1),
 		options.AtLeast("checkpoint: MaxBytes", o.MaxBytes, 1),
 		options.AtLeast("checkpoint: MaxAwayPerUser", o.MaxAwayPerUser, 2),

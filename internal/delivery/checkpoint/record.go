@@ -39,7 +39,7 @@ type record struct {
 // In a checkpoint, e is Place.Epoch, a is Place.After, s is Place.Seen by category, and n is
 // the number of subscriptions (1 if omitted). t is the expiry in Unix milliseconds, omitted
 // while the connection is open. p and c are the filter's min_priority and conflate_ms, if set.
-// l marks a long-lived checkpoint, h is AtHistoryStart, and b is where the history began.
+// l marks a long-lived checkpoint, h is AtHistoryStart, i is HighestID, and b is where the history began.
 //
 // In a cluster a record also has v, the version, i, the connection ids, and o, the ids of their
 // predecessors:
@@ -66,6 +66,7 @@ type wireCheckpoint struct {
 	Conflate       int64             `json:"c,omitempty"`
 	LongLived      bool              `json:"l,omitempty"`
 	AtHistoryStart bool              `json:"h,omitempty"`
+	HighestID      uint32            `json:"i,omitempty"`
 	HistoryBegan   uint64            `json:"b,omitempty"`
 }
 
@@ -103,6 +104,7 @@ func appendRecord(dst []byte, r record) ([]byte, error) {
 		m := wireCheckpoint{Epoch: cp.Place.Epoch, After: cp.Place.After, MinPriority: string(cp.Filter.MinPriority), Conflate: cp.Filter.Conflate.Milliseconds()}
 		m.LongLived = cp.longLived
 		m.AtHistoryStart = cp.AtHistoryStart
+		m.HighestID = cp.HighestID
 		m.HistoryBegan = cp.historyBegan
 		if cp.Subscriptions > 1 {
 			m.Subscriptions = int(cp.Subscriptions)
@@ -168,6 +170,7 @@ func readRecord(line []byte) (record, error) {
 			cp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
 			cp.longLived = m.LongLived
 			cp.AtHistoryStart = m.AtHistoryStart
+			cp.HighestID = m.HighestID
 			cp.historyBegan = m.HistoryBegan
 			if m.ExpiresAt != 0 {
 				cp.expiresAt = time.UnixMilli(m.ExpiresAt)

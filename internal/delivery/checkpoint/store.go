@@ -47,6 +47,9 @@ type Checkpoint struct {
 	// Subscriptions is the number of subscriptions that the connection had to the subject. That
 	// many can resume.
 	Subscriptions int32
+	// HighestID is the highest id of those subscriptions, or 0 if unknown. NATS clients count their
+	// ids up, and keep them when they reconnect.
+	HighestID uint32
 	// AtHistoryStart is true if the subscription began with the history, and the client has not
 	// acknowledged its first status. The client then still lacks the history that precedes Place.
 	AtHistoryStart bool
@@ -60,12 +63,14 @@ func (c *Checkpoint) Lower(other Checkpoint) {
 	c.Place = streampos.Lower(c.Place, other.Place)
 	c.Filter = filter.Common(c.Filter, other.Filter)
 	c.AtHistoryStart = c.AtHistoryStart || other.AtHistoryStart
+	c.HighestID = max(c.HighestID, other.HighestID)
 	c.longLived = c.longLived || other.longLived
 	c.historyBegan = max(c.historyBegan, other.historyBegan)
 }
 
 // raise moves c forward to what the same client has acknowledged in either checkpoint.
 func (c *Checkpoint) raise(other Checkpoint) {
+	c.HighestID = max(c.HighestID, other.HighestID)
 	c.historyBegan = max(c.historyBegan, other.historyBegan)
 	switch {
 	case c.AtHistoryStart == other.AtHistoryStart:
@@ -78,6 +83,7 @@ func (c *Checkpoint) raise(other Checkpoint) {
 
 func (c Checkpoint) equal(other Checkpoint) bool {
 	return c.Subscriptions == other.Subscriptions &&
+		c.HighestID == other.HighestID &&
 		c.Filter == other.Filter &&
 		c.AtHistoryStart == other.AtHistoryStart &&
 		c.Place.Equal(other.Place)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/auth/session"
@@ -16,6 +17,7 @@ import (
 // LogIn authenticates the token and adopts its credential's grant, which covers join unless
 // that is empty. Errors are created by clienterr.End.
 func (s *Session) LogIn(login session.Login, join status.ConversationID) error {
+	s.roundTrip = time.Since(s.openedAt)
 	login.Remote = s.remote
 	s.setLogin(login)
 	cred, err := s.hub.deps.Access.Login(s.ctx, s, s.id, s.slot, login, join)

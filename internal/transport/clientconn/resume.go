@@ -1,6 +1,7 @@
 package clientconn
 
 import (
+	"strconv"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
@@ -18,6 +19,8 @@ import (
 type resumption struct {
 	holder *checkpoint.Holder
 	ping   func() // queues a PING after everything delivered so far
+
+	subReceivedAt time.Time // of the SUB that is being handled; used by the session's goroutine
 
 	// Guarded by Session.mu.
 	pending     []pendingAck // positions awaiting a PONG; nil if no PING is outstanding
@@ -44,6 +47,9 @@ func (s *Session) BeginResumption(ping func()) {
 	}
 	if s.HasHistory() { // the manual's pages, which retry without limit
 		s.SetReconnects()
+	}
+	if s.HasHistory() && s.history.statuses > 0 {
+		h.ExpectHistory(s.roundTrip)
 	}
 	s.changes.AddRestorable(time.Now(), h.Subjects()) // they may come from another node
 	s.mu.Lock()
@@ -109,7 +115,7 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 		if s.HasHistory() && !s.isWithMajority() {
 			return false, errPartitioned
 		}
-		if from, known := s.resumption.holder.Take(sub.subject); known {
+		if from, known := s.takeCheckpoint(sub); known {
 			return true, s.resume(sub, to, from)
 		}
 	}
@@ -129,6 +135,25 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 		s.setStart(sub, start, withHistory)
 	}
 	return withHistory, nil
+}
+
+// takeCheckpoint returns the checkpoint from which the subscription resumes. That includes the
+// history if the subscription may be a new one.
+func (s *Session) takeCheckpoint(sub *Subscription) (_ checkpoint.Checkpoint, known bool) {
+	r := s.resumption
+	if s.HasHistory() && s.mayReadHistory(sub) {
+		return r.holder.TakeFor(sub.subject, sub.numericID(), r.subReceivedAt)
+	}
+	return r.holder.Take(sub.subject)
+}
+
+// numericID returns 0 if the client's id for the subscription is not a number.
+func (sub *Subscription) numericID() uint32 {
+	id, err := strconv.ParseUint(sub.sid, 10, 32)
+	if err != nil {
+		return 0
+	}
+	return uint32(id)
 }
 
 // resume continues a subscription from the checkpoint of an earlier connection.
@@ -165,7 +190,11 @@ func (s *Session) setStart(sub *Subscription, p streampos.Position, atHistorySta
 
 // confirmedLocked returns the checkpoint of what the client has acknowledged.
 func (sub *Subscription) confirmedLocked() checkpoint.Checkpoint {
-	return checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter(), AtHistoryStart: sub.startUnacked}
+	cp := checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter(), AtHistoryStart: sub.startUnacked}
+	if sub.session.HasHistory() { // release 0.2 rejects a record with this field
+		cp.HighestID = sub.numericID()
+	}
+	return cp
 }
 
 // checkpointLocked updates the checkpoints of the given subjects. A subject with several

@@ -34,6 +34,7 @@ type Session struct {
 	transport  Transport
 	id         uint64
 	openedAt   time.Time
+	roundTrip  time.Duration // from openedAt until the client sent its login
 	conn       net.Conn
 	remote     netip.AddrPort
 	slot       Slot         // used only by the session's goroutine

@@ -29,7 +29,8 @@ func (s *Session) Subscribe(sub *Subscription, to fanout.Receiver) (r clienterr.
 func (s *Session) subscribe(sub *Subscription, connect func() (replays bool, err error)) (r clienterr.Refusal, ok bool) {
 	defer s.changes.ExcludeBusyTime(time.Now(), time.Now)
 	if s.resumption != nil {
-		defer s.resumption.holder.Blocked(time.Now())
+		s.resumption.subReceivedAt = time.Now()
+		defer s.resumption.holder.Blocked(s.resumption.subReceivedAt)
 	}
 	switch r := s.admit(s.joinWithRetry, sub); {
 	case r.IsTransient():
