@@ -23,12 +23,13 @@ func (k *Keeper) catchUp(ctx context.Context, info *jetstream.StreamInfo) error 
 	}
 	missed := newestRecords{}
 	defer k.applyOthers(missed) // also a partial result
-	return k.readUpTo(ctx, info, func(m storedMessage) {
+	handle := func(m storedMessage) {
 		_, hasMissed := missed[m.node] // its later messages may delete what was missed
 		if m.node != k.node && (hasMissed || !k.received.has(m.Data)) {
 			missed.put(m.node, k.validRecords(m))
 		}
-	})
+	}
+	return retryRead(ctx, func() error { return k.readUpTo(ctx, info, handle) })
 }
 
 // receivedSet remembers the messages that have arrived directly, to save decoding them twice. Each

@@ -54,8 +54,14 @@ func (k *Keeper) load(ctx context.Context) error {
 	defer cancel()
 	newest := newestRecords{}
 	defer k.restore(newest) // also restores a partial result after an error
+	handle := func(m storedMessage) { k.loadMessage(newest, m) }
+	return retryRead(ctx, func() error { return k.readToEnd(ctx, handle) })
+}
+
+// retryRead calls read until it succeeds, the stream is found missing, or ctx ends.
+func retryRead(ctx context.Context, read func() error) error {
 	for {
-		err := k.readToEnd(ctx, func(m storedMessage) { k.loadMessage(newest, m) })
+		err := read()
 		if err == nil || errors.Is(err, jetstream.ErrStreamNotFound) || !pause.For(ctx.Done(), readRetryDelay) {
 			return err
 		}
