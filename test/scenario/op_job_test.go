@@ -25,9 +25,7 @@ func (a *actor) runJob(c *conversation) {
 	var words []string
 	a.mu.Lock()
 	for range 5 + a.random.IntN(25) {
-		word := a.newStatusLocked(c.current, runCategory)
-		word.inRun = true
-		words = append(words, word.text+" ")
+		words = append(words, a.newWordLocked(c)+" ")
 	}
 	token := a.tokenLocked(a.owner, "viewer")
 	a.mu.Unlock()

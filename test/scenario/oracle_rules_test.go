@@ -49,6 +49,12 @@ func (e example) beginIsolated(ready moment) {
 	e.watch.ready = ready
 }
 
+// undoThirdAndFourth restores a backup that was taken while the second status was published.
+func (e example) undoThirdAndFourth(pageOpened moment) {
+	e.restore = &restore{backupBegan: 19 * time.Second, backupEnded: 21 * time.Second, began: 44 * time.Second, ended: 45 * time.Second}
+	e.watch.page.opened = pageOpened
+}
+
 func (e example) reportGap(first uint64) {
 	e.watch.gaps = append(e.watch.gaps, gap{first: first, at: 25 * time.Second})
 }
@@ -92,6 +98,13 @@ func TestOracleFindsViolations(t *testing.T) {
 		{"never any access", all[:1], func(e example) { e.loseAccess(always, never) }, "without ever having access"},
 		{"a new login", all[:1], func(e example) { e.loseAccess(15*second, never); e.watch.page.opened = 40 * second }, "opened long after"},
 		{"deleted", all, func(e example) { e.watch.generation.deleted = second; e.watch.page.opened = 2 * second }, "was deleted"},
+
+		{"a new page after a restore", []int{1, 5}, func(e example) { e.undoThirdAndFourth(46 * second) }, ""},
+		{"published during the backup", []int{1, 2, 5}, func(e example) { e.undoThirdAndFourth(46 * second) }, ""},
+		{"undone by a restore", []int{1, 3, 5}, func(e example) { e.undoThirdAndFourth(46 * second) }, "the restore at 45.000s undid it"},
+		{"lost in a restore", []int{5}, func(e example) { e.undoThirdAndFourth(46 * second) }, "first s1"},
+		{"a page that stays open in a restore", all, func(e example) { e.undoThirdAndFourth(0) }, ""},
+		{"a page that a restore stops", all[:4], func(e example) { e.undoThirdAndFourth(0) }, "first s5"},
 
 		{"a silent page", all, func(e example) { e.end = 112 * second }, "no progress from 51.000s"},
 		{"a silent page after a new fault", all, func(e example) { e.end = 112 * second; e.nodeFaults = []moment{60 * second} }, ""},

@@ -45,6 +45,16 @@ func (r *record) check() []violation {
 			all = append(all, violation{ruleRecovery, at, nil, s.link.name + " " + problem})
 		}
 	}
+	for _, p := range r.pagings {
+		if problem := r.checkPaging(p); problem != "" {
+			all = append(all, violation{ruleDelivery, p.opened, []string{p.generation.id}, p.name + " " + problem})
+		}
+	}
+	for _, a := range r.answers {
+		if problem := r.checkAnswer(a); problem != "" {
+			all = append(all, violation{ruleDelivery, a.completed, []string{a.conversation}, a.name + " " + problem})
+		}
+	}
 	slices.SortStableFunc(all, func(a, b violation) int { return cmp.Compare(a.at, b.at) })
 	return all
 }
@@ -56,7 +66,7 @@ func (r *record) checkAccess(w *watch) (at moment, problem string) {
 	count := 0
 	var last moment
 	for _, a := range w.arrivals {
-		if why := whyForbidden(w.page, a, denials); why != "" {
+		if why := r.whyForbidden(w.page, a, denials); why != "" {
 			count++
 			last = a.at
 			if count == 1 {
@@ -71,10 +81,13 @@ func (r *record) checkAccess(w *watch) (at moment, problem string) {
 	return at, problem
 }
 
-func whyForbidden(p *page, a arrival, denials []*denial) string {
+func (r *record) whyForbidden(p *page, a arrival, denials []*denial) string {
 	g := a.status.generation
 	if p.opened > g.deleted {
 		return fmt.Sprintf("although %s was deleted at %s, before the page was opened", g.id, format(g.deleted))
+	}
+	if r.restore.hasUndone(a.status, p.opened) {
+		return fmt.Sprintf("although the restore at %s undid it, before the page was opened", format(r.restore.ended))
 	}
 	for _, d := range denials {
 		applies := (d.conversation == "" || d.conversation == g.id) && a.at < d.until
@@ -133,7 +146,7 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 	}
 	var missing []*published
 	for _, s := range w.generation.statuses {
-		if s.category != category || s.seq == 0 || seen[s] {
+		if s.category != category || s.seq == 0 || seen[s] || r.restore.mayHaveUndone(s, w.page.opened) {
 			continue
 		}
 		hasBegun := s.sent > w.ready || len(arrivals) > 0 && s.seq > arrivals[0].status.seq

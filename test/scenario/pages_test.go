@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -59,6 +60,9 @@ type pageReport struct {
 // categories are the built-in ones. The services have one each.
 var categories = []string{"engine", "tool", "progress", "info", directCategory, runCategory}
 
+// natsLibraries are the names in test/node/clients.mjs.
+var natsLibraries = []string{"@nats-io/nats-core", "nats.ws"}
+
 // reload closes the user's pages, and opens one in each tab. They follow first, unless it is nil.
 func (w *world) reload(random *rand.Rand, u *user, first *conversation) {
 	w.mu.Lock()
@@ -108,8 +112,8 @@ func (w *world) openLocked(random *rand.Rand, u *user, tab tab, conversations []
 		Name:    id,
 		Address: tab.link.Address(),
 		Token:   w.tokenLocked(u, id),
-		Library: pick(random, []string{"@nats-io/nats-core", "nats.ws"}),
-		History: pick(random, []int{200, 1000}),
+		Library: pick(random, natsLibraries),
+		History: cmp.Or(tab.history, pick(random, []int{200, 1000})),
 		Quick:   random.IntN(2) == 0,
 	}
 	for _, c := range conversations[:min(len(conversations), kind.conversations)] {
@@ -144,7 +148,7 @@ func (w *world) openLocked(random *rand.Rand, u *user, tab tab, conversations []
 
 // openAuditPages opens a page on each conversation that reads all of it.
 func (w *world) openAuditPages() {
-	audit := tab{ssePage, w.addLink(&link{name: "the audit", address: (*node).httpAddress})}
+	audit := tab{kind: ssePage, link: w.addLink(&link{name: "the audit", address: (*node).httpAddress})}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, c := range w.conversations {

@@ -150,6 +150,13 @@ func (w *world) newStatusLocked(g *generation, category string) *published {
 	return s
 }
 
+// newWordLocked returns a word for a run's text.
+func (w *world) newWordLocked(c *conversation) string {
+	word := w.newStatusLocked(c.current, runCategory)
+	word.inRun = true
+	return word.text
+}
+
 func (w *world) acknowledge(s *published, seq uint64) {
 	if seq == 0 {
 		return

@@ -27,6 +27,9 @@ type record struct {
 	watches    []*watch
 	denials    []*denial
 	services   []*service
+	pagings    []*paging
+	answers    []*answer
+	restore    *restore    // nil until a backup is restored
 	nodeFaults []moment    // each beginning and each repair
 	isolations [][2]moment // from and until
 	violations []violation // those that an operation or a client has noticed itself

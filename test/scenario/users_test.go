@@ -24,8 +24,9 @@ type user struct {
 
 // tab is where a user opens a page, and opens it again at a reload.
 type tab struct {
-	kind string
-	link *link
+	kind    string
+	link    *link
+	history int // for ?history=; 0 for a random number
 }
 
 // createUsers gives each user a tab on every node, and two behind the balancer. The owner has
@@ -34,7 +35,7 @@ func (w *world) createUsers() {
 	random := w.plan.random("users", 0)
 	addTab := func(u *user, kind string, pinned *node) {
 		name := fmt.Sprintf("%s's tab %d", u.name, len(u.tabs)+1)
-		u.tabs = append(u.tabs, tab{kind, w.addLink(&link{name: name, user: u.name, address: (*node).httpAddress, pinned: pinned})})
+		u.tabs = append(u.tabs, tab{kind: kind, link: w.addLink(&link{name: name, user: u.name, address: (*node).httpAddress, pinned: pinned})})
 	}
 	for _, name := range []string{"alice", "bob", "carol", "dave", "erin"} {
 		u := &user{name: name}

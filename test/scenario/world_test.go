@@ -63,7 +63,12 @@ func play(t *testing.T, p plan, binary, logs string) {
 	stopActing()
 	actors.Wait()
 	w.backgroundOperations.Wait()
-	w.settle()
+	w.log(faultEvent, "all faults and operations have ended")
+	backup := w.takeBackup()
+	if w.settle() {
+		w.restoreBackup(backup)
+	}
+	w.awaitReady()
 }
 
 func (w *world) setUp() {
@@ -88,9 +93,9 @@ func (w *world) setUp() {
 	w.awaitDelivery(w.now())
 }
 
-// settle waits until the pages have caught up. A new page then reads all that is stored.
-func (w *world) settle() {
-	w.log(faultEvent, "all faults and operations have ended")
+// settle waits until the pages have caught up, and reports whether they have. A new page then reads all
+// that is stored.
+func (w *world) settle() bool {
 	// Publishing goes on for now, because a gap is reported with the next status.
 	due := w.now() + maxStall
 	w.sleep(maxStall + 2*servicePause)
@@ -104,12 +109,12 @@ func (w *world) settle() {
 	}
 	if caughtUp {
 		w.openAuditPages()
-		w.awaitDelivery(never)
+		caughtUp = w.awaitDelivery(never)
 		w.mu.Lock()
 		w.due = never
 		w.mu.Unlock()
 	}
-	w.awaitReady()
+	return caughtUp
 }
 
 // awaitDelivery waits until every page with access has what was sent before due. It gives up
