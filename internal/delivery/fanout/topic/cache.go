@@ -49,7 +49,7 @@ func (t *Topic) startCacheLocked(b InitialState) {
 	t.cache.Reset(b.State.First-1, floors)
 	for _, st := range b.Stored {
 		if st.Sequence <= b.UpTo { // later statuses arrive live
-			t.addToCacheLocked(replayedMessage(st))
+			t.addToCacheLocked(replayedMessage(st, 0))
 		}
 	}
 }

@@ -11,8 +11,10 @@ import (
 // ExtendCache adds what a history has read, so that the next one need not read it again.
 func (t *Topic) ExtendCache(span recovery.Span) {
 	entries := make([]replaycache.Status, len(span.Messages))
+	last := map[string]uint64{}
 	for i, st := range span.Messages {
-		entries[i] = toCacheEntry(replayedMessage(st))
+		entries[i] = toCacheEntry(replayedMessage(st, last[st.Subject]))
+		last[st.Subject] = st.Sequence
 	}
 	t.order.Lock()
 	defer t.order.Unlock()

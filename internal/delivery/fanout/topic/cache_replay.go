@@ -130,6 +130,15 @@ func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing b
 	return more, true
 }
 
+// setLastSequenceLocked adds Nats-Last-Sequence to m if the header is missing and the previous
+// sequence is known.
+func (c *catchUp) setLastSequenceLocked(m *Message) {
+	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
+		m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
+		m.packed = false
+	}
+}
+
 // isCached reports whether the cache has every status that the receiver has missed.
 func (c *catchUp) isCached(state recovery.StreamState) bool {
 	c.topic.order.Lock()

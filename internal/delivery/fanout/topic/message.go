@@ -133,19 +133,20 @@ func (f *MessageFactory) New(subject string, header natsproto.Header, data []byt
 // storedMessage converts a stored status to a message with the headers that it would have had
 // live.
 func storedMessage(st recovery.StoredStatus, prev uint64) *Message {
-	m := replayedMessage(st)
-	m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
-	m.packed = false
-	return m
+	return convertStored(st, prev, true)
 }
 
-// replayedMessage is like storedMessage, for a status whose previous sequence is unknown.
-func replayedMessage(st recovery.StoredStatus) *Message {
+// replayedMessage is like storedMessage, but a prev of 0 means that it is unknown.
+func replayedMessage(st recovery.StoredStatus, prev uint64) *Message {
+	return convertStored(st, prev, prev > 0)
+}
+
+func convertStored(st recovery.StoredStatus, prev uint64, hasPrev bool) *Message {
 	var buf [384]byte
 	h := natsproto.Header(buf[:0])
 	for name, value := range st.Header.All() {
 		switch string(name) {
-		case headerStream, headerSubject, headerSequence:
+		case headerStream, headerSubject, headerSequence, headerLastSequence:
 		case headerTime:
 			if st.Time.IsZero() {
 				h = natsproto.AppendField(h, name, value)
@@ -158,6 +159,9 @@ func replayedMessage(st recovery.StoredStatus) *Message {
 	h = natsproto.AppendField(h, headerSequence, strconv.AppendUint(text[:0], st.Sequence, 10))
 	if !st.Time.IsZero() {
 		h = natsproto.AppendField(h, headerTime, st.Time.UTC().AppendFormat(text[:0], time.RFC3339Nano))
+	}
+	if hasPrev {
+		h = natsproto.AppendField(h, headerLastSequence, strconv.AppendUint(text[:0], prev, 10))
 	}
 	m := &Message{Subject: st.Subject, Sequence: st.Sequence, packed: true}
 	m.Header, m.Data = h.Pack(st.Data)

@@ -142,29 +142,19 @@ func (c *catchUp) deliverStored(statuses []recovery.StoredStatus) {
 		if !c.isNewLocked(st.Subject, st.Sequence) {
 			continue
 		}
-		m := replayedMessage(st)
+		m := replayedMessage(st, c.seen[st.Subject])
 		if c.omits(m) {
 			continue
 		}
 		m.Replayed = true
 		m.Epoch = c.epoch
 		m.basePosition = &c.start
-		c.setLastSequenceLocked(m)
 		c.seen[st.Subject] = st.Sequence
 		ms = append(ms, m)
 	}
 	c.deliverLocked(ms...)
 	c.publishPositionLocked()
 	c.topic.shared.Counters.Replayed.Add(uint64(len(ms)))
-}
-
-// setLastSequenceLocked adds Nats-Last-Sequence to m if the header is missing and the previous
-// sequence is known.
-func (c *catchUp) setLastSequenceLocked(m *Message) {
-	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
-		m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
-		m.packed = false
-	}
 }
 
 // advance moves to the next phase, if possible, after a page. last is true if the page reached
