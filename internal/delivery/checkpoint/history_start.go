@@ -5,7 +5,8 @@ package checkpoint
 // would receive old statuses after newer ones, although the mark has already reported that gap.
 //
 // A checkpoint therefore remembers where its history began. Another node's checkpoint that has not come
-// that far is outdated.
+// that far is outdated. It could also belong to another tab with the same name, so the next connection
+// gets the marked history again, and that tab learns of its gap.
 
 // historyBeganLocked returns the historyBegan of cp, which continues the holder's checkpoint of the subject.
 func (h *Holder) historyBeganLocked(subject string, cp Checkpoint) uint64 {
@@ -34,8 +35,10 @@ func dropOutdated(all []lineage) {
 	for _, l := range all {
 		for subject, cp := range l.checkpoints {
 			for _, other := range all {
-				if cp.isOutdatedBy(other.checkpoints[subject].Checkpoint) {
+				if later := other.checkpoints[subject]; cp.isOutdatedBy(later.Checkpoint) {
 					delete(l.checkpoints, subject)
+					later.includeHistory()
+					other.checkpoints[subject] = later
 				}
 			}
 		}

@@ -23,7 +23,8 @@ func (v visit) make(node *checkpoint.Store) {
 	h.Close()
 }
 
-// A page connects to n1 and to n2 while they are partitioned, so it begins with the history twice.
+// A page connects to n1 and to n2 while they are partitioned, so it begins with the history twice. The
+// two visits could also be those of two tabs, so a dropped position needs the marked history.
 func TestPageGetsNoOlderStatusesAfterPartition(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -31,10 +32,10 @@ func TestPageGetsNoOlderStatusesAfterPartition(t *testing.T) {
 		want           uint64
 		atHistoryStart bool
 	}{
-		"the isolated node sent nothing":       {visit{100, 0}, visit{500, 600}, 600, false},
-		"the isolated node sent its history":   {visit{100, 110}, visit{500, 600}, 600, false},
+		"the isolated node sent nothing":       {visit{100, 0}, visit{500, 600}, 600, true},
+		"the isolated node sent its history":   {visit{100, 110}, visit{500, 600}, 600, true},
 		"neither history is acknowledged":      {visit{100, 0}, visit{500, 0}, 500, true},
-		"the later history is partly received": {visit{100, 0}, visit{500, 450}, 450, false},
+		"the later history is partly received": {visit{100, 0}, visit{500, 450}, 500, true},
 		"two tabs have received side by side":  {visit{100, 550}, visit{500, 600}, 550, false},
 	} {
 		for _, node := range []string{"n1", "n2", "n3"} {
