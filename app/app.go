@@ -110,7 +110,6 @@ type App struct {
 	peers             *peers.Peers
 	quorum            *quorum.Watcher // nil without a cluster
 	lease             atomic.Pointer[freshness.Lease]
-	restoredAt        atomic.Pointer[time.Time]   // nil before the first restore
 	fence             atomic.Pointer[fence.Guard] // nil without a cluster
 	redirector        *redirect.Redirector        // nil without a cluster
 	directory         directoryBackend
@@ -429,7 +428,7 @@ func (a *App) startFanout(ctx context.Context) error {
 		a.awaitAccessData = guard.WaitGeneration
 	}
 	a.startLatest(live, replays[:], opts.Await)
-	a.fanout = fanout.New(live, restoreReader{read}, opts)
+	a.fanout = fanout.New(live, read, opts)
 	read.ReplayReader.UseCache(historyadapter.Cache{Fanout: a.fanout})
 	a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
 	if a.tokenDirectory != nil {

@@ -110,11 +110,10 @@ func (a *App) purgeLeftovers(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// newHistoryReader returns a reader that never serves a deleted conversation's statuses, or those that a
-// restore has undone.
+// newHistoryReader returns a reader that never serves a deleted conversation's statuses.
 func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
 	reader := history.NewReader(conns...)
-	reader.BypassSegments(func(c status.ConversationID) bool { return a.directory.Generation(c) != "" || a.wasJustRestored() })
+	reader.BypassSegments(func(c status.ConversationID) bool { return a.directory.Generation(c) != "" })
 	reader.UseCutoffs(a.directoryBucket.Cutoff)
 	reader.UseCluster(a.lease.Load())
 	return reader

@@ -12,7 +12,7 @@ import (
 // through] at one moment. It is immutable.
 type chunk struct {
 	from, through uint64
-	epoch         string // the stream's epoch just before the read
+	instance      string // the stream's instance just before the read
 	bytes         int
 	messages      []Message
 	first         map[string]int // index of each conversation's first message
@@ -21,8 +21,8 @@ type chunk struct {
 
 // newChunk builds a chunk from the messages read at from, ignoring those after last. read must
 // not be empty, because only its messages show how far the read got.
-func newChunk(epoch string, from, last uint64, read []Message) *chunk {
-	p := &chunk{from: from, through: min(last, read[len(read)-1].Sequence), epoch: epoch, first: map[string]int{}}
+func newChunk(instance string, from, last uint64, read []Message) *chunk {
+	p := &chunk{from: from, through: min(last, read[len(read)-1].Sequence), instance: instance, first: map[string]int{}}
 	n := len(read)
 	for n > 0 && read[n-1].Sequence > last {
 		n--

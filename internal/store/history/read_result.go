@@ -19,8 +19,8 @@ type readResult struct {
 	oldest *Message
 
 	// Set only when read from segments.
-	epoch  string
-	chunks []*chunk
+	instance string
+	chunks   []*chunk
 }
 
 // readShared reads the next messages of the pass from segments. It returns false if sharing is
@@ -40,11 +40,11 @@ func (p *Replay) readShared(ctx context.Context, limit int) (readResult, bool, e
 		if err != nil {
 			return readResult{}, false, err
 		}
-		continuesRead := pc != nil && (len(read.chunks) == 0 || pc.epoch == read.epoch)
+		continuesRead := pc != nil && (len(read.chunks) == 0 || pc.instance == read.instance)
 		if !continuesRead {
 			return read, len(read.chunks) > 0, nil
 		}
-		read.epoch = pc.epoch
+		read.instance = pc.instance
 		read.newest = pc.through
 		read.chunks = append(read.chunks, pc)
 		if read.oldest == nil {

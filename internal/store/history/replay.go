@@ -246,7 +246,7 @@ func (p *Replay) read(ctx context.Context, limit int) (readResult, streamState, 
 	}
 	if ok {
 		state, err := p.stateAfter(ctx, read)
-		stale := err == nil && (state.epoch != read.epoch || state.last < read.newest)
+		stale := err == nil && (state.instance() != read.instance || state.last < read.newest)
 		if !stale {
 			p.emptyReads = 0 // progress was made
 			return read, state, err

@@ -111,6 +111,9 @@ func (r *Reader) requestState(ctx context.Context, subjects string) (streamState
 	}, nil
 }
 
+// instance identifies the stream's contents. Unlike the epoch, it changes with every restore.
+func (s streamState) instance() string { return s.epoch + " " + EpochOf(s.created, nil) }
+
 // droppedBefore returns an upper bound for the storage time of messages dropped from the start
 // of the stream.
 func (s streamState) droppedBefore() time.Time {

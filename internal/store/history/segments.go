@@ -13,8 +13,8 @@ import (
 //
 // Segments are only an optimization: anything they lack is read from the stream.
 type segments struct {
-	read       func(ctx context.Context, from uint64) (page, error)
-	fetchEpoch func(ctx context.Context) (epoch string, err error)
+	read          func(ctx context.Context, from uint64) (page, error)
+	fetchInstance func(ctx context.Context) (instance string, err error)
 
 	mu              sync.Mutex // guards the fields below and all segments
 	byIndex         map[uint64]*segment
@@ -23,7 +23,7 @@ type segments struct {
 	ttl             time.Duration
 	breakEven       uint64      // breakEvenScans, except in tests
 	sweeper         *time.Timer // nil when there are no segments
-	epoch           string      // the stream's last reported epoch
+	instance        string      // the stream's last reported instance
 	avgMessageBytes uint64      // as last reported by the stream
 }
 
@@ -55,9 +55,9 @@ func newSegments(r *Reader) *segments {
 		read: func(ctx context.Context, from uint64) (page, error) {
 			return r.get(ctx, request{Seq: from, Batch: segmentSize})
 		},
-		fetchEpoch: func(ctx context.Context) (string, error) {
+		fetchInstance: func(ctx context.Context) (string, error) {
 			state, err := r.streamState(ctx, "")
-			return state.epoch, err
+			return state.instance(), err
 		},
 		byIndex:   map[uint64]*segment{},
 		limit:     maxSegmentBytes,
@@ -223,13 +223,13 @@ func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 		f.err = err
 		f.abandoned = err != nil && ctx.Err() != nil
 		g.flight = nil
-		if p != nil && s.byIndex[indexOf(g.first)] == g && p.epoch == s.epoch {
+		if p != nil && s.byIndex[indexOf(g.first)] == g && p.instance == s.instance {
 			s.addChunkLocked(g, p, start)
 		}
 		close(f.done)
 	}()
-	var epoch string
-	if epoch, err = s.currentEpoch(ctx); err != nil {
+	var instance string
+	if instance, err = s.currentInstance(ctx); err != nil {
 		return
 	}
 	s.mu.Lock()
@@ -237,7 +237,7 @@ func (s *segments) fetch(ctx context.Context, g *segment, f *flight) {
 	s.mu.Unlock()
 	var pg page
 	if pg, err = s.read(ctx, from); err == nil && len(pg.messages) > 0 {
-		p = newChunk(epoch, from, g.last, pg.messages)
+		p = newChunk(instance, from, g.last, pg.messages)
 		start = time.Now().Add(-pg.took)
 	}
 }
@@ -264,29 +264,29 @@ func (s *segments) addChunkLocked(g *segment, p *chunk, start time.Time) {
 	}
 }
 
-// currentEpoch returns the stream's last reported epoch, and requests it if there is none. If
-// the stream reports the same epoch after a read, the data belongs to that epoch.
-func (s *segments) currentEpoch(ctx context.Context) (string, error) {
+// currentInstance returns the stream's last reported instance, and requests it if there is none. If
+// the stream reports the same instance after a read, the data belongs to that instance.
+func (s *segments) currentInstance(ctx context.Context) (string, error) {
 	s.mu.Lock()
-	epoch := s.epoch
+	instance := s.instance
 	s.mu.Unlock()
-	if epoch != "" {
-		return epoch, nil
+	if instance != "" {
+		return instance, nil
 	}
-	return s.fetchEpoch(ctx)
+	return s.fetchInstance(ctx)
 }
 
-// observeState records the stream's state, and clears the cache if the epoch has changed.
+// observeState records the stream's state, and clears the cache if the instance has changed.
 func (s *segments) observeState(state streamState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if state.messages > 0 {
 		s.avgMessageBytes = state.bytes / state.messages
 	}
-	if s.epoch != "" && s.epoch != state.epoch {
+	if s.instance != "" && s.instance != state.instance() {
 		s.clearLocked()
 	}
-	s.epoch = state.epoch
+	s.instance = state.instance()
 }
 
 // clear drops all segments, because they may belong to an earlier stream.

@@ -255,6 +255,27 @@ func TestSegmentsAreDroppedWhenStreamIsRecreated(t *testing.T) {
 	}
 }
 
+func TestSegmentsAreDroppedByRestoreThatKeepsTheEpoch(t *testing.T) {
+	t.Parallel()
+	nc := startServer(t)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	r := history.NewReader(nc)
+	r.ForceSharing()
+	r.SetSegmentLimits(1<<20, time.Hour)
+	config := jetstream.StreamConfig{Name: "STATUS", Subjects: []string{"status.*.*"}, AllowDirect: true, Metadata: map[string]string{history.EpochKey: "kept"}}
+	for _, text := range []string{"before", "after"} {
+		_, err := js.CreateStream(t.Context(), config)
+		testkit.Must(t, err)
+		storeMsg(t, nc, &nats.Msg{Subject: "status.c1.engine", Data: []byte(text)})
+		b, err := r.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 200)
+		if err != nil || len(b.Messages) != 1 || string(b.Messages[0].Data) != text {
+			t.Fatalf("%s the restore: %+v, %v", text, b, err)
+		}
+		testkit.Must(t, js.DeleteStream(t.Context(), "STATUS"))
+	}
+}
+
 // If the caller that fetches a segment is canceled, a waiter fetches it instead. Each waiter
 // keeps its own deadline.
 func TestSegmentWaitersSurviveCanceledFetch(t *testing.T) {
