@@ -10,6 +10,7 @@ type ByteRate struct {
 	Peak   int // maximum bytes per second; 0 disables the limit
 	Steady int // sustained bytes per second
 	Burst  int // extra bytes allowed after an idle period
+	AtOnce int // of those, the bytes that Peak does not delay
 }
 
 // Allowance limits the bandwidth of each user. It stores the time at which a user's allowance
@@ -46,7 +47,9 @@ func (a *Allowance[K]) Spend(now time.Time, u K, bytes int) time.Duration {
 	s.peak = maxTime(s.peak, now).Add(transferTime(bytes, a.rate.Peak))
 	s.steady = maxTime(s.steady, now).Add(transferTime(bytes, a.rate.Steady))
 	a.users[u] = s
-	return max(s.peak.Sub(now), s.steady.Sub(now)-transferTime(a.rate.Burst, a.rate.Steady))
+	peakWait := s.peak.Sub(now) - transferTime(a.rate.AtOnce, a.rate.Peak)
+	steadyWait := s.steady.Sub(now) - transferTime(a.rate.Burst, a.rate.Steady)
+	return max(peakWait, steadyWait, 0)
 }
 
 func transferTime(bytes, perSecond int) time.Duration {

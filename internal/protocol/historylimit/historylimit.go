@@ -15,6 +15,7 @@ const (
 	PeakBytesPerSecond   = 8 << 20
 	SteadyBytesPerSecond = 2 << 20
 	BurstBytes           = 8 << 20
+	AtOnceBytes          = 128 << 10 // one batch, which a history request also gets without delay
 )
 
 // linkBytesFactor lets the user of a read-only link read more, because it stands for all viewers.

@@ -105,6 +105,7 @@ func NewHub(deps Deps, opts Options) *Hub {
 		refreshScheduler: stagger.New(refreshPollInterval, (*Session).refreshIfIdle),
 		historyAllowance: limit.NewAllowance[status.UserID](limit.ByteRate{
 			Peak:   historylimit.PeakBytesPerSecond,
+			AtOnce: historylimit.AtOnceBytes,
 			Steady: historylimit.SteadyBytesPerSecond,
 			Burst:  historylimit.BurstBytes,
 		}),
