@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -163,6 +164,7 @@ func (r *pagesRun) crowd(ctx context.Context, s *pageServer) error {
 	r.report.add(s.name, work+", s", used.wall.Seconds())
 	r.addCPU(s, work, used.cpu, r.opts.Crowd)
 	r.report.add(s.name, work+", a publisher's p99 ms", millis(summarize(latencies).p99))
+	r.report.add(s.name, work+", its slowest ms", millis(slices.Max(latencies)))
 	return nil
 }
 
@@ -171,7 +173,7 @@ func (r *pagesRun) reloadAll(ctx context.Context, s *pageServer) error {
 	if err != nil {
 		return err
 	}
-	r.addCPU(s, fmt.Sprintf("reload of all %d (900 exceed the replay cache)", r.opts.Crowd), used.cpu, r.opts.Crowd)
+	r.addCPU(s, fmt.Sprintf("reload of all %d", r.opts.Crowd), used.cpu, r.opts.Crowd)
 	return nil
 }
 
@@ -186,7 +188,7 @@ func (r *pagesRun) reload(ctx context.Context, s *pageServer) error {
 		}
 		cpu += used.cpu
 	}
-	r.addCPU(s, fmt.Sprintf("reload of %d (200 fit the replay cache)", r.reloaded()), cpu, r.reloaded()*r.opts.Reloads)
+	r.addCPU(s, fmt.Sprintf("reload of %d", r.reloaded()), cpu, r.reloaded()*r.opts.Reloads)
 	return nil
 }
 

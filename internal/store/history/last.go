@@ -39,6 +39,15 @@ const (
 // the search is complete, or immediately for a query without Last. Next seeks automatically; Seek
 // lets a caller interleave other reads between the steps.
 func (p *Replay) Seek(ctx context.Context) (done bool, err error) {
+	if p.search == nil {
+		return true, nil
+	}
+	select {
+	case p.r.searchSlots <- struct{}{}:
+		defer func() { <-p.r.searchSlots }()
+	case <-ctx.Done():
+		return false, ctx.Err()
+	}
 	for began := time.Now(); p.search != nil && time.Since(began) < stepTime; {
 		if err := p.advanceSearch(ctx); err != nil {
 			return false, err

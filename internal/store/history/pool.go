@@ -40,3 +40,13 @@ func (p pool) acquire(ctx context.Context) (*nats.Conn, error) {
 }
 
 func (p pool) release(nc *nats.Conn) { p <- nc }
+
+// newSearchSlots returns the semaphore that limits concurrent searches. More than one for each connection
+// would be no faster, and publishers would wait behind them for the CPU. In a cluster, a search also
+// waits for other nodes.
+func newSearchSlots(conns []*nats.Conn) chan struct{} {
+	if conns[0].ConnectedClusterName() != "" {
+		return make(chan struct{}, smallReadsPerConn*len(conns))
+	}
+	return make(chan struct{}, len(conns))
+}

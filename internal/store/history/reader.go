@@ -27,7 +27,8 @@ const (
 // concurrent use.
 type Reader struct {
 	batches      pool
-	smallReads   pool // multi_last, STREAM.INFO, single messages
+	smallReads   pool          // multi_last, STREAM.INFO, single messages
+	searchSlots  chan struct{} // semaphore held during Seek
 	latency      latencyAverage
 	epoch        epochCache
 	probe        atomic.Pointer[probe] // the last one found; may be nil
@@ -79,6 +80,7 @@ func (r *Reader) OnSequence(f func(uint64)) { r.onSequence = f }
 // no latency-sensitive traffic. A Reader needs no cleanup.
 func NewReader(conns ...*nats.Conn) *Reader {
 	r := &Reader{batches: newPool(1, conns), smallReads: newPool(smallReadsPerConn, conns), onSequence: func(uint64) {}}
+	r.searchSlots = newSearchSlots(conns)
 	r.cluster = standalone{}
 	r.segments = newSegments(r)
 	r.wideRange = wideRange
