@@ -136,16 +136,7 @@ func DeniedReason(recorded string) string { return strings.TrimPrefix(recorded, 
 
 // CloseBadHistory denies a login because of the parameter history in its URL.
 func CloseBadHistory(maxStatuses int) CloseReason {
-	return closeBadURL(fmt.Sprintf("history in the URL must be one number from 0 to %d, as in ?history=200", maxStatuses))
-}
-
-// CloseBadDeltas denies a login because of the parameter deltas in its URL.
-func CloseBadDeltas() CloseReason {
-	return closeBadURL("deltas in the URL must be either true or false, as in ?history=200&deltas=false")
-}
-
-func closeBadURL(reason string) CloseReason {
-	c := CloseDenied(reason)
+	c := CloseDenied(fmt.Sprintf("history in the URL must be one number from 0 to %d, as in ?history=200", maxStatuses))
 	c.ErrorCode = codeBadHandshake
 	c.Metric = metrics.RefusalProtocol
 	return c

@@ -7,6 +7,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/historylimit"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
@@ -45,8 +46,8 @@ func (s *Socket) doConnect(raw []byte) error {
 	if err := json.Unmarshal(raw, &opts); err != nil {
 		return clienterr.End(clienterr.CloseDenied("CONNECT is not valid JSON"))
 	}
-	if s.urlError != nil {
-		return s.urlError
+	if s.hasBadHistory {
+		return clienterr.End(clienterr.CloseBadHistory(historylimit.MaxStatuses))
 	}
 	if opts.AuthToken == "" {
 		opts.AuthToken = opts.Pass

@@ -118,9 +118,9 @@ type Socket struct {
 	wantsDeletions                  bool // see receiver.Deleted
 
 	// Used only by the socket's goroutine.
-	urlError  error // set if the URL has an invalid value; it fails the login
-	connected bool  // set by CONNECT
-	ws        websocket.Conn
+	hasBadHistory bool // the URL has an invalid value for history
+	connected     bool // set by CONNECT
+	ws            websocket.Conn
 }
 
 // NewSocket creates a socket for conn. in is the reader that read the upgrade request. cookie

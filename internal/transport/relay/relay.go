@@ -146,22 +146,35 @@ func (r *Relay) Forward(a Requester, u status.UserID, subject string, header nat
 	return r.nc.PublishMsg(m)
 }
 
-// smallBatchBytes limits the size of a batch that is written to the socket in one call. The
-// batch is buffered in the send queue and must not fill it.
-const smallBatchBytes = 16 << 10
+// combinedBytes limits the parts that are written to the socket in one call. They are buffered in
+// the send queue and must not fill it.
+const combinedBytes = 16 << 10
 
-// handleBatch calls handleReply for each message, and combines the writes of a small batch.
+// handleBatch calls handleReply for each message, and combines the writes of small ones.
 func (r *Relay) handleBatch(a Requester, batch []*nats.Msg) {
+	for len(batch) > 0 {
+		n := countCombined(batch)
+		corked := n > 1 && a.Outbox().Cork()
+		for _, m := range batch[:n] {
+			r.handleReply(m)
+		}
+		if corked {
+			a.Outbox().Uncork()
+		}
+		batch = batch[n:]
+	}
+}
+
+// countCombined returns how many of the first messages share a write. That is at least one.
+func countCombined(batch []*nats.Msg) int {
 	bytes := 0
-	for _, m := range batch {
+	for i, m := range batch {
 		bytes += len(m.Data) + partOverheadBytes
+		if bytes > combinedBytes {
+			return max(i, 1)
+		}
 	}
-	if len(batch) > 1 && bytes <= smallBatchBytes && a.Outbox().Cork() {
-		defer a.Outbox().Uncork()
-	}
-	for _, m := range batch {
-		r.handleReply(m)
-	}
+	return len(batch)
 }
 
 // partOverheadBytes approximates the size of a part's subject and headers.
