@@ -71,12 +71,7 @@ func TestReloadDoesNotReadTheStream(t *testing.T) {
 			t.Errorf("%d stored: the reload got %v, older %t", stored, second.sequences(), stillHasOlder)
 		}
 		for i, m := range second.all {
-			want := first.all[i]
-			header := m.Header
-			if i < 3 { // the cache may know what precedes a subject's first status
-				header = header.Without("Nats-Last-Sequence")
-			}
-			if header.String() != want.Header.String() || string(m.Data) != string(want.Data) {
+			if want := first.all[i]; m.Header.String() != want.Header.String() || string(m.Data) != string(want.Data) {
 				t.Errorf("the reload got %q %s, want %q %s", m.Header, m.Data, want.Header, want.Data)
 			}
 		}

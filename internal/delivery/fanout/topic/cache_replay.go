@@ -130,12 +130,17 @@ func (c *catchUp) deliverCachedLocked(state recovery.StreamState, allOrNothing b
 	return more, true
 }
 
-// setLastSequenceLocked adds Nats-Last-Sequence to m if the header is missing and the previous
-// sequence is known.
+// setLastSequenceLocked gives a cached status the Nats-Last-Sequence that a read of the stream would. In
+// a history, that is the last status that the receiver got. Otherwise the stream's own value stays.
 func (c *catchUp) setLastSequenceLocked(m *Message) {
-	if prev := c.seen[m.Subject]; prev > 0 && m.Header.Value(headerLastSequence) == nil {
+	prev := c.seen[m.Subject]
+	cached := m.Header.Value(headerLastSequence)
+	switch {
+	case cached != nil && !c.isInHistory(m):
+	case prev == 0 && cached != nil:
+		m.Header = m.Header.Without(headerLastSequence)
+	case prev != parseSequence(cached):
 		m.Header = m.Header.With(headerLastSequence, formatSequence(prev))
-		m.packed = false
 	}
 }
 

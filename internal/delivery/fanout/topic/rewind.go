@@ -111,7 +111,12 @@ func (c *catchUp) startAt(start streampos.Position, hasOlder bool) {
 	c.publishPositionLocked()
 }
 
+// isInHistory reports whether m precedes the position from which the subscription has gone back.
+func (c *catchUp) isInHistory(m *Message) bool {
+	return c.rewind.Statuses > 0 && m.Sequence <= c.sub.start.Highest()
+}
+
 // omits reports whether m is a delta that the rewind leaves out.
 func (c *catchUp) omits(m *Message) bool {
-	return c.rewind.WithoutDeltas && m.Sequence <= c.sub.start.Highest() && statusheader.IsDelta(m.Header, m.Data)
+	return c.rewind.WithoutDeltas && c.isInHistory(m) && statusheader.IsDelta(m.Header, m.Data)
 }
