@@ -288,14 +288,7 @@ func TestInvalidHistoryOptionFailsTheLogin(t *testing.T) {
 		b.expect("-ERR 'Authorization Violation: history in the URL must be one number from 0 to 10000")
 		b.expectClosed(ws.StatusPolicyViolation)
 	}
-	for _, value := range []string{"", "no", "false&deltas=true"} {
-		r.url = base + "?history=5&deltas=" + value
-		b := r.dial()
-		b.send(`CONNECT {"auth_token":"alice"}`)
-		b.expect("-ERR 'Authorization Violation: deltas in the URL must be either true or false")
-		b.expectClosed(ws.StatusPolicyViolation)
-	}
-	r.url = base + "?deltas=no&other=%zz;"
+	r.url = base + "?history=5&deltas=all&other=%zz;" // an application may have such parameters of its own
 	r.login("alice").sub("status.c1.*", "1")
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
-	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/historylimit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -26,24 +25,11 @@ func (s *Socket) ApplyQuery(rawQuery string) {
 	statuses, err := strconv.Atoi(strings.TrimSpace(values[0]))
 	inRange := statuses >= 0 && statuses <= historylimit.MaxStatuses
 	if err != nil || !inRange || len(values) > 1 {
-		s.urlError = clienterr.End(clienterr.CloseBadHistory(historylimit.MaxStatuses))
+		s.hasBadHistory = true
 		return
 	}
-	withDeltas, valid := parseDeltas(query["deltas"])
-	if !valid {
-		s.urlError = clienterr.End(clienterr.CloseBadDeltas())
-		return
-	}
-	s.EnableHistory(statuses, withDeltas)
-}
-
-// parseDeltas parses the values of the parameter deltas, whose default is true.
-func parseDeltas(values []string) (withDeltas, valid bool) {
-	if len(values) == 0 {
-		return true, true
-	}
-	withDeltas, err := strconv.ParseBool(values[0])
-	return withDeltas, err == nil && len(values) == 1
+	withDeltas, err := strconv.ParseBool(query.Get("deltas"))
+	s.EnableHistory(statuses, withDeltas || err != nil) // any other value may be the application's own
 }
 
 // historyReceiver is the receiver of a socket that has asked for the history.
