@@ -37,7 +37,7 @@ func TestReopenedViewGetsHistory(t *testing.T) {
 	}{
 		"at once, with a new id": {checkpoint.Options{ResubscribeWithin: time.Hour}, "2", "3", []string{"4", "5", "6"}},
 		"a moment later":         {checkpoint.Options{ResubscribeWithin: time.Nanosecond}, "1", "3", []string{"4", "5", "6"}},
-		"much later":             {checkpoint.Options{ResubscribeWithin: time.Nanosecond, Keep: time.Millisecond}, "1", "6", nil},
+		"much later":             {checkpoint.Options{ResubscribeWithin: time.Nanosecond, Keep: time.Millisecond}, "1", "3", []string{"4", "5", "6"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -53,6 +53,18 @@ func TestReopenedViewGetsHistory(t *testing.T) {
 			b.expectTexts(c.sid, c.rest...)
 		})
 	}
+}
+
+// A page that makes a new client for each connection may subscribe in another order.
+func TestResubscribeAfterAnotherSubjectOnlyResumes(t *testing.T) {
+	t.Parallel()
+	r := newHistoryFixture(t, 1, withCheckpoints(t, checkpoint.Options{ResubscribeWithin: time.Hour}))
+	r.leaveAfterHistory()
+	r.storeAll("engine", "4")
+	b := r.loginNamed("alice", tabName)
+	b.sub("status.c1.tool", "1")
+	b.send("SUB status.c1.* 2")
+	b.expectStatus("4", "")
 }
 
 func TestLateResubscribeWithoutHistoryOnlyResumes(t *testing.T) {

@@ -1,14 +1,16 @@
 package checkpoint
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A client that is offline cannot send its UNSUB, so the checkpoint of a closed view stays. A later SUB
 // to that subject may repeat the old subscription, which needs what it has missed. It may also belong
 // to a new view, which needs the history. The SUB does not say which (ADR 0053), so it gets:
 //
 //	right after the login, without a new id   what was missed
-//	otherwise, within Options.Keep            the marked history before the checkpoint, and what was missed
-//	later                                     the marked history
+//	otherwise                                 the marked history before the checkpoint, and what was missed
 
 // unclaimedAfter is how long a SUB may be delayed inside the server. After that, the checkpoints that no
 // SUB has taken get the history on later connections too.
@@ -24,25 +26,30 @@ func (h *Holder) ExpectHistory(roundTrip time.Duration) {
 
 func (h *Holder) expectsHistoryLocked() bool { return !h.resubscribeUntil.IsZero() }
 
-// TakeFor is Take for a SUB that may be a new subscription. id is as in Checkpoint.HighestID, and
-// receivedAt is when the server began to handle the SUB.
-func (h *Holder) TakeFor(subject string, id uint32, receivedAt time.Time) (_ Checkpoint, ok bool) {
+// Request describes a SUB.
+type Request struct {
+	Subject    string
+	ID         uint32    // as in Checkpoint.HighestID
+	OtherIDs   []uint32  // of the connection's subscriptions to other subjects
+	ReceivedAt time.Time // when the server began to handle it
+}
+
+// hasNewID reports whether the SUB cannot be a repetition of those that cp belongs to. A client that has
+// given their id to another subject counts from the start on each connection, so its ids mean nothing.
+func (r Request) hasNewID(cp Checkpoint) bool {
+	return cp.HighestID != 0 && r.ID > cp.HighestID && !slices.Contains(r.OtherIDs, cp.HighestID)
+}
+
+// TakeFor is Take for a SUB that may be a new subscription.
+func (h *Holder) TakeFor(r Request) (_ Checkpoint, ok bool) {
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	cp, ok := h.takeLocked(subject)
-	if !ok || !h.expectsHistoryLocked() {
-		return cp, ok
-	}
-	delay := receivedAt.Sub(h.resubscribeUntil)
-	hasNewID := cp.HighestID != 0 && id > cp.HighestID
-	switch {
-	case delay > h.store.opts.Keep:
-		h.store.deleteLocked(h.resuming, subject)
-		return Checkpoint{}, false
-	case delay > 0 || hasNewID:
+	cp, ok := h.takeLocked(r.Subject)
+	mayBeNew := r.ReceivedAt.After(h.resubscribeUntil) || r.hasNewID(cp)
+	if ok && h.expectsHistoryLocked() && mayBeNew {
 		cp.includeHistory()
 	}
-	return cp, true
+	return cp, ok
 }
 
 // includeHistory makes a subscription that resumes from c begin with the history.

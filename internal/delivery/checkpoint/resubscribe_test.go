@@ -35,7 +35,7 @@ func reconnectPage(s *checkpoint.Store, roundTrip time.Duration) *checkpoint.Hol
 func subscribe(t *testing.T, h *checkpoint.Holder, id uint32, want string) {
 	t.Helper()
 	got := historyOnly
-	if cp, ok := h.TakeFor(engineSubject(1), id, time.Now()); ok {
+	if cp, ok := h.TakeFor(checkpoint.Request{Subject: engineSubject(1), ID: id, ReceivedAt: time.Now()}); ok {
 		got = fmt.Sprint("after ", cp.Place.After)
 		if cp.AtHistoryStart {
 			got = "history, and " + got
@@ -59,7 +59,7 @@ func TestSubscriptionThatMayBeNewGetsHistory(t *testing.T) {
 		"opened while offline":       {id: 2, want: historyAndMissed},
 		"after 1 s":                  {delay: time.Second, id: 1, want: historyAndMissed},
 		"after 10 s":                 {delay: 10 * time.Second, id: 1, want: historyAndMissed},
-		"after 130 s":                {delay: 130 * time.Second, id: 1, want: historyOnly},
+		"after 130 s":                {delay: 130 * time.Second, id: 1, want: historyAndMissed},
 	} {
 		for _, node := range []string{"n1", "n2"} {
 			t.Run(name+"/"+node, func(t *testing.T) {

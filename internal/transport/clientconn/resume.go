@@ -141,10 +141,16 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 // history if the subscription may be a new one.
 func (s *Session) takeCheckpoint(sub *Subscription) (_ checkpoint.Checkpoint, known bool) {
 	r := s.resumption
-	if s.HasHistory() && s.mayReadHistory(sub) {
-		return r.holder.TakeFor(sub.subject, sub.numericID(), r.subReceivedAt)
+	if !s.HasHistory() || !s.mayReadHistory(sub) {
+		return r.holder.Take(sub.subject)
 	}
-	return r.holder.Take(sub.subject)
+	request := checkpoint.Request{Subject: sub.subject, ID: sub.numericID(), ReceivedAt: r.subReceivedAt}
+	for _, other := range s.Subs() {
+		if other.subject != sub.subject {
+			request.OtherIDs = append(request.OtherIDs, other.numericID())
+		}
+	}
+	return r.holder.TakeFor(request)
 }
 
 // numericID returns 0 if the client's id for the subscription is not a number.
