@@ -139,8 +139,37 @@ test("older statuses and answers are loaded once each, until the conversation is
   await older.click();
   await expectTexts(page.locator("li"), ["An old answercompleted Cancel", ...numbered(270)]);
   assert.equal(await page.getByRole("button").count(), 0);
-  assert.equal(await page.locator("#gap").isVisible(), false);
+  assert.equal(await page.locator("#gap").textContent(), "");
 
   await server.run("conversation", "delete", c);
   await expectTexts(page.locator("li"), []);
+});
+
+test("a run that is still open is shown, although its statuses precede the history", MAY_HANG, async (t) => {
+  const { c, publish } = await begin(recipe);
+  await publish(["The question"]);
+  const run = await startRun(service, c, "open");
+  await run.append("answer", "So far");
+  await Promise.all(numbered(120).map((text) => run.publish("progress", text)));
+  await publish(numbered(199));
+  await service.request(`status.${c}.info`, JSON.stringify({ text: "No such run", run: "unknown" }), MAY_HANG);
+  const page = await open(t);
+  const rows = ["So farrunning Cancel", ...numbered(199), "No such run"];
+  await expectTexts(page.locator("li"), rows);
+  await page.getByRole("button", { name: "Load older" }).click();
+  await expectTexts(page.locator("li"), ["The question", ...rows]);
+});
+
+test("a history of many runs loads on one connection", MAY_HANG, async (t) => {
+  const { c } = await begin(recipe);
+  await Promise.all(numbered(200).map((_, i) => service.request(`status.${c}._run`, JSON.stringify({ op: "start", run: `r${i}`, queued: true }), MAY_HANG)));
+  const { token } = site;
+  let logins = 0;
+  site.token = () => {
+    logins++;
+    return token();
+  };
+  const page = await open(t);
+  await expectTexts(page.locator("li small"), Array(200).fill("running"));
+  assert.equal(logins, 1);
 });
