@@ -71,16 +71,17 @@ func checkDayLongCheckpoint(t *testing.T, before, after string) {
 	}
 
 	sub := subscribe(page, "engine")
-	next := func() string {
+	next := func() *nats.Msg {
 		m, err := sub.NextMsg(testkit.WaitLimit)
 		testkit.Must(t, err)
-		return textOf(m.Data)
+		return m
 	}
 	first := next()
-	if first == "seen" { // after 0.8, such a late SUB also gets the history
+	// After 0.8, such a late SUB may be a new view. The only duplicate is then the marked history.
+	if first.Header.Get("Status-History") == "start" && textOf(first.Data) == "seen" {
 		first = next()
 	}
-	if got := []string{first, next()}; !slices.Equal(got, missed) {
+	if got := []string{textOf(first.Data), textOf(next().Data)}; !slices.Equal(got, missed) {
 		t.Fatalf("the subscription resumes with %q, want %q", got, missed)
 	}
 }
