@@ -147,3 +147,30 @@ def test_a_pool_takes_a_used_client_and_loses_no_last_record(server, c, history,
     assert sorted(s["text"] for s in history("info")) == [
         f"{which} {n}" for which in ("first", "last") for n in range(4)
     ]
+
+
+COUNT_LAST_THREADS = """
+import logging, os, sys, time, statuswire
+
+class Finalization:
+    def __del__(self, sleep=time.sleep, listdir=os.listdir, write=os.write):
+        sleep(0.1)  # a thread that wakes up meanwhile is terminated
+        write(1, b"%d" % len(listdir("/proc/self/task")))
+
+sys.finalization = Finalization()
+statuswire._outbox._LINGER_SECONDS = 60  # the exit must not wait for that
+c, sw = sys.argv[1], statuswire.Client()
+"""
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        "with sw, sw.run(c) as run: run.write('a')",
+        "logging.root.addHandler(statuswire.LogHandler(sw, c)); logging.error('a')",
+    ],
+    ids=["run", "log"],
+)
+def test_the_exit_does_not_terminate_the_background_thread(server, c, work):
+    """Its end would race with OpenSSL's exit handler, which can crash the process."""
+    assert server.script(COUNT_LAST_THREADS + work, c).stdout == "2"

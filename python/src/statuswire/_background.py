@@ -7,11 +7,13 @@ AsyncClient is not tied to one loop.
 import asyncio
 import contextvars
 import functools
+import math
 import os
 import selectors
 import socket
 import sys
 import threading
+import time
 from collections.abc import Callable, Coroutine
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Generic, TypeVar
@@ -25,6 +27,9 @@ Call = Coroutine[Any, Any, T]
 
 
 _FORK_WAIT_SECONDS = 5
+_QUIET_WAIT_SECONDS = 1
+_QUIET_SECONDS = 0.2
+"""Longer than the finalization of a typical interpreter."""
 
 
 def _selector() -> selectors.BaseSelector:
@@ -38,6 +43,8 @@ class _Loop(asyncio.SelectorEventLoop):
         self.busy = threading.Lock()
         """Held except while the loop waits for events."""
         self.busy.acquire()
+        self.asleep_until = -math.inf
+        """While the loop waits for events, the monotonic time of its next timer."""
         selector: Any = _selector()
         selector.select = functools.partial(self._idle, selector.select)
         super().__init__(selector)
@@ -46,9 +53,11 @@ class _Loop(asyncio.SelectorEventLoop):
 
     def _idle(self, select: Callable[[float | None], T], timeout: float | None) -> T:
         self.busy.release()
+        self.asleep_until = math.inf if timeout is None else time.monotonic() + timeout
         try:
             return select(timeout)
         finally:
+            self.asleep_until = -math.inf
             self.busy.acquire()
 
     async def getaddrinfo(self, *args: Any, **kwargs: Any) -> Any:
@@ -76,6 +85,16 @@ class Background:
         self._tasks.add(task)  # the loop has only a weak reference
         task.add_done_callback(self._tasks.discard)
         return task
+
+    def wait_until_quiet(self) -> None:
+        """Waits until the thread will sleep through the interpreter's finalization.
+
+        Python terminates a thread that wakes up then, and the end of a thread that has used OpenSSL races with
+        OpenSSL's exit handler (CPython issue 114653). This polls, because only a thread that is awake can signal.
+        """
+        deadline = time.monotonic() + _QUIET_WAIT_SECONDS
+        while self.loop.asleep_until < time.monotonic() + _QUIET_SECONDS and time.monotonic() < deadline:
+            time.sleep(0.001)
 
 
 _forking = threading.local()

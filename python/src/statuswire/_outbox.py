@@ -21,7 +21,7 @@ from ._background import background
 from ._errors import StatuswireError, log
 from ._json import Object, encode, encode_exactly, fitting
 from ._models import Acknowledgement, read_acknowledgement
-from ._session import Session
+from ._session import Session, is_exiting
 
 T = TypeVar("T")
 
@@ -235,7 +235,8 @@ class Outbox:
             now = loop.time()
             with self._lock:
                 count = len(self._queue)
-                if count == 0 and (now >= idle_at or self._closed or not pace.interval):
+                lingers = pace.interval and now < idle_at and not self._closed and not is_exiting()
+                if count == 0 and not lingers:
                     self._awake, self._sender = False, None
                     self._session.unregister(self._flush_quietly)
                     return

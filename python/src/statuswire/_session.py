@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 
 from ._api import Api
-from ._background import ProcessLocal, is_started, wait
+from ._background import ProcessLocal, background, is_started, wait
 from ._batch import Batcher
 from ._errors import log
 from ._pace import Pace
@@ -61,3 +61,4 @@ def _close_at_exit() -> None:
             wait(_close(None), EXIT_SECONDS)
         except concurrent.futures.TimeoutError:
             log.warning("exiting with unsent statuses: the server did not take them within %d s", EXIT_SECONDS)
+        background().wait_until_quiet()
