@@ -123,4 +123,11 @@ func testStalledNodeReloadsAccess(t *testing.T, c *cluster) {
 	}
 	testkit.Eventually(t, "the owner can subscribe again", func() bool { return alice.sendOp(t, "SUB status.c3.engine 1") == "" })
 	testkit.Eventually(t, "the node is reachable again", func() bool { return len(silent()) == 0 })
+
+	// The node reloads once more when it has a lease again. Logins and delivery pause until then.
+	const text = "after the stall"
+	testkit.Eventually(t, "a status is stored", func() bool {
+		return leader.command(t, "", "publish", "c3", "engine", text).code == 0
+	})
+	testkit.Eventually(t, "the owner receives it", func() bool { return strings.Contains(alice.line(t), text) })
 }
