@@ -20,7 +20,8 @@ import (
 
 func TestRunTransitionsOverHTTP(t *testing.T) {
 	t.Parallel() // mostly idle
-	s := startStatuswire(t)
+	// Each row reads a user's history twice, which is more than one address may do by default.
+	s := startWithSettings(t, "limits { upgrades: 100000, upgrades_per_address: 100000 }")
 	service := newHTTPPublisher(t, s, "c1")
 	senders := map[status.UserID]httpPublisher{"": service, "alice": service.asUser(t, "alice"), "bob": service.asUser(t, "bob")}
 	runstest.RunInRealTime(t, 5*time.Second, func(t *testing.T) runstest.Server {
