@@ -87,7 +87,13 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 		return 0, exists, err
 	}
 	limit.Statuses = max(limit.Statuses, last)
-	return limit.Statuses, false, a.directoryBucket.SetCutoff(ctx, id, limit)
+	if err := a.directoryBucket.SetCutoff(ctx, id, limit); err != nil {
+		return 0, false, err
+	}
+	if a.tokenDirectory != nil { // subscriptions go on, and must get the notice before any later status
+		err = a.directoryBucket.EnforceCutoff(ctx, id)
+	}
+	return limit.Statuses, false, err
 }
 
 // lastDeletion implements edge.Deps.LastDeletion.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/engine"
@@ -162,5 +165,21 @@ func TestImportedCreationTimeDeletesNothing(t *testing.T) {
 			s.alice.want(t, "GET /c/history?after=0", "", 200, "live status")
 			s.alice.want(t, "GET /c/runs/r", "", 200, "live run")
 		})
+	}
+}
+
+// A status that is published after the reply must follow the notice of the deletion.
+func TestDeletionWaitsForSlowNotice(t *testing.T) {
+	t.Parallel()
+	a, operator := startAdminAPI(t, app.Options{Directory: external.Options{Kind: external.Token}})
+	operator.want(t, "POST /conversations/c/statuses", `{"category":"tool","text":"old"}`, 200, `"seq":`)
+	var isTold atomic.Bool
+	a.OnCutoff(sync.OnceFunc(func() {
+		time.Sleep(300 * time.Millisecond) // longer than the pause between two purges
+		isTold.Store(true)
+	}))
+	operator.want(t, "DELETE /conversations/c", "", 200, `"purged":1`)
+	if !isTold.Load() {
+		t.Error("the deletion returned before the node had told its subscribers")
 	}
 }

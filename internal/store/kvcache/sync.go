@@ -26,7 +26,7 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 	if needed && !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrConflict) {
 		failure := b.sync(ctx)
 		if failure == nil && mayRemoveAccess {
-			failure = b.enforce(ctx, key)
+			failure = b.Enforce(ctx, key)
 		}
 		if failure != nil {
 			var none T
@@ -50,7 +50,7 @@ func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i i
 		if err := b.sync(ctx); err != nil {
 			return err
 		}
-		return b.enforce(ctx, keys...)
+		return b.Enforce(ctx, keys...)
 	})
 	for i := range errs {
 		if errs[i] == nil && !skip[i] {
@@ -71,7 +71,8 @@ func (b *Bucket[T]) sync(ctx context.Context) error {
 	return nil
 }
 
-func (b *Bucket[T]) enforce(ctx context.Context, keys ...string) error {
+// Enforce returns when the keys' entries are in effect on every node. See Options.Enforce.
+func (b *Bucket[T]) Enforce(ctx context.Context, keys ...string) error {
 	var revision uint64
 	for _, key := range keys {
 		revision = max(revision, b.Get(key).Revision)

@@ -19,6 +19,12 @@ func (d *Directory) SetCutoff(ctx context.Context, id status.ConversationID, c c
 	return err
 }
 
+// EnforceCutoff returns when every node that still delivers statuses has called its listeners for the
+// id's cutoff. SetCutoff does not wait for that.
+func (d *Directory) EnforceCutoff(ctx context.Context, id status.ConversationID) error {
+	return translateError(id, d.bucket.Enforce(ctx, string(id)))
+}
+
 // Cutoff implements cutoff.Lookup.
 func (d *Directory) Cutoff(id status.ConversationID) cutoff.Cutoff {
 	if d.Generation(id) == "" {
