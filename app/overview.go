@@ -68,7 +68,6 @@ func (a *App) readRuns(ctx context.Context, c status.ConversationID, request []b
 
 func (a *App) deleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, error) {
 	reply, refusal := a.runs.DeleteRun(ctx, c, run)
-	a.engine.RepairIndexes() // the caller may read the conversation next
 	if refusal != nil {
 		return nil, refusal
 	}

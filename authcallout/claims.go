@@ -3,6 +3,7 @@ package authcallout
 import (
 	"crypto/sha256"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -31,6 +32,16 @@ func (g grant) privateInbox() string {
 		return g.nativeInbox + ".>"
 	}
 	return status.ReplyDefault + ".>"
+}
+
+// allCategories returns the permission for a conversation's statuses. A subscription may end in "*"
+// or ">". The gateway treats them alike, but nats-server accepts ">" only if the permission has it.
+func (g grant) allCategories(id status.ConversationID) string {
+	subjects := status.ConversationSubjects(id)
+	if g.connectionType == jwt.ConnectionTypeWebsocket {
+		return strings.TrimSuffix(subjects, "*") + ">"
+	}
+	return subjects
 }
 
 // clientQueueGroups is a permission suffix that allows only the queue groups reserved for
@@ -95,9 +106,9 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 		c.Sub.Allow = append(c.Sub.Allow, status.LatestSubject(g.user))
 	}
 	for _, id := range g.conversations {
-		c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id), status.PresenceSubject(id))
+		c.Sub.Allow = append(c.Sub.Allow, g.allCategories(id), status.PresenceSubject(id))
 		if g.connectionType == jwt.ConnectionTypeWebsocket {
-			c.Sub.Allow = append(c.Sub.Allow, status.ConversationSubjects(id)+clientQueueGroups, status.PresenceSubject(id)+clientQueueGroups)
+			c.Sub.Allow = append(c.Sub.Allow, g.allCategories(id)+clientQueueGroups, status.PresenceSubject(id)+clientQueueGroups)
 			c.Pub.Allow = append(c.Pub.Allow, status.EdgeSubject(id, status.EdgeRun)) // the gateway derives this from the rest
 		}
 		for _, verb := range status.EdgeVerbs() {
@@ -111,7 +122,7 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 // subject, so the run service tells them apart, by the grant's user.
 func (g grant) allowWatching(p *jwt.Permissions) {
 	for _, id := range g.conversations {
-		p.Sub.Deny.Add(status.ConversationSubjects(id) + " >") // in a queue group, it would take statuses from the members
+		p.Sub.Deny.Add(g.allCategories(id) + " >") // in a queue group, it would take statuses from the members
 		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeRun))
 		if g.connectionType == jwt.ConnectionTypeWebsocket && len(g.categories) > 0 { // only the gateway filters wildcards and history
 			for _, category := range g.categories {
@@ -119,7 +130,7 @@ func (g grant) allowWatching(p *jwt.Permissions) {
 			}
 			continue
 		}
-		p.Sub.Allow.Add(status.ConversationSubjects(id))
+		p.Sub.Allow.Add(g.allCategories(id))
 		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeHistory))
 		if g.connectionType != jwt.ConnectionTypeWebsocket { // without the gateway, a join names no user, and its reply has presence
 			p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeJoin))

@@ -1,6 +1,6 @@
 # Tools and packages that other targets need. Included by the Makefile.
 
-NATS_CLI_VERSION    := v0.5.0
+NATS_CLI_VERSION    := v0.5.1
 STATICCHECK_VERSION := v0.8.2
 GOVULNCHECK_VERSION := v1.11.0
 CENTRIFUGO_VERSION  := v6.9.1

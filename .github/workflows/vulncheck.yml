@@ -21,6 +21,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26" # go.mod names the first patch release, which lacks later fixes
+          go-version: "1.27" # go.mod names the first patch release, which lacks later fixes
           check-latest: true
       - run: make vulncheck

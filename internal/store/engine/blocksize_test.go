@@ -33,7 +33,7 @@ func blockSize(e *engine.Engine, number int) int64 {
 // publishUpToBlock returns the sequence of the first status in that block.
 func (d deletedTail) publishUpToBlock(e *engine.Engine, number int) (last uint64) {
 	for blockSize(e, number) == 0 {
-		e.RepairIndexes() // also sets the size
+		e.SetBlockSize()
 		last = d.publish(strings.Repeat("x", 60_000))
 	}
 	return last
@@ -43,7 +43,10 @@ func TestStatusesAreStoredInSmallBlocks(t *testing.T) {
 	t.Parallel()
 	opts := enginetest.Options(t)
 	e := enginetest.Start(t, opts)
-	newDeletedTail(t, e).publishUpToBlock(e, 2)
+	large := newDeletedTail(t, e)
+	for blockSize(e, 2) == 0 {
+		large.publish(strings.Repeat("x", 60_000))
+	}
 	enginetest.Stop(t, e)
 
 	e = enginetest.Start(t, opts)

@@ -66,11 +66,17 @@ func (e *Engine) UseLargeBlocks() bool {
 		return false
 	}
 	e.maintainer.Stop()
-	e.maintainer = filestore.StartMaintainer(e.srv, "", natsconf.AccountStatus, natsconf.AccountState)
 	fields := reflect.ValueOf(store).Elem()
 	mu := (*sync.RWMutex)(fields.FieldByName("mu").Addr().UnsafePointer())
 	mu.Lock()
 	defer mu.Unlock()
 	(*server.FileStoreConfig)(fields.FieldByName("fcfg").Addr().UnsafePointer()).BlockSize = 8 << 20
 	return true
+}
+
+// SetBlockSize sets the size of the next blocks at once, instead of at the next pass.
+func (e *Engine) SetBlockSize() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.maintainer.Maintain()
 }

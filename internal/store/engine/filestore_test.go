@@ -99,7 +99,6 @@ func TestSubjectLimitAppliesAfterDeletions(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	d := newDeletedTail(t, e)
 	d.delete(d.fill())
-	e.RepairIndexes()
 	js, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentEdge))
 	testkit.Must(t, err)
 	stream, err := js.Stream(t.Context(), engine.StreamStatus)
@@ -136,7 +135,6 @@ func TestLastStatusOfEachSubjectIsFoundAfterRandomDeletions(t *testing.T) {
 	}
 	random.Shuffle(len(doomed), func(i, j int) { doomed[i], doomed[j] = doomed[j], doomed[i] })
 	d.delete(doomed)
-	e.RepairIndexes()
 	for subject, want := range last {
 		if m, err := stream.GetLastMsgForSubject(t.Context(), subject); err != nil {
 			t.Errorf("%s: %v", subject, err)

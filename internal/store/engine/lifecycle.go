@@ -140,7 +140,7 @@ func (e *Engine) launch(srv *server.Server, log *serverLog) (booted chan struct{
 	e.booted = booted
 	e.stopRepair = func() {}
 	if e.Stores() {
-		e.maintainer = filestore.StartMaintainer(srv, StreamStatus, natsconf.AccountStatus, natsconf.AccountState)
+		e.maintainer = filestore.StartMaintainer(srv, natsconf.AccountStatus, StreamStatus)
 	}
 	if e.conf.Clustered() && e.Stores() {
 		e.stopRepair = repairDiverged(srv, e.logger, natsconf.AccountStatus, natsconf.AccountState)
@@ -238,7 +238,7 @@ func (e *Engine) shutdownServer() (serverStopped <-chan struct{}) {
 		<-booted
 		srv.Shutdown()
 		srv.WaitForShutdown()
-		if maintainer != nil { // only now, because the shutdown waits for writes
+		if maintainer != nil {
 			maintainer.Stop()
 		}
 		load.finish()

@@ -15,7 +15,7 @@ import (
 // Statuswire relies on private fields and log texts of the tested versions. The go.mod of a program that
 // embeds it can select others.
 const (
-	testedVersions = "nats-server 2.15.3, nats.go 1.56.0"
+	testedVersions = "nats-server 2.15.4, nats.go 1.56.0"
 	builtVersions  = "nats-server " + server.VERSION + ", nats.go " + nats.Version
 )
 

@@ -1,6 +1,6 @@
 // Package filestore reaches this node's copy of each stream inside the embedded nats-server, which
-// has no API for that. It repairs a fault of the per-subject index (repair.go), and chooses the
-// size of new blocks (blocksize.go). Package engine is its only user.
+// has no API for that. It reads stored messages, and chooses the size of new blocks (blocksize.go).
+// Package engine is its only user.
 package filestore
 
 import (
@@ -12,49 +12,40 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Find returns this node's copy of a stream, or nil if it has none.
+// Find returns this node's copy of a stream, or nil if it has none. It does not take the lock of the
+// stream, which a stuck write holds.
 func Find(srv *server.Server, account, stream string) server.StreamStore {
-	all, _ := storesOf(srv, account, func(mu *sync.RWMutex) bool { mu.RLock(); return true })
-	return all[stream]
-}
-
-// storesOf returns the stores of an account by stream. ok is false if readLock has failed. It does
-// not take the lock of a stream, which a stuck write holds.
-func storesOf(srv *server.Server, account string, readLock func(*sync.RWMutex) bool) (all map[string]server.StreamStore, ok bool) {
 	acc, err := srv.LookupAccount(account)
 	if err != nil {
-		return nil, true
+		return nil
 	}
-	locked := func(owner reflect.Value, read func()) bool {
-		mu := fieldAs[sync.RWMutex](owner, "mu")
-		if mu == nil || !readLock(mu) {
-			return false
-		}
-		defer mu.RUnlock()
-		read()
-		return true
-	}
-	var js reflect.Value
-	if !locked(reflect.ValueOf(acc), func() { js = reflect.Indirect(field(reflect.ValueOf(acc), "js")) }) {
-		return nil, false
-	}
-	if !js.IsValid() { // JetStream is not running
-		return nil, true
-	}
-	all = map[string]server.StreamStore{}
-	ok = locked(js, func() {
+	var js reflect.Value // stays the zero Value while JetStream is not running
+	whileLocked(reflect.ValueOf(acc), func() {
+		js = reflect.Indirect(field(reflect.ValueOf(acc), "js"))
+	})
+	var found server.StreamStore
+	whileLocked(js, func() {
 		streams := field(js, "streams")
 		if streams.Kind() != reflect.Map {
 			return
 		}
-		for name, stream := range streams.Seq2() {
-			store := fieldAs[server.StreamStore](stream, "store") // set before the stream is listed
-			if store != nil && *store != nil {
-				all[name.String()] = *store
-			}
+		store := fieldAs[server.StreamStore](streams.MapIndex(reflect.ValueOf(stream)), "store")
+		if store != nil { // set before the stream is listed
+			found = *store
 		}
 	})
-	return all, ok
+	return found
+}
+
+// whileLocked calls read with the owner's read lock. It does nothing if there is no such lock.
+func whileLocked(owner reflect.Value, read func()) {
+	mu := fieldAs[sync.RWMutex](owner, "mu")
+	if mu == nil {
+		return
+	}
+	mu.RLock()
+	defer mu.RUnlock()
+	read()
 }
 
 // field returns a private field of a struct, which must be addressable or a pointer. The result is

@@ -6,8 +6,6 @@ import (
 	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats-server/v2/server/avl"
-	"github.com/nats-io/nats-server/v2/server/stree"
 )
 
 // A program that embeds Statuswire can select another nats-server, whose private fields may differ.
@@ -17,13 +15,7 @@ import (
 func Unsupported(store server.StreamStore) (off []string) {
 	account := reflect.TypeFor[server.Account]()
 	canFind := has[sync.RWMutex](account, "mu") && has[sync.RWMutex](account, "js.mu") && has[server.StreamStore](account, "js.streams.store")
-	canUse := func(check func(reflect.Type) bool) bool {
-		return canFind && (store == nil || check(reflect.TypeOf(store)))
-	}
-	if server.VERSION != faultyVersion || !canUse(canRepair) {
-		off = append(off, "the repair of subject indexes, which nats-server "+faultyVersion+" needs after deletions")
-	}
-	if !canUse(canSetBlockSize) {
+	if !canFind || store != nil && !canSetBlockSize(reflect.TypeOf(store)) {
 		off = append(off, "small storage blocks")
 	}
 	if !canFind || !has[int64](reflect.TypeFor[server.StoreMsg](), "ts") {
@@ -32,26 +24,10 @@ func Unsupported(store server.StreamStore) (off []string) {
 	return off
 }
 
-func hasBlocks(store reflect.Type) bool {
-	blocks := typeAt(store, "blks")
-	isList := blocks != nil && blocks.Kind() == reflect.Slice && blocks.Elem().Kind() == reflect.Pointer
-	return isList && has[sync.RWMutex](store, "mu")
-}
-
 func canSetBlockSize(store reflect.Type) bool {
-	return hasBlocks(store) && has[server.FileStoreConfig](store, "fcfg")
-}
-
-func canRepair(store reflect.Type) bool {
-	if !hasBlocks(store) || !has[sync.RWMutex](store, "blks.mu") {
-		return false
-	}
-	hasSequences := has[uint64](store, "blks.first.seq") &&
-		has[uint64](store, "blks.last.seq") &&
-		has[avl.SequenceSet](store, "blks.dmap")
-	return hasSequences &&
-		has[*stree.SubjectTree[server.SimpleState]](store, "blks.fss") &&
-		has[bool](reflect.TypeFor[server.SimpleState](), "lastNeedsUpdate")
+	blocks := typeAt(store, "blks")
+	isList := blocks != nil && blocks.Kind() == reflect.Slice
+	return isList && has[sync.RWMutex](store, "mu") && has[server.FileStoreConfig](store, "fcfg")
 }
 
 func has[T any](owner reflect.Type, path string) bool {

@@ -1,6 +1,7 @@
 package filestore
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -8,14 +9,8 @@ import (
 
 type storeOfAnotherVersion struct{ server.StreamStore }
 
-func (*storeOfAnotherVersion) Type() server.StorageType { return server.FileStorage }
-
-func TestStoreWithOtherFieldsIsLeftAlone(t *testing.T) {
-	store := &storeOfAnotherVersion{}
-	if w := watch(map[string]server.StreamStore{"STATUS": store}, nil)["STATUS"]; w.needsRepair || w.hasBlockSize {
-		t.Errorf("it is watched as %+v", w)
-	}
-	if off := Unsupported(store); len(off) != 2 {
+func TestStoreWithOtherFieldsKeepsItsBlockSize(t *testing.T) {
+	if off := Unsupported(&storeOfAnotherVersion{}); !slices.Equal(off, []string{"small storage blocks"}) {
 		t.Errorf("switched off: %q", off)
 	}
 }

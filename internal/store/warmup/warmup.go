@@ -1,10 +1,8 @@
 // Package warmup sends the first request into each account that exports services to others.
 //
-// nats-server 2.15.2 subscribes to an account's replies (_R_.<prefix>.>) while it forwards the
-// first request, and does not hold back concurrent ones. A reply that arrives before that
-// subscription exists is silently lost (newServiceReply). This affects operator commands and
-// acknowledgements to services with a limited key. nats-server 2.15.4, which needs Go 1.27, fixes
-// the race; remove this package after upgrading.
+// nats-server subscribes to an account's replies (_R_.<prefix>.>) while it forwards the first
+// request. Up to 2.15.3, it lost the replies to concurrent ones (newServiceReply). The released
+// nats.conf files name this component's key and subjects.
 package warmup
 
 import (
