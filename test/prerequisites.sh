@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-node_version=20.19
+node_version=26
 problems=() packages=()
 
 has() { PATH=$PATH:/usr/sbin:/sbin command -v "$1" >/dev/null; }

@@ -38,7 +38,7 @@ export interface ClientOptions {
   readonly timeoutMillis?: number;
   /** How often a quiet subscription makes sure that its place in the stream does not grow old. Default 10 minutes. */
   readonly refreshIntervalMillis?: number;
-  /** For runtimes without a WebSocket of their own: Node 20 with the package `ws`. */
+  /** Replaces the WebSocket of the runtime, for example with that of the package `ws`. */
   readonly WebSocket?: WebSocketConstructor;
 }
 

@@ -32,7 +32,7 @@ Open {{.HTTP}}/ in a browser. To publish to it:
   XDG_CONFIG_HOME={{.Quoted}} nats --context service pub -J status.{{.Conversation}}.engine '{"text":"hi"}'
 
 To subscribe from code, run npm install @nats-io/nats-core, save this as hi.mjs and
-run it with Node.js 22 or newer. A web page uses the same code with your own token
+run it with Node.js 26 or newer. A web page uses the same code with your own token
 endpoint, and its origin must be listed in allowed_origins:
 
   import { wsconnect } from "@nats-io/nats-core";

@@ -65,7 +65,7 @@ func writeExample(ctx context.Context, std streams, dir string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(std.out, "the example is in %s, and its key in %s\n\nStart it and its server, with Node.js 20.19 or later:\n\n  cd %s\n  npm install\n  npm start\n",
+	_, err = fmt.Fprintf(std.out, "the example is in %s, and its key in %s\n\nStart it and its server, with Node.js 26 or later:\n\n  cd %s\n  npm install\n  npm start\n",
 		dir, filepath.Join(dir, envFile), shellPath(dir))
 	return err
 }

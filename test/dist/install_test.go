@@ -48,7 +48,7 @@ func checkServes(t *testing.T, data string, program ...string) {
 	run(t, with("conversation", "create", "c", "--owner", "alice")...)
 	project := t.TempDir()
 	write(t, project+"/package.json", "{}")
-	run(t, "npm", "install", "--prefix", project, "--prefer-offline", "--no-audit", artifact(t, "statuswire-client-*.tgz"), "ws")
+	run(t, "npm", "install", "--prefix", project, "--prefer-offline", "--no-audit", artifact(t, "statuswire-client-*.tgz"))
 	publish := fmt.Sprintf(`"$NATS_CLI" --no-context -s %s --nkey %s/keys/service.nk pub -J status.c.engine '{"text":"hello"}'`, at.NATS, data)
 	script := write(t, project+"/receive.mjs", read(t, "testdata/receive.mjs"))
 	if got := run(t, "timeout", "60", "node", script, at.WS, run(t, with("token", "--user", "alice")...), publish); got != "hello" {

@@ -34,10 +34,9 @@ func (r *readme) take(t *testing.T, language string) string {
 	return text
 }
 
-// likeBrowser gives Node.js 20 a WebSocket, which prints each attempt to connect. It removes what
-// a page without TLS lacks.
-const likeBrowser = `import WebSocket from "ws";
-delete Crypto.prototype.randomUUID;
+// likeBrowser makes the WebSocket print each attempt to connect. It removes what a page
+// without TLS lacks.
+const likeBrowser = `delete Crypto.prototype.randomUUID;
 delete Crypto.prototype.subtle;
 globalThis.WebSocket = class extends WebSocket {
   constructor(url) {

@@ -92,7 +92,7 @@ func TestDemoSnippetRuns(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "hi.mjs"), []byte(snippet), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), "node", "--import", "../preload.mjs", "hi.mjs")
+	cmd := exec.CommandContext(t.Context(), "node", "hi.mjs")
 	cmd.Dir = dir
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()

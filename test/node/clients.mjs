@@ -1,6 +1,5 @@
 // The two clients that the server promises to serve, each as it is published.
 // What they call differently is given one name here; nothing is changed.
-import "./preload.mjs";
 import * as core from "@nats-io/nats-core";
 import * as nats from "nats.ws";
 

@@ -4,7 +4,6 @@
 // input does.
 import { createHmac, createPrivateKey, sign } from "node:crypto";
 import { readFileSync } from "node:fs";
-import "./preload.mjs";
 import { tokenAuthenticator, wsconnect } from "@nats-io/nats-core";
 
 const { servers, signing, stay, rate, patient } = JSON.parse(process.argv[2]);

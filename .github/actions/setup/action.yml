@@ -8,12 +8,12 @@ runs:
       shell: bash
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         check-latest: true
         cache: false
     - uses: actions/setup-node@v6
       with:
-        node-version: "20" # the oldest supported
+        node-version: "26"
         package-manager-cache: false
     - uses: mamba-org/setup-micromamba@v2
       with:

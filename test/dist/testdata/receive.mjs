@@ -1,9 +1,8 @@
 import { execSync } from "node:child_process";
 import { createClient } from "@statuswire/client";
-import WebSocket from "ws";
 
 const [servers, token, publish] = process.argv.slice(2);
-const client = createClient({ servers, token: () => token, WebSocket });
+const client = createClient({ servers, token: () => token });
 const subscription = await client.conversation("c").subscribe(["engine"]);
 execSync(publish);
 for await (const { text } of subscription) {
