@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -471,9 +472,7 @@ func (r *fixture) login(token string) *testClient {
 func (b *testClient) connect(extra map[string]any) {
 	b.t.Helper()
 	o := map[string]any{"headers": true, "no_responders": true, "protocol": 1, "lang": "test", "name": "b"}
-	for k, v := range extra {
-		o[k] = v
-	}
+	maps.Copy(o, extra)
 	body, err := json.Marshal(o)
 	testkit.Must(b.t, err)
 	b.send("CONNECT " + string(body))

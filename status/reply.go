@@ -1,5 +1,7 @@
 package status
 
+import "slices"
+
 import "strings"
 
 // First tokens of the permitted reply subjects. Replies go nowhere else: JetStream and
@@ -47,10 +49,5 @@ func CanReply(reply string, roots ...string) bool {
 }
 
 func isOneOf(root string, roots []string) bool {
-	for _, r := range roots {
-		if root == r {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(roots, root)
 }

@@ -93,7 +93,7 @@ func TestCountsAreTheLengthsOfTheirLists(t *testing.T) {
 func TestStepsAreListedOldestFirstOverPages(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"job","queued":true}`)
-	for _, id := range strings.Fields("e a d b c") {
+	for id := range strings.FieldsSeq("e a d b c") {
 		s.do("", nil, `{"op":"start","run":%q,"parent":"job","queued":true}`, id)
 	}
 	var page struct {

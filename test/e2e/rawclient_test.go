@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"io"
+	"maps"
 	"net"
 	"strings"
 	"testing"
@@ -45,9 +46,7 @@ func openRawClient(t testing.TB, s *statuswire) *rawClient {
 func (b *rawClient) logIn(t testing.TB, token string, options map[string]any) {
 	t.Helper()
 	connect := map[string]any{"auth_token": token, "verbose": false, "protocol": 1, "headers": true, "no_responders": true}
-	for name, value := range options {
-		connect[name] = value
-	}
+	maps.Copy(connect, options)
 	text, err := json.Marshal(connect)
 	if err != nil {
 		t.Fatal(err)

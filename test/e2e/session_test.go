@@ -111,8 +111,7 @@ func (b *rawClient) readCloseFrame(t *testing.T) wsutil.ClosedError {
 	}
 	for {
 		_, err := b.lines.ReadString('\n')
-		var closed wsutil.ClosedError
-		if errors.As(err, &closed) {
+		if closed, ok := errors.AsType[wsutil.ClosedError](err); ok {
 			return closed
 		}
 		if err != nil {

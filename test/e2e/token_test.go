@@ -73,7 +73,7 @@ func TestRejectedTokensGetReasonAndAreNotLogged(t *testing.T) {
 		seen = append(seen, tt.token)
 	}
 	for _, token := range seen {
-		for _, piece := range strings.Split(token, ".") {
+		for piece := range strings.SplitSeq(token, ".") {
 			if len(piece) > 20 && strings.Contains(s.Log(), piece) {
 				t.Errorf("the log has a piece of a token or the secret: %.12s…", piece)
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -134,9 +135,7 @@ func (s *fakeStream) LastSequences(_ context.Context, subjects ...string) (map[s
 
 func (s *fakeStream) Replay(subject string, pos streampos.Position) fanout.Replay {
 	seen := map[string]uint64{}
-	for k, v := range pos.Seen {
-		seen[k] = v
-	}
+	maps.Copy(seen, pos.Seen)
 	return &fakeReplay{s, subject, pos.After, seen, pos.After, 0}
 }
 

@@ -68,7 +68,7 @@ func TestNATSFileLayout(t *testing.T) {
 	e := enginetest.Start(t, opts)
 	storeStatuses(t, e, 150)
 	enginetest.Stop(t, e)
-	for _, name := range strings.Fields("meta.inf meta.sum meta.key obs msgs/index.db msgs/1.blk msgs/1.key msgs/2.blk msgs/2.key") {
+	for name := range strings.FieldsSeq("meta.inf meta.sum meta.key obs msgs/index.db msgs/1.blk msgs/1.key msgs/2.blk msgs/2.key") {
 		if _, err := os.Stat(filepath.Join(opts.StoreDir, statusDir, name)); err != nil {
 			t.Error(err)
 		}

@@ -3,6 +3,7 @@ package docstest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -30,9 +31,7 @@ func NewPageRun(t *testing.T, root, nats string, s Server) *PageRun {
 		t.Fatal(err)
 	}
 	links := npmPackages(t, root)
-	for link, target := range map[string]string{"bin/statuswire": s.Bin, "bin/nats": nats, "bin/python3": python, "data": s.DataDir} {
-		links[link] = target
-	}
+	maps.Copy(links, map[string]string{"bin/statuswire": s.Bin, "bin/nats": nats, "bin/python3": python, "data": s.DataDir})
 	for link, target := range links {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, link)), 0o700); err != nil {
 			t.Fatal(err)

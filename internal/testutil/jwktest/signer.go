@@ -12,6 +12,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"maps"
 	"math/big"
 	"testing"
 
@@ -59,9 +60,7 @@ func (s Signer) Sign(t testing.TB, claims string, extraHeader map[string]any) st
 	if s.ID != "" {
 		header["kid"] = s.ID
 	}
-	for name, value := range extraHeader {
-		header[name] = value
-	}
+	maps.Copy(header, extraHeader)
 	text, err := json.Marshal(header)
 	if err != nil {
 		t.Fatal(err)

@@ -17,7 +17,7 @@ func enterModule(t *testing.T, contents files) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	t.Setenv("MAKEFLAGS", "")
-	write(t, files{"go.mod": "module example.com/m\n\ngo 1.26\n"})
+	write(t, files{"go.mod": "module example.com/m\n\ngo 1.27\n"})
 	write(t, contents)
 }
 

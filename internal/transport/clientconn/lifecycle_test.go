@@ -99,8 +99,7 @@ func TestSlowClientIsClosed(t *testing.T) {
 }
 
 func closingOf(err error) clienterr.CloseReason {
-	var end *clienterr.EndError
-	if errors.As(err, &end) {
+	if end, ok := errors.AsType[*clienterr.EndError](err); ok {
 		return end.CloseReason
 	}
 	return clienterr.CloseReason{}

@@ -2,6 +2,7 @@ package externalstream
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -51,9 +52,7 @@ func (c *claims) age() (due []string) {
 	for _, reply := range c.older {
 		due = append(due, reply)
 	}
-	for seq, reply := range c.recent {
-		c.older[seq] = reply
-	}
+	maps.Copy(c.older, c.recent)
 	clear(c.recent)
 	return due
 }

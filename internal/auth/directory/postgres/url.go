@@ -85,8 +85,7 @@ const encodePasswordHint = "percent-encode special characters in the password, s
 // parseCause describes a parse error without using pgx's message, which may contain the
 // password.
 func parseCause(err error) string {
-	var parse *pgconn.ParseConfigError
-	if errors.As(err, &parse) {
+	if parse, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		parse.ConnString = ""
 	}
 	for _, c := range [][2]string{
