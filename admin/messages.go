@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
@@ -213,9 +212,6 @@ func quoteIDs(data []byte) []byte {
 	return quoted
 }
 
-// embeddedType matches the name of an embedded struct, which encoding/json puts in a field's path.
-var embeddedType = regexp.MustCompile(`\b[A-Z]\w*\.`)
-
 // describeJSONError rewords an encoding/json error for the author of the JSON.
 func describeJSONError(err error) string {
 	var typeErr *json.UnmarshalTypeError
@@ -223,7 +219,7 @@ func describeJSONError(err error) string {
 	case errors.As(err, &typeErr) && typeErr.Field == "":
 		return "it is not a JSON object"
 	case errors.As(err, &typeErr):
-		return fmt.Sprintf("field %q cannot be a JSON %s", embeddedType.ReplaceAllString(typeErr.Field, ""), typeErr.Value)
+		return fmt.Sprintf("field %q cannot be a JSON %s", typeErr.Field, typeErr.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
 		return "unexpected end of JSON"
 	}

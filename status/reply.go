@@ -1,8 +1,9 @@
 package status
 
-import "slices"
-
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // First tokens of the permitted reply subjects. Replies go nowhere else: JetStream and
 // services reply to any subject that the requester names, and a reply on ingest.…, marks.… or
@@ -33,7 +34,7 @@ const (
 // two tokens whose first token is one of roots. It does not allocate.
 func CanReply(reply string, roots ...string) bool {
 	root, rest, ok := strings.Cut(reply, ".")
-	if !ok || !isOneOf(root, roots) {
+	if !ok || !slices.Contains(roots, root) {
 		return false
 	}
 	for {
@@ -46,8 +47,4 @@ func CanReply(reply string, roots ...string) bool {
 		}
 		rest = more
 	}
-}
-
-func isOneOf(root string, roots []string) bool {
-	return slices.Contains(roots, root)
 }

@@ -29,6 +29,8 @@ func AppendText(dst []byte, s string) []byte {
 		dst = append(dst, s[start:i]...)
 		if short := strings.IndexRune("\"\\\b\f\n\r\t", r); short >= 0 {
 			dst = append(dst, '\\', `"\bfnrt`[short])
+		} else if isInvalid {
+			dst = utf8.AppendRune(dst, utf8.RuneError)
 		} else {
 			dst = append(dst, '\\', 'u', hex[r>>12], hex[r>>8&0xf], hex[r>>4&0xf], hex[r&0xf])
 		}

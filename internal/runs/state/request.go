@@ -106,12 +106,11 @@ func checkIDs(op runop.Operation, r status.RunRequest) *status.Error {
 // if a value nests too deeply.
 func compactRawFields(r *status.RunRequest) *status.Error {
 	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.TypedResult, &r.Value} {
-		var compact bytes.Buffer
-		if json.Compact(&compact, *raw) != nil || bytes.Equal(compact.Bytes(), []byte("null")) {
+		*raw = strictjson.Compact(*raw)
+		if len(*raw) == 0 || string(*raw) == "null" {
 			*raw = nil
 			continue
 		}
-		*raw = compact.Bytes()
 		if !runop.IsWithinDepth(*raw) {
 			return status.ErrTooDeep.Withf("a value nests deeper than %d levels: flatten it", runop.MaxValueDepth)
 		}
@@ -142,7 +141,7 @@ func decodeRequest(body []byte) (req status.RunRequest, fields map[string]json.R
 		return req, nil, status.ErrBadRequest.Withf("asked_at is %s: use the asked_at of the question", status.Quote(string(raw)))
 	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		name := strings.ToLower(wrong.Field)
+		name, _, _ := strings.Cut(strings.ToLower(wrong.Field), ".") // without the index of an element
 		kind := "a string"
 		if wrong.Type == reflect.TypeFor[bool]() {
 			kind = "true or false"

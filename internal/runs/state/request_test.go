@@ -59,6 +59,15 @@ func TestWrongTypeOfABooleanFieldNamesItsValues(t *testing.T) {
 	}
 }
 
+func TestWrongTypeOfAnElementNamesItsList(t *testing.T) {
+	for _, name := range []string{"controllers", "options", "approvers"} {
+		_, err := state.ParseRequest([]byte(`{"op":"ask","`+name+`":["a",true]}`), state.RoleService, false)
+		if want := name + " has the wrong type: use an array of strings"; err == nil || err.Description != want {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 // An event holds each of these values two levels down, and must still be a valid status.
 func TestValueMayNest62Levels(t *testing.T) {
 	for field, tc := range map[string]struct {
