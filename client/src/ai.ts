@@ -31,8 +31,8 @@ export interface ChatTransportOptions<M extends UIMessage = UIMessage> {
   /** The chat fails when no run starts, or an answer without a run is silent, for so long. Default an hour. */
   readonly silenceMillis?: number;
   /**
-   * Whether the SDK's `stop()` cancels the answer. Pass `false`, and call `cancel` for Stop: React's `useChat` of
-   * SDK 7 also calls `stop()` on leaving. Leaving it out is deprecated. The transport then guesses from the call
+   * Whether the SDK's `stop()` cancels the answer. Pass `false`, and call `cancel` for Stop: React's `useChat`
+   * also calls `stop()` on leaving. Leaving it out is deprecated. The transport then guesses from the call
    * stack, which misses a Stop in Safari, in builds for older browsers and behind a wrapper.
    */
   readonly stopCancels?: boolean;

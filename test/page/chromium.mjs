@@ -26,7 +26,10 @@ export const isShort = Boolean(process.env.STATUSWIRE_SHORT);
 
 export const launch = () => chromium.launch({ executablePath: findHeadlessChromium(), headless: true, args: quiet });
 
-/** A browser window whose tabs can be frozen, which Playwright's focus emulation prevents. It closes with the test. */
+/**
+ * A browser window whose tabs can be frozen, which Playwright's focus emulation prevents. It closes with the test.
+ * This needs Playwright 1.65: later versions emulate the focus even with `noDefaults`.
+ */
 export async function launchFreezable(t) {
   const profile = await mkdtemp(join(tmpdir(), "statuswire-chromium-"));
   const child = spawn(findChromium(), [...quiet, "--headless", "--remote-debugging-port=0", `--user-data-dir=${profile}`, "about:blank"], { stdio: ["ignore", "ignore", "pipe"] });

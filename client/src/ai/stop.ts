@@ -2,6 +2,9 @@
 // because React's `useChat` of SDK 7 calls `stop()` when its component unmounts or its id changes.
 // It does so only for a chat that it has made itself, whose transport it wraps.
 //
+// SDK 6 does the same since @ai-sdk/react 3.0.343, which no export reveals. Pages for SDK 6 rely on
+// `stop()` to cancel, so there it still does, with a warning.
+//
 // Guessing is deprecated, and remains for programs that do not set `stopCancels`.
 
 import { onAbort } from "./output.ts";
@@ -9,8 +12,8 @@ import { onAbort } from "./output.ts";
 let detected: Promise<boolean> | undefined;
 
 /**
- * Call it from a method of the transport, before any `await`. The result says, at an abort, whether that can
- * only be a Stop: outside a page, with SDK 6, or if the SDK's chat called the transport without a wrapper.
+ * Call it from a method of the transport, before any `await`. The result says, at an abort, whether that
+ * counts as a Stop: outside a page, with SDK 6, or if the SDK's chat called the transport without a wrapper.
  */
 export function stopTest(method: string, onGuess: () => void): () => Promise<boolean> {
   const isCertain = typeof window === "undefined" || isCalledByChat(method);
@@ -18,13 +21,14 @@ export function stopTest(method: string, onGuess: () => void): () => Promise<boo
   return async () => {
     // SDK 7's `dispose` is for leaving, and calls `stop`.
     const isStop = (isCertain && !/\bdispose\b/.test(callerOf("stop"))) || (await (detected ??= isVersion6()));
-    if (typeof window !== "undefined") void (detected ??= isVersion6()).then((isOld) => isOld || onGuess());
+    if (!isCertain) onGuess();
+    else if (typeof window !== "undefined") void (detected ??= isVersion6()).then((isOld) => isOld || onGuess());
     return isStop;
   };
 }
 
 const warning =
-  "Statuswire: chatTransport without stopCancels is deprecated, because stop() may leave the answer running. " +
+  "Statuswire: chatTransport without stopCancels is deprecated, because it cannot always tell a Stop from leaving the chat. " +
   "Pass stopCancels: false, and call transport.cancel(chatId) for Stop.";
 
 export function warnOnce(): () => void {

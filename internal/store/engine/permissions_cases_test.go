@@ -79,6 +79,8 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
 			{"presence.*", "presence.c1"},
+			{"status.*.>", "ingest.c1.engine"}, // this and the next are added by Statuswire
+			{"presence.>", "presence.c1"},
 			{"_INBOX.>", "_INBOX.abc.1"},
 		},
 	},
@@ -182,6 +184,8 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		subscribe: []permissionCase{
 			{"status.*.*", "ingest.c1.engine"}, // stored and republished
 			{"presence.*", "presence.c1"},
+			{"status.*.>", "ingest.c1.engine"}, // this and the next are added by Statuswire
+			{"presence.>", "presence.c1"},
 			{"_INBOX_fanout.>", "_INBOX_fanout.abc.1"},
 			{"$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS", "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED.STATUS"},
 			{"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.PURGE.STATUS"},

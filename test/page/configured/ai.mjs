@@ -47,6 +47,8 @@ function start(t, cwd, args, env) {
 const tab = (t, url) => openPage(t, browser, { url, before: (page) => page.setDefaultTimeout(MAY_HANG.timeout) });
 const sees = (page, selector, pattern) => shows(page.locator(selector), pattern, MAY_HANG.timeout);
 
+const clientModule = 'import { createClient } from "@statuswire/client";\nexport const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });';
+
 const chatPage = `
   import { createElement as h, StrictMode, useState } from "react";
   import { createRoot } from "react-dom/client";
@@ -136,10 +138,9 @@ test("the how-to's transport: send, leave, reload, stop, send again, approve fro
   await server.run("conversation", "create", "chat", "--owner", "alice");
   const { folder, url } = await project(t, {
     ...siteFiles(port),
-    "client.js": 'import { createClient } from "@statuswire/client";\nexport const client = createClient({ servers: "/ws", token: import.meta.env.VITE_TOKEN });',
+    "client.js": clientModule,
     "page.js": chatPage,
-    // Pages for SDK 6 were written without `cancel`.
-    "chat.js": sdkVersion === 6 ? chat.replace("transport.cancel(id)", "null").replace("stopCancels: false,", "") : chat,
+    "chat.js": chat,
     // The timeout is the only change: too long for a slow machine to reach, or short enough to wait for.
     "route.js": withTimeout(3_600_000),
     "impatient.js": withTimeout(2_000),
@@ -155,7 +156,7 @@ test("the how-to's transport: send, leave, reload, stop, send again, approve fro
   await sees(page, "#messages", /^count\|one$/);
   await sees(page, "#status", /^streaming$/);
 
-  // SDK 7 calls stop() when the id changes and when the component unmounts: in the tab that asked, then in one that resumed.
+  // useChat calls stop() when the id changes and when the component unmounts: in the tab that asked, then in one that resumed.
   for (const away of ["#to-other", "#to-"]) {
     await page.click(away);
     await sees(page, "#messages", /^$/);
@@ -195,6 +196,29 @@ test("the how-to's transport: send, leave, reload, stop, send again, approve fro
   doomed.child.kill("SIGKILL");
   await sees(page, "#status", /^error: the run timed out/);
 });
+
+if (sdkVersion === 6) {
+  test("a page for SDK 6 that was written without cancel still stops its answer, and is warned", slow, async (t) => {
+    const port = await freePort();
+    await server.run("conversation", "create", "earlier", "--owner", "alice");
+    const chat = (await chatSnippet("chatTransport(")).replace("transport.cancel(id)", "null").replace("stopCancels: false,", "");
+    const { folder, url } = await project(t, {
+      ...siteFiles(port),
+      "client.js": clientModule,
+      "page.js": chatPage.replaceAll('"chat"', '"earlier"'),
+      "chat.js": chat,
+      "route.js": (await transportRoute()).replace("publisher, { chatId", "publisher, { timeoutMillis: 3_600_000, chatId"),
+    });
+    const worker = start(t, folder, ["worker.js", "./route.js"], { PORT: port, STATUSWIRE_URL: server.http, STATUSWIRE_TOKEN: serviceToken });
+    const [page] = await Promise.all([tab(t, url), worker.prints("listening")]);
+    await page.click("#count");
+    await sees(page, "#messages", /^count\|one$/);
+    await page.click("#stop");
+    await worker.prints("model aborted");
+    const logged = (await page.consoleMessages()).map((message) => message.text());
+    assert.equal(logged.filter((text) => text.includes("Pass stopCancels: false")).length, 1);
+  });
+}
 
 test("stop() alone cancels the answer of a page's own Chat, and dispose() does not", slow, async (t) => {
   const port = await freePort();
