@@ -34,6 +34,7 @@ func TestFullWildcardMayReplaceTheCategory(t *testing.T) {
 		{"status.*.>", "workers"}:       true,
 		{"presence.>", ""}:              true,
 		{"status.c1.>", "browsers.all"}: false,
+		{"presence.node.*", ""}:         false,
 		{"status.>", ""}:                false,
 	}
 	for name, c := range map[string]struct {

@@ -54,7 +54,8 @@ func TestCopiedReleaseFileKeepsOnlyOperatorChanges(t *testing.T) {
 			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "release="+numbers[release]) || c.Server.MaxPending != 4<<20 {
 				t.Errorf("max_pending %d, warnings:\n%s", c.Server.MaxPending, &log)
 			}
-			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"_INBOX.cli.>", "submit.*.*.engine"}) || len(p.Sub.Deny) != 2 {
+			denied := []string{"status.> browsers.>", "presence.> browsers.>", "presence.node.*"}
+			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"_INBOX.cli.>", "submit.*.*.engine"}) || !slices.Equal(p.Sub.Deny, denied) {
 				t.Errorf("service: %+v", p)
 			}
 			account, p, _ := c.Pattern("operator")

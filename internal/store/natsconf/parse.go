@@ -53,7 +53,7 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 	}
 	reserveActSubjects(o, public, opts.Logger)
 	closeRespondersInboxes(o, public)
-	extendLastWildcards(o)
+	extendLastWildcards(o, raw)
 	return &Config{Server: o, MaxSubscriptions: maxSubscriptions(o, raw), Node: nodeToken(o.ServerName), raw: raw, public: public}, nil
 }
 

@@ -5,18 +5,37 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
+
+// nodePresence is where the nodes of a cluster exchange their clients' presence.
+const nodePresence = "presence.node.*"
 
 // extendLastWildcards lets a user who may subscribe to status.<conversation>.* or presence.* also write
 // ">" for that last token, as the gateway's clients can. Released programs do, and nats-server
 // accepts it only if a permission ends in ">" too. Named keys inherit the result.
-func extendLastWildcards(o *server.Options) {
+func extendLastWildcards(o *server.Options, raw *conffile.Node) {
 	for _, u := range o.Users {
-		u.Permissions = withFullWildcards(u.Permissions)
+		if hasStatuses(u.Account, raw) {
+			u.Permissions = withFullWildcards(u.Permissions)
+		}
 	}
 	for _, u := range o.Nkeys {
-		u.Permissions = withFullWildcards(u.Permissions)
+		if hasStatuses(u.Account, raw) {
+			u.Permissions = withFullWildcards(u.Permissions)
+		}
 	}
+}
+
+// hasStatuses reports whether an account is STATUS or imports a stream from it. In other accounts,
+// the same subjects are the operator's own, and ">" could match what a permission is meant to hide.
+func hasStatuses(account *server.Account, raw *conffile.Node) bool {
+	if account == nil {
+		return false
+	}
+	isFromStatus := func(i *conffile.Node) bool { return i.Get("stream", "account").Text() == AccountStatus }
+	return account.Name == AccountStatus || slices.ContainsFunc(raw.Get("accounts", account.Name, "imports").List(), isFromStatus)
 }
 
 // withFullWildcards does not modify p, which the users of an account may share.
@@ -24,32 +43,36 @@ func withFullWildcards(p *server.Permissions) *server.Permissions {
 	if p == nil || p.Subscribe == nil {
 		return p
 	}
-	all := *p
-	all.Subscribe = &server.SubjectPermission{
-		Allow: addFullWildcards(p.Subscribe.Allow),
-		Deny:  addFullWildcards(p.Subscribe.Deny),
+	subscribe := *p.Subscribe
+	for _, entry := range p.Subscribe.Allow {
+		subject := subjectOfEntry(entry)
+		if !isAllCategories(subject) && subject != "presence.*" {
+			continue
+		}
+		wider := strings.TrimSuffix(subject, "*") + ">"
+		subscribe.Allow = append(slices.Clip(subscribe.Allow), strings.Replace(entry, subject, wider, 1))
 	}
+	if allowsNodePresence(subscribe.Allow) && !allowsNodePresence(p.Subscribe.Allow) {
+		subscribe.Deny = append(slices.Clip(subscribe.Deny), nodePresence)
+	}
+	all := *p
+	all.Subscribe = &subscribe
 	return &all
 }
 
-// addFullWildcards takes entries that are a subject, optionally followed by a queue group.
-func addFullWildcards(entries []string) []string {
-	all := slices.Clone(entries)
-	for _, entry := range entries {
-		words := strings.Fields(entry)
-		if len(words) == 0 || !endsInWildcardOfOurs(words[0]) {
-			continue
-		}
-		words[0] = strings.TrimSuffix(words[0], "*") + ">"
-		all = append(all, strings.Join(words, " "))
+// subjectOfEntry leaves out the queue group that a permission may have.
+func subjectOfEntry(entry string) string {
+	for subject := range strings.FieldsSeq(entry) {
+		return subject
 	}
-	return all
+	return ""
 }
 
-// endsInWildcardOfOurs is false for an operator's own subjects, below which ">" could match messages
-// that the permission is meant to hide.
-func endsInWildcardOfOurs(subject string) bool {
+func isAllCategories(subject string) bool {
 	tokens := strings.Split(subject, ".")
-	isAllCategories := len(tokens) == 3 && tokens[0] == "status" && tokens[2] == "*"
-	return isAllCategories || subject == "presence.*"
+	return len(tokens) == 3 && tokens[0] == "status" && tokens[2] == "*"
+}
+
+func allowsNodePresence(allow []string) bool {
+	return slices.ContainsFunc(allow, func(entry string) bool { return server.SubjectsCollide(subjectOfEntry(entry), nodePresence) })
 }
