@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/statuswire/statuswire/internal/platform/textenc"
+	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 )
 
 // isJSONDocument reports whether start is the beginning of a JSON array, or of multi-line
@@ -90,9 +91,7 @@ func (r *reader) readDocument(data []byte) error {
 		return err
 	}
 	return splitDocument(data, func(line int, value []byte) error {
-		var compact bytes.Buffer
-		_ = json.Compact(&compact, value) // the decoder has checked it
-		return r.emitObject(Record{Line: line, JSON: compact.Bytes()})
+		return r.emitObject(Record{Line: line, JSON: strictjson.Compact(value)}) // the decoder has checked it
 	})
 }
 

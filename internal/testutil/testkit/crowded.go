@@ -22,6 +22,9 @@ func JSONFields(size int) string {
 
 // AllocatedBy returns the bytes that the process allocates during f. The test must not be parallel.
 func AllocatedBy(f func()) int {
+	// Two collections empty every sync.Pool, so the result does not depend on what ran before.
+	runtime.GC()
+	runtime.GC()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	f()
