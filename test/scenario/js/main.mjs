@@ -8,10 +8,12 @@ import { createInterface } from "node:readline";
 
 const NodeWebSocket = createRequire(new URL("../../node/", import.meta.url))("ws");
 
-// Like a browser, it waits only briefly for the peer's close frame.
+// Like a browser, it waits only briefly for the peer's close frame, and an error without a handler
+// does not end the process. nats-core removes its handler when it gives up on a connection.
 globalThis.WebSocket = class extends NodeWebSocket {
   constructor(url, protocols) {
     super(url, protocols, { closeTimeout: 2000 });
+    this.on("error", () => {});
   }
 };
 
