@@ -28,7 +28,7 @@ func TestRunPagesMeasuresEveryRowAndProfiles(t *testing.T) {
 	testkit.Must(t, err)
 	var text strings.Builder
 	testkit.Must(t, report.Print(&text))
-	const header, figures = 2, 8
+	const header, figures = 2, 9
 	if strings.Count(text.String(), "\n") != header+figures {
 		t.Errorf("want %d figures:\n%s", figures, &text)
 	}
