@@ -72,3 +72,19 @@ func TestFullWildcardMayReplaceTheCategory(t *testing.T) {
 		}
 	}
 }
+
+func TestDeniedConversationIsRefusedWithFullWildcard(t *testing.T) {
+	t.Parallel()
+	const conf = `accounts { STATUS { users: [ { user: bob, password: x, permissions: {
+		subscribe: { allow: ["status.*.*"], deny: ["status.secret.*"] } } } ] } }`
+	s := startStatuswire(t, "--nats", writeConfig(t, conf))
+	nc, err := nats.Connect(s.NATS, nats.UserInfo("bob", "x"), nats.Timeout(testkit.WaitLimit),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	testkit.Must(t, err)
+	t.Cleanup(nc.Close)
+	for subject, want := range map[string]bool{"status.open.>": true, "status.secret.>": false} {
+		if got := isAllowed(t, nc, "sub "+subject); got != want {
+			t.Errorf("%s: allowed is %v, want %v", subject, got, want)
+		}
+	}
+}

@@ -43,21 +43,28 @@ func withFullWildcards(p *server.Permissions) *server.Permissions {
 	if p == nil || p.Subscribe == nil {
 		return p
 	}
-	subscribe := *p.Subscribe
-	for _, entry := range p.Subscribe.Allow {
-		subject := subjectOfEntry(entry)
-		if !isAllCategories(subject) && subject != "presence.*" {
-			continue
-		}
-		wider := strings.TrimSuffix(subject, "*") + ">"
-		subscribe.Allow = append(slices.Clip(subscribe.Allow), strings.Replace(entry, subject, wider, 1))
+	subscribe := server.SubjectPermission{
+		Allow: addFullWildcards(p.Subscribe.Allow),
+		Deny:  addFullWildcards(p.Subscribe.Deny),
 	}
 	if allowsNodePresence(subscribe.Allow) && !allowsNodePresence(p.Subscribe.Allow) {
-		subscribe.Deny = append(slices.Clip(subscribe.Deny), nodePresence)
+		subscribe.Deny = append(subscribe.Deny, nodePresence)
 	}
 	all := *p
 	all.Subscribe = &subscribe
 	return &all
+}
+
+func addFullWildcards(entries []string) []string {
+	all := slices.Clone(entries)
+	for _, entry := range entries {
+		subject := subjectOfEntry(entry)
+		if isAllCategories(subject) || subject == "presence.*" {
+			wider := strings.TrimSuffix(subject, "*") + ">"
+			all = append(all, strings.Replace(entry, subject, wider, 1))
+		}
+	}
+	return all
 }
 
 // subjectOfEntry leaves out the queue group that a permission may have.
