@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { after, before, describe, test } from "node:test";
+import { after, before, beforeEach, describe, test } from "node:test";
 import { listen, open } from "./browser.mjs";
 import { clients } from "./clients.mjs";
 import { newConversation, newUser, startService } from "./server.mjs";
@@ -12,6 +12,9 @@ for (const client of clients) {
     before(async () => {
       service = await startService();
       alice = await newUser("alice");
+    });
+    // An earlier test's status may still be on its way, and would reach a new subscription.
+    beforeEach(async () => {
       c = await newConversation(alice.user);
     });
     after(() => service.close());
@@ -68,7 +71,7 @@ for (const client of clients) {
       const all = await listen(browser, `status.${c}.*`);
       for (const text of ["1", "2", "3"]) await service.publish(c, "engine", text);
       await all.texts.atLeast(3);
-      assert.deepEqual(some.texts.list, ["1", "2"]);
+      assert.deepEqual(await some.texts.atLeast(2), ["1", "2"]);
       assert.equal(some.subscription.isClosed(), true);
     });
 
@@ -82,7 +85,7 @@ for (const client of clients) {
       await browser.nc.flush();
       for (const text of ["2", "3"]) await service.publish(c, "engine", text);
       await all.texts.atLeast(3);
-      assert.deepEqual(some.texts.list, ["1", "2"]);
+      assert.deepEqual(await some.texts.atLeast(2), ["1", "2"]);
     });
 
     test("two subscriptions of one subject each get a copy", async (t) => {
