@@ -7,7 +7,7 @@
 import { Adopted } from "./adopted.ts";
 import { bad, check, checkSignal, shown } from "./checks.ts";
 import type { Added } from "./compatible.ts";
-import { ask, type Context, type Participant, whileOpen } from "./context.ts";
+import { acrossMove, ask, type Context, type Participant, whileOpen } from "./context.ts";
 import { Credential, type Issued } from "./credential.ts";
 import { leavingQuietly, throwIfAborted, unlessAborted } from "./deferred.ts";
 import { Dialer } from "./dialer.ts";
@@ -202,7 +202,7 @@ function conversationOf(context: Context, id: string): Conversation {
     subscribe,
     history: (options = {}) => readHistory(context, id, options),
     presence: (options = {}) => begun(() => new PresenceWatch(context, id, options), options),
-    join: () => whileOpen(context, (wire) => join(context.requests, wire, id)),
+    join: () => acrossMove(context, (wire) => join(context.requests, wire, id)),
   };
 }
 

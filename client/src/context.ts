@@ -47,9 +47,24 @@ export async function connection({ link, settings }: Context, signal?: AbortSign
   return link.wire ?? link.next(settings.timeoutMillis, signal);
 }
 
-/** Asks once, and answers the JSON. */
+/** Asks, and answers the JSON. */
 export function ask(context: Context, subject: string, payload?: string, signal?: AbortSignal): Promise<unknown> {
-  return whileOpen(context, (wire) => context.requests.json(wire, subject, payload, signal));
+  return acrossMove(context, (wire) => context.requests.json(wire, subject, payload, signal));
+}
+
+/**
+ * Like `whileOpen`, but repeats `act` once if the client's own new token has ended the connection.
+ * A page's requests can be repeated: a second cancel, or the same answer again, changes nothing.
+ */
+export function acrossMove<T>(context: Context, act: (wire: Wire) => Promise<T>): Promise<T> {
+  return whileOpen(context, async (wire) => {
+    try {
+      return await act(wire);
+    } catch (error) {
+      if (!wire.hasMoved || (error as StatuswireError).kind !== "connection_lost") throw error;
+      return act(await connection(context));
+    }
+  });
 }
 
 /** Does it on the connection. What the end of the client has ended fails with its reason. */

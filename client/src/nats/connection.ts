@@ -8,7 +8,7 @@ import { isLoginRefusal, permissionError, refusedSubject } from "../refusal.ts";
 import { Inbox } from "./inbox.ts";
 import { connect, type Login, ping, pong, publish, subscribe, unsubscribe } from "./operations.ts";
 import { type Event, Parser } from "./parser.ts";
-import type { OnError, OnMessage, Wire } from "./wire.ts";
+import { moveReason, type OnError, type OnMessage, type Wire } from "./wire.ts";
 
 /** How a connection has ended. */
 export interface Ended {
@@ -46,6 +46,7 @@ export class Connection implements Wire {
   /** The socket has opened: what is there speaks WebSocket. */
   hasOpened = false;
   isClosed = false;
+  hasMoved = false;
   canResume = false;
   hasTokenAccess = false;
   accessClaim: string | undefined;
@@ -170,6 +171,7 @@ export class Connection implements Wire {
   #end(code: number, reason: string): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.hasMoved = reason === moveReason;
     const socket = this.#socket;
     socket.onopen = socket.onmessage = socket.onclose = null;
     try {

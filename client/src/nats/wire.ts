@@ -10,8 +10,13 @@ export type OnMessage = (message: Message) => void;
 /** Called once, when nothing more comes; the server has refused it, for instance. */
 export type OnError = (error: StatuswireError) => void;
 
+/** The close reason with which a shared connection makes a tab move. Hubs of other releases send it too. */
+export const moveReason = "the new token needs another connection [expired]";
+
 export interface Wire extends Peer {
   readonly isClosed: boolean;
+  /** A shared connection has ended it, because its new token needs another connection. */
+  readonly hasMoved?: boolean;
   /** The server accepts a position as `after`: docs/reference/protocol.md, "Resuming from a position". */
   readonly canResume?: boolean;
   /** The token lists the user's conversations, so a newer one may give more access. */

@@ -1,5 +1,6 @@
 // The one connection of a user, for the sockets of many tabs.
 
+import { moveReason } from "../nats/wire.ts";
 import { Pacer } from "../pacer.ts";
 import { isLoginRefusal, refusedSubject } from "../refusal.ts";
 import { Away, awayOf, awaySubject } from "./away.ts";
@@ -101,7 +102,7 @@ export class Trunk {
   /** A token with another identity must not reach the other tabs. Its client logs in again, with a fresh token. */
   #renew(socket: string, line: string, token: string): void {
     const mustMove = !this.login.isEquivalent(token) && (this.sockets.size > 1 || this.#outlet.hasTrunkFor(token));
-    if (mustMove) return this.#dismiss(socket, 1000, "the new token needs another connection [expired]");
+    if (mustMove) return this.#dismiss(socket, 1000, moveReason);
     this.login.renew(socket, token);
     this.#send(`${line}\r\n${token}`);
   }

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { WebSocket } from "ws";
 import { runsOf } from "../../../client/dist/runs.js";
 import { MAY_HANG, until } from "../until.mjs";
 import { collect, Events, Server } from "./statuswire.mjs";
@@ -174,6 +175,25 @@ describe("renewals", { concurrency: true }, () => {
     await Promise.all([isLive(), isOldLive()]);
     assert.deepEqual([one.events.count("disconnected"), other.events.count("disconnected")], [1, 0]);
     await other.share("third").join();
+  });
+
+  test("requests that wait for a reply while their tab moves to another connection are answered", MAY_HANG, async (t) => {
+    let first;
+    class Unanswered extends WebSocket {
+      send(text) {
+        first ??= this;
+        if (this !== first || !text.startsWith("PUB edge.")) super.send(text);
+      }
+    }
+    const tab = (_, port) => ({ port, Socket: newTab(Unanswered) });
+    const options = () => ({ user: "moving", rooms: ["moving-old"] });
+    const [one] = [await open(t, tab, options()), await open(t, tab, options())];
+    const requests = [one.client.conversation("moving-old"), one.share("new")].flatMap((conversation) => [
+      conversation.join(), conversation.presence(), conversation.history().next(), runsOf(one.client, conversation.id).list(),
+    ]);
+    const results = await Promise.allSettled([one.client.renewToken(), ...requests]);
+    assert.deepEqual(results.map(({ reason }) => reason?.message), results.map(() => undefined));
+    assert.equal(one.events.count("disconnected"), 1);
   });
 
   test("a refusal stands, and ends nothing else, if the token function hangs or returns null", MAY_HANG, async (t) => {
