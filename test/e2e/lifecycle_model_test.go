@@ -954,22 +954,33 @@ func (l *lifecycleModel) compareErrs() {
 	}
 }
 
+// subscribedTabs counts each user's tabs that have a subscription in the conversation. A member of
+// a queue group can reach its maximum at any time, because no status is due to it in particular.
+func (l *lifecycleModel) subscribedTabs(conv int) map[status.UserID]int {
+	isOpen := func(w *modelSub) bool {
+		return w.conv == conv && w.isLive() && (w.max == 0 || w.gotN < w.max)
+	}
+	tabs := map[status.UserID]int{}
+	for _, b := range l.tabs {
+		if b == nil || !b.open {
+			continue
+		}
+		l.checkReceived(b)
+		if slices.ContainsFunc(b.subs, isOpen) {
+			tabs[l.users[b.user].id]++
+		}
+	}
+	return tabs
+}
+
 // comparePresence checks that exactly the users with a subscription are present.
 func (l *lifecycleModel) comparePresence() {
 	for i, c := range l.convs {
 		if !c.exists {
 			continue
 		}
-		present := map[status.UserID]int{}
-		for _, b := range l.tabs {
-			if b == nil || !b.open {
-				continue
-			}
-			if slices.ContainsFunc(b.subs, func(w *modelSub) bool { return w.conv == i && w.isLive() }) {
-				present[l.users[b.user].id]++
-			}
-		}
 		l.awaitOrDump(func() (bool, string) {
+			present := l.subscribedTabs(i)
 			got, err := l.app.presence(c.id)
 			l.dumpOnError(err)
 			for u, user := range l.users {

@@ -164,8 +164,11 @@ for (const client of clients) {
       let published = 0;
       let isClosed = false;
       void closed.then(() => (isClosed = true));
-      for (; published < 300 && !isClosed; published++) await service.publish(c, "engine", text);
-      assert.equal((await neighbour.texts.atLeast(published)).length, published);
+      while (published < 300 && !isClosed) {
+        await service.publish(c, "engine", text);
+        await neighbour.texts.atLeast(++published); // three at once would overflow its queue too
+      }
+      assert.equal(neighbour.texts.list.length, published);
       socket.resume(); // what the kernel still has is read; then the reset
       assert.equal(await closed, 1006);
       expectAudit({ kind: "slow", user });
