@@ -166,7 +166,7 @@ for (const client of clients) {
       void closed.then(() => (isClosed = true));
       while (published < 300 && !isClosed) {
         await service.publish(c, "engine", text);
-        await neighbour.texts.atLeast(++published); // three at once would overflow its queue too
+        await neighbour.texts.atLeast(++published); // a burst that fills its socket can overflow its queue too
       }
       assert.equal(neighbour.texts.list.length, published);
       socket.resume(); // what the kernel still has is read; then the reset
