@@ -16,9 +16,18 @@ func TestClusterEpochChangesWhenMajorityLosesPower(t *testing.T) {
 	c := startCluster(t, 3)
 	p := newHTTPPublisher(t, c.Nodes[2].statuswire, "c1")
 	for i, step := range []struct {
-		killed, rebooted int
-		lost             bool
-	}{{1, 1, false}, {3, 0, false}, {3, 1, false}, {3, 3, true}, {3, 3, true}, {2, 2, true}, {3, 0, false}} {
+		killed, rebooted, restored int
+		lost                       bool
+	}{
+		{killed: 1, rebooted: 1},
+		{killed: 3},
+		{killed: 3, rebooted: 1},
+		{killed: 3, rebooted: 3, lost: true},
+		{killed: 3, rebooted: 3, lost: true},
+		{killed: 2, rebooted: 2, lost: true},
+		{killed: 3, restored: 3, lost: true},
+		{killed: 3},
+	} {
 		run := fmt.Sprint("r", i)
 		p.mustRun(t, "PUT", run, `{"timeout":"10m"}`)
 		_, _, before := p.texts(t)
@@ -27,6 +36,9 @@ func TestClusterEpochChangesWhenMajorityLosesPower(t *testing.T) {
 		}
 		for _, n := range c.Nodes[:step.rebooted] {
 			simulateReboot(t, n.DataDir)
+		}
+		for _, n := range c.Nodes[:step.restored] {
+			n.run(t, "new-epoch")
 		}
 		for _, n := range c.Nodes[:step.killed] {
 			n.start(t)

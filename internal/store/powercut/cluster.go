@@ -48,7 +48,11 @@ func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason s
 			return reasonStreamTruncated, s, nil
 		case short: // a lagging follower may reply during an election
 			wasShort = true
-		case g.suspicion == "" || history.WritesLostAt(s.Metadata).After(g.handledLossAt) || lost+unknown < majority:
+		case g.suspicion == "" || history.WritesLostAt(s.Metadata).After(g.handledLossAt):
+			return "", s, nil
+		case g.suspicion == reasonRestored: // replicas that were restored without a mark count as intact
+			return reasonRestored, s, nil
+		case lost+unknown < majority:
 			return "", s, nil
 		case lost >= majority || time.Now().After(end):
 			return g.suspicion + ", and too few other replicas are known to be complete", s, nil

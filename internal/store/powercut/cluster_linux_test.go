@@ -57,6 +57,50 @@ func TestTruncatedReplicatedStreamChangesEpoch(t *testing.T) {
 	})
 }
 
+func TestStoppedCopyWarnsOnceAndKeepsEpoch(t *testing.T) {
+	const warning = "statuswire new-epoch"
+	opts := Options{Stream: replicatedStream()}
+	startAndStop := func(dir string) (warned bool) {
+		g, log := checkAlone(t, opts, dir)
+		if g.ChangedEpoch() {
+			t.Errorf("the epoch changed: %s", log)
+		}
+		g.Close(true)
+		return strings.Contains(log, warning)
+	}
+	original := t.TempDir()
+	for range 2 {
+		if startAndStop(original) {
+			t.Error("warned of the original")
+		}
+	}
+	copied := t.TempDir()
+	testkit.Must(t, os.CopyFS(copied, os.DirFS(original)))
+	if first, second := startAndStop(copied), startAndStop(copied); !first || second {
+		t.Errorf("warned at the copy's first start: %t, at its second: %t", first, second)
+	}
+}
+
+func TestRestoredNodesBeginOneEpoch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		opts := Options{Stream: replicatedStream(), Clustered: true}
+		first := t.TempDir()
+		second := t.TempDir()
+		testkit.Must(t, MarkRestored(first))
+		testkit.Must(t, MarkRestored(second))
+		time.Sleep(time.Second)
+		start := time.Now()
+		if g, _ := checkAlone(t, opts, first); !g.ChangedEpoch() || time.Since(start) > 0 {
+			t.Errorf("new epoch: %t after %v, want one without waiting for a majority", g.ChangedEpoch(), time.Since(start))
+		}
+		for _, dir := range []string{second, first} {
+			if g, log := checkAlone(t, opts, dir); g.ChangedEpoch() {
+				t.Errorf("the epoch changed again: %s", log)
+			}
+		}
+	})
+}
+
 // The original may have stored more after the copy was taken, whatever its sync_interval.
 func TestCopyOfRunningServerWarnsAndChangesEpoch(t *testing.T) {
 	for _, always := range []bool{false, true} {

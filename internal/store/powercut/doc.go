@@ -10,4 +10,5 @@
 // Writes may be lost if the machine has booted since, if the files are copies, or if running.seq
 // is gone. They are lost if the stream ends before that sequence. legacy.go covers data from
 // releases that wrote neither file, and cluster.go decides whether other replicas have the writes.
+// copies.go covers a copy that was taken after a clean stop.
 package powercut

@@ -68,6 +68,7 @@ type Guard struct {
 	suspicion string // why this node may have lost writes
 	lastSeen  position
 	blocks    blockTimes
+	copied    bool // see isStoppedCopy
 
 	handledLossAt time.Time // see marker.Handled
 	checked       bool      // no loss is waiting to be recorded
@@ -101,6 +102,7 @@ func (g *Guard) Inspect() error {
 		}
 	} else {
 		g.blocks = readBlockTimes(g.opts.StreamDir)
+		g.copied = g.isStoppedCopy()
 		if at := modTime(g.leftoverPath()); !at.IsZero() && !g.opts.SyncAlways {
 			g.handledLossAt = at
 			suspicion = reasonReboot
@@ -127,6 +129,10 @@ func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
 	if err != nil {
 		return err
 	}
+	if g.copied && reason == "" {
+		g.opts.Logger.Warn("the data directory was copied or moved; if it replaces newer data, stop the server and run `statuswire new-epoch`, or clients can miss statuses")
+	}
+	g.copied = false
 	g.suspicion = ""
 	g.blocks = blockTimes{}
 	g.handledLossAt = history.WritesLostAt(s.Metadata)
@@ -219,7 +225,7 @@ func (g *Guard) Close(stopped bool) {
 	// The data directory is synced for the removal of the endpoints file.
 	err := errors.Join(g.opts.Stream.SyncStore(), durable.SyncPath(g.opts.DataDir))
 	if err == nil {
-		err = os.Remove(g.path(markerFile))
+		err = g.retireMarker()
 	}
 	if err == nil {
 		err = errors.Join(durable.SyncPath(g.opts.StoreDir), os.Remove(g.path(watermarkFile)))

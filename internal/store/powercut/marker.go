@@ -17,7 +17,10 @@ type marker struct {
 	Boot string `json:"boot_id"`
 	// SyncAlways is true if every write was synced before its acknowledgement.
 	SyncAlways bool `json:"sync_always,omitempty"`
-	// Handled is the latest history.WritesLostAt that the server saw.
+	// Restored is true in a marker from MarkRestored.
+	Restored bool `json:"restored,omitempty"`
+	// Handled is the latest history.WritesLostAt that the server saw, or the time of MarkRestored.
+	// An epoch that began later accounts for what this node has lost.
 	Handled time.Time `json:"writes_lost_at,omitzero"`
 	// File and Modified describe the marker's own file. They differ in a copy of the directory,
 	// after which the server may have stored more.
@@ -42,12 +45,19 @@ func readMarker(path string) (m *marker, suspicion string, err error) {
 	switch {
 	case json.Unmarshal(text, m) != nil:
 		return &marker{Handled: info.ModTime()}, markerFile + " is damaged", nil
+	case m.Restored:
+		return m, reasonRestored, nil
 	case !m.SyncAlways && (m.Boot == "" || m.Boot != bootID()):
 		return m, reasonReboot, nil
-	case m.File != fileID(path) || !m.Modified.Equal(info.ModTime()):
+	case m.isCopy(path):
 		return m, "the data is a copy from a server that had not stopped cleanly", nil
 	}
 	return m, "", nil
+}
+
+// isCopy reports whether the file at path is not the one that the marker was written to.
+func (m marker) isCopy(path string) bool {
+	return m.File != fileID(path) || !m.Modified.Equal(modTime(path))
 }
 
 // write replaces the file atomically and syncs it.

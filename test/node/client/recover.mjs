@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { cp, rm } from "node:fs/promises";
 import { describe, test } from "node:test";
 import WebSocket from "ws";
 import { Proxy } from "./proxy.mjs";
@@ -355,6 +356,57 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     await until(() => stays.story.length >= 33, "what is live");
     assert.deepEqual(stays.story.slice(32), ["live"]);
     assert.deepEqual(await history(place), ["live"]);
+  });
+
+  test("a restored copy of the data is a reset after new-epoch, and a restart or a move is none", MAY_HANG, async (t) => {
+    const server = await Server.start(t);
+    const proxy = await Proxy.start(t, server.port);
+    const { user, token } = await server.newUser();
+    const c = await server.newConversation(user);
+    const other = await server.newConversation(user);
+    const client = await server.connect(t, { servers: proxy.ws, token });
+    const story = [];
+    await client.conversation(c).subscribe({ onStatus: ({ text }) => void story.push(text), onTruncated: ({ reason }) => void story.push(reason) });
+    const copy = `${server.data}.copy`;
+    t.after(() => rm(copy, { recursive: true, force: true }));
+    const takeCopy = () => cp(server.data, copy, { recursive: true });
+    async function putCopyBack() {
+      await rm(server.data, { recursive: true });
+      await cp(copy, server.data, { recursive: true });
+    }
+
+    /** Restarts the server while the page is offline, and returns what the page then gets. */
+    async function restart(whileStopped, statuses) {
+      proxy.refuse(true);
+      await server.kill("SIGTERM");
+      await whileStopped();
+      await server.launch();
+      const publisher = await server.service();
+      for (const [id, text] of statuses) await publisher.request(`status.${id}.engine`, JSON.stringify({ text }), { timeout: 60_000 });
+      await publisher.close();
+      proxy.refuse(false);
+      const [, last] = statuses.at(-1);
+      await until(() => story.includes(last), () => `${last}; there is ${story}`);
+      return story.splice(0);
+    }
+    async function move() {
+      await takeCopy();
+      await putCopyBack();
+    }
+    async function restore() {
+      await putCopyBack();
+      await server.run("new-epoch");
+    }
+
+    await assert.rejects(server.run("new-epoch"), { code: 1, stderr: /another server is using the data directory/ });
+    assert.deepEqual(await restart(move, [[c, "moved"]]), ["moved"]);
+    const lost = ["lost 1", "lost 2", "lost 3", "lost 4"];
+    assert.deepEqual(await restart(takeCopy, lost.map((text) => [c, text])), lost);
+    // Only the last has a sequence beyond the page's position.
+    const seven = [[c, "a"], [other, "-"], [c, "b"], [other, "-"], [other, "-"], [other, "-"], [c, "c"]];
+    assert.deepEqual(await restart(restore, seven), ["reset", "moved", "a", "b", "c"]);
+    assert.deepEqual(await restart(restore, [...seven, [c, "again"]]), ["reset", "moved", "a", "b", "c", "again"]);
+    assert.deepEqual(await restart(() => {}, [[c, "restarted"]]), ["restarted"]);
   });
 
   test("forty subscriptions come back without breaking the limit on operations", MAY_HANG, async (t) => {
