@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -74,7 +75,8 @@ func (a *App) connectForCutoffs() (err error) {
 	return err
 }
 
-// purgeLimit implements admin.Options.PurgeLimit. It stores the limit as the id's cutoff.
+// purgeLimit implements admin.Options.PurgeLimit. It stores the limit as the id's cutoff. It is the last
+// step before the purge, so it also checks the disk.
 func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
 	if last, err = a.runs.LastSequence(ctx); err != nil {
 		return 0, false, err
@@ -93,7 +95,7 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 	if a.tokenDirectory != nil { // subscriptions go on, and must get the notice before any later status
 		err = a.directoryBucket.EnforceCutoff(ctx, id)
 	}
-	return limit.Statuses, false, err
+	return limit.Statuses, false, cmp.Or(err, a.engine.CheckPurge())
 }
 
 // lastDeletion implements edge.Deps.LastDeletion.

@@ -170,6 +170,7 @@ func (a *App) startStorage(ctx context.Context) error {
 	if err := a.storage.Start(ctx); err != nil {
 		return err
 	}
+	a.engine.WatchDisk()
 	a.steps.add("stop watching the storage", func(ctx context.Context) error {
 		err := a.storage.Stop(ctx)
 		if a.engine.Down() {

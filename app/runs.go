@@ -34,6 +34,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
+		CheckPurge:    a.engine.CheckPurge,
 		MayPublish:    a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
 		Nodes:             nodes,
 		OnSequence:        a.engine.SawSequence,

@@ -33,6 +33,9 @@ func (s *Service) DeleteRun(ctx context.Context, c status.ConversationID, run st
 
 // deleteRun is Service.DeleteRun on the owner. The records go last, so that a retry finds the run.
 func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id string) (deletedRun, error) {
+	if err := s.checkSpace(); err != nil {
+		return deletedRun{}, err
+	}
 	entries, err := s.freeze(c, id)
 	if err != nil {
 		return deletedRun{}, err

@@ -139,7 +139,7 @@ func (s *Service) ScopedID(c status.ConversationID, run, id string) string {
 
 // Settle waits until both streams have processed what was sent on these connections.
 func Settle(ctx context.Context, deps Deps) error {
-	_, _, err := journal.New(deps.Ingest, deps.Reads, deps.State, deps.Logger).AwaitEarlierWrites(ctx)
+	_, _, err := journal.New(deps.Ingest, deps.Reads, deps.State, deps.CheckPurge, deps.Logger).AwaitEarlierWrites(ctx)
 	return err
 }
 

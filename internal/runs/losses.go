@@ -71,8 +71,7 @@ func (s *Service) Lost(valid *ingest.Status, reason *status.Error) {
 		lost.Attempt = 0 // it is the publisher's own data
 	}
 	key := journal.Key{Conversation: valid.Conversation, Run: fields.Run}
-	if o := s.owner.Load(); o != nil && o.ctx.Err() == nil {
-		o.writer.recordLosses(key, lost)
+	if o := s.owner.Load(); o != nil && o.writer.recordLosses(key, lost) == nil {
 		return
 	}
 	s.losses.add(key, lost)

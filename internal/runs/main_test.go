@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,6 +41,7 @@ type server struct {
 	deps          runs.Deps
 	client, state *nats.Conn
 	disrupted     atomic.Bool
+	diskFull      atomic.Bool
 	contact       atomic.Value
 	removed       sync.Map // users without access; "" is the service
 	audited       atomic.Pointer[func(audit.Event)]
@@ -63,6 +65,12 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 		Ingest:      s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
 		ConnectManager: func() (*nats.Conn, error) { return s.engine.Connect(natsconf.ComponentStreams, nats.SyncQueueLen(128)) },
 		IsLeader:       func() bool { return true }, CheckWritable: func() error { return nil },
+		CheckPurge: func() error {
+			if s.diskFull.Load() {
+				return syscall.ENOSPC
+			}
+			return nil
+		},
 		Disruption: func() (bool, time.Time) {
 			contact, _ := s.contact.Load().(time.Time)
 			return s.disrupted.Load(), contact

@@ -71,6 +71,7 @@ func (o *owner) close() {
 	o.marker.running.Wait()
 	o.leftovers.running.Wait()
 	o.pipeline.close()
+	o.writer.returnLosses()
 }
 
 // execute passes a call to the component that serves it.
@@ -79,8 +80,7 @@ func (o *owner) execute(ctx context.Context, call call) (any, error) {
 	case call.Role == roleAdmin:
 		return struct{}{}, o.sweeper.deleteAll(ctx, call.Conversation)
 	case call.Losses != nil:
-		o.writer.recordLosses(journal.Key{Conversation: call.Conversation, Run: call.Request.Run}, call.Losses...)
-		return struct{}{}, nil
+		return struct{}{}, o.writer.recordLosses(journal.Key{Conversation: call.Conversation, Run: call.Request.Run}, call.Losses...)
 	case call.Role == roleFeed && call.ListAfter != nil:
 		return o.reader.conversationsAfter(*call.ListAfter), nil
 	case call.Role == roleFeed:
@@ -112,6 +112,9 @@ func (o *owner) execute(ctx context.Context, call call) (any, error) {
 
 // start executes a start request, which may use the id of a deleted run again.
 func (o *owner) start(ctx context.Context, c call) (status.Run, error) {
+	if err := o.checkSpace(); err != nil {
+		return status.Run{}, err
+	}
 	reply, err := o.writer.start(ctx, c)
 	if err != errTombstone {
 		return reply, err
@@ -126,6 +129,7 @@ func (o *owner) start(ctx context.Context, c call) (status.Run, error) {
 func (o *owner) tick() {
 	o.table.announceChanges()
 	disrupted, contact := o.deps.Disruption()
+	hasSpace := o.checkSpace() == nil
 	o.table.mu.Lock()
 	defer o.table.mu.Unlock()
 	now := time.Now()
@@ -139,15 +143,19 @@ func (o *owner) tick() {
 		}
 	}
 	o.pipeline.pace.update(now, o.pipeline.token)
-	o.batcher.startRolloverLocked(now)
-	o.marker.startMoveLocked(now)
+	if hasSpace {
+		o.batcher.startRolloverLocked(now)
+		o.marker.startMoveLocked(now)
+	}
 	o.writer.checkTimeoutsLocked()
 	o.table.startSilenceCheckLocked(now)
 	o.table.archiveLocked(now)
 	economize(len(o.table.open))
 	o.reader.expirePagesLocked(now)
 	o.reader.expireTailsLocked(now)
-	o.sweeper.startSweepLocked(now)
+	if hasSpace {
+		o.sweeper.startSweepLocked(now)
+	}
 	if o.deps.Clustered && now.Sub(o.table.retentionReadAt) > time.Minute { // another node may change it
 		o.table.retentionReadAt = now
 		go func() { _, _ = o.table.readRetention() }()

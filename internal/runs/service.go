@@ -69,7 +69,7 @@ func New(deps Deps, o Options) *Service {
 		opts:      options.Fill(o, DefaultOptions()),
 	}
 	s.opts.Queued = cmp.Or(o.Queued, max(defaultQueued, s.opts.Open))
-	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, deps.Logger)
+	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, deps.CheckPurge, deps.Logger)
 	s.store.UseCutoffs(deps.Cutoffs)
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.losses.added = make(chan struct{}, 1)
@@ -100,7 +100,7 @@ func (s *Service) Start(context.Context) error {
 // Stop moves the journal into chunks, because a successor of release 0.3 cannot read it.
 // It then moves the watermark, and stops all work.
 func (s *Service) Stop(context.Context) error {
-	if o := s.owner.Load(); o != nil {
+	if o := s.owner.Load(); o != nil && o.checkSpace() == nil {
 		deadline := time.AfterFunc(maxStall, o.resign)
 		defer deadline.Stop()
 		_ = o.batcher.rollOver() // after a failure, the next owner reads the journal

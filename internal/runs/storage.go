@@ -73,7 +73,6 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	if rec.CurrentAttempt() == run.rec.CurrentAttempt() {
 		rec.Missing = maps.Clone(run.pruneMissingLocked())
 	}
-	run.savedMissing = rec.Missing
 	s.table.mu.Unlock()
 	var size int
 	if run.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, run.stateSeq, authorize); err != nil {
@@ -84,6 +83,7 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	s.table.catalog.ResizeRecord(run.Entry, size-run.recordBytes)
 	run.recordBytes = size
 	run.recordedSeq = rec.Seq
+	run.savedMissing = rec.Missing
 	return nil
 }
 

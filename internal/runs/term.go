@@ -7,7 +7,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
 )
 
 // term is one period in which this node owns the runs.
@@ -70,6 +73,25 @@ func (t *term) failOn(err error) error {
 	}
 	t.fail(err)
 	return errUnavailable
+}
+
+// checkSpace returns the error for a client while the disk is full. The journal would refuse the write
+// too, but that ends the term, and with it all reads.
+func (t *term) checkSpace() error {
+	if err := t.deps.CheckPurge(); err != nil {
+		return status.ErrUnavailable.Withf("%v: try again", err)
+	}
+	return nil
+}
+
+// awaitSpace returns false if the term has ended.
+func (t *term) awaitSpace() bool {
+	for t.checkSpace() != nil {
+		if !pause.For(t.ctx.Done(), state.TickInterval) {
+			return false
+		}
+	}
+	return t.ctx.Err() == nil
 }
 
 // subscribe subscribes without a queue group, because a stalled former owner would get a share

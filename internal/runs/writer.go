@@ -75,6 +75,9 @@ func (w *writer) heartbeat(ctx context.Context, r *run, c call) (status.Run, err
 
 // change executes a write other than a start.
 func (w *writer) change(ctx context.Context, r *run, c call) (status.Run, error) {
+	if err := w.checkSpace(); err != nil {
+		return status.Run{}, err
+	}
 	r.writeMu.Lock()
 	if !r.rec.State.Ended() || !r.rec.MayChangeAfterEnd(c.Request.Op) { // it must not wait for deletions
 		defer r.writeMu.Unlock()

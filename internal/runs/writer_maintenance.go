@@ -2,6 +2,7 @@ package runs
 
 import (
 	"math"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
@@ -122,7 +123,7 @@ func inTurn[K comparable](q *fairqueue.Queue[K], key K, work func()) {
 // maintain saves the run's text, and applies its interruption and the events that are due. It first
 // clears queued, which is the run's maintenanceQueued or timeoutQueued.
 func (w *writer) maintain(run *run, queued *bool) {
-	if w.ctx.Err() != nil {
+	if !w.awaitSpace() {
 		return
 	}
 	run.writeMu.Lock()
@@ -200,13 +201,17 @@ func (w *writer) useText(r *run) error {
 	return w.failIfInterrupted(r)
 }
 
-// recordLosses adds the losses of a run's current attempt to its missing deltas.
-func (w *writer) recordLosses(key journal.Key, losses ...loss) {
+// recordLosses adds the losses of a run's current attempt to its missing deltas. After an error, the
+// caller must keep them for the next owner.
+func (w *writer) recordLosses(key journal.Key, losses ...loss) error {
 	w.table.mu.Lock()
 	defer w.table.mu.Unlock()
+	if w.ctx.Err() != nil { // returnLosses may have run
+		return errUnavailable
+	}
 	e := w.table.catalog.Lookup(key.Conversation, key.Run)
 	if e == nil || !e.HasStarted() || e.State.Ended() {
-		return
+		return nil
 	}
 	r := w.table.loaded[e]
 	for _, l := range losses {
@@ -227,6 +232,24 @@ func (w *writer) recordLosses(key journal.Key, losses ...loss) {
 			w.scheduleMaintenanceLocked(r)
 		}
 	}
+	return nil
+}
+
+// returnLosses queues the losses that no stored record has, after the term has ended. The next owner
+// would otherwise let their runs complete with a hole.
+func (w *writer) returnLosses() {
+	w.table.mu.Lock()
+	defer w.table.mu.Unlock()
+	for r := range w.table.open {
+		if strings.HasPrefix(r.interruption, state.ReasonRejected) {
+			w.losses.add(r.key(), loss{Attempt: r.rec.Attempt, Unanswered: true})
+		}
+		for id := range r.pruneMissingLocked() {
+			if _, saved := r.savedMissing[id]; !saved {
+				w.losses.add(r.key(), loss{Attempt: r.rec.Attempt, Hash: id})
+			}
+		}
+	}
 }
 
 // failIfIncomplete ends a run that lacks a delta as failed, and returns an error that says so. The
@@ -236,7 +259,9 @@ func (w *writer) failIfIncomplete(r *run) error {
 		return err
 	}
 	key := r.key()
-	w.recordLosses(key, w.losses.peek(key, maxQueuedLosses)...)
+	if err := w.recordLosses(key, w.losses.peek(key, maxQueuedLosses)...); err != nil {
+		return err
+	}
 	w.table.mu.Lock()
 	missing := r.pruneMissingLocked()
 	if len(missing) > 0 {

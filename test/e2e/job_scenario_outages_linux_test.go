@@ -44,8 +44,8 @@ func (s *jobScenario) endInOutage(jobs []*scenarioJob) {
 	s.await(jobs, "has repeated its writes", func(j *scenarioJob) bool { return j.writes.Load() >= outageWrites })
 }
 
-// fillDisk leaves no space for even a part of a write. A small file system would, and so sometimes cause
-// the deadlock of TestServerRecoversFromDiskThatFillsDuringPurge, because each change of a run purges.
+// fillDisk makes every write fail, without the warning that the reserve gives. A limit above 0 would
+// sometimes cause the deadlock of TestServerRecoversFromDiskThatFillsDuringPurge.
 func (s *jobScenario) fillDisk(jobs []*scenarioJob) {
 	ending, others := splitEnding(jobs)
 	free := s.server.limitFileSize(s.t, 0)

@@ -523,7 +523,7 @@ func TestServerStartsOnDiskSmallerThanStreamLimits(t *testing.T) {
 }
 
 // Services connected to the node with the full disk can still publish, because the other nodes
-// store the statuses.
+// store the statuses. Their purges must not reach the full disk.
 func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
@@ -536,7 +536,12 @@ func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	n.restart(t)
 	service := newReconnectingService(t, n.statuswire)
 	service.mustPublish("before")
+	healthy := c.Nodes[0]
+	newDoomedConversation(t, healthy.statuswire)
+	job := startTalkingJob(t, healthy.statuswire)
+	job.awaitWords(t, 3)
 	free := n.fillDisk(t)
+	healthy.runWithRetry(t, status.ErrConversationNotFound, "conversation", "delete", "doomed")
 	for i := range 5 { // these do not fit, and one may be rejected before the node notices
 		_ = service.publish(fmt.Sprint("on the edge ", i), 50_000)
 	}
@@ -546,4 +551,5 @@ func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	free()
 	n.waitForBody(t, "/readyz", "ready\n")
 	service.mustPublish("after")
+	job.wantExactText(t, n.statuswire)
 }

@@ -150,6 +150,9 @@ func (k *Keeper) runDuePurges(ctx context.Context, stream jetstream.Stream, last
 				return err
 			}
 		}
+		if err := k.checkPurge(); err != nil {
+			return err
+		}
 		if err := stream.Purge(ctx, jetstream.WithPurgeSubject(subjectRoot+p.node), jetstream.WithPurgeSequence(p.lastSeq+1)); err != nil {
 			return fmt.Errorf("purge the records of %s: %w", p.node, err)
 		}

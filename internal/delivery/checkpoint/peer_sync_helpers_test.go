@@ -38,6 +38,8 @@ func connect(t *testing.T, s *natsserver.Server) *nats.Conn {
 
 func noDetours(bool) map[string]string { return nil }
 
+func mayPurge() error { return nil }
+
 // startClusterStore returns a store whose Keeper exchanges records with the other nodes.
 func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpoint.Store {
 	t.Helper()
@@ -45,7 +47,7 @@ func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpo
 	cancel() // skips loading, as there is no stream
 	store := newStore(t, checkpoint.Options{})
 	nc := connect(t, s)
-	k, err := checkpoint.NewKeeper(nc, "MARKS", name, store, noDetours)
+	k, err := checkpoint.NewKeeper(nc, "MARKS", name, store, noDetours, mayPurge)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -119,6 +119,9 @@ func isFull(err error) bool {
 // makeRoom drops the oldest hundredth of a full backlog. The stream could discard old messages
 // itself, but would not report how many.
 func (b *backlog) makeRoom(ctx context.Context) error {
+	if err := b.checkPurge(); err != nil {
+		return err
+	}
 	var reply struct{ Purged uint64 }
 	keep := b.opts.Backlog - max(1, b.opts.Backlog/100)
 	if err := b.api(ctx, "PURGE", jetstream.StreamPurgeRequest{Subject: b.subject, Keep: uint64(keep)}, &reply); err != nil {

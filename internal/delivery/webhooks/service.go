@@ -59,17 +59,18 @@ func DefaultOptions() Options {
 
 // Service stores events and delivers them. It is safe for concurrent use.
 type Service struct {
-	js       jetstream.JetStream
-	opts     Options
-	backlogs []*backlog
+	js         jetstream.JetStream
+	checkPurge func() error
+	opts       Options
+	backlogs   []*backlog
 
 	loops    lifecycle.Group
 	requests lifecycle.Group // separate, so that Stop can let them finish
 }
 
 // New checks the receivers and reads their files. Enqueue works at once; nothing is delivered
-// before Start.
-func New(nc *nats.Conn, receivers []Receiver, opts Options) (*Service, error) {
+// before Start. Nothing is purged while checkPurge returns an error.
+func New(nc *nats.Conn, checkPurge func() error, receivers []Receiver, opts Options) (*Service, error) {
 	if err := Validate(receivers); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
@@ -77,7 +78,7 @@ func New(nc *nats.Conn, receivers []Receiver, opts Options) (*Service, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{js: js, opts: options.Fill(opts, DefaultOptions())}
+	s := &Service{js: js, checkPurge: checkPurge, opts: options.Fill(opts, DefaultOptions())}
 	for _, r := range receivers {
 		b, err := newBacklog(s, r)
 		if err != nil {

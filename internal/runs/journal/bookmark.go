@@ -38,12 +38,14 @@ func (s *Store) LoadBookmark(ctx context.Context) (ingest.Bookmark, error) {
 // SaveBookmark replaces the bookmark if its sequence is still last. After an error the outcome is unknown.
 // It does not retry, because a restore may intervene.
 func (s *Store) SaveBookmark(ctx context.Context, last uint64, data []byte) (seq uint64, err error) {
+	m := &nats.Msg{Subject: BookmarkSubject, Data: data, Header: nats.Header{}}
+	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(last, 10))
+	if err := s.rollUp(m); err != nil {
+		return 0, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	reply, err := s.state.RequestMsgWithContext(ctx, &nats.Msg{Subject: BookmarkSubject, Data: data, Header: nats.Header{
-		jetstream.ExpectedLastSubjSeqHeader: {strconv.FormatUint(last, 10)},
-		jetstream.MsgRollup:                 {jetstream.MsgRollupSubject},
-	}})
+	reply, err := s.state.RequestMsgWithContext(ctx, m)
 	if err != nil {
 		return 0, err
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -131,5 +132,5 @@ func (s *Store) Entries(ctx context.Context, f func([]Entry)) (last uint64, err 
 
 // PurgeEntries deletes the messages of the journal up to a sequence.
 func (s *Store) PurgeEntries(ctx context.Context, upTo uint64) error {
-	return api(ctx, s.state, "PURGE."+streamRuns, map[string]any{"filter": journalSubject, "seq": upTo + 1}, nil)
+	return s.requestPurge(ctx, jetstream.StreamPurgeRequest{Subject: journalSubject, Sequence: upTo + 1})
 }

@@ -41,12 +41,26 @@ func hasCode(err error, code jetstream.ErrorCode) bool {
 // IsNoStream reports whether a request failed because its stream does not exist.
 func IsNoStream(err error) bool { return hasCode(err, jetstream.JSErrCodeStreamNotFound) }
 
-func purge(ctx context.Context, nc *nats.Conn, filter string) error {
-	err := api(ctx, nc, "PURGE."+streamRuns, map[string]string{"filter": filter}, nil)
+// purge deletes all messages of RUNS that match the filter.
+func (s *Store) purge(ctx context.Context, filter string) error {
+	err := s.requestPurge(ctx, jetstream.StreamPurgeRequest{Subject: filter})
 	if IsNoStream(err) {
 		return nil
 	}
 	return err
+}
+
+func (s *Store) requestPurge(ctx context.Context, request jetstream.StreamPurgeRequest) error {
+	if err := s.checkPurge(); err != nil {
+		return err
+	}
+	return api(ctx, s.state, "PURGE."+streamRuns, request, nil)
+}
+
+// rollUp makes m replace the earlier messages of its subject, which nats-server does with a purge.
+func (s *Store) rollUp(m *nats.Msg) error {
+	m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
+	return s.checkPurge()
 }
 
 // storedMessage is a message of a stream.
@@ -91,7 +105,9 @@ func (s *Store) write(
 	}
 	m := &nats.Msg{Subject: subject, Header: nats.Header{}, Data: data}
 	if _, ok := value.(*state.Record); ok {
-		m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
+		if err := s.rollUp(m); err != nil {
+			return 0, 0, err
+		}
 	}
 	if seq, err = s.writeMsg(ctx, m, last, mayRetry); err != nil {
 		return 0, 0, err

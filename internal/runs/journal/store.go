@@ -46,13 +46,15 @@ var ErrUnavailable = status.ErrUnavailable.Withf("runs are not available at the 
 // Store reads and writes the two streams. It is safe for concurrent use.
 type Store struct {
 	ingest, reads, state *nats.Conn
+	checkPurge           func() error
 	log                  *slog.Logger
 	cutoffs              cutoff.Lookup // may be nil
 }
 
-// New returns a Store that writes STATUS with ingest, reads it with reads, and uses state for RUNS.
-func New(ingest, reads, state *nats.Conn, log *slog.Logger) *Store {
-	return &Store{ingest: ingest, reads: reads, state: state, log: log}
+// New returns a Store that writes STATUS with ingest, reads it with reads, and uses state for RUNS. It
+// sends no purge or rollup while checkPurge returns an error.
+func New(ingest, reads, state *nats.Conn, checkPurge func() error, log *slog.Logger) *Store {
+	return &Store{ingest: ingest, reads: reads, state: state, checkPurge: checkPurge, log: log}
 }
 
 // Key identifies a run.
@@ -78,15 +80,15 @@ func textKind(generation string) string { return strings.TrimSuffix(kindText+"-"
 
 // PurgeText deletes one generation of a run's chunks.
 func (s *Store) PurgeText(ctx context.Context, k Key, generation string) error {
-	return purge(ctx, s.state, k.subject(textKind(generation)))
+	return s.purge(ctx, k.subject(textKind(generation)))
 }
 
 // PurgeRun deletes a run.
 func (s *Store) PurgeRun(ctx context.Context, k Key) error {
-	return purge(ctx, s.state, k.subject("*"))
+	return s.purge(ctx, k.subject("*"))
 }
 
 // PurgeConversation deletes the runs of a conversation.
 func (s *Store) PurgeConversation(ctx context.Context, c status.ConversationID) error {
-	return purge(ctx, s.state, subjectsOf(c, "*"))
+	return s.purge(ctx, subjectsOf(c, "*"))
 }

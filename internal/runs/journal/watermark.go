@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
@@ -48,17 +47,17 @@ func (s *Store) WriteWatermark(ctx context.Context, info StatusInfo) error {
 	if err != nil {
 		return err
 	}
+	m := &nats.Msg{Subject: watermarkSubject, Data: data, Header: nats.Header{}}
+	if err := s.rollUp(m); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	_, err = leader.RequestMsg(ctx, s.state, &nats.Msg{
-		Subject: watermarkSubject,
-		Data:    data,
-		Header:  nats.Header{jetstream.MsgRollup: {jetstream.MsgRollupSubject}},
-	})
+	_, err = leader.RequestMsg(ctx, s.state, m)
 	return err
 }
 
 // PurgeWatermark deletes the watermark.
 func (s *Store) PurgeWatermark(ctx context.Context) error {
-	return purge(ctx, s.state, watermarkSubject)
+	return s.purge(ctx, watermarkSubject)
 }

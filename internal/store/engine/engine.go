@@ -24,6 +24,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/powercut"
+	"github.com/statuswire/statuswire/internal/store/reserve"
 )
 
 // Engine manages one embedded NATS server. It cannot be started again after Stop. It is safe
@@ -34,6 +35,7 @@ type Engine struct {
 	conf   *natsconf.Config // as parsed by New
 	vars   *natsconf.Variables
 	power  *powercut.Guard
+	disk   *reserve.Gauge
 	files  map[string]*streamFiles // by stream
 
 	confUsed atomic.Bool // a server has been created from conf
@@ -92,6 +94,7 @@ func New(opts Options) (*Engine, error) {
 		errorLogged: make(chan struct{}, 1), stopped: make(chan struct{}),
 	}
 	e.power = e.newPowerGuard()
+	e.disk = e.newDiskGauge()
 	e.files = newStreamFiles()
 	return e, nil
 }

@@ -69,10 +69,14 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 	if srv != nil && !e.conf.IsDataNode() {
 		return nil // an edge stores no streams
 	}
+	diskErr := e.disk.Check()
 	for _, s := range e.streams() {
 		fault := watchdog.Fault{Cause: "the NATS server is not running", Stays: true}
 		if srv != nil {
 			fault = withLoggedError(inspect(srv, s), log, s.name)
+		}
+		if diskErr != nil && e.stopsOnFullDisk(s.name) {
+			fault = fullDiskFault(diskErr)
 		}
 		if fault.Cause == "" {
 			continue

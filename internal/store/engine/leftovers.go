@@ -40,6 +40,9 @@ func (e *Engine) purgeLeftovers(ctx context.Context, account string, purger nats
 		} else if last == 0 {
 			continue
 		}
+		if err := e.CheckPurge(); err != nil {
+			return err
+		}
 		e.logger.Warn("purging messages of a deleted conversation that are still stored", "stream", string(s), "conversation", string(id))
 		request := fmt.Appendf(nil, `{"filter":%q,"seq":%d}`, s.SubjectsOf(id), last+1)
 		err = e.withConn(purger, func(nc *nats.Conn) error {

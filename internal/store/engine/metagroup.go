@@ -41,11 +41,14 @@ func removePeer(ctx context.Context, nc *nats.Conn, name string) error {
 // compactMetaLog makes the meta leader step down, because a new leader first writes a snapshot
 // of the current state. Servers that join later start from that snapshot.
 func compactMetaLog(ctx context.Context, nc *nats.Conn) error {
-	err := metaRequest(ctx, nc, server.JSApiLeaderStepDown, nil, func(error, bool) bool { return false })
-	if err != nil {
+	if err := stepDownMetaLeader(ctx, nc); err != nil {
 		return fmt.Errorf("compact the cluster's metadata log: %w", err)
 	}
 	return nil
+}
+
+func stepDownMetaLeader(ctx context.Context, nc *nats.Conn) error {
+	return metaRequest(ctx, nc, server.JSApiLeaderStepDown, nil, func(error, bool) bool { return false })
 }
 
 // metaRequest retries until the meta leader replies, which it does not during an election.

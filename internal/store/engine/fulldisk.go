@@ -1,0 +1,83 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/platform/diskspace"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/reserve"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
+)
+
+// No purge or rollup may reach a full disk: see package reserve. A standalone server sends all of them
+// itself, so each sender calls CheckPurge, and the streams stay readable. A node of a cluster also
+// applies the purges of other nodes, so it shuts its JetStream down, and uses theirs.
+
+// stepDownTimeout limits the wait for this node's own reply.
+const stepDownTimeout = 500 * time.Millisecond
+
+// purgedStreams are the streams in which Statuswire purges or rolls up messages.
+var purgedStreams = []string{StreamStatus, StreamRuns, StreamCheckpoints, StreamWebhooks}
+
+func (e *Engine) newDiskGauge() *reserve.Gauge {
+	return reserve.New(func() (diskspace.Space, bool) { return diskspace.Of(e.StoreDir()) })
+}
+
+// CheckPurge returns an error if no purge or rollup may be sent now. It measures the disk at each call.
+func (e *Engine) CheckPurge() error {
+	if e.conf.Clustered() {
+		return nil
+	}
+	if err := e.disk.Check(); err != nil {
+		return fmt.Errorf("the streams are not writable: %w", err)
+	}
+	return nil
+}
+
+// stopsOnFullDisk reports whether a stream counts as failed while the disk counts as full. The others
+// keep using the reserve, so that access can still be revoked.
+func (e *Engine) stopsOnFullDisk(stream string) bool {
+	return e.conf.Clustered() || slices.Contains(purgedStreams, stream)
+}
+
+// fullDiskFault does not ask for a restart, which cannot help before there is space.
+func fullDiskFault(err error) watchdog.Fault {
+	return watchdog.Fault{Cause: err.Error(), Detail: "less than the reserve is free on the disk of the streams"}
+}
+
+// WatchDisk makes a data node of a cluster shut its JetStream down whenever its disk counts as full,
+// until Stop. Only Restart ends that, so call WatchDisk once the watchdog runs.
+func (e *Engine) WatchDisk() {
+	if !e.conf.Clustered() || !e.Stores() {
+		return
+	}
+	e.tasks.Go(func() {
+		for e.disk.AwaitFull(e.tasks.Done()) {
+			if srv := e.running(); srv != nil && srv.JetStreamEnabled() {
+				e.shutDownJetStream(srv)
+			}
+			if !pause.For(e.tasks.Done(), 100*time.Millisecond) {
+				return
+			}
+		}
+	})
+}
+
+// shutDownJetStream does what nats-server does after it has failed to write a Raft log.
+func (e *Engine) shutDownJetStream(srv *server.Server) {
+	e.logger.Error("the disk of the streams is full; this node stops storing until there is space", "folder", e.StoreDir())
+	if srv.JetStreamIsLeader() { // a meta leader would keep its streams running for two more seconds
+		ctx, cancel := context.WithTimeout(e.tasks.Context(), stepDownTimeout)
+		defer cancel()
+		_ = e.withConn(natsconf.ComponentMembers, func(nc *nats.Conn) error { return stepDownMetaLeader(ctx, nc) })
+	}
+	_ = srv.ShutdownJetStream() // it never fails
+	pause.Wake(e.errorLogged)
+}

@@ -1,0 +1,76 @@
+// Package reserve tells when a disk counts as full, which is a little before it is.
+//
+// nats-server 2.15.4 deadlocks if a purge or a rollup can write only a part of its tombstones: PurgeEx
+// takes the store's lock again. Any other write fails cleanly. So nothing may be purged once less
+// than a reserve is free. Package engine applies this rule: see ADR 0013.
+package reserve
+
+import (
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/platform/diskspace"
+	"github.com/statuswire/statuswire/internal/platform/pause"
+)
+
+// The reserve is a part of the disk, within limits. A purge writes 30 bytes per message.
+const (
+	partOfDisk = 1024
+	minBytes   = 512 << 10
+	maxBytes   = 16 << 20
+)
+
+// AwaitFull measures often enough to notice another program that writes at fillRate.
+const (
+	fillRate    = 2 << 30 // bytes per second
+	minInterval = 5 * time.Millisecond
+	maxInterval = 100 * time.Millisecond
+)
+
+// Gauge measures one disk. It is safe for concurrent use.
+type Gauge struct {
+	measure func() (diskspace.Space, bool)
+	full    atomic.Bool
+}
+
+// New returns a Gauge. A disk whose space is unknown never counts as full.
+func New(measure func() (s diskspace.Space, known bool)) *Gauge { return &Gauge{measure: measure} }
+
+// Check measures the disk, and returns ENOSPC if it counts as full. That lasts until twice the reserve
+// is free, so that writes do not stop and resume all the time.
+func (g *Gauge) Check() error {
+	if g.spareBytes() < 0 {
+		return syscall.ENOSPC
+	}
+	return nil
+}
+
+// AwaitFull returns true once the disk counts as full, or false when done is closed.
+func (g *Gauge) AwaitFull(done <-chan struct{}) bool {
+	for {
+		spare := g.spareBytes()
+		if spare < 0 {
+			return true
+		}
+		timeToFill := time.Duration(min(spare, fillRate)) * time.Second / fillRate
+		if !pause.UntilAligned(done, min(max(timeToFill, minInterval), maxInterval)) {
+			return false
+		}
+	}
+}
+
+// spareBytes returns how much can be written before the disk counts as full. It is negative from then on.
+func (g *Gauge) spareBytes() int64 {
+	space, known := g.measure()
+	if !known {
+		return fillRate
+	}
+	needed := min(max(space.Size/partOfDisk, minBytes), maxBytes)
+	if g.full.Load() {
+		needed *= 2
+	}
+	spare := space.Free - needed
+	g.full.Store(spare < 0)
+	return spare
+}
