@@ -71,6 +71,7 @@ func (w *world) startNodes() {
 		if w.plan.cluster {
 			testkit.Must(w.t, os.WriteFile(filepath.Join(n.dir, "nats.conf"), []byte(n.clusterSettings()), 0o600))
 		}
+		w.mountSmallDisk(n)
 		w.start(n)
 	}
 }
