@@ -541,6 +541,7 @@ func TestClusterAcceptsWritesWithOneFullDisk(t *testing.T) {
 	job := startTalkingJob(t, healthy.statuswire)
 	job.awaitWords(t, 3)
 	free := n.fillDisk(t)
+	n.awaitLog(t, "this node stores nothing until there is space")
 	healthy.runWithRetry(t, status.ErrConversationNotFound, "conversation", "delete", "doomed")
 	for i := range 5 { // these do not fit, and one may be rejected before the node notices
 		_ = service.publish(fmt.Sprint("on the edge ", i), 50_000)

@@ -1,7 +1,9 @@
 package journal
 
 import (
+	"errors"
 	"log/slog"
+	"syscall"
 	"testing"
 	"time"
 
@@ -40,7 +42,7 @@ func TestWriteIsRetriedWhileClusterFinishesPreviousOne(t *testing.T) {
 	})
 	testkit.Must(t, err)
 
-	seq, err := New(nil, nil, nc, slog.Default()).WriteEntries(t.Context(), 7, AppendEntries(nil, nil))
+	seq, err := New(nil, nil, nc, func() error { return nil }, slog.Default()).WriteEntries(t.Context(), 7, AppendEntries(nil, nil))
 	if seq != 8 || err != nil {
 		t.Errorf("got %d, %v; want 8", seq, err)
 	}
@@ -52,12 +54,34 @@ func checkRepeatedWrite(t *testing.T, e *engine.Engine) {
 		nc, err := e.Connect(natsconf.ComponentRuns, late.Use)
 		testkit.Must(t, err)
 		defer nc.Close()
-		store := New(nil, nil, nc, slog.Default())
+		store := New(nil, nil, nc, func() error { return nil }, slog.Default())
 		seq, _, err := store.WriteRecord(t.Context(), &state.Record{Run: status.Run{Conversation: "c", ID: "r", Title: writer}}, 0, nil)
 		stored, readErr := store.Record(t.Context(), Key{"c", "r"})
 		testkit.Must(t, readErr)
 		if succeeded := err == nil && seq == stored.Seq; succeeded != (writer == "first") || stored.Record.Title != "first" || late.Publishes() < 2 {
 			t.Errorf("%s: got %d, %v after %d tries; RUNS has %+v", writer, seq, err, late.Publishes(), stored)
+		}
+	}
+}
+
+// The store has no connections, so a request that it sends fails with another error.
+func TestFullDiskGetsNoPurgeOrRollup(t *testing.T) {
+	store := New(nil, nil, nil, func() error { return syscall.ENOSPC }, slog.Default())
+	ctx := t.Context()
+	_, _, recordErr := store.WriteRecord(ctx, &state.Record{}, 0, nil)
+	_, bookmarkErr := store.SaveBookmark(ctx, 0, nil)
+	for name, err := range map[string]error{
+		"record":              recordErr,
+		"bookmark":            bookmarkErr,
+		"watermark":           store.WriteWatermark(ctx, StatusInfo{}),
+		"purge the watermark": store.PurgeWatermark(ctx),
+		"purge the journal":   store.PurgeEntries(ctx, 1),
+		"purge a text":        store.PurgeText(ctx, Key{"c", "r"}, ""),
+		"purge a run":         store.PurgeRun(ctx, Key{"c", "r"}),
+		"purge all runs":      store.PurgeConversation(ctx, "c"),
+	} {
+		if !errors.Is(err, syscall.ENOSPC) {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }

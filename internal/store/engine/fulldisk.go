@@ -72,12 +72,12 @@ func (e *Engine) WatchDisk() {
 
 // shutDownJetStream does what nats-server does after it has failed to write a Raft log.
 func (e *Engine) shutDownJetStream(srv *server.Server) {
-	e.logger.Error("the disk of the streams is full; this node stops storing until there is space", "folder", e.StoreDir())
 	if srv.JetStreamIsLeader() { // a meta leader would keep its streams running for two more seconds
 		ctx, cancel := context.WithTimeout(e.tasks.Context(), stepDownTimeout)
 		defer cancel()
 		_ = e.withConn(natsconf.ComponentMembers, func(nc *nats.Conn) error { return stepDownMetaLeader(ctx, nc) })
 	}
 	_ = srv.ShutdownJetStream() // it never fails
+	e.logger.Error("the disk of the streams is full; this node stores nothing until there is space", "folder", e.StoreDir())
 	pause.Wake(e.errorLogged)
 }
