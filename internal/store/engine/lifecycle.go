@@ -105,6 +105,9 @@ func (e *Engine) boot(ctx context.Context, prepare func()) (*server.Server, erro
 	if err != nil {
 		return nil, err
 	}
+	if err := mapPublishesSentWithLogin(srv); err != nil {
+		return nil, err
+	}
 	load.srv = srv
 	log.gate = newGate(srv, options, prepare)
 	srv.SetLoggerV2(log, e.conf.Server.Debug, false, false)
