@@ -28,6 +28,7 @@ equivalent_of() {
 	postgresql) echo "the PostgreSQL server, with initdb on the PATH: brew install postgresql, or dnf install postgresql-server" ;;
 	pgbouncer) echo "PgBouncer: brew install pgbouncer, or dnf install pgbouncer" ;;
 	redis-server) echo "Redis, with redis-server on the PATH: brew install redis, or dnf install redis" ;;
+	libnats-dev) echo "nats.c, where gcc finds its header and library: brew install cnats, and set CPATH and LIBRARY_PATH" ;;
 	gcc | libc6-dev) echo "a C compiler named gcc, with the headers of the C library" ;;
 	*) echo "the equivalent of the Debian package $1" ;;
 	esac
@@ -38,6 +39,7 @@ installed() {
 	e2fsprogs) has mke2fs ;;
 	iproute2) [[ $OSTYPE != linux* ]] || has ip ;;
 	libc6-dev) gcc -E -include stdlib.h -xc /dev/null &>/dev/null ;;
+	libnats-dev) gcc -E -include nats/nats.h -xc /dev/null &>/dev/null ;;
 	nftables) [[ $OSTYPE != linux* ]] || has nft ;;
 	postgresql) has initdb || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null ;;
 	prometheus) has prometheus && has promtool ;;

@@ -9,7 +9,10 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +23,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -28,6 +32,7 @@ import (
 const (
 	serviceRecoveryLimit = time.Minute
 	bufferedPerService   = 20
+	pipelinedTimeout     = 5 * time.Second // longer than the server's login timeout
 )
 
 // serviceKeyKinds maps the name of each kind of named key to its flags for `key create`.
@@ -35,6 +40,17 @@ var serviceKeyKinds = map[string][]string{
 	"named":  nil,
 	"narrow": {"--category", "progress"},
 	"tenant": {"--conversation", "shop-"},
+}
+
+// createServiceKeys creates a named key of each kind. It returns the inbox prefix of those and of the
+// built-in key, by name.
+func createServiceKeys(t *testing.T, s *statuswire) (inboxes map[string]string) {
+	inboxes = map[string]string{"service": "_INBOX"}
+	for key, flags := range serviceKeyKinds {
+		s.run(t, append([]string{"key", "create", key, "--role", "service"}, flags...)...)
+		inboxes[key] = "_INBOX_key." + key
+	}
+	return inboxes
 }
 
 // serviceFleet has a service for each client library and kind of key. All publish continuously.
@@ -50,14 +66,12 @@ type serviceFleet struct {
 func startServiceFleet(t *testing.T, s *statuswire, timers serviceTimers) *serviceFleet {
 	f := &serviceFleet{goConns: map[string]*nats.Conn{}, ackedAt: map[string]time.Time{}, failures: map[string]string{}}
 	s.run(t, "conversation", "create", "shop-1", "--owner", "alice")
-	inboxes := map[string]string{"service": "_INBOX"}
-	for key, flags := range serviceKeyKinds {
-		s.run(t, append([]string{"key", "create", key, "--role", "service"}, flags...)...)
-		inboxes[key] = "_INBOX_key." + key
-	}
+	inboxes := createServiceKeys(t, s)
 	for key, inbox := range inboxes {
 		s.run(t, "conversation", "create", "shop-"+key, "--owner", "alice")
 		f.startGo(t, s, key, inbox, timers)
+		f.startC(t, s, key, inbox, timers)
+		f.startPipelined(t, s, key, inbox)
 	}
 	for key := range inboxes {
 		start := []byte(`{"op":"start","run":"r1","timeout":"10m"}`)
@@ -145,7 +159,13 @@ func (f *serviceFleet) startJavaScript(t *testing.T, s *statuswire, inboxes map[
 		"overrides": overrides,
 	})
 	testkit.Must(t, err)
-	startNode(t, func(output io.Reader) error {
+	startNode(t, f.readReports(prefix), "badday-service.mjs", string(settings))
+}
+
+// readReports returns the reader of a program's output. Each line has a key's name, and a reason if
+// that service was refused.
+func (f *serviceFleet) readReports(prefix string) func(io.Reader) error {
+	return func(output io.Reader) error {
 		lines := bufio.NewScanner(output)
 		for lines.Scan() {
 			if key, reason, failed := strings.Cut(lines.Text(), " "); failed {
@@ -155,7 +175,53 @@ func (f *serviceFleet) startJavaScript(t *testing.T, s *statuswire, inboxes map[
 			}
 		}
 		return lines.Err()
-	}, "badday-service.mjs", string(settings))
+	}
+}
+
+// buildCService compiles the service on nats.c with the options of the manual's table.
+var buildCService = sync.OnceValues(func() (string, error) {
+	page, err := os.ReadFile("../../docs/how-to/publish.md")
+	if err != nil {
+		return "", err
+	}
+	calls := regexp.MustCompile(`natsOptions_\w+\(.*?\)`).FindAllString(string(page), -1)
+	dir, err := newBuildDir()
+	if err != nil {
+		return "", err
+	}
+	bin := filepath.Join(dir, "badday-service")
+	gcc := exec.Command("gcc", "-DMANUAL_OPTIONS="+strings.Join(calls, ";"), "-o", bin, "testdata/badday-service.c", "-lnats")
+	if out, err := gcc.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("gcc: %w; `make e2e-deps` installs gcc and libnats-dev\n%s", err, out)
+	}
+	return bin, nil
+})
+
+func (f *serviceFleet) startC(t *testing.T, s *statuswire, name, inbox string, timers serviceTimers) {
+	const prefix = "nats.c with the key "
+	f.record(prefix+name, time.Time{})
+	bin, err := buildCService()
+	testkit.Must(t, err)
+	key, err := keys.ReadNamed(s.DataDir, name)
+	testkit.Must(t, err)
+	public, err := key.PublicKey()
+	testkit.Must(t, err)
+	file := keys.NamedFile(s.DataDir, name)
+	reconnectWait := fmt.Sprint(timers.reconnectWait.Milliseconds())
+	startProgram(t, f.readReports(prefix), "nats.c", exec.Command(bin, s.NATS, name, file, public, inbox, reconnectWait))
+}
+
+// startPipelined starts a service that connects for each status, so that each is the first after a login.
+func (f *serviceFleet) startPipelined(t *testing.T, s *statuswire, name, inbox string) {
+	service := "a client that does not wait for its login, with the key " + name
+	client := newPipelinedClient(t, s, name, inbox)
+	f.keepPublishing(t, service, func(context.Context) bool {
+		err := client.publish("status.shop-1.progress", pipelinedTimeout)
+		if errors.Is(err, errRefused) {
+			f.fail(service, err.Error())
+		}
+		return err == nil
+	})
 }
 
 func (f *serviceFleet) startHTTP(t *testing.T, s *statuswire) {

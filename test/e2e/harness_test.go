@@ -39,8 +39,17 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// buildDirs has the directories of the programs that buildOnce has built, as keys.
+// buildDirs has the directories of newBuildDir, as keys.
 var buildDirs sync.Map
+
+// newBuildDir creates a directory that lasts until all tests have ended.
+func newBuildDir() (string, error) {
+	dir, err := os.MkdirTemp("", "statuswire-test-")
+	if err == nil {
+		buildDirs.Store(dir, nil)
+	}
+	return dir, err
+}
 
 var (
 	buildBinary     = buildOnce("statuswire", "github.com/statuswire/statuswire/cmd/statuswire")
@@ -50,11 +59,10 @@ var (
 // buildOnce returns a function that builds a program at its first call, and returns its path.
 func buildOnce(name, pkg string) func() (string, error) {
 	return sync.OnceValues(func() (string, error) {
-		dir, err := os.MkdirTemp("", "statuswire-test-")
+		dir, err := newBuildDir()
 		if err != nil {
 			return "", err
 		}
-		buildDirs.Store(dir, nil)
 		bin := filepath.Join(dir, name)
 		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, pkg).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("go build: %w\n%s", err, out)

@@ -67,14 +67,20 @@ func needNodeModules(t testing.TB, dirs ...string) {
 	}
 }
 
-// startNode runs a program from test/node until the test ends, and then closes its standard
-// input. read consumes its standard output in a separate goroutine. Its standard error is shown
-// if the test fails.
+// startNode runs a program from test/node with startProgram.
 func startNode(t testing.TB, read func(io.Reader) error, program string, args ...string) {
 	t.Helper()
 	needNodeModules(t, "node")
 	cmd := exec.Command("node", append([]string{program}, args...)...)
 	cmd.Dir = "../node"
+	startProgram(t, read, program, cmd)
+}
+
+// startProgram runs a command until the test ends, and then closes its standard input. read
+// consumes its standard output in a separate goroutine. Its standard error is shown if the test
+// fails.
+func startProgram(t testing.TB, read func(io.Reader) error, program string, cmd *exec.Cmd) {
+	t.Helper()
 	stderr := &logtest.Log{}
 	cmd.Stderr = stderr
 	stdin, err := cmd.StdinPipe()
