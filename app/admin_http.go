@@ -65,6 +65,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	a.adminAddr = listener.Addr()
 	// Back ends use this listener, so it draws on the descriptors reserved for services.
 	connections := httpconn.New(httpconn.Options{Total: limit.Rule{Value: a.opts.descriptorBudget().Services / 2}, Spare: 8})
+	httpconn.SetProxyIdleTimeout(connections, a.opts.ProxyIdleTimeout, a.isTrustedProxy)
 	stop := httpconn.Serve(connections.Listener(listener, tlsWrapper(store)), a.httpServer(a.adminRoutes(), baseHeaderBytes), connections, func(err error) { a.log.Error("the admin listener failed", "error", err) })
 	a.steps.add("close the admin listener", stopQuickly(stop))
 	return nil

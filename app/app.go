@@ -73,6 +73,10 @@ const (
 	DefaultHTTP         = "127.0.0.1:8080"
 	DefaultMetrics      = "127.0.0.1:9464"
 	DefaultDrainTimeout = 10 * time.Second
+
+	// DefaultProxyIdleTimeout outlasts Envoy's default of an hour, and the 4,000 s that are the most
+	// for an Application Load Balancer of AWS.
+	DefaultProxyIdleTimeout = 2 * time.Hour
 )
 
 // replayConns is the number of connections that read the stream for reconnecting clients.
@@ -182,6 +186,7 @@ func New(opts Options) (*App, error) {
 	opts.Metrics = cmp.Or(opts.Metrics, DefaultMetrics)
 	opts.AdminHTTP = cmp.Or(opts.AdminHTTP, DefaultAdminHTTP)
 	opts.DrainTimeout = cmp.Or(opts.DrainTimeout, DefaultDrainTimeout)
+	opts.ProxyIdleTimeout = cmp.Or(opts.ProxyIdleTimeout, DefaultProxyIdleTimeout)
 	opts.Callout.GrantLifetime = cmp.Or(opts.Callout.GrantLifetime, authcallout.DefaultOptions().GrantLifetime)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	if opts.Demo && !IsLoopback(opts.HTTP) {
@@ -195,6 +200,9 @@ func New(opts Options) (*App, error) {
 	}
 	if opts.ProxyProtocol && len(opts.Gateway.TrustedProxies) == 0 {
 		return nil, errors.New("ProxyProtocol without TrustedProxies: list the proxies that send PROXY headers")
+	}
+	if opts.ProxyIdleTimeout < 0 {
+		return nil, fmt.Errorf("ProxyIdleTimeout is %v: it must not be negative", opts.ProxyIdleTimeout)
 	}
 	if err := webhooks.Validate(opts.Webhooks); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)

@@ -27,9 +27,9 @@ import (
 // Limits on HTTP requests, in addition to headerTimeout. A slower or larger request closes the
 // connection. WebSockets use the gateway's limits instead.
 const (
-	baseHeaderBytes = 16 << 10        // excluding the token in a cookie or header
-	bodyTimeout     = 5 * time.Second // added to headerTimeout; bodies are about 4 KiB
-	idleTimeout     = 60 * time.Second
+	baseHeaderBytes = 16 << 10         // excluding the token in a cookie or header
+	bodyTimeout     = 5 * time.Second  // added to headerTimeout; bodies are about 4 KiB
+	idleTimeout     = 60 * time.Second // but see Options.ProxyIdleTimeout
 )
 
 // headerTimeout returns the time allowed for reading a request's headers. It equals a
@@ -87,6 +87,7 @@ func (a *App) serveHTTP(l net.Listener, connections *httpconn.Counter, routes ht
 	if a.opts.ProxyProtocol {
 		l = httpconn.BehindProxy(l, a.headerTimeout(), a.isTrustedProxy)
 	}
+	httpconn.SetProxyIdleTimeout(connections, a.opts.ProxyIdleTimeout, a.isTrustedProxy)
 	headerBytes := baseHeaderBytes + cmp.Or(a.opts.Gateway.MaxControlLineBytes, gateway.DefaultOptions().MaxControlLineBytes)
 	return httpconn.Serve(connections.Listener(l, tlsWrapper(a.certificate)), a.httpServer(a.withHSTS(routes), headerBytes), connections, func(err error) { a.log.Error("the HTTP listener failed", "error", err) })
 }

@@ -113,6 +113,29 @@ func TestProxyHeadersFromTrustedProxies(t *testing.T) {
 	})
 }
 
+// The test cannot wait for the default, so it shows that the setting applies by shortening it.
+func TestProxyIdleTimeoutAppliesOnlyToTrustedProxies(t *testing.T) {
+	t.Parallel()
+	a := newApp(t, app.Options{
+		ProxyProtocol: true, ProxyIdleTimeout: 50 * time.Millisecond,
+		Gateway: gateway.Options{TrustedProxies: loopback},
+	})
+	start(t, a)
+	client := sendRaw(t, a, headerV2([4]byte{192, 0, 2, 1})+healthRequest)
+	readResponse(t, client)
+	proxy := sendRaw(t, a, headerV2([4]byte{127, 0, 0, 2})+healthRequest)
+	readResponse(t, proxy)
+
+	if _, err := io.ReadAll(proxy); err != nil {
+		t.Errorf("the proxy's connection was not closed: %v", err)
+	}
+	_, err := io.WriteString(client, healthRequest)
+	testkit.Must(t, err)
+	if got := readResponse(t, client); got != "200 ok" {
+		t.Errorf("the client's second request got %q", got)
+	}
+}
+
 func TestProxyHeaderFromUntrustedPeerIsRejected(t *testing.T) {
 	t.Parallel()
 	others := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}

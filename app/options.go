@@ -59,6 +59,11 @@ type Options struct {
 	// header that gives the client's address. Default: false.
 	ProxyProtocol bool
 
+	// ProxyIdleTimeout is how long the HTTP and admin listeners keep an idle connection from
+	// Gateway.TrustedProxies. Unless it exceeds the proxy's own idle timeout, some requests get 502.
+	// Other connections are closed after a minute. Default 2 h.
+	ProxyIdleTimeout time.Duration
+
 	// Descriptors is the number of files and sockets the process may have open. It caps
 	// Gateway.Limits.Connections. Default: the operating system's limit.
 	Descriptors int

@@ -28,6 +28,7 @@ func settings() []setting {
 		{"admin_pprof", boolean(func(o *o) *bool { return &o.AdminPprof })},
 		{"trusted_proxies", networks("trusted_proxies", func(o *o) *[]netip.Prefix { return &o.Gateway.TrustedProxies })},
 		{"proxy_protocol", boolean(func(o *o) *bool { return &o.ProxyProtocol })},
+		{"proxy_idle_timeout", duration(time.Second, 7*day, func(o *o) *time.Duration { return &o.ProxyIdleTimeout })},
 		{"allowed_origins", origins("allowed_origins", func(o *o) *[]string { return &o.Gateway.AllowedOrigins })},
 		{"cookie", cookieName(func(o *o) *string { return &o.Gateway.TokenCookie })},
 		{"compression", boolean(func(o *o) *bool { return &o.Gateway.Compression })},

@@ -28,17 +28,18 @@ func TestDefaultFileMatchesDefaultOptions(t *testing.T) {
 		t.Fatal(err)
 	}
 	defaults := app.Options{
-		HTTP:         app.DefaultHTTP,
-		Metrics:      app.DefaultMetrics,
-		AdminHTTP:    app.DefaultAdminHTTP,
-		DrainTimeout: app.DefaultDrainTimeout,
-		Directory:    external.Options{Kind: external.KV, Postgres: postgres.DefaultOptions(), HTTP: httpsource.DefaultOptions(), NATS: natssource.DefaultOptions()},
-		Engine:       engine.DefaultOptions(),
-		Callout:      authcallout.DefaultOptions(),
-		Gateway:      gateway.DefaultOptions(),
-		Marks:        checkpoint.DefaultOptions(),
-		Fanout:       fanout.DefaultOptions(),
-		Runs:         runs.DefaultOptions(),
+		HTTP:             app.DefaultHTTP,
+		Metrics:          app.DefaultMetrics,
+		AdminHTTP:        app.DefaultAdminHTTP,
+		DrainTimeout:     app.DefaultDrainTimeout,
+		ProxyIdleTimeout: app.DefaultProxyIdleTimeout,
+		Directory:        external.Options{Kind: external.KV, Postgres: postgres.DefaultOptions(), HTTP: httpsource.DefaultOptions(), NATS: natssource.DefaultOptions()},
+		Engine:           engine.DefaultOptions(),
+		Callout:          authcallout.DefaultOptions(),
+		Gateway:          gateway.DefaultOptions(),
+		Marks:            checkpoint.DefaultOptions(),
+		Fanout:           fanout.DefaultOptions(),
+		Runs:             runs.DefaultOptions(),
 	}
 	defaults.Callout.MaxCategoriesPerConversation = defaults.Callout.CategoriesPerConversation()
 	compareNonZero(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))

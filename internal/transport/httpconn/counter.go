@@ -68,6 +68,7 @@ type Counter struct {
 	waits       atomic.Uint64 // total number of throttled connections and requests
 
 	authenticated func(*http.Request) bool // see ExemptRequests; nil for none
+	proxyIdle     proxyIdle                // see SetProxyIdleTimeout
 
 	mu           sync.Mutex // guards the fields below and those of every Conn
 	conns        map[net.Conn]*Conn

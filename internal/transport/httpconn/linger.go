@@ -29,6 +29,7 @@ type lingerConn struct {
 	refused      bool // closed at the address limit; set by firstRead
 	written      atomic.Bool
 	skipLinger   atomic.Bool // idle or hijacked, so no response is in flight
+	becameIdle   atomic.Bool // the next read deadline is the idle timeout
 }
 
 // Lingering wraps a connection so that closing it does not lose the last response. wrap, if not
@@ -99,9 +100,10 @@ func (l *lingerConn) TCPConn() (*net.TCPConn, bool) {
 	return tcp, ok
 }
 
-// setState records whether a response may be in flight in state s.
+// setState records what state s means for lingering and for the next read deadline.
 func (l *lingerConn) setState(s http.ConnState) {
 	l.skipLinger.Store(s == http.StateIdle || s == http.StateHijacked)
+	l.becameIdle.Store(s == http.StateIdle)
 }
 
 // setLingerState calls setState on the lingerConn within conn, if there is one.
