@@ -52,7 +52,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 	if a.opts.AdminHTTP == AdminOnHTTP {
 		return nil
 	}
-	store, err := a.watchCertificate(ctx, a.opts.AdminTLS)
+	store, err := a.watchCertificate(ctx, "admin_http", a.opts.AdminTLS, certificate.Open)
 	if err != nil {
 		return err
 	}

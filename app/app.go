@@ -164,6 +164,7 @@ type App struct {
 	adminAPI          *adminhttp.API     // nil with AdminNone
 	adminAddr         net.Addr           // nil unless the admin API has its own listener
 	certificate       *certificate.Store // nil without TLS
+	certificatesByUse sync.Map           // the stores of watchCertificate
 
 	mu        sync.Mutex // held while starting or stopping; guards the fields below
 	started   bool

@@ -7,6 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/lease"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/transport/externalnats"
@@ -19,7 +20,7 @@ type ExternalNATS = externalnats.Options
 
 // openExternalNATS comes before the intake, so that it is closed after the intake's last replies.
 // A node without the setting still votes on the lease, because other nodes may have it.
-func (a *App) openExternalNATS(context.Context) error {
+func (a *App) openExternalNATS(ctx context.Context) error {
 	turn := lease.New(a.peers, "external_nats", a.engine.DataNodes(), lease.Duration, a.startedAt)
 	if !a.opts.ExternalNATS.Enabled() {
 		return nil
@@ -28,9 +29,15 @@ func (a *App) openExternalNATS(context.Context) error {
 	if err != nil {
 		return err
 	}
+	files := certificate.Files{Cert: a.opts.ExternalNATS.CertFile, Key: a.opts.ExternalNATS.KeyFile}
+	identity, err := a.watchCertificate(ctx, "external_nats", files, certificate.OpenClient)
+	if err != nil {
+		return err
+	}
 	a.externalNATS = externalnats.New(a.opts.ExternalNATS, externalnats.Deps{
-		Local: local,
-		Node:  a.engine.Node(),
+		Certificate: identity,
+		Local:       local,
+		Node:        a.engine.Node(),
 		Acquire: func(ctx context.Context) externalnats.Term {
 			if term := turn.Acquire(ctx); term != nil {
 				return term

@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/ops/streamlist"
+	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
 // startLocalAccess precedes the NATS server, so that operators can inspect a node that waits for its peers.
@@ -12,7 +13,7 @@ func (a *App) startLocalAccess(context.Context) error {
 	if a.opts.Engine.NoListener {
 		return nil
 	}
-	local, stop, err := a.engine.OpenLocalAccess()
+	stop, err := a.engine.OpenLocalAccess(a.publishLocalAccess)
 	if err != nil {
 		return err
 	}
@@ -20,8 +21,16 @@ func (a *App) startLocalAccess(context.Context) error {
 		stop()
 		return nil
 	})
-	if err := natscli.WriteAccess(a.opts.DataDir, local.RelayURL, local.TLSFirst, local.Identity); err != nil || local.RelayURL == "" {
+	return nil
+}
+
+// publishLocalAccess writes the files of local commands, at the start and for a renewed certificate.
+func (a *App) publishLocalAccess(local engine.LocalAccess) error {
+	if err := natscli.WriteAccess(a.opts.DataDir, local.RelayURL, local.TLSFirst, local.Identity); err != nil {
 		return err
+	}
+	if local.RelayURL == "" && a.engine.ClientURL() == "" { // Start writes the contexts once it has an address
+		return nil
 	}
 	return a.writeContexts()
 }

@@ -4,10 +4,13 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/internal/transport/tlsconn"
@@ -27,21 +30,24 @@ func (t TLS) Enabled() bool { return t.Files != (certificate.Files{}) }
 
 // startCertificate loads the HTTP certificate and watches its files.
 func (a *App) startCertificate(ctx context.Context) (err error) {
-	a.certificate, err = a.watchCertificate(ctx, a.opts.TLS.Files)
+	a.certificate, err = a.watchCertificate(ctx, "http", a.opts.TLS.Files, certificate.Open)
 	return err
 }
 
+type openCertificate func(certificate.Files, *slog.Logger) (*certificate.Store, error)
+
 // watchCertificate loads a certificate and reloads it on change until Stop. It returns nil if
-// files is empty.
-func (a *App) watchCertificate(ctx context.Context, files certificate.Files) (*certificate.Store, error) {
+// files is empty. use names it in the metrics.
+func (a *App) watchCertificate(ctx context.Context, use string, files certificate.Files, open openCertificate) (*certificate.Store, error) {
 	if files == (certificate.Files{}) {
 		return nil, nil
 	}
-	store, err := certificate.Open(files, a.log)
+	store, err := open(files, a.log)
 	if err != nil {
 		return nil, err
 	}
 	store.Start(ctx)
+	a.certificatesByUse.Store(use, store)
 	a.steps.add("stop reading the certificate", func(context.Context) error {
 		store.Stop()
 		return nil
@@ -80,11 +86,14 @@ func (a *App) withHSTS(next http.Handler) http.Handler {
 	})
 }
 
-// certificateExpiry returns when the current certificate expires, or the zero time if there is
-// none.
-func (a *App) certificateExpiry() time.Time {
-	if a.certificate == nil {
-		return time.Time{}
+// certificateExpiries lists every certificate that the server presents.
+func (a *App) certificateExpiries() (expiries []metrics.CertificateExpiry) {
+	all := slices.Concat(a.engine.CertificateExpiries(), a.externalDirectory.CertificateExpiries(), a.tracing.CertificateExpiries())
+	for use, store := range a.certificatesByUse.Range {
+		all = append(all, store.(*certificate.Store).Expiries(use.(string))...)
 	}
-	return a.certificate.Pair().Leaf.NotAfter
+	for _, expiry := range all {
+		expiries = append(expiries, metrics.CertificateExpiry(expiry))
+	}
+	return expiries
 }

@@ -230,5 +230,5 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} expires within two weeks."
+          summary: "A certificate of {{ $labels.instance }} expires within two weeks."
           runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecertificateexpiring

@@ -310,7 +310,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: j, instance: bad }
             exp_annotations:
-              summary: The certificate of bad expires within two weeks.
+              summary: A certificate of bad expires within two weeks.
               runbook_url: https://github.com/statuswire/statuswire/blob/main/docs/how-to/troubleshoot.md#statuswirecertificateexpiring
 
   - interval: 1m

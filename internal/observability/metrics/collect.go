@@ -82,10 +82,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Storage != nil {
 		to.storage(s.Storage())
 	}
-	if s.CertificateExpiry != nil {
-		if expiry := s.CertificateExpiry(); !expiry.IsZero() {
-			to.gauge("statuswire_certificate_end_timestamp_seconds", "Expiry of the HTTP listener's certificate, in Unix seconds; absent without TLS.").set(float64(expiry.Unix()))
-		}
+	if s.Certificates != nil {
+		to.certificates(s.Certificates())
 	}
 	if s.Nodes != nil {
 		to.nodes(s.Nodes())

@@ -98,7 +98,7 @@ func labelsOf(f *dto.MetricFamily) string {
 
 // A label's cardinality must not grow with the number of users, conversations or addresses.
 func TestLabelNamesAreAllowlisted(t *testing.T) {
-	allowed := []string{"category", "from", "reason", "dry_run", "verdict", "result", "endpoint", "direction", "stream", "state", "version", "revision", "goversion", "node", "self", "receiver"}
+	allowed := []string{"category", "from", "reason", "dry_run", "verdict", "result", "endpoint", "direction", "stream", "state", "version", "revision", "goversion", "node", "self", "receiver", "use", "file"}
 	for name, f := range families(t, newUncached(metrics.Options{Sources: allSources()})) {
 		if !strings.HasPrefix(name, "statuswire_") {
 			continue

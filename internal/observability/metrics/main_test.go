@@ -68,7 +68,13 @@ func allSources() metrics.Sources {
 		Nodes: func() metrics.NodeStats {
 			return metrics.NodeStats{Self: "n1", Others: map[string]bool{"n2": true, "n3": false}}
 		},
-		CertificateExpiry: func() time.Time { return time.Unix(1800000063, 0) },
+		Certificates: func() []metrics.CertificateExpiry {
+			return []metrics.CertificateExpiry{
+				{Use: "http", File: "a.pem", End: time.Unix(1800000065, 0)},
+				{Use: "directory", End: time.Unix(1800000064, 0)},
+				{Use: "directory", End: time.Unix(1800000063, 0)},
+			}
+		},
 		Server: func() (metrics.ServerStats, error) {
 			return metrics.ServerStats{
 				Connections: 31, TotalConnections: 32, Subscriptions: 33, InMsgs: 34, OutMsgs: 35, InBytes: 36, OutBytes: 37,

@@ -125,6 +125,8 @@ func TestScrapeReadsEverySource(t *testing.T) {
 		`statuswire_marks_forgotten_total 52`, `statuswire_marks_refused_total 53`, `statuswire_marks_written_total 54`,
 		`statuswire_marks_written_bytes_total 55`, `statuswire_marks_write_failures_total 56`, `statuswire_log_lines_omitted_total 57`,
 		`statuswire_certificate_end_timestamp_seconds 1.800000063e+09`,
+		`statuswire_certificate_use_end_timestamp_seconds{file="",use="directory"} 1.800000063e+09`,
+		`statuswire_certificate_use_end_timestamp_seconds{file="a.pem",use="http"} 1.800000065e+09`,
 		`statuswire_node_up{node="n1",self="true"} 1`,
 		`statuswire_node_up{node="n2",self="false"} 1`,
 		`statuswire_node_up{node="n3",self="false"} 0`,

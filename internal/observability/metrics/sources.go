@@ -25,9 +25,9 @@ type Sources struct {
 	// LogOmitted returns the number of suppressed log lines.
 	LogOmitted func() uint64
 	Storage    func() StorageStats
-	// CertificateExpiry returns when the current certificate expires, or zero if there is none.
-	CertificateExpiry func() time.Time
-	Nodes             func() NodeStats
+	// Certificates returns the certificates that the server presents.
+	Certificates func() []CertificateExpiry
+	Nodes        func() NodeStats
 	// MissingDataNodes returns false unless this is a data node of a cluster.
 	MissingDataNodes func() (int, bool)
 	// Directory returns false unless an external directory is configured.
@@ -169,4 +169,11 @@ type StreamStats struct {
 	MaxBytes     int64         // 0: no limit
 	MaxAge       time.Duration // 0: no limit
 	OldestAge    time.Duration // 0: no message
+}
+
+// CertificateExpiry says when a certificate in use expires.
+type CertificateExpiry struct {
+	Use  string // the listener or connection
+	File string
+	End  time.Time
 }

@@ -11,7 +11,9 @@ import (
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"google.golang.org/grpc/credentials"
 
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
@@ -19,8 +21,9 @@ import (
 // Statuswire's log, once for each outage. The batch processor calls it from one goroutine.
 type exporter struct {
 	sdktrace.SpanExporter
-	settings *Settings
-	log      *slog.Logger
+	settings    *Settings
+	log         *slog.Logger
+	certificate *certificate.Store // nil without a client certificate
 
 	aborted context.Context
 	abort   context.CancelFunc
@@ -29,18 +32,38 @@ type exporter struct {
 
 // newExporter does not wait for a connection.
 func newExporter(ctx context.Context, s *Settings, log *slog.Logger) (*exporter, error) {
-	e := &exporter{settings: s, log: log}
-	var err error
+	config, store, err := s.clientTLS(log)
+	if err != nil {
+		return nil, err
+	}
+	var grpcOptions []otlptracegrpc.Option
+	httpOptions := []otlptracehttp.Option{otlptracehttp.WithProxy(refuseDowngrade)}
+	if config != nil {
+		grpcOptions = append(grpcOptions, otlptracegrpc.WithTLSCredentials(credentials.NewTLS(config)))
+		httpOptions = append(httpOptions, otlptracehttp.WithTLSClientConfig(config))
+	}
+	e := &exporter{settings: s, log: log, certificate: store}
 	if s.protocol == protocolGRPC {
-		e.SpanExporter, err = otlptracegrpc.New(ctx)
+		e.SpanExporter, err = otlptracegrpc.New(ctx, grpcOptions...)
 	} else {
-		e.SpanExporter, err = otlptracehttp.New(ctx, otlptracehttp.WithProxy(refuseDowngrade))
+		e.SpanExporter, err = otlptracehttp.New(ctx, httpOptions...)
 	}
 	if err != nil {
 		return nil, err
 	}
 	e.aborted, e.abort = context.WithCancel(context.Background())
+	if store != nil {
+		store.Start(ctx)
+	}
 	return e, nil
+}
+
+// Shutdown also stops watching the client certificate.
+func (e *exporter) Shutdown(ctx context.Context) error {
+	if e.certificate != nil {
+		e.certificate.Stop()
+	}
+	return e.SpanExporter.Shutdown(ctx)
 }
 
 // refuseDowngrade fails a redirect from https to http, which would resend spans and headers in plain

@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/observability/span"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"
@@ -72,6 +73,31 @@ func TestEndpointSchemeSelectsTLS(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestRenewedClientCertificateIsPresented(t *testing.T) {
+	for _, protocol := range []string{protocolHTTP, protocolGRPC} {
+		t.Run(protocol, func(t *testing.T) {
+			dir := t.TempDir()
+			authority := certificatetest.New(t, dir)
+			config, ca := serverTLS(t)
+			config.ClientAuth = tls.RequireAndVerifyClientCert
+			config.ClientCAs = authority.Client().RootCAs
+			collector := otlptest.StartTLS(t, config)
+			endpoint := map[string]string{protocolHTTP: collector.HTTP, protocolGRPC: collector.GRPC}[protocol]
+			cert, key := authority.WriteUntil(t, dir, time.Now().Add(-time.Minute))
+			tracer, log := start(t, otlpPrefix+"PROTOCOL="+protocol, otlpPrefix+"ENDPOINT="+endpoint,
+				otlpPrefix+"CERTIFICATE="+ca, otlpPrefix+"CLIENT_CERTIFICATE="+cert, otlpPrefix+"CLIENT_KEY="+key)
+
+			authority.Write(t, dir)
+			testkit.Eventually(t, "the reload", func() bool { return tracer.CertificateExpiries()[0].End.After(time.Now()) })
+			tracer.Validate(span.Parent{Traceparent: sampled}).(operation).span.End()
+			flush(t, tracer)
+			if n := len(collector.Spans()); n != 1 {
+				t.Errorf("%d spans arrived\n%s", n, log)
+			}
+		})
 	}
 }
 

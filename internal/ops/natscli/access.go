@@ -31,18 +31,26 @@ func tlsDir(dataDir string) string { return filepath.Join(dataDir, "nats", "tls"
 // listenerFile has what differs from a plain connection to the listener.
 const listenerFile = "listener.json"
 
-// WriteAccess replaces the files that ReadAccess reads. relayURL may be empty.
+// WriteAccess replaces the files that ReadAccess reads, each atomically, because commands may be
+// reading them. relayURL may be empty.
 func WriteAccess(dataDir, relayURL string, tlsFirst bool, identity localtls.Identity) error {
-	files := map[string][]byte{"ca.pem": identity.CA, "cert.pem": identity.Cert, "key.pem": identity.Key}
+	var listener []byte
 	if relayURL != "" || tlsFirst {
-		files[listenerFile], _ = json.Marshal(Access{URL: relayURL, TLSFirst: tlsFirst}) // it always encodes
+		listener, _ = json.Marshal(Access{URL: relayURL, TLSFirst: tlsFirst}) // it always encodes
 	}
-	err := os.RemoveAll(tlsDir(dataDir))
-	for name, text := range files {
-		if len(text) > 0 {
-			err = errors.Join(err, os.MkdirAll(tlsDir(dataDir), 0o700), atomicfile.Write(filepath.Join(tlsDir(dataDir), name), text))
+	var err error
+	replace := func(name string, text []byte) {
+		path := filepath.Join(tlsDir(dataDir), name)
+		if len(text) == 0 {
+			err = errors.Join(err, os.RemoveAll(path))
+			return
 		}
+		err = errors.Join(err, os.MkdirAll(tlsDir(dataDir), 0o700), atomicfile.Write(path, text))
 	}
+	replace("ca.pem", identity.CA)
+	replace("key.pem", identity.Key)
+	replace("cert.pem", identity.Cert) // readers use the key only if this exists
+	replace(listenerFile, listener)
 	if err != nil {
 		return fmt.Errorf("cannot write the certificates for local commands: %w", err)
 	}

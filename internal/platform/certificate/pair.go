@@ -47,6 +47,15 @@ func Read(f Files) (*Pair, error) {
 		f.Cert, f.Key, strings.TrimPrefix(err.Error(), "tls: "))
 }
 
+// readPlain loads the key pair as nats-server and other libraries do, which accept any file mode.
+func readPlain(f Files) (*Pair, error) {
+	pair, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+	if err != nil {
+		return nil, fmt.Errorf("%s and %s: %w", f.Cert, f.Key, err)
+	}
+	return &Pair{pair}, nil
+}
+
 func readChain(path string) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -82,14 +91,20 @@ const expiryWarning = 14 * 24 * time.Hour
 // Problem returns why browsers reject the certificate or soon will, judging only by the
 // certificate itself, or nil.
 func (p *Pair) Problem(now time.Time) error {
+	if len(p.Names()) == 0 {
+		return errors.New("it covers no host name or address (subjectAltName is empty): reissue it for the name that clients connect to")
+	}
+	return p.DateProblem(now)
+}
+
+// DateProblem is Problem for a certificate that needs no host name, such as a client's.
+func (p *Pair) DateProblem(now time.Time) error {
 	leaf := p.Leaf
 	switch left := leaf.NotAfter.Sub(now); {
 	case now.Before(leaf.NotBefore):
 		return fmt.Errorf("it is not valid before %s", leaf.NotBefore.UTC().Format(time.RFC3339))
 	case left <= 0:
 		return fmt.Errorf("it expired at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
-	case len(p.Names()) == 0:
-		return errors.New("it covers no host name or address (subjectAltName is empty): reissue it for the name that clients connect to")
 	case left < expiryWarning:
 		return fmt.Errorf("it expires soon, at %s: renew it", leaf.NotAfter.UTC().Format(time.RFC3339))
 	}

@@ -1,9 +1,9 @@
 // Package localtls lets the programs of this machine reach a TLS listener whose certificate names only a
 // public host, or that requires client certificates, with verification on (ADR 0055).
 //
-//	command ─▶ Relay on 127.0.0.1 ─▶ listener
+//	command ─▶ relay on 127.0.0.1 ─▶ listener
 //
-// The Relay copies bytes. For its connections only, the listener presents a certificate that is generated
+// The relay copies bytes. For its connections only, the listener presents a certificate that is generated
 // at each start, and also accepts that certificate from the client.
 package localtls
 
@@ -61,41 +61,30 @@ func encodeCertificates(chain ...[]byte) (text []byte) {
 	return text
 }
 
-// ownCertificates returns the listener's certificates as PEM, for a client to trust.
-func ownCertificates(server *tls.Config) (text []byte) {
-	for _, pair := range server.Certificates {
+// trustIn returns the certificates as PEM, for a client to trust.
+func trustIn(pairs []tls.Certificate) (text []byte) {
+	for _, pair := range pairs {
 		text = append(text, encodeCertificates(pair.Certificate...)...)
 	}
 	return text
 }
 
-// verifies reports whether a client that dials host would accept the listener's first certificate, which
-// is the one it gets without a server name. If isPinned is false, the client uses the system's roots.
-func verifies(server *tls.Config, host string, isPinned bool) bool {
-	if len(server.Certificates) == 0 {
+// verifies reports whether a client that dials host would accept the first of a listener's certificates,
+// which is the one it gets without a server name. If isPinned is false, the client uses the system's roots.
+func verifies(pairs []tls.Certificate, host string, isPinned bool) bool {
+	if len(pairs) == 0 {
 		return false
 	}
-	leaf, err := x509.ParseCertificate(server.Certificates[0].Certificate[0])
+	leaf, err := x509.ParseCertificate(pairs[0].Certificate[0])
 	if err != nil {
 		return false
 	}
 	chain := x509.NewCertPool()
-	chain.AppendCertsFromPEM(ownCertificates(server))
+	chain.AppendCertsFromPEM(trustIn(pairs))
 	opts := x509.VerifyOptions{DNSName: host, Intermediates: chain}
 	if isPinned {
 		opts.Roots = chain
 	}
 	_, err = leaf.Verify(opts)
 	return err == nil
-}
-
-// Direct returns what a client needs to dial the listener at host itself. ok is false if it needs a Relay.
-func Direct(server *tls.Config, host string) (_ Identity, ok bool) {
-	switch {
-	case server.ClientAuth >= tls.RequireAnyClientCert:
-		return Identity{}, false
-	case verifies(server, host, false):
-		return Identity{}, true
-	}
-	return Identity{CA: ownCertificates(server)}, verifies(server, host, true)
 }

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -19,8 +19,8 @@ import (
 // acceptRetryDelay follows a failed accept, as when file descriptors have run out.
 const acceptRetryDelay = 100 * time.Millisecond
 
-// Relay is safe for concurrent use.
-type Relay struct {
+// relay is safe for concurrent use.
+type relay struct {
 	listener net.Listener
 	target   func() (address string, err error)
 	identity Identity
@@ -29,19 +29,19 @@ type Relay struct {
 	tasks    lifecycle.Group
 }
 
-// Listen starts a Relay on a free port. server is the listener's configuration, and target returns its
-// current address.
-func Listen(server *tls.Config, target func() (string, error)) (*Relay, error) {
+// listen starts a relay on a free port. See NewEntrance for the parameters.
+func listen(server *tls.Config, current func() []tls.Certificate, target func() (string, error)) (*relay, error) {
 	pair, identity, err := generate()
 	if err != nil {
 		return nil, fmt.Errorf("generate the certificate for local commands: %w", err)
 	}
-	identity.CA = slices.Concat(identity.Cert, ownCertificates(server)) // a client may be sent to the public name
-	r := &Relay{target: target, identity: identity, config: server.Clone()}
-	if !verifies(server, loopback, true) { // otherwise a client may insist on the operator's CA
-		r.config.Certificates = []tls.Certificate{pair}
-		r.config.GetCertificate = nil
-	}
+	r := &relay{target: target, identity: identity, config: server.Clone()}
+	certificate.Present(r.config, func() []tls.Certificate {
+		if own := current(); verifies(own, loopback, true) { // a client may insist on the operator's CA
+			return own
+		}
+		return []tls.Certificate{pair}
+	})
 	r.config.ClientCAs = x509.NewCertPool()
 	if server.ClientCAs != nil {
 		r.config.ClientCAs = server.ClientCAs.Clone()
@@ -54,27 +54,18 @@ func Listen(server *tls.Config, target func() (string, error)) (*Relay, error) {
 	return r, nil
 }
 
-// Addr returns the address for local clients.
-func (r *Relay) Addr() string { return r.listener.Addr().String() }
-
-// Identity returns what those clients need.
-func (r *Relay) Identity() Identity { return r.identity }
-
-// ConfigFor is the listener's tls.Config.GetConfigForClient. It leaves other connections alone.
-func (r *Relay) ConfigFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	if _, isRelayed := r.relayed.Load(hello.Conn.RemoteAddr().String()); isRelayed {
-		return r.config, nil
-	}
-	return nil, nil
+// isRelayed reports whether the listener's end of a connection comes from the relay.
+func (r *relay) isRelayed(conn net.Conn) bool {
+	_, found := r.relayed.Load(conn.RemoteAddr().String())
+	return found
 }
 
-// Stop closes all connections, and returns when every goroutine has ended. It may be called twice.
-func (r *Relay) Stop() {
+func (r *relay) stop() {
 	_ = r.listener.Close() // fails only the second time
 	r.tasks.Stop()
 }
 
-func (r *Relay) accept() {
+func (r *relay) accept() {
 	for {
 		client, err := r.listener.Accept()
 		switch {
@@ -89,7 +80,7 @@ func (r *Relay) accept() {
 }
 
 // serve reports no error: the client sees its connection close, as if it had dialled the target.
-func (r *Relay) serve(client net.Conn) {
+func (r *relay) serve(client net.Conn) {
 	defer client.Close()
 	address, err := r.target()
 	if err != nil {

@@ -38,6 +38,8 @@ type Engine struct {
 	disk   *reserve.Gauge
 	files  map[string]*streamFiles // by stream
 
+	certificates *certificates
+
 	confUsed atomic.Bool // a server has been created from conf
 
 	mu            sync.Mutex // guards the fields down to conns
@@ -96,6 +98,7 @@ func New(opts Options) (*Engine, error) {
 	e.power = e.newPowerGuard()
 	e.disk = e.newDiskGauge()
 	e.files = newStreamFiles()
+	e.certificates = newCertificates(conf, e.logger)
 	return e, nil
 }
 

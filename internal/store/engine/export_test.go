@@ -80,3 +80,6 @@ func (e *Engine) SetBlockSize() {
 	defer e.mu.Unlock()
 	e.maintainer.Maintain()
 }
+
+// WatchCertificates reloads certificates without a server, until Stop.
+func (e *Engine) WatchCertificates() { e.watchCertificates() }

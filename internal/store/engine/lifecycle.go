@@ -38,6 +38,7 @@ func (e *Engine) Start(ctx context.Context) error {
 	e.state = stateStarting
 	e.mu.Unlock()
 
+	e.watchCertificates() // a node that waits for its peers may need a renewed one
 	err := e.start(ctx)
 	if err == nil && !e.setState(stateRunning) {
 		err = ErrNotRunning // stopped while starting

@@ -1,37 +1,48 @@
 package engine
 
 import (
+	"crypto/tls"
 	"net"
 
 	"github.com/statuswire/statuswire/internal/platform/localtls"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // LocalAccess says how the programs of this machine connect to the client listener.
 type LocalAccess struct {
-	// RelayURL is empty if they use ClientURL.
-	RelayURL string
 	// TLSFirst is true if they must begin with the TLS handshake.
 	TLSFirst bool
-	localtls.Identity
+	localtls.Access
 }
 
-// OpenLocalAccess opens a relay if the listener's TLS settings would keep local programs out. Call it
-// before Start, and call the result's stop after Stop.
-func (e *Engine) OpenLocalAccess() (_ LocalAccess, stop func(), err error) {
-	config := e.conf.Server.TLSConfig
-	if config == nil {
-		return LocalAccess{}, func() {}, nil
+// OpenLocalAccess opens a relay if the listener's TLS settings would keep local programs out. It calls
+// publish once before it returns, and again before the listener presents a renewed certificate. Call it
+// before Start, and call stop after Stop.
+func (e *Engine) OpenLocalAccess(publish func(LocalAccess) error) (stop func(), err error) {
+	block := e.certificates.blocks[natsconf.ClientTLS]
+	if block == nil {
+		return func() {}, publish(LocalAccess{})
 	}
-	tlsFirst := e.conf.Server.TLSHandshakeFirst
-	if identity, ok := localtls.Direct(config, dialableHost(e.conf.Server.Host)); ok {
-		return LocalAccess{TLSFirst: tlsFirst, Identity: identity}, func() {}, nil
+	entrance := localtls.NewEntrance(block.template, block.current, dialableHost(e.conf.Server.Host), e.clientAddress)
+	block.template.GetConfigForClient = entrance.ConfigFor
+	e.conf.Server.TLSConfig.GetConfigForClient = entrance.ConfigFor
+	prepare := func(next []tls.Certificate) error {
+		access, err := entrance.Prepare(next)
+		if err != nil {
+			return err
+		}
+		return publish(LocalAccess{TLSFirst: e.conf.Server.TLSHandshakeFirst, Access: access})
 	}
-	relay, err := localtls.Listen(config, e.clientAddress)
-	if err != nil {
-		return LocalAccess{}, nil, err
+	if err := prepare(block.current()); err != nil {
+		entrance.Stop()
+		return nil, err
 	}
-	config.GetConfigForClient = relay.ConfigFor
-	return LocalAccess{RelayURL: "tls://" + relay.Addr(), TLSFirst: tlsFirst, Identity: relay.Identity()}, relay.Stop, nil
+	block.beforeUse = func(next []tls.Certificate) {
+		if err := prepare(next); err != nil { // services need the certificate anyway
+			e.logger.Error("local commands may reject the renewed certificate until the server restarts", "error", err)
+		}
+	}
+	return entrance.Stop, nil
 }
 
 // clientAddress also works while the node waits for its peers.

@@ -193,12 +193,12 @@ func (e *Engine) nextServerOptions() (*server.Options, error) {
 	e.mu.Unlock()
 	quiet := e.opts.conf()
 	quiet.Logger = slog.New(slog.DiscardHandler) // New has already logged any warnings
+	quiet.TLS = e.certificates.templates()
 	conf, err := natsconf.Parse(quiet, e.vars)
 	if err != nil {
 		return nil, err
 	}
 	o := conf.Server
-	o.TLSConfig = e.conf.Server.TLSConfig // local commands depend on it: see OpenLocalAccess
 	if p.client != 0 {
 		o.Port = p.client
 	}

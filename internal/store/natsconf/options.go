@@ -1,6 +1,7 @@
 package natsconf
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -38,6 +39,8 @@ type Options struct {
 	// MaxLineBytes is the longest protocol line that a client may send. A larger
 	// max_control_line in Text takes precedence. Default: from Text.
 	MaxLineBytes int
+	// TLS replaces the tls blocks with these paths (see TLSBlock), whose key pairs are then not read.
+	TLS map[string]*tls.Config
 	// Logger receives warnings about valid but suspicious settings. Required.
 	Logger *slog.Logger
 }

@@ -34,13 +34,14 @@ func Parse(opts Options, vars *Variables) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, places := conffile.FormatForParser(raw)
+	text, places := conffile.FormatForParser(withoutLoadedFiles(raw, opts))
 	o := &server.Options{}
 	if err := o.ProcessConfigString(text); err != nil {
 		if err := fieldErrors(opts, places, err); err != nil {
 			return nil, err
 		}
 	}
+	useLoadedTLS(o, opts)
 	if err := applyOptions(o, opts, public); err != nil {
 		return nil, err
 	}

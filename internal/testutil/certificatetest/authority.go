@@ -76,9 +76,15 @@ func (a *Authority) Issue(t testing.TB, notAfter time.Time, names ...string) (ce
 // Write writes cert.pem and key.pem for the names to dir. They are valid for a day.
 func (a *Authority) Write(t testing.TB, dir string, names ...string) (certFile, keyFile string) {
 	t.Helper()
+	return a.WriteUntil(t, dir, time.Now().Add(24*time.Hour), names...)
+}
+
+// WriteUntil is Write for a certificate that is valid until notAfter.
+func (a *Authority) WriteUntil(t testing.TB, dir string, notAfter time.Time, names ...string) (certFile, keyFile string) {
+	t.Helper()
 	certFile = filepath.Join(dir, "cert.pem")
 	keyFile = filepath.Join(dir, "key.pem")
-	cert, key := a.Issue(t, time.Now().Add(24*time.Hour), names...)
+	cert, key := a.Issue(t, notAfter, names...)
 	write(t, certFile, cert)
 	write(t, keyFile, key)
 	return certFile, keyFile

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/pause"
@@ -52,6 +53,8 @@ type Deps struct {
 	Acquire func(context.Context) Term
 	// Barrier waits until the statuses that this server has routed are on their way to the stream.
 	Barrier func(context.Context) error
+	// Certificate holds the pair of Options.CertFile. If it is nil, each connection reads the files.
+	Certificate *certificate.Store
 	// Stream is used if Options.Stream is set.
 	Stream externalstream.Deps
 	Logger *slog.Logger
@@ -147,7 +150,7 @@ func (l *Link) run(ctx context.Context) {
 }
 
 func (l *Link) dial(options ...nats.Option) (*nats.Conn, error) {
-	login, err := l.opts.login(l.closeRemote)
+	login, err := l.opts.login(l.deps.Certificate, l.closeRemote)
 	if err != nil {
 		return nil, err
 	}

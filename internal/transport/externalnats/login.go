@@ -18,8 +18,9 @@ import (
 )
 
 // login returns the options for authentication and TLS, after reading each file once. They call
-// onReplaced if the credentials have changed in a way that needs new options.
-func (o Options) login(onReplaced func()) ([]nats.Option, error) {
+// onReplaced if the credentials have changed in a way that needs new options. store may be nil: see
+// Deps.Certificate.
+func (o Options) login(store *certificate.Store, onReplaced func()) ([]nats.Option, error) {
 	var all []nats.Option
 	var err error
 	switch {
@@ -46,6 +47,9 @@ func (o Options) login(onReplaced func()) ([]nats.Option, error) {
 	var identity nats.TLSCertHandler
 	if o.CertFile != "" {
 		identity = func() (tls.Certificate, error) {
+			if store != nil {
+				return store.Pair().Certificate, nil
+			}
 			pair, err := certificate.Read(certificate.Files{Cert: o.CertFile, Key: o.KeyFile})
 			if err != nil {
 				return tls.Certificate{}, err

@@ -133,7 +133,7 @@ func (o Options) Validate() error {
 	if webSockets > 0 && webSockets < len(o.URLs) {
 		return errors.New("urls mixes WebSocket and other URLs: use one kind")
 	}
-	_, err := o.login(func() {})
+	_, err := o.login(nil, func() {})
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/cache"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -103,6 +104,17 @@ func (d *Directory) Polling() (polling, ok bool) {
 		}
 	}
 	return false, false
+}
+
+// CertificateExpiries returns the result of postgres.Source.CertificateExpiries, and nothing for other
+// kinds and for a nil Directory.
+func (d *Directory) CertificateExpiries() []certificate.Expiry {
+	if d != nil {
+		if s, isDatabase := d.source.(*postgres.Source); isDatabase {
+			return s.CertificateExpiries()
+		}
+	}
+	return nil
 }
 
 func (d *Directory) httpSource() *httpsource.Source {

@@ -4,11 +4,11 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
@@ -16,9 +16,10 @@ import (
 // endpoint is a database address. It is replaced when its URL file changes.
 type endpoint struct {
 	target
-	ctx       context.Context // canceled when replaced, or by Stop
-	cancel    context.CancelFunc
-	baselines sync.Map // query text to the outcome cached by baseline
+	ctx         context.Context // canceled when replaced, or by Stop
+	cancel      context.CancelFunc
+	certificate *certificate.Store // see adoptCertificate
+	baselines   sync.Map           // query text to the outcome cached by baseline
 }
 
 // connect opens a connection outside of the pool.
@@ -62,9 +63,9 @@ func (o Options) Warnings() (all []error) {
 }
 
 // set makes t the current endpoint and returns the previous one, if any.
-func (s *urlSetting) set(ctx context.Context, t target, timeout time.Duration) *endpoint {
-	t.ConnConfig.ConnectTimeout = timeout
-	next := &endpoint{target: t}
+func (s *urlSetting) set(ctx context.Context, t target, opts Options) *endpoint {
+	t.ConnConfig.ConnectTimeout = opts.Timeout
+	next := &endpoint{target: t, certificate: t.adoptCertificate(opts.Logger)}
 	next.ctx, next.cancel = context.WithCancel(ctx)
 	return s.Swap(next)
 }
@@ -97,7 +98,7 @@ func (s *Source) reloadLoop(a *urlSetting) {
 		case err != nil:
 			s.opts.Logger.Error("changed directory database URL file is invalid; keeping the last URL", "file", a.path, "error", err)
 		default:
-			before := a.set(s.tasks.Context(), t, s.opts.Timeout)
+			before := a.set(s.tasks.Context(), t, s.opts)
 			if a == s.queries {
 				s.pool.Reset()
 			}

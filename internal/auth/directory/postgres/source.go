@@ -52,7 +52,7 @@ func New(opts Options) (_ *Source, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", a.setting, err)
 		}
-		a.set(s.tasks.Context(), t, s.opts.Timeout)
+		a.set(s.tasks.Context(), t, s.opts)
 	}
 	s.queries = all[0]
 	s.notifications = all[len(all)-1]
@@ -79,6 +79,9 @@ func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) e
 		}
 	}
 	// These goroutines exit on Stop.
+	if s.queries.path != "" || s.notifications.path != "" || len(s.certificates()) > 0 { // a URL file may name one later
+		s.tasks.Every(filewatch.PollInterval, s.pollCertificates)
+	}
 	if s.queries.file != nil {
 		s.tasks.Go(func() { s.reloadLoop(s.queries) })
 	}

@@ -1,0 +1,140 @@
+package engine
+
+import (
+	"bytes"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
+
+// certificates keeps the certificates of nats.conf current (ADR 0059). nats-server reads them only at
+// a configuration reload, which disconnects clients, so each tls block gets callbacks instead.
+type certificates struct {
+	blocks map[string]*tlsBlock // by path
+	// stores has one entry for a pair that several blocks share, so that a renewal is logged once.
+	stores map[pairSource]*certificate.Store
+}
+
+type pairSource struct {
+	certificate.Files
+	isStapled bool
+}
+
+type tlsBlock struct {
+	// template is the block's configuration before any server has changed it.
+	template *tls.Config
+	stores   []*certificate.Store
+	// fixed are the certificates of a block that names no files.
+	fixed []tls.Certificate
+	// beforeUse, if set, sees the block's next certificates before any connection does.
+	beforeUse func(next []tls.Certificate)
+}
+
+// newCertificates changes the TLS configurations in conf.
+func newCertificates(conf *natsconf.Config, log *slog.Logger) *certificates {
+	c := &certificates{blocks: map[string]*tlsBlock{}, stores: map[pairSource]*certificate.Store{}}
+	for _, parsed := range conf.TLSBlocks() {
+		block := &tlsBlock{}
+		loaded := parsed.Config.Certificates
+		if len(loaded) > 0 && len(loaded) == len(parsed.Files) {
+			for i, files := range parsed.Files {
+				block.stores = append(block.stores, c.storeFor(pairSource{files, parsed.IsStapled}, loaded[i], log))
+			}
+			parsed.Config.Certificates = block.current()
+			if !parsed.IsStapled {
+				certificate.Present(parsed.Config, block.current)
+			}
+		} else {
+			block.fixed = loaded
+		}
+		block.template = parsed.Config.Clone()
+		c.blocks[parsed.Path] = block
+	}
+	return c
+}
+
+func (c *certificates) storeFor(source pairSource, loaded tls.Certificate, log *slog.Logger) *certificate.Store {
+	if store := c.stores[source]; store != nil {
+		return store
+	}
+	store := certificate.Adopt(source.Files, loaded, log)
+	store.WarnOfProblem()
+	store.BeforeUse(func(next *certificate.Pair) error {
+		isRenewed := !bytes.Equal(next.Leaf.Raw, store.Pair().Leaf.Raw)
+		if source.isStapled && isRenewed {
+			return fmt.Errorf("%s is used with OCSP stapling, so it cannot be reloaded: restart the server", source.Cert)
+		}
+		for _, block := range c.blocks {
+			block.announce(store, next)
+		}
+		return nil
+	})
+	c.stores[source] = store
+	return store
+}
+
+func (b *tlsBlock) current() []tls.Certificate {
+	all := slices.Clone(b.fixed)
+	for _, store := range b.stores {
+		all = append(all, store.Pair().Certificate)
+	}
+	return all
+}
+
+// announce calls beforeUse if the block uses the store that is about to change.
+func (b *tlsBlock) announce(changing *certificate.Store, next *certificate.Pair) {
+	if b.beforeUse == nil || !slices.Contains(b.stores, changing) {
+		return
+	}
+	all := b.current()
+	for i, store := range b.stores {
+		if store == changing {
+			all[i] = next.Certificate
+		}
+	}
+	b.beforeUse(all)
+}
+
+// templates returns natsconf.Options.TLS for a restart.
+func (c *certificates) templates() map[string]*tls.Config {
+	all := map[string]*tls.Config{}
+	for path, block := range c.blocks {
+		all[path] = block.template
+	}
+	return all
+}
+
+// watchCertificates reloads renewed certificates until Stop.
+func (e *Engine) watchCertificates() {
+	if len(e.certificates.stores) == 0 {
+		return
+	}
+	e.tasks.Every(filewatch.PollInterval, func() {
+		for _, store := range e.certificates.stores {
+			store.Poll()
+		}
+	})
+}
+
+// CertificateExpiries lists the certificates of nats.conf. Their uses are "nats" for the client listener,
+// and "nats." followed by the place of any other tls block, such as "nats.cluster".
+func (e *Engine) CertificateExpiries() (all []certificate.Expiry) {
+	for path, block := range e.certificates.blocks {
+		use := strings.TrimSuffix("nats."+path, ".tls")
+		for _, store := range block.stores {
+			all = append(all, store.Expiries(use)...)
+		}
+		for _, pair := range block.fixed {
+			if pair.Leaf != nil {
+				all = append(all, certificate.Expiry{Use: use, End: pair.Leaf.NotAfter})
+			}
+		}
+	}
+	return all
+}
