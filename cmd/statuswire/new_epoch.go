@@ -29,16 +29,15 @@ func (c *newEpochCommand) Help() string {
 
 // newEpochResult is the output of --json.
 type newEpochResult struct {
-	StoreDir string `json:"store_dir"`
+	DataDir string `json:"data_dir"`
 }
 
-// Run marks the streams as restored.
+// Run marks the data as restored.
 func (c *newEpochCommand) Run(std streams) error {
 	if c.Data == "" {
 		return &usageError{"--data is empty"}
 	}
-	store, err := findStreams(c.Data)
-	if err != nil {
+	if err := checkUsedDataDir(c.Data); err != nil {
 		return err
 	}
 	unlock, err := datalock.Lock(c.Data)
@@ -46,28 +45,29 @@ func (c *newEpochCommand) Run(std streams) error {
 		return err
 	}
 	defer unlock()
-	if err := powercut.MarkRestored(store); err != nil {
+	if err := powercut.MarkRestored(c.Data); err != nil {
 		return fmt.Errorf("cannot mark the data as restored: %w", err)
 	}
 	if c.JSON {
-		return printJSON(std.out, newEpochResult{store})
+		return printJSON(std.out, newEpochResult{c.Data})
 	}
-	_, err = fmt.Fprintf(std.out, "marked %s as restored: the next start begins a new epoch\n", store)
+	_, err = fmt.Fprintf(std.out, "marked %s as restored: the next start begins a new epoch\n", c.Data)
 	return err
 }
 
-// findStreams returns the store directory of a data directory. It fails if that has no streams,
-// so that a wrong path is not mistaken for success.
-func findStreams(dataDir string) (store string, err error) {
-	if err := datadir.Check(dataDir); err != nil {
-		return "", err
+// checkUsedDataDir fails if no server has used the directory, so that a wrong path is not mistaken for success.
+func checkUsedDataDir(dir string) error {
+	if err := datadir.Check(dir); err != nil {
+		return err
 	}
-	if store, err = datadir.LastStore(dataDir); err != nil {
-		return "", err
+	store, err := datadir.LastStore(dir)
+	if err != nil {
+		return err
 	}
-	_, err = os.Stat(filepath.Join(store, server.JetStreamStoreDir))
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("there are no streams in %s: put the copy back first, and name its data directory with --data", store)
+	for _, sign := range []string{filepath.Join(dir, datadir.DirFile), filepath.Join(store, server.JetStreamStoreDir)} {
+		if _, err := os.Stat(sign); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
-	return store, err
+	return fmt.Errorf("no server has used %s: put the copy back first, and name its data directory with --data", dir)
 }

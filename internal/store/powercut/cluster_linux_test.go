@@ -101,6 +101,20 @@ func TestRestoredNodesBeginOneEpoch(t *testing.T) {
 	})
 }
 
+func TestRestoredMarkAppliesOnceToAnyStoreDirectory(t *testing.T) {
+	opts := Options{Stream: replicatedStream(), DataDir: t.TempDir(), StoreDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
+	testkit.Must(t, MarkRestored(opts.DataDir))
+	for _, want := range []bool{true, false} {
+		g := New(opts)
+		testkit.Must(t, g.Inspect())
+		testkit.Must(t, g.Check(t.Context(), nil))
+		g.Close(true)
+		if g.ChangedEpoch() != want {
+			t.Errorf("new epoch: %t, want %t", g.ChangedEpoch(), want)
+		}
+	}
+}
+
 // The original may have stored more after the copy was taken, whatever its sync_interval.
 func TestCopyOfRunningServerWarnsAndChangesEpoch(t *testing.T) {
 	for _, always := range []bool{false, true} {

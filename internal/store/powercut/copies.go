@@ -18,21 +18,22 @@ import (
 const (
 	// stoppedFile is the marker after a clean stop. The rename keeps the file's identity.
 	stoppedFile = "stopped.json"
+	// restoredFile is in the data directory, because the next start may use another store directory.
+	restoredFile = "restored.json"
 
 	reasonRestored = "the data was restored from a copy (statuswire new-epoch)"
 )
 
-// MarkRestored makes the next start on a store directory begin a new epoch. The caller must hold
-// the lock of the data directory.
-//
-// The marker has no boot id, so a release that does not know Restored takes it for a power cut.
-func MarkRestored(storeDir string) error {
-	text, err := json.Marshal(marker{Restored: true, Handled: time.Now().UTC()})
+// MarkRestored makes the next start on a data directory begin a new epoch. The caller must hold its lock.
+func MarkRestored(dataDir string) error {
+	text, err := json.Marshal(marker{Handled: time.Now().UTC()})
 	if err != nil {
 		return err
 	}
-	return atomicfile.Install(filepath.Join(storeDir, markerFile), text, datadir.Rename)
+	return atomicfile.Install(filepath.Join(dataDir, restoredFile), text, datadir.Rename)
 }
+
+func (g *Guard) restoredPath() string { return filepath.Join(g.opts.DataDir, restoredFile) }
 
 // isStoppedCopy reports whether the store directory was copied after its last clean stop. It
 // cannot recognize a snapshot of a whole file system.

@@ -108,7 +108,12 @@ func (g *Guard) Inspect() error {
 			suspicion = reasonReboot
 		}
 	}
-	if err != nil {
+	restored, _, restoredErr := readMarker(g.restoredPath())
+	if restored != nil {
+		g.handledLossAt = restored.Handled
+		suspicion = reasonRestored
+	}
+	if err := errors.Join(err, restoredErr); err != nil {
 		return fmt.Errorf("cannot tell whether the server stopped cleanly: %w", err)
 	}
 	g.suspicion = suspicion
@@ -209,7 +214,9 @@ func (g *Guard) writeMarker() error {
 		return err
 	}
 	g.markerCurrent = true
-	_ = os.Remove(g.leftoverPath()) // usually does not exist
+	// These usually do not exist.
+	_ = os.Remove(g.leftoverPath())
+	_ = os.Remove(g.restoredPath())
 	return nil
 }
 

@@ -17,8 +17,6 @@ type marker struct {
 	Boot string `json:"boot_id"`
 	// SyncAlways is true if every write was synced before its acknowledgement.
 	SyncAlways bool `json:"sync_always,omitempty"`
-	// Restored is true in a marker from MarkRestored.
-	Restored bool `json:"restored,omitempty"`
 	// Handled is the latest history.WritesLostAt that the server saw, or the time of MarkRestored.
 	// An epoch that began later accounts for what this node has lost.
 	Handled time.Time `json:"writes_lost_at,omitzero"`
@@ -45,8 +43,6 @@ func readMarker(path string) (m *marker, suspicion string, err error) {
 	switch {
 	case json.Unmarshal(text, m) != nil:
 		return &marker{Handled: info.ModTime()}, markerFile + " is damaged", nil
-	case m.Restored:
-		return m, reasonRestored, nil
 	case !m.SyncAlways && (m.Boot == "" || m.Boot != bootID()):
 		return m, reasonReboot, nil
 	case m.isCopy(path):
