@@ -32,8 +32,10 @@ type tlsBlock struct {
 	stores   []*certificate.Store
 	// fixed are the certificates of a block that names no files.
 	fixed []tls.Certificate
-	// beforeUse, if set, sees the block's next certificates before any connection does.
-	beforeUse func(next []tls.Certificate)
+	// beforeUse, if set, sees the block's next certificates before any connection does. If it returns
+	// false, it is repeated with the current ones at each poll.
+	beforeUse  func(next []tls.Certificate) (done bool)
+	needsRetry bool
 }
 
 // newCertificates changes the TLS configurations in conf.
@@ -98,7 +100,18 @@ func (b *tlsBlock) announce(changing *certificate.Store, next *certificate.Pair)
 			all[i] = next.Certificate
 		}
 	}
-	b.beforeUse(all)
+	b.needsRetry = !b.beforeUse(all)
+}
+
+func (c *certificates) poll() {
+	for _, block := range c.blocks {
+		if block.needsRetry {
+			block.needsRetry = !block.beforeUse(block.current())
+		}
+	}
+	for _, store := range c.stores {
+		store.Poll()
+	}
 }
 
 // templates returns natsconf.Options.TLS for a restart.
@@ -115,11 +128,7 @@ func (e *Engine) watchCertificates() {
 	if len(e.certificates.stores) == 0 {
 		return
 	}
-	e.tasks.Every(filewatch.PollInterval, func() {
-		for _, store := range e.certificates.stores {
-			store.Poll()
-		}
-	})
+	e.tasks.Every(filewatch.PollInterval, e.certificates.poll)
 }
 
 // CertificateExpiries lists the certificates of nats.conf. Their uses are "nats" for the client listener,

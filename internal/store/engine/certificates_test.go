@@ -8,6 +8,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -197,4 +199,40 @@ func TestLeafRemoteConnectsWithRenewedCertificate(t *testing.T) {
 	}
 	ca.Write(t, dir)
 	testkit.Eventually(t, "the leaf node to connect", func() bool { return hub.NumLeafNodes() == 1 })
+}
+
+func TestLocalCommandsLearnOfRenewalOnceTheirFilesCanBeWritten(t *testing.T) {
+	t.Parallel()
+	ca := certificatetest.New(t, t.TempDir())
+	dir := t.TempDir()
+	cert, key := ca.Write(t, dir, "127.0.0.1")
+	opts := enginetest.Options(t)
+	opts.Config = fmt.Appendf(nil, "tls { cert_file: %q, key_file: %q }", cert, key)
+	e, err := engine.New(opts)
+	testkit.Must(t, err)
+	var diskFull atomic.Bool
+	var trusted atomic.Value
+	stop, err := e.OpenLocalAccess(func(access engine.LocalAccess) error {
+		if diskFull.Load() {
+			return syscall.ENOSPC
+		}
+		trusted.Store(string(access.CA))
+		return nil
+	})
+	testkit.Must(t, err)
+	t.Cleanup(stop)
+	e.WatchCertificates()
+	t.Cleanup(func() { _ = e.Stop(t.Context()) })
+
+	diskFull.Store(true)
+	end := time.Now().Add(time.Hour).Truncate(time.Second)
+	ca.WriteUntil(t, dir, end, "127.0.0.1")
+	awaitExpiries(t, e, end)
+	diskFull.Store(false)
+
+	renewed, err := os.ReadFile(cert)
+	testkit.Must(t, err)
+	testkit.Eventually(t, "local commands trust the renewed certificate", func() bool {
+		return strings.Contains(trusted.Load().(string), string(renewed))
+	})
 }

@@ -16,8 +16,8 @@ type LocalAccess struct {
 }
 
 // OpenLocalAccess opens a relay if the listener's TLS settings would keep local programs out. It calls
-// publish once before it returns, and again before the listener presents a renewed certificate. Call it
-// before Start, and call stop after Stop.
+// publish once before it returns, and again before the listener presents a renewed certificate, until that
+// succeeds. Call it before Start, and call stop after Stop.
 func (e *Engine) OpenLocalAccess(publish func(LocalAccess) error) (stop func(), err error) {
 	block := e.certificates.blocks[natsconf.ClientTLS]
 	if block == nil {
@@ -37,10 +37,12 @@ func (e *Engine) OpenLocalAccess(publish func(LocalAccess) error) (stop func(), 
 		entrance.Stop()
 		return nil, err
 	}
-	block.beforeUse = func(next []tls.Certificate) {
-		if err := prepare(next); err != nil { // services need the certificate anyway
-			e.logger.Error("local commands may reject the renewed certificate until the server restarts", "error", err)
+	block.beforeUse = func(next []tls.Certificate) (done bool) {
+		err := prepare(next) // services get the certificate even if this fails
+		if err != nil && !block.needsRetry {
+			e.logger.Error("local commands may reject the renewed certificate; retrying", "error", err)
 		}
+		return err == nil
 	}
 	return entrance.Stop, nil
 }
