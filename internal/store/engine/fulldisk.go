@@ -20,8 +20,12 @@ import (
 // itself, so each sender calls CheckPurge, and the streams stay readable. A node of a cluster also
 // applies the purges of other nodes, so it shuts its JetStream down, and uses theirs.
 
-// stepDownTimeout limits the wait for this node's own reply.
-const stepDownTimeout = 500 * time.Millisecond
+const (
+	// stepDownTimeout limits the wait for this node's own reply.
+	stepDownTimeout = 500 * time.Millisecond
+	// fullDiskInterval is how often WatchDisk looks while the disk stays full.
+	fullDiskInterval = 100 * time.Millisecond
+)
 
 // purgedStreams are the streams in which Statuswire purges or rolls up messages.
 var purgedStreams = []string{StreamStatus, StreamRuns, StreamCheckpoints, StreamWebhooks}
@@ -52,18 +56,20 @@ func fullDiskFault(err error) watchdog.Fault {
 	return watchdog.Fault{Cause: err.Error(), Detail: "less than the reserve is free on the disk of the streams"}
 }
 
-// WatchDisk makes a data node of a cluster shut its JetStream down whenever its disk counts as full,
-// until Stop. Only Restart ends that, so call WatchDisk once the watchdog runs.
+// WatchDisk stops the writes whenever the disk counts as full, until Stop. The watchdog's own checks are
+// too rare for that: a fast publisher would take the reserve. In a cluster only Restart lets the writes
+// resume, so call WatchDisk once the watchdog runs.
 func (e *Engine) WatchDisk() {
-	if !e.conf.Clustered() || !e.Stores() {
+	if !e.Stores() {
 		return
 	}
 	e.tasks.Go(func() {
 		for e.disk.AwaitFull(e.tasks.Done()) {
-			if srv := e.running(); srv != nil && srv.JetStreamEnabled() {
+			if srv := e.running(); e.conf.Clustered() && srv != nil && srv.JetStreamEnabled() {
 				e.shutDownJetStream(srv)
 			}
-			if !pause.For(e.tasks.Done(), 100*time.Millisecond) {
+			pause.Wake(e.errorLogged)
+			if !pause.For(e.tasks.Done(), fullDiskInterval) {
 				return
 			}
 		}
@@ -79,5 +85,4 @@ func (e *Engine) shutDownJetStream(srv *server.Server) {
 	}
 	_ = srv.ShutdownJetStream() // it never fails
 	e.logger.Error("the disk of the streams is full; this node stores nothing until there is space", "folder", e.StoreDir())
-	pause.Wake(e.errorLogged)
 }
