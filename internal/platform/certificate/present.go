@@ -1,6 +1,9 @@
 package certificate
 
-import "crypto/tls"
+import (
+	"cmp"
+	"crypto/tls"
+)
 
 // Present makes config, and its later clones, ask current for the certificates at each handshake, as
 // a server and as a client. It chooses among them as crypto/tls does among Config.Certificates.
@@ -18,6 +21,21 @@ func Present(config *tls.Config, current func() []tls.Certificate) {
 		none := &tls.Certificate{}
 		return firstSupported(current(), request.SupportsCertificate, none), nil
 	}
+}
+
+// Disguise returns a configuration that lists the given certificates, for code that only reads that field.
+// Its handshakes are those of config, on which Present has been called.
+func Disguise(config *tls.Config, listed []tls.Certificate) *tls.Config {
+	outer := config.Clone()
+	outer.Certificates = listed
+	outer.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		if config.GetConfigForClient == nil {
+			return config, nil
+		}
+		chosen, err := config.GetConfigForClient(hello)
+		return cmp.Or(chosen, config), err
+	}
+	return outer
 }
 
 func firstSupported(all []tls.Certificate, supports func(*tls.Certificate) error, otherwise *tls.Certificate) *tls.Certificate {

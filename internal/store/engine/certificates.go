@@ -3,10 +3,14 @@ package engine
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
+
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/filewatch"
@@ -30,6 +34,8 @@ type tlsBlock struct {
 	// template is the block's configuration before any server has changed it.
 	template *tls.Config
 	stores   []*certificate.Store
+	// isBetweenServers is true for routes and gateways, whose peers usually have the same ca_file.
+	isBetweenServers bool
 	// fixed are the certificates of a block that names no files.
 	fixed []tls.Certificate
 	// beforeUse, if set, sees the block's next certificates before any connection does. If it returns
@@ -42,7 +48,7 @@ type tlsBlock struct {
 func newCertificates(conf *natsconf.Config, log *slog.Logger) *certificates {
 	c := &certificates{blocks: map[string]*tlsBlock{}, stores: map[pairSource]*certificate.Store{}}
 	for _, parsed := range conf.TLSBlocks() {
-		block := &tlsBlock{}
+		block := &tlsBlock{isBetweenServers: parsed.Path == "cluster.tls" || parsed.Path == "gateway.tls"}
 		loaded := parsed.Config.Certificates
 		if len(loaded) > 0 && len(loaded) == len(parsed.Files) {
 			for i, files := range parsed.Files {
@@ -73,6 +79,11 @@ func (c *certificates) storeFor(source pairSource, loaded tls.Certificate, log *
 			return fmt.Errorf("%s is used with OCSP stapling, so it cannot be reloaded: restart the server", source.Cert)
 		}
 		for _, block := range c.blocks {
+			if block.wouldLosePeers(store, next) {
+				return fmt.Errorf("%s is from a CA that was not in ca_file at the start, so other servers would reject it: restart the servers", source.Cert)
+			}
+		}
+		for _, block := range c.blocks {
 			block.announce(store, next)
 		}
 		return nil
@@ -87,6 +98,30 @@ func (b *tlsBlock) current() []tls.Certificate {
 		all = append(all, store.Pair().Certificate)
 	}
 	return all
+}
+
+// wouldLosePeers reports whether peers with the block's CAs accept a store's certificate, but not the next one.
+func (b *tlsBlock) wouldLosePeers(changing *certificate.Store, next *certificate.Pair) bool {
+	if !b.isBetweenServers || !slices.Contains(b.stores, changing) {
+		return false
+	}
+	return b.knowsIssuer(changing.Pair()) && !b.knowsIssuer(next)
+}
+
+func (b *tlsBlock) knowsIssuer(pair *certificate.Pair) bool {
+	chain := x509.NewCertPool()
+	for _, der := range pair.Certificate.Certificate[1:] {
+		if intermediate, err := x509.ParseCertificate(der); err == nil {
+			chain.AddCert(intermediate)
+		}
+	}
+	_, err := pair.Leaf.Verify(x509.VerifyOptions{
+		Roots:         b.template.RootCAs,
+		Intermediates: chain,
+		KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
+	})
+	_, unknown := errors.AsType[x509.UnknownAuthorityError](err)
+	return !unknown
 }
 
 // announce calls beforeUse if the block uses the store that is about to change.
@@ -121,6 +156,22 @@ func (c *certificates) templates() map[string]*tls.Config {
 		all[path] = block.template
 	}
 	return all
+}
+
+// showInVarz keeps the field tls_cert_not_after, which nats-server reads from tls.Config.Certificates. Call
+// it after NewServer, which may add checks to the configurations. The WebSocket and HTTPS monitoring listeners
+// are left out: they ignore GetConfigForClient, and so would present those certificates for ever.
+func (c *certificates) showInVarz(o *server.Options) {
+	fields := natsconf.TLSFields(o)
+	paths := []string{"cluster.tls", "gateway.tls", "leafnodes.tls", "mqtt.tls"}
+	if o.HTTPSPort == 0 {
+		paths = append(paths, natsconf.ClientTLS)
+	}
+	for _, path := range paths {
+		if block, config := c.blocks[path], *fields[path]; block != nil && config != nil && len(config.Certificates) == 0 {
+			*fields[path] = certificate.Disguise(config, block.current())
+		}
+	}
 }
 
 // watchCertificates reloads renewed certificates until Stop.

@@ -236,3 +236,46 @@ func TestLocalCommandsLearnOfRenewalOnceTheirFilesCanBeWritten(t *testing.T) {
 		return strings.Contains(trusted.Load().(string), string(renewed))
 	})
 }
+
+func TestRoutesKeepCertificateUntilTheyKnowTheNewCA(t *testing.T) {
+	t.Parallel()
+	ca := certificatetest.New(t, t.TempDir())
+	dir := t.TempDir()
+	cert, key := ca.Write(t, dir, "old")
+	e, log := watchingEngine(t, fmt.Sprintf(`server_name: n1
+		cluster { name: c, listen: "127.0.0.1:6222", routes: ["nats://a:6222", "nats://b:6222", "nats://c:6222"]
+		tls { cert_file: %q, key_file: %q, ca_file: %q } }`,
+		cert, key, ca.File))
+
+	certificatetest.New(t, t.TempDir()).Write(t, dir, "from another CA")
+	testkit.Eventually(t, "the warning", func() bool { return strings.Contains(log.String(), "other servers would reject it") })
+	if got, _ := presented(t, e.ServerOptions().Cluster.TLSConfig, ""); got != "old" {
+		t.Errorf("the routes present %q", got)
+	}
+}
+
+func TestVarzHasExpiryAndListenerStillFollowsRenewal(t *testing.T) {
+	t.Parallel()
+	ca := certificatetest.New(t, t.TempDir())
+	dir := t.TempDir()
+	end := time.Now().Add(time.Hour).Truncate(time.Second)
+	cert, key := ca.WriteUntil(t, dir, end, "127.0.0.1")
+	opts := enginetest.Options(t)
+	opts.Config = fmt.Appendf(nil, "tls { cert_file: %q, key_file: %q, handshake_first: true }", cert, key)
+	e := enginetest.Start(t, opts)
+	varz, err := e.Server().Varz(nil)
+	testkit.Must(t, err)
+	if !varz.TLSCertNotAfter.Equal(end) {
+		t.Errorf("tls_cert_not_after is %v, want %v", varz.TLSCertNotAfter, end)
+	}
+
+	renewedEnd := end.Add(time.Hour)
+	ca.WriteUntil(t, dir, renewedEnd, "127.0.0.1")
+	awaitExpiries(t, e, renewedEnd)
+	conn, err := tls.Dial("tcp", strings.TrimPrefix(e.ClientURL(), "tls://"), ca.Client()) // an address is sent as no server name
+	testkit.Must(t, err)
+	defer conn.Close()
+	if got := conn.ConnectionState().PeerCertificates[0].NotAfter; !got.Equal(renewedEnd) {
+		t.Errorf("the listener's certificate ends at %v, want %v", got, renewedEnd)
+	}
+}

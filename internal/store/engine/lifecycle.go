@@ -109,6 +109,7 @@ func (e *Engine) boot(ctx context.Context, prepare func()) (*server.Server, erro
 	if err := mapPublishesSentWithLogin(srv); err != nil {
 		return nil, err
 	}
+	e.certificates.showInVarz(options)
 	load.srv = srv
 	log.gate = newGate(srv, options, prepare)
 	srv.SetLoggerV2(log, e.conf.Server.Debug, false, false)

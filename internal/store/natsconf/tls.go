@@ -35,7 +35,7 @@ type TLSBlock struct {
 // TLSBlocks returns the blocks in the order of their paths. Call it before their certificates are
 // replaced.
 func (c *Config) TLSBlocks() (blocks []TLSBlock) {
-	fields := tlsFields(c.Server)
+	fields := TLSFields(c.Server)
 	nodes := tlsNodes(c.raw)
 	for _, path := range slices.Sorted(maps.Keys(fields)) {
 		if config := *fields[path]; config != nil {
@@ -51,8 +51,8 @@ func (c *Config) TLSBlocks() (blocks []TLSBlock) {
 	return blocks
 }
 
-// tlsFields returns the fields that tls blocks can set, by path.
-func tlsFields(o *server.Options) map[string]**tls.Config {
+// TLSFields returns the fields that tls blocks can set, by path.
+func TLSFields(o *server.Options) map[string]**tls.Config {
 	fields := map[string]**tls.Config{
 		ClientTLS:       &o.TLSConfig,
 		"cluster.tls":   &o.Cluster.TLSConfig,
@@ -149,7 +149,7 @@ func withoutLoadedFiles(raw *conffile.Node, opts Options) *conffile.Node {
 
 // useLoadedTLS applies Options.TLS.
 func useLoadedTLS(o *server.Options, opts Options) {
-	for path, field := range tlsFields(o) {
+	for path, field := range TLSFields(o) {
 		if loaded := opts.TLS[path]; loaded != nil && *field != nil {
 			*field = loaded.Clone()
 		}
