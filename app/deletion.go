@@ -1,7 +1,6 @@
 package app
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -76,7 +75,7 @@ func (a *App) connectForCutoffs() (err error) {
 }
 
 // purgeLimit implements admin.Options.PurgeLimit. It stores the limit as the id's cutoff. It is the last
-// step before the purge, so it also checks the disk.
+// step before the purge, so it also makes room for that.
 func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
 	if last, err = a.runs.LastSequence(ctx); err != nil {
 		return 0, false, err
@@ -95,7 +94,10 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 	if a.tokenDirectory != nil { // subscriptions go on, and must get the notice before any later status
 		err = a.directoryBucket.EnforceCutoff(ctx, id)
 	}
-	return limit.Statuses, false, cmp.Or(err, a.engine.CheckPurge())
+	if err == nil {
+		err = a.engine.MakeRoomForPurge(ctx, id, limit)
+	}
+	return limit.Statuses, false, err
 }
 
 // lastDeletion implements edge.Deps.LastDeletion.

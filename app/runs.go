@@ -34,8 +34,8 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 	deps := runs.Deps{
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
-		CheckPurge:    a.engine.CheckPurge,
-		MayPublish:    a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
+		CheckSpace:    a.engine.CheckSpace, CheckPurge: a.engine.CheckRunsPurge,
+		MayPublish: a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
 		Nodes:             nodes,
 		OnSequence:        a.engine.SawSequence,
 		HasOwner:          func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },

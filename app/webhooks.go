@@ -21,7 +21,7 @@ func (a *App) openWebhooks(deps *runs.Deps) error {
 	if err != nil {
 		return err
 	}
-	if a.webhooks, err = webhooks.New(nc, a.engine.CheckPurge, a.opts.Webhooks, webhooks.Options{OnFailed: a.recordWebhookFailure, Logger: loglimit.Always(a.log)}); err != nil {
+	if a.webhooks, err = webhooks.New(nc, a.engine.CheckSpace, a.opts.Webhooks, webhooks.Options{OnFailed: a.recordWebhookFailure, Logger: loglimit.Always(a.log)}); err != nil {
 		return err
 	}
 	deps.OnEvent = a.enqueueWebhook

@@ -53,7 +53,7 @@ func (d *Deps) isReused(ctx context.Context, c status.ConversationID) (bool, err
 // deleteAll is Service.Delete on the owner. When it returns, STATUS has every status that other
 // nodes had forwarded before.
 func (s *sweeper) deleteAll(ctx context.Context, c status.ConversationID) error {
-	if err := s.checkSpace(); err != nil {
+	if err := s.store.CheckConversationPurge(c); err != nil { // later, a refusal would end the term
 		return err
 	}
 	inJournal, err := s.deleteUnlessReused(ctx, c)

@@ -53,9 +53,11 @@ type Deps struct {
 	OnSequence func(uint64)
 	// CheckWritable returns an error if STATUS cannot accept writes. It must not block.
 	CheckWritable func() error
-	// CheckPurge returns an error while the disk is too full for a purge or a rollup. Every change of a
-	// record is a rollup.
-	CheckPurge func() error
+	// CheckSpace returns an error while the disk counts as full. Then only conversations are deleted.
+	CheckSpace func() error
+	// CheckPurge returns an error if the disk is too full to purge or roll up the messages of RUNS that
+	// match the filter.
+	CheckPurge func(filter string) error
 	// Disruption reports whether a server-side problem may be blocking heartbeats, and when all
 	// other nodes were last known to be connected. That time is zero without other nodes.
 	Disruption func() (disrupted bool, contact time.Time)

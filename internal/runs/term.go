@@ -75,10 +75,10 @@ func (t *term) failOn(err error) error {
 	return errUnavailable
 }
 
-// checkSpace returns the error for a client while the disk is full. The journal would refuse the write
-// too, but that ends the term, and with it all reads.
+// checkSpace returns the error for a client while the disk is full. A write that fails, or that the
+// journal refuses, would end the term, and with it all reads.
 func (t *term) checkSpace() error {
-	if err := t.deps.CheckPurge(); err != nil {
+	if err := t.deps.CheckSpace(); err != nil {
 		return status.ErrUnavailable.Withf("%v: try again", err)
 	}
 	return nil

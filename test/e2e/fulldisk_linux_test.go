@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -110,7 +113,7 @@ func TestJobSurvivesFullDisk(t *testing.T) {
 	}
 }
 
-func TestDeletionOnFullDiskIsRefusedAndReadsGoOn(t *testing.T) {
+func TestDeletionWaitsForSpaceAndReadsGoOn(t *testing.T) {
 	t.Parallel()
 	s := startOnSmallDisk(t, 16)
 	kept := newHTTPPublisher(t, s, "c1")
@@ -132,7 +135,39 @@ func TestDeletionOnFullDiskIsRefusedAndReadsGoOn(t *testing.T) {
 	free()
 
 	s.waitForBody(t, "/readyz", "ready\n")
-	wantContains(t, "the repeated deletion", s.run(t, "conversation", "delete", "doomed"), "200")
+	info, err := connectAs(t, s, "operator").Request("$JS.API.STREAM.INFO.STATUS", []byte(`{"subjects_filter":">"}`), testkit.WaitLimit)
+	testkit.Must(t, err)
+	if subjects := string(info.Data); !strings.Contains(subjects, "status.c1.") || strings.Contains(subjects, "status.doomed.") {
+		t.Errorf("the recovery has not finished the deletion: %s", subjects)
+	}
 	kept.wantPostCode(t, 200, deltaOf("r", ", after"))
 	kept.wantRunText(t, "r", "before, after")
+}
+
+// The statuses are so small that the tombstones of a single purge would not fit into the reserve.
+func TestDeletionFreesDiskThatItsConversationHasFilled(t *testing.T) {
+	t.Parallel()
+	s := startOnSmallDisk(t, 16)
+	kept := newHTTPPublisher(t, s, "kept")
+	big := newHTTPPublisher(t, s, "big")
+	big.mustRun(t, "PUT", "r", "")
+	js, err := jetstream.New(connectAs(t, s, "service"))
+	testkit.Must(t, err)
+	for range 200 {
+		for range 100 {
+			_, err := js.PublishAsync("status.big.engine", []byte(`{"text":"x"}`))
+			testkit.Must(t, err)
+		}
+		<-js.PublishAsyncComplete()
+	}
+	s.fillDisk(t)
+	filler := filepath.Join(s.streamsDir(), "filler")
+	info, err := os.Stat(filler)
+	testkit.Must(t, err)
+	testkit.Must(t, os.Truncate(filler, info.Size()-300<<10))
+	s.waitForBody(t, "/readyz", "no space left on device")
+
+	s.run(t, "conversation", "delete", "big")
+	s.waitForBody(t, "/readyz", "ready\n")
+	kept.wantPostCode(t, 200, `{"category":"engine","text":"after"}`)
 }

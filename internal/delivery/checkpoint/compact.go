@@ -150,7 +150,7 @@ func (k *Keeper) runDuePurges(ctx context.Context, stream jetstream.Stream, last
 				return err
 			}
 		}
-		if err := k.checkPurge(); err != nil {
+		if err := k.checkSpace(); err != nil {
 			return err
 		}
 		if err := stream.Purge(ctx, jetstream.WithPurgeSubject(subjectRoot+p.node), jetstream.WithPurgeSequence(p.lastSeq+1)); err != nil {

@@ -30,7 +30,7 @@ type Keeper struct {
 	repeats  repeatFilter
 	peerSubs []*nats.Subscription // subscriptions to other nodes' records
 
-	checkPurge func() error
+	checkSpace func() error
 
 	ownLog   ownLog
 	received receivedSet
@@ -62,13 +62,13 @@ type KeeperStats struct {
 
 // NewKeeper creates a Keeper for the store without starting it. nc needs the permissions of the
 // checkpoint component. stream is the name of the stream and node the name of this node. Nothing is
-// purged while checkPurge returns an error.
-func NewKeeper(nc *nats.Conn, stream, node string, store *Store, detours Detours, checkPurge func() error) (*Keeper, error) {
+// purged while checkSpace returns an error.
+func NewKeeper(nc *nats.Conn, stream, node string, store *Store, detours Detours, checkSpace func() error) (*Keeper, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
-	k := &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node, detours: detours, checkPurge: checkPurge}
+	k := &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node, detours: detours, checkSpace: checkSpace}
 	k.repeats.lastDirect = map[string]int64{}
 	k.received.seed = maphash.MakeSeed()
 	return k, nil

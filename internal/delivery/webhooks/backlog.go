@@ -119,7 +119,7 @@ func isFull(err error) bool {
 // makeRoom drops the oldest hundredth of a full backlog. The stream could discard old messages
 // itself, but would not report how many.
 func (b *backlog) makeRoom(ctx context.Context) error {
-	if err := b.checkPurge(); err != nil {
+	if err := b.checkSpace(); err != nil {
 		return err
 	}
 	var reply struct{ Purged uint64 }

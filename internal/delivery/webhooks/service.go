@@ -60,7 +60,7 @@ func DefaultOptions() Options {
 // Service stores events and delivers them. It is safe for concurrent use.
 type Service struct {
 	js         jetstream.JetStream
-	checkPurge func() error
+	checkSpace func() error
 	opts       Options
 	backlogs   []*backlog
 
@@ -69,8 +69,8 @@ type Service struct {
 }
 
 // New checks the receivers and reads their files. Enqueue works at once; nothing is delivered
-// before Start. Nothing is purged while checkPurge returns an error.
-func New(nc *nats.Conn, checkPurge func() error, receivers []Receiver, opts Options) (*Service, error) {
+// before Start. Nothing is purged while checkSpace returns an error.
+func New(nc *nats.Conn, checkSpace func() error, receivers []Receiver, opts Options) (*Service, error) {
 	if err := Validate(receivers); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
@@ -78,7 +78,7 @@ func New(nc *nats.Conn, checkPurge func() error, receivers []Receiver, opts Opti
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{js: js, checkPurge: checkPurge, opts: options.Fill(opts, DefaultOptions())}
+	s := &Service{js: js, checkSpace: checkSpace, opts: options.Fill(opts, DefaultOptions())}
 	for _, r := range receivers {
 		b, err := newBacklog(s, r)
 		if err != nil {

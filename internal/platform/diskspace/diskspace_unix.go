@@ -9,8 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// extMagic is the type of ext2, ext3 and ext4 on Linux.
-const extMagic = 0xEF53
+// Types of file systems on Linux. ext4 keeps blocks for root, also below a container's overlay.
+const (
+	extMagic     = 0xEF53
+	overlayMagic = 0x794C7630
+)
 
 // Of returns the space of the file system that holds dir. Some network file systems do not know theirs.
 func Of(dir string) (s Space, known bool) {
@@ -19,7 +22,8 @@ func Of(dir string) (s Space, known bool) {
 		return Space{}, false
 	}
 	free := int64(fs.Bavail)
-	if runtime.GOOS == "linux" && fs.Type == extMagic && os.Geteuid() == 0 { // it keeps blocks for root
+	keepsBlocksForRoot := runtime.GOOS == "linux" && (fs.Type == extMagic || fs.Type == overlayMagic)
+	if keepsBlocksForRoot && os.Geteuid() == 0 {
 		free = int64(fs.Bfree)
 	}
 	return Space{Size: int64(fs.Blocks) * int64(fs.Bsize), Free: free * int64(fs.Bsize)}, true

@@ -51,7 +51,7 @@ func (s *Store) purge(ctx context.Context, filter string) error {
 }
 
 func (s *Store) requestPurge(ctx context.Context, request jetstream.StreamPurgeRequest) error {
-	if err := s.checkPurge(); err != nil {
+	if err := s.checkPurge(request.Subject); err != nil {
 		return err
 	}
 	return api(ctx, s.state, "PURGE."+streamRuns, request, nil)
@@ -60,7 +60,7 @@ func (s *Store) requestPurge(ctx context.Context, request jetstream.StreamPurgeR
 // rollUp makes m replace the earlier messages of its subject, which nats-server does with a purge.
 func (s *Store) rollUp(m *nats.Msg) error {
 	m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
-	return s.checkPurge()
+	return s.checkPurge(m.Subject)
 }
 
 // storedMessage is a message of a stream.

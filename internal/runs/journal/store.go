@@ -46,14 +46,14 @@ var ErrUnavailable = status.ErrUnavailable.Withf("runs are not available at the 
 // Store reads and writes the two streams. It is safe for concurrent use.
 type Store struct {
 	ingest, reads, state *nats.Conn
-	checkPurge           func() error
+	checkPurge           func(filter string) error
 	log                  *slog.Logger
 	cutoffs              cutoff.Lookup // may be nil
 }
 
 // New returns a Store that writes STATUS with ingest, reads it with reads, and uses state for RUNS. It
 // sends no purge or rollup while checkPurge returns an error.
-func New(ingest, reads, state *nats.Conn, checkPurge func() error, log *slog.Logger) *Store {
+func New(ingest, reads, state *nats.Conn, checkPurge func(filter string) error, log *slog.Logger) *Store {
 	return &Store{ingest: ingest, reads: reads, state: state, checkPurge: checkPurge, log: log}
 }
 
@@ -86,6 +86,11 @@ func (s *Store) PurgeText(ctx context.Context, k Key, generation string) error {
 // PurgeRun deletes a run.
 func (s *Store) PurgeRun(ctx context.Context, k Key) error {
 	return s.purge(ctx, k.subject("*"))
+}
+
+// CheckConversationPurge returns the error with which PurgeConversation would be refused now.
+func (s *Store) CheckConversationPurge(c status.ConversationID) error {
+	return s.checkPurge(subjectsOf(c, "*"))
 }
 
 // PurgeConversation deletes the runs of a conversation.

@@ -3,7 +3,9 @@ package engine
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
+	"syscall"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -11,13 +13,14 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/diskspace"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/reserve"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
 // No purge or rollup may reach a full disk: see package reserve. A standalone server sends all of them
-// itself, so each sender calls CheckPurge, and the streams stay readable. A node of a cluster also
+// itself, so each sender checks the disk, and the streams stay readable. A node of a cluster also
 // applies the purges of other nodes, so it shuts its JetStream down, and uses theirs.
 
 const (
@@ -25,7 +28,11 @@ const (
 	stepDownTimeout = 500 * time.Millisecond
 	// fullDiskInterval is how often WatchDisk looks while the disk stays full.
 	fullDiskInterval = 100 * time.Millisecond
+	// largestPurge spares a server with gigabytes of free space from counting messages.
+	largestPurge = 1 << 24
 )
+
+var errDiskFull = fmt.Errorf("the streams are not writable: %w", syscall.ENOSPC)
 
 // purgedStreams are the streams in which Statuswire purges or rolls up messages.
 var purgedStreams = []string{StreamStatus, StreamRuns, StreamCheckpoints, StreamWebhooks}
@@ -34,15 +41,45 @@ func (e *Engine) newDiskGauge() *reserve.Gauge {
 	return reserve.New(func() (diskspace.Space, bool) { return diskspace.Of(e.StoreDir()) })
 }
 
-// CheckPurge returns an error if no purge or rollup may be sent now. It measures the disk at each call.
-func (e *Engine) CheckPurge() error {
-	if e.conf.Clustered() {
-		return nil
-	}
-	if err := e.disk.Check(); err != nil {
-		return fmt.Errorf("the streams are not writable: %w", err)
+// CheckSpace returns an error while the disk of a standalone server counts as full. Routine purges must
+// then wait. It measures the disk at each call.
+func (e *Engine) CheckSpace() error {
+	if !e.conf.Clustered() && e.disk.Check() != nil {
+		return errDiskFull
 	}
 	return nil
+}
+
+// CheckRunsPurge returns an error if the tombstones of a purge or rollup in RUNS might not fit on the disk.
+func (e *Engine) CheckRunsPurge(filter string) error {
+	store, limit := e.purgeLimit(natsconf.AccountState, StreamRuns)
+	if store == nil {
+		return nil
+	}
+	matching, err := store.FilteredState(0, filter)
+	if err == nil && matching.Msgs > limit {
+		return errDiskFull
+	}
+	return err
+}
+
+// purgeLimit returns a stream, and how many messages one purge may remove from it. The stream is nil
+// if there is no need for a limit.
+func (e *Engine) purgeLimit(account, stream string) (server.StreamStore, uint64) {
+	limit := e.purgeable()
+	srv := e.running()
+	if limit > largestPurge || srv == nil {
+		return nil, limit
+	}
+	return filestore.Find(srv, account, stream), limit
+}
+
+// purgeable returns how many messages one purge may remove now.
+func (e *Engine) purgeable() uint64 {
+	if e.conf.Clustered() {
+		return math.MaxUint64
+	}
+	return e.disk.Purgeable()
 }
 
 // stopsOnFullDisk reports whether a stream counts as failed while the disk counts as full. The others

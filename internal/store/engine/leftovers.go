@@ -34,40 +34,90 @@ func (e *Engine) purgeLeftovers(ctx context.Context, account string, purger nats
 		return nil
 	}
 	for id, c := range cutoffs {
-		last, err := lastCovered(store, s, id, c)
-		if err != nil {
-			return fmt.Errorf("read %s: %w", s, err)
-		} else if last == 0 {
-			continue
+		p := piecewisePurge{engine: e, store: store, stream: s, purger: purger, id: id, cutoff: c}
+		last, err := p.allButLastPiece(ctx)
+		if err == nil && last != 0 {
+			e.logger.Warn("purging messages of a deleted conversation that are still stored", "stream", string(s), "conversation", string(id))
+			err = p.upTo(ctx, last)
 		}
-		if err := e.CheckPurge(); err != nil {
-			return err
-		}
-		e.logger.Warn("purging messages of a deleted conversation that are still stored", "stream", string(s), "conversation", string(id))
-		request := fmt.Appendf(nil, `{"filter":%q,"seq":%d}`, s.SubjectsOf(id), last+1)
-		err = e.withConn(purger, func(nc *nats.Conn) error {
-			_, err := leader.Request(ctx, nc, "$JS.API.STREAM.PURGE."+string(s), request)
-			return err
-		})
 		if err != nil {
-			return fmt.Errorf("purge %s: %w", s, err)
+			return err
 		}
 	}
 	return nil
 }
 
-// lastCovered returns the sequence of a conversation's last message that c covers, or 0.
-func lastCovered(store server.StreamStore, s cutoff.Stream, id status.ConversationID, c cutoff.Cutoff) (last uint64, err error) {
-	var state server.StreamState
-	store.FastState(&state)
-	if !c.Covers(s, state.FirstSeq, state.FirstTime) { // retention has passed it
-		return 0, nil
+// MakeRoomForPurge returns when the purge of a deleted conversation's statuses fits on the disk. If they
+// are too many for that, it purges the oldest ones in pieces.
+func (e *Engine) MakeRoomForPurge(ctx context.Context, id status.ConversationID, c cutoff.Cutoff) error {
+	store, limit := e.purgeLimit(natsconf.AccountStatus, StreamStatus)
+	if store == nil {
+		return nil
 	}
+	if all, err := store.FilteredState(0, cutoff.Statuses.SubjectsOf(id)); err == nil && all.Msgs <= limit {
+		return nil
+	}
+	p := piecewisePurge{engine: e, store: store, stream: cutoff.Statuses, purger: natsconf.ComponentAdmin, id: id, cutoff: c}
+	_, err := p.allButLastPiece(ctx)
+	return err
+}
+
+// piecewisePurge removes the messages that a cutoff covers, as many at a time as the disk allows. Each
+// piece usually frees more space than it takes.
+type piecewisePurge struct {
+	engine *Engine
+	store  server.StreamStore
+	stream cutoff.Stream
+	purger natsconf.Component
+	id     status.ConversationID
+	cutoff cutoff.Cutoff
+}
+
+// allButLastPiece returns the last sequence of the remaining piece, or 0 if there is none.
+func (p piecewisePurge) allButLastPiece(ctx context.Context) (uint64, error) {
 	for {
-		seq, stored, err := filestore.Next(store, s.SubjectsOf(id), last+1)
-		if seq == 0 || !c.Covers(s, seq, stored) {
-			return last, err
+		last, more, err := p.nextPiece(p.engine.purgeable())
+		switch {
+		case err != nil:
+			return 0, fmt.Errorf("read %s: %w", p.stream, err)
+		case !more:
+			return last, nil
+		case last == 0:
+			return 0, errDiskFull
+		}
+		if err := p.upTo(ctx, last); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// nextPiece returns the last sequence of the first covered messages up to a limit, or 0.
+func (p piecewisePurge) nextPiece(limit uint64) (last uint64, more bool, err error) {
+	var state server.StreamState
+	p.store.FastState(&state)
+	if !p.cutoff.Covers(p.stream, state.FirstSeq, state.FirstTime) { // retention has passed it
+		return 0, false, nil
+	}
+	for count := uint64(0); ; count++ {
+		seq, stored, err := filestore.Next(p.store, p.stream.SubjectsOf(p.id), last+1)
+		if seq == 0 || !p.cutoff.Covers(p.stream, seq, stored) {
+			return last, false, err
+		}
+		if count == limit {
+			return last, true, nil
 		}
 		last = seq
 	}
+}
+
+func (p piecewisePurge) upTo(ctx context.Context, last uint64) error {
+	request := fmt.Appendf(nil, `{"filter":%q,"seq":%d}`, p.stream.SubjectsOf(p.id), last+1)
+	err := p.engine.withConn(p.purger, func(nc *nats.Conn) error {
+		_, err := leader.Request(ctx, nc, "$JS.API.STREAM.PURGE."+string(p.stream), request)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("purge %s: %w", p.stream, err)
+	}
+	return nil
 }

@@ -1,11 +1,13 @@
 // Package reserve tells when a disk counts as full, which is a little before it is.
 //
 // nats-server 2.15.4 deadlocks if a purge or a rollup can write only a part of its tombstones: PurgeEx
-// takes the store's lock again. Any other write fails cleanly. So nothing may be purged once less
-// than a reserve is free. Package engine applies this rule: see ADR 0013.
+// takes the store's lock again. Any other write fails cleanly. So writes stop while a reserve is
+// still free, and a purge is sent only if its tombstones fit. Package engine applies these rules: see
+// ADR 0013.
 package reserve
 
 import (
+	"math"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -14,11 +16,18 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// The reserve is a part of the disk, within limits. A purge writes 30 bytes per message.
+// The reserve is a part of the disk, within limits.
 const (
 	partOfDisk = 1024
 	minBytes   = 512 << 10
 	maxBytes   = 16 << 20
+)
+
+const (
+	// tombstoneBytes is what a purge may write for each message.
+	tombstoneBytes = 30
+	// marginBytes is left for the writes that precede a purge.
+	marginBytes = 64 << 10
 )
 
 // AwaitFull measures often enough to notice another program that writes at fillRate.
@@ -44,6 +53,16 @@ func (g *Gauge) Check() error {
 		return syscall.ENOSPC
 	}
 	return nil
+}
+
+// Purgeable returns how many messages one purge may remove now. It may use half of the free space, so a
+// deletion can make room on a disk that counts as full.
+func (g *Gauge) Purgeable() uint64 {
+	space, known := g.measure()
+	if !known {
+		return math.MaxUint64
+	}
+	return uint64(max(space.Free-marginBytes, 0)) / 2 / tombstoneBytes
 }
 
 // AwaitFull returns true once the disk counts as full, or false when done is closed.

@@ -34,6 +34,15 @@ func TestDiskCountsAsFullFromTheReserveToTwiceTheReserve(t *testing.T) {
 	}
 }
 
+func TestPurgeMayUseHalfOfTheFreeSpaceAboveAMargin(t *testing.T) {
+	for free, want := range map[int64]uint64{0: 0, 64 << 10: 0, 64<<10 + 6000: 100} {
+		gauge := reserve.New(func() (diskspace.Space, bool) { return diskspace.Space{Size: 1 << 30, Free: free}, true })
+		if got := gauge.Purgeable(); got != want {
+			t.Errorf("%d bytes are free: got %d messages, want %d", free, got, want)
+		}
+	}
+}
+
 func TestDiskOfUnknownSizeIsNeverFull(t *testing.T) {
 	gauge := reserve.New(func() (diskspace.Space, bool) { return diskspace.Of("no such directory") })
 	if err := gauge.Check(); err != nil {
