@@ -50,7 +50,7 @@ func (a *App) onRestored(ctx context.Context) {
 	a.forgetStatuses()
 	peers.Request[struct{}](ctx, a.peers, kindRestored, struct{}{})
 	a.runs.Reload()
-	a.awaitAccessCaches()
+	a.awaitReloads()
 	a.compactClusterMetadata(ctx)
 }
 

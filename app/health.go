@@ -74,27 +74,28 @@ func (a *App) storageChanged(c watchdog.Change) {
 	}
 	_ = a.purgeLeftovers(context.Background()) // fails only if the context ends
 	a.runs.Reload()
-	a.awaitAccessCaches()
+	a.awaitReloads()
 	for _, name := range c.Anew {
 		a.audit.Record(audit.Event{Kind: audit.KindStorage, Subject: name, Reason: "stream " + name + " was re-created empty: its data is lost"})
 	}
 	a.audit.Record(audit.Event{Kind: audit.KindStorage, Reason: "all streams are writable again after " + c.Lasted.String()})
 }
 
-// awaitAccessCaches waits for the directory, the keyring and the revocations. They reload their buckets after a
-// server restart, and rewrite them if the buckets were re-created.
-func (a *App) awaitAccessCaches() {
-	for deadline := time.Now().Add(accessCacheTimeout); time.Now().Before(deadline); time.Sleep(accessCachePollInterval) {
-		if a.accessCachesReady() == nil {
+// awaitReloads waits for the runs, the directory, the keyring and the revocations, so that a server that is ready
+// again rejects nothing. The last three reload their buckets after a server restart, and rewrite them if the
+// buckets were re-created.
+func (a *App) awaitReloads() {
+	for deadline := time.Now().Add(reloadTimeout); time.Now().Before(deadline); time.Sleep(reloadPollInterval) {
+		if a.accessCachesReady() == nil && a.runs.Available() {
 			return
 		}
 	}
-	a.log.Warn("the access data is not up to date yet")
+	a.log.Warn("the access data or the runs are not up to date yet")
 }
 
 const (
-	accessCacheTimeout      = 5 * time.Second
-	accessCachePollInterval = 10 * time.Millisecond
+	reloadTimeout      = 5 * time.Second
+	reloadPollInterval = 10 * time.Millisecond
 )
 
 // Dead returns a channel that is closed when the process must be restarted to serve again.
