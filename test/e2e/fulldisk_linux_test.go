@@ -153,9 +153,11 @@ func TestDeletionFreesDiskThatItsConversationHasFilled(t *testing.T) {
 	big.mustRun(t, "PUT", "r", "")
 	js, err := jetstream.New(connectAs(t, s, "service"))
 	testkit.Must(t, err)
-	for range 200 {
+	// Below the limit per subject, or the server would compact a block while the test fills the disk.
+	categories := []string{"engine", "tool", "info"}
+	for batch := range 200 {
 		for range 100 {
-			_, err := js.PublishAsync("status.big.engine", []byte(`{"text":"x"}`))
+			_, err := js.PublishAsync("status.big."+categories[batch%len(categories)], []byte(`{"text":"x"}`))
 			testkit.Must(t, err)
 		}
 		<-js.PublishAsyncComplete()
@@ -167,7 +169,7 @@ func TestDeletionFreesDiskThatItsConversationHasFilled(t *testing.T) {
 	testkit.Must(t, os.Truncate(filler, info.Size()-300<<10))
 	s.waitForBody(t, "/readyz", "no space left on device")
 
-	s.run(t, "conversation", "delete", "big")
+	wantContains(t, "the deletion", s.run(t, "conversation", "delete", "big"), "deleted big")
 	s.waitForBody(t, "/readyz", "ready\n")
 	kept.wantPostCode(t, 200, `{"category":"engine","text":"after"}`)
 }
