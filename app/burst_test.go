@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -93,9 +94,15 @@ func (s runsServer) stateOf(t *testing.T, run string) status.RunState {
 	return r.State
 }
 
+// oneCluster lets one test at a time run a cluster. All nodes share this process's threads, so on a busy
+// machine several clusters starve each other, and their nodes refuse requests as after a stall.
+var oneCluster sync.Mutex
+
 // startEdgeNode is startRunsServer for a cluster. It returns a node that never owns the runs.
 func startEdgeNode(t *testing.T, opts app.Options) (s runsServer) {
 	t.Helper()
+	oneCluster.Lock()
+	t.Cleanup(oneCluster.Unlock)
 	shared := t.TempDir()
 	_, err := keys.Load(shared)
 	testkit.Must(t, err)
