@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -76,7 +77,7 @@ type piecewisePurge struct {
 // allButLastPiece returns the last sequence of the remaining piece, or 0 if there is none.
 func (p piecewisePurge) allButLastPiece(ctx context.Context) (uint64, error) {
 	for {
-		last, more, err := p.nextPiece(p.engine.purgeable())
+		last, more, err := p.nextPiece()
 		switch {
 		case err != nil:
 			return 0, fmt.Errorf("read %s: %w", p.stream, err)
@@ -91,19 +92,20 @@ func (p piecewisePurge) allButLastPiece(ctx context.Context) (uint64, error) {
 	}
 }
 
-// nextPiece returns the last sequence of the first covered messages up to a limit, or 0.
-func (p piecewisePurge) nextPiece(limit uint64) (last uint64, more bool, err error) {
+// nextPiece returns the last sequence of the first covered messages that the disk lets one purge remove, or 0.
+func (p piecewisePurge) nextPiece() (last uint64, more bool, err error) {
 	var state server.StreamState
 	p.store.FastState(&state)
 	if !p.cutoff.Covers(p.stream, state.FirstSeq, state.FirstTime) { // retention has passed it
 		return 0, false, nil
 	}
+	limit := sync.OnceValue(p.engine.purgeable) // most deleted conversations have no message left
 	for count := uint64(0); ; count++ {
 		seq, stored, err := filestore.Next(p.store, p.stream.SubjectsOf(p.id), last+1)
 		if seq == 0 || !p.cutoff.Covers(p.stream, seq, stored) {
 			return last, false, err
 		}
-		if count == limit {
+		if count == limit() {
 			return last, true, nil
 		}
 		last = seq
