@@ -9,13 +9,13 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// lookupWait is how long a round waits for the directory.
+// lookupWait is how long a batch waits for the directory.
 const lookupWait = time.Second
 
 var errLookupFailed = status.ErrUnavailable.Withf("a conversation cannot be looked up at the moment")
 
 // admit returns the messages that can be applied now. It rejects those of deleted conversations, and
-// sets aside those whose conversation cannot be looked up.
+// defers those whose conversation cannot be looked up.
 func (w *writer) admit(ctx context.Context, messages []*message) []*message {
 	w.lookUp(ctx, messages)
 	admitted := make([]*message, 0, len(messages))
@@ -24,7 +24,7 @@ func (w *writer) admit(ctx context.Context, messages []*message) []*message {
 		case w.isDeleted(m):
 			w.reject(m, ingest.Deleted(m.conversation))
 		case w.failing[m.conversation]:
-			m.isSetAside = true
+			m.isDeferred = true
 		default:
 			admitted = append(admitted, m)
 		}

@@ -14,17 +14,17 @@ import (
 
 var errBookmarkReplaced = errors.New("a restore or another node has replaced the position in it")
 
-// bookmark says how far this server's data reflects the stream. It is stored after each round, before the
+// bookmark says how far this server's data reflects the stream. It is stored after each batch, before the
 // acknowledgement. Unlike the consumer, it is part of a backup, and no other system can delete it.
 type bookmark struct {
 	Subjects string   `json:"subjects"`
 	Position position `json:"position"`
-	// Delivery is the consumer's sequence of the last round's last message, or 0 if that is unknown.
+	// Delivery is the consumer's sequence of the last batch's last message, or 0 if that is unknown.
 	Delivery uint64 `json:"delivery,omitempty"`
 	// ReplayTo is the last sequence that the consumer will not deliver again, while the data lacks it.
 	ReplayTo uint64 `json:"replay_to,omitempty"`
 	// Waiting has the exceptions: conversations whose messages up to Position are not all applied.
-	Waiting map[status.ConversationID]*backlog `json:"waiting,omitempty"`
+	Waiting map[status.ConversationID]*deferredRange `json:"waiting,omitempty"`
 }
 
 // bookmarkStore stores the bookmark, and notices when something else replaces it. It is safe for

@@ -26,9 +26,9 @@ type consumer struct {
 
 // consume pulls messages in tasks until ctx ends. It passes an error to fail, which must end ctx.
 func consume(ctx context.Context, tasks *sync.WaitGroup, from remote, info *jetstream.ConsumerInfo, fail func(error)) *consumer {
-	c := &consumer{puller: newPuller(from, info, newClaims(from.nc)), info: info}
+	c := &consumer{puller: newPuller(from, info, newInProgress(from.nc)), info: info}
 	tasks.Go(func() { fail(c.run(ctx)) })
-	tasks.Go(func() { c.claims.renew(ctx, max(info.Config.AckWait/4, 100*time.Millisecond)) })
+	tasks.Go(func() { c.inProgress.renew(ctx, max(info.Config.AckWait/4, 100*time.Millisecond)) })
 	return c
 }
 
@@ -89,24 +89,24 @@ func (c *consumer) enqueue(m *message) {
 	}
 }
 
-// next returns a round of what has arrived, which may be empty. Call pass before the next call.
+// next returns a batch of what has arrived, which may be empty. Call pass before the next call.
 func (c *consumer) next() []*message {
 	for len(c.queue) < ingest.MaxBurst && len(c.arrivals) > 0 {
 		c.accept(<-c.arrivals)
 	}
-	return nextRound(c.queue)
+	return nextBatch(c.queue)
 }
 
-// pass ends a round.
-func (c *consumer) pass(round []*message) {
-	for _, m := range round {
+// pass ends a batch.
+func (c *consumer) pass(batch []*message) {
+	for _, m := range batch {
 		m.Data = nil
 	}
-	c.held = append(c.held, round...)
-	c.queue = slices.Delete(c.queue, 0, len(round))
+	c.held = append(c.held, batch...)
+	c.queue = slices.Delete(c.queue, 0, len(batch))
 }
 
-// passedUpTo returns the stream sequence up to which no message is still to come in a round.
+// passedUpTo returns the stream sequence up to which no message is still to come in a batch.
 func (c *consumer) passedUpTo() uint64 {
 	if len(c.queue) > 0 {
 		return c.queue[0].position.seq - 1
@@ -143,7 +143,7 @@ func (c *consumer) acknowledge(mustKeep func(*message) bool) {
 
 // settle ignores errors, because the message is then delivered again.
 func (c *consumer) settle(m *message, needsAck bool) {
-	c.claims.remove(m)
+	c.inProgress.remove(m)
 	switch {
 	case m.rejected != nil: // their server publishes an advisory
 		_ = c.nc.Publish(m.Reply, []byte("+TERM "+m.rejected.Error()))

@@ -24,33 +24,36 @@ type History interface {
 // forgotten their ids. A subject's statuses are stored in order, so the newest stands for all, including
 // those that retention has removed. It is not safe for concurrent use.
 type duplicates struct {
-	history  History
-	suspects uint64              // how many more statuses to look up
-	newest   map[string]position // by subject; nil until earlier writes have arrived
+	history History
+	toCheck uint64              // how many more statuses to look up
+	newest  map[string]position // by subject; nil until earlier writes have arrived
 }
 
-// suspect makes isStored look up at least the next n statuses.
-func (d *duplicates) suspect(n uint64) {
-	d.suspectMore(n)
-	d.newest = nil
+// checkNext makes isStored look up at least the next n statuses.
+func (d *duplicates) checkNext(n uint64) {
+	d.checkMore(n)
+	d.forgetNewest()
 }
 
-// suspectMore is suspect, if no write has failed since the last lookup.
-func (d *duplicates) suspectMore(n uint64) { d.suspects = max(d.suspects, n) }
+// forgetNewest makes the next check wait for earlier writes, and read STATUS again.
+func (d *duplicates) forgetNewest() { d.newest = nil }
+
+// checkMore is checkNext, if no write has failed since the last lookup.
+func (d *duplicates) checkMore(n uint64) { d.toCheck = max(d.toCheck, n) }
 
 func (d *duplicates) isStored(ctx context.Context, m *message) (bool, error) {
-	if d.suspects == 0 || m.checkSubject() != nil {
+	if d.toCheck == 0 || m.checkSubject() != nil {
 		return false, nil
 	}
 	newest, err := d.newestOn(ctx, m)
 	if err != nil {
 		return false, err
 	}
-	d.suspects--
+	d.toCheck--
 	if !newest.covers(m.position) {
 		return false, nil
 	}
-	d.suspectMore(ingest.MaxBurst) // their server may have lost more acknowledgements
+	d.checkMore(ingest.MaxBurst) // their server may have lost more acknowledgements
 	return true, nil
 }
 

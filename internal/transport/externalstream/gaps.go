@@ -9,14 +9,14 @@ import (
 )
 
 // A waiting conversation's message that cannot be fetched later (see remote.canFetch) is rejected when it
-// is delivered. Its run may not have started by then, so the backlog keeps what is needed to fail it.
+// is delivered. Its run may not have started by then, so its range keeps what is needed to fail it.
 
-// maxGaps bounds the bookmark. With that many in all backlogs, a backlog's last gap grows instead.
+// maxGaps bounds the bookmark. With that many in all ranges, a range's last gap grows instead.
 const maxGaps = 256
 
 var errUnfetchable = status.ErrTooLarge.Withf("its conversation waits for the directory, and it is too large to be fetched through a leaf node later")
 
-// gap is a message in a backlog that must not be fetched.
+// gap is a message in a deferred range that must not be fetched.
 type gap struct {
 	Seq uint64 `json:"seq"`
 	// Previous and Next are the sequences of the conversation's messages around it, or 0.
@@ -29,25 +29,25 @@ type gap struct {
 	HasGrown bool `json:"grown,omitempty"`
 }
 
-// extend makes a message the backlog's last.
-func (b *backlog) extend(seq uint64) {
-	if last := len(b.Gaps) - 1; last >= 0 && b.Gaps[last].Next == 0 {
-		b.Gaps[last].Next = seq
+// extend makes a message the range's last.
+func (d *deferredRange) extend(seq uint64) {
+	if last := len(d.Gaps) - 1; last >= 0 && d.Gaps[last].Next == 0 {
+		d.Gaps[last].Next = seq
 	}
-	b.Last = seq
+	d.Last = seq
 }
 
 // extendByGap is extend for a message that must not be fetched.
-func (b *backlog) extendByGap(g gap, hasRoom bool) {
-	g.Previous = b.Last
-	b.extend(g.Seq)
+func (d *deferredRange) extendByGap(g gap, hasRoom bool) {
+	g.Previous = d.Last
+	d.extend(g.Seq)
 	switch {
 	case hasRoom:
-		b.Gaps = append(b.Gaps, g)
-	case len(b.Gaps) == 0:
-		b.Gaps = []gap{{Seq: g.Seq, Previous: g.Previous, HasGrown: true}}
+		d.Gaps = append(d.Gaps, g)
+	case len(d.Gaps) == 0:
+		d.Gaps = []gap{{Seq: g.Seq, Previous: g.Previous, HasGrown: true}}
 	default:
-		last := &b.Gaps[len(b.Gaps)-1]
+		last := &d.Gaps[len(d.Gaps)-1]
 		last.Next = 0
 		last.HasGrown = true
 	}
@@ -55,8 +55,8 @@ func (b *backlog) extendByGap(g gap, hasRoom bool) {
 
 func (s *session) hasRoomForGap() bool {
 	var count int
-	for _, b := range s.bookmark.Waiting {
-		count += len(b.Gaps)
+	for _, d := range s.bookmark.Waiting {
+		count += len(d.Gaps)
 	}
 	return count < maxGaps
 }
@@ -88,9 +88,9 @@ func (s *session) rejectUnfetchable(m *message) gap {
 	return g
 }
 
-// passGap moves a backlog past the gap with which it begins.
-func (s *session) passGap(ctx context.Context, id status.ConversationID, b *backlog) error {
-	g := b.Gaps[0]
+// passGap moves a range past the gap with which it begins.
+func (s *session) passGap(ctx context.Context, id status.ConversationID, d *deferredRange) error {
+	g := d.Gaps[0]
 	if err := s.writer.failRun(ctx, id, g.Run, status.ErrTooLarge.Withf("%s", g.Reason)); err != nil {
 		return err
 	}
@@ -99,22 +99,22 @@ func (s *session) passGap(ctx context.Context, id status.ConversationID, b *back
 			return err
 		}
 	}
-	b.First = g.Next
-	b.Gaps = b.Gaps[1:]
+	d.First = g.Next
+	d.Gaps = d.Gaps[1:]
 	if g.Next == 0 {
 		delete(s.bookmark.Waiting, id)
 	}
 	return s.save(ctx)
 }
 
-// partBeforeGap returns a cursor for a backlog's messages up to its first gap. A fetch finds the next
+// partBeforeGap returns a cursor for a range's messages up to its first gap. A fetch finds the next
 // message that exists, which would be the gap's if the one before it is gone. The cursor is then empty.
-func (s *session) partBeforeGap(ctx context.Context, id status.ConversationID, b *backlog) (cursor, error) {
-	c := cursor{remote: s.remote, subjects: s.subjectsOf(id), next: b.First, last: b.Last, width: 2, known: b.known}
-	if len(b.Gaps) == 0 {
+func (s *session) partBeforeGap(ctx context.Context, id status.ConversationID, d *deferredRange) (cursor, error) {
+	c := cursor{remote: s.remote, subjects: s.subjectsOf(id), next: d.First, last: d.Last, width: 2, known: d.known}
+	if len(d.Gaps) == 0 {
 		return c, nil
 	}
-	c.last = b.Gaps[0].Previous
+	c.last = d.Gaps[0].Previous
 	previous, err := s.remote.fetch(ctx, query{Seq: c.last})
 	if previous == nil {
 		c.last = 0

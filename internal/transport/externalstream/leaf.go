@@ -141,7 +141,7 @@ func (r *Reader) idleConsumer(ctx context.Context, from remote) *jetstream.Consu
 	}
 	passed := r.progress.passed()
 	info, err := from.findConsumer(ctx)
-	if err != nil || hasBacklog(info, passed) {
+	if err != nil || hasUnread(info, passed) {
 		return nil
 	}
 	// With replicas, a delivery is unacknowledged before the consumer's position includes it. Only a

@@ -41,7 +41,7 @@ func TestConsumerOnLaggingReplicaProvesNothing(t *testing.T) {
 }
 
 func TestGapsBeyondTheLimitAreReportedAsLoss(t *testing.T) {
-	b := &backlog{First: 1}
+	b := &deferredRange{First: 1}
 	b.extend(1)
 	b.extendByGap(gap{Seq: 3}, true)
 	b.extendByGap(gap{Seq: 5, Run: dependentRun{ID: "r"}}, true)
@@ -54,7 +54,7 @@ func TestGapsBeyondTheLimitAreReportedAsLoss(t *testing.T) {
 		t.Errorf("got %+v up to %d", b.Gaps, b.Last)
 	}
 
-	b = &backlog{First: 1}
+	b = &deferredRange{First: 1}
 	b.extendByGap(gap{Seq: 1, Run: dependentRun{ID: "r"}}, false)
 	if want := []gap{{Seq: 1, HasGrown: true}}; !reflect.DeepEqual(b.Gaps, want) {
 		t.Errorf("got %+v", b.Gaps)

@@ -24,7 +24,7 @@ type message struct {
 	ack             *ingest.Ack // once this node has stored it
 	hasPublishersID bool
 	isPassed        bool          // see markPassed
-	isSetAside      bool          // it belongs to its conversation's backlog
+	isDeferred      bool          // it belongs to its conversation's deferred range
 	rejected        *status.Error // permanently
 }
 
@@ -58,8 +58,8 @@ func (m *message) checkSubject() *status.Error {
 	return nil
 }
 
-// nextRound returns the first messages, up to one that must wait for a run request among them.
-func nextRound(queue []*message) []*message {
+// nextBatch returns the first messages, up to one that must wait for a run request among them.
+func nextBatch(queue []*message) []*message {
 	queue = queue[:min(len(queue), ingest.MaxBurst)]
 	hasRequest := map[status.ConversationID]bool{}
 	for i, m := range queue {

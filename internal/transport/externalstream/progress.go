@@ -19,12 +19,12 @@ type progress struct {
 }
 
 // begin takes over the progress of earlier readers.
-func (p *progress) begin(seq uint64, hasBacklog bool) {
+func (p *progress) begin(seq uint64, hasUnread bool) {
 	p.reach(seq)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case !hasBacklog:
+	case !hasUnread:
 		p.oldest = time.Time{}
 	case p.oldest.IsZero():
 		p.oldest = time.Now()
@@ -110,11 +110,11 @@ func age(t time.Time) time.Duration {
 	return max(time.Since(t), 0)
 }
 
-func (p *progress) setWaiting(backlogs map[status.ConversationID]*backlog) {
-	waiting := make(map[status.ConversationID]time.Time, len(backlogs))
-	for c, b := range backlogs {
-		waiting[c] = b.Since
-		if b.IsGivenUp {
+func (p *progress) setWaiting(ranges map[status.ConversationID]*deferredRange) {
+	waiting := make(map[status.ConversationID]time.Time, len(ranges))
+	for c, d := range ranges {
+		waiting[c] = d.Since
+		if d.IsGivenUp {
 			waiting[c] = time.Time{}
 		}
 	}

@@ -38,8 +38,8 @@ var errDeliveryLost = errors.New("a delivery has not arrived: check that nothing
 // stop at a message that exceeds it.
 type puller struct {
 	remote
-	config jetstream.ConsumerConfig
-	claims *claims
+	config     jetstream.ConsumerConfig
+	inProgress *inProgress
 
 	arrivals     chan *message // call took for each
 	arrivedBytes atomic.Int64
@@ -66,11 +66,11 @@ type pullResult struct {
 	hasExpired      bool // or its consumer has a new leader
 }
 
-func newPuller(from remote, info *jetstream.ConsumerInfo, claims *claims) *puller {
+func newPuller(from remote, info *jetstream.ConsumerInfo, inProgress *inProgress) *puller {
 	return &puller{
 		remote:       from,
 		config:       info.Config,
-		claims:       claims,
+		inProgress:   inProgress,
 		arrivals:     make(chan *message, 2*pullMessages),
 		hasRoom:      make(chan struct{}, 1),
 		expired:      make(chan struct{}, 1),
@@ -219,7 +219,7 @@ func (p *puller) deliver(ctx context.Context, delivered *nats.Msg, result *pullR
 	result.messages++
 	result.bytes += delivered.Size()
 	result.hasCaughtUp = result.hasCaughtUp || m.isNewest
-	p.claims.add(m)
+	p.inProgress.add(m)
 	p.arrivedBytes.Add(int64(len(m.Data)))
 	select {
 	case p.arrivals <- m:

@@ -73,7 +73,7 @@ type Reader struct {
 
 	info     atomic.Pointer[jetstream.StreamInfo] // see remote.info
 	progress progress
-	survey   survey
+	lags     lagTracker
 	clock    remoteClock
 	limits   string // the last result of limitsThatLose
 
@@ -82,7 +82,7 @@ type Reader struct {
 
 // New returns a Reader that reads nothing yet.
 func New(opts Options, deps Deps) *Reader {
-	return &Reader{opts: opts, deps: deps, survey: survey{entries: map[status.ConversationID]*surveyEntry{}}}
+	return &Reader{opts: opts, deps: deps, lags: lagTracker{entries: map[status.ConversationID]*lagEntry{}}}
 }
 
 // Totals returns how many messages were read, and how many of them were rejected.
@@ -97,9 +97,9 @@ func (r *Reader) Waiting() int { return r.progress.countWaiting() }
 // Run reads the stream until ctx ends.
 func (r *Reader) Run(ctx context.Context, link Link) {
 	defer r.progress.reset()
-	var surveyor sync.WaitGroup
-	defer surveyor.Wait()
-	surveyor.Go(func() { r.runSurvey(ctx, r.remoteOn(link.Conn)) })
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	polling.Go(func() { r.pollLags(ctx, r.remoteOn(link.Conn)) })
 	for {
 		err := r.read(ctx, link)
 		switch {

@@ -79,8 +79,8 @@ func (r remote) findConsumer(ctx context.Context) (*jetstream.ConsumerInfo, erro
 	return durable.CachedInfo(), nil
 }
 
-// hasBacklog reports whether a consumer has messages after a sequence.
-func hasBacklog(info *jetstream.ConsumerInfo, passed uint64) bool {
+// hasUnread reports whether a consumer has messages after a sequence.
+func hasUnread(info *jetstream.ConsumerInfo, passed uint64) bool {
 	return info.NumPending > 0 || (info.NumAckPending > 0 && info.Delivered.Stream > passed)
 }
 

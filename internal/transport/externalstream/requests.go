@@ -86,10 +86,10 @@ type runKey struct {
 // noteStart remembers a run that starts while its statuses may be stored already. A backup has the
 // statuses of a later moment than the runs.
 func (w *writer) noteStart(m *message) {
-	if w.duplicates.suspects == 0 || w.started == nil || len(w.started) >= maxSubjects {
+	if w.duplicates.toCheck == 0 || w.started == nil || len(w.started) >= maxSubjects {
 		w.started = map[runKey]bool{}
 	}
-	if w.duplicates.suspects > 0 && m.rejected == nil && operationOf(m.Data) == runop.Start {
+	if w.duplicates.toCheck > 0 && m.rejected == nil && operationOf(m.Data) == runop.Start {
 		w.started[runKey{m.conversation, status.RunFieldsOf(m.Data).Run}] = true
 	}
 }

@@ -31,7 +31,7 @@ func (s *session) loadBookmark(ctx context.Context) (isRestored, isNew bool, err
 		s.bookmark = bookmark{Subjects: s.opts.Prefix.Subjects(), Position: position{stream: s.opts.Stream}}
 	}
 	if s.bookmark.Waiting == nil {
-		s.bookmark.Waiting = map[status.ConversationID]*backlog{}
+		s.bookmark.Waiting = map[status.ConversationID]*deferredRange{}
 	}
 	return isRestored, isNew, nil
 }
@@ -49,43 +49,52 @@ func (s *session) firstUnread(ctx context.Context) uint64 {
 	return at.seq + 1
 }
 
-// reconcile sets the bookmark from which to continue.
+// reconcile sets the bookmark from which to continue, as decideResume says.
 func (s *session) reconcile(ctx context.Context, info *jetstream.ConsumerInfo, isRestored, isNew bool) error {
 	b := &s.bookmark
 	acknowledged := position{s.opts.Stream, acknowledgedUpTo(info), cmp.Or(info.TimeStamp, time.Now()).UnixNano()}
-	// With replicas, the consumer's position also moves past other subjects.
-	hasOnlySkipped := b.Delivery > 0 && b.Delivery == info.AckFloor.Consumer
-	isAhead := acknowledged.seq > b.Position.seq && !hasOnlySkipped
-	switch {
-	case isNew && (isRestored || info.Delivered.Consumer == 0): // release 0.7 has only the headers
-		if err := s.advanceToStoredStatuses(ctx, math.MaxUint64); err != nil {
-			return err
-		}
-		if isRestored && b.Position.seq > 0 {
+	facts := resumeFacts{
+		isNew:                isNew,
+		isRestored:           isRestored,
+		isReplaying:          b.ReplayTo > 0,
+		bookmarkSeq:          b.Position.seq,
+		bookmarkDelivery:     b.Delivery,
+		acknowledgedSeq:      acknowledged.seq,
+		acknowledgedDelivery: info.AckFloor.Consumer,
+		hasDelivered:         info.Delivered.Consumer > 0,
+		hasChosenStart:       hasChosenStart(info.Config),
+	}
+	for { // each missing fact is needed at most once
+		switch decideResume(facts) {
+		case needsHeaders:
+			if err := s.advanceToStoredStatuses(ctx, math.MaxUint64); err != nil {
+				return err
+			}
+			facts.hasReadHeaders = true
+			facts.bookmarkSeq = b.Position.seq
+		case needsSearch:
+			hasFound, err := s.hasMessagesUpTo(ctx, acknowledged.seq)
+			if err != nil {
+				return err
+			}
+			facts.hasSearched = true
+			facts.hasFoundMessage = hasFound
+		case continueAtBookmark:
+			return nil
+		case skipToConsumer:
+			b.Position = acknowledged
+			return nil
+		case replayFromBookmark:
 			b.ReplayTo = info.Delivered.Stream
 			return nil
-		}
-	case isRestored:
-		b.ReplayTo = info.Delivered.Stream
-		return nil
-	case b.ReplayTo > 0:
-		b.ReplayTo = min(b.ReplayTo, info.Delivered.Stream) // a new consumer delivers the rest
-		return nil
-	case isAhead && !isNew && !hasChosenStart(info.Config):
-		// Either the data directory is a copy, or release 0.7 has read the stream meanwhile.
-		isMissing, err := s.hasMessagesUpTo(ctx, acknowledged.seq)
-		if err != nil {
-			return err
-		}
-		if isMissing {
+		case replayFromHeaders:
 			b.ReplayTo = info.Delivered.Stream
 			return s.advanceToStoredStatuses(ctx, acknowledged.seq)
+		case finishReplay:
+			b.ReplayTo = min(b.ReplayTo, info.Delivered.Stream) // a new consumer delivers the rest
+			return nil
 		}
 	}
-	if acknowledged.seq > b.Position.seq {
-		b.Position = acknowledged
-	}
-	return nil
 }
 
 // hasMessagesUpTo reports whether more than other subjects lie between the bookmark and a sequence. A
@@ -131,14 +140,14 @@ func (s *session) replay(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		s.writer.duplicates.suspectMore(uint64(len(messages))) // a backup's statuses are newer than its bookmark
+		s.writer.duplicates.checkMore(uint64(len(messages))) // a backup's statuses are newer than its bookmark
 		for len(messages) > 0 {
-			round := nextRound(messages)
-			if err := s.advance(ctx, round); err != nil {
+			batch := nextBatch(messages)
+			if err := s.advance(ctx, batch); err != nil {
 				return err
 			}
-			s.progress.reach(round[len(round)-1].position.seq)
-			messages = messages[len(round):]
+			s.progress.reach(batch[len(batch)-1].position.seq)
+			messages = messages[len(batch):]
 		}
 	}
 	b.ReplayTo = 0

@@ -29,13 +29,13 @@ type session struct {
 	writer    *writer
 	bookmarks *bookmarkStore
 	bookmark  bookmark
-	probes    chan probe
+	lookups   chan lookupResult
 	tasks     sync.WaitGroup
 }
 
 func (r *Reader) read(ctx context.Context, link Link) error {
 	ctx, stop := context.WithCancelCause(ctx)
-	s := &session{Reader: r, remote: r.remoteOn(link.Conn), store: r.deps.Store(), probes: make(chan probe)}
+	s := &session{Reader: r, remote: r.remoteOn(link.Conn), store: r.deps.Store(), lookups: make(chan lookupResult)}
 	defer s.tasks.Wait()
 	defer stop(nil)
 	s.bookmarks = &bookmarkStore{store: s.store, onReplaced: stop}
@@ -82,12 +82,12 @@ func (s *session) open(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 	if err := s.save(ctx); err != nil { // a former reader can no longer move it
 		return nil, err
 	}
-	s.writer.duplicates.suspect(uint64(info.NumAckPending) + ingest.MaxBurst)
+	s.writer.duplicates.checkNext(uint64(info.NumAckPending) + ingest.MaxBurst)
 	if info.Delivered.Consumer == 0 && mayRepeat { // it may replace one that was deleted
-		s.writer.duplicates.suspect(info.NumPending)
+		s.writer.duplicates.checkNext(info.NumPending)
 	}
-	for c, b := range s.bookmark.Waiting {
-		s.startProbe(ctx, c, b)
+	for c, d := range s.bookmark.Waiting {
+		s.scheduleLookup(ctx, c, d)
 	}
 	s.writer.OnState(nil)
 	if s.bookmark.ReplayTo == 0 {
@@ -99,7 +99,7 @@ func (s *session) open(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 	return openDurable(ctx, stream, s.opts, s.firstUnread)
 }
 
-// consume applies one round after another. An error of the consumer does not interrupt a round.
+// consume applies one batch after another. An error of the consumer does not interrupt a batch.
 func (s *session) consume(ctx context.Context, info *jetstream.ConsumerInfo) error {
 	pulling, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -129,76 +129,72 @@ func (s *session) consume(ctx context.Context, info *jetstream.ConsumerInfo) err
 	return context.Cause(pulling)
 }
 
-// step applies a round, and handles a probe if one has ended. It waits if there is neither.
+// step applies a batch, and handles a lookup if one has ended. It waits if there is neither.
 func (s *session) step(ctx context.Context, done <-chan struct{}, source *consumer) error {
-	var round []*message
+	var batch []*message
 	var arrivals <-chan *message
 	if len(s.bookmark.Waiting) < maxWaiting {
-		round = source.next()
+		batch = source.next()
 		arrivals = source.arrivals
 	}
-	if len(round) == 0 {
+	if len(batch) == 0 {
 		select {
 		case m := <-arrivals:
 			source.accept(m)
-		case p := <-s.probes:
-			return s.handleProbe(ctx, p)
+		case result := <-s.lookups:
+			return s.handleLookup(ctx, result)
 		case <-done:
 		}
 		return nil
 	}
-	if err := s.advance(ctx, round); err != nil {
+	if err := s.advance(ctx, batch); err != nil {
 		return err
 	}
-	source.pass(round)
+	source.pass(batch)
 	s.progress.reach(source.passedUpTo())
 	if source.isIdle() {
 		s.progress.setOldest(time.Time{})
 	}
 	select {
-	case p := <-s.probes:
-		return s.handleProbe(ctx, p)
+	case result := <-s.lookups:
+		return s.handleLookup(ctx, result)
 	default:
 		return nil
 	}
 }
 
-// advance applies the messages of a round that follow the bookmark, and moves it past them.
-func (s *session) advance(ctx context.Context, round []*message) error {
-	s.progress.setOldest(round[0].publishedAt)
-	unread := make([]*message, 0, len(round))
-	for _, m := range round {
-		b := s.bookmark.Waiting[m.conversation]
-		switch {
-		case s.bookmark.Position.covers(m.position):
+// advance applies the messages of a batch that follow the bookmark, and moves it past them.
+func (s *session) advance(ctx context.Context, batch []*message) error {
+	s.progress.setOldest(batch[0].publishedAt)
+	unread := make([]*message, 0, len(batch))
+	for _, m := range batch {
+		if s.bookmark.Position.covers(m.position) {
 			continue
-		case m.isDirect(): // the writer skips it
-		case b != nil && b.IsGivenUp:
-			s.writer.reject(m, errGivenUp)
-		case b != nil:
-			m.isSetAside = true
+		}
+		if d := s.bookmark.Waiting[m.conversation]; d != nil {
+			s.holdBack(m, d)
 		}
 		unread = append(unread, m)
 	}
-	last := round[len(round)-1].position
+	last := batch[len(batch)-1].position
 	if s.bookmark.Position.covers(last) {
 		return nil
 	}
 	if err := s.apply(ctx, unread); err != nil {
 		return err
 	}
-	s.noteSetAside(ctx, unread)
+	s.noteDeferred(ctx, unread)
 	s.bookmark.Position = last
-	s.bookmark.Delivery = round[len(round)-1].delivery
+	s.bookmark.Delivery = batch[len(batch)-1].delivery
 	return s.save(ctx)
 }
 
-func (s *session) apply(ctx context.Context, round []*message) error {
-	if err := s.writer.apply(ctx, round); err != nil {
+func (s *session) apply(ctx context.Context, batch []*message) error {
+	if err := s.writer.apply(ctx, batch); err != nil {
 		return err
 	}
-	for _, m := range round {
-		if !m.isSetAside && !m.isDirect() {
+	for _, m := range batch {
+		if !m.isDeferred && !m.isDirect() {
 			s.received.Add(1)
 		}
 		if m.rejected != nil {
@@ -217,8 +213,8 @@ func (s *session) save(ctx context.Context) error {
 	return nil
 }
 
-// refresh notices a change of the stream's subjects, a backlog that is not delivered, and one that was
-// purged or has expired. The consumer reports a lasting failure.
+// refresh notices a change of the stream's subjects, unread messages that are not delivered, and those
+// that were purged or have expired. The consumer reports a lasting failure.
 func (s *session) refresh(ctx context.Context) {
 	passed := s.progress.passed()
 	stream, err := s.remote.findStream(ctx)
@@ -232,14 +228,14 @@ func (s *session) refresh(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	if !hasBacklog(info, passed) {
+	if !hasUnread(info, passed) {
 		s.progress.setOldestAt(passed, time.Time{})
 		return
 	}
-	if s.progress.passed() != passed { // the rounds report the lag
+	if s.progress.passed() != passed { // the batches report the lag
 		return
 	}
-	if s.remote.mayCrossLeaf() { // the previous refresh has found no backlog, unless there is a lag
+	if s.remote.mayCrossLeaf() { // the previous refresh has found nothing unread, unless there is a lag
 		s.progress.setOldestAt(passed, time.Now().Add(-cmp.Or(s.Lag(), refreshInterval)))
 		return
 	}

@@ -22,14 +22,14 @@ var (
 	errOvertaken   = status.ErrInternal.Withf("it was stored after a later status, because its first try failed")
 )
 
-// writer passes rounds to this server. It retries until each message is applied, rejected or set aside,
+// writer passes batches to this server. It retries until each message is applied, rejected or deferred,
 // or the context ends.
 type writer struct {
 	Deps
 	Link
 	duplicates duplicates
 	confirm    func(context.Context) error    // see bookmarkStore.confirm
-	failing    map[status.ConversationID]bool // whose lookup has failed in this round
+	failing    map[status.ConversationID]bool // whose lookup has failed in this batch
 	started    map[runKey]bool                // see noteStart
 	burst      int                            // how many statuses to send at once; a failure resets it
 }
@@ -68,12 +68,12 @@ func (w *writer) authorize(ctx context.Context, messages ...*message) *status.Er
 	return nil
 }
 
-// apply stores a round's statuses, and then executes its requests. It sets some aside instead.
-func (w *writer) apply(ctx context.Context, round []*message) error {
+// apply stores a batch's statuses, and then executes its requests. It defers some instead.
+func (w *writer) apply(ctx context.Context, batch []*message) error {
 	w.failing = map[status.ConversationID]bool{}
-	round = slices.DeleteFunc(slices.Clone(round), func(m *message) bool { return m.isSetAside || m.rejected != nil || m.isDirect() })
+	batch = slices.DeleteFunc(slices.Clone(batch), func(m *message) bool { return m.isDeferred || m.rejected != nil || m.isDirect() })
 	var statuses, requests []*message
-	for _, m := range w.admit(ctx, round) {
+	for _, m := range w.admit(ctx, batch) {
 		if m.isRequest() {
 			requests = append(requests, m)
 		} else {
@@ -103,7 +103,7 @@ func (w *writer) storeAll(ctx context.Context, statuses []*message) error {
 			hasFailed = true
 			markPassed(statuses)
 			if !w.Clustered || time.Since(began) > idLifetime { // otherwise ids recognize the retries
-				w.duplicates.suspect(uint64(len(pending)))
+				w.duplicates.checkNext(uint64(len(pending)))
 			}
 			return err
 		}
@@ -134,7 +134,7 @@ func (w *writer) withoutStored(ctx context.Context, statuses []*message) ([]*mes
 			err = w.failIfRestarted(ctx, m)
 		}
 		if err != nil {
-			w.duplicates.suspect(w.duplicates.suspects + uint64(i))
+			w.duplicates.checkNext(w.duplicates.toCheck + uint64(i))
 			return statuses, err
 		}
 		if !isStored || m.isPassed {

@@ -85,12 +85,12 @@ func TestFailuresWithinBurst(t *testing.T) {
 				hasFailed = hasFailed || strings.Contains(string(body), `"failed"`)
 				return []byte(`{"id":"r","state":"running"}`)
 			}
-			var round []*message
+			var batch []*message
 			for seq := range uint64(3) {
 				delta := &nats.Msg{Subject: "queue.c.engine", Data: fmt.Appendf(nil, `{"run":"r","append":"a","text":"%d"}`, seq)}
-				round = append(round, &message{Msg: delta, position: position{"QUEUE", seq + 1, 1}, conversation: "c", category: "engine"})
+				batch = append(batch, &message{Msg: delta, position: position{"QUEUE", seq + 1, 1}, conversation: "c", category: "engine"})
 			}
-			if err := w.storeAll(t.Context(), round); err != nil || !slices.Equal(store.stored, tt.want) || hasFailed != tt.failsRun {
+			if err := w.storeAll(t.Context(), batch); err != nil || !slices.Equal(store.stored, tt.want) || hasFailed != tt.failsRun {
 				t.Errorf("%s: stored %v, failed the run: %t, %v", name, store.stored, hasFailed, err)
 			}
 		})
