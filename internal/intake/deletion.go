@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/intake/admission"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
@@ -64,6 +65,7 @@ func NoDeletions(context.Context) (map[status.ConversationID]time.Time, error) {
 // applyMissedDeletions does after an outage what Discard does at other times. A node that was
 // starting or partitioned was not asked to discard anything.
 func (in *receiver) applyMissedDeletions(ctx context.Context) error {
+	<-in.handedOver // a status that is still in the Entrance would escape the check
 	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	deletions, err := in.service.deps.Deletions(ctx)
@@ -75,7 +77,8 @@ func (in *receiver) applyMissedDeletions(ctx context.Context) error {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.outage.mayMissDeletions = false
+	in.updateForBacklogLocked() // the stream may have failed again meanwhile
+	in.applyLocked(admission.DeletionsChecked, nil)
 	return nil
 }
 

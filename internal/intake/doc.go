@@ -17,8 +17,19 @@
 // Statuses from the other transports enter through Local, and take the same two steps. The forwarder
 // passes those of a run to Deps.Runs, which stores them.
 //
-// A status without a reply subject cannot be rejected with "try again". It waits for the Service to
-// start (entrance.go), for the stream (outage.go) and for the directory (parked.go).
+// A NATS message can wait in four places, each of which keeps the order within a conversation:
+//
+//	entrance ─▶ backlog ─▶ worker's queue ─▶ parked ─▶ forwarder
+//
+//	place           waits for                          limit                      file
+//	entrance        the Service to start               package admission          entrance.go
+//	backlog         the window, or the end of a pause  package admission          backlog.go
+//	worker's queue  its worker                         Options.MaxPendingBytes    queue.go
+//	parked          a directory lookup                 that, Options.QueueLength  parked.go
+//
+// Usually it skips all four. Package admission draws the states of intake, and the table that decides
+// whether a message passes, waits, is rejected or is dropped. The last two places only hold messages
+// that have passed, and reject those above their limit.
 //
 // The released name of this component is "broadcaster". It remains in the settings, in the NATS
 // user and in error texts.

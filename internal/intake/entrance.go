@@ -10,6 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/intake/admission"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
@@ -28,7 +29,7 @@ type EntranceOptions struct {
 }
 
 // Entrance is a node's subscription to published statuses. It can be opened long before the Service
-// exists, and keeps what arrives until then. It is safe for concurrent use.
+// exists, and is in the state admission.Starting until then. It is safe for concurrent use.
 type Entrance struct {
 	nc     *nats.Conn
 	opts   EntranceOptions
@@ -73,7 +74,7 @@ func (e *Entrance) receive(m *inproc.Msg) {
 	if e.receiver.Load() == nil && e.receiveEarly(m) {
 		return
 	}
-	e.receiver.Load().receive(m)
+	e.receiver.Load().receive(m, time.Time{})
 }
 
 func (e *Entrance) idle() {
@@ -89,17 +90,23 @@ func (e *Entrance) receiveEarly(m *inproc.Msg) bool {
 	if e.receiver.Load() != nil {
 		return false
 	}
-	isFull := e.keptBytes > newWaitLimits(e.opts.MaxPendingBytes).droppable
+	reply := string(m.Reply)
 	reason := e.opts.Refusal()
-	rejectsRequests := isFull || reason != ""
-	switch reply := string(m.Reply); {
-	case rejectsRequests && isAllowedReplySubject(reply):
+	facts := admission.Facts{
+		State:         admission.Starting,
+		Limits:        admission.NewLimits(e.opts.MaxPendingBytes),
+		IsRequest:     isAllowedReplySubject(reply),
+		HasOtherNodes: reason != "",
+		WaitingBytes:  e.keptBytes,
+	}
+	switch admission.Decide(&facts) {
+	case admission.Wait:
+		e.keepLocked(m)
+	case admission.Drop:
+		e.dropLocked()
+	case admission.RejectStarting:
 		refusal := unavailable(cmp.Or(reason, "this server is starting"))
 		_ = e.nc.Publish(reply, refusal.Response()) // if this fails, the publisher times out
-	case isFull:
-		e.dropLocked()
-	default:
-		e.keepLocked(m)
 	}
 	return true
 }
@@ -123,12 +130,12 @@ func (e *Entrance) handOver(in *receiver) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i := range e.kept {
-		in.setKeptSince(e.kept[i].arrivedAt)
 		p := e.kept[i].published()
-		in.receive(&inproc.Msg{Subject: []byte(p.Subject), Reply: p.Reply, Header: p.Header, Data: p.Data})
+		m := &inproc.Msg{Subject: []byte(p.Subject), Reply: p.Reply, Header: p.Header, Data: p.Data}
+		in.receive(m, e.kept[i].arrivedAt)
 		e.kept[i] = keptStatus{} // the receiver has its own copy
 	}
-	in.setKeptSince(time.Time{})
+	close(in.handedOver)
 	if len(e.kept) > 0 {
 		in.idle()
 	}

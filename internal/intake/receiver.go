@@ -1,7 +1,6 @@
 package intake
 
 import (
-	"cmp"
 	"sync"
 	"time"
 
@@ -16,24 +15,27 @@ const maxTargets = 16 << 10
 
 // receiver receives submissions in the connection's read loop.
 type receiver struct {
-	service *Service
+	service    *Service
+	handedOver chan struct{} // closed when it has all statuses that the Entrance has kept
 
 	mu        sync.Mutex // guards the fields below
 	stop      stopState
 	closed    bool
 	activeAt  time.Time // when submissions were last received, or taken from the backlog
-	outage    outage
 	targets   map[string]*ingest.Target
 	forwarder *forwarder
 	linger    flow.Linger
 	batch     int // submissions since the last call of idle
-	admission
+	machine
+	throttle
 }
 
 // receive forwards an admitted, ordinary status at once if its worker has no unfinished submissions.
 // Other statuses are queued for their worker. During a backlog all statuses are queued, because
 // only the queue can reject them before the server closes the connection as a slow consumer.
-func (in *receiver) receive(m *inproc.Msg) {
+//
+// keptSince is when the Entrance received a status that it has kept, and otherwise zero.
+func (in *receiver) receive(m *inproc.Msg, keptSince time.Time) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.closed {
@@ -46,11 +48,7 @@ func (in *receiver) receive(m *inproc.Msg) {
 		s.opts.OnBacklog()
 	}
 	s.counts.received.Add(1)
-	if s.pendingBytes.Load()+int64(sizeOf(p)) > int64(s.limits.droppable) {
-		in.dropLocked(p)
-		return
-	}
-	if !in.admit(p) {
+	if !in.admitLocked(p, keptSince) {
 		return
 	}
 	w := s.workerOf(p.Subject)
@@ -73,15 +71,6 @@ func (in *receiver) mayBlock(p *ingest.Published) bool {
 	return !s.knows(p.Target) || s.deps.Runs.Wants(p.Conversation, p.Category, p.Data)
 }
 
-// dropLocked discards p without a reply.
-func (in *receiver) dropLocked(p *ingest.Published) {
-	in.service.counts.dropped.Add(1)
-	in.service.reportOverload(p)
-	in.service.reportLoss(p, errOverloaded)
-	in.service.reportTurnedAway(p)
-	in.service.overload.Report(0, 1, func() string { return cmp.Or(in.backlog.Longest(), string(p.Conversation)) })
-}
-
 // enqueueLocked passes p to its worker.
 func (in *receiver) enqueueLocked(p *ingest.Published, check senderCheck) {
 	s := in.service
@@ -100,7 +89,7 @@ func (in *receiver) idle() {
 	in.mu.Lock()
 	in.forwarder.flush()
 	in.activeAt = time.Now()
-	in.outage.checked = false
+	in.streamChecked = false
 	lingers := in.linger.After(in.batch, in.activeAt) && in.backlog.Len() == 0
 	in.batch = 0
 	in.mu.Unlock()

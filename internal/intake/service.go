@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
+	"github.com/statuswire/statuswire/internal/intake/admission"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
@@ -26,7 +27,7 @@ type Service struct {
 	node   string
 	deps   Deps
 	opts   Options
-	limits waitLimits
+	limits admission.Limits
 	counts *counters
 	relay  *relay
 	acks   *ackRouter
@@ -72,7 +73,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		deps:        deps,
 		opts:        opts,
 		hasRuns:     deps.Runs != NoRuns,
-		limits:      newWaitLimits(opts.MaxPendingBytes),
+		limits:      admission.NewLimits(opts.MaxPendingBytes),
 		counts:      newCounters(),
 		relay:       newRelay(nc),
 		acks:        newAckRouter(nc),
@@ -90,6 +91,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		replysubject.Marker: func(marker uint64, _ []byte) { s.markers.confirm(int64(marker)) },
 	}
 	s.acks.out = inproc.NewWriter(nc)
+	s.receiver.handedOver = make(chan struct{})
 	s.receiver.wake = make(chan struct{}, 1)
 	s.receiver.drained = make(chan struct{})
 	s.receiver.service = s

@@ -90,7 +90,7 @@ func (s *Service) RejectRequests(ctx context.Context) {
 func (in *receiver) isServingRequests() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	return in.waitingRequests > 0 && in.outage.cause == nil
+	return in.waitingRequests > 0 && !in.state.IsPaused()
 }
 
 // settle waits until the stream has stored and acknowledged what was forwarded just before.

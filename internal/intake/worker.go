@@ -68,7 +68,7 @@ func (w *worker) handle(held *heldStatus) {
 	case s.tasks.Context().Err() != nil: // Stop timed out
 	case refusal != nil:
 		s.discard(p, refusal)
-	case s.pendingBytes.Load() > int64(s.limits.retryable):
+	case s.pendingBytes.Load() > int64(s.limits.Retryable):
 		s.reject(p, errOverloaded)
 	case w.parked.queues[p.Conversation] != nil:
 		w.park(held)

@@ -64,7 +64,7 @@ var layers = map[string]int{
 var nonProductDirs = []string{"bench", "test", "docs", "examples"}
 
 // purePackages compute their results from their arguments alone.
-var purePackages = []string{"internal/runs/state", "internal/runs/text", "internal/runs/catalog"}
+var purePackages = []string{"internal/intake/admission", "internal/runs/state", "internal/runs/text", "internal/runs/catalog"}
 
 // forbidden lists dependencies that certain packages must not have.
 var forbidden = []struct {
@@ -396,7 +396,9 @@ func testRunsLayers(t *testing.T, all []goPackage) {
 	jetStream := regexp.MustCompile(`/(jetstream|directget)"|\$JS\.`)
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
-		if area, _ := areaOf(name); area != "runs" || name == "internal/runs/journal" {
+		area, _ := areaOf(name)
+		isPure := slices.Contains(purePackages, name)
+		if !isPure && (area != "runs" || name == "internal/runs/journal") {
 			continue
 		}
 		for _, file := range p.GoFiles {
@@ -405,7 +407,7 @@ func testRunsLayers(t *testing.T, all []goPackage) {
 				t.Fatal(err)
 			}
 			found := jetStream.Find(source)
-			if found == nil && slices.Contains(purePackages, name) {
+			if found == nil && isPure {
 				found = impure.Find(source)
 			}
 			if found != nil {
