@@ -1,7 +1,6 @@
 package broadcaster
 
 import (
-	"bytes"
 	"context"
 	"time"
 
@@ -65,11 +64,17 @@ type runsAdapter struct {
 	directory directoryAdapter
 }
 
-// Wants asks the program only where the releases did, and with a normalized payload. They submitted
-// every other status.
-func (a runsAdapter) Wants(c status.ConversationID, cat status.Category, payload []byte) bool {
-	looksLikeDelta := bytes.Contains(payload, []byte(`append":`)) && bytes.Contains(payload, []byte(`"run":`))
-	if looksLikeDelta || !a.directory.KnowsCategory(c, cat) {
+// Wants does not ask the program about a delta, or a status whose category needed a lookup, because
+// the releases always submitted those. The program gets only normalized payloads.
+func (a runsAdapter) Wants(valid *ingest.Status) bool {
+	if valid.IsDelta() || !a.directory.KnowsCategory(valid.Conversation, valid.Category) {
+		return true
+	}
+	return a.Runs.Wants(valid.Conversation, valid.Category, valid.Data)
+}
+
+func (a runsAdapter) MayWant(c status.ConversationID, cat status.Category, payload []byte) bool {
+	if ingest.MayNameRun(payload) || !a.directory.KnowsCategory(c, cat) {
 		return true
 	}
 	normalized, err := status.Normalize(payload, cat, time.Now())

@@ -1,6 +1,7 @@
 package broadcaster_test
 
 import (
+	"bytes"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -69,4 +70,45 @@ func TestDeprecatedBroadcasterUsesWhatProgramSupplies(t *testing.T) {
 	if got := status.ErrorOf(request(t, known, broadcaster.Options{}, "_run", `{"op":"get"}`)); got == nil || !got.Is(status.ErrBadSubject) {
 		t.Errorf("a run request without Runs: got %v", got)
 	}
+}
+
+// cachedDirectory knows every category without a lookup.
+type cachedDirectory struct{ *fakeDirectory }
+
+func (cachedDirectory) KnowsCategory(status.ConversationID, status.Category) bool { return true }
+
+// pickyRuns wants only the text "wanted", and rejects whatever is submitted.
+type pickyRuns struct{ broadcaster.Runs }
+
+func (pickyRuns) Wants(_ status.ConversationID, _ status.Category, payload []byte) bool {
+	return bytes.Contains(payload, []byte(`"wanted"`))
+}
+
+func (pickyRuns) Submit(status.ConversationID, status.Category, *nats.Msg) (bool, *status.Error) {
+	return false, status.ErrBadRequest.Withf("submitted")
+}
+
+func TestDeprecatedRunsGetEveryDeltaAndWhatTheyWant(t *testing.T) {
+	t.Parallel()
+	nc := enginetest.ConnectWithoutStream(t)
+	_, err := nc.Subscribe(status.AllIngestSubjects, func(m *nats.Msg) { _ = m.Respond([]byte("stored")) })
+	testkit.Must(t, err)
+	dir := cachedDirectory{&fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1"}}}}
+	b, err := broadcaster.New(nc, "n1", dir, broadcaster.Options{Runs: pickyRuns{}})
+	testkit.Must(t, err)
+	testkit.Must(t, b.Start(t.Context()))
+	for payload, want := range map[string]string{
+		`{"text":"a"}`:                        "stored",
+		`{"text":"a","run":"r"}`:              "stored",
+		`{"text":"wanted"}`:                   "submitted",
+		`{"text":"wanted","run":"r"}`:         "submitted",
+		`{"text":"a","run":"r","append":"p"}`: "submitted",
+	} {
+		reply, err := nc.Request("submit.n1.c1.info", []byte(payload), testkit.WaitLimit)
+		testkit.Must(t, err)
+		if !bytes.Contains(reply.Data, []byte(want)) {
+			t.Errorf("%s got %s, want %s", payload, reply.Data, want)
+		}
+	}
+	testkit.Must(t, b.Stop(waitContext(t)))
 }

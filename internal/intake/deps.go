@@ -52,14 +52,16 @@ type Directory interface {
 
 // Runs handles run requests, and the statuses that belong to runs.
 type Runs interface {
-	// Wants reports whether a RunBatch could take, reject or delay a status. The payload may not be
-	// validated yet. Wants does not block, and keeps no reference to it.
-	Wants(c status.ConversationID, cat status.Category, payload []byte) bool
+	// Wants reports whether a RunBatch could take, reject or delay a status. It does not block, and
+	// keeps no reference to the status.
+	Wants(valid *ingest.Status) bool
+	// MayWant is Wants for a payload that is not parsed yet. In doubt, it returns true.
+	MayWant(c status.ConversationID, cat status.Category, payload []byte) bool
 	// NewBatch returns a batch for the valid statuses that Wants has selected.
 	NewBatch(ingest.Order) ingest.RunBatch
 	// RequestMsg executes a service's status.RunRequest in the background.
 	RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte))
-	// Lost takes a valid NATS status that may be a delta, and the temporary error that kept it from
+	// Lost takes a valid NATS status that is a delta, and the temporary error that kept it from
 	// being stored. It must not wait for storage.
 	Lost(valid *ingest.Status, reason *status.Error)
 }
@@ -69,7 +71,9 @@ var NoRuns Runs = noRuns{}
 
 type noRuns struct{ Runs }
 
-func (noRuns) Wants(status.ConversationID, status.Category, []byte) bool { return false }
+func (noRuns) Wants(*ingest.Status) bool { return false }
+
+func (noRuns) MayWant(status.ConversationID, status.Category, []byte) bool { return false }
 
 func (noRuns) NewBatch(ingest.Order) ingest.RunBatch { return nil }
 

@@ -45,7 +45,7 @@ func (f *forwarder) forward(p *ingest.Published, lookup lookupFunc) {
 // store sends a status from any transport on its way. It may redirect the status's reply subject.
 func (f *forwarder) store(valid *ingest.Status) *status.Error {
 	s := f.service
-	isForRuns := f.runs != nil && s.deps.Runs.Wants(valid.Conversation, valid.Category, valid.Data)
+	isForRuns := f.runs != nil && s.deps.Runs.Wants(valid)
 	// A run fails if it rejects a delta that has no reply subject, so such a delta must not get one.
 	mayRedirect := !isForRuns || len(valid.Reply) > 0
 	isPlain := len(valid.Reply) == 0

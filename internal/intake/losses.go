@@ -1,8 +1,6 @@
 package intake
 
 import (
-	"bytes"
-
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
@@ -11,14 +9,16 @@ import (
 // reportLoss keeps a run from completing without a valid delta that is not stored. A reply is not
 // enough, because an asynchronous publisher may end the run without having read it.
 func (s *Service) reportLoss(p *ingest.Published, reason *status.Error) {
-	mayBeDelta := bytes.Contains(p.Data, []byte("append"))
-	if !s.hasRuns || !isStatus(p.Target) || !mayBeDelta {
+	if !s.hasRuns || !isStatus(p.Target) || !ingest.MayNameRun(p.Data) {
 		return
 	}
 	header, _ := natsproto.ParseHeader(p.Header)
 	valid := ingest.NewStatus()
-	if s.normalize(valid, p, header, noLookup) == nil {
-		s.deps.Runs.Lost(valid, reason)
-		valid.Release()
+	if s.normalize(valid, p, header, noLookup) != nil {
+		return
 	}
+	if valid.IsDelta() {
+		s.deps.Runs.Lost(valid, reason)
+	}
+	valid.Release()
 }

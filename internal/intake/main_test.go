@@ -87,7 +87,9 @@ func (submitFunc) Flush() {}
 // greedyRuns wants every status.
 type greedyRuns struct{ intake.Runs }
 
-func (greedyRuns) Wants(status.ConversationID, status.Category, []byte) bool { return true }
+func (greedyRuns) Wants(*ingest.Status) bool { return true }
+
+func (greedyRuns) MayWant(status.ConversationID, status.Category, []byte) bool { return true }
 
 type ignoredDelays struct{}
 

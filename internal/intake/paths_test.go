@@ -23,7 +23,11 @@ import (
 // taking any of them.
 type slowPathRuns struct{ intake.Runs }
 
-func (slowPathRuns) Wants(_ status.ConversationID, _ status.Category, payload []byte) bool {
+func (r slowPathRuns) Wants(valid *ingest.Status) bool {
+	return r.MayWant(valid.Conversation, valid.Category, valid.Data)
+}
+
+func (slowPathRuns) MayWant(_ status.ConversationID, _ status.Category, payload []byte) bool {
 	return bytes.Contains(payload, []byte("detour"))
 }
 

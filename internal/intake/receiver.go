@@ -68,7 +68,7 @@ func (in *receiver) receive(m *inproc.Msg, keptSince time.Time) {
 // mayBlock reports whether a message could have to wait for the directory or for its run.
 func (in *receiver) mayBlock(p *ingest.Published) bool {
 	s := in.service
-	return !s.knows(p.Target) || s.deps.Runs.Wants(p.Conversation, p.Category, p.Data)
+	return !s.knows(p.Target) || s.deps.Runs.MayWant(p.Conversation, p.Category, p.Data)
 }
 
 // enqueueLocked passes p to its worker.

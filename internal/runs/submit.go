@@ -1,7 +1,6 @@
 package runs
 
 import (
-	"bytes"
 	"context"
 	"time"
 
@@ -13,26 +12,14 @@ import (
 // lookupTimeout bounds how long a status waits for RUNS while there is no owner.
 const lookupTimeout = 500 * time.Millisecond
 
-// Wants reports whether a status must be submitted to a batch, rather than be stored directly. The
-// payload may not be validated yet. Wants allocates nothing.
-func (s *Service) Wants(c status.ConversationID, _ status.Category, payload []byte) bool {
-	return mayNameRun(payload) || s.routes.forwardsToOwner(c)
+// Wants reports whether a status must be submitted to a batch, rather than be stored directly.
+func (s *Service) Wants(valid *ingest.Status) bool {
+	return valid.NamesRun() || s.routes.forwardsToOwner(valid.Conversation)
 }
 
-// mayNameRun reports whether JSON may have the field "run", in any letter case or with escapes.
-func mayNameRun(payload []byte) bool {
-	for rest := payload; ; {
-		i := bytes.IndexAny(rest, `"\`)
-		if i < 0 || len(rest)-i < len(`"run"`) {
-			return false
-		}
-		found := rest[i : i+len(`"run"`)]
-		isEscapedLetter := string(found[:4]) == `\u00` && found[4] >= '4' && found[4] <= '7'
-		if isEscapedLetter || (found[4] == '"' && bytes.EqualFold(found, []byte(`"run"`))) {
-			return true
-		}
-		rest = rest[i+1:]
-	}
+// MayWant reports whether Wants could be true for a payload that is not parsed yet. It allocates nothing.
+func (s *Service) MayWant(c status.ConversationID, _ status.Category, payload []byte) bool {
+	return ingest.MayNameRun(payload) || s.routes.forwardsToOwner(c)
 }
 
 // NewBatch returns a batch for validated statuses. On Flush, they go together to the stream, or to the
@@ -51,7 +38,7 @@ type batch struct {
 
 func (b *batch) Submit(valid *ingest.Status) ingest.Verdict {
 	s := b.service
-	if !valid.NamesRun() && !s.routes.forwardsToOwner(valid.Conversation) {
+	if !s.Wants(valid) {
 		return ingest.Ordinary
 	}
 	if err := s.deps.CheckWritable(); err != nil {

@@ -129,6 +129,9 @@ func wireError(err error) *status.Error {
 // NamesRun reports whether the status may belong to a run, or be mistaken for the event of one.
 func (s *Status) NamesRun() bool { return s.Run.Run != "" || s.Impersonates != nil }
 
+// IsDelta reports whether the status has the fields "run" and "append", whose values may be invalid.
+func (s *Status) IsDelta() bool { return s.Run.Raw("run") != nil && s.Run.Raw("append") != nil }
+
 // IsEmptyDelta reports whether the status is valid only as part of a run.
 func (s *Status) IsEmptyDelta() bool { return string(s.Run.Raw("text")) == `""` }
 

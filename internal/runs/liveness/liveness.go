@@ -4,7 +4,6 @@
 package liveness
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"strings"
@@ -33,11 +32,8 @@ type Worker struct {
 }
 
 // WorkerOf returns the worker for which a status or a run request counts as a heartbeat. The payload
-// need not be valid. It allocates nothing for a status without a run.
+// need not be valid. It allocates nothing for the usual status without a run.
 func WorkerOf(c status.ConversationID, cat status.Category, payload []byte) (Worker, bool) {
-	if !bytes.Contains(payload, []byte(`run"`)) {
-		return Worker{}, false
-	}
 	fields := status.RunFieldsOf(payload)
 	if fields.Run == "" {
 		return Worker{}, false

@@ -62,3 +62,11 @@ func TestMalformedPayloadDoesNotPanic(t *testing.T) {
 		}
 	}
 }
+
+func TestEscapedFieldNameCountsAsHeartbeat(t *testing.T) {
+	t.Parallel()
+	want := liveness.Worker{Conversation: "c", Run: "r", Attempt: 1}
+	if got, _ := liveness.WorkerOf("c", "tool", []byte(`{"text":"a","ru\u006e":"r"}`)); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -1,4 +1,4 @@
-package runs
+package ingest_test
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// A status that Wants misses would bypass its run.
+// A status that MayNameRun misses would bypass its run.
 func FuzzEveryStatusOfRunIsWanted(f *testing.F) {
 	for _, payload := range []string{
 		`{"text":"a"}`,
@@ -25,9 +25,25 @@ func FuzzEveryStatusOfRunIsWanted(f *testing.F) {
 			var valid ingest.Status
 			target := &ingest.Target{Conversation: "c", Category: category}
 			refusal := valid.SetPayload(&ingest.Published{Target: target, Data: payload}, time.Now())
-			if refusal == nil && valid.NamesRun() && !mayNameRun(payload) {
+			if refusal == nil && valid.NamesRun() && !ingest.MayNameRun(payload) {
 				t.Errorf("missed %s in %s", payload, category)
 			}
 		}
 	})
+}
+
+func TestOrdinaryStatusIsNotTakenForRun(t *testing.T) {
+	t.Parallel()
+	for _, payload := range []string{
+		``,
+		`{"text":"a dry run"}`,
+		`{"text":"a","runs":2,"rerun":true}`,
+		`{"text":"caf\u00e9 \u003c \u0080"}`,
+		`{"text":"a","run`,
+		`{"text":"\u00`,
+	} {
+		if ingest.MayNameRun([]byte(payload)) {
+			t.Errorf("%s is taken for a run's status", payload)
+		}
+	}
 }
