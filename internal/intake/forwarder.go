@@ -100,8 +100,8 @@ func (f *forwarder) send(valid *ingest.Status) *status.Error {
 		return unavailable(err.Error())
 	}
 	if relayed {
-		s.relay.acquire()
-		reply = s.relay.inbox.Imported(reply)
+		s.ackProxy.acquire()
+		reply = s.ackProxy.inbox.Imported(reply)
 	}
 	s.counts.forwarded.Add(1) // count before the acknowledgement can arrive
 	err := f.publish(valid, reply, valid.Header, valid.Data)
@@ -110,7 +110,7 @@ func (f *forwarder) send(valid *ingest.Status) *status.Error {
 	}
 	s.counts.forwarded.Add(^uint64(0)) // subtracts 1
 	if relayed {
-		s.relay.release()
+		s.ackProxy.release()
 	}
 	s.opts.Logger.Warn("failed to forward status to the stream", "subject", string(f.subject), "error", err)
 	return status.ErrUnavailable.Withf("the status cannot be stored at the moment: publish again with the same id")

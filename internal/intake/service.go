@@ -23,15 +23,15 @@ import (
 // Service validates and stores the statuses that services publish. It cannot be restarted
 // after Stop. It is safe for concurrent use.
 type Service struct {
-	nc     *nats.Conn
-	node   string
-	deps   Deps
-	opts   Options
-	limits admission.Limits
-	counts *counters
-	relay  *relay
-	acks   *ackRouter
-	recent *recentSends
+	nc       *nats.Conn
+	node     string
+	deps     Deps
+	opts     Options
+	limits   admission.Limits
+	counts   *counters
+	ackProxy *ackProxy
+	acks     *ackRouter
+	recent   *recentSends
 
 	storeSpans  storeSpans
 	unconfirmed unconfirmed
@@ -75,7 +75,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		hasRuns:     deps.Runs != NoRuns,
 		limits:      admission.NewLimits(opts.MaxPendingBytes),
 		counts:      newCounters(),
-		relay:       newRelay(nc),
+		ackProxy:    newAckProxy(nc),
 		acks:        newAckRouter(nc),
 		recent:      newRecentSends(),
 		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered),
@@ -110,16 +110,16 @@ func (s *Service) Start(ctx context.Context) error {
 	if s.entrance != nil || s.tasks.Closed() {
 		return errors.New("broadcaster: already started or stopped: create a new one")
 	}
-	if err := s.relay.start(); err != nil {
+	if err := s.ackProxy.start(); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
 	if err := s.acks.start(s.nc); err != nil {
-		s.relay.stop()
+		s.ackProxy.stop()
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
 	if err := s.openEntranceLocked(); err != nil {
 		s.acks.stop()
-		s.relay.stop()
+		s.ackProxy.stop()
 		return err
 	}
 	s.tasks.Go(s.receiver.serveBacklog)
@@ -165,7 +165,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	err := s.drain(ctx)
 	s.overload.Stop()
 	s.acks.stop()
-	s.relay.stop()
+	s.ackProxy.stop()
 	if err != nil {
 		return fmt.Errorf("broadcaster: stopped with statuses still pending: %w", err)
 	}
@@ -202,7 +202,7 @@ func (s *Service) drain(ctx context.Context) error {
 			s.opts.Logger.Warn("stopping before the stream has confirmed the last statuses", "cause", cause)
 		}
 		s.markers.waitIdle(ctx)
-		err = s.relay.waitIdle(ctx)
+		err = s.ackProxy.waitIdle(ctx)
 	}
 	if err == nil {
 		err = s.flush(ctx)

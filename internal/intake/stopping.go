@@ -111,5 +111,5 @@ func (s *Service) settle(ctx context.Context) error {
 		return err
 	}
 	s.markers.waitIdle(ctx)
-	return s.relay.waitIdle(ctx)
+	return s.ackProxy.waitIdle(ctx)
 }

@@ -116,7 +116,7 @@ func (s *Service) expectAck(pending *storeSpan, valid *ingest.Status) {
 	number := spans.lastID
 	pending.number = number
 	spans.open[number] = pending
-	s.relay.acquire() // makes Stop wait until the reply is relayed
+	s.ackProxy.acquire() // makes Stop wait until the reply is relayed
 	pending.timeout = time.AfterFunc(ackTimeout, func() { s.endStoreSpan(number, ingest.Outcome{Err: errUnacknowledged}) })
 	detour := replysubject.Detour{Kind: replysubject.Traced, Number: number, Publisher: string(valid.Reply)}
 	valid.Reply = []byte(s.acks.detours.Detour(detour))
@@ -137,5 +137,5 @@ func (s *Service) endStoreSpan(number uint64, o ingest.Outcome) {
 	pending.outcome.Duplicate = o.Ack.Duplicate
 	pending.outcome.Err = o.Err
 	pending.span.End(pending.outcome)
-	s.relay.release()
+	s.ackProxy.release()
 }

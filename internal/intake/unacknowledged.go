@@ -26,7 +26,7 @@ func (s *Service) StreamFailed(since time.Time) {
 	records := s.recent.takeSince(since)
 	for _, sent := range records {
 		if sent.relayed {
-			s.relay.release() // the stream will not reply
+			s.ackProxy.release() // the stream will not reply
 		}
 	}
 	s.notifyUnacknowledged(records, "the status may not be stored, because the stream failed: publish again with the same id")
