@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -34,7 +35,10 @@ func TestReplicatedExternalStreamCatchesUpAfterOutage(t *testing.T) {
 	t.Parallel()
 	const perSecond, outageSeconds = 600, 8
 	theirs := startReplicatedQueue(t, jetstream.LimitsPolicy)
-	n := startAlone(t, theirs.flags(t, readQueue)).Nodes[0]
+	// On a busy machine, more statuses are published than the default retention keeps.
+	settings := fmt.Sprintf("retention { max_per_subject: 100000 }\nexternal_nats { urls: [%q], %s }\n",
+		"nats://statuswire:statuswire@"+theirs.Address, readQueue)
+	n := startAlone(t, []string{"--config", writeConfig(t, settings)}).Nodes[0]
 	n.run(t, "conversation", "create", "c1", "--owner", "alice")
 	n.awaitLog(t, "reading a stream")
 	theirs.publish(t, "queue.c1._run", `{"op":"start","run":"r","timeout":"1h"}`)
