@@ -56,6 +56,19 @@ func (s *Service) PostponeRollovers() {
 	o.batcher.rolledOverAt = time.Now().Add(time.Hour)
 }
 
+// StartsDueRollover makes a rollover due, and reports whether a tick starts it. The journal must
+// have been written.
+func (s *Service) StartsDueRollover() bool {
+	o := s.owner.Load()
+	o.table.mu.Lock()
+	o.batcher.rolledOverAt = time.Time{}
+	o.table.mu.Unlock()
+	o.tick()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	return !o.batcher.dirty
+}
+
 // RollOver moves the journal into chunks.
 func (s *Service) RollOver() error { return s.owner.Load().batcher.rollOver() }
 

@@ -25,12 +25,14 @@ type owner struct {
 	sweeper   *sweeper
 	marker    *watermarker
 	leftovers *leftovers
+
+	savesManually bool // see ManualSaves
 }
 
 func newOwner(s *Service) *owner {
 	tm := newTerm(s)
 	t := newTable(tm)
-	o := &owner{term: tm, table: t}
+	o := &owner{term: tm, table: t, savesManually: s.savesManually}
 	o.storage = &storage{term: tm, table: t, textReads: semaphore.NewWeighted(maxTextReads)}
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenanceLocked(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
@@ -143,7 +145,7 @@ func (o *owner) tick() {
 		}
 	}
 	o.pipeline.pace.update(now, o.pipeline.token)
-	if hasSpace {
+	if hasSpace && !o.savesManually {
 		o.batcher.startRolloverLocked(now)
 		o.marker.startMoveLocked(now)
 	}

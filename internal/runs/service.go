@@ -40,6 +40,8 @@ type Service struct {
 	opts  Options
 	store *journal.Store
 
+	savesManually bool // see ManualSaves; set before the first term
+
 	tasks            lifecycle.Group
 	owner            atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
 	latest           atomic.Pointer[owner] // the newest owner, even during recovery
@@ -81,7 +83,8 @@ func New(deps Deps, o Options) *Service {
 
 // Start starts serving. A standalone node first recovers its runs. The subscriptions end when
 // the connections close.
-func (s *Service) Start(context.Context) error {
+func (s *Service) Start(ctx context.Context) error {
+	s.attachManualSaves(ctx)
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
 	}

@@ -2,6 +2,9 @@
 // to a WebSocket. Unlike package bench, it runs the server in this process, with a memory profile
 // that records every allocation. That is slow, and the count includes periodic work such as
 // presence, which therefore weighs more with many sockets.
+//
+// A server saves its runs on a timer, so a count would include any number of saves. Here the timer is
+// off, and each count ends with one save, which stores exactly the counted deltas.
 package allocs
 
 import (
@@ -15,6 +18,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
+	"github.com/statuswire/statuswire/internal/runs"
 )
 
 // settings let all sockets connect from one address at once.
@@ -41,6 +45,7 @@ func Run(ctx context.Context, w io.Writer, sockets, statuses int) (err error) {
 	if err != nil {
 		return err
 	}
+	ctx, saves := runs.WithManualSaves(ctx)
 	if err := server.Start(ctx); err != nil {
 		return err
 	}
@@ -54,7 +59,7 @@ func Run(ctx context.Context, w io.Writer, sockets, statuses int) (err error) {
 	defer func() { runtime.MemProfileRate = 0 }()
 	var missed error
 	for _, kind := range statusKinds {
-		used, err := measure(ctx, w, l, kind, statuses)
+		used, err := measure(ctx, w, l, saves, kind, statuses)
 		if err != nil {
 			return err
 		}
@@ -63,12 +68,22 @@ func Run(ctx context.Context, w io.Writer, sockets, statuses int) (err error) {
 	return missed
 }
 
-func measure(ctx context.Context, w io.Writer, l *load, kind statusKind, statuses int) (usage, error) {
-	if err := l.publish(ctx, kind, max(5*len(l.conversations), 5000)); err != nil { // fills caches and buffers
+func measure(ctx context.Context, w io.Writer, l *load, saves *runs.ManualSaves, kind statusKind, statuses int) (usage, error) {
+	warmUp := max(5*len(l.conversations), 5000) // fills caches and buffers
+	if kind.isDelta {
+		warmUp = max(warmUp, statuses) // a run sizes the buffers for its text by its previous save
+	}
+	if err := l.publish(ctx, kind, warmUp); err != nil {
+		return usage{}, err
+	}
+	if err := saves.Save(); err != nil { // so that the next save has only the counted deltas
 		return usage{}, err
 	}
 	before := takeProfile()
 	if err := l.publish(ctx, kind, statuses); err != nil {
+		return usage{}, err
+	}
+	if err := saves.Save(); err != nil {
 		return usage{}, err
 	}
 	return takeProfile().perStatus(before, statuses).report(w, kind.name), nil

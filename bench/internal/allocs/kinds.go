@@ -16,6 +16,7 @@ type statusKind struct {
 	name      string
 	header    string
 	payload   func(n int) []byte
+	isDelta   bool
 	isBatched bool  // as the libraries send their deltas
 	target    usage // a zero field has no target
 }
@@ -32,8 +33,8 @@ var statusKinds = []statusKind{
 		payload: func(n int) []byte { return plainStatus(fmt.Sprintf(`"id":"status-%d","priority":"high",`, n)) },
 		target:  usage{objects: maxStatusObjects},
 	},
-	{name: "single delta", payload: delta},
-	{name: "batched delta", payload: delta, isBatched: true, target: usage{bytes: maxDeltaBytes}},
+	{name: "single delta", payload: delta, isDelta: true},
+	{name: "batched delta", payload: delta, isDelta: true, isBatched: true, target: usage{bytes: maxDeltaBytes}},
 }
 
 func plainStatus(fields string) []byte {
