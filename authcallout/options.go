@@ -67,7 +67,7 @@ func DefaultOptions() Options {
 		GrantLifetime:    time.Hour,
 		MaxSubscriptions: 256,
 		MaxPayloadBytes:  64 << 10,
-		MaxCategories:    600,
+		MaxCategories:    limit.DefaultCategories,
 		ChangesPerMinute: 30,
 		MaxConversations: 100,
 		OnVerdict:        func(Verdict) {},
@@ -108,6 +108,6 @@ func (o Options) CategoriesPerConversation() int {
 // ExemptsWildcards reports whether both limits on categories have their defaults, which apply only to
 // the categories that a client names.
 func (o Options) ExemptsWildcards() bool {
-	hasDefaultTotal := o.MaxCategories == 0 || o.MaxCategories == DefaultOptions().MaxCategories
-	return hasDefaultTotal && o.MaxCategoriesPerConversation == 0
+	limits := limit.CategoryLimits{PerConnection: o.MaxCategories, PerConversation: o.MaxCategoriesPerConversation}
+	return limit.CalloutExemptsWildcards(limits)
 }

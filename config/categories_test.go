@@ -1,8 +1,11 @@
 package config_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
+	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 )
@@ -22,6 +25,37 @@ func TestPerConversationLimitInheritsCategoriesLimit(t *testing.T) {
 		got := o.Gateway.Limits.WithDefaults().CategoriesPerConversation
 		if granted := o.Callout.CategoriesPerConversation(); got != want || granted != want.Value {
 			t.Errorf("%q: the gateway has %+v and grants have %d, want %+v", text, got, granted, want)
+		}
+	}
+}
+
+func TestWildcardsAreExemptUnlessTheFileSetsACategoryLimit(t *testing.T) {
+	builtIn := string(statuswire.DefaultConfig())
+	for name, c := range map[string]struct {
+		text string
+		want bool
+	}{
+		"neither limit":            {"limits { subscriptions: 7 }", true},
+		"only a dry run":           {`limits { dry_run: ["categories"] }`, true},
+		"default per connection":   {"limits { categories: 600 }", false},
+		"lower per connection":     {"limits { categories: 3 }", false},
+		"default per conversation": {"limits { categories_per_conversation: 10 }", false},
+		"higher per conversation":  {"limits { categories_per_conversation: 40 }", false},
+		"the built-in file":        {builtIn, true},
+		"an edited built-in file":  {builtIn + "\n# edited\n", false},
+	} {
+		file := filepath.Join(t.TempDir(), "statuswire.conf")
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		o, err := config.LoadStatuswire(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		inSettings := o.Gateway.Limits.WithDefaults().ExemptWildcards
+		inGrants := o.Callout.ExemptsWildcards()
+		if inSettings != c.want || inGrants != c.want {
+			t.Errorf("%s: exempt in the settings: %t, in grants: %t, want %t", name, inSettings, inGrants, c.want)
 		}
 	}
 }

@@ -132,8 +132,8 @@ func (p *parser) inheritCategoryLimit() {
 	}
 }
 
-// unsetCategoryLimits is for the built-in file, which only documents these limits. Once set, they would
-// also apply to wildcards.
+// unsetCategoryLimits is for the built-in file, which only documents these limits. Package limit
+// distinguishes a limit that is not set from one that is set to its default.
 func unsetCategoryLimits(o *app.Options) {
 	o.Gateway.Limits.Categories.Value = 0
 	o.Gateway.Limits.CategoriesPerConversation.Value = 0

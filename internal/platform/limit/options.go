@@ -89,12 +89,9 @@ func (o Options) WithDefaults() Options {
 			link.Value = o.ConnectionsPerUser.Value
 		}
 	}
-	o.ExemptWildcards = o.ExemptWildcards || (o.Categories.Value == 0 && o.CategoriesPerConversation.Value == 0)
+	o.ExemptWildcards = settingsExemptWildcards(o.MeterRules)
 	for _, s := range table {
 		s.rule(&o).Value = cmp.Or(s.rule(&o).Value, s.Default)
-	}
-	if o.Categories.Value != Lookup(Categories).Default || o.CategoriesPerConversation.Value != DefaultPerConversation {
-		o.ExemptWildcards = false // a program has changed the result of DefaultOptions
 	}
 	return o
 }

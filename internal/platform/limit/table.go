@@ -71,12 +71,15 @@ type Options struct {
 	Connections Rule
 }
 
-// DefaultPerConversation is the default of CategoriesPerConversation.
-const DefaultPerConversation = 10
+// The defaults of Categories and CategoriesPerConversation.
+const (
+	DefaultCategories      = 600
+	DefaultPerConversation = 10
+)
 
 // table lists the limits in the order of statuswire.conf. Released clients match the messages.
 var table = []Setting{
-	{Name: Categories, Default: 600, Min: 1, Max: 10_000, rule: func(o *Options) *Rule { return &o.Categories },
+	{Name: Categories, Default: DefaultCategories, Min: 1, Max: 10_000, rule: func(o *Options) *Rule { return &o.Categories },
 		Kind: Concurrent, Code: "too_many_categories", Message: "this connection has $used categories of $limit: unsubscribe from one first"},
 	{Name: CategoriesPerConversation, Default: DefaultPerConversation, Min: 1, Max: 10_000, rule: func(o *Options) *Rule { return &o.CategoriesPerConversation },
 		Kind: Concurrent, Code: "too_many_categories", Message: "this connection has $used categories of $limit: unsubscribe from one first (limit per conversation)"},

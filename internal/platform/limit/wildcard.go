@@ -2,10 +2,6 @@ package limit
 
 import "fmt"
 
-// The default limits on categories apply only to those that a client names. Otherwise, adding a category
-// to a conversation could stop every page that subscribes with a wildcard. A limit that is set also applies
-// to the categories that a wildcard covers.
-
 // CheckWildcard returns an error if a wildcard over that many categories exceeds the limit, which is 0 if
 // wildcards are exempt. The text follows the name of what has the categories.
 func CheckWildcard(categories, limit int) error {

@@ -16,18 +16,10 @@ import (
 // limitRules returns the limits for a connection with the given grant. The grant's values
 // override the settings, but dry-run flags always come from the settings.
 func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes limit.Rule) {
-	meter = h.opts.Limits.MeterRules
-	changes = h.opts.Limits.SubscriptionChanges
+	granted := limit.CategoryLimits{PerConnection: grant.MaxCategories, PerConversation: grant.MaxCategoriesPerConversation}
+	meter = limit.ApplyGrant(h.opts.Limits.MeterRules, granted, grant.ExemptWildcards)
 	meter.Subscriptions.Value = grant.MaxSubscriptions
-	meter.Categories.Value = cmp.Or(grant.MaxCategories, meter.Categories.Value)
-	meter.CategoriesPerConversation.Value = cmp.Or(grant.MaxCategoriesPerConversation,
-		limit.PerConversation(meter.CategoriesPerConversation.Value, grant.MaxCategories))
-	switch { // wildcards are exempt only if each source of a limit says so
-	case grant.MaxCategories != 0:
-		meter.ExemptWildcards = grant.ExemptWildcards
-	case grant.MaxCategoriesPerConversation != 0:
-		meter.ExemptWildcards = meter.ExemptWildcards && grant.ExemptWildcards
-	}
+	changes = h.opts.Limits.SubscriptionChanges
 	changes.Value = cmp.Or(grant.MaxChanges, changes.Value)
 	return meter, changes
 }
