@@ -88,7 +88,9 @@ func (s *Session) prepareAck() bool {
 		return false
 	}
 	r.pending = pending
-	s.history.beginWindow()
+	if s.HasHistory() {
+		s.history.window.Pinged()
+	}
 	return true
 }
 
@@ -102,7 +104,9 @@ func (s *Session) HandleAck() bool {
 	}
 	pending := r.pending
 	r.pending = nil
-	s.history.wakeReplaysLocked()
+	if s.HasHistory() {
+		s.history.window.Ponged(0) // a window of fixed size needs no round trip
+	}
 	if !s.confirmAllLocked() {
 		s.confirmLocked(pending)
 	}

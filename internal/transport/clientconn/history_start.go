@@ -5,6 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/transport/replaypace"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -19,23 +20,22 @@ type historyOption struct {
 	statuses   int
 	withDeltas bool
 
-	unchargedBytes atomic.Int64 // replayed, and not yet taken from the user's allowance
-	bytesSincePing atomic.Int64 // replayed since the last request for an acknowledgement
-
-	ackReceived chan struct{} // closed by the next PONG; nil without waiters; guarded by Session.mu
+	unchargedBytes atomic.Int64      // replayed, and not yet taken from the user's allowance
+	window         replaypace.Window // its lock is Session.mu
 }
 
 // EnableHistory makes each subscription that does not resume begin with this many of its newest
 // statuses, and the session's checkpoints long-lived. Call it before the login.
 func (s *Session) EnableHistory(statuses int, withDeltas bool) {
 	s.history = &historyOption{statuses: statuses, withDeltas: withDeltas}
+	s.history.window.Policy = &replayPolicy
 }
 
 // HasHistory reports whether EnableHistory was called.
 func (s *Session) HasHistory() bool { return s.history != nil }
 
 // DeliverMarked passes m to deliver, with headerHistory if it is the first status that the
-// subscription may receive. It counts a replayed status for paceReplay.
+// subscription may receive. It counts a replayed status, as CountReplayed does.
 func (sub *Subscription) DeliverMarked(m *fanout.Message, up *fanout.Subscription, deliver func(*fanout.Message)) {
 	sub.CountReplayed(m)
 	if !sub.AtHistoryStart() || !sub.MayReceive(m.Subject) {

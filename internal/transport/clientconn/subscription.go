@@ -111,7 +111,8 @@ func (sub *Subscription) HasRoom() bool { return sub.session.out.HasCapacity() }
 // Ready implements fanout.Pacer.
 func (sub *Subscription) Ready(ctx context.Context) error {
 	if sub.session.HasHistory() {
-		if err := sub.session.paceReplay(ctx); err != nil {
+		sub.session.awaitAllowance(ctx)
+		if err := sub.session.awaitWindow(ctx); err != nil {
 			return err
 		}
 	}

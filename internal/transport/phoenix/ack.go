@@ -68,7 +68,7 @@ func (r *resumption) pingLocked() {
 	}
 	out.TakeUnacked() // first, so that a delivery after the positions are read gets the next ping
 	r.markPendingLocked()
-	r.window.batches = 0
+	r.window.Pinged()
 	a.pingedAt = time.Now()
 	a.pings++
 	a.awaiting = true
@@ -103,7 +103,7 @@ func (r *resumption) Pong(payload []byte) (requested bool) {
 	}
 	a.awaiting = false
 	a.answeredAt = time.Now()
-	r.window.reopen(time.Since(a.pingedAt))
+	r.window.Ponged(time.Since(a.pingedAt))
 	r.confirmLocked()
 	r.saveLocked(false)
 	if a.probing && !r.frozen {

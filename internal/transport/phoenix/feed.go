@@ -278,7 +278,8 @@ func (f *statusFeed) Ready(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if err := f.channel.socket.resumption.paceReplay(ctx); err != nil {
+	r := &f.channel.socket.resumption
+	if err := r.window.Wait(ctx, r.admitReplay); err != nil {
 		return err
 	}
 	return f.out.WaitForCapacityOrCancel(ctx, f, fanout.MaxPacedBytes)

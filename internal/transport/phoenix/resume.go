@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/transport/replaypace"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -33,7 +34,7 @@ type resumption struct {
 	lastRef  uint64
 	frozen   bool // the socket is closing
 	acks     ackState
-	window   replayWindow
+	window   replaypace.Window
 }
 
 // resumable is the state of one channel.

@@ -99,6 +99,7 @@ func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, re
 	s.Outbox().Hold()
 	s.ws.Init(&s.Session, in, hs.ws, &e.ws, s)
 	s.resumption.socket = s
+	s.resumption.window.Policy = &replayPolicy
 	s.ws.SetControlHandler(&s.resumption)
 	if s.ws.IsCompressed() {
 		s.format |= formatDeflate
