@@ -26,10 +26,10 @@ func (a *App) startLocalAccess(context.Context) error {
 
 // publishLocalAccess writes the files of local commands, at the start and for a renewed certificate.
 func (a *App) publishLocalAccess(local engine.LocalAccess) error {
-	if err := natscli.WriteAccess(a.opts.DataDir, local.RelayURL, local.TLSFirst, local.Identity); err != nil {
+	if err := natscli.WriteAccess(a.opts.DataDir, local.ForwarderURL, local.TLSFirst, local.Identity); err != nil {
 		return err
 	}
-	if local.RelayURL == "" && a.engine.ClientURL() == "" { // Start writes the contexts once it has an address
+	if local.ForwarderURL == "" && a.engine.ClientURL() == "" { // Start writes the contexts once it has an address
 		return nil
 	}
 	return a.writeContexts()

@@ -32,10 +32,10 @@ var (
 // acceptor checks the statuses that name a run, and passes those of open runs to the pipeline.
 type acceptor struct {
 	*term
-	table    *table
-	pipeline *pipeline
-	writer   *writer
-	relay    *relay
+	table       *table
+	pipeline    *pipeline
+	writer      *writer
+	passthrough *passthrough
 
 	// Buffers for the status in progress, guarded by table.mu.
 	id     []byte
@@ -47,7 +47,7 @@ func (a *acceptor) submit(valid *ingest.Status) ingest.Verdict {
 	verdict := a.take(valid)
 	if verdict.Refusal() == errNoRun {
 		a.pipeline.flush() // it must not overtake the statuses before it
-		return a.relay.storeWithoutRun(valid)
+		return a.passthrough.storeWithoutRun(valid)
 	}
 	return verdict
 }

@@ -110,7 +110,7 @@ func (f *forwarded) submit(queue *nats.Subscription, header natsproto.Header, da
 		f.service.Lost(valid, statusErr)
 		f.pipeline.reject(valid.Conversation, &pendingStatus{Delta: text.Delta{Category: valid.Category}, reply: valid.Reply}, statusErr)
 	case verdict == ingest.Ordinary:
-		f.service.relay.storeAndRelay(valid, replysubject.Outside{Publisher: string(valid.Reply)})
+		f.service.passthrough.storeOutside(valid, replysubject.Outside{Publisher: string(valid.Reply)})
 	}
 }
 

@@ -37,7 +37,7 @@ func newOwner(s *Service) *owner {
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenanceLocked(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
 	o.writer = newWriter(t, o.storage, o.pipeline)
-	o.acceptor = &acceptor{term: tm, table: t, pipeline: o.pipeline, writer: o.writer, relay: &s.relay}
+	o.acceptor = &acceptor{term: tm, table: t, pipeline: o.pipeline, writer: o.writer, passthrough: &s.passthrough}
 	previews := &previewLoader{term: tm, table: t, storage: o.storage}
 	o.reader = &reader{term: tm, table: t, storage: o.storage, pipeline: o.pipeline, writer: o.writer, previews: previews}
 	o.sweeper = &sweeper{term: tm, table: t, storage: o.storage, batcher: o.batcher, writer: o.writer}

@@ -44,7 +44,7 @@ type pipeline struct {
 	token         uint64           // of the last status sent
 	waiting       []*pendingStatus // deltas for the journal, and the replies that must not overtake them
 	inFlightBytes int              // see maxInFlightBytes
-	backlog
+	streamProgress
 }
 
 // pendingStatus is a run's status that awaits its acknowledgement.

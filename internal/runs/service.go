@@ -53,7 +53,7 @@ type Service struct {
 	forwardedReads   *semaphore.Weighted // see maxForwardedReads
 	routes           routes
 	losses           lossQueue
-	relay            relay
+	passthrough      passthrough
 
 	mu          sync.Mutex // guards the fields below
 	remoteCtx   context.Context
@@ -88,8 +88,8 @@ func (s *Service) Start(ctx context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
 	}
-	s.relay = relay{nc: s.deps.Ingest, store: s.store, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
-	if _, err := inproc.Subscribe(s.deps.Ingest, s.relay.inbox.All(), "", inproc.Handler{Message: s.relay.handleAck}); err != nil {
+	s.passthrough = passthrough{nc: s.deps.Ingest, store: s.store, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
+	if _, err := inproc.Subscribe(s.deps.Ingest, s.passthrough.inbox.All(), "", inproc.Handler{Message: s.passthrough.handleAck}); err != nil {
 		return err
 	}
 	if !s.deps.Clustered {

@@ -94,7 +94,7 @@ func (s *Service) submitWithoutOwner(valid *ingest.Status) ingest.Verdict {
 	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
 	runsNeverExisted := err != nil && journal.IsNoStream(err) && !s.hadOwner.Load()
 	if hasNoRecord || runsNeverExisted {
-		return s.relay.storeWithoutRun(valid)
+		return s.passthrough.storeWithoutRun(valid)
 	}
 	if err != nil {
 		s.skipLookupsUntil.Store(int64(time.Since(s.startedAt) + lookupTimeout))

@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/runs"
 )
 
-// webhooks stands for the backlog that Deps.OnEvent fills.
+// webhooks stands for the spool that Deps.OnEvent fills.
 type webhooks struct {
 	failing atomic.Bool
 	byRun   sync.Map // the last runs.Event

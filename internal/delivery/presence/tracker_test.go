@@ -177,7 +177,7 @@ func TestChangesAreBatchedPerConversation(t *testing.T) {
 func TestMembersOfSilentNodeTimeOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		near, far := &bus{}, &bus{}
-		b := &relay{a: near, b: far}
+		b := &bridge{a: near, b: far}
 		p, q := startTrackerOnBus(t, b.side(near), "n1"), startTrackerOnBus(t, b.side(far), "n2")
 		q.Join("c1", "alice", 1)
 		time.Sleep(3 * time.Second)
@@ -375,26 +375,26 @@ func TestValidateRejectsInvalidOptions(t *testing.T) {
 	}
 }
 
-// relay connects two buses and can partition them.
-type relay struct {
+// bridge connects two buses and can partition them.
+type bridge struct {
 	a, b        *bus
 	partitioned atomic.Bool
 }
 
-func (r *relay) partition() { r.partitioned.Store(true) }
-func (r *relay) heal()      { r.partitioned.Store(false) }
+func (br *bridge) partition() { br.partitioned.Store(true) }
+func (br *bridge) heal()      { br.partitioned.Store(false) }
 
-func (r *relay) side(own *bus) *relayEndpoint { return &relayEndpoint{own, r} }
+func (br *bridge) side(own *bus) *bridgeEndpoint { return &bridgeEndpoint{own, br} }
 
-// relayEndpoint is one node's side of a relay.
-type relayEndpoint struct {
+// bridgeEndpoint is one node's side of a bridge.
+type bridgeEndpoint struct {
 	*bus
-	relay *relay
+	bridge *bridge
 }
 
-func (e *relayEndpoint) Publish(m *nats.Msg) error {
-	for _, b := range []*bus{e.relay.a, e.relay.b} {
-		if b == e.bus || !e.relay.partitioned.Load() {
+func (e *bridgeEndpoint) Publish(m *nats.Msg) error {
+	for _, b := range []*bus{e.bridge.a, e.bridge.b} {
+		if b == e.bus || !e.bridge.partitioned.Load() {
 			if err := b.Publish(m); err != nil {
 				return err
 			}

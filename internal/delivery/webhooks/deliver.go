@@ -22,41 +22,41 @@ const (
 
 // consume delivers events until Stop. It pulls only as many as it can send at once, so that none
 // waits on this node while another node is idle.
-func (b *backlog) consume() {
-	ctx := b.loops.Context()
+func (sp *spool) consume() {
+	ctx := sp.loops.Context()
 	backoff := pause.Backoff{First: 100 * time.Millisecond, Max: time.Second}
 	var consumer jetstream.Consumer
 	for ctx.Err() == nil {
 		var err error
 		if consumer == nil {
-			consumer, err = b.ensureConsumer(ctx)
+			consumer, err = sp.ensureConsumer(ctx)
 		}
 		if err == nil {
-			consumer, err = b.pull(ctx, consumer)
+			consumer, err = sp.pull(ctx, consumer)
 		}
 		if err == nil {
 			backoff.Reset()
 			continue
 		}
 		consumer = nil
-		b.overtaking.reset()
+		sp.overtaking.reset()
 		if backoff.Wait(ctx.Done()) {
-			b.warnStream.Do(func() { b.log.Warn("cannot read the backlog of a webhook receiver; retrying", "error", err) })
+			sp.warnStream.Do(func() { sp.log.Warn("cannot read the backlog of a webhook receiver; retrying", "error", err) })
 		}
 	}
 }
 
 // ensureConsumer creates the receiver's consumer, which all nodes share. Events stay in the
 // stream until they are acknowledged, so a new consumer continues where an earlier one was.
-func (b *backlog) ensureConsumer(ctx context.Context) (jetstream.Consumer, error) {
+func (sp *spool) ensureConsumer(ctx context.Context) (jetstream.Consumer, error) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	consumer, err := b.js.Consumer(ctx, engine.StreamWebhooks, b.name)
+	consumer, err := sp.js.Consumer(ctx, engine.StreamWebhooks, sp.name)
 	if !errors.Is(err, jetstream.ErrConsumerNotFound) {
 		return consumer, err
 	}
-	return b.js.CreateOrUpdateConsumer(ctx, engine.StreamWebhooks, jetstream.ConsumerConfig{
-		Durable: b.name, FilterSubject: b.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: b.opts.AckWait,
+	return sp.js.CreateOrUpdateConsumer(ctx, engine.StreamWebhooks, jetstream.ConsumerConfig{
+		Durable: sp.name, FilterSubject: sp.subject, AckPolicy: jetstream.AckExplicitPolicy, AckWait: sp.opts.AckWait,
 		MaxAckPending:     -1,                   // events that wait for a retry must not block the others
 		InactiveThreshold: engine.WebhookMaxAge, // removes the consumer of a removed receiver
 	})
@@ -64,8 +64,8 @@ func (b *backlog) ensureConsumer(ctx context.Context) (jetstream.Consumer, error
 
 // pull waits until a first try can begin, and dispatches the events that arrive. It returns the
 // consumer for the next pull, or nil if it may no longer exist.
-func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer) (jetstream.Consumer, error) {
-	room := b.slots.awaitRoom(ctx)
+func (sp *spool) pull(ctx context.Context, consumer jetstream.Consumer) (jetstream.Consumer, error) {
+	room := sp.slots.awaitRoom(ctx)
 	if room == 0 {
 		return consumer, nil
 	}
@@ -78,10 +78,10 @@ func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer) (jetstr
 	empty := true
 	for m := range batch.Messages() {
 		empty = false
-		b.dispatch(m)
+		sp.dispatch(m)
 	}
 	if empty { // another node may have taken the new event
-		b.overtaking.reset()
+		sp.overtaking.reset()
 	}
 	if err = batch.Error(); errors.Is(err, context.DeadlineExceeded) { // JetStream did not end the pull
 		return nil, nil
@@ -91,39 +91,39 @@ func (b *backlog) pull(ctx context.Context, consumer jetstream.Consumer) (jetstr
 
 // dispatch starts the request for an event. JetStream hands out due retries before new events, so a
 // retry that gets no slot must go back at once.
-func (b *backlog) dispatch(m jetstream.Msg) {
+func (sp *spool) dispatch(m jetstream.Msg) {
 	meta, err := m.Metadata()
 	if err != nil {
 		return
 	}
-	b.overtaking.observe(meta)
+	sp.overtaking.observe(meta)
 	var taken *slot
 	if meta.NumDelivered == 1 {
-		taken = b.slots.takeFirst(b.requests.Context())
-	} else if taken = b.slots.takeRetry(b.requests.Context(), meta.NumPending); taken == nil {
-		b.retryLater(m, b.slots.postpone(b.opts.retryDelay(meta.NumDelivered, time.Since(meta.Timestamp))))
+		taken = sp.slots.takeFirst(sp.requests.Context())
+	} else if taken = sp.slots.takeRetry(sp.requests.Context(), meta.NumPending); taken == nil {
+		sp.retryLater(m, sp.slots.postpone(sp.opts.retryDelay(meta.NumDelivered, time.Since(meta.Timestamp))))
 		return
 	}
-	b.requests.Go(func() {
-		defer b.slots.release(taken)
-		b.deliver(m, meta, taken)
+	sp.requests.Go(func() {
+		defer sp.slots.release(taken)
+		sp.deliver(m, meta, taken)
 	})
 }
 
 // deliver sends one event and reports the outcome to JetStream. If that report is lost, the
 // event comes again after Options.AckWait.
-func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *slot) {
+func (sp *spool) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *slot) {
 	id := m.Headers().Get(webhook.HeaderID)
-	err := b.send(taken.ctx, m, id)
+	err := sp.send(taken.ctx, m, id)
 	if err == nil {
-		b.slots.markAvailable()
-		b.settle(m)
-		b.lastDelivered.Store(new(time.Now().UTC()))
-		b.delivered.Add(1)
+		sp.slots.markAvailable()
+		sp.settle(m)
+		sp.lastDelivered.Store(new(time.Now().UTC()))
+		sp.delivered.Add(1)
 		return
 	}
 	if taken.ctx.Err() != nil { // a shutdown or a first try has aborted it
-		b.retryLater(m, time.Millisecond) // one without a delay is forgotten at a restart (nats-server 2.15.3)
+		sp.retryLater(m, time.Millisecond) // one without a delay is forgotten at a restart (nats-server 2.15.3)
 		return
 	}
 	var retryAfter time.Duration
@@ -133,42 +133,42 @@ func (b *backlog) deliver(m jetstream.Msg, meta *jetstream.MsgMetadata, taken *s
 		retryAfter = rejection.retryAfter
 		httpStatus = rejection.code
 	}
-	if b.opts.OnFailed != nil {
-		b.opts.OnFailed(b.name, m.Data(), httpStatus, err)
+	if sp.opts.OnFailed != nil {
+		sp.opts.OnFailed(sp.name, m.Data(), httpStatus, err)
 	}
-	if age := time.Since(meta.Timestamp); age < b.opts.RetryFor {
-		b.retryLater(m, max(b.opts.retryDelay(meta.NumDelivered, age), retryAfter))
-		b.warnFailed.Do(func() { b.log.Warn("a webhook failed and will be retried", "id", id, "error", err) })
+	if age := time.Since(meta.Timestamp); age < sp.opts.RetryFor {
+		sp.retryLater(m, max(sp.opts.retryDelay(meta.NumDelivered, age), retryAfter))
+		sp.warnFailed.Do(func() { sp.log.Warn("a webhook failed and will be retried", "id", id, "error", err) })
 	} else {
-		b.settle(m)
-		b.expired.Add(1)
-		b.warnExpired.Do(func() { b.log.Error("a webhook failed for too long and was dropped", "id", id, "error", err) })
+		sp.settle(m)
+		sp.expired.Add(1)
+		sp.warnExpired.Do(func() { sp.log.Error("a webhook failed for too long and was dropped", "id", id, "error", err) })
 	}
-	b.failed.Add(1)
+	sp.failed.Add(1)
 	// Slow down for a receiver that is down or overloaded, but not for one that rejects some events.
 	if replied && !rejection.unavailable() {
-		b.slots.markAvailable()
+		sp.slots.markAvailable()
 	} else if taken.unavailable.Add(1) > maxRequests {
 		select {
-		case <-time.After(b.opts.FirstRetry):
+		case <-time.After(sp.opts.FirstRetry):
 		case <-taken.ctx.Done():
-		case <-b.loops.Done():
+		case <-sp.loops.Done():
 		}
 	}
 }
 
 // retryLater gives an event back to JetStream for at least the delay.
-func (b *backlog) retryLater(m jetstream.Msg, delay time.Duration) {
-	_ = m.NakWithDelay(max(delay, b.overtaking.minDelay()))
+func (sp *spool) retryLater(m jetstream.Msg, delay time.Duration) {
+	_ = m.NakWithDelay(max(delay, sp.overtaking.minDelay()))
 }
 
 // send makes the request, and meanwhile keeps JetStream from giving the event to another node.
-func (b *backlog) send(ctx context.Context, m jetstream.Msg, id string) error {
-	ctx, cancel := context.WithTimeout(ctx, b.opts.Timeout)
+func (sp *spool) send(ctx context.Context, m jetstream.Msg, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, sp.opts.Timeout)
 	defer cancel()
 	result := make(chan error, 1)
-	go func() { result <- b.endpoint.post(ctx, id, m.Data()) }()
-	tick := time.NewTicker(b.opts.AckWait / 3)
+	go func() { result <- sp.endpoint.post(ctx, id, m.Data()) }()
+	tick := time.NewTicker(sp.opts.AckWait / 3)
 	defer tick.Stop()
 	for {
 		select {
@@ -180,9 +180,9 @@ func (b *backlog) send(ctx context.Context, m jetstream.Msg, id string) error {
 	}
 }
 
-// settle removes an event from the backlog. It waits for JetStream's reply, so that a shutdown
+// settle removes an event from the spool. It waits for JetStream's reply, so that a shutdown
 // does not repeat the event.
-func (b *backlog) settle(m jetstream.Msg) {
+func (sp *spool) settle(m jetstream.Msg) {
 	ctx, cancel := context.WithTimeout(context.Background(), apiTimeout)
 	defer cancel()
 	_ = m.DoubleAck(ctx)

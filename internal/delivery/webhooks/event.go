@@ -24,7 +24,7 @@ type Event struct {
 }
 
 // Data names what an event is about. It has no content, such as texts or answers: that keeps the
-// backlog small, and leaves nothing behind when a conversation is deleted.
+// spool small, and leaves nothing behind when a conversation is deleted.
 type Data struct {
 	Conversation status.ConversationID `json:"conversation"`
 	Run          string                `json:"run"`

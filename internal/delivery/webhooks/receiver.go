@@ -23,7 +23,7 @@ var (
 
 // Receiver is an HTTP endpoint that gets events.
 type Receiver struct {
-	// Name identifies the receiver's backlog, in metrics and logs too. Default: derived from URL.
+	// Name identifies the receiver's spool, in metrics and logs too. Default: derived from URL.
 	Name string
 	// URL must use https, unless its host is local or PlainHTTP is set. It may contain secrets,
 	// so only its host is ever shown. Required.
@@ -52,7 +52,7 @@ func (r Receiver) ID() string {
 }
 
 // String describes the receiver without its secrets. Equal texts mean that two nodes store the
-// same events in the same backlog.
+// same events in the same spool.
 func (r Receiver) String() string {
 	events := Types()
 	events = slices.DeleteFunc(events, func(t string) bool { return !r.wants(t) })
@@ -90,7 +90,7 @@ func (r Receiver) Validate() error {
 	return nil
 }
 
-// Validate checks each receiver, and that they have separate backlogs.
+// Validate checks each receiver, and that they have separate spools.
 func Validate(all []Receiver) error {
 	if len(all) > MaxReceivers {
 		return fmt.Errorf("there are %d receivers, at most %d are allowed", len(all), MaxReceivers)

@@ -62,7 +62,7 @@ type Service struct {
 	js         jetstream.JetStream
 	checkSpace func() error
 	opts       Options
-	backlogs   []*backlog
+	spools     []*spool
 
 	loops    lifecycle.Group
 	requests lifecycle.Group // separate, so that Stop can let them finish
@@ -80,11 +80,11 @@ func New(nc *nats.Conn, checkSpace func() error, receivers []Receiver, opts Opti
 	}
 	s := &Service{js: js, checkSpace: checkSpace, opts: options.Fill(opts, DefaultOptions())}
 	for _, r := range receivers {
-		b, err := newBacklog(s, r)
+		sp, err := newSpool(s, r)
 		if err != nil {
 			return nil, fmt.Errorf("webhooks: receiver %s: %w", r.ID(), err)
 		}
-		s.backlogs = append(s.backlogs, b)
+		s.spools = append(s.spools, sp)
 	}
 	return s, nil
 }
@@ -94,10 +94,10 @@ func (s *Service) Start(context.Context) error {
 	if !s.loops.Start() {
 		return errors.New("webhooks: already started")
 	}
-	for _, b := range s.backlogs {
-		s.loops.Go(b.consume)
-		s.loops.Go(b.watch)
-		s.loops.Every(filewatch.PollInterval, b.endpoint.reload)
+	for _, sp := range s.spools {
+		s.loops.Go(sp.consume)
+		s.loops.Go(sp.watch)
+		s.loops.Every(filewatch.PollInterval, sp.endpoint.reload)
 	}
 	s.loops.Go(s.reportOrphans)
 	return nil
@@ -110,8 +110,8 @@ func (s *Service) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
 	_ = s.requests.Drain(ctx) // an aborted request loses nothing
-	for _, b := range s.backlogs {
-		b.endpoint.close()
+	for _, sp := range s.spools {
+		sp.endpoint.close()
 	}
 	return nil
 }

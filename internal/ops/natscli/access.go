@@ -32,11 +32,11 @@ func tlsDir(dataDir string) string { return filepath.Join(dataDir, "nats", "tls"
 const listenerFile = "listener.json"
 
 // WriteAccess replaces the files that ReadAccess reads, each atomically, because commands may be
-// reading them. relayURL may be empty.
-func WriteAccess(dataDir, relayURL string, tlsFirst bool, identity localtls.Identity) error {
+// reading them. forwarderURL may be empty.
+func WriteAccess(dataDir, forwarderURL string, tlsFirst bool, identity localtls.Identity) error {
 	var listener []byte
-	if relayURL != "" || tlsFirst {
-		listener, _ = json.Marshal(Access{URL: relayURL, TLSFirst: tlsFirst}) // it always encodes
+	if forwarderURL != "" || tlsFirst {
+		listener, _ = json.Marshal(Access{URL: forwarderURL, TLSFirst: tlsFirst}) // it always encodes
 	}
 	var err error
 	replace := func(name string, text []byte) {

@@ -8,8 +8,8 @@ import (
 
 // Access is what local clients need.
 type Access struct {
-	// RelayURL is empty if they dial the listener itself.
-	RelayURL string
+	// ForwarderURL is empty if they dial the listener itself.
+	ForwarderURL string
 	Identity
 }
 
@@ -21,8 +21,8 @@ type Entrance struct {
 	host    string
 	target  func() (address string, err error)
 
-	isPinned bool                  // clients trust the listener's certificates instead of the system's roots
-	relay    atomic.Pointer[relay] // nil until a certificate needs one
+	isPinned  bool                          // clients trust the listener's certificates instead of the system's roots
+	forwarder atomic.Pointer[portForwarder] // nil until a certificate needs one
 }
 
 // NewEntrance takes the listener's configuration, a function for its current certificates, the host at
@@ -32,10 +32,10 @@ func NewEntrance(server *tls.Config, current func() []tls.Certificate, host stri
 }
 
 // Prepare returns an Access that works with both the current certificates and the next ones. It never
-// takes away a relay or a file that running clients may use.
+// takes away a port forwarder or a file that running clients may use.
 func (e *Entrance) Prepare(next []tls.Certificate) (Access, error) {
 	trusted := trustIn(slices.Concat(e.current(), next))
-	if e.relay.Load() == nil && e.server.ClientAuth < tls.RequireAnyClientCert {
+	if e.forwarder.Load() == nil && e.server.ClientAuth < tls.RequireAnyClientCert {
 		switch {
 		case !e.isPinned && verifies(next, e.host, false):
 			return Access{}, nil
@@ -44,30 +44,30 @@ func (e *Entrance) Prepare(next []tls.Certificate) (Access, error) {
 			return Access{Identity: Identity{CA: trusted}}, nil
 		}
 	}
-	if e.relay.Load() == nil {
-		r, err := listen(e.server, e.current, e.target)
+	if e.forwarder.Load() == nil {
+		f, err := listen(e.server, e.current, e.target)
 		if err != nil {
 			return Access{}, err
 		}
-		e.relay.Store(r)
+		e.forwarder.Store(f)
 	}
-	r := e.relay.Load()
-	identity := r.identity
+	f := e.forwarder.Load()
+	identity := f.identity
 	identity.CA = slices.Concat(identity.Cert, trusted) // a client may be sent to the public name
-	return Access{RelayURL: "tls://" + r.listener.Addr().String(), Identity: identity}, nil
+	return Access{ForwarderURL: "tls://" + f.listener.Addr().String(), Identity: identity}, nil
 }
 
-// ConfigFor is the listener's tls.Config.GetConfigForClient. It changes only relayed connections.
+// ConfigFor is the listener's tls.Config.GetConfigForClient. It changes only forwarded connections.
 func (e *Entrance) ConfigFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-	if r := e.relay.Load(); r != nil && r.isRelayed(hello.Conn) {
-		return r.config, nil
+	if f := e.forwarder.Load(); f != nil && f.isForwarded(hello.Conn) {
+		return f.config, nil
 	}
 	return nil, nil
 }
 
-// Stop closes all relayed connections, and returns when every goroutine has ended. It may be called twice.
+// Stop closes all forwarded connections, and returns when every goroutine has ended. It may be called twice.
 func (e *Entrance) Stop() {
-	if r := e.relay.Load(); r != nil {
-		r.stop()
+	if f := e.forwarder.Load(); f != nil {
+		f.stop()
 	}
 }

@@ -1,10 +1,10 @@
 // Package localtls lets the programs of this machine reach a TLS listener whose certificate names only a
 // public host, or that requires client certificates, with verification on (ADR 0055).
 //
-//	command ─▶ relay on 127.0.0.1 ─▶ listener
+//	command ─▶ port forwarder on 127.0.0.1 ─▶ listener
 //
-// The relay copies bytes. For its connections only, the listener presents a certificate that is generated
-// at each start, and also accepts that certificate from the client.
+// The port forwarder copies bytes. For its connections only, the listener presents a certificate that is
+// generated at each start, and also accepts that certificate from the client.
 package localtls
 
 import (

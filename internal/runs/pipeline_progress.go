@@ -19,8 +19,8 @@ const (
 
 var errNoAck = errors.New("the stream STATUS does not acknowledge")
 
-// backlog tracks the progress of STATUS for the owner. It is guarded by table.mu.
-type backlog struct {
+// streamProgress tracks the progress of STATUS for the owner. It is guarded by table.mu.
+type streamProgress struct {
 	stored   uint64    // token of the last pending status that STATUS has stored
 	storedAt time.Time // when it last stored a pending status, or a message ahead of one
 	probed   uint64    // token of the last status sent before the latest probe

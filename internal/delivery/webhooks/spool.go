@@ -34,8 +34,8 @@ const (
 	subjectFullText    = "maximum messages per subject exceeded"
 )
 
-// backlog holds the events that one receiver has not accepted yet.
-type backlog struct {
+// spool holds the events that one receiver has not accepted yet.
+type spool struct {
 	*Service
 	receiver   Receiver
 	name       string // of the consumer too
@@ -53,19 +53,19 @@ type backlog struct {
 
 	mu     sync.Mutex // guards the fields below
 	size   uint64
-	oldest time.Time // zero if the backlog is empty
+	oldest time.Time // zero if the spool is empty
 }
 
-func newBacklog(s *Service, r Receiver) (b *backlog, err error) {
-	b = &backlog{Service: s, receiver: r, name: r.ID(), subject: subjectPrefix + r.ID(), slots: newSlots(), log: s.opts.Logger.With("receiver", r.ID())}
-	for _, warn := range []*rate.Sometimes{&b.warnFailed, &b.warnExpired, &b.warnFull, &b.warnStream} {
+func newSpool(s *Service, r Receiver) (sp *spool, err error) {
+	sp = &spool{Service: s, receiver: r, name: r.ID(), subject: subjectPrefix + r.ID(), slots: newSlots(), log: s.opts.Logger.With("receiver", r.ID())}
+	for _, warn := range []*rate.Sometimes{&sp.warnFailed, &sp.warnExpired, &sp.warnFull, &sp.warnStream} {
 		warn.Interval = time.Minute
 	}
-	b.endpoint, err = newEndpoint(r, b.log)
-	return b, err
+	sp.endpoint, err = newEndpoint(r, sp.log)
+	return sp, err
 }
 
-// Enqueue stores the event for each receiver that wants it. A full backlog drops its oldest
+// Enqueue stores the event for each receiver that wants it. A full spool drops its oldest
 // events. After an error, enqueue the event again: it keeps its webhook-id.
 func (s *Service) Enqueue(ctx context.Context, e Event) error {
 	body, err := strictjson.Encode(e)
@@ -75,38 +75,38 @@ func (s *Service) Enqueue(ctx context.Context, e Event) error {
 	ctx, cancel := context.WithTimeout(ctx, enqueueTimeout)
 	defer cancel()
 	var group errgroup.Group
-	for _, b := range s.backlogs {
-		if b.receiver.wants(e.Type) {
-			group.Go(func() error { return b.add(ctx, "msg_"+e.ID, body) })
+	for _, sp := range s.spools {
+		if sp.receiver.wants(e.Type) {
+			group.Go(func() error { return sp.add(ctx, "msg_"+e.ID, body) })
 		}
 	}
 	return group.Wait()
 }
 
 // add retries until the event is stored or ctx ends.
-func (b *backlog) add(ctx context.Context, id string, body []byte) error {
+func (sp *spool) add(ctx context.Context, id string, body []byte) error {
 	for {
-		err := b.publish(ctx, id, body)
+		err := sp.publish(ctx, id, body)
 		if isFull(err) {
-			if err = b.makeRoom(ctx); err == nil {
-				err = b.publish(ctx, id, body)
+			if err = sp.makeRoom(ctx); err == nil {
+				err = sp.publish(ctx, id, body)
 			}
 		}
 		if err == nil {
 			return nil
 		}
-		if b.js.Conn().IsClosed() || !pause.For(ctx.Done(), enqueueDelay) {
-			return fmt.Errorf("store the webhook for %s: %w", b.name, err)
+		if sp.js.Conn().IsClosed() || !pause.For(ctx.Done(), enqueueDelay) {
+			return fmt.Errorf("store the webhook for %s: %w", sp.name, err)
 		}
 	}
 }
 
-func (b *backlog) publish(ctx context.Context, id string, body []byte) error {
+func (sp *spool) publish(ctx context.Context, id string, body []byte) error {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	_, err := b.js.PublishMsg(ctx, &nats.Msg{Subject: b.subject, Data: body, Header: nats.Header{
+	_, err := sp.js.PublishMsg(ctx, &nats.Msg{Subject: sp.subject, Data: body, Header: nats.Header{
 		webhook.HeaderID:      {id},
-		jetstream.MsgIDHeader: {b.name + "." + id}, // duplicates are detected across subjects
+		jetstream.MsgIDHeader: {sp.name + "." + id}, // duplicates are detected across subjects
 	}})
 	return err
 }
@@ -116,20 +116,20 @@ func isFull(err error) bool {
 	return ok && api.ErrorCode == errCodeStoreFailed && api.Description == subjectFullText
 }
 
-// makeRoom drops the oldest hundredth of a full backlog. The stream could discard old messages
+// makeRoom drops the oldest hundredth of a full spool. The stream could discard old messages
 // itself, but would not report how many.
-func (b *backlog) makeRoom(ctx context.Context) error {
-	if err := b.checkSpace(); err != nil {
+func (sp *spool) makeRoom(ctx context.Context) error {
+	if err := sp.checkSpace(); err != nil {
 		return err
 	}
 	var reply struct{ Purged uint64 }
-	keep := b.opts.Backlog - max(1, b.opts.Backlog/100)
-	if err := b.api(ctx, "PURGE", jetstream.StreamPurgeRequest{Subject: b.subject, Keep: uint64(keep)}, &reply); err != nil {
+	keep := sp.opts.Backlog - max(1, sp.opts.Backlog/100)
+	if err := sp.api(ctx, "PURGE", jetstream.StreamPurgeRequest{Subject: sp.subject, Keep: uint64(keep)}, &reply); err != nil {
 		return err
 	}
-	b.displaced.Add(reply.Purged)
-	b.warnFull.Do(func() {
-		b.log.Error("the backlog of a webhook receiver is full; dropping its oldest events", "limit", b.opts.Backlog)
+	sp.displaced.Add(reply.Purged)
+	sp.warnFull.Do(func() {
+		sp.log.Error("the backlog of a webhook receiver is full; dropping its oldest events", "limit", sp.opts.Backlog)
 	})
 	return nil
 }

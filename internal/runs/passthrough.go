@@ -12,26 +12,26 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// relay stores statuses that belong to no run, and passes on their acknowledgements, which must
+// passthrough stores statuses that belong to no run, and passes on their acknowledgements, which must
 // not depend on a term.
-type relay struct {
+type passthrough struct {
 	nc    *nats.Conn
 	store *journal.Store
 	inbox replysubject.Inbox // for the acknowledgements
 }
 
-// storeAndRelay stores a status outside any run.
-func (r *relay) storeAndRelay(valid *ingest.Status, outside replysubject.Outside) {
+// storeOutside stores a status outside any run.
+func (p *passthrough) storeOutside(valid *ingest.Status, outside replysubject.Outside) {
 	out := valid.Msg()
 	if out.Reply != "" {
-		out.Reply = r.inbox.Outside(outside)
+		out.Reply = p.inbox.Outside(outside)
 	}
-	_ = r.store.Publish(out) // without an acknowledgement, the publisher retries
+	_ = p.store.Publish(out) // without an acknowledgement, the publisher retries
 }
 
 // handleAck passes an acknowledgement on to the publisher.
-func (r *relay) handleAck(m *inproc.Msg) {
-	outside, ok := r.inbox.ParseOutside(string(m.Subject))
+func (p *passthrough) handleAck(m *inproc.Msg) {
+	outside, ok := p.inbox.ParseOutside(string(m.Subject))
 	if !ok {
 		return
 	}
@@ -42,12 +42,12 @@ func (r *relay) handleAck(m *inproc.Msg) {
 	case outside.Unjoined && journal.ParseAck(response).Error == nil:
 		response = journal.AppendField(bytes.Clone(response), `"joined":false`)
 	}
-	_ = r.nc.Publish(outside.Publisher, response) // without it, the publisher retries
+	_ = p.nc.Publish(outside.Publisher, response) // without it, the publisher retries
 }
 
 // storeWithoutRun is Submit for a status whose run does not exist. It is an ordinary status, but
 // the publisher of a delta is told, because the id may be misspelled.
-func (r *relay) storeWithoutRun(valid *ingest.Status) ingest.Verdict {
+func (p *passthrough) storeWithoutRun(valid *ingest.Status) ingest.Verdict {
 	if statusErr := checkOrdinary(valid.Run); statusErr != nil {
 		return ingest.Rejected(statusErr)
 	}
@@ -56,7 +56,7 @@ func (r *relay) storeWithoutRun(valid *ingest.Status) ingest.Verdict {
 	if !isDelta || !replysubject.FitsOutside(publisher) {
 		return ingest.Ordinary
 	}
-	r.storeAndRelay(valid, replysubject.Outside{Publisher: publisher, Unjoined: true})
+	p.storeOutside(valid, replysubject.Outside{Publisher: publisher, Unjoined: true})
 	return ingest.Taken
 }
 
