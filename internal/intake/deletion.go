@@ -77,6 +77,9 @@ func (in *receiver) applyMissedDeletions(ctx context.Context) error {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if in.state != admission.CheckingDeletions { // a stall has begun meanwhile, and needs its own check
+		return nil
+	}
 	in.updateForBacklogLocked() // the stream may have failed again meanwhile
 	in.applyLocked(admission.DeletionsChecked, nil)
 	return nil

@@ -118,3 +118,43 @@ func TestOutageDuringDeletionCheckKeepsBacklogPaused(t *testing.T) {
 		t.Errorf("the pause was logged %d times", n)
 	}
 }
+
+func TestStallDuringDeletionCheckNeedsAnotherCheck(t *testing.T) {
+	t.Parallel()
+	var over, isStalled atomic.Bool
+	opts := outageUntil(&over)
+	opts.StalledAt = func() time.Time {
+		if isStalled.Load() {
+			return time.Now()
+		}
+		return time.Time{}
+	}
+	var checks atomic.Int32
+	stallEnded := make(chan struct{})
+	deps := intake.Deps{Deletions: func(ctx context.Context) (map[status.ConversationID]time.Time, error) {
+		if checks.Add(1) > 1 {
+			return map[status.ConversationID]time.Time{"c2": time.Now()}, nil
+		}
+		select {
+		case <-stallEnded:
+		case <-ctx.Done():
+		}
+		return nil, ctx.Err()
+	}}
+	h := newFixtureWithDeps(t, deps, opts)
+	service := h.service(t)
+	publishPlainThenRequest(t, service)
+	over.Store(true)
+	testkit.Eventually(t, "the first check begins", func() bool { return checks.Load() == 1 })
+
+	stored := h.subscribe(t, "status.c2.engine")
+	isStalled.Store(true)
+	testkit.Must(t, service.Publish("status.c2.engine", []byte(`{"text":"for the former owner"}`)))
+	wantReply(t, service, "status.c2.info", "this node was stalled")
+	isStalled.Store(false)
+	close(stallEnded)
+
+	testkit.Eventually(t, "the backlog is empty", func() bool { return h.intake.Stats().Waiting == 0 })
+	wantReply(t, service, "status.c2.engine", `"stream":"STATUS"`)
+	wantStored(t, stored, "request")
+}
