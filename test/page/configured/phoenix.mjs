@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { createHmac, randomBytes } from "node:crypto";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -20,9 +21,9 @@ globalThis.self = globalThis; // where the client looks for WebSocket
 globalThis.WebSocket = createRequire(new URL("../../node/", import.meta.url))("ws");
 
 /** A front end made of the guide's code. Its exports take and return JSON. */
-async function frontEnd(version) {
+async function frontEnd(version, edit = (code) => code) {
   const client = moduleURL(await readFile(new URL(`../node_modules/phoenix-${version}/priv/static/phoenix.mjs`, import.meta.url)));
-  let code = blocks("js").join("\n").replace('"phoenix"', JSON.stringify(client));
+  let code = edit(blocks("js").join("\n")).replace('"phoenix"', JSON.stringify(client));
   if (version === "1.7") code = code.replace("authToken: currentToken", /`(params: .*?)`/.exec(guide)[1]);
   return moduleURL(`${code}
     import { Presence } from ${JSON.stringify(client)};
@@ -223,3 +224,20 @@ test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t)
     await expect("open", true);
   });
 });
+
+for (const version of ["1.7", "1.8"]) {
+  test(`client ${version} connects again if its handshake gets no reply`, MAY_HANG, async (t) => {
+    const connections = [];
+    const silent = createServer((connection) => connections.push(connection.on("error", () => {})));
+    await new Promise((resolve) => silent.listen(0, "127.0.0.1", resolve));
+    const app = await import(await frontEnd(version, (code) => code.replaceAll("20_000", "200")));
+    t.after(() => {
+      app.stop();
+      for (const connection of connections) connection.destroy();
+      silent.close();
+    });
+    app.setToken("token");
+    app.start({ url: `ws://127.0.0.1:${silent.address().port}/socket`, own: "c1", shared: "c2" });
+    await until(() => connections.length > 1, "a second connection");
+  });
+}
