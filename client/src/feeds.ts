@@ -213,7 +213,7 @@ export class Feeds {
     // Once it was ready, its listeners would not notice the gap.
     const renewed = !ready && feed.listeners.size > 0 && feed.remedy?.(this.#wire as Wire, error);
     if (renewed) {
-      void this.#hold(feed, renewed);
+      void this.#hold(subject, feed, renewed);
       return;
     }
     const ended = ready ? this.#servedBy(subject) : [];
@@ -223,9 +223,11 @@ export class Feeds {
     }
   }
 
-  async #hold(feed: Feed, renewed: Promise<unknown>): Promise<void> {
+  async #hold(subject: string, feed: Feed, renewed: Promise<unknown>): Promise<void> {
     feed.isHeld = true;
-    await renewed.catch(() => {}); // the client has ended, and tells the listeners itself
+    await renewed.catch((error: StatuswireError) => {
+      if (this.#feeds.get(subject) === feed) this.#refused(subject, feed, error);
+    });
     feed.isHeld = false;
     void this.#work();
   }

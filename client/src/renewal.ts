@@ -5,9 +5,10 @@
 // how long a login holds; what a token says itself is believed only until then.
 
 import { type Credential, type Issued, nextOrder } from "./credential.ts";
-import { pause, within } from "./deferred.ts";
-import type { StatuswireError } from "./errors.ts";
+import { pause } from "./deferred.ts";
+import { LimitError, type StatuswireError, UnavailableError } from "./errors.ts";
 import type { ClientEvent, Listeners } from "./events.ts";
+import { identityOf } from "./identity.ts";
 import type { Attached, Link } from "./link.ts";
 import type { Wire } from "./nats/wire.ts";
 import type { Remedy, Requests } from "./request.ts";
@@ -29,6 +30,9 @@ const remedyWaitMillis = 5_000;
 /** A renewal fails when it has lost so many connections: its token may be what closes them. */
 const maxConnections = 3;
 
+/** The server has not judged the token. It accepts valid tokens also beyond the limit of failed logins. */
+const isUnchecked = (error: StatuswireError): boolean => error instanceof UnavailableError || (error instanceof LimitError && error.limit !== "failed_logins");
+
 /** A login as it holds now. */
 interface Login {
   /** By the server's clock. */
@@ -43,7 +47,8 @@ interface Round {
   order: number;
   /** From then until it is done. */
   isRunning: boolean;
-  readonly done: Promise<void>;
+  /** Resolves with the server's error if it is still unknown whether the new token helps. */
+  readonly done: Promise<StatuswireError | undefined>;
 }
 
 export class Renewal implements Attached {
@@ -94,12 +99,12 @@ export class Renewal implements Attached {
     });
   }
 
-  async #renewAfter(since: number): Promise<void> {
+  async #renewAfter(since: number, ask = () => this.#credential.fresh()): Promise<void> {
     for (let connections = 1; ; connections++) {
       const wire = await this.#connection();
       if (this.#credential.hasNewerThan(since)) return;
       try {
-        return await this.offer(wire, (await this.#credential.fresh()) as Issued);
+        return await this.offer(wire, (await ask()) as Issued);
       } catch (error) {
         // A shared connection sends a tab away whose token has other claims. It then logs in with a fresh one.
         if (wire === this.#link.wire || connections >= maxConnections) throw error;
@@ -128,34 +133,59 @@ export class Renewal implements Attached {
     const earlier = this.#round?.isRunning ? this.#round.done : undefined;
     const renewals = [() => this.#renewSoon(since)];
     if (earlier) renewals.unshift(() => earlier);
-    return (wire, { kind }) => {
-      const mayHelp = kind === "not_theirs" && wire.hasTokenAccess && this.#credential.isRenewable;
+    return (wire, refusal) => {
+      const mayHelp = refusal.kind === "not_theirs" && wire.hasTokenAccess && this.#credential.isRenewable;
       const renew = mayHelp ? renewals.shift() : undefined;
-      return renew?.().then(() => this.#connection());
+      return renew?.().then((error) => {
+        if (!error) return this.#connection();
+        throw new UnavailableError("unavailable", `cannot check the new token: ${error.message}`, { retryAfterMillis: error.retryAfterMillis, cause: refusal });
+      });
     };
   }
 
   /** Operations share a round, unless it asked for its token before they began. */
-  async #renewSoon(since: number): Promise<void> {
-    if (this.#credential.hasNewerThan(since)) return;
+  async #renewSoon(since: number): Promise<StatuswireError | undefined> {
+    if (this.#credential.hasNewerThan(since)) return undefined;
     if (!this.#round || this.#round.order < since) this.#round = this.#nextRound();
-    await this.#round.done;
+    return this.#round.done;
   }
 
   #nextRound(): Round {
-    const run = async (): Promise<void> => {
+    const run = async (): Promise<StatuswireError | undefined> => {
       this.#gap = pause(remedyGapMillis, this.#link.ending);
       round.order = nextOrder();
       round.isRunning = true;
-      // After a failure, the operation is refused again. The current token stays, also if the function returns null.
-      const renewed = this.#renewAfter(round.order).catch((error: StatuswireError) => {
-        this.#events.tell({ type: "token failed", error });
-      });
-      await within(renewed, remedyWaitMillis).catch(() => {});
+      const error = await this.#renewForRefusals(round.order);
       round.isRunning = false;
+      return error;
     };
     const round: Round = { order: Infinity, isRunning: false, done: this.#gap.then(run) };
     return round;
+  }
+
+  /**
+   * Resolves with the error if the server cannot check a token with other claims at the moment. After any
+   * other failure, the operation is refused again. The current token stays, also if the function returns null.
+   */
+  #renewForRefusals(since: number): Promise<StatuswireError | undefined> {
+    return new Promise((resolve) => {
+      let issued: Issued | undefined;
+      const end = (): void => resolve(undefined);
+      const ask = async (): Promise<Issued | undefined> => {
+        // Only the application has this time limit, not the server. A late token is still handed in.
+        const timer = setTimeout(end, remedyWaitMillis);
+        issued = await this.#credential.fresh().finally(() => clearTimeout(timer));
+        return issued;
+      };
+      this.#renewAfter(since, ask).then(end, (error: StatuswireError) => {
+        this.#events.tell({ type: "token failed", error });
+        resolve(issued && isUnchecked(error) && this.#hasOtherClaims(issued) ? error : undefined);
+      });
+    });
+  }
+
+  #hasOtherClaims({ token }: Issued): boolean {
+    return identityOf(token) !== identityOf((this.#credential.last as Issued).token);
   }
 
   async #connection(): Promise<Wire> {

@@ -24,6 +24,7 @@ const remedyMillis = 30_000;
 /**
  * Returns undefined unless a new token may cure an operation's refusal. Otherwise it renews the
  * token, and resolves with the connection on which to try again. It gets one token of its own.
+ * If the server cannot check that token, it rejects with a temporary error whose cause is the refusal.
  */
 export type Remedy = (wire: Wire, error: StatuswireError) => Promise<Wire> | undefined;
 

@@ -293,7 +293,7 @@ export class HttpSession {
   /** Has the server check a token, by the one request that needs no conversation. */
   async #refusalOf(token: string): Promise<Refused | undefined> {
     const answer = await this.#requests.get("../latest?follow=false&categories=error", { token });
-    if (!(answer instanceof Response)) return answer.code === 401 ? answer : undefined;
+    if (!(answer instanceof Response)) return answer.code === 401 || answer.code === 503 ? answer : undefined;
     void answer.body?.cancel().catch(() => {});
     return undefined;
   }

@@ -182,7 +182,8 @@ class Reader<M> {
     } catch (error) {
       this.#rest = undefined;
       this.#reason = error as StatuswireError;
-      if (this.#statuses.length + page.length === 0 && isNotTheirs(error)) {
+      const isMissing = isNotTheirs(error) || isNotTheirs(this.#reason.cause); // a new token is still unchecked
+      if (this.#statuses.length + page.length === 0 && isMissing) {
         this.#changed();
         await this.#missing.wait(this.#leaving.signal);
         return this.#leaving.signal.aborted ? undefined : this.#read();
