@@ -101,9 +101,9 @@ func (g *guest) boot() {
 		"-nodefaults", "-display", "none", "-nic", "none", "-no-reboot",
 		"-kernel", guestDir+"/vmlinuz",
 		"-append", "root=/dev/nvme0n1 rw rootwait console=ttyS0 quiet panic=-1 mitigations=off",
-		"-device", "nvme,serial=disks",
-		"-drive", "if=none,id=root,format=raw,cache=unsafe,file="+g.dir+"/root.img", "-device", "nvme-ns,drive=root,nsid=1",
-		"-drive", "if=none,id=files,format=raw,file="+g.dir+"/files.tar", "-device", "nvme-ns,drive=files,nsid=2",
+		// Each disk has its own driver, because Linux names NVMe disks in the order in which it finds them.
+		"-drive", "if=none,id=root,format=raw,cache=unsafe,file="+g.dir+"/root.img", "-device", "nvme,serial=root,drive=root",
+		"-drive", "if=none,id=files,format=raw,file="+g.dir+"/files.tar", "-device", "virtio-blk-pci,drive=files",
 		"-device", "virtio-rng-pci",
 		"-chardev", "file,id=console,path=/dev/stderr", "-serial", "chardev:console",
 		"-chardev", "stdio,id=agent,signal=off", "-device", "virtio-serial-pci", "-device", "virtserialport,chardev=agent")

@@ -2,7 +2,7 @@
 # Runs in the guest. It reads scripts from the virtio serial port, one per line in base64, and runs
 # each as the user admin. A script's output is followed by the line "#exit CODE".
 set -eu
-modprobe -a virtio_pci virtio_console
+modprobe -a virtio_pci virtio_console virtio_blk
 until port=$(compgen -G '/dev/vport*p1'); do sleep 0.1; done
 exec <>"$port" >&0
 
@@ -12,7 +12,8 @@ as_admin() {
 
 # The second disk is a tar archive of the files that the test brings.
 if [[ ! -e /var/lib/agent-unpacked ]]; then
-	as_admin tar --extract </dev/nvme0n2
+	until [[ -b /dev/vda ]]; do sleep 0.1; done
+	as_admin tar --extract </dev/vda
 	touch /var/lib/agent-unpacked
 fi
 echo '#exit 0'
