@@ -138,22 +138,30 @@ func (f *Fanout) checkTopics(topics ...*upstream) error {
 	ctx, cancel := context.WithTimeout(f.set.ctx(), f.opts.RepairTimeout)
 	defer cancel()
 	subjects := make([]string, 0, len(topics))
+	interrupted := map[*upstream]interruptionCount{}
 	for _, t := range topics {
 		select {
 		case <-t.Opened():
 		case <-f.set.ctx().Done():
 			return f.set.ctx().Err()
 		}
+		if t.WasInterrupted() {
+			interrupted[t] = t.countInterruptions()
+		}
 		// Messages keep being dropped until the shard queue has space, and only the first drop
 		// is recorded. Wait for the queue to drain; if that times out, check now and schedule
 		// another check.
 		if t.WasDropping() && t.Barrier(ctx) != nil && ctx.Err() != nil {
 			t.NoteDropping()
+			delete(interrupted, t)
 		}
 		subjects = append(subjects, t.Subject())
 	}
 	last, upTo, err := f.set.currentPositions(subjects)
 	if err != nil {
+		return err
+	}
+	if err := f.checkRetention(interrupted, upTo); err != nil {
 		return err
 	}
 	for _, t := range topics {
@@ -163,6 +171,29 @@ func (f *Fanout) checkTopics(topics ...*upstream) error {
 		}
 		_ = t.Barrier(ctx) // avoid fetching statuses that are still in flight
 		t.RecoverMissing(g)
+	}
+	return nil
+}
+
+// checkRetention reports a gap on each topic that may have lost statuses to retention while it
+// was interrupted. It reads the state anew, so that it shows whatever had expired when the
+// stream was looked up to upTo.
+func (f *Fanout) checkRetention(interrupted map[*upstream]interruptionCount, upTo uint64) error {
+	if len(interrupted) == 0 {
+		return nil
+	}
+	state, err := f.set.readState()
+	if err != nil {
+		return err
+	}
+	if state.Last < upTo {
+		return recovery.ErrReplicaBehind
+	}
+	for t, count := range interrupted {
+		if t.Err() == nil && t.Epoch() == state.Epoch {
+			t.ReportExpired(state.First)
+		}
+		t.markChecked(count)
 	}
 	return nil
 }

@@ -53,3 +53,21 @@ func (f *Fanout) NewSweeper() func(buckets int) {
 	w := &sweeper{set: f.set}
 	return func(buckets int) { w.sweep(f.checkEpoch(), buckets) }
 }
+
+// NoteFullQueue acts as if the subject's queue had dropped the messages from seq on.
+func (f *Fanout) NoteFullQueue(subject string, seq uint64) {
+	f.Topic(subject).noteDropFrom(seq)
+	f.Topic(subject).NoteDropping()
+}
+
+// CheckNow checks the subject's topic.
+func (f *Fanout) CheckNow(subject string) error { return f.checkTopics(f.Topic(subject)) }
+
+// SimulateStall makes the last read of the stream state look overdue.
+func (f *Fanout) SimulateStall() {
+	c := &f.set.contact
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.readAt = c.readAt.Add(-2 * c.maxPause)
+	f.set.stateChanged()
+}

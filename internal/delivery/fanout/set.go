@@ -40,6 +40,7 @@ type upstreamSet struct {
 
 	barriers       sync.Map // marker *topic.Message → barrierWaiter; see barrier.go
 	stream         stateCache
+	contact        contact
 	newest         atomic.Uint64 // highest sequence that this node has seen
 	cacheDisabled  atomic.Bool   // set if the fan-out cannot observe deletions
 	resumableOpens openQueue     // topics that need the stream's position
@@ -58,6 +59,7 @@ func newUpstreamSet(nc *nats.Conn, reader recovery.StreamReader, opts Options) *
 		upstreams: map[upstreamKey]*upstream{}, groups: map[groupKey]*group{}, groupsByCreator: map[groupCreator]int{}, idle: list.New(), purged: map[*upstream]bool{},
 		capacity: capacity{nc: nc, max: max(0, opts.MaxSubscriptions)},
 	}
+	s.contact.maxPause = s.bucketInterval() + 3*stateTTL
 	ctx := s.tasks.Context()
 	s.shared = &topic.Shared{
 		Options: opts.topicOptions(), Context: ctx, Reader: withAccessGate(ctx, reader, opts.Await),

@@ -19,8 +19,9 @@ func (i shardItem) isBarrier() bool { return i.message.Subject == "" }
 // shard. It runs in the read loop and must not block.
 func (u *upstream) receive(in *inproc.Msg) {
 	header, _ := natsproto.ParseHeader(in.Header) // delivered without headers if they are malformed
+	m := u.set.factory.New(u.subjectOf(in.Subject), header, in.Data)
 	select {
-	case u.shard <- shardItem{u, u.set.factory.New(u.subjectOf(in.Subject), header, in.Data)}:
+	case u.shard <- shardItem{u, m}:
 		u.overflowing = false
 		if onQueued := u.set.opts.OnQueued; onQueued != nil {
 			onQueued(len(u.shard))
@@ -28,6 +29,7 @@ func (u *upstream) receive(in *inproc.Msg) {
 	default:
 		if !u.overflowing && u.routed.Load() {
 			u.overflowing = true
+			u.noteDropFrom(m.Sequence)
 			u.NoteDropping()
 			u.set.opts.Logger.Warn("delivery queue is full, dropping live messages", "subject", u.key.subject)
 		}

@@ -54,6 +54,7 @@ func (s *upstreamSet) readStateLocked() (recovery.StreamState, error) {
 	defer cancel()
 	s.stream.stale.Store(false)
 	last, err := s.shared.Reader.State(ctx)
+	s.contact.noteRead(last, err)
 	if err == nil {
 		if prev := s.stream.lastValid.Epoch; prev != "" && prev != last.Epoch {
 			s.newest.Store(last.Last) // the previous value belongs to the old stream

@@ -80,7 +80,7 @@ func (w *sweeper) sweep(state recovery.StreamState, buckets int) {
 
 // advanceIfQuiet moves the topic to the end of the stream, unless it needs a lookup.
 func (w *sweeper) advanceIfQuiet(t *upstream, state recovery.StreamState) bool {
-	if !t.IsOpen() || t.Epoch() != state.Epoch {
+	if !t.IsOpen() || t.Epoch() != state.Epoch || t.WasInterrupted() {
 		return false
 	}
 	changed, covered := w.set.changes.since(t.check.conversation, t.CompleteUpTo())

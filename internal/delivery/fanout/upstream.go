@@ -41,6 +41,8 @@ type upstream struct {
 	routed   atomic.Bool // whether messages are passed to the topic
 	dropping atomic.Bool // messages were dropped because the shard queue was full
 
+	interruptions interruptions
+
 	// The fields below belong to the connection's read loop.
 	subjects    []string // interned subjects that the wildcard has matched
 	overflowing bool     // the last message was dropped
@@ -140,6 +142,7 @@ func (s *upstreamSet) acquire(k upstreamKey, u status.UserID) (f *upstream, crea
 			return nil, false, err
 		}
 		f = &upstream{set: s, key: k, opened: make(chan struct{})}
+		f.markChecked(f.countInterruptions())
 		f.Topic = s.shared.NewTopic(k.subject, k.queue != "", f)
 		switch {
 		case k.queue != "":

@@ -7,12 +7,13 @@ type Gap struct {
 	Subject string            // a literal subject, or the topic's subject
 	Last    map[string]uint64 // last sequence of each subject that may have missing statuses
 	UpTo    uint64            // sequence up to which Last is complete; 0 if unknown
+	After   uint64            // nothing up to this sequence is missing, even if the topic is behind it
 }
 
 // ReadPosition returns the position from which to read the gap, and whether any status is still
 // missing.
 func (g *Gap) ReadPosition(tracker *Tracker) (p streampos.Position, hasMissing bool) {
-	p = streampos.Position{After: tracker.after.Load(), Seen: map[string]uint64{}}
+	p = streampos.Position{After: max(g.After, tracker.after.Load()), Seen: map[string]uint64{}}
 	for subject, seq := range g.Last {
 		hasMissing = hasMissing || tracker.IsMissing(subject, seq)
 	}

@@ -54,6 +54,21 @@ func (t *Topic) RecoverMissing(g *recovery.Gap) {
 	t.startRecoveryLocked(pendingItem{gap: g})
 }
 
+// ReportExpired makes the next message report a truncation, if retention has removed statuses
+// that the topic may have missed while it was interrupted. first is the first retained
+// sequence.
+func (t *Topic) ReportExpired(first uint64) {
+	t.order.Lock()
+	defer t.order.Unlock()
+	before, wasInterrupted := t.upstream.InterruptedAfter()
+	accountedFor := max(before, t.tracker.After(), t.reportedAt, t.deletion.cutoff.Statuses)
+	if !wasInterrupted || first <= accountedFor+1 {
+		return
+	}
+	t.truncated = first
+	t.invalidateCacheLocked(max(first-1, t.tracker.Newest()))
+}
+
 // NotifyWhenDrained closes done once all earlier messages have been delivered: immediately, or
 // after the gap recovery in progress.
 func (t *Topic) NotifyWhenDrained(done chan struct{}) {

@@ -38,6 +38,7 @@ type Message struct {
 	Private bool
 
 	packed         bool   // Header and Data share one allocation of exactly their size
+	isPrevAssumed  bool   // prev is only the highest sequence that may be missing
 	prev           uint64 // Nats-Last-Sequence
 	subjectState   *recovery.SubjectState
 	tracker        *recovery.Tracker   // the topic's tracker, for a message delivered to all members

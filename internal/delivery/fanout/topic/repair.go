@@ -108,7 +108,14 @@ func (t *Topic) nextGapLocked() *recovery.Gap {
 // because other statuses may have been lost without a later one to reveal it.
 func (t *Topic) gapBefore(m *Message) *recovery.Gap {
 	t.needsCheck = true
-	return &recovery.Gap{Subject: m.Subject, Last: map[string]uint64{m.Subject: m.prev}}
+	g := &recovery.Gap{Subject: m.Subject, Last: map[string]uint64{m.Subject: m.prev}}
+	if m.isPrevAssumed {
+		g.After = m.prev // unless it is still interrupted, a check has reported any truncation
+		if before, wasInterrupted := t.upstream.InterruptedAfter(); wasInterrupted {
+			g.After = min(before, m.prev)
+		}
+	}
+	return g
 }
 
 // fillGap reads and delivers the missing statuses of the gap.

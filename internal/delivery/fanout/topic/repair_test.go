@@ -47,8 +47,9 @@ func (s *blockingReader) recoveryCount() int {
 // stubUpstream is an Upstream that does nothing.
 type stubUpstream struct{ topic.Upstream }
 
-func (stubUpstream) MayCache() bool { return true }
-func (stubUpstream) CheckSoon()     {}
+func (stubUpstream) MayCache() bool                   { return true }
+func (stubUpstream) CheckSoon()                       {}
+func (stubUpstream) InterruptedAfter() (uint64, bool) { return 0, false }
 
 // chanReceiver is a receiver that sends each sequence on the channel.
 type chanReceiver chan uint64

@@ -23,6 +23,9 @@ type Upstream interface {
 	Leave()
 	// CheckSoon schedules a check of the stream for lost statuses.
 	CheckSoon()
+	// InterruptedAfter reports whether statuses after seq may have been lost for so long that
+	// retention has removed them. The next check resets it.
+	InterruptedAfter() (seq uint64, wasInterrupted bool)
 	// MayCache returns false while statuses of the topic are being deleted.
 	MayCache() bool
 	// Barrier waits until every message that the stream had republished before the call has

@@ -34,7 +34,9 @@ type Topic struct {
 	// truncated is the first retained sequence if retention removed statuses before they could
 	// be recovered, and otherwise 0. The next message reports it.
 	truncated uint64
-	deletion  deletion // the last one that the members know of
+	// reportedAt is the sequence of the last message that has reported a truncation.
+	reportedAt uint64
+	deletion   deletion // the last one that the members know of
 }
 
 // NewTopic creates a topic for the subject. A topic in a queue group only tracks its members. A
@@ -75,6 +77,10 @@ func (t *Topic) Receive(ms ...*Message) {
 	defer t.order.Unlock()
 	batch := ms[:0] // accepted but not yet delivered
 	for _, m := range ms {
+		if t.mayHideGapLocked(m) {
+			m.prev = m.Sequence - 1 // makes it read the stream, which reports a truncation
+			m.isPrevAssumed = true
+		}
 		switch {
 		case t.recovering && len(t.waiting) < t.shared.MaxWaiting:
 			t.waiting = append(t.waiting, pendingItem{message: m})
@@ -85,6 +91,16 @@ func (t *Topic) Receive(ms ...*Message) {
 		}
 	}
 	t.sendInBatches(batch)
+}
+
+// mayHideGapLocked reports whether statuses before m may be lost although m names none: its
+// subject had statuses, and all of them were removed. order must be held.
+func (t *Topic) mayHideGapLocked(m *Message) bool {
+	if m.prev != 0 || m.Sequence == 0 || !t.IsResumable() || t.tracker.Last(m.Subject) == 0 {
+		return false
+	}
+	before, wasInterrupted := t.upstream.InterruptedAfter()
+	return wasInterrupted && m.Sequence > before+1
 }
 
 // acceptLocked checks the sequence of m and reports whether m should be delivered now. order
@@ -116,6 +132,7 @@ func (t *Topic) advanceLocked(m *Message) {
 	if t.truncated != 0 {
 		m.markTruncated(t.truncated)
 		t.truncated = 0
+		t.reportedAt = m.Sequence
 		t.skipCacheLocked(m.Subject, m.Sequence) // later resumes must learn of the truncation from the stream
 		return
 	}
