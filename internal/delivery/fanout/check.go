@@ -176,8 +176,8 @@ func (f *Fanout) checkTopics(topics ...*upstream) error {
 }
 
 // checkRetention reports a gap on each topic that may have lost statuses to retention while it
-// was interrupted. It reads the state anew, so that it shows whatever had expired when the
-// stream was looked up to upTo.
+// was interrupted. It bypasses the cached state, because the state must be at least as recent
+// as the lookup that returned upTo.
 func (f *Fanout) checkRetention(interrupted map[*upstream]interruptionCount, upTo uint64) error {
 	if len(interrupted) == 0 {
 		return nil
