@@ -470,6 +470,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()
 	opts.StalledAt = a.stalledAt
+	opts.RecoveredAt = a.recoveredAt
 	opts.DirectoryWait = directoryWait
 	opts.AwaitStored = a.runs.AwaitEarlierWrites
 	a.startFlowControl(&opts)

@@ -98,3 +98,11 @@ func (a *App) stalledAt() time.Time {
 	}
 	return time.Time{}
 }
+
+// recoveredAt implements intake.Options.RecoveredAt.
+func (a *App) recoveredAt() time.Time {
+	if guard := a.fence.Load(); guard != nil {
+		return guard.RecoveredAt()
+	}
+	return time.Time{}
+}

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
@@ -87,9 +88,10 @@ func (b *natsBatches) start(keyName string, m *nats.Msg) *status.Error {
 	if !b.memory.TryAcquire(size) {
 		return status.ErrOverloaded.Withf("too many batches at the moment: publish again with the same ids")
 	}
+	arrivedAt := time.Now()
 	started := b.tasks.Go(func() {
 		defer b.memory.Release(size)
-		b.app.publishAPI.PublishBatch(from, m.Data, func(reply []byte) { _ = b.nc.Publish(m.Reply, reply) })
+		b.app.publishAPI.PublishBatch(from, m.Data, arrivedAt, func(reply []byte) { _ = b.nc.Publish(m.Reply, reply) })
 	})
 	if !started {
 		return status.ErrUnavailable.Withf("the server is shutting down: publish again with the same ids")

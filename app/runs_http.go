@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"net/http"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/runs"
@@ -14,8 +15,8 @@ import (
 func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 	return runsapi.New(runsapi.Deps{
 		Auth: a.bearer, Permits: a.publishPermissions(), Users: users, Rejections: &a.rejections,
-		Do: func(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error) {
-			if refusal := a.intake.AdmitRunRequest(ctx, c); refusal != nil {
+		Do: func(ctx context.Context, c status.ConversationID, body []byte, arrivedAt time.Time) ([]byte, *status.Error) {
+			if refusal := a.intake.AdmitRunRequest(ctx, c, arrivedAt); refusal != nil {
 				return nil, refusal
 			}
 			key := credential.From[credential.Key](ctx)

@@ -54,7 +54,7 @@ func (b *Broadcaster) Discard(ctx context.Context, c status.ConversationID, exis
 
 // AdmitRunRequest checks the conversation of a run request that did not arrive over NATS.
 func (b *Broadcaster) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
-	return b.intake.AdmitRunRequest(ctx, c)
+	return b.intake.AdmitRunRequest(ctx, c, time.Now())
 }
 
 // Local returns the entry point for Statuswire's own transports.

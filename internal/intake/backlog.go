@@ -34,6 +34,7 @@ func (in *receiver) addToBacklog(p *ingest.Published, isLight bool, arrivedAt ti
 	}
 	waiting, _ := hold(p, nil)
 	waiting.check = in.service.newSenderCheck(waiting.published())
+	waiting.generation = in.service.deps.Directory.Generation(p.Conversation)
 	waiting.delay = in.service.beginDelay(p.Conversation, p.Category, p.Data)
 	in.backlog.Push(string(p.Conversation), &flow.Entry[heldStatus]{
 		Value:   waiting,
@@ -107,11 +108,24 @@ func (in *receiver) releaseTurn() {
 	in.backlog.Take(func(e *flow.Entry[heldStatus]) {
 		delayed = delayed || now.Sub(e.Arrived) > flow.LongWait
 		in.countRemovalLocked(&e.Value)
-		in.enqueueLocked(e.Value.published(), e.Value.check)
-		e.Value.delay.end()
+		in.releaseLocked(e)
 	})
 	if delayed && now.Sub(in.resumedAt) > flow.LongWait {
 		in.service.overload.Report(0, 0, in.backlog.Longest)
 	}
 	in.backlogChanged()
+}
+
+// releaseLocked passes an entry to its worker. A window that stays closed hides a stall from the state
+// machine, so the deletions may be unchecked. Without a stall, a new generation proves nothing: a
+// partitioned node also keeps statuses that were sent after the id was reused.
+func (in *receiver) releaseLocked(e *flow.Entry[heldStatus]) {
+	s := in.service
+	held := &e.Value
+	defer held.delay.end()
+	if s.wasStalledSince(e.Arrived) && s.wasDeleted(held) {
+		s.reject(held.published(), ingest.Deleted(held.Conversation))
+		return
+	}
+	in.enqueueLocked(held.published(), held.check)
 }

@@ -55,6 +55,11 @@ func (in *receiver) discardBacklog(c status.ConversationID, arrivedBy time.Time)
 	}
 }
 
+// wasDeleted reports whether this node has learned of a deletion since the message began to wait.
+func (s *Service) wasDeleted(held *heldStatus) bool {
+	return s.deps.Directory.Generation(held.Conversation) != held.generation
+}
+
 // Deletions returns when each id was last deleted or reused, including every deletion that any node
 // has confirmed.
 type Deletions func(context.Context) (map[status.ConversationID]time.Time, error)

@@ -15,6 +15,7 @@ type heldStatus struct {
 	replyEnd, headerEnd int32
 	check               senderCheck // nil until it has waited for longer than a worker takes
 	delay               delay
+	generation          string // of its conversation, when it entered the backlog or was parked
 }
 
 // hold copies p to the end of buffer, which may be nil.

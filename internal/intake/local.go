@@ -55,6 +55,10 @@ func (l localIntake) Admit(ctx context.Context, c status.ConversationID) *status
 	return l.service.checkCategory(l.newLookupFunc(ctx), c, "info") // every conversation has this category
 }
 
+func (l localIntake) CheckStall(arrivedAt time.Time) *status.Error {
+	return l.service.checkStall(arrivedAt)
+}
+
 // newLookupFunc returns a function that looks up a conversation, waiting for an external
 // directory if necessary.
 func (l localIntake) newLookupFunc(ctx context.Context) lookupFunc {

@@ -29,6 +29,7 @@ type fakeDirectory struct {
 	mu            sync.Mutex
 	conversations map[status.ConversationID]directory.Conversation
 	uncached      map[status.ConversationID]bool               // conversations that need a lookup
+	reused        status.ConversationID                        // has its second generation
 	err           error                                        // if set, returned by every lookup
 	beforeLookup  func(context.Context, status.ConversationID) // if set, called before each lookup
 }
@@ -66,7 +67,21 @@ func (d *fakeDirectory) KnowsCategory(id status.ConversationID, cat status.Categ
 	return ok && !d.uncached[id] && d.beforeLookup == nil && d.err == nil && c.HasCategory(cat)
 }
 
-func (*fakeDirectory) Generation(status.ConversationID) string { return "" }
+func (d *fakeDirectory) Generation(id status.ConversationID) string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.reused == id {
+		return "second"
+	}
+	return ""
+}
+
+// reuse deletes a conversation and creates another with its id, without telling the Service.
+func (d *fakeDirectory) reuse(id status.ConversationID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.reused = id
+}
 
 // fakeSenders checks every waiting message with itself, unless it is nil.
 type fakeSenders func() *status.Error

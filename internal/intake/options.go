@@ -53,6 +53,9 @@ type Options struct {
 	// meanwhile. Otherwise it returns the zero time. Storable and Outage must fail for as long. It is
 	// called for every status and must not block. Default: always the zero time.
 	StalledAt func() time.Time
+	// RecoveredAt returns when StalledAt last became zero. It must change first, and must not block.
+	// Default: always the zero time.
+	RecoveredAt func() time.Time
 	// DirectoryWait is how long a status without a reply subject waits for a directory that fails.
 	// Default: it is rejected at the first failure.
 	DirectoryWait time.Duration
@@ -85,6 +88,7 @@ func DefaultOptions() Options {
 		Storable:        func() error { return nil },
 		Outage:          func() error { return nil },
 		StalledAt:       func() time.Time { return time.Time{} },
+		RecoveredAt:     func() time.Time { return time.Time{} },
 		AwaitStored:     func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),

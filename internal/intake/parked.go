@@ -83,6 +83,7 @@ func (w *worker) park(held *heldStatus) {
 		return
 	}
 	parked := parkedSubmission{heldStatus: s.keep(held), parkedAt: time.Now()}
+	parked.generation = s.deps.Directory.Generation(p.Conversation)
 	parked.delay = s.beginDelay(p.Conversation, p.Category, p.Data)
 	w.parked.queues[p.Conversation] = append(waiting, parked)
 	w.parked.count++
@@ -179,6 +180,8 @@ func (w *worker) unpark(m parkedSubmission, result lookupResult) {
 	switch refusal := m.check.refusal(); {
 	case refusal != nil:
 		w.service.rejectHeld(p, refusal)
+	case w.service.wasDeleted(&m.heldStatus):
+		w.service.reject(p, ingest.Deleted(p.Conversation))
 	case isRunRequest(p.Target):
 		w.requestRun(m.heldStatus, lookup)
 	default:

@@ -1,8 +1,10 @@
 package intake
 
 import (
+	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -12,11 +14,12 @@ import (
 
 // AdmitRunRequest checks the conversation of a run request that did not arrive over NATS. It
 // works between Start and Stop.
-func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID) *status.Error {
-	if refusal := s.checkStall(); refusal != nil {
+func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID, arrivedAt time.Time) *status.Error {
+	if refusal := s.checkStall(arrivedAt); refusal != nil {
 		return refusal
 	}
-	return s.checkCategory(localIntake{s}.newLookupFunc(ctx), c, status.RunRequests)
+	refusal := s.checkCategory(localIntake{s}.newLookupFunc(ctx), c, status.RunRequests)
+	return cmp.Or(refusal, s.checkStall(arrivedAt)) // the lookup may have outlasted a stall
 }
 
 // handleRunRequest checks that the conversation exists and passes the request to Deps.Runs.

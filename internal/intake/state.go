@@ -80,10 +80,16 @@ func unavailable(reason string) *status.Error {
 	return status.ErrUnavailable.Withf("%s: publish again with the same id", reason)
 }
 
+// wasStalledSince reports whether the node has been stalled, or has been recovering from a stall, at
+// any time since then. Asking only about the present would miss whatever has waited for the recovery.
+func (s *Service) wasStalledSince(arrivedAt time.Time) bool {
+	return !s.opts.StalledAt().IsZero() || s.opts.RecoveredAt().After(arrivedAt)
+}
+
 // checkStall rejects a request of another transport, as admission.RejectStalled does.
-func (s *Service) checkStall() *status.Error {
-	if s.opts.StalledAt().IsZero() {
-		return nil
+func (s *Service) checkStall(arrivedAt time.Time) *status.Error {
+	if s.wasStalledSince(arrivedAt) {
+		return unavailable(ErrStalled.Error())
 	}
-	return unavailable(ErrStalled.Error())
+	return nil
 }

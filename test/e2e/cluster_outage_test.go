@@ -258,15 +258,25 @@ func TestFrozenNodeGivesNoDeletedTextToNextOwner(t *testing.T) {
 	testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
 
 	thaw := frozen.freeze(t)
-	const body = `{"category":"engine","text":"for alice"}`
-	testkit.Must(t, service.Publish("status.reused.engine", []byte(body)))
-	testkit.Must(t, service.PublishRequest("status.reused.engine", replies.Subject, []byte(body)))
-	testkit.Must(t, service.PublishRequest("status.reused._run", replies.Subject, []byte(`{"op":"start","run":"r1","title":"for alice"}`)))
-	conn, err := net.Dial("tcp", strings.TrimPrefix(frozen.HTTP, "http://"))
-	testkit.Must(t, err)
-	defer conn.Close()
-	_, err = fmt.Fprintf(conn, "POST /v1/conversations/reused/statuses HTTP/1.0\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s", key, len(body), body)
-	testkit.Must(t, err)
+	testkit.Must(t, service.Publish("status.reused.engine", []byte(`{"text":"for alice, plain"}`)))
+	testkit.Must(t, service.PublishRequest("status.reused.engine", replies.Subject, []byte(`{"text":"for alice, request"}`)))
+	testkit.Must(t, service.PublishRequest("status.reused._run", replies.Subject, []byte(`{"op":"start","run":"r1","title":"for alice, run"}`)))
+	// send can leave out the end of the body, so that the request waits until the node has recovered.
+	send := func(route, body, end string) net.Conn {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(frozen.HTTP, "http://"))
+		testkit.Must(t, err)
+		t.Cleanup(func() { conn.Close() })
+		_, err = fmt.Fprintf(conn, "%s HTTP/1.0\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s", route, key, len(body+end), body)
+		testkit.Must(t, err)
+		return conn
+	}
+	const end = "\n"
+	whole := send("POST /v1/conversations/reused/statuses", `{"category":"engine","text":"for alice, HTTP"}`, "")
+	unfinished := []net.Conn{
+		send("POST /v1/conversations/reused/statuses", `{"category":"engine","text":"for alice, slow HTTP"}`, end),
+		send("POST /v1/statuses", `[{"conversation":"reused","status":{"category":"engine","text":"for alice, HTTP batch"}}]`, end),
+		send("PUT /v1/conversations/reused/runs/r2", `{"title":"for alice, HTTP run"}`, end),
+	}
 	other.runWithRetry(t, status.ErrConversationNotFound, "conversation", "delete", "reused")
 	other.runWithRetry(t, status.ErrConversationExists, "conversation", "create", "reused", "--owner", "carol")
 	thaw()
@@ -275,15 +285,23 @@ func TestFrozenNodeGivesNoDeletedTextToNextOwner(t *testing.T) {
 		_, err := replies.NextMsg(testkit.WaitLimit)
 		testkit.Must(t, err)
 	}
-	_, _ = io.Copy(io.Discard, conn) // ends with the reply
+	_, _ = io.Copy(io.Discard, whole) // ends with the reply
 	token := signedToken(t, other.statuswire, jwt.MapClaims{"sub": "carol"})
-	history := ""
-	testkit.Eventually(t, "carol has a status from that node", func() bool {
-		testkit.Must(t, service.Publish("status.reused.engine", []byte(`{"text":"for carol"}`)))
-		_, history = other.get(t, "/v1/conversations/reused/history", token)
-		return strings.Contains(history, "for carol")
-	})
-	if strings.Contains(history, "for alice") {
-		t.Errorf("carol reads %s", history)
+	checkHistoryUpTo := func(text string) {
+		history := ""
+		testkit.Eventually(t, "carol has a status from that node", func() bool {
+			testkit.Must(t, service.Publish("status.reused.engine", fmt.Appendf(nil, `{"text":%q}`, text)))
+			_, history = other.get(t, "/v1/conversations/reused/history", token)
+			return strings.Contains(history, text)
+		})
+		if strings.Contains(history, "for alice") {
+			t.Fatalf("carol reads %s", history)
+		}
 	}
+	checkHistoryUpTo("after the recovery")
+	for _, conn := range unfinished {
+		_, _ = io.WriteString(conn, end) // fails if the request was rejected without its body
+		_, _ = io.Copy(io.Discard, conn)
+	}
+	checkHistoryUpTo("after the slow requests")
 }

@@ -69,6 +69,8 @@ type Guard struct {
 	fenced    atomic.Bool               // true while changed is not nil
 	stalledAt atomic.Pointer[time.Time] // the start of the first stall after lastCurrent; may be nil
 
+	recoveredAt atomic.Pointer[time.Time] // when stalledAt was last cleared; may be nil
+
 	mu          sync.Mutex // guards the fields below
 	isCurrent   bool       // the last result of Contact
 	isolated    bool       // disconnected, with no messages in transit
@@ -213,6 +215,15 @@ func (g *Guard) StalledAt() time.Time {
 	return time.Time{}
 }
 
+// RecoveredAt returns when the node last recovered from a stall, or the zero time. It changes just
+// before StalledAt does, so a caller that reads it afterwards misses no stall.
+func (g *Guard) RecoveredAt() time.Time {
+	if at := g.recoveredAt.Load(); at != nil {
+		return *at
+	}
+	return time.Time{}
+}
+
 func (g *Guard) fenceLocked(since time.Time, stalled bool) {
 	g.generation++
 	g.recheckDue = true
@@ -314,6 +325,9 @@ func (g *Guard) finishReload(generation uint64) bool {
 	close(g.changed)
 	g.changed = nil
 	g.reloading = false
+	if g.stalledAt.Load() != nil {
+		g.recoveredAt.Store(new(time.Now()))
+	}
 	g.stalledAt.Store(nil)
 	g.fenced.Store(false)
 	return true

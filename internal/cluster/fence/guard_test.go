@@ -203,9 +203,16 @@ func TestStallIsReportedUntilViewsAreReloaded(t *testing.T) {
 		if at := s.StalledAt(); at.Sub(before).Abs() > fence.CheckInterval {
 			t.Errorf("the stall began at %v, want %v", at, before)
 		}
+		if !s.RecoveredAt().IsZero() {
+			t.Error("the node has recovered without its views")
+		}
+		reloadableAt := time.Now()
 		s.view.leaderless.Store(false)
 		if s.wait(t); !s.StalledAt().IsZero() {
 			t.Error("the stall is still reported")
+		}
+		if at := s.RecoveredAt(); at.Before(reloadableAt) {
+			t.Errorf("the node recovered at %v, want %v or later", at, reloadableAt)
 		}
 	})
 }

@@ -19,7 +19,14 @@ type Handler func(*Request) error
 
 // ServeHTTP implements http.Handler.
 func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	req := &Request{Request: r, Writer: w, Timeout: DefaultTimeout, control: http.NewResponseController(w), bodyEnded: r.ContentLength == 0}
+	req := &Request{
+		Request:   r,
+		Writer:    w,
+		ArrivedAt: time.Now(),
+		Timeout:   DefaultTimeout,
+		control:   http.NewResponseController(w),
+		bodyEnded: r.ContentLength == 0,
+	}
 	defer req.stopWatching()
 	if err := h(req); err != nil {
 		req.Fail(err)
@@ -30,6 +37,8 @@ func (h Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 type Request struct {
 	*http.Request
 	Writer http.ResponseWriter
+	// ArrivedAt is when the handler was called, which is before it has waited for anything.
+	ArrivedAt time.Time
 	// Authenticated is set by the handler once it has accepted the client's token.
 	Authenticated bool
 	// Timeout is how long the client may take to send a body or to read a short reply.

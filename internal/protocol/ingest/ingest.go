@@ -6,6 +6,7 @@ package ingest
 
 import (
 	"context"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -59,6 +60,9 @@ type Intake interface {
 	Knows(status.ConversationID, status.Category) bool
 	// Admit returns an error unless the conversation exists. Validate performs this test too.
 	Admit(context.Context, status.ConversationID) *status.Error
+	// CheckStall returns an error if a request that arrived at that time may be older than a deletion
+	// which this node has missed, because it was stalled. It does not block.
+	CheckStall(arrivedAt time.Time) *status.Error
 	// StoreInOrder sends statuses to the stream, and waits for the outcome of each. It calls authorize
 	// after each wait, just before it sends. Statuses that are not sent because of an earlier error
 	// have that error too.

@@ -44,6 +44,8 @@ type fakeStream struct {
 	mu     sync.Mutex
 	stored []Stored
 	failAt int // fail once at this many stored statuses; 0 for never
+
+	recoveredAt time.Time // from a stall
 }
 
 func (*fakeStream) Validate(_ context.Context, p ingest.Published) (*ingest.Status, *status.Error) {
@@ -72,6 +74,13 @@ func (s *fakeStream) StoreInOrder(statuses []*ingest.Status, authorize func() *s
 }
 
 func (*fakeStream) Admit(context.Context, status.ConversationID) *status.Error { return nil }
+
+func (s *fakeStream) CheckStall(arrivedAt time.Time) *status.Error {
+	if s.recoveredAt.After(arrivedAt) {
+		return status.ErrUnavailable
+	}
+	return nil
+}
 
 func (*fakeStream) Rejected(*status.Error)                {}
 func (*fakeStream) Epoch(context.Context) (string, error) { return "e", nil }
@@ -201,6 +210,30 @@ func TestAPI(t *testing.T) {
 			post(t, &fakeStream{}, Options{}, strings.NewReader(strings.ReplaceAll(lines, "\n", "")), ndjson, code, "--data-binary", `"line":1`)
 		}
 		post(t, &fakeStream{}, Options{}, strings.NewReader(line+"}"), http.Header{}, "400", "want nothing after the object")
+	})
+
+	t.Run("a request that learns its generation after a stall must be retried", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			stream := &fakeStream{recoveredAt: time.Now().Add(time.Second)}
+			opts := Options{Generation: func(status.ConversationID) string {
+				time.Sleep(time.Until(stream.recoveredAt))
+				return "second"
+			}}
+			post(t, stream, opts, strings.NewReader(line), http.Header{}, "503", "Retry-After 1")
+			post(t, stream, opts, strings.NewReader(line), http.Header{}, `"seq":1,`)
+		})
+	})
+
+	t.Run("a stream that began before a stall goes on", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			stream := &fakeStream{}
+			opts := Options{AwaitKeys: func(context.Context) *status.Error {
+				stream.recoveredAt = time.Now()
+				return nil
+			}}
+			body := &pacedBody{pacing: pacing{[]string{line, line, line}, time.Second}, done: t.Context().Done()}
+			post(t, stream, opts, body, ndjson, "200 OK", `"stored":3`)
+		})
 	})
 
 	t.Run("only trace headers are passed on", func(t *testing.T) {

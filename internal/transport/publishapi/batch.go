@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/observability/failures"
@@ -47,7 +48,7 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 }
 
 // PublishBatch serves a batch that has arrived over NATS. reply must not retain its argument.
-func (a *API) PublishBatch(from Publisher, body []byte, reply func([]byte)) {
+func (a *API) PublishBatch(from Publisher, body []byte, arrivedAt time.Time, reply func([]byte)) {
 	b := spareBatches.Get().(*batch)
 	defer b.release()
 	items, refusal := b.check.parseWhole(body)
@@ -57,7 +58,7 @@ func (a *API) PublishBatch(from Publisher, body []byte, reply func([]byte)) {
 		reply(refusal.Response())
 		return
 	}
-	b.sender = &sender{Publisher: from, api: a, ctx: a.running, transport: failures.NATS}
+	b.sender = &sender{Publisher: from, api: a, ctx: a.running, transport: failures.NATS, arrivedAt: arrivedAt}
 	reply(b.publish(items))
 }
 

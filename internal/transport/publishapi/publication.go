@@ -110,7 +110,7 @@ func (p *publication) setConversation(conversation string) *status.Error {
 		return p.forbid("conversation " + status.Quote(string(p.conversation)))
 	}
 	p.generation = p.api.opts.Generation(p.conversation)
-	return nil
+	return p.api.sink.CheckStall(p.arrivedAt) // after a stall, that generation can be newer than the request
 }
 
 // reject reports a failure that occurred outside the sink, so that the sink counts it.

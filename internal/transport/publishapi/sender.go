@@ -3,6 +3,7 @@ package publishapi
 import (
 	"context"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
@@ -29,10 +30,11 @@ type sender struct {
 	transport string          // as in failures.Kind
 	header    []byte          // a header block that is added to every status
 	epoch     string
+	arrivedAt time.Time
 }
 
 func (a *API) httpSender(ctx context.Context, r *httpapi.Request, id bearer.Identity) *sender {
-	s := &sender{api: a, ctx: ctx, transport: failures.HTTP, Publisher: Publisher{
+	s := &sender{api: a, ctx: ctx, transport: failures.HTTP, arrivedAt: r.ArrivedAt, Publisher: Publisher{
 		Key:       id.Key,
 		Check:     func(ctx context.Context) error { return a.auth.Check(ctx, id) },
 		Forbidden: func(reason string) { a.auth.Forbid(r.Request, id, reason) },

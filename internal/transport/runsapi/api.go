@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
@@ -29,8 +30,9 @@ type Deps struct {
 	Auth *bearer.Authenticator
 	// Permits reports whether nats.conf lets keys of this kind publish to a subject.
 	Permits func(keyring.Key, status.ConversationID, status.Category) bool
-	// Do executes a service's status.RunRequest, if the conversation exists.
-	Do func(ctx context.Context, c status.ConversationID, body []byte) ([]byte, *status.Error)
+	// Do executes a service's status.RunRequest, if the conversation exists. arrivedAt is that of the
+	// HTTP request.
+	Do func(ctx context.Context, c status.ConversationID, body []byte, arrivedAt time.Time) ([]byte, *status.Error)
 	// Users serves the requests of users, and CORS preflights.
 	Users http.Handler
 	// Rejections records the failed requests of services, other than reads.
@@ -98,7 +100,7 @@ func (a *API) serve(r *httpapi.Request, op runop.Operation) (err error) {
 	if err != nil {
 		return err
 	}
-	return r.ReplyStreamed(func(w io.Writer) ([]byte, error) { return a.execute(r.Request, w, id, req) })
+	return r.ReplyStreamed(func(w io.Writer) ([]byte, error) { return a.execute(r, w, id, req) })
 }
 
 // record adds a request to Deps.Rejections if it has failed.
@@ -126,7 +128,7 @@ func (a *API) forbiddenReason(r *httpapi.Request, op runop.Operation, key keyrin
 
 // execute runs the request while the key is valid. Only a long poll ends with the client's
 // context, which is also canceled when the client has merely closed its sending side.
-func (a *API) execute(r *http.Request, w io.Writer, id bearer.Identity, req Request) ([]byte, error) {
+func (a *API) execute(r *httpapi.Request, w io.Writer, id bearer.Identity, req Request) ([]byte, error) {
 	ctx, cancel := a.deps.Auth.WhileValid(credential.With(a.running, new(id.Credential())), id)
 	defer cancel()
 	if req.longPoll {
@@ -134,13 +136,13 @@ func (a *API) execute(r *http.Request, w io.Writer, id bearer.Identity, req Requ
 		ctx, stop = context.WithCancelCause(ctx)
 		defer stop(nil)
 		defer context.AfterFunc(r.Context(), cancel)()
-		defer httpconn.OnShutdown(r, func() { stop(errStopping) })() // a program may stop its own server first
+		defer httpconn.OnShutdown(r.Request, func() { stop(errStopping) })() // a program may stop its own server first
 	}
 	if err := a.deps.Auth.Check(ctx, id); err != nil { // the key may have been revoked while the body was read
 		return nil, err
 	}
 	return req.Execute(w, func(body []byte) ([]byte, error) {
-		reply, failure := a.deps.Do(ctx, req.Conversation, body)
+		reply, failure := a.deps.Do(ctx, req.Conversation, body, r.ArrivedAt)
 		switch {
 		case ctx.Err() != nil && (req.longPoll || failure != nil):
 			return nil, context.Cause(ctx)
