@@ -143,6 +143,28 @@ describe("the job call", { concurrency: 3 }, () => {
     assert.deepEqual(await call, { user: "alice", value: "yes" });
   });
 
+  jobTest("ask goes on waiting if the watch shows a rejoin whose reply is lost", async ({ c, service, answer, reaches }) => {
+    const [timedOut, rejoined, watched] = [deferred(), deferred(), deferred()];
+    let isFirstRejoin = true;
+    async function reorder(url, init) {
+      const isWatch = url.includes("wait=");
+      if (isWatch) await rejoined.promise;
+      if (url.endsWith("/heartbeat")) await timedOut.promise;
+      const response = await fetch(url, init);
+      if (isWatch) watched.resolve();
+      if (!isFirstRejoin || !String(init.body).includes("if_exists")) return response;
+      isFirstRejoin = false;
+      rejoined.resolve();
+      await watched.promise;
+      throw new TypeError("fetch failed");
+    }
+    const call = createPublisher({ ...service, fetch: reorder }).job(c, "j", ({ ask }) => ask("Go?", { needsWorker: true }), { timeout: "3s" });
+    await reaches(is("timed_out"));
+    timedOut.resolve();
+    const [given] = await Promise.all([call, answer()]);
+    assert.deepEqual(given, { user: "alice", value: "yes" });
+  });
+
   jobTest("without a way to postpone, a second delivery waits for the first one's result", async ({ c, job, reaches }) => {
     const result = deferred();
     const first = job(() => result.promise, { timeout: "5s" });

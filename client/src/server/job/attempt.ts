@@ -245,6 +245,7 @@ export class Attempt {
   }
 
   async #observe(run: Reply): Promise<void> {
+    await this.#rejoining; // or the run could show the effect of a rejoin that `rejoins` does not count yet
     if (this.#quiet.signal.aborted || !(Number(run.rev) > Number(this.run.rev))) return;
     if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number) {
       await this.#rejoin();
