@@ -236,7 +236,8 @@ func runTestProgram(t *testing.T, root, dir string, command ...string) (out stri
 		t.Fatalf("%s: %s\n%s", path.Base(command[0]), cmd.ProcessState, endOf(out))
 	}
 	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	t.Logf("%s took %s of CPU time", path.Base(command[0]), cpu.Round(time.Second))
+	// Logged last, because the summary of a failed stage quotes a test's first line.
+	t.Cleanup(func() { t.Logf("%s took %s of CPU time", path.Base(command[0]), cpu.Round(time.Second)) })
 	return out, !cmd.ProcessState.Success()
 }
 
