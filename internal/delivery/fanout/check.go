@@ -152,8 +152,8 @@ func (f *Fanout) checkTopics(topics ...*upstream) error {
 		// is recorded. Wait for the queue to drain; if that times out, check now and schedule
 		// another check.
 		if t.WasDropping() && t.Barrier(ctx) != nil && ctx.Err() != nil {
+			t.noteDropsGoOn()
 			t.NoteDropping()
-			delete(interrupted, t)
 		}
 		subjects = append(subjects, t.Subject())
 	}

@@ -106,6 +106,14 @@ func (u *upstream) noteDropFrom(seq uint64) {
 	u.interruptions.drops++
 }
 
+// noteDropsGoOn records that the queue may still be full, so the current check does not end the
+// interruption.
+func (u *upstream) noteDropsGoOn() {
+	u.interruptions.mu.Lock()
+	defer u.interruptions.mu.Unlock()
+	u.interruptions.drops++
+}
+
 // countInterruptions returns what a check that begins now will cover.
 func (u *upstream) countInterruptions() interruptionCount {
 	u.interruptions.mu.Lock()

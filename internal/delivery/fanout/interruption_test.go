@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -99,6 +101,38 @@ func TestCheckFindsThatAllLostStatusesExpired(t *testing.T) {
 		r.store("c1", "engine", "5")
 		wantStatuses(t, c, []uint64{1, 4, 5}, map[uint64]string{4: "4"})
 	})
+}
+
+// A check that cannot wait for the queue to drain must not move the position past the gap.
+func TestCheckBehindBlockedQueueHidesNoGap(t *testing.T) {
+	t.Parallel()
+	const subject = "status.c1.engine"
+	r := newFixture(t, fanout.Options{CheckEvery: never, Shards: 1, RepairTimeout: 500 * time.Millisecond})
+	c := newCollector()
+	r.subscribe(subject, "", c)
+	slow := blockingCollector{newCollector(), make(chan struct{}, 1), make(chan struct{})}
+	r.subscribe("status.c2.engine", "", slow)
+	release := sync.OnceFunc(func() { close(slow.release) })
+	defer release()
+
+	topic := r.fanout.Topic(subject)
+	topic.Unroute()
+	r.store("c1", "engine", "lost")
+	r.store("c2", "engine", "blocks the only shard")
+	<-slow.reached
+	topic.Route()
+	r.purgeBelow(2)
+	r.fanout.StateChanged()
+	earlier := r.stream.checkCount(subject)
+	r.fanout.NoteFullQueue(subject, 1)
+	testkit.Eventually(t, "the check is repeated", func() bool { return r.stream.checkCount(subject) >= earlier+2 })
+	if !topic.WasInterrupted() {
+		t.Error("later drops would go unnoticed")
+	}
+
+	release()
+	r.store("c1", "engine", "next")
+	wantStatuses(t, c, []uint64{3}, map[uint64]string{3: "2"})
 }
 
 func TestInterruptionWithinRetentionReportsNoGap(t *testing.T) {
