@@ -165,6 +165,24 @@ describe("the job call", { concurrency: 3 }, () => {
     assert.deepEqual(given, { user: "alice", value: "yes" });
   });
 
+  jobTest("heartbeats go on while the reply to a rejoin is late", async ({ c, service }) => {
+    const result = deferred();
+    let hasRejoined = false;
+    let heartbeats = 0;
+    async function delayRejoin(url, init) {
+      const isHeartbeat = url.endsWith("/heartbeat");
+      if (isHeartbeat && !hasRejoined) throw new TypeError("fetch failed");
+      const response = await fetch(url, init);
+      if (isHeartbeat && ++heartbeats === 2) result.resolve(7);
+      if (String(init.body).includes("if_exists")) {
+        hasRejoined = true;
+        await result.promise;
+      }
+      return response;
+    }
+    assert.equal(await createPublisher({ ...service, fetch: delayRejoin }).job(c, "j", () => result.promise, { timeout: "5s" }), 7);
+  });
+
   jobTest("without a way to postpone, a second delivery waits for the first one's result", async ({ c, job, reaches }) => {
     const result = deferred();
     const first = job(() => result.promise, { timeout: "5s" });

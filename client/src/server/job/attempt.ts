@@ -44,6 +44,7 @@ export class Attempt {
   run: Reply = { rev: 0 };
   /** 0 until the attempt has started. */
   number = 0;
+  /** Counts a rejoin when it begins, because a watch can show its effect before its own reply does. */
   rejoins = 0;
   /** Whether the run may have text that the work writes again. */
   repeatsText = false;
@@ -195,11 +196,11 @@ export class Attempt {
   }
 
   async #startAgain(): Promise<void> {
+    this.rejoins++;
     try {
       const run = await this.#persist((api) =>
         api.call("PUT", this.path, { body: { ...this.#settings, attempt: this.number, if_exists: true } }),
       );
-      this.rejoins++;
       this.#store(run);
       if (!isFinal(run.state) && run.queued !== true) this.number = attemptOf(run.attempt);
       else if (this.cancel) this.dismiss("cancelled", this.cancel);
@@ -245,7 +246,6 @@ export class Attempt {
   }
 
   async #observe(run: Reply): Promise<void> {
-    await this.#rejoining; // or the run could show the effect of a rejoin that `rejoins` does not count yet
     if (this.#quiet.signal.aborted || !(Number(run.rev) > Number(this.run.rev))) return;
     if (run.state === "timed_out" || run.state === "failed" || attemptOf(run.attempt) !== this.number) {
       await this.#rejoin();
