@@ -89,7 +89,7 @@ func (s *Service) wasStalledSince(arrivedAt time.Time) bool {
 // checkStall rejects a request of another transport, as admission.RejectStalled does.
 func (s *Service) checkStall(arrivedAt time.Time) *status.Error {
 	if s.wasStalledSince(arrivedAt) {
-		return unavailable(ErrStalled.Error())
+		return unavailable("this node was stalled while the request waited")
 	}
 	return nil
 }
