@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -129,8 +130,7 @@ func (s *pagingScenario) pageToStart(t *testing.T, filter pagingFilter) {
 			before = page.nextAfter + 1
 		}
 		var from uint64
-		// A full first page does not report what was removed before it.
-		if page.hasOlder || (position == "" && len(page.sequences) >= last) {
+		if page.hasOlder {
 			from = slices.Min(append([]uint64{before}, page.sequences...))
 		}
 		s.check(t, page, s.selected(filter, from, before), fmt.Sprintf(`{%s%s"last":%d}`, fields, position, last))
@@ -169,6 +169,30 @@ func (s *pagingScenario) check(t *testing.T, page olderPage, want []uint64, requ
 	}
 	if !slices.Equal(page.sequences, shown) || (hasGap && !page.isTruncated) || (page.isTruncated && !s.trims) {
 		t.Fatalf("seed %d: %s got %+v, want %v", *pagingSeed, request, page, want)
+	}
+}
+
+// Released clients expect no Status-Truncated on a full first page, so the next page reports the loss.
+func TestExactlyFullFirstPageLeadsToEarlierLoss(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, fixtureOptions{})
+	r.fill(t, 10, `{"text":"x"}`)
+	if page := r.readPage(t, "", "", 10); page.hasOlder || page.isTruncated {
+		t.Errorf("without a loss: %+v", page)
+	}
+	_, err := connect(t, r.engine, natsconf.ComponentAdmin).Request("$JS.API.STREAM.PURGE.STATUS", []byte(`{"seq":6}`), testkit.WaitLimit)
+	testkit.Must(t, err)
+
+	first := r.readPage(t, "", "", 5)
+	if len(first.sequences) != 5 || !first.hasOlder || first.isTruncated {
+		t.Errorf("the first page: %+v", first)
+	}
+	next := r.readPage(t, "", fmt.Sprintf(`"epoch":%q,"before":6,`, first.epoch), 5)
+	if len(next.sequences) != 0 || next.hasOlder || !next.isTruncated {
+		t.Errorf("the next page: %+v", next)
+	}
+	if page := r.readPage(t, "", `"after":5,`, 5); page.hasOlder || page.isTruncated {
+		t.Errorf("after the loss: %+v", page)
 	}
 }
 

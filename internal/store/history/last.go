@@ -63,6 +63,7 @@ func (p *Replay) Start() streampos.Position {
 }
 
 // HasOlder reports whether a completed search has found selected statuses before the last Query.Last.
+// It is also true if retention may have removed such statuses, and only the next page would say so.
 func (p *Replay) HasOlder() bool { return p.hasOlder }
 
 // missing returns the number of statuses that are still to be found.
@@ -127,12 +128,13 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		start = result[0] - 1
 	}
 	hasOlder := len(s.selected) > len(result)
+	checksEarlier := !hasOlder && !s.query.IgnoreEarlierLoss
 	isFull := len(result) == s.query.Last && s.query.Before == 0 // a reader that pages backward must learn of a loss
-	skipsToStart := hasOlder || isFull || s.query.IgnoreEarlierLoss
+	skipsToStart := isFull || !checksEarlier
 
 	// Check from the oldest status that was read, because the cache gets all of them.
 	checked := *p
-	if skipsToStart {
+	if !checksEarlier {
 		checked.after = max(p.after, min(start, s.kept.before()))
 	}
 	lost, err := checked.truncationOfSearch(ctx)
@@ -149,13 +151,15 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 	p.search = nil
 	p.epochFixed = true
 	p.start = start
-	p.hasOlder = hasOlder
 	if skipsToStart {
 		p.after = max(p.after, start)
 		p.pass.next = max(p.pass.next, start+1)
 	}
+	reported := lost.after(p.after)
+	leavesLossToNextPage := checksEarlier && lost.first() != 0 && reported.first() == 0
+	p.hasOlder = hasOlder || leavesLossToNextPage
 	if messages, ok := s.kept.selectedAfter(start); ok {
-		p.found = &found{messages: messages, lost: lost.after(p.after)}
+		p.found = &found{messages: messages, lost: reported}
 	}
 	return nil
 }
