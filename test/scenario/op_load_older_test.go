@@ -62,6 +62,8 @@ func (a *actor) loadOlder(c *conversation) {
 			}
 			continue
 		}
+		a.trace("%s, last %d before %d: %d statuses, older %t, truncated %t",
+			p.name, query.Last, query.Before, len(reply.Statuses), reply.Older, reply.Truncated)
 		a.addOlderPage(p, reply)
 		if !reply.Older {
 			break
