@@ -2,6 +2,7 @@ package freshness
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,6 +19,8 @@ const (
 	kindPassOn  = "removal-pass-on"
 	retryDelay  = 50 * time.Millisecond
 )
+
+var errRemovalMissing = errors.New("the leader that this node reaches does not have the removal")
 
 // removal announces a write that may have removed access.
 type removal struct {
@@ -111,6 +114,10 @@ func (l *Lease) apply(ctx context.Context, r removal) (confirmation, error) {
 		defer cancel()
 		if err := view.CatchUp(limited, r.Revision); err != nil {
 			return confirmation{}, err
+		}
+		// CatchUp accepts all that the leader has, and a replaced leader still replies for a moment.
+		if view.Revision() < r.Revision && !l.deps.Peers.Alone() {
+			return confirmation{}, errRemovalMissing
 		}
 	}
 	return confirmation{}, l.awaitClients(ctx)

@@ -26,6 +26,7 @@ type node struct {
 	revision         atomic.Uint64
 	appliedToClients atomic.Uint64
 	isCut            atomic.Bool
+	staleReads       atomic.Int32 // the next reads are served by a leader that has been replaced
 	hasSlowChecks    atomic.Bool
 }
 
@@ -41,6 +42,9 @@ func (n *node) CatchUp(ctx context.Context, revision uint64) error {
 func (n *node) Refresh(context.Context) error {
 	if n.isCut.Load() {
 		return errors.New("no leader")
+	}
+	if n.staleReads.Add(-1) >= 0 {
+		return nil
 	}
 	n.revision.Store(n.committed.Load())
 	return nil
@@ -104,6 +108,18 @@ func TestRemovalIsInEffectOnAllNodesWhenItIsConfirmed(t *testing.T) {
 				t.Errorf("node %d has not applied the removal through node %d", j, i)
 			}
 		}
+	}
+}
+
+func TestReadFromReplacedLeaderConfirmsNoRemoval(t *testing.T) {
+	t.Parallel()
+	nodes, committed := startNodes(t)
+	former := nodes[2]
+	former.staleReads.Store(3)
+	revision := committed.Add(1)
+	testkit.Must(t, nodes[0].Enforce(t.Context(), bucket, revision))
+	if former.appliedToClients.Load() != revision && former.isCurrent() {
+		t.Error("the removal is confirmed while the node serves clients without it")
 	}
 }
 
