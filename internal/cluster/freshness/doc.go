@@ -3,7 +3,8 @@
 // ADR 0056.
 //
 // A node holds a lease. It renews it as of the time t when its views have every revision that a
-// majority of the data nodes had at t or later, or that the buckets' leaders had:
+// majority of the data nodes had at t or later. Without reports from a majority, it asks the buckets'
+// leaders instead:
 //
 //	node ──hello, stamped t──▶ data node ──hello: "I have seen t, my revisions are r"──▶ node
 //

@@ -2,7 +2,6 @@ package freshness
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,8 +18,6 @@ const (
 	kindPassOn  = "removal-pass-on"
 	retryDelay  = 50 * time.Millisecond
 )
-
-var errRemovalMissing = errors.New("the leader that this node reaches does not have the removal")
 
 // removal announces a write that may have removed access.
 type removal struct {
@@ -112,12 +109,8 @@ func (l *Lease) apply(ctx context.Context, r removal) (confirmation, error) {
 		}
 		limited, cancel := context.WithTimeout(ctx, renewTimeout)
 		defer cancel()
-		if err := view.CatchUp(limited, r.Revision); err != nil {
+		if err := l.reach(limited, view, r.Revision); err != nil {
 			return confirmation{}, err
-		}
-		// CatchUp accepts all that the leader has, and a replaced leader still replies for a moment.
-		if view.Revision() < r.Revision && !l.deps.Peers.Alone() {
-			return confirmation{}, errRemovalMissing
 		}
 	}
 	return confirmation{}, l.awaitClients(ctx)

@@ -24,7 +24,10 @@ const (
 	renewTimeout    = time.Second
 )
 
-var errClientsPending = errors.New("a change of access has not been applied to all clients yet")
+var (
+	errClientsPending = errors.New("a change of access has not been applied to all clients yet")
+	errLeaderBehind   = errors.New("the leader that this node reaches lacks a change of access")
+)
 
 // View is a node's copy of a bucket with access data.
 type View interface {
@@ -148,20 +151,36 @@ func (l *Lease) renew() {
 
 // renewFromMajority needs no leader, so an election pauses no delivery.
 func (l *Lease) renewFromMajority(ctx context.Context) {
-	echoes := l.deps.Peers.Echoes()
-	if l.deps.Peers.Self().Stores {
-		echoes = append(echoes, peers.Echo{SentAt: time.Now()})
-	}
-	asOf, revisions := majorityOf(echoes, l.deps.Peers.DataNodes())
+	asOf, revisions := l.majority()
 	if !asOf.After(l.confirmedAt()) {
 		return
 	}
 	err := l.updateViews(ctx, func(ctx context.Context, name string, view View) error {
-		return view.CatchUp(ctx, revisions[name])
+		return l.reach(ctx, view, revisions[name])
 	})
 	if err == nil {
 		l.extend(asOf)
 	}
+}
+
+// reach returns nil when the view has a revision that another node has reported. View.CatchUp also
+// accepts all that the leader has, but a replaced leader still replies for a moment.
+func (l *Lease) reach(ctx context.Context, view View, revision uint64) error {
+	if err := view.CatchUp(ctx, revision); err != nil {
+		return err
+	}
+	if view.Revision() < revision && !l.deps.Peers.Alone() {
+		return errLeaderBehind
+	}
+	return nil
+}
+
+func (l *Lease) majority() (asOf time.Time, revisions map[string]uint64) {
+	echoes := l.deps.Peers.Echoes()
+	if l.deps.Peers.Self().Stores {
+		echoes = append(echoes, peers.Echo{SentAt: time.Now()})
+	}
+	return majorityOf(echoes, l.deps.Peers.DataNodes())
 }
 
 // majorityOf returns the latest time after which a majority has reported, and its highest revisions.
@@ -181,6 +200,8 @@ func majorityOf(echoes []peers.Echo, dataNodes int) (asOf time.Time, revisions m
 	return echoes[needed-1].SentAt, revisions
 }
 
+// renewFromLeaders trusts the leaders alone only if no majority reports. Across a cut link, the others
+// can replace a leader that is still in contact with one of them.
 func (l *Lease) renewFromLeaders(ctx context.Context) error {
 	asOf := time.Now()
 	err := l.updateViews(ctx, func(ctx context.Context, _ string, view View) error { return view.Refresh(ctx) })
@@ -192,6 +213,10 @@ func (l *Lease) renewFromLeaders(ctx context.Context) error {
 		l.deferredAt = time.Time{}
 	}
 	l.mu.Unlock()
+	if reportedAt, _ := l.majority(); time.Since(reportedAt) <= leaderReadAfter {
+		l.renewFromMajority(ctx)
+		return nil
+	}
 	l.extend(asOf)
 	return nil
 }

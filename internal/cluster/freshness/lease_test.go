@@ -3,6 +3,7 @@ package freshness_test
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -113,14 +114,41 @@ func TestRemovalIsInEffectOnAllNodesWhenItIsConfirmed(t *testing.T) {
 
 func TestReadFromReplacedLeaderConfirmsNoRemoval(t *testing.T) {
 	t.Parallel()
-	nodes, committed := startNodes(t)
-	former := nodes[2]
-	former.staleReads.Store(3)
-	revision := committed.Add(1)
-	testkit.Must(t, nodes[0].Enforce(t.Context(), bucket, revision))
-	if former.appliedToClients.Load() != revision && former.isCurrent() {
-		t.Error("the removal is confirmed while the node serves clients without it")
+	for name, staleReads := range map[string]int32{"briefly": 3, "for longer than a lease": math.MaxInt32} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes, committed := startNodes(t)
+			former := nodes[2]
+			former.staleReads.Store(staleReads)
+			revision := committed.Add(1)
+			testkit.Must(t, nodes[0].Enforce(t.Context(), bucket, revision))
+			if former.isCurrent() && former.appliedToClients.Load() != revision {
+				t.Error("the removal is confirmed while the node serves clients without it")
+			}
+			former.staleReads.Store(0)
+			testkit.Eventually(t, "the node has its lease and the removal", func() bool {
+				return former.isCurrent() && former.appliedToClients.Load() == revision
+			})
+		})
 	}
+}
+
+// After a restore, the other nodes report revisions that no leader has, until they have reloaded.
+func TestLeaseReturnsAfterRestore(t *testing.T) {
+	t.Parallel()
+	nodes, committed := startNodes(t)
+	testkit.Must(t, nodes[0].Enforce(t.Context(), bucket, committed.Add(5)))
+	committed.Store(2)
+	for _, n := range nodes {
+		n.revision.Store(2)
+	}
+	restoredAt := time.Now()
+	for _, n := range nodes {
+		testkit.Eventually(t, "the lease is later than the restore", func() bool {
+			return time.Since(restoredAt) > freshness.Duration && n.isCurrent()
+		})
+	}
+	testkit.Must(t, nodes[0].Enforce(t.Context(), bucket, committed.Add(1)))
 }
 
 func TestRemovalOutlastsLeaseOfNodeThatLacksIt(t *testing.T) {
