@@ -1566,7 +1566,7 @@ components:
                 next_after: {<<: *count, description: Send it as `after` to continue.}
                 epoch: *epoch
                 more: *boolean
-                older: {type: boolean, description: "`last` left out older statuses. Send the first status's `seq` as `before` to get them."}
+                older: {type: boolean, description: "`last` left out older statuses, which may have expired. Send the first status's `seq` as `before` to get them."}
                 truncated: {<<: *count, description: "Requested statuses are no longer stored; this is the first available sequence."}
                 deleted: {<<: *count, description: "The conversation was deleted, with its statuses up to this sequence."}
     EventData:
