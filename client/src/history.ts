@@ -42,7 +42,7 @@ export interface HistoryOptions {
   readonly deltas?: boolean;
   /** At most so many. Default: all. */
   readonly limit?: number;
-  /** Called once if `last` has left out older statuses. Pass the cursor as `before` to read them. */
+  /** Called once if `last` has left out older statuses, which may have expired. Pass the cursor as `before` to read them. */
   readonly onOlder?: (before: HistoryCursor) => void;
   /** Called before the first status after a gap that retention has left. */
   readonly onTruncated?: (truncation: Truncation) => void;

@@ -87,6 +87,20 @@ test("useHistory reports older statuses that have expired", options, async (t) =
   assert.deepEqual([textsOf(pages), pages.hasOlder, pages.truncated?.reason], [["3", "4"], false, "retention"]);
 });
 
+for (const [page, stored] of [["first", 2], ["second", 4]] as const) {
+  test(`useHistory reports what expired before an exactly full ${page} page`, options, async (t) => {
+    const { server, mount } = begin(t, 1);
+    server.expire();
+    for (const text of range(0, stored)) server.publish("demo", "tool", text);
+    const settled = mount({ last: 2, pageSize: 2 });
+    const first = await settled();
+    assert.deepEqual([first.hasOlder, first.truncated], [true, undefined]);
+    first.loadOlder();
+    const pages = await settled();
+    assert.deepEqual([textsOf(pages), pages.hasOlder, pages.truncated?.reason], [range(0, stored), false, "retention"]);
+  });
+}
+
 test("useHistory starts over when loading older statuses finds a reset", options, async (t) => {
   const { server, mount } = begin(t, 5);
   const settled = mount({ last: 2 });

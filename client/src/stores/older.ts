@@ -16,7 +16,7 @@ export interface OlderHost<M> {
 
 export class Older<M> {
   readonly #host: OlderHost<M>;
-  /** Undefined if no older status is stored. */
+  /** Undefined if there is no older page. */
   cursor: HistoryCursor | undefined;
   isLoading = false;
   /** Why the last page did not come. */

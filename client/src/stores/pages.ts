@@ -29,7 +29,7 @@ export interface Pages<M> {
 
 /** Pages that can also go back from where `last` made them begin. */
 export interface HistoryPages<M> extends Pages<M> {
-  /** Statuses before the first one are stored. */
+  /** Statuses before the first one are stored, or may have expired. */
   readonly hasOlder: boolean;
   readonly isLoadingOlder: boolean;
   /** Set if retention may have removed statuses before or between these. */

@@ -96,12 +96,15 @@ export class Stream {
     const all = wanted.slice(-(last ?? Infinity));
     const statuses = all.slice(0, limit);
     const more = all.length > statuses.length;
+    const hasOlder = wanted.length > all.length;
+    const hasLoss = this.#dropped.some(isWanted);
+    const leavesLossToNextPage = hasOlder || (all.length === last && before === Infinity);
     return {
       statuses,
       nextAfter: more ? (statuses.at(-1)?.sequence ?? after) : Math.max(after, Math.min(this.last, before - 1)),
       more,
-      older: wanted.length > all.length,
-      truncated: all.length !== last && this.#dropped.some(isWanted) ? (this.#stored[0]?.sequence ?? this.last + 1) : undefined,
+      older: hasOlder || (hasLoss && leavesLossToNextPage),
+      truncated: hasLoss && !leavesLossToNextPage ? (this.#stored[0]?.sequence ?? this.last + 1) : undefined,
     };
   }
 }
