@@ -41,6 +41,7 @@ func (a *App) createCallout(context.Context) error {
 		Verifier:    sharelink.Verifier{Links: a.links, Users: verifier},
 		Directory:   a.links,
 		Revocations: a.revocations,
+		IsCutOff:    a.isCutOff,
 		Named:       a.namedKeys(),
 	}
 	if w := a.native.Load(); w != nil {

@@ -75,8 +75,8 @@ func (a *App) recheckClients(since time.Time) {
 	}
 }
 
-// isCutOff implements kvcache.Options.IsCutOff. Checks of clients fail meanwhile, so it is true only
-// if the fence will repeat them.
+// isCutOff implements IsCutOff of kvcache.Options and authcallout.Deps. Checks of clients fail meanwhile,
+// so it is true only if the fence will repeat them.
 func (a *App) isCutOff() bool {
 	guard := a.fence.Load()
 	return guard != nil && guard.WillRecheck() && a.lease.Load().MayLackDeletions()

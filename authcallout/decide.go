@@ -96,6 +96,9 @@ func (s *Service) checkRevocation(ctx context.Context, id identity.Identity) err
 		return fmt.Errorf("%w: %w", errVerifier, err)
 	}
 	if e, blocked := s.deps.Revocations.Blocked(id.User); blocked {
+		if s.deps.IsCutOff != nil && s.deps.IsCutOff() {
+			return fmt.Errorf("%w: this node cannot tell whether the user is still blocked", errVerifier)
+		}
 		return &blockedError{user: id.User, reason: e.Reason}
 	}
 	if reason := revocation.Reason(s.deps.Revocations, id.User, id.TokenID, id.Issued); reason != "" {

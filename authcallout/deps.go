@@ -50,7 +50,7 @@ type NativeClients interface {
 	Add(client session.Key, id identity.Identity, granted []status.ConversationID, generation uint64)
 }
 
-// Deps holds the dependencies of a Service. XKey, Revocations, Named and Native are optional.
+// Deps holds the dependencies of a Service. XKey, Revocations, IsCutOff, Named and Native are optional.
 type Deps struct {
 	// ServerID returns the public key of the server whose requests are handled. It is called
 	// for every request, because the key changes when the server is restarted.
@@ -66,6 +66,9 @@ type Deps struct {
 	Directory Directory
 	// Revocations rejects tokens that are valid but revoked. If nil, no token is revoked.
 	Revocations Revocations
+	// IsCutOff reports whether other nodes may be making changes that cannot reach this one. A blocked
+	// user is then told to retry, because the block may have been lifted. It must not block.
+	IsCutOff func() bool
 	// Named authorizes clients whose nkey is not listed in nats.conf. If nil, named keys are
 	// disabled.
 	Named *NamedKeys

@@ -182,6 +182,11 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	survivor := c.others(c.leader(t, "STATUS"))[0]
 	token := survivor.run(t, "token", "--user", "alice")
 	newMember := survivor.run(t, "token", "--user", "bob")
+	blocked := survivor.run(t, "token", "--user", "carol")
+	survivor.run(t, "user", "block", "carol")
+	if code, body := survivor.get(t, "/v1/conversations/c1/history", blocked); code != http.StatusUnauthorized {
+		t.Errorf("a blocked user got %d %s", code, body)
+	}
 	page := startNumberReceiverAt(t, token, survivor.WS+"/?history=10")
 	var mayGiveUp []*nats.Conn
 	for _, name := range []string{"", nuid.Next()} {
@@ -220,6 +225,9 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	}
 	if code, body := survivor.get(t, "/v1/conversations/c1/history", newMember); code != http.StatusServiceUnavailable {
 		t.Errorf("got %d %s, although the other nodes may have added the member", code, body)
+	}
+	if code, body := survivor.get(t, "/v1/conversations/c1/history", blocked); code != http.StatusServiceUnavailable {
+		t.Errorf("got %d %s, although the other nodes may have unblocked the user", code, body)
 	}
 	if poll := <-polled; poll.code != http.StatusServiceUnavailable || poll.hasTimedOut {
 		t.Errorf("a worker's long poll is not sent elsewhere: %+v", poll)
