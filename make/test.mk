@@ -108,7 +108,8 @@ test-stress: build node-deps postgresql curl ## run the end-to-end tests under l
 
 # SEEDS, such as 3 or 1-10, replaces the seeds of the profile. SCENARIO_BIN is the binary under test.
 SCENARIO_BIN      ?= $(BIN)
-SCENARIO_PARALLEL ?= 4
+# Four clusters can saturate two cores, and the scenario then misses its time limits.
+SCENARIO_PARALLEL ?= 3
 SCENARIO_TEST      = STATUSWIRE_BIN=$(abspath $(SCENARIO_BIN)) $(OFFLINE) $(GO_TEST) -v -timeout 0 -parallel $(SCENARIO_PARALLEL) -tags scenario ./test/scenario -seeds '$(SEEDS)'
 
 .PHONY: check-scenario test-scenario scenario-deps
