@@ -41,8 +41,9 @@ func (a *App) createCallout(context.Context) error {
 		Verifier:    sharelink.Verifier{Links: a.links, Users: verifier},
 		Directory:   a.links,
 		Revocations: a.revocations,
-		IsCutOff:    a.isCutOff,
 		Named:       a.namedKeys(),
+		//lint:ignore SA1019 deprecated only for other modules
+		IsCutOff: a.isCutOff,
 	}
 	if w := a.native.Load(); w != nil {
 		deps.Native = w
