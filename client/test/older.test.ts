@@ -87,7 +87,10 @@ test("useHistory reports older statuses that have expired", options, async (t) =
   assert.deepEqual([textsOf(pages), pages.hasOlder, pages.truncated?.reason], [["3", "4"], false, "retention"]);
 });
 
-for (const [page, stored] of [["first", 2], ["second", 4]] as const) {
+for (const [page, stored] of [
+  ["first", 2],
+  ["second", 4],
+] as const) {
   test(`useHistory reports what expired before an exactly full ${page} page`, options, async (t) => {
     const { server, mount } = begin(t, 1);
     server.expire();
