@@ -115,7 +115,7 @@ check: ## run what must also pass before a merge: linters, the race detector, li
 test-release: ## run what must also pass before a release: other platforms, all releases' programs, stress, frameworks, packages, virtual machines, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
-	@$(STAGES) lint-systems test-python test-python-versions test-postgres-14 test-jobs-guide test-compat-all test-slow test-bench test-deploy test-stress test-scenario test-browser test-frameworks test-dist test-machine test-race
+	@$(STAGES) lint-systems test-python test-python-versions test-postgres-14 test-jobs-guide test-slow test-bench test-deploy test-stress test-scenario test-browser test-frameworks test-dist test-machine test-race
 
 .PHONY: lint
 lint: lint-js lint-go lint-python lint-workflows lint-systems ## run all linters

@@ -136,10 +136,6 @@ build-releases: compat-deps ## build each release's binary and npm client from t
 test-compat: compat-deps ## test against each release: data, configuration, library APIs, clients, documented programs, worker tests
 	$(COMPAT_TEST) -timeout 35m -tags compat
 
-.PHONY: test-compat-all
-test-compat-all: compat-deps $(STAMP)/test-peers ## repeat test-compat with the programs of 0.2 to 0.6, and with the releases' chat tests
-	$(COMPAT_TEST) -timeout 60m -tags compat,release -all-programs
-
 # The other stages use Chromium's headless shell without animations, which takes less CPU time.
 test-browser test-frameworks: export CHROMIUM ?= $(shell test/find-chromium.sh 2>/dev/null || echo chromium)
 test-browser test-frameworks: export MOTION ?= no-preference

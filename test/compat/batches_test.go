@@ -14,13 +14,12 @@ import (
 	"github.com/statuswire/statuswire/test/internal/answertest"
 )
 
-// Release 0.6 has no NATS batches, takes none from other nodes, and sets no pace. A node that restarts is
-// not the leader, so the first upgraded node forwards to an old owner, and the rolled back one to a new owner.
+// A node that restarts is not the leader, so the first upgraded node forwards to an old owner, and the
+// rolled back one to a new owner.
 func TestAnswersOfOldAndNewLibrariesInMixedCluster(t *testing.T) {
 	t.Parallel()
-	r := releasesSince("118e086e")[0]
-	writeAnswers := prepareAnswerPrograms(t, r)
-	nodes, flags := startCluster(t, r)
+	writeAnswers := prepareAnswerPrograms(t)
+	nodes, flags := startCluster(t, latest)
 	nodes[0].cli(t, "conversation", "create", "c1", "--owner", "alice")
 	first := nodes[0]
 	token := first.builtInToken(t, "service")
@@ -29,16 +28,12 @@ func TestAnswersOfOldAndNewLibrariesInMixedCluster(t *testing.T) {
 	throughout := answertest.OverNATS(t, "throughout", 1, connect)
 
 	step := 0
-	checkFirstNode := func(isCurrent bool) {
+	checkFirstNode := func() {
 		step++
 		overNATS := answertest.OverNATS(t, fmt.Sprint("nats", step), 2, connect)
 		overHTTP := answertest.OverHTTP(t, fmt.Sprint("http", step), 3, "http://"+first.httpAddr, token)
 		overHTTP.AwaitBatches()
-		if isCurrent {
-			overNATS.AwaitBatches()
-		} else if overNATS.Batches() > 0 {
-			t.Error("the library has sent NATS batches to an old node")
-		}
+		overNATS.AwaitBatches()
 		overHTTP.Finish()
 		overNATS.Finish()
 		writeAnswers(first, token)
@@ -48,31 +43,31 @@ func TestAnswersOfOldAndNewLibrariesInMixedCluster(t *testing.T) {
 		nodes[i].start(t, binary, flags[i]...)
 		testkit.Must(t, throughout.Flush())
 	}
-	checkFirstNode(false)
+	checkFirstNode()
 	replace(0, currentBinary(t))
-	checkFirstNode(true)
+	checkFirstNode()
 	replace(1, currentBinary(t))
 	replace(2, currentBinary(t))
-	checkFirstNode(true)
-	replace(0, r.Binary(t))
-	checkFirstNode(false)
+	checkFirstNode()
+	replace(0, latest.Binary(t))
+	checkFirstNode()
 	throughout.Finish()
 }
 
 // prepareAnswerPrograms returns a function that writes answers with the release's libraries, and with the
 // current ones for JavaScript and Python.
-func prepareAnswerPrograms(t *testing.T, r *release) func(n *node, token string) {
-	module := outsideModule(t, r.Source(t))
+func prepareAnswerPrograms(t *testing.T) func(n *node, token string) {
+	module := outsideModule(t, latest.Source(t))
 	writeFile(t, filepath.Join(module, "main.go"), readFile(t, "testdata", "answers", "main.go"))
 	testkit.Must(t, goBuild(module, "-o", "answers", "."))
-	client := r.client(t)
+	client := latest.client(t)
 	return func(n *node, token string) {
 		for _, command := range [][]string{
 			{filepath.Join(module, "answers"), n.natsAddr, filepath.Join(n.dir, "keys", "service.nk")},
-			{"node", "answers.mjs", client},
-			{"node", "answers.mjs", currentClient(t)},
-			{"PYTHONPATH=" + pythonPath(r.Source(t)), docstest.Python(), "-B", "python/answers.py"},
-			{"PYTHONPATH=" + pythonPath(repoRoot(t)), docstest.Python(), "-B", "python/answers.py"},
+			{"node", "testdata/answers/answers.mjs", client},
+			{"node", "testdata/answers/answers.mjs", currentClient(t)},
+			{"PYTHONPATH=" + pythonPath(latest.Source(t)), docstest.Python(), "-B", "testdata/answers/answers.py"},
+			{"PYTHONPATH=" + pythonPath(repoRoot(t)), docstest.Python(), "-B", "testdata/answers/answers.py"},
 		} {
 			variables := []string{"STATUSWIRE_URL=http://" + n.httpAddr, "STATUSWIRE_TOKEN=" + token}
 			_, err := output(".", "env", append(variables, command...)...)

@@ -13,7 +13,7 @@ import (
 
 // cacheVersion must change when an entry is built in a different way, because clones of any
 // age share the cache.
-const cacheVersion = "v2"
+const cacheVersion = "v3"
 
 // cacheRoot returns the cache directory for release builds. It is outside the clone, so that a
 // fresh clone can reuse it, and so that the Go build cache, whose keys include source paths,
@@ -29,19 +29,6 @@ func cacheRoot(t testing.TB) string {
 
 // cacheLocks has a *sync.Mutex for each path in the cache, held while it is built.
 var cacheLocks sync.Map
-
-// compiling is held while the go command compiles. Releases and their programs share most dependencies,
-// and commands that run at once would each compile them.
-var compiling sync.Mutex
-
-// goBuild runs `go build` in dir. It omits the version control stamp, which would describe an enclosing
-// clone.
-func goBuild(dir string, args ...string) error {
-	compiling.Lock()
-	defer compiling.Unlock()
-	_, err := output(dir, "go", append([]string{"build", "-buildvcs=false", "-ldflags=-s -w"}, args...)...)
-	return err
-}
 
 // cached returns the path of a file or directory in the release's cache. If it is missing,
 // build creates it at a temporary path, so an interrupted run leaves nothing half built.
@@ -68,12 +55,4 @@ func (r *release) cached(t testing.TB, name string, build func(path string) erro
 		}
 	}
 	return path
-}
-
-// memo computes the value of each key once per test run.
-type memo[V any] struct{ results sync.Map }
-
-func (m *memo[V]) get(key string, compute func() (V, error)) (V, error) {
-	once, _ := m.results.LoadOrStore(key, sync.OnceValues(compute))
-	return once.(func() (V, error))()
 }

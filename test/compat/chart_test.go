@@ -16,15 +16,13 @@ import (
 // This needs no helm; helm_test.go renders the values.
 func TestReleasedChartValuesStillExist(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
-		released := chartValues(t, r.Source(t))
-		if missing := missingFrom(released, []string{"values.yaml: .data.replicas", "values.schema.json: .data.replicas = 3"}); len(missing) > 0 {
-			t.Fatalf("did not find %q in %q", missing, released)
-		}
-		for _, value := range missingFrom(chartValues(t, repoRoot(t)), released) {
-			t.Errorf("%s is gone", value)
-		}
-	})
+	released := chartValues(t, latest.Source(t))
+	if missing := missingFrom(released, []string{"values.yaml: .data.replicas", "values.schema.json: .data.replicas = 3"}); len(missing) > 0 {
+		t.Fatalf("did not find %q in %q", missing, released)
+	}
+	for _, value := range missingFrom(chartValues(t, repoRoot(t)), released) {
+		t.Errorf("%s is gone", value)
+	}
 }
 
 func chartOf(source string) string { return filepath.Join(source, "deploy", "helm") }

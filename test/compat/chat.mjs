@@ -1,4 +1,4 @@
-// node chat.mjs PACKAGE_DIR ADDRESS SERVICE_TOKEN USER_TOKEN ROUNDS
+// node chat.mjs CLIENT_SOURCE_DIR ADDRESS SERVICE_TOKEN USER_TOKEN ROUNDS
 //
 // Opens a shared chat in which alice has asked for ROUNDS refunds. Checks its transcript, approves
 // the last refund, and asks for another one. Run by data_chat_test.go.
@@ -13,7 +13,7 @@ import { MAY_HANG, until } from "../node/until.mjs";
 const [dir, address, serviceToken, token, count] = process.argv.slice(2);
 const rounds = Number(count);
 const [{ connect }, { shareChat }, { createPublisher, streamChat }] = await Promise.all(
-  ["mod.js", "ai/shared.js", "server.js"].map((file) => import(pathToFileURL(join(dir, "dist", file)))),
+  ["mod.ts", "ai/shared.ts", "server.ts"].map((file) => import(pathToFileURL(join(dir, file)))),
 );
 
 const publisher = createPublisher({ url: `http://${address}`, token: serviceToken });

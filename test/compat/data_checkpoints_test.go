@@ -17,10 +17,7 @@ import (
 // Since 0.8, the checkpoints of a connection with ?history= are kept for a day.
 func TestReleasedDayLongCheckpointsStillResume(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "01cf7da5", func(t *testing.T, r *release) {
-		t.Run("upgrade", func(t *testing.T) { checkDayLongCheckpoint(t, r.Binary(t), currentBinary(t)) })
-		t.Run("rollback", func(t *testing.T) { checkDayLongCheckpoint(t, currentBinary(t), r.Binary(t)) })
-	})
+	forEachChangeSince(t, "0.8", checkDayLongCheckpoint)
 }
 
 func checkDayLongCheckpoint(t *testing.T, before, after string) {
@@ -77,7 +74,7 @@ func checkDayLongCheckpoint(t *testing.T, before, after string) {
 		return m
 	}
 	first := next()
-	// After 0.8, such a late SUB may be a new view. The only duplicate is then the marked history.
+	// Such a late SUB may be a new view. The only duplicate is then the marked history.
 	if first.Header.Get("Status-History") == "start" && textOf(first.Data) == "seen" {
 		first = next()
 	}

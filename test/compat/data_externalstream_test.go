@@ -3,9 +3,14 @@
 package compat
 
 import (
+	"bytes"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -18,10 +23,7 @@ import (
 // statuses that it has stored. The second is enough to store nothing twice.
 func TestExternalStreamContinuesAtReleasedPosition(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "0bd1ad42", func(t *testing.T, r *release) {
-		t.Run("upgrade", func(t *testing.T) { checkExternalStream(t, r.Binary(t), currentBinary(t)) })
-		t.Run("rollback", func(t *testing.T) { checkExternalStream(t, currentBinary(t), r.Binary(t)) })
-	})
+	forEachChangeSince(t, "0.7", checkExternalStream)
 }
 
 func checkExternalStream(t *testing.T, before, after string) {
@@ -52,7 +54,7 @@ func checkExternalStream(t *testing.T, before, after string) {
 
 func TestReleasedDataBoundsExternalStream(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "0bd1ad42", func(t *testing.T, r *release) {
+	forEachReleaseSince(t, "0.7", func(t *testing.T, r *release) {
 		external := queuetest.StartServer(t)
 		stream, err := external.CreateStream(t.Context(), jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*"}})
 		testkit.Must(t, err)
@@ -90,10 +92,7 @@ func TestReleasedDataBoundsExternalStream(t *testing.T) {
 // Since 0.8, the position is a record of its own. It also covers rejected messages, which leave no status.
 func TestExternalStreamContinuesAtReleasedBookmark(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "01cf7da5", func(t *testing.T, r *release) {
-		t.Run("upgrade", func(t *testing.T) { checkBookmark(t, r.Binary(t), currentBinary(t)) })
-		t.Run("rollback", func(t *testing.T) { checkBookmark(t, currentBinary(t), r.Binary(t)) })
-	})
+	forEachChangeSince(t, "0.8", checkBookmark)
 }
 
 func checkBookmark(t *testing.T, before, after string) {
@@ -127,6 +126,41 @@ func checkBookmark(t *testing.T, before, after string) {
 	replacement.start(t, after).cli(t, "restore", backup)
 	replacement.stop(t)
 	replacement.start(t, after, "--config", settings).awaitStored(t, "saved", "since the backup")
+}
+
+// Since 0.8, the position lists the conversations that wait for the directory, whose messages it has passed.
+func TestExternalStreamStoresMessagesThatWaitedInRelease(t *testing.T) {
+	t.Parallel()
+	forEachChangeSince(t, "0.8", func(t *testing.T, before, after string) {
+		var isRepaired atomic.Bool
+		directory := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+			question, err := io.ReadAll(req.Body)
+			if err != nil || bytes.Contains(question, []byte(`"broken"`)) && !isRepaired.Load() {
+				w.WriteHeader(http.StatusInternalServerError)
+				return
+			}
+			fmt.Fprint(w, `{"allowed":true}`)
+		}))
+		t.Cleanup(directory.Close)
+		external := queuetest.StartServer(t)
+		_, err := external.CreateStream(t.Context(), jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*"}})
+		testkit.Must(t, err)
+		settings := tempFile(t, "statuswire.conf", freeListeners(before)+fmt.Sprintf(`
+			directory { kind: http, url: %q, secret_file: %q }
+			external_nats { urls: [%q], stream: QUEUE, stream_prefix: queue }`,
+			directory.URL, tempFile(t, "secret", "a secret of at least thirty-two bytes"), external.Conn().ConnectedUrl()))
+
+		n := newNode(t).start(t, before, "--config", settings)
+		publishText(t, external, "queue.c1.engine", "first")
+		n.awaitStored(t, "first")
+		publishText(t, external, "queue.broken.engine", "waited")
+		publishText(t, external, "queue.c1.engine", "overtook")
+		n.awaitStored(t, "first", "overtook")
+		n.stop(t)
+
+		isRepaired.Store(true)
+		n.start(t, after, "--config", settings).awaitStored(t, "first", "overtook", "waited")
+	})
 }
 
 // awaitStored waits until the last of the texts is stored, and requires that the statuses have exactly them.

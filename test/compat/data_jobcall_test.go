@@ -29,7 +29,7 @@ func populateJobCalls(w worker) storedJobCalls {
 
 func (jobs storedJobCalls) record(w worker, prefix string) {
 	for _, id := range []string{"held", "retry", "inner"} {
-		jobs.runs[prefix+id] = withoutFailedAttempts(w.get(prefix + id))
+		jobs.runs[prefix+id] = w.get(prefix + id)
 	}
 }
 

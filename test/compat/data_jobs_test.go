@@ -4,7 +4,6 @@ package compat
 
 import (
 	"maps"
-	"strings"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
@@ -60,15 +59,8 @@ func populateJobs(w worker, users map[string]string) storedJobs {
 // record makes the node's runs with the prefix the expected ones.
 func (jobs storedJobs) record(w worker, prefix string) {
 	for _, id := range jobRuns {
-		jobs.runs[prefix+id] = withoutFailedAttempts(w.get(prefix + id))
-		delete(jobs.runs[prefix+id], ".taken_at") // 0.5 does not return it after a rollback
+		jobs.runs[prefix+id] = w.get(prefix + id)
 	}
-}
-
-// withoutFailedAttempts removes a field that no release up to 0.6 returns after a rollback.
-func withoutFailedAttempts(fields map[string]any) map[string]any {
-	maps.DeleteFunc(fields, func(path string, _ any) bool { return strings.HasPrefix(path, ".failed_attempts.") })
-	return fields
 }
 
 // checkAndContinue checks all runs, and takes one set further. It returns the new expected state.

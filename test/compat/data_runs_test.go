@@ -122,7 +122,7 @@ func (runs storedRuns) checkAndContinue(t *testing.T, r *release, n *node, servi
 	for id, part := range map[string]string{"open": "answer", "chat": "chat"} {
 		w.do("POST", id+"/heartbeat", "")
 		w.append(id, part, "first", map[string]string{"open": "größer 🙂\n", "chat": chatText}[id]) // a retry is not appended
-		if !r.atLeast("59c6670") {                                                                 // which stores checksums, and rejects other text
+		if !r.atLeast("0.4") {                                                                     // which stores checksums, and rejects other text
 			w.append(id, part, "first", "other text")
 		}
 		w.append(id, part, "continued-"+round, " and more")

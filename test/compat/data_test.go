@@ -15,7 +15,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -74,7 +73,7 @@ func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
 			t.Run("member that is not UTF-8", func(t *testing.T) { checkLatin1Member(t, n) })
 		}
 		t.Run("demo", func(t *testing.T) { checkDemo(t, n) })
-		if r.Format == datadir.Format {
+		if r == latest {
 			n.stop(t)
 			t.Run("rollback", func(t *testing.T) { f.checkContents(t, n.start(t, r.Binary(t))) })
 		}
@@ -113,24 +112,24 @@ func populate(t *testing.T, r *release, n *node) *fixture {
 		n.cli(t, "token", "revoke", "--jti", "leaked.1")
 		lists = append(lists, "key", "user", "token")
 	}
-	if r.atLeast("db59649") {
+	if r.atLeast("0.3") {
 		f.bearer = populateBearerKeys(t, n)
 		f.runs = populateRuns(t, n, f.bearer["service"], f.tokens)
 	}
-	if r.atLeast("59c6670") {
+	if r.atLeast("0.4") {
 		populateAttempts(worker{t, n, f.bearer["service"]}, f.runs)
 		f.bearer["chat"] = n.backEndKey(t)
 		n.call(t, 201, f.bearer["chat"], "PUT /v1/conversations/chat", `{"title":"Größe <b>","owner":"alice","members":["bob"]}`)
 		f.useSharedChat(t, n)
 	}
-	if r.atLeast("5a9b1c9") {
+	if r.atLeast("0.5") {
 		f.jobs = populateJobs(worker{t, n, f.bearer["service"]}, f.tokens)
 	}
-	if r.atLeast("118e086e") {
+	if r.atLeast("0.6") {
 		f.jobCalls = populateJobCalls(worker{t, n, f.bearer["service"]})
 		f.links = populateLinks(t, n)
 	}
-	if r.atLeast("0bd1ad42") {
+	if r.atLeast("0.7") {
 		f.results = populateResults(worker{t, n, f.bearer["service"]})
 		f.linkRecords = populateLinkRecords(t, n)
 	}
@@ -217,22 +216,22 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 			t.Errorf("the user %s can log in", user)
 		}
 	}
-	if f.release.atLeast("db59649") {
+	if f.release.atLeast("0.3") {
 		f.bearer.check(t, n)
 		f.runs = f.runs.checkAndContinue(t, f.release, n, f.bearer["service"], f.tokens)
 	}
-	if f.release.atLeast("59c6670") {
+	if f.release.atLeast("0.4") {
 		checkAttempts(t, worker{t, n, f.bearer["service"]}, f.tokens["alice"])
 		f.useSharedChat(t, n)
 	}
-	if f.release.atLeast("5a9b1c9") {
+	if f.release.atLeast("0.5") {
 		f.jobs = f.jobs.checkAndContinue(worker{t, n, f.bearer["service"]}, f.tokens)
 	}
-	if f.release.atLeast("118e086e") {
+	if f.release.atLeast("0.6") {
 		f.jobCalls = f.jobCalls.checkAndContinue(worker{t, n, f.bearer["service"]})
 		f.links.check(t, n)
 	}
-	if f.release.atLeast("0bd1ad42") {
+	if f.release.atLeast("0.7") {
 		f.results.check(worker{t, n, f.bearer["service"]})
 		f.linkRecords.check(t, n)
 	}

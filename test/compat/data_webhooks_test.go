@@ -53,11 +53,7 @@ func (h *hookReceiver) await(t *testing.T, events int) (bodies map[string]string
 // receiver has no name, so the name that is derived from its URL must not change either.
 func TestReleasedWebhookBacklogIsDelivered(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "59c6670", func(t *testing.T, r *release) {
-		for name, bins := range map[string][2]string{"upgrade": {r.Binary(t), currentBinary(t)}, "rollback": {currentBinary(t), r.Binary(t)}} {
-			t.Run(name, func(t *testing.T) { checkWebhookBacklog(t, bins[0], bins[1]) })
-		}
-	})
+	forEachChangeSince(t, "0.4", checkWebhookBacklog)
 }
 
 func checkWebhookBacklog(t *testing.T, before, after string) {

@@ -1,5 +1,6 @@
-// Package compat checks the current code against every release: programs written for a release
-// keep working, and data stored by a release opens without loss (docs/how-to/upgrade.md).
+// Package compat checks the current code against the releases. The data and backups of every release
+// open whole. Programs that follow the latest release's manual keep working, and its nodes share a
+// cluster with the current ones. See docs/contributing/compatibility.md.
 //
 // The tests have the build tag compat; `make test-compat` runs them. Each release is built from
 // git history and cached under statuswire/compat in os.UserCacheDir, which is safe to delete.

@@ -1,7 +1,7 @@
 // node exports.mjs PACKAGE_DIR
 //
-// Prints a line for each entry point, value, type and member of a type that a built client
-// offers through `import` or `require`. Run by npm_test.go.
+// Prints a line for each value and type that a built client offers through `import` or `require`.
+// Run by npm_test.go.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -25,7 +25,7 @@ function entryPointsOf(dir) {
   const { exports } = JSON.parse(readFileSync(join(dir, "package.json"), "utf8"));
   return Object.entries(exports).flatMap(([path, target]) =>
     (target.require ? ["import", "require"] : ["import"]).map((loader) => ({
-      name: `${loader} "${path}"`,
+      name: `${loader} ${path}`,
       loader,
       code: join(dir, resolve(target, [loader])),
       types: join(dir, resolve(target, [loader, "types"])),
@@ -41,17 +41,9 @@ function programOf(files) {
   return ts.createProgram(files, options, host);
 }
 
-function* declarationsOf(program, file) {
+function declarationsOf(program, file) {
   const checker = program.getTypeChecker();
-  for (const exported of checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)))) {
-    const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
-    if (symbol.flags & ts.SymbolFlags.Value && !exported.declarations.some(ts.isTypeOnlyImportOrExportDeclaration)) yield `declaration of ${exported.name}`;
-    if (!(symbol.flags & ts.SymbolFlags.Type)) continue;
-    yield `type ${exported.name}`;
-    for (const { name } of checker.getDeclaredTypeOfSymbol(symbol).getProperties()) {
-      if (!/^(#|__)/.test(name)) yield `member ${exported.name}.${name}`;
-    }
-  }
+  return checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).map(({ name }) => name);
 }
 
 async function exportsOf(dir) {
@@ -61,8 +53,8 @@ async function exportsOf(dir) {
   const program = programOf(modules.map(({ types }) => types));
   for (const { name, loader, code, types } of modules) {
     const values = loader === "import" ? await import(pathToFileURL(code)) : require(code);
-    for (const value of Object.keys(values)) found.add(`${name}: value ${value}`);
-    for (const declaration of declarationsOf(program, types)) found.add(`${name}: ${declaration}`);
+    for (const value of Object.keys(values)) found.add(`${name} ${value}`);
+    if (loader === "import") for (const declared of declarationsOf(program, types)) found.add(`${name} ${declared}`);
   }
   return found;
 }

@@ -25,28 +25,26 @@ type manifest struct {
 	Spec     map[string]any
 }
 
-// customValuePattern matches the "my-…" values in testdata/helm.
+// customValuePattern matches the "my-…" values in testdata/helm-values.yaml.
 var customValuePattern = regexp.MustCompile(`\bmy-[a-z-]+`)
 
 func TestHelmReleasedValuesStillWork(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
-		for name, values := range map[string]string{
-			"defaults":     filepath.Join(chartOf(r.Source(t)), "values.yaml"),
-			"every option": filepath.Join("testdata", "helm", r.Name+".yaml"),
-		} {
-			t.Run(name, func(t *testing.T) {
-				_, released := renderChart(t, r.Source(t), values)
-				text, current := renderChart(t, repoRoot(t), values)
-				for _, word := range missingFrom(customValuePattern.FindAllString(text, -1), customValuePattern.FindAllString(readFile(t, values), -1)) {
-					t.Errorf("the value %s has no effect", word)
-				}
-				checkUpgradable(t, released, current)
-				t.Run("current chart", func(t *testing.T) { checkRenderedConfig(t, current) })
-				t.Run("released chart with a new image", func(t *testing.T) { checkRenderedConfig(t, released) })
-			})
-		}
-	})
+	for name, values := range map[string]string{
+		"defaults":     filepath.Join(chartOf(latest.Source(t)), "values.yaml"),
+		"every option": filepath.Join("testdata", "helm-values.yaml"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, released := renderChart(t, latest.Source(t), values)
+			text, current := renderChart(t, repoRoot(t), values)
+			for _, word := range missingFrom(customValuePattern.FindAllString(text, -1), customValuePattern.FindAllString(readFile(t, values), -1)) {
+				t.Errorf("the value %s has no effect", word)
+			}
+			checkUpgradable(t, released, current)
+			t.Run("current chart", func(t *testing.T) { checkRenderedConfig(t, current) })
+			t.Run("released chart with a new image", func(t *testing.T) { checkRenderedConfig(t, released) })
+		})
+	}
 }
 
 // renderChart returns the manifests as text, and by "Kind/name".

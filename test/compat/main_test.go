@@ -14,8 +14,7 @@ func TestMain(m *testing.M) {
 	if err := os.Setenv("GOGC", "400"); err != nil {
 		panic(err)
 	}
-	// Without inlining and debug information, a release compiles in two thirds of the time. make test has
-	// the same flags, so the current packages and all dependencies come from the build cache.
+	// make test has the same flags, so the current packages and their dependencies come from the build cache.
 	flags, err := output(".", "go", "env", "GOFLAGS")
 	if err != nil {
 		panic(err)

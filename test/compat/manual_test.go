@@ -19,42 +19,33 @@ import (
 
 var programFile = regexp.MustCompile(`^file: .*\.(go|m?js|ts|py)$`)
 
-// laterAdditions lets a page's output have what later releases added: a code in an error message,
-// and fields at the end of INFO.
-var laterAdditions = strings.NewReplacer(`.*": conversation`, `.*": …conversation`, `"auth_required":true}`, `"auth_required":true…}`)
-
 // Each page that saves and runs a program is followed with the current server and libraries, and
 // must print what it promised. Elixir scripts use no library of this project, and are left out.
 func TestReleasedManualProgramsStillRun(t *testing.T) {
 	t.Parallel()
-	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) {
-		pages := 0
-		for _, page := range r.files(t) {
-			if filepath.Ext(page) != ".md" || !strings.Contains(r.file(t, page), "\n<!-- file: ") {
-				continue
-			}
-			snippets := docstest.ReadSnippets(t, filepath.Join(r.Source(t), page))
-			if !runsProgram(snippets) {
-				continue
-			}
-			pages++
-			t.Run(page, func(t *testing.T) {
-				t.Parallel()
-				run := newNode(t).start(t, currentBinary(t), "--demo").pageRun(t)
-				for _, s := range snippets {
-					for i, line := range s.Want {
-						s.Want[i] = laterAdditions.Replace(line)
-					}
-					if !strings.Contains(s.Text, "elixir ") && !run.Execute(t, page, s) {
-						return // later snippets depend on it
-					}
+	pages := 0
+	for _, page := range latest.files(t) {
+		if filepath.Ext(page) != ".md" || !strings.Contains(latest.file(t, page), "\n<!-- file: ") {
+			continue
+		}
+		snippets := docstest.ReadSnippets(t, filepath.Join(latest.Source(t), page))
+		if !runsProgram(snippets) {
+			continue
+		}
+		pages++
+		t.Run(page, func(t *testing.T) {
+			t.Parallel()
+			run := newNode(t).start(t, currentBinary(t), "--demo").pageRun(t)
+			for _, s := range snippets {
+				if !strings.Contains(s.Text, "elixir ") && !run.Execute(t, page, s) {
+					return // later snippets depend on it
 				}
-			})
-		}
-		if pages < 5 {
-			t.Errorf("found only %d pages with programs", pages)
-		}
-	})
+			}
+		})
+	}
+	if pages < 5 {
+		t.Errorf("found only %d pages with programs", pages)
+	}
 }
 
 // runsProgram reports whether a page saves a program and runs a script after that. It is false for
@@ -68,53 +59,41 @@ func runsProgram(snippets []docstest.Snippet) bool {
 	return first >= 0 && has("run") && !has("run, worker") && !startsServer
 }
 
-// mergedPages maps pages of 0.6 to those that have their programs since 0.7.
-var mergedPages = map[string]string{
-	"how-to/run-an-agent.md":   "how-to/use-javascript.md",
-	"how-to/retry-and-wait.md": "how-to/use-javascript.md",
-}
-
 // These programs wait for a user, whom the test plays.
 func TestReleasedManualWorkersStillRun(t *testing.T) {
 	t.Parallel()
-	// Since 0.6, refund takes a BullMQ job instead of its data. The argument serves as both.
+	// refund takes a BullMQ job.
 	const refund = `echo 'export const payOnce = () => {}, amountOf = () => 40' > payments.mjs
 		job() { node -e 'const data = { conversation: "agent", run: "r" };
-			import("./refund.mjs").then((m) => m.refund({ ...data, data, attemptsMade: 0, opts: {}, moveToDelayed() {} }))'; }
+			import("./refund.mjs").then((m) => m.refund({ data, attemptsMade: 0, opts: {}, moveToDelayed() {} }))'; }
 		job; until test -e answered; do sleep 0.05; done; job`
-	for _, c := range []struct{ since, page, file, conversation, script, want string }{
-		{"db59649", "how-to/run-an-agent.md", "agent.mjs", "agent", "node agent.mjs", "Deployed for alice."},
-		{"59c6670", "how-to/retry-and-wait.md", "refund.mjs", "agent", refund, "Approved by alice."},
-		{"59c6670", "tutorial/quickstart.md", "worker.py", "hello", "python3 worker.py", "Deployed."},
-		{"59c6670", "tutorial/quickstart.md", "worker.go", "hello", "go run worker.go", "Deployed."},
-		{"59c6670", "tutorial/quickstart.md", "worker.ts", "hello", `mv worker.ts worker.mts; "$TSC" --noCheck --module nodenext worker.mts; node worker.mjs`, "Deployed."},
+	for _, c := range []struct{ page, file, conversation, script, want string }{
+		{"how-to/use-javascript.md", "agent.mjs", "agent", "node agent.mjs", "Deployed for alice."},
+		{"how-to/use-javascript.md", "refund.mjs", "agent", refund, "Approved by alice."},
+		{"tutorial/quickstart.md", "worker.py", "hello", "python3 worker.py", "Deployed."},
+		{"tutorial/quickstart.md", "worker.go", "hello", "go run worker.go", "Deployed."},
+		{"tutorial/quickstart.md", "worker.ts", "hello", `mv worker.ts worker.mts; "$TSC" --noCheck --module nodenext worker.mts; node worker.mjs`, "Deployed."},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			t.Parallel()
-			forEachReleaseInScope(t, c.since, func(t *testing.T, r *release) {
-				n := newNode(t).start(t, currentBinary(t))
-				n.cli(t, "conversation", "create", c.conversation, "--owner", "alice")
-				run, token := n.pageRun(t), n.builtInToken(t, "service")
-				run.Env = append(run.Env, "TOKEN="+token, "STATUSWIRE_TOKEN="+token, "STATUSWIRE_URL=http://"+n.httpAddr, "TSC="+compiler(t, "client"))
-				page := c.page
-				if merged, ok := mergedPages[page]; ok && r.atLeast("0bd1ad42") {
-					page = merged
+			n := newNode(t).start(t, currentBinary(t))
+			n.cli(t, "conversation", "create", c.conversation, "--owner", "alice")
+			run, token := n.pageRun(t), n.builtInToken(t, "service")
+			run.Env = append(run.Env, "TOKEN="+token, "STATUSWIRE_TOKEN="+token, "STATUSWIRE_URL=http://"+n.httpAddr, "TSC="+compiler(t, "client"))
+			for _, s := range docstest.ReadSnippets(t, filepath.Join(latest.Source(t), "docs", c.page)) {
+				if s.Directive == "file: "+c.file {
+					run.Execute(t, c.page, s)
 				}
-				for _, s := range docstest.ReadSnippets(t, filepath.Join(r.Source(t), "docs", page)) {
-					if s.Directive == "file: "+c.file {
-						run.Execute(t, page, s)
-					}
-				}
-				testkit.Must(t, run.Start(t, docstest.Snippet{Text: "trap 'echo exit $?' EXIT\n" + c.script}))
-				defer func() { t.Logf("the worker printed:\n%s", run.Background) }()
-				path := approve(t, n, c.conversation)
-				writeFile(t, filepath.Join(run.Dir, "answered"), "")
-				testkit.Must(t, run.WaitForBackgroundOutput([]string{"exit "}))
-				stored := n.call(t, 200, token, "GET "+path, "")
-				if run.Background.Count("exit 0") != 1 || flattenJSON(t, stored)[".state"] != "completed" || !strings.Contains(stored, c.want) {
-					t.Errorf("want exit 0 and a completed run with %q, got %s", c.want, stored)
-				}
-			})
+			}
+			testkit.Must(t, run.Start(t, docstest.Snippet{Text: "trap 'echo exit $?' EXIT\n" + c.script}))
+			defer func() { t.Logf("the worker printed:\n%s", run.Background) }()
+			path := approve(t, n, c.conversation)
+			writeFile(t, filepath.Join(run.Dir, "answered"), "")
+			testkit.Must(t, run.WaitForBackgroundOutput([]string{"exit "}))
+			stored := n.call(t, 200, token, "GET "+path, "")
+			if run.Background.Count("exit 0") != 1 || flattenJSON(t, stored)[".state"] != "completed" || !strings.Contains(stored, c.want) {
+				t.Errorf("want exit 0 and a completed run with %q, got %s", c.want, stored)
+			}
 		})
 	}
 }

@@ -1,10 +1,10 @@
-// node messages.mjs MESSAGES.json RELEASE_DIR...
+// node messages.mjs MESSAGES.json RELEASE_DIR
 //
-// Classifies each message, as it was and as it is, with the code of each released client
+// Classifies each message, as it was and as it is, with the code of the latest release's client
 // and of nats.js; the results must be equal. The current client must get the same result
 // from the code alone. Run by messages_test.go.
 import assert from "node:assert/strict";
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
@@ -13,7 +13,7 @@ const require = createRequire(`${root}/client/`);
 const { rolldown } = await import(pathToFileURL(require.resolve("rolldown")));
 const { ProtocolHandler } = require("@nats-io/nats-core/internal");
 
-const [file, ...releases] = process.argv.slice(2);
+const [file, release] = process.argv.slice(2);
 const pairs = JSON.parse(readFileSync(file, "utf8"));
 
 /** Returns a function that classifies a message with the client in this source tree. */
@@ -27,29 +27,11 @@ async function clientIn(tree) {
   };
 }
 
-/** The patterns that a release has outside refusal.ts, each with the text that it is applied to. */
-function otherPatternsIn(tree) {
-  return [
-    ["shared/trunk.ts", /const isFull = \/(.*)\/;/, ({ line = "" }) => line],
-    ["http/session.ts", /\/(\^this .*)\/\.test\(description\)/, ({ json }) => (json ? JSON.parse(json).error.description : "")],
-  ].flatMap(([name, find, textOf]) => {
-    const path = `${tree}/client/src/${name}`;
-    if (!existsSync(path)) return [];
-    const pattern = new RegExp(find.exec(readFileSync(path, "utf8"))[1]);
-    return [(message) => pattern.test(textOf(message))];
-  });
-}
-
 const summary = ({ name, kind, limit, retryable, retryAfterMillis, operation, subject, queue } = {}) =>
   ({ name, kind, limit, retryable, retryAfterMillis, operation, subject, queue });
 
-const clients = new Map();
-for (const tree of releases) {
-  const [classify, patterns] = [await clientIn(tree), otherPatternsIn(tree)];
-  clients.set(tree, classify);
-  const judge = (message) => [summary(classify(message)), ...patterns.map((matches) => matches(message))];
-  for (const { name, before, now } of pairs) assert.deepEqual({ name, tree, is: judge(now) }, { name, tree, is: judge(before) });
-}
+const released = await clientIn(release);
+for (const { name, before, now } of pairs) assert.deepEqual([name, summary(released(now))], [name, summary(released(before))]);
 
 for (const { name, before, now } of pairs.filter((pair) => pair.now.line)) {
   assert.deepEqual([name, summary(ProtocolHandler.toError(now.line))], [name, summary(ProtocolHandler.toError(before.line))]);
@@ -62,10 +44,10 @@ function reworded({ line, reason, json, ...rest }) {
 }
 
 const current = await clientIn(root);
-for (const { name, source, before, now } of pairs) {
+for (const { name, before, now } of pairs) {
   const error = current(reworded(now));
   assert.ok(error.code, `${name} has no code`);
-  const expected = { ...summary(clients.get(source)(before)), ...(error.code === "token_not_yet_valid" && { retryable: true }) };
+  const expected = summary(released(before));
   assert.deepEqual([name, summary(error)], [name, expected], `${name}, by its code`);
-  assert.deepEqual([name, summary(current(before))], [name, expected], `${name}, from an older server`);
+  assert.deepEqual([name, summary(current(before))], [name, expected], `${name}, from the release`);
 }

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -12,7 +13,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -23,68 +23,48 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-var recordMessages = flag.String("record-messages", "", "record the current messages as those of the named release")
+var recordMessages = flag.Bool("record-messages", false, "record the current messages as those of the latest release")
 
-// messagePair is a message as a release sent it and as it is sent now.
+const recording = "testdata/messages.json"
+
+// messagePair is a message as the latest release sent it and as it is sent now.
 type messagePair struct {
 	Name   string      `json:"name"`
-	Source string      `json:"source"` // the release's source tree
 	Before wireMessage `json:"before"`
 	Now    wireMessage `json:"now"`
 }
 
-// messagePairs pairs each sample with its recording from each release. A message that a
-// release did not have is paired with itself without the code.
-func messagePairs(t *testing.T) []messagePair {
+// messagePairs pairs each sample with its recording. A message that the release did not have is
+// paired with itself without the code.
+func messagePairs(t *testing.T) (pairs []messagePair) {
 	samples := messageSamples(t)
-	var pairs []messagePair
-	for _, r := range releasesSince("3b1b47a") {
-		var recorded map[string]wireMessage
-		testkit.Must(t, json.Unmarshal([]byte(readFile(t, recordingOf(r))), &recorded))
-		source := r.Source(t)
-		for _, name := range slices.Sorted(maps.Keys(samples)) {
-			before, ok := recorded[name]
-			if !ok {
-				before = samples[name].plain
-			}
-			pairs = append(pairs, messagePair{r.Name + " " + name, source, before, samples[name].sent})
-		}
+	var recorded map[string]wireMessage
+	testkit.Must(t, json.Unmarshal([]byte(readFile(t, recording)), &recorded))
+	for _, name := range slices.Sorted(maps.Keys(samples)) {
+		pairs = append(pairs, messagePair{name, cmp.Or(recorded[name], samples[name].plain), samples[name].sent})
 	}
 	return pairs
 }
 
-func recordingOf(r *release) string { return "testdata/messages-" + r.Name + ".json" }
-
-// Not parallel, because it may write what the other tests read.
-func TestReleasedMessagesAreRecorded(t *testing.T) {
-	for _, r := range releasesSince("3b1b47a") {
-		if r.Name == *recordMessages {
-			var lines []string
-			for name, sample := range messageSamples(t) {
-				data, err := json.Marshal(sample.sent)
-				testkit.Must(t, err)
-				lines = append(lines, fmt.Sprintf("%q: %s", name, data))
-			}
-			slices.Sort(lines)
-			testkit.Must(t, os.WriteFile(recordingOf(r), []byte("{\n"+strings.Join(lines, ",\n")+"\n}\n"), 0o644))
-		}
-		if _, err := os.Stat(recordingOf(r)); err != nil {
-			t.Errorf("%v\nBefore any message changes, run: go test -tags compat ./test/compat -run %s -record-messages %s", err, t.Name(), r.Name)
-		}
+func record(t *testing.T, samples map[string]messageSample) {
+	var lines []string
+	for name, sample := range samples {
+		data, err := json.Marshal(sample.sent)
+		testkit.Must(t, err)
+		lines = append(lines, fmt.Sprintf("%q: %s", name, data))
 	}
+	slices.Sort(lines)
+	testkit.Must(t, os.WriteFile(recording, []byte("{\n"+strings.Join(lines, ",\n")+"\n}\n"), 0o644))
 }
 
-func TestReleasedClientsClassifyEveryMessageAsBefore(t *testing.T) {
-	t.Parallel()
+// Not parallel, because it may write what another test reads.
+func TestClientsClassifyEveryMessageAsBefore(t *testing.T) {
+	if *recordMessages {
+		record(t, messageSamples(t))
+	}
 	data, err := json.Marshal(messagePairs(t))
 	testkit.Must(t, err)
-	file := filepath.Join(t.TempDir(), "messages.json")
-	testkit.Must(t, os.WriteFile(file, data, 0o600))
-	args := []string{"messages.mjs", file}
-	for _, r := range releases {
-		args = append(args, r.Source(t))
-	}
-	_, err = output(".", "node", args...)
+	_, err = output(".", "node", "messages.mjs", tempFile(t, "messages.json", string(data)), latest.Source(t))
 	testkit.Must(t, err)
 }
 

@@ -3,7 +3,7 @@
 package compat
 
 import (
-	"os"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,21 +13,39 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// A release's defaultSettings contain every setting, which a test in package config enforces.
-// testdata/settings covers the forms that they do not use.
+// defaultSettings is the file with every setting, which a test in package config enforces.
+const defaultSettings = "config/defaults.conf"
+
+// testdata/settings has the forms that defaultSettings does not use, and the largest values.
 func TestReleasedSettingsAreAccepted(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r *release) {
-		extra, err := filepath.Abs(filepath.Join("testdata", "settings", r.Name+".conf"))
-		testkit.Must(t, err)
-		for _, file := range []string{filepath.Join(r.Source(t), r.defaultSettings()), extra} {
-			for _, bin := range []string{r.Binary(t), currentBinary(t)} {
-				if _, err := output(t.TempDir(), bin, "check", "--config", file); err != nil {
-					t.Error(err)
-				}
-			}
+	check := func(bin, settings string) error {
+		_, err := output(t.TempDir(), bin, "check", "--config", tempFile(t, "statuswire.conf", settings))
+		return err
+	}
+	files := map[string]string{defaultSettings: latest.file(t, defaultSettings)}
+	extra, err := filepath.Glob("testdata/settings/*.conf")
+	testkit.Must(t, err)
+	for _, name := range extra {
+		files[name] = readFile(t, name)
+	}
+	for _, settings := range files {
+		testkit.Must(t, check(latest.Binary(t), settings))
+	}
+	documented := latest.documentedCode(t, ".text")
+	maps.DeleteFunc(documented, func(_, text string) bool { return check(latest.Binary(t), text) != nil })
+	if len(documented) < 5 {
+		t.Fatalf("found only these settings in the manual: %q", documented)
+	}
+	maps.Copy(files, documented)
+
+	refused := map[string]string{}
+	for name, settings := range files {
+		if err := check(currentBinary(t), settings); err != nil {
+			refused[name] = err.Error()
 		}
-	})
+	}
+	checkBreaks(t, "settings", refused)
 }
 
 var (
@@ -38,42 +56,36 @@ var (
 func TestReleasedCommandsAndFlagsStillExist(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	var pages memo[string]
 	help := func(bin, command string) (string, error) {
-		return pages.get(bin+" "+command, func() (string, error) {
-			return output(dir, bin, append(strings.Fields(command), "--help")...)
-		})
+		return output(dir, bin, append(strings.Fields(command), "--help")...)
 	}
-	forEachRelease(t, func(t *testing.T, r *release) {
-		overview, err := help(r.Binary(t), "")
+	overview, err := help(latest.Binary(t), "")
+	testkit.Must(t, err)
+	commands := matches(helpCommand, overview)
+	if !slices.Contains(commands, "conversation category add") {
+		t.Fatalf("found only the commands %q in:\n%s", commands, overview)
+	}
+	gone := map[string]string{}
+	for _, command := range commands {
+		before, err := help(latest.Binary(t), command)
 		testkit.Must(t, err)
-		commands := matches(helpCommand, overview)
-		if !slices.Contains(commands, "conversation category add") {
-			t.Fatalf("found only the commands %q in:\n%s", commands, overview)
+		now, err := help(currentBinary(t), command)
+		if err != nil {
+			gone[command] = err.Error()
+			continue
 		}
-		for _, command := range commands {
-			before, err := help(r.Binary(t), command)
-			testkit.Must(t, err)
-			now, err := help(currentBinary(t), command)
-			if err != nil {
-				t.Errorf("the command %q is gone: %v", command, err)
-				continue
-			}
-			flags := matches(helpFlag, before)
-			if !slices.Contains(flags, "--help") {
-				t.Fatalf("found only the flags %q in:\n%s", flags, before)
-			}
-			for _, flag := range flags {
-				if slices.Contains(matches(helpFlag, now), flag) {
-					continue
-				}
-				// It may be hidden, or belong to a default subcommand.
-				if _, err := help(currentBinary(t), command+" "+flag); err != nil && strings.Contains(err.Error(), "unknown flag") {
-					t.Errorf("the flag %s of %q is gone", flag, command)
-				}
+		flags := matches(helpFlag, before)
+		if !slices.Contains(flags, "--help") {
+			t.Fatalf("found only the flags %q in:\n%s", flags, before)
+		}
+		for _, flag := range missingFrom(matches(helpFlag, now), flags) {
+			// It may be hidden, or belong to a default subcommand.
+			if _, err := help(currentBinary(t), command+" "+flag); err != nil && strings.Contains(err.Error(), "unknown flag") {
+				gone[command+" "+flag] = "removed"
 			}
 		}
-	})
+	}
+	checkBreaks(t, "commands", gone)
 }
 
 // matches returns every group that matched.
@@ -89,59 +101,33 @@ func matches(pattern *regexp.Regexp, text string) []string {
 // package fails when they differ. A running server would show only the metrics in use.
 func TestReleasedMetricsStillExist(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, func(t *testing.T, r *release) {
-		before, now := documentedMetrics(t, r.Source(t)), documentedMetrics(t, repoRoot(t))
-		if !slices.Contains(before, "gauge statuswire_connections") {
-			t.Fatalf("found only %q", before)
-		}
-		for _, fact := range before {
-			if !slices.Contains(now, fact) {
-				t.Errorf("%s is gone", fact)
-			}
-		}
-	})
+	before := documentedMetrics(t, latest.Source(t))
+	if !slices.Contains(before, "gauge statuswire_connections") {
+		t.Fatalf("found only %q", before)
+	}
+	checkBreaks(t, "metrics", removals(before, documentedMetrics(t, repoRoot(t))))
 }
 
 var (
 	metricTable = regexp.MustCompile(`(?s)\| (\w+) \| Description \|\n(.*?)\n\n`)
 	metricName  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)(?:\\{(.*?)\\})?`")
-	// The layout up to 0.3 has one table of metrics and one of reasons.
-	metricRow  = regexp.MustCompile("(?m)^\\| `(statuswire_\\w+)` \\| (\\w+) \\|([^|]*)\\|")
-	reasonRow  = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|[^|]*\\|$")
-	quotedName = regexp.MustCompile("`(\\w+)`")
+	quotedName  = regexp.MustCompile("`(\\w+)`")
 )
 
 // documentedMetrics lists each metric with its type, each of its labels, and the documented
 // label values.
-func documentedMetrics(t *testing.T, source string) []string {
+func documentedMetrics(t *testing.T, source string) (facts []string) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(source, "docs", "reference", "metrics.md"))
-	if os.IsNotExist(err) { // its path in 0.1 and 0.2
-		page, err = os.ReadFile(filepath.Join(source, "docs", "metrics.md"))
-	}
-	testkit.Must(t, err)
-	var facts []string
-	if tables, reasons, ok := strings.Cut(string(page), "### Refusal reasons"); ok {
-		for _, table := range metricTable.FindAllStringSubmatch(tables, -1) {
-			for _, row := range metricName.FindAllStringSubmatch(table[2], -1) {
-				facts = append(facts, strings.ToLower(table[1])+" "+row[1])
-				for label := range strings.FieldsSeq(strings.ReplaceAll(row[2], ",", " ")) {
-					facts = append(facts, "label "+label+" of "+row[1])
-				}
+	tables, reasons, _ := strings.Cut(readFile(t, source, "docs", "reference", "metrics.md"), "### Refusal reasons")
+	for _, table := range metricTable.FindAllStringSubmatch(tables, -1) {
+		for _, row := range metricName.FindAllStringSubmatch(table[2], -1) {
+			facts = append(facts, strings.ToLower(table[1])+" "+row[1])
+			for label := range strings.FieldsSeq(strings.ReplaceAll(row[2], ",", " ")) {
+				facts = append(facts, "label "+label+" of "+row[1])
 			}
 		}
-		for _, value := range matches(quotedName, reasons) {
-			facts = append(facts, "label value "+value)
-		}
-		return facts
 	}
-	for _, row := range metricRow.FindAllStringSubmatch(string(page), -1) {
-		facts = append(facts, row[2]+" "+row[1])
-		for _, label := range matches(quotedName, row[3]) {
-			facts = append(facts, "label "+label+" of "+row[1])
-		}
-	}
-	for _, value := range matches(reasonRow, string(page)) {
+	for _, value := range matches(quotedName, reasons) {
 		facts = append(facts, "label value "+value)
 	}
 	return facts

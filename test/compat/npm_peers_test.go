@@ -12,7 +12,7 @@ import (
 )
 
 // npm enforces the range of an optional peer even if the program uses no entry point that needs
-// it. 0.1 had no peers and installed beside anything, so only "*" is as wide as every release.
+// it, so any range but "*" breaks some installation.
 func TestPeerRangesDoNotNarrow(t *testing.T) {
 	t.Parallel()
 	var manifest struct {

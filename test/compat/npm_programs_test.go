@@ -18,11 +18,11 @@ func compiler(t *testing.T, project string) string {
 }
 
 // newProject returns a strict TypeScript project that has a client installed, and the dependencies
-// of the client in peers.
-func newProject(t *testing.T, client, peers string, files map[string]string) string {
+// of the current one.
+func newProject(t *testing.T, client string, files map[string]string) string {
 	parent := t.TempDir()
 	dir := filepath.Join(parent, "project")
-	testkit.Must(t, os.Symlink(filepath.Join(peers, "node_modules"), filepath.Join(parent, "node_modules")))
+	testkit.Must(t, os.Symlink(filepath.Join(currentClient(t), "node_modules"), filepath.Join(parent, "node_modules")))
 	testkit.Must(t, os.MkdirAll(filepath.Join(dir, "node_modules", "@statuswire"), 0o700))
 	testkit.Must(t, os.Symlink(client, filepath.Join(dir, "node_modules", "@statuswire", "client")))
 	writeFile(t, filepath.Join(dir, "package.json"), `{"type":"module"}`)
@@ -34,33 +34,26 @@ func newProject(t *testing.T, client, peers string, files map[string]string) str
 	return dir
 }
 
-// The counterpart of TestReleasedGoProgramsStillRun. client/src/compatible.ts depends on how the
-// compiler treats optional members, so both versions check the programs.
 func TestReleasedTypeScriptProgramsStillRun(t *testing.T) {
 	t.Parallel()
-	build := func(t *testing.T, client string, targets ...*release) string {
-		files := map[string]string{}
-		for _, r := range targets {
-			files[r.Name+".ts"] = readFile(t, "testdata", "programs", r.Name, "main.ts")
-		}
-		dir := newProject(t, client, client, files)
+	files := map[string]string{}
+	for _, name := range []string{"main.ts", "testing.ts"} {
+		files[name] = readFile(t, "testdata", "programs", name)
+	}
+	forEachPairing(t, func(t *testing.T, p pairing) {
+		dir := newProject(t, p.client, files)
 		_, err := output(dir, compiler(t, "client"), "--declaration", "--exactOptionalPropertyTypes", "--noUncheckedIndexedAccess")
 		testkit.Must(t, err)
-		_, err = output(dir, compiler(t, "test/node"), "--noEmit")
-		testkit.Must(t, err)
-		return dir
-	}
-	var all string
-	if !*againstRelease {
-		all = build(t, currentClient(t), releasesSince("3b1b47a")...)
-	}
-	forEachReleaseSince(t, "3b1b47a", func(t *testing.T, r *release) {
-		dir := all
-		if *againstRelease {
-			dir = build(t, r.client(t), r)
-		}
-		runBackEnd(t, currentBinary(t), "node", filepath.Join(dir, "out", r.Name+".js"))
+		runBackEnd(t, p.server, "node", filepath.Join(dir, "out", "main.js"))
+		runBackEnd(t, p.server, "node", filepath.Join(dir, "out", "testing.js"))
 	})
+}
+
+func TestReleasedTypeScriptProgramsCompileWithTypeScript5(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t, currentClient(t), map[string]string{"main.ts": readFile(t, "testdata", "programs", "main.ts")})
+	_, err := output(dir, compiler(t, "test/node"), "--noEmit")
+	testkit.Must(t, err)
 }
 
 // runBackEnd runs a program that must print "ok", with a server on which alice owns c1. The command
@@ -80,26 +73,26 @@ func runBackEnd(t *testing.T, server string, command ...string) {
 // the release's own client does not cause.
 func TestReleasedJavaScriptExamplesStillCompile(t *testing.T) {
 	t.Parallel()
-	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) {
-		code := r.documentedCode(t, ".js", ".jsx", ".ts", ".tsx")
-		for _, e := range typeErrors(t, currentClient(t), code, "--noCheck") {
-			delete(code, e.file) // after a syntax error, tsc checks no types
+	code := latest.documentedCode(t, ".js", ".jsx", ".ts", ".tsx")
+	for _, e := range typeErrors(t, currentClient(t), code, "--noCheck") {
+		delete(code, e.file) // after a syntax error, tsc checks no types
+	}
+	if len(code) < 15 {
+		t.Fatalf("found only %d programs", len(code))
+	}
+	code["fragments.d.ts"] = `declare const client: import("@statuswire/client").Client, conversation: import("@statuswire/client").Conversation;`
+	code["wrong.ts"] = "client.conversation();"
+	before, now := typeErrors(t, latest.client(t), code), typeErrors(t, currentClient(t), code)
+	if _, ok := now["wrong.ts(1,8)"]; !ok {
+		t.Fatalf("tsc does not check calls of the client: %v", now)
+	}
+	broken := map[string]string{}
+	for position, e := range now {
+		if _, ok := before[position]; !ok {
+			broken[e.file] += position + ": " + e.message + "\n"
 		}
-		if len(code) < 15 {
-			t.Fatalf("found only %d programs", len(code))
-		}
-		code["fragments.d.ts"] = `declare const client: import("@statuswire/client").Client, conversation: import("@statuswire/client").Conversation;`
-		code["wrong.ts"] = "client.conversation();"
-		before, now := typeErrors(t, r.client(t), code), typeErrors(t, currentClient(t), code)
-		if _, ok := now["wrong.ts(1,8)"]; !ok {
-			t.Fatalf("tsc does not check calls of the client: %v", now)
-		}
-		for position, e := range now {
-			if _, ok := before[position]; !ok {
-				t.Errorf("%s: %s\n%s", position, e.message, code[e.file])
-			}
-		}
-	})
+	}
+	checkBreaks(t, "javascript", broken)
 }
 
 type typeError struct{ file, message string }
@@ -108,7 +101,7 @@ var typeErrorLine = regexp.MustCompile(`(?m)^((\S+)\(\d+,\d+\)): error (.*)$`)
 
 // typeErrors compiles files with a client, and returns the errors by position.
 func typeErrors(t *testing.T, client string, files map[string]string, flags ...string) map[string]typeError {
-	out, err := output(newProject(t, client, currentClient(t), files), compiler(t, "client"), append(flags, "--noEmit", "--singleThreaded", "--pretty", "false")...)
+	out, err := output(newProject(t, client, files), compiler(t, "client"), append(flags, "--noEmit", "--singleThreaded", "--pretty", "false")...)
 	found := map[string]typeError{}
 	for _, m := range typeErrorLine.FindAllStringSubmatch(out, -1) {
 		found[m[1]] = typeError{m[2], m[3]}

@@ -3,8 +3,6 @@
 package compat
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,49 +14,38 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// Pages and servers are deployed separately, so either may be the older one.
+// The files are in test/node/client.
 func TestClientServerVersionSkew(t *testing.T) {
 	t.Parallel()
-	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) {
-		t.Run("released client", func(t *testing.T) {
-			t.Parallel()
-			runClientTests(t, r, r.client(t), currentBinary(t))
-		})
-		t.Run("released server", func(t *testing.T) {
-			t.Parallel()
-			runClientTests(t, r, currentClient(t), r.Binary(t))
-		})
+	forEachPairing(t, func(t *testing.T, p pairing) {
+		files := []string{"client/compat-powercut.mjs"}
+		if p.isMixed {
+			files = append(files, "client/compat.mjs", "client/compat-runs.mjs", "client/compat-jobs.mjs")
+		}
+		cmd := exec.CommandContext(t.Context(), "node", append([]string{"--test", "--test-reporter=spec", "--test-force-exit"}, files...)...)
+		cmd.Dir = filepath.Join(repoRoot(t), "test", "node")
+		cmd.Env = append(os.Environ(), "STATUSWIRE_BIN="+p.server, "STATUSWIRE_CLIENT="+filepath.Join(p.client, "dist", "mod.js"),
+			"COMPAT_RELEASED_CLIENT="+filepath.Join(latest.client(t), "dist", "mod.js"))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
 	})
 }
 
 func TestReleasedNPMExportsStillExist(t *testing.T) {
 	t.Parallel()
-	current, err := output(".", "node", "exports.mjs", currentClient(t))
-	testkit.Must(t, err)
-	forEachRelease(t, func(t *testing.T, r *release) {
-		released := r.clientExports(t)
-		for _, known := range []string{"value connect", "declaration of connect", "type Status", "member Status.text"} {
-			if !slices.Contains(released, `import ".": `+known) {
-				t.Fatalf("did not find the %s in %q", known, released)
-			}
-		}
-		for _, name := range missingFrom(strings.Split(current, "\n"), released) {
-			t.Errorf("%s is gone: keep it and mark it deprecated", name)
-		}
-	})
-}
-
-// clientExports returns the lines that exports.mjs prints for the release.
-func (r *release) clientExports(t *testing.T) []string {
-	t.Helper()
-	client, script := r.client(t), sha256.Sum256([]byte(readFile(t, "exports.mjs")))
-	return strings.Split(readFile(t, r.cached(t, fmt.Sprintf("exports-%x", script[:8]), func(path string) error {
+	exportsOf := func(client string) []string {
 		list, err := output(".", "node", "exports.mjs", client)
-		if err != nil {
-			return err
+		testkit.Must(t, err)
+		return strings.Split(list, "\n")
+	}
+	released := exportsOf(latest.client(t))
+	for _, known := range []string{"import . connect", "require . connect", "import . Status"} {
+		if !slices.Contains(released, known) {
+			t.Fatalf("did not find %q in %q", known, released)
 		}
-		return os.WriteFile(path, []byte(list), 0o644)
-	})), "\n")
+	}
+	checkBreaks(t, "npm", removals(released, exportsOf(currentClient(t))))
 }
 
 // currentClient returns the directory of the npm package under test.
@@ -81,18 +68,4 @@ func (r *release) client(t *testing.T) string {
 		_, err := output(dir, "npm", "run", "build")
 		return err
 	})
-}
-
-func runClientTests(t *testing.T, r *release, client, server string) {
-	args := []string{"--test", "--test-reporter=spec", "--test-force-exit", "client/compat.mjs"}
-	if r.atLeast("db59649") {
-		args = append(args, "client/compat-runs.mjs")
-	}
-	cmd := exec.CommandContext(t.Context(), "node", args...)
-	cmd.Dir = filepath.Join(repoRoot(t), "test", "node")
-	cmd.Env = append(os.Environ(), "STATUSWIRE_BIN="+server, "STATUSWIRE_CLIENT="+filepath.Join(client, "dist", "mod.js"),
-		"COMPAT_RELEASED_CLIENT="+filepath.Join(r.client(t), "dist", "mod.js"), "COMPAT_SETTINGS="+freeListeners(server))
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
 }

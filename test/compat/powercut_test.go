@@ -4,7 +4,6 @@ package compat
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -42,7 +41,7 @@ func TestUpgradeDetectsEarlierPowerCut(t *testing.T) {
 				case "reboot":
 					testkit.Must(t, os.Chtimes(filepath.Join(n.dir, "endpoints.json"), time.Unix(1e9, 0), time.Unix(1e9, 0)))
 				}
-				if lost && r.atLeast("59c6670") {
+				if lost && r.atLeast("0.4") {
 					changeBootID(t, n)
 				}
 				stream, err := n.start(t, currentBinary(t)).operator(t).Stream(t.Context(), "STATUS")
@@ -65,17 +64,21 @@ func changeBootID(t *testing.T, n *node) {
 	testkit.Must(t, os.Chtimes(marker, info.ModTime(), info.ModTime()))
 }
 
-func TestAllClientVersionsDetectPowerCut(t *testing.T) {
+// Since 0.9, new-epoch leaves a marker for the next start, and so does a clean stop.
+func TestReleasedMarkOfRestoredCopyBeginsNewEpoch(t *testing.T) {
 	t.Parallel()
-	check := func(t *testing.T, client string) {
-		cmd := exec.CommandContext(t.Context(), "node", "--test", "--test-reporter=spec", "--test-force-exit", "client/compat-powercut.mjs")
-		cmd.Dir = filepath.Join(repoRoot(t), "test", "node")
-		cmd.Env = append(os.Environ(), "STATUSWIRE_BIN="+currentBinary(t), "STATUSWIRE_CLIENT="+filepath.Join(client, "dist", "mod.js"),
-			"COMPAT_SETTINGS="+freeListeners(currentBinary(t)))
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+	forEachChangeSince(t, "0.9", func(t *testing.T, before, after string) {
+		n := newNode(t).start(t, before)
+		n.cli(t, "conversation", "create", "c1", "--owner", "alice")
+		publishText(t, n.connect(t, "service"), "status.c1.engine", "kept")
+		token := n.token(t, "alice")
+		epoch := epochOf(t, n, token)
+		n.stop(t)
+		n.cli(t, "new-epoch")
+
+		n.start(t, after).awaitStored(t, "kept")
+		if epochOf(t, n, token) == epoch {
+			t.Error("the epoch is unchanged")
 		}
-	}
-	check(t, filepath.Join(repoRoot(t), "client"))
-	forEachReleaseInScope(t, releases[0].Name, func(t *testing.T, r *release) { check(t, r.client(t)) })
+	})
 }

@@ -13,8 +13,6 @@ import (
 	"testing"
 
 	"golang.org/x/tools/go/packages"
-
-	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // storedRecords lists the Go type of each record that is stored as JSON. When a type moves or
@@ -42,14 +40,14 @@ var storedRecords = map[string][]string{
 // detect the loss of such a field, so this test compares the types.
 func TestStoredFieldsAreBackwardCompatible(t *testing.T) {
 	t.Parallel()
-	current := storedFields(t, repoRoot(t))
+	current := storedFields(t, repoRoot(t), nil)
 	for kind, names := range storedRecords {
 		if len(current[kind]) == 0 {
 			t.Fatalf("none of the types %q exists: add the new name to storedRecords", names)
 		}
 	}
-	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
-		released := storedFields(t, r.Source(t))
+	forEachReleaseSince(t, "0.3", func(t *testing.T, r *release) {
+		released := storedFields(t, r.Source(t), r.buildFlags())
 		if !slices.Contains(released["run"], ".pending.run_event string") || released["run text"] == nil {
 			t.Fatalf("found only %q", released)
 		}
@@ -62,7 +60,7 @@ func TestStoredFieldsAreBackwardCompatible(t *testing.T) {
 }
 
 // storedFields returns the JSON fields of each of the storedRecords in a source tree.
-func storedFields(t *testing.T, dir string) map[string][]string {
+func storedFields(t *testing.T, dir string, buildFlags []string) map[string][]string {
 	t.Helper()
 	var paths []string
 	kinds := map[string]string{}
@@ -74,8 +72,7 @@ func storedFields(t *testing.T, dir string) map[string][]string {
 			}
 		}
 	}
-	loaded, err := loadTypes(dir, packages.NeedSyntax, paths)
-	testkit.Must(t, err)
+	loaded := loadTypes(t, packages.Config{Dir: dir, BuildFlags: buildFlags, Mode: packages.NeedSyntax}, paths)
 	fields := map[string][]string{}
 	for _, p := range loaded {
 		for _, name := range p.Scope().Names() {

@@ -26,14 +26,9 @@ import (
 
 const rollingSubject = "status.c1.engine"
 
-// Rolling upgrades are supported from every release of data format 2.
 func TestRollingUpgradeLosesNothing(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "3b1b47a", checkRollingUpgrade)
-}
-
-func checkRollingUpgrade(t *testing.T, r *release) {
-	nodes, flags := startCluster(t, r)
+	nodes, flags := startCluster(t, latest)
 	nodes[0].cli(t, "conversation", "create", "c1", "--owner", "alice")
 	token := nodes[0].token(t, "alice")
 	var subscribers []*subscriber
@@ -43,7 +38,7 @@ func checkRollingUpgrade(t *testing.T, r *release) {
 	p := startPublisher(t, nodes)
 
 	current := currentBinary(t)
-	for step, bin := range []string{current, current, current, r.Binary(t)} { // the last step is a rollback
+	for step, bin := range []string{current, current, current, latest.Binary(t)} { // the last step is a rollback
 		i := step % len(nodes)
 		p.awaitProgress(t)
 		nodes[i].stop(t)
@@ -90,7 +85,8 @@ func TestFormat1ClusterMigratesThroughBackup(t *testing.T) {
 		n.terminate(t) // exits with 1 if the node that held the audit stream has already stopped
 	}
 
-	nodes[0].launch(t, currentBinary(t), flags[0]...)
+	own := strings.TrimPrefix(readFile(t, flags[0][1]), releases[0].file(t, "nats.conf"))
+	nodes[0].launch(t, currentBinary(t), "--nats", tempFile(t, "nats.conf", own))
 	testkit.Eventually(t, "the start in place to be refused", func() bool { return nodes[0].log.Count("a cluster cannot be migrated in place") > 0 })
 
 	single := newNode(t)

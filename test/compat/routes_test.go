@@ -24,7 +24,7 @@ import (
 // covers it.
 const directoryRoute = "POST /v1/directory/changed"
 
-// routeRequest is a line of testdata/routes/<release>.txt.
+// routeRequest is a line of testdata/routes.txt.
 type routeRequest struct {
 	caller string // nobody, user, service, backend (see backEndKey) or operator
 	code   int
@@ -38,39 +38,34 @@ type routeRequest struct {
 // The release and the current server get the same requests. A reply may have gained fields.
 func TestReleasedHTTPRoutesAreServed(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "db59649", func(t *testing.T, r *release) {
-		requests := readRouteRequests(t, r)
-		released, current := startRouteServer(t, r.Binary(t)), startRouteServer(t, currentBinary(t))
-		if r.atLeast("59c6670") {
-			released.tokens["backend"], current.tokens["backend"] = released.backEndKey(t), current.backEndKey(t)
+	requests := readRouteRequests(t)
+	released, current := startRouteServer(t, latest.Binary(t)), startRouteServer(t, currentBinary(t))
+	documented := released.documentedRoutes(t)
+	for _, route := range missingFrom(append(requestedRoutes(documented, requests), directoryRoute), documented) {
+		t.Errorf("testdata/routes.txt has no request for %s", route)
+	}
+	for _, route := range missingFrom(current.documentedRoutes(t), documented) {
+		t.Errorf("%s is gone from the OpenAPI document", route)
+	}
+	for _, q := range requests {
+		before := released.exchange(t, q)
+		if before.code != q.code {
+			t.Fatalf("%s %s: the release replies %d, want %d: %.300s", q.method, q.target, before.code, q.code, before.body)
 		}
-		documented := released.documentedRoutes(t)
-		for _, route := range missingFrom(append(requestedRoutes(documented, requests), directoryRoute), documented) {
-			t.Errorf("testdata/routes/%s.txt has no request for %s", r.Name, route)
-		}
-		for _, route := range missingFrom(current.documentedRoutes(t), documented) {
-			t.Errorf("%s is gone from the OpenAPI document", route)
-		}
-		for _, q := range requests {
-			before := released.exchange(t, q)
-			if before.code != q.code {
-				t.Fatalf("%s %s: the release replies %d, want %d: %.300s", q.method, q.target, before.code, q.code, before.body)
-			}
-			q.checkReply(t, before, current.exchange(t, q))
-		}
-		// The OpenAPI document does not list HEAD and the CORS preflights.
-		for _, q := range requests {
-			for _, method := range []string{http.MethodHead, http.MethodOptions} {
-				q := routeRequest{caller: q.caller, compare: "type", method: method, target: q.target}
-				if before := released.exchange(t, q); before.code < http.StatusMultipleChoices {
-					q.checkReply(t, before, current.exchange(t, q))
-				}
+		q.checkReply(t, before, current.exchange(t, q))
+	}
+	// The OpenAPI document does not list HEAD and the CORS preflights.
+	for _, q := range requests {
+		for _, method := range []string{http.MethodHead, http.MethodOptions} {
+			q := routeRequest{caller: q.caller, compare: "type", method: method, target: q.target}
+			if before := released.exchange(t, q); before.code < http.StatusMultipleChoices {
+				q.checkReply(t, before, current.exchange(t, q))
 			}
 		}
-	})
+	}
 }
 
-// These routes of 0.3 need settings that conflict with some of the other routes.
+// These routes need settings that conflict with some of the other routes.
 func TestOptionalHTTPRoutesAreServed(t *testing.T) {
 	t.Parallel()
 	backEnd := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"allowed":false}`) }))
@@ -93,9 +88,9 @@ func TestOptionalHTTPRoutesAreServed(t *testing.T) {
 
 var routeLine = regexp.MustCompile(`^(nobody|user|service|backend|operator) +(\d{3}) (type|fields|text) +([A-Z]+) +(\S*/\S*) ?(.*)$`)
 
-func readRouteRequests(t *testing.T, r *release) []routeRequest {
+func readRouteRequests(t *testing.T) []routeRequest {
 	var requests []routeRequest
-	for line := range strings.SplitSeq(readFile(t, "testdata", "routes", r.Name+".txt"), "\n") {
+	for line := range strings.SplitSeq(readFile(t, "testdata", "routes.txt"), "\n") {
 		if m := routeLine.FindStringSubmatch(line); m != nil {
 			code, _ := strconv.Atoi(m[2]) // three digits
 			requests = append(requests, routeRequest{m[1], code, m[3], m[4], m[5], m[6]})
@@ -157,7 +152,7 @@ type routeServer struct {
 func startRouteServer(t *testing.T, bin string) *routeServer {
 	n := newNode(t).start(t, bin, "--demo", "--config", tempFile(t, "statuswire.conf", freeListeners(bin)+"phoenix { enabled: true }\n"))
 	return &routeServer{node: n, tokens: map[string]string{
-		"user": n.token(t, "ann"), "service": n.builtInToken(t, "service"), "operator": n.builtInToken(t, "operator"),
+		"user": n.token(t, "ann"), "service": n.builtInToken(t, "service"), "operator": n.builtInToken(t, "operator"), "backend": n.backEndKey(t),
 	}}
 }
 

@@ -82,9 +82,9 @@ func freeListeners(bin string) string {
 	const metrics, admin = "metrics: \"127.0.0.1:0\"\n", "admin_http: \"127.0.0.1:0\"\n"
 	i := slices.IndexFunc(releases, func(r *release) bool { return filepath.Base(filepath.Dir(bin)) == r.Commit })
 	switch {
-	case i < 0 || releases[i].atLeast("db59649"):
+	case i < 0 || releases[i].atLeast("0.3"):
 		return metrics + admin
-	case releases[i].atLeast("3b1b47a"):
+	case releases[i].atLeast("0.2"):
 		return metrics
 	}
 	return "\n"

@@ -11,7 +11,7 @@ import (
 
 func TestUpgradeKeepsDataOfReusedAndImportedID(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "5a9b1c9", func(t *testing.T, r *release) {
+	forEachReleaseSince(t, "0.5", func(t *testing.T, r *release) {
 		n := newNode(t).start(t, r.Binary(t))
 		n.cli(t, "conversation", "create", "jobs", "--owner", "bob")
 		n.cli(t, "conversation", "delete", "jobs")
@@ -33,7 +33,7 @@ func TestUpgradeKeepsDataOfReusedAndImportedID(t *testing.T) {
 
 func TestRunQueuedBeforeUpgradeStaysQueuedAfterStatus(t *testing.T) {
 	t.Parallel()
-	forEachReleaseSince(t, "5a9b1c9", func(t *testing.T, r *release) {
+	forEachReleaseSince(t, "0.5", func(t *testing.T, r *release) {
 		n := newNode(t).start(t, r.Binary(t))
 		n.cli(t, "conversation", "create", "jobs", "--owner", "alice")
 		w := worker{t, n, n.builtInToken(t, "service")}

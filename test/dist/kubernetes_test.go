@@ -51,7 +51,7 @@ func TestChartOnAPIServer(t *testing.T) {
 		t.Error("the keys did not survive an upgrade and a reinstall")
 	}
 
-	run(t, "git", "-C", "../..", "archive", "--output", dir+"/released.tgz", "--prefix=statuswire/", "db59649:deploy/helm")
+	run(t, "git", "-C", "../..", "archive", "--output", dir+"/released.tgz", "--prefix=statuswire/", "34e073e1:deploy/helm")
 	run(t, "helm", config, "install", "old", dir+"/released.tgz", values)
 	run(t, "helm", config, "upgrade", "old", chart, "--reuse-values")
 	// This also replaces the probes' handlers, of which a probe may have only one.

@@ -1,5 +1,5 @@
-// Run by test/compat: what the client in STATUSWIRE_CLIENT, which knows no queues or steps, shows of
-// a job that the current back end reports to the current server.
+// Run by test/compat: what the client in STATUSWIRE_CLIENT shows of a job that the current back end
+// reports to the server in STATUSWIRE_BIN.
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ const load = (file) => import(new URL(file, pathToFileURL(process.env.STATUSWIRE
 const { connect } = await load("mod.js");
 const { runsOf } = await load("runs.js");
 
-test("a released client shows queued runs and steps as ordinary open runs", MAY_HANG, async (t) => {
+test("a page follows a queued job and its step", MAY_HANG, async (t) => {
   const server = await Server.start(t);
   const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
   const c = await server.newConversation("alice");

@@ -11,7 +11,7 @@ const statuswire = await import(pathToFileURL(process.env.STATUSWIRE_CLIENT));
 const numbered = (word, length) => Array.from({ length }, (_, i) => `${word} ${i}`);
 
 test("a power cut is reported, and a kill is not", { timeout: 180_000 }, async (t) => {
-  const server = await Server.start(t, process.env.COMPAT_SETTINGS);
+  const server = await Server.start(t);
   const proxy = await Proxy.start(t, server.port);
   const { user, token } = await server.newUser();
   const id = await server.newConversation(user);

@@ -42,7 +42,7 @@ describe("runs across releases", () => {
   let server;
   let service;
   before(async () => {
-    server = await Server.start(undefined, process.env.COMPAT_SETTINGS);
+    server = await Server.start();
     service = { url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") };
   });
   after(() => server.close());

@@ -1,5 +1,5 @@
 // Run by test/compat: the client in STATUSWIRE_CLIENT against the server in STATUSWIRE_BIN,
-// which are of different releases. It uses only what every release has.
+// which are of different releases.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { pathToFileURL } from "node:url";
@@ -16,7 +16,7 @@ describe("a client and a server of different releases", { timeout: 180_000 }, ()
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, `${process.env.COMPAT_SETTINGS}limits { connections_per_user: 2, categories: 10 }\n`);
+    server = await Server.start(undefined, "limits { connections_per_user: 2, categories: 10 }\n");
     publish = await server.publisher(30_000);
   });
   after(() => server.close());

@@ -19,8 +19,7 @@ const bin = process.env.STATUSWIRE_BIN;
 if (!bin) throw new Error("STATUSWIRE_BIN is not set: run these tests by `make check-e2e`");
 
 // With a fixed HTTP port, the server would bind the default ports. A later setting replaces these.
-// The compatibility tests pass those that their release knows.
-const freeListeners = process.env.COMPAT_SETTINGS ? "" : 'metrics: "127.0.0.1:0"\nadmin_http: "127.0.0.1:0"\n';
+const freeListeners = 'metrics: "127.0.0.1:0"\nadmin_http: "127.0.0.1:0"\n';
 
 const unique = () => randomBytes(4).toString("hex");
 
