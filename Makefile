@@ -112,7 +112,7 @@ check: ## run what must also pass before a merge: linters, the race detector, li
 
 # One stage at a time, because test-stress and test-bench measure time.
 .PHONY: test-release
-test-release: ## run what must also pass before a release: other platforms, all releases' programs, stress, frameworks, packages, virtual machines, the full race run
+test-release: ## run what must also pass before a release: other platforms, stress, frameworks, packages, virtual machines, the full race run
 	@test -d $(DIST_TEST_TOOLS) || echo "will install into this clone: npm packages, the nats CLI, and Python, Helm and packaging tools from conda-forge"
 	@$(REQUIRE) $(RELEASE_NEEDS)
 	@$(STAGES) lint-systems test-python test-python-versions test-postgres-14 test-jobs-guide test-slow test-bench test-deploy test-stress test-scenario test-browser test-frameworks test-dist test-machine test-race

@@ -90,7 +90,7 @@ check-browser: E2E_PARALLEL = 2
 
 .PHONY: check-e2e check-browser
 check-browser: ## run the browser tests: the page, the console, the run element, chats, the examples
-check-e2e: ## run the end-to-end tests: real clients, clusters, faults, the manual, older libraries
+check-e2e: ## run the end-to-end tests: real clients, clusters, faults, the manual
 check-e2e check-browser: check-%: e2e-deps
 	$(E2E_TEST) -tags $* ./test/e2e
 
@@ -129,11 +129,11 @@ compat-deps: setup-go client/dist/mod.js $(STAMP)/test-node
 	@$(REQUIRE) history $(PYTHON_NEEDS) python3-requests curl ruby
 
 .PHONY: build-releases
-build-releases: compat-deps ## build each release's binary and npm client from the git history
+build-releases: compat-deps ## build each release's binary, and the latest one's npm client, from the git history
 	$(COMPAT_TEST) -timeout 35m -tags compat -run '^TestReleasesBuild$$'
 
 .PHONY: test-compat
-test-compat: compat-deps ## test against each release: data, configuration, library APIs, clients, documented programs, worker tests
+test-compat: compat-deps ## test every release's data, and the latest release's programs, clients and rolling upgrade
 	$(COMPAT_TEST) -timeout 35m -tags compat
 
 # The other stages use Chromium's headless shell without animations, which takes less CPU time.

@@ -1,5 +1,5 @@
 // Package docstest runs the marked code blocks of a manual page. The end-to-end tests use it for
-// the current manual, and test/compat for those of the releases.
+// the current manual, and test/compat for those of the latest release.
 package docstest
 
 import (
