@@ -265,3 +265,24 @@ func TestClusterNodeRotatesItsEncryptionKey(t *testing.T) {
 		}
 	}
 }
+
+// A crash can leave a new block without a whole key file.
+func TestEmptyBlockWithDamagedKeyDoesNotFailStart(t *testing.T) {
+	t.Parallel()
+	for _, keyBytes := range []int{0, 72} {
+		opts := enginetest.Options(t)
+		opts.Config = withJetStream(`key: "k1"`)
+		e := enginetest.Start(t, opts)
+		storeStatuses(t, e, 1)
+		enginetest.Stop(t, e)
+		block := filepath.Join(opts.StoreDir, statusDir, "msgs", "2")
+		testkit.Must(t, os.WriteFile(block+".blk", nil, 0o600))
+		testkit.Must(t, os.WriteFile(block+".key", make([]byte, keyBytes), 0o600))
+
+		e = enginetest.Start(t, opts)
+		if n := statusState(t, e).Msgs; n != 1 {
+			t.Errorf("with a key of %d bytes, %d of 1 statuses are left", keyBytes, n)
+		}
+		enginetest.Stop(t, e)
+	}
+}

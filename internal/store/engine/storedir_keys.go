@@ -146,15 +146,13 @@ func reseal(text, fromKey, toKey []byte) ([]byte, server.StoreCipher) {
 // keyChanges lists the file changes that ApplyKey must make.
 type keyChanges struct {
 	keys          []keyFile
-	emptyBlocks   []string
 	undecryptable string // a block's key file that no configured key decrypts
 }
 
 // ApplyKey prepares the files for a new encryption key or cipher. It must run before the server.
 //
-// nats-server 2.15.3 cannot convert an empty block, does not apply the previous key to consumers
-// and Raft logs, and empties a block if a read fails during the conversion. So key files are
-// resealed here, each atomically, and empty blocks that need a conversion are removed.
+// nats-server 2.15.4 does not apply the previous key to consumers and Raft logs, and overwrites a
+// block's key before it rewrites the block. So key files are resealed here, each atomically.
 func (f storeDir) ApplyKey(stores []fileStore) error {
 	if f.Key == "" {
 		return nil
@@ -167,11 +165,6 @@ func (f storeDir) ApplyKey(stores []fileStore) error {
 	}
 	if changes.undecryptable != "" { // nats-server would delete the block
 		return fmt.Errorf("%s is damaged, or %w", changes.undecryptable, errWrongKey)
-	}
-	for _, path := range changes.emptyBlocks {
-		if err := os.Remove(path); err != nil {
-			return fmt.Errorf("cannot prepare the stored data for encryption: %w", err)
-		}
 	}
 	for _, k := range changes.keys {
 		if k.rotated == nil {
@@ -202,9 +195,7 @@ func (f storeDir) planKeyChanges(s fileStore, changes *keyChanges) error {
 		switch err := errors.Join(errKey, errHead); {
 		case err != nil:
 			return err
-		case len(head) == 0 && (!k.decryptable || k.cipher != f.Cipher):
-			changes.emptyBlocks = append(changes.emptyBlocks, block+".blk")
-		case !k.decryptable && k.size >= minKeyFileBytes:
+		case !k.decryptable && k.size >= minKeyFileBytes && len(head) > 0:
 			changes.undecryptable = k.path
 		}
 		changes.keys = append(changes.keys, k)
