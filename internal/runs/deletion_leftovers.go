@@ -12,8 +12,8 @@ import (
 // leftoversWait is how long a starting server waits for leftovers to be deleted.
 const leftoversWait = 2 * time.Second
 
-// leftovers finishes the deletions of runs at the beginning of a term. After a crash, nats-server 2.15.3
-// can bring back a status whose deletion it had confirmed.
+// leftovers finishes the deletions of runs at the beginning of a term. A status that nats-server 2.15.3
+// or earlier has deleted can return after any later crash: see package cutoff.
 type leftovers struct {
 	*term
 	running sync.WaitGroup

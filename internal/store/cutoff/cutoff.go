@@ -1,6 +1,7 @@
 // Package cutoff keeps a deleted conversation's statuses and runs from the next conversation with its
-// id, even if the store brings them back. nats-server 2.15.3 does that after a crash, when a purge has
-// emptied a block that holds tombstones.
+// id, even if the store brings them back. Up to 2.15.3, nats-server left a purged block on disk
+// without tombstones if it held those of other blocks. Its messages return after any later crash,
+// also under 2.15.4.
 //
 // Before a purge, the directory stores a Cutoff with the id. Readers skip what it covers (Lookup.Hides),
 // and each node purges that again when it has loaded its store (Engine.PurgeLeftovers). See ADR 0039.

@@ -18,6 +18,8 @@ import (
 
 // PurgeLeftovers purges, on every node, the statuses and runs that this node has although their id's
 // cutoff covers them. It reads this node's own copies, because the others may not have had the crash.
+// One purge after an upgrade is not enough: it finds nothing until a crash has made nats-server
+// rebuild its index from the blocks.
 func (e *Engine) PurgeLeftovers(ctx context.Context, cutoffs map[status.ConversationID]cutoff.Cutoff) error {
 	return errors.Join(
 		e.purgeLeftovers(ctx, natsconf.AccountStatus, natsconf.ComponentAdmin, cutoff.Statuses, cutoffs),
