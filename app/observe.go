@@ -22,7 +22,7 @@ func (a *App) startAudit(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	opts := audit.Options{Logger: a.log, LegacySubscribed: func() bool { return a.engine.OperatorsSubscribe(audit.LegacySubject) }}
+	opts := audit.Options{Logger: a.log}
 	if a.engine.Clustered() {
 		opts.Node = a.engine.Node()
 	}

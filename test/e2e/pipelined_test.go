@@ -30,9 +30,9 @@ func TestPublishSentWithLoginIsAcknowledged(t *testing.T) {
 		s := startStatuswire(t, "--nats", writeConfig(t, fmt.Sprintf("tls { cert_file: %q, key_file: %q }", cert, key)))
 		wantPipelinedPublishes(t, s, createServiceKeys(t, s), trust)
 	})
-	t.Run("a release's nats.conf", func(t *testing.T) {
+	t.Run("a copy of nats.conf", func(t *testing.T) {
 		t.Parallel()
-		released, err := filepath.Abs("../../internal/store/natsconf/released/01cf7da5.conf")
+		released, err := filepath.Abs("../../internal/store/natsconf/nats-0.9.conf")
 		testkit.Must(t, err)
 		s := startStatuswire(t, "--nats", released)
 		wantPipelinedPublishes(t, s, createServiceKeys(t, s), nil)

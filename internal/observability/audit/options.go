@@ -41,8 +41,6 @@ type Options struct {
 	FlushTimeout time.Duration
 	// Node identifies this node in each record. Default: omitted.
 	Node string
-	// LegacySubscribed reports whether a client subscribes to LegacySubject. Default: never.
-	LegacySubscribed func() bool
 	// Logger receives write failures. Default: discard.
 	Logger *slog.Logger
 }

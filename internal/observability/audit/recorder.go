@@ -55,7 +55,7 @@ func New(nc *nats.Conn, opts Options) (*Recorder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("audit: %w", err)
 	}
-	return newRecorder(withLegacyCopies(streamWriter(js), nc, opts.LegacySubscribed), opts), nil
+	return newRecorder(streamWriter(js), opts), nil
 }
 
 func newRecorder(write writer, opts Options) *Recorder {

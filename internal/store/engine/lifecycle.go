@@ -9,11 +9,9 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
-	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/store/warmup"
 )
 
 // Errors for calls made in the wrong lifecycle state.
@@ -125,9 +123,7 @@ func (e *Engine) boot(ctx context.Context, prepare func()) (*server.Server, erro
 	}
 	log.gate.prepare() // in case another version of nats-server has not triggered it
 	e.recordPorts(srv)
-	return srv, e.withConn(natsconf.ComponentWarmup, func(nc *nats.Conn) error {
-		return warmup.Accounts(nc, natsconf.WarmupAccounts()...)
-	})
+	return srv, nil
 }
 
 // launch starts the server unless Stop was already called. booted is closed when the server's

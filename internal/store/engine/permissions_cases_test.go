@@ -259,7 +259,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		subscribe: []permissionCase{{"presence.node.*", "presence.node.snapshot"}},
 	},
 	"AUDIT_KEY": {
-		publish:   []permissionCase{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}, {"deprecated.audit.admin", "deprecated.audit.admin"}},
+		publish:   []permissionCase{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}},
 		subscribe: []permissionCase{{"_INBOX_audit.>", "_INBOX_audit.abc.1"}},
 	},
 	"MARKS_KEY": {
@@ -445,10 +445,6 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 			{"$JS.API.DIRECT.GET.AUDIT_ADMIN", "$JS.API.DIRECT.GET.AUDIT_ADMIN"},
 		},
 		subscribe: []permissionCase{{"_INBOX_admin_http.>", "_INBOX_admin_http.abc.1"}},
-	},
-	"PRIMER_KEY": {
-		publish:   []permissionCase{{"prime.*", "prime.STATUS"}, {"prime.*", "prime.STATE"}, {"prime.*", "prime.SYS"}},
-		subscribe: []permissionCase{{"_INBOX_primer.>", "_INBOX_primer.abc.1"}},
 	},
 	"MEMBERS_KEY": {
 		publish: []permissionCase{

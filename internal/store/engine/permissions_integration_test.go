@@ -30,12 +30,10 @@ func resolveImport(account, subject string) (targetAccount, targetSubject string
 	if rest, ok := strings.CutPrefix(strings.Replace(subject, ".DURABLE.", ".", 1), "$JS.API.CONSUMER.CREATE."); ok {
 		subject = "consumer.create." + rest
 	}
-	root, rest, _ := strings.Cut(subject, ".")
+	root, _, _ := strings.Cut(subject, ".")
 	switch {
 	case subject == "$JS.API.STREAM.NAMES", subject == "$JS.API.STREAM.LIST":
 		return natsconf.AccountStatus, "streams." + strings.TrimPrefix(subject, "$JS.API.STREAM.")
-	case root == "prime":
-		return rest, subject
 	case strings.HasPrefix(root, "_INBOX_"), subject == "$SYS.REQ.USER.INFO":
 		return account, subject
 	case root == "$SYS":
@@ -275,10 +273,6 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 		"ADMIN_HTTP_KEY": {
 			publish:   []string{"edge.c1.join", "$JS.API.DIRECT.GET.MARKS", "$JS.API.CONSUMER.CREATE.STATUS.view", "$SYS.REQ.SERVER.PING", "_INBOX_operator.abc.1"},
 			subscribe: []string{">", "status.*.*", "audit.>", "admin.>", "_INBOX_operator.>"},
-		},
-		"PRIMER_KEY": {
-			publish:   []string{"admin.conversation.delete", "edge.c1.join", "$JS.API.INFO", "$SYS.REQ.SERVER.PING", "_INBOX_operator.abc.1"},
-			subscribe: []string{">", "status.*.*", "audit.>", "$SYS.>", "_INBOX_operator.>"},
 		},
 		"MEMBERS_KEY": {
 			publish:   []string{"$JS.API.ACCOUNT.PURGE.STATUS", "$JS.API.SERVER.EVACUATE", "$SYS.REQ.SERVER.N1.RELOAD", "$SYS.REQ.SERVER.PING", "_INBOX.abc.1"},

@@ -2,11 +2,8 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
-
-	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
 // Subscription describes one subscription of a connection.
@@ -34,28 +31,4 @@ func (e *Engine) SubscriptionsOf(clientID uint64) ([]Subscription, error) {
 		all = append(all, Subscription{s.Subject, s.Queue})
 	}
 	return all, nil
-}
-
-// OperatorsSubscribe reports whether an operator or viewer subscribes to the literal subject.
-// nats-server 2.15.2 reports other nodes' subscriptions only as interest, so one on another
-// node is missed while any wildcard subscription also matches the subject.
-func (e *Engine) OperatorsSubscribe(subject string) bool {
-	srv, err := e.dialableServer()
-	if err != nil {
-		return false
-	}
-	for _, name := range []string{natsconf.AccountOperators, natsconf.AccountViewers} {
-		account, err := srv.LookupAccount(name)
-		if err != nil || !account.SubscriptionInterest(subject) {
-			continue
-		}
-		if sibling := subject + "_"; !account.SubscriptionInterest(sibling) { // no wildcard subscription explains the interest
-			return true
-		}
-		local, err := srv.Subsz(&server.SubszOptions{Account: name, Test: subject, Subscriptions: true})
-		if err == nil && slices.ContainsFunc(local.Subs, func(s server.SubDetail) bool { return s.Subject == subject }) {
-			return true
-		}
-	}
-	return false
 }

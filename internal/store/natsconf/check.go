@@ -96,7 +96,6 @@ func (c *checker) checkAccounts() {
 	}
 	c.checkOperators()
 	c.checkAdminImportShared()
-	c.checkWarmupImports()
 	c.checkIngestion()
 	c.checkRequests()
 }

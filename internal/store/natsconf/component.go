@@ -12,7 +12,7 @@ const (
 	// In STATUS.
 	ComponentGateway         Component = "gateway"
 	ComponentFanout          Component = "fanout"
-	ComponentBroadcaster     Component = "broadcaster" // the released name of the intake
+	ComponentBroadcaster     Component = "broadcaster" // the intake
 	ComponentEdge            Component = "edge"
 	ComponentAdmin           Component = "admin"
 	ComponentPresence        Component = "presence"
@@ -36,7 +36,6 @@ const (
 	ComponentStateBackup    Component = "state_backup"
 
 	// In OPS.
-	ComponentWarmup    Component = "primer"
 	ComponentAdminHTTP Component = "admin_http"
 
 	// In AUTH.
@@ -51,7 +50,7 @@ func Components() []Component {
 	return []Component{
 		ComponentGateway, ComponentFanout, ComponentBroadcaster, ComponentEdge, ComponentAdmin, ComponentPresence, ComponentConsumers, ComponentStreams, ComponentDirectoryClient, ComponentBackup, ComponentExternalNATS,
 		ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentWebhooks, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup,
-		ComponentWarmup, ComponentAdminHTTP, ComponentCallout, ComponentMembers,
+		ComponentAdminHTTP, ComponentCallout, ComponentMembers,
 	}
 }
 
@@ -60,7 +59,7 @@ func (c Component) account() string {
 	switch c {
 	case ComponentDirectory, ComponentKeys, ComponentRevocations, ComponentAudit, ComponentCheckpoints, ComponentRuns, ComponentWebhooks, ComponentPeers, ComponentStateConsumers, ComponentStateStreams, ComponentStateBackup:
 		return AccountState
-	case ComponentWarmup, ComponentAdminHTTP:
+	case ComponentAdminHTTP:
 		return AccountOperators
 	case ComponentCallout:
 		return AccountAuth

@@ -1,9 +1,6 @@
 package natsconf
 
-import (
-	"github.com/statuswire/statuswire/internal/platform/conffile"
-	"github.com/statuswire/statuswire/internal/store/warmup"
-)
+import "github.com/statuswire/statuswire/internal/platform/conffile"
 
 // adminImportSubject is the subject by which the operators' account imports the admin service.
 const adminImportSubject = "admin.>"
@@ -19,24 +16,6 @@ func (c *checker) checkAdminImportShared() {
 	if i != nil && i.Get("share").Value() != true {
 		c.errorf(operatorsImports(), "in a cluster the import of %q needs share: true, which identifies the node that received the request: { service: { account: %s, subject: %q }, share: true }",
 			adminImportSubject, AccountStatus, adminImportSubject)
-	}
-}
-
-// WarmupAccounts returns the accounts that reply to other accounts, to each of which
-// ComponentWarmup sends the first request.
-func WarmupAccounts() []string { return []string{AccountStatus, AccountState, AccountSystem} }
-
-// checkWarmupImports requires an import for each warm-up request. Without it the request goes
-// nowhere, and early replies can be lost silently.
-func (c *checker) checkWarmupImports() {
-	if !c.hasAccount(AccountOperators) {
-		return // already reported by checkAccounts
-	}
-	for _, account := range WarmupAccounts() {
-		if subject := warmup.Subject(account); c.findImport(account, subject) == nil {
-			c.errorf(operatorsImports(), "account %s needs the import { service: { account: %s, subject: %q } }: without it the replies to the first requests can be lost",
-				AccountOperators, account, subject)
-		}
 	}
 }
 

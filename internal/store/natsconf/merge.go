@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// merge applies to base the changes that lead from original to file. original is the released
+// merge applies to base the changes that lead from original to file. original is the
 // file that the operator copied, or nil for an overlay, where everything is an addition. Any of
 // the three may be nil, and nil is returned for an absent value. key is the values' key in
 // their parent block.

@@ -2,7 +2,6 @@ package natsconf
 
 import (
 	"bytes"
-	_ "embed"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,50 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// The nats.conf of each release. They never change: an operator's changes to a copy are
-// found by comparing it with its original (ADR 0030).
-var (
-	//go:embed released/eef58af.conf
-	releasedEEF58AF []byte
-	//go:embed released/3b1b47a.conf
-	released3B1B47A []byte
-	//go:embed released/db59649.conf
-	releasedDB59649 []byte
-	//go:embed released/59c6670.conf
-	released59C6670 []byte
-	//go:embed released/5a9b1c9.conf
-	released5A9B1C9 []byte
-	//go:embed released/118e086e.conf
-	released118E086E []byte
-	//go:embed released/0bd1ad42.conf
-	released0BD1AD42 []byte
-	//go:embed released/01cf7da5.conf
-	released01CF7DA5 []byte
-)
-
-// original is a file that an operator may have copied.
-type original struct {
-	release string // empty for the built-in file
-	tree    func() *conffile.Node
-	// upgrade rewrites a copy, or the original itself, for the current accounts and subjects.
-	upgrade func(*upgrader)
-}
-
 var builtIn = parseOnce(statuswire.DefaultNATSConfig())
-
-// originals lists the newest first. The first wins a tie, so a release whose file equals the
-// built-in one causes no warning.
-var originals = []original{
-	{tree: builtIn},
-	{release: "0.8", tree: parseOnce(released01CF7DA5)},
-	{release: "0.7", tree: parseOnce(released0BD1AD42)},
-	{release: "0.6", tree: parseOnce(released118E086E)},
-	{release: "0.5", tree: parseOnce(released5A9B1C9)},
-	{release: "0.4", tree: parseOnce(released59C6670)},
-	{release: "0.3", tree: parseOnce(releasedDB59649)},
-	{release: "0.2", tree: parseOnce(released3B1B47A)},
-	{release: "0.1", tree: parseOnce(releasedEEF58AF), upgrade: (*upgrader).fromEEF58AF},
-}
 
 // parseOnce reads an embedded file on first use. The tree is shared and must not be changed.
 func parseOnce(text []byte) func() *conffile.Node {
@@ -106,26 +62,13 @@ func apply(opts Options) (*conffile.Node, error) {
 		on.Data = conffile.Block{}
 	}
 	warnAboutSimilarAccounts(opts, base, file)
-	if !isCopy(file) {
-		splitListen(base, file)
-		merged := merge("", base, nil, file)
-		addToAuthUsers(merged, file)
-		return merged, nil
+	if isCopy(file) {
+		return applyCopy(opts, base, file)
 	}
-
-	from := nearestOriginal(file)
-	copied := withoutPlaces(from.tree())
-	if from.upgrade != nil {
-		if err := upgrade(from, copied, file, opts); err != nil {
-			return nil, err
-		}
-	}
-	if from.release != "" {
-		opts.Logger.Warn("nats.conf is a full copy from an earlier release: your changes apply, and the built-in configuration supersedes the rest",
-			"file", opts.Name, "release", from.release, "advice", "keep only your own lines; statuswire check --print shows the result")
-	}
-	keepDefaults(copied, file)
-	return merge("", base, copied, file), nil
+	splitListen(base, file)
+	merged := merge("", base, nil, file)
+	addToAuthUsers(merged, file)
+	return merged, nil
 }
 
 // checkUserLists reports a users value that is not a list. nats-server would report it without
@@ -138,80 +81,6 @@ func checkUserLists(file *conffile.Node) error {
 		}
 	}
 	return conffile.Join(errs)
-}
-
-// isCopy reports whether the file is a full configuration. Each release required a user for
-// each of its components, at least 11; an overlay has no reason to name more than a few.
-func isCopy(file *conffile.Node) bool {
-	const minComponentUsers = 8
-	n := 0
-	for _, p := range Components() {
-		if _, user := findUser(file, p.Variable()); user != nil {
-			n++
-		}
-	}
-	return n >= minComponentUsers
-}
-
-// findUser returns the user whose key is the variable, and its account's name.
-func findUser(root *conffile.Node, variable string) (string, *conffile.Node) {
-	for name, account := range root.Get("accounts").Block() {
-		for _, user := range account.Get("users").List() {
-			if user.Get("nkey").Value() == conffile.Variable(variable) {
-				return name, user
-			}
-		}
-	}
-	return "", nil
-}
-
-// nearestOriginal returns the original that differs from the copy in the fewest values.
-func nearestOriginal(file *conffile.Node) original {
-	fileValues := map[string]bool{}
-	flatten(file, "", fileValues)
-	nearest := originals[0]
-	fewest := -1
-	for _, o := range originals {
-		originalValues := map[string]bool{}
-		flatten(o.tree(), "", originalValues)
-		differences := len(fileValues) + len(originalValues)
-		for value := range originalValues {
-			if fileValues[value] {
-				differences -= 2
-			}
-		}
-		if fewest < 0 || differences < fewest {
-			nearest = o
-			fewest = differences
-		}
-	}
-	return nearest
-}
-
-// flatten collects each value with the path that leads to it.
-func flatten(n *conffile.Node, path string, into map[string]bool) {
-	for key, inner := range n.Block() {
-		flatten(inner, path+"/"+key, into)
-	}
-	for _, inner := range n.List() {
-		flatten(inner, path+"/"+identity(inner), into)
-	}
-	if n.Block() == nil && n.List() == nil {
-		into[fmt.Sprint(path, "=", n.Data)] = true
-	}
-}
-
-// keepDefaults makes the settings that a copy lacks fall back to the built-in ones, as in an
-// overlay. Omitting listen or max_memory_store lifted a restriction, and still does.
-func keepDefaults(copied, file *conffile.Node) {
-	for _, path := range [][]string{nil, {"jetstream"}, {"authorization"}} {
-		block := copied.Get(path...).Block()
-		for key := range block {
-			if file.Get(path...).Get(key) == nil && key != "listen" && key != "max_memory_store" {
-				delete(block, key)
-			}
-		}
-	}
 }
 
 // splitListen replaces the built-in listen with host and port if the file has one of those.

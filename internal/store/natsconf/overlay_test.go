@@ -2,12 +2,9 @@ package natsconf_test
 
 import (
 	"log/slog"
-	"os"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
@@ -29,49 +26,6 @@ accounts {
 	}
 	if _, p, err := c.Pattern("viewer"); err != nil || !p.Pub.Deny.Contains("edge.*.*") || !p.Pub.Allow.Contains("admin.why.viewer") {
 		t.Errorf("viewer: %+v, %v", p, err)
-	}
-}
-
-func TestCopiedReleaseFileKeepsOnlyOperatorChanges(t *testing.T) {
-	numbers := map[string]string{"eef58af": "0.1", "3b1b47a": "0.2"}
-	for release, edits := range map[string][]string{
-		"eef58af": {`publish: { allow: ["submit.*.*"] }`, `publish: { allow: ["submit.*.engine"] }`, `"admin.>", "edge`, `"admin.why", "$JS.API.STREAM.PURGE.STATUS", "edge`},
-		"3b1b47a": {`allow: ["submit.*.*.*"]`, `allow: ["submit.*.*.engine"]`, `"admin.key.*.operator", "admin.why.operator"`, `"admin.why.operator", "$JS.API.STREAM.PURGE.STATUS"`},
-	} {
-		t.Run(release, func(t *testing.T) {
-			released, err := os.ReadFile("released/" + release + ".conf")
-			if err != nil {
-				t.Fatal(err)
-			}
-			var log strings.Builder
-			opts, vars := defaults(t)
-			opts.Logger = slog.New(slog.NewTextHandler(&log, nil))
-			opts.Text = []byte(strings.NewReplacer(append(edits, "max_pending: 8MB", "max_pending: 4MB")...).Replace(string(released)))
-			c, err := natsconf.Parse(opts, vars)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if strings.Count(log.String(), "\n") != 1 || !strings.Contains(log.String(), "release="+numbers[release]) || c.Server.MaxPending != 4<<20 {
-				t.Errorf("max_pending %d, warnings:\n%s", c.Server.MaxPending, &log)
-			}
-			denied := []string{"status.> browsers.>", "presence.> browsers.>", "presence.node.*"}
-			if _, p, _ := c.Pattern("service"); !slices.Equal(p.Pub.Allow, []string{"_INBOX.cli.>", "submit.*.*.engine"}) || !slices.Equal(p.Sub.Deny, denied) {
-				t.Errorf("service: %+v", p)
-			}
-			account, p, _ := c.Pattern("operator")
-			for subject, want := range map[string]bool{"admin.why.operator": true, "$JS.API.STREAM.PURGE.STATUS": true, "$JS.API.CONSUMER.LIST.*": true,
-				"admin.key.*.operator": false, "submit.*.*.*": false, "$JS.API.CONSUMER.>": false} {
-				if p.Pub.Allow.Contains(subject) != want || account != "OPS" {
-					t.Errorf("operator in %s may publish %s: %v", account, subject, !want)
-				}
-			}
-			if slices.ContainsFunc(c.Server.Nkeys, func(u *server.NkeyUser) bool { return u.Permissions.Response != nil && u.Account.Name != "AUTH" }) {
-				t.Error("a component may answer to any subject")
-			}
-			if err := c.CheckServer(); err != nil {
-				t.Error(err)
-			}
-		})
 	}
 }
 
@@ -111,12 +65,8 @@ func TestOperatorsCanImportConsumerRequestsForAllStreams(t *testing.T) {
 
 func TestWebSocketListenerLowersDefaultMaxPending(t *testing.T) {
 	const websocket = "\nwebsocket { listen: 127.0.0.1:8443, no_tls: true }\n"
-	released, err := os.ReadFile("released/db59649.conf")
-	if err != nil {
-		t.Fatal(err)
-	}
 	for text, want := range map[string]int64{
-		"debug: true": 64 << 20, websocket: 8 << 20, websocket + "max_pending: 64MB": 64 << 20, string(released) + websocket: 8 << 20,
+		"debug: true": 64 << 20, websocket: 8 << 20, websocket + "max_pending: 64MB": 64 << 20, previousFile(t) + websocket: 64 << 20,
 	} {
 		opts, _ := defaults(t)
 		opts.Text = []byte(text)

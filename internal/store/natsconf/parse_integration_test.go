@@ -63,8 +63,6 @@ func TestConfigErrorsHaveFileAndLine(t *testing.T) {
 		{"a client in STATE", "      { nkey: $DIRECTORY_KEY", "      { nkey: " + randomUserKey(t) + " }\n      { nkey: $DIRECTORY_KEY", "", "must not be in account STATE"},
 		{"a client in the system account", "  SYS {\n    users: [\n", "  SYS {\n    users: [\n { user: ops, password: secret }\n", "", "the user ops must not be in account SYS"},
 		{"an operator who can impersonate any key", `"admin.key.*.operator", "admin.why.operator"` + "\n", `"admin.>"` + "\n", "", "could impersonate any key"},
-		{"a missing warm-up import", `{ service: { account: STATE, subject: "prime.STATE" } }`, "", "", `account OPS needs the import { service: { account: STATE, subject: "prime.STATE" } }`},
-		{"a missing warm-up export", `{ service: "prime.SYS", accounts: [OPS] }`, "", "", "prime.SYS"},
 		{"another issuer", "issuer: $ISSUER_KEY", "issuer: ADXQUMSUUJZQZ2QXV7WVU7UVTK2WJPHQKYRBOCVKJXCUTVMLHT2YUPIR", "", ""},
 		{"another callout account", "account: AUTH", "account: SYS", "    account: SYS", "must be AUTH"},
 		{"a websocket block without native_websocket", "\nsystem_account: SYS", "\nwebsocket { listen: 127.0.0.1:8443, no_tls: true }\nsystem_account: SYS", "\nwebsocket {", "native_websocket"},

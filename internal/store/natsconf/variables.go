@@ -54,7 +54,7 @@ func MakeVariables(set *keys.Set) (*Variables, error) {
 
 // temporaryKeys names the keys that are new at each start.
 func temporaryKeys() []string {
-	names := []string{viewerVariable, managerVariable, limitedVariable, responderVariable}
+	names := []string{viewerVariable, managerVariable, limitedVariable, responderVariable, primerVariable}
 	for _, p := range Components() {
 		names = append(names, p.Variable())
 	}

@@ -57,7 +57,7 @@ func addViewers(root *conffile.Node) error {
 			source.Block()["subject"] = local.With(subjects + operation + "." + tail)
 			if !exported[stream] {
 				exported[stream] = true
-				export := local.With(conffile.Block{"service": local.With(subjects + ">"), "accounts": listOf(local, []string{AccountViewers})})
+				export := local.With(conffile.Block{"service": local.With(subjects + ">"), "accounts": local.With(conffile.List{local.With(AccountViewers)})})
 				from.Block()["exports"] = export.With(append(slices.Clone(from.Get("exports").List()), export))
 			}
 		}
