@@ -34,6 +34,8 @@ export STATUSWIRE_PYTHON ?= $(if $(wildcard /etc/debian_version),/usr/bin/python
 E2E_ENV   := STATUSWIRE_BIN=$(CURDIR)/$(BIN) NATS_CLI=$(TOOLS)/nats
 # For tests that download nothing. Node parses these certificates at each start, which more than doubles its time.
 OFFLINE   := env -u NODE_EXTRA_CA_CERTS
+# The tests start hundreds of Node.js processes, which load the same modules.
+export NODE_COMPILE_CACHE ?= $(CURDIR)/.tools/node-cache
 STAGES    := go run ./internal/testutil/stages
 
 LIST_TARGETS := awk -F ':.*\#\# ' '/^[a-z0-9-]+:.*\#\# / { printf "  %-20s %s\n", $$1, $$2 }'
@@ -87,11 +89,13 @@ test: $(STAMP)/test-readme ## run go test ./... and the README's nats.ws example
 
 # The stages of check, in phases. Browsers run before check-e2e, which would starve them. test-unit-race
 # keeps every core busy, and another stage would starve its servers. check-stress and check-scenario
-# need the machine to themselves too. The stages build-… compile for a later phase, beside tests that leave the cores idle.
+# need the machine to themselves too. The stages after "meanwhile" only compute, and need nothing from
+# CHECK_SETUP. They run from the start with the lowest priority, while downloads and tests leave a core idle.
 CHECK_SETUP  := setup-go node-deps python-tools
-CHECK_STAGES  = check-browser lint-go build-releases $(PYTHON_STAGES) lint-js lint-workflows check-page test-monitoring \
+CHECK_STAGES  = check-browser $(PYTHON_STAGES) lint-js lint-workflows check-page test-monitoring \
 	then check-e2e check-unit check-bulk test-client test-web \
-	then test-compat build-race then test-unit-race then check-stress then check-scenario
+	then test-compat then test-unit-race meanwhile build-releases build-race lint-go \
+	then check-stress then check-scenario
 
 # PART selects some of the stages, so that several machines can share them. The part unit has the rest.
 PART         :=
@@ -101,7 +105,7 @@ PART_e2e     := check-e2e
 PART_compat  := build-releases test-compat
 PART_race    := build-race test-unit-race check-stress check-scenario
 PART_unit     = $(filter-out $(foreach part,$(filter-out unit,$(PARTS)),$(PART_$(part))),$(CHECK_STAGES))
-SELECTED_STAGES = $(if $(PART),$(filter then $(PART_$(PART)),$(CHECK_STAGES)),$(CHECK_STAGES))
+SELECTED_STAGES = $(if $(PART),$(filter then meanwhile $(PART_$(PART)),$(CHECK_STAGES)),$(CHECK_STAGES))
 
 .PHONY: check
 check: ## run what must also pass before a merge: linters, the race detector, libraries, browsers, clusters, old releases

@@ -23,6 +23,10 @@ ENGINE_NEEDS  := firefox-esr webkit2gtk-driver xvfb
 MACHINE_NEEDS := qemu-system-x86 mmdebstrap e2fsprogs uidmap
 RELEASE_NEEDS := $(CHECK_NEEDS) elixir zsh fish nginx caddy haproxy systemd $(ENGINE_NEEDS) $(MACHINE_NEEDS)
 
+.PHONY: check-needs
+check-needs:
+	@$(REQUIRE) $(CHECK_NEEDS)
+
 .PHONY: setup-go
 setup-go: build $(TOOLS)/nats
 
@@ -86,9 +90,9 @@ $(GECKO_TOOLS)/bin/geckodriver:
 engines: $(GECKO_TOOLS)/bin/geckodriver
 	@$(REQUIRE) $(ENGINE_NEEDS)
 
-# It has its own versions of all dependencies. They compile faster without inlining.
+# It has its own versions of all dependencies. They compile faster without optimization.
 $(TOOLS)/nats:
-	$(LESS_GC) GOBIN=$(TOOLS) go install '-gcflags=github.com/...=-l -dwarf=false' -ldflags=-w github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
+	$(LESS_GC) GOBIN=$(TOOLS) go install '-gcflags=github.com/...=-N -l -dwarf=false' '-ldflags=-s -w' github.com/nats-io/natscli/nats@$(NATS_CLI_VERSION)
 
 $(TOOLS)/staticcheck:
 	$(LESS_GC) GOBIN=$(TOOLS) go install -ldflags=-w honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)

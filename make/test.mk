@@ -3,6 +3,8 @@
 # $(call files-with,TAG) and $(call packages-with,TAG) find the tests that have a build tag.
 files-with    = $(shell git grep --untracked -lwE '^//go:build (.* )?$(1)' -- '*_test.go' ':!test/compat')
 packages-with = $(sort $(patsubst %/,./%,$(dir $(call files-with,$(1)))))
+# $(call tests-with,TAG) is a pattern for their names. It leaves out the tests without a tag, which make test runs.
+tests-with    = '^($(shell sed -nE 's/^func ((Test|Fuzz|Example)[[:alnum:]_]*).*/\1/p' $(call files-with,$(1)) </dev/null | paste -sd '|' -))$$'
 
 # The packages with the most concurrency. make check runs them with the race detector.
 # broadcaster is left to test-race: its tests start whole servers, whose dependencies no other package here needs.
@@ -29,14 +31,11 @@ test-unit-race test-race: UNIT_PARALLEL = 2
 
 .PHONY: check-unit
 check-unit: postgresql ## run the tests with the tag integration, except in the packages of test-unit-race
-	$(UNIT_TEST) -tags integration $(filter-out $(RACE_PACKAGES),$(call packages-with,integration))
-
-# They are named, because test-unit-race runs the other tests of their packages.
-BULK_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]]*\).*/\1/p' $(call files-with,bulk) </dev/null | paste -sd '|' -)
+	$(UNIT_TEST) -tags integration -run $(call tests-with,integration) $(filter-out $(RACE_PACKAGES),$(call packages-with,integration))
 
 .PHONY: check-bulk
 check-bulk: ## run the tests that have too much data for the race detector
-	$(UNIT_TEST) -tags bulk -run '^($(BULK_TESTS))$$' $(call packages-with,bulk)
+	$(UNIT_TEST) -tags bulk -run $(call tests-with,bulk) $(call packages-with,bulk)
 
 .PHONY: test-unit-race
 test-unit-race: gcc libc6-dev ## run the packages with the most concurrency with the race detector
@@ -129,8 +128,9 @@ compat-deps: setup-go client/dist/mod.js $(STAMP)/test-node
 	@$(REQUIRE) history $(PYTHON_NEEDS) python3-requests curl ruby
 
 .PHONY: build-releases
-build-releases: compat-deps ## build each release's binary, and the latest one's npm client, from the git history
-	$(COMPAT_TEST) -timeout 35m -tags compat -run '^TestReleasesBuild$$'
+build-releases: ## build each release's binary, and the latest one's npm client, from the git history
+	@$(REQUIRE) history node
+	$(COMPAT_TEST) -timeout 0 -tags compat -run '^TestReleasesBuild$$'
 
 .PHONY: test-compat
 test-compat: compat-deps ## test every release's data, and the latest release's programs, clients and rolling upgrade

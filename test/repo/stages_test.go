@@ -170,7 +170,7 @@ func stagesIn(commands string) (stages []string) {
 	for _, m := range stagesLine.FindAllStringSubmatch(commands, -1) {
 		stages = append(stages, strings.Fields(m[1])...)
 	}
-	return slices.DeleteFunc(stages, func(word string) bool { return word == "then" })
+	return slices.DeleteFunc(stages, func(word string) bool { return word == "then" || word == "meanwhile" })
 }
 
 // goTestCommands returns the commands of the targets and of their stages.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"text/tabwriter"
@@ -26,14 +25,44 @@ const (
 // stage is a make target and its result.
 type stage struct {
 	target       string
+	inBackground bool
 	result       string
 	elapsed, cpu time.Duration
 	failedTests  []string
 	reason       string // of the first failed test
 }
 
-// runStages runs every target, whatever the results of the others. The word "then" waits for
-// all targets before it.
+// phase holds the stages between two words "then".
+type phase struct {
+	stages     []*stage
+	background []*stage // those after the word "meanwhile"
+}
+
+func parsePhases(args []string) (phases []phase, all []*stage) {
+	phases = []phase{{}}
+	inBackground := false
+	for _, arg := range args {
+		switch arg {
+		case "then":
+			phases = append(phases, phase{})
+			inBackground = false
+		case "meanwhile":
+			inBackground = true
+		default:
+			s := &stage{target: arg, inBackground: inBackground, result: notRun}
+			all = append(all, s)
+			last := &phases[len(phases)-1]
+			if inBackground {
+				last.background = append(last.background, s)
+			} else {
+				last.stages = append(last.stages, s)
+			}
+		}
+	}
+	return phases, all
+}
+
+// runStages runs every target, whatever the results of the others.
 func runStages(ctx context.Context, args []string, out io.Writer) error {
 	flags := flag.NewFlagSet("stages", flag.ContinueOnError)
 	logs := flags.String("logs", "bin/logs", "directory for the output of each stage")
@@ -44,27 +73,24 @@ func runStages(ctx context.Context, args []string, out io.Writer) error {
 	if err := os.MkdirAll(*logs, 0o755); err != nil {
 		return err
 	}
-	phases := [][]*stage{nil}
-	for _, arg := range flags.Args() {
-		last := len(phases) - 1
-		if arg == "then" {
-			phases = append(phases, nil)
-		} else {
-			phases[last] = append(phases[last], &stage{target: arg, result: notRun})
-		}
-	}
-	all := slices.Concat(phases...)
+	phases, all := parsePhases(flags.Args())
 	fmt.Fprintf(out, "running %d stages; their output is in %s\n", len(all), *logs)
 
 	start := time.Now()
 	var printing sync.Mutex // guards out
-	for _, phase := range phases {
-		forEach(ctx, *jobs, phase, func(s *stage) {
-			details := s.run(ctx, filepath.Join(*logs, s.target+".log"))
-			printing.Lock()
-			defer printing.Unlock()
-			fmt.Fprintf(out, "[%s] %s %s\n%s", minutes(time.Since(start)), s.target, s.result, details)
-		})
+	run := func(s *stage) {
+		details := s.run(ctx, filepath.Join(*logs, s.target+".log"))
+		printing.Lock()
+		defer printing.Unlock()
+		fmt.Fprintf(out, "[%s] %s %s\n%s", minutes(time.Since(start)), s.target, s.result, details)
+	}
+	background := make([]sync.WaitGroup, len(phases))
+	for i, p := range phases {
+		background[i].Go(func() { forEach(ctx, 1, p.background, run) })
+	}
+	for i, p := range phases {
+		forEach(ctx, *jobs, p.stages, run)
+		background[i].Wait()
 	}
 	return summarize(out, all, time.Since(start))
 }
@@ -77,7 +103,11 @@ func (s *stage) run(ctx context.Context, logPath string) string {
 		return err.Error() + "\n"
 	}
 	defer log.Close()
-	cmd := command(ctx, "make", "--keep-going", s.target)
+	args := []string{"make", "--keep-going", s.target}
+	if s.inBackground {
+		args = append([]string{"nice", "-n", "19"}, args...)
+	}
+	cmd := command(ctx, args...)
 	cmd.Stdout = log
 	cmd.Stderr = log
 	start := time.Now()

@@ -31,6 +31,26 @@ func TestStagesContinueAfterFailure(t *testing.T) {
 	expectLines(t, out, `^total +passed`)
 }
 
+func TestBackgroundStagesSpanEarlierPhasesWithLowestPriority(t *testing.T) {
+	enterModule(t, files{"Makefile": `
+first:
+	until test -f started; do sleep 0.05; done
+second:
+	touch second.ended
+compile:
+	touch started
+	until test -f second.ended; do sleep 0.05; done
+	ps -o nice= -p $$$$ >priority
+last:
+	test $$(cat priority) -ge 19
+`})
+	out, err := stages(t, "first", "then", "second", "meanwhile", "compile", "then", "last")
+	if err != nil {
+		t.Errorf("error %v, output:\n%s", err, out)
+	}
+	expectLines(t, out, `^compile +passed`, `^last +passed`)
+}
+
 func TestInterruptStopsStagesAndFails(t *testing.T) {
 	enterModule(t, files{"Makefile": "hang:\n\t(trap 'touch ended; exit' TERM; touch started; while :; do sleep 0.1; done) & wait\nlater:\n"})
 	ctx, interrupt := context.WithCancel(t.Context())
