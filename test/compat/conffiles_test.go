@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,6 +12,26 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/addresstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
+
+func TestReleasedNATSConfIsEmbedded(t *testing.T) {
+	t.Parallel()
+	if path := "internal/store/natsconf/nats-" + latest.Name + ".conf"; readFile(t, repoRoot(t), path) != latest.file(t, "nats.conf") {
+		t.Errorf("%s differs from the release's nats.conf", path)
+	}
+}
+
+// Such a copy would otherwise load, and lack permissions that the server needs.
+func TestCopiesOfEarlierNATSConfsAreRefused(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r *release) {
+		_, err := output(t.TempDir(), currentBinary(t), "check", "--nats", filepath.Join(r.Source(t), "nats.conf"))
+		if r.file(t, "nats.conf") == latest.file(t, "nats.conf") {
+			testkit.Must(t, err)
+		} else if err == nil || !strings.Contains(err.Error(), "keep only your own lines") {
+			t.Errorf("got %v, want a refusal with the remedy", err)
+		}
+	})
+}
 
 // An operator keeps edited copies of the release's two files. They must load, and the
 // edits must stay in effect.
