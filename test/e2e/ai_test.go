@@ -13,7 +13,7 @@ func TestChatTransport(t *testing.T) {
 
 // TestChatTurns runs node/client/turns.mjs, which tests chats with several tabs and users:
 // turns, approvals, retries and snapshots. controllers.mjs tests who may approve,
-// before-turns.mjs the programs of release 0.3, and saving.mjs the code that saves an answer.
+// plain-chats.mjs pages with their own useChat, and saving.mjs the code that saves an answer.
 func TestChatTurns(t *testing.T) {
 	t.Parallel() // mostly idle
 	runWithSDKs(t, newestAISDK, "node", chatTurnTests...)

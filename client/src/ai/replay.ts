@@ -129,7 +129,7 @@ export function withoutToolCallbacks(
 
 /**
  * Streamed input stays in the message as `rawInput` unless the tool succeeds, and no chunk removes it. SDK 6 and 7
- * read `providerExecuted` once for the message, and then again to skip `onToolCall`. before-turns.mjs
+ * read `providerExecuted` once for the message, and then again to skip `onToolCall`. plain-chats.mjs
  * tests this with both.
  */
 function unreportedCall(chunk: UIMessageChunk): UIMessageChunk {

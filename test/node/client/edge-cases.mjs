@@ -1,4 +1,4 @@
-// What pages rely on since earlier releases, against the real server: missing conversations,
+// Edge cases of pages, against the real server: missing conversations,
 // failed runs, bounded timelines, and fields that are a worker's own.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";

@@ -1,4 +1,4 @@
-// Chats whose page and back end were written before turns, for release 0.3.
+// Chats whose page keeps its own `useChat`, and whose back end may pass only `chatId` and `runId`.
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { MAY_HANG } from "../until.mjs";
