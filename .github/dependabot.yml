@@ -13,7 +13,7 @@ updates:
         exclude-patterns: ["github.com/nats-io/*"]
 
   # test/peers, test/node, test/page and test/readme are left out: they pin old clients on purpose.
-  # The client keeps fast-check 4, because the releases' own tests run with its node_modules.
+  # docs/contributing/extend.md lists the packages that stay behind.
   # An update of web or console also needs `make page`.
   - package-ecosystem: npm
     directories: [/client, /console, /web, /examples/*, /test/assistant-ui, /test/copilotkit, /test/lint, /test/queue]

@@ -28,14 +28,14 @@ jobs:
       # without --privileged. --init reaps the processes that tests kill.
       options: --privileged --init --shm-size=2g
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # earlier releases are built from the history
           persist-credentials: false
       - uses: ./.github/actions/setup
       - id: go
         run: echo "version=$(go env GOVERSION)" >>"$GITHUB_OUTPUT"
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: |
             ~/go/pkg/mod
@@ -46,7 +46,7 @@ jobs:
           key: ci-${{ matrix.part }}-${{ steps.go.outputs.version }}-${{ hashFiles('go.sum', '*/package-lock.json', '*/*/package-lock.json', 'test/compat/releases_test.go') }}
       - run: .ci/run ${{ matrix.part }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs-${{ matrix.part }}
           path: bin/logs

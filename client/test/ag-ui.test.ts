@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EventFilter } from "../src/ag-ui/filter.ts";
 import type { AgentEvent } from "../src/ag-ui/format.ts";
 import { EventReader } from "../src/ag-ui/reader.ts";

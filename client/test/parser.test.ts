@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { Kind, MsgHdrsImpl, Parser as CoreParser, type ParserEvent } from "@nats-io/nats-core/internal";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type MessageHeaders, textOf } from "../src/nats/message.ts";
 import { Parser } from "../src/nats/parser.ts";
 import { message } from "../src/peer/units.ts";

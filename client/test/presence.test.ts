@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Change, difference, type Member, readChange, readMembers, Roster } from "../src/presence.ts";
 
 const member = (user: string, connections = 1, since = 0): Member => ({ user, connections, since: new Date(since) });

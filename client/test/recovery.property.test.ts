@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Step, World, type WorldOptions } from "./world.ts";
 
-fc.configureGlobal({ numRuns: Number(process.env.RUNS ?? 2_000), includeErrorInReport: true });
+fc.configureGlobal({ numRuns: Number(process.env.RUNS ?? 2_000) });
 
 /** Often what moves things on, sometimes what disturbs, seldom what destroys. */
 const weights: Record<Step["op"], number> = {

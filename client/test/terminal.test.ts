@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Span } from "../src/element/row.ts";
 import { spansOf, Terminal } from "../src/element/terminal.ts";
 

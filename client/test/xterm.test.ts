@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import xterm from "@xterm/headless";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Terminal } from "../src/element/terminal.ts";
 
 const e = "\u001b";
