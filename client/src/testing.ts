@@ -1,23 +1,22 @@
 // A server in memory, for an application's own tests. It speaks the protocol of the
 // real one, with which it is compared by the same session against both.
 //
-// This entry point and testing/ are frozen: they keep working, and gain no rule, field or method.
-// Tests of anything newer use the real server, through node-testing.ts.
+// It has statuses and simulated failures, and gains no features. Tests of runs, and of anything
+// newer, use the real server through node-testing.ts.
 
 import { checkCategories } from "./checks.ts";
-import type { Added } from "./compatible.ts";
 import type { ClientOptions, WebSocketConstructor } from "./options.ts";
 import { isConversationId } from "./status.ts";
 import { Crowd } from "./testing/crowd.ts";
 import type { PublishOptions } from "./testing/options.ts";
-import { MemoryRuns, type TestRun, type TestRunCalls, type TestRunOptions } from "./testing/runs.ts";
+import { runMethods } from "./testing/runs.ts";
 import { blockedReason, type House, type Room, Session } from "./testing/session.ts";
 import { MemorySocket } from "./testing/socket.ts";
 import { Stream } from "./testing/stream.ts";
 
-export type { PublishOptions, TestRun, TestRunOptions };
+export type { PublishOptions };
 
-export interface TestServer extends Added<TestRunCalls> {
+export interface TestServer {
   /**
    * What `createClient` or a provider takes to connect as this user, and to come back
    * at once. A `token` of your own may take the place of the one in it: a JWT, of which
@@ -33,8 +32,6 @@ export interface TestServer extends Added<TestRunCalls> {
   removeMember(conversation: string, user: string): void;
   /** Publishes as a service does; answers the sequence. Throws an error for what the real server refuses. */
   publish(conversation: string, category: string, text: string, options?: PublishOptions): number;
-  /** Starts or restarts a run as a worker does. It never times out by itself. */
-  startRun(conversation: string, id: string, options?: TestRunOptions): TestRun;
   /** Every connection is lost, as when the network fails. Clients come back. */
   cut(): void;
   /** Ends all connections, and takes none until `start`. */
@@ -59,16 +56,13 @@ const address = "ws://127.0.0.1:9";
 export function createTestServer(): TestServer {
   const server = new MemoryServer();
   return {
+    ...runMethods,
     optionsFor: (user) => ({ servers: address, token: user, WebSocket: server.WebSocket, reconnect: { firstMillis: 10, lastMillis: 100 } }),
     createConversation: (id, users, categories = standard) => server.createConversation(id, users, categories),
     setTitle: (conversation, title) => server.setTitle(conversation, title),
     addMember: (conversation, user) => server.addMember(conversation, user),
     removeMember: (conversation, user) => server.removeMember(conversation, user),
     publish: (conversation, category, text, options = {}) => server.publish(conversation, category, text, options),
-    startRun: (conversation, id, options = {}) => server.runs.start(conversation, id, options),
-    queueRun: (conversation, id, options = {}) => server.runs.queue(conversation, id, options),
-    endRun: (...given) => server.runs.end(...given),
-    deleteRun: (conversation, id) => server.runs.delete(conversation, id),
     cut: () => server.endAll(1006, ""),
     stop: () => server.stop(),
     start: () => server.start(),
@@ -87,7 +81,6 @@ class MemoryServer implements House {
   readonly #moved = new Set<string>(); // conversations
   #isRunning = true;
   stream = new Stream();
-  runs = new MemoryRuns(this);
   limitedUntil = 0;
 
   constructor() {
@@ -160,7 +153,7 @@ class MemoryServer implements House {
     this.updateFeeds();
   }
 
-  publish(conversation: string, category: string, text: string, { metadata, priority, id, timestamp = new Date(), headers = {} }: PublishOptions, ofRun: object = {}): number {
+  publish(conversation: string, category: string, text: string, { metadata, priority, id, timestamp = new Date(), headers = {} }: PublishOptions): number {
     const { categories } = this.roomOf(conversation);
     if (!categories.includes(category)) {
       throw new Error(`unknown category ${JSON.stringify(category)}: conversation ${JSON.stringify(conversation)} has ${categories.join(", ")}`);
@@ -172,7 +165,7 @@ class MemoryServer implements House {
       conversation,
       category,
       // As JSON has it, so that nothing is shared with who has published.
-      body: JSON.parse(JSON.stringify({ category, timestamp, text, metadata, priority, id, ...ofRun })) as Record<string, unknown>,
+      body: JSON.parse(JSON.stringify({ category, timestamp, text, metadata, priority, id })) as Record<string, unknown>,
       headers: {
         ...headers,
         ...(id === undefined ? {} : { "Nats-Msg-Id": name, "Status-Id": id }),
@@ -209,8 +202,7 @@ class MemoryServer implements House {
 
   reset(): void {
     this.stream = new Stream();
-    this.runs = new MemoryRuns(this);
-    const reason = (subject: string): string => `statuses of ${JSON.stringify(subject)} are missing, as the server's data was reset: subscribe again and read the history`;
+    const reason = (subject: string): string => `statuses of ${JSON.stringify(subject)} are missing, as the server's data was reset: subscribe again and read the history [stream_reset]`;
     for (const session of this.#sessions) for (const conversation of this.rooms.keys()) session.revoke(conversation, reason, /^status/);
     this.updateFeeds();
   }

@@ -106,7 +106,7 @@ test("the store lists the newest first, and empties with the reason when the fee
   assert.deepEqual([ids(), store.get().reason?.kind, store.get().isLoading], ["", "user_blocked", false]);
 });
 
-test("an entry has its title, a readable preview and the open runs, whatever the categories", patience, async (t) => {
+test("an entry has its title and a readable preview, whatever the categories", patience, async (t) => {
   const { server, client } = begin(t);
   const store = conversationsOf(new Site({ client }), ["error"]);
   t.after(store.subscribe(() => {}));
@@ -118,24 +118,9 @@ test("an entry has its title, a readable preview and the open runs, whatever the
   };
   await shows({ title: undefined, preview: "engine", runs: [] });
   server.setTitle("a", "Refund");
-  const job = server.startRun("a", "job", { title: "Export", controllers: ["bob"] });
-  const running = { id: "job", state: "running", title: "Export", canControl: false } as const;
-  for (const text of ["1/3\r2/3", "\rDear", " customer,\n"]) job.append("answer", text);
-  job.append("call", '{"order":7}');
-  await shows({ title: "Refund", preview: "Dear customer,", runs: [running] });
-  job.ask("q", "Send it?");
-  const later = server.startRun("a", "later");
-  server.publish("a", "tool", "after the question");
-  await shows({
-    title: "Refund",
-    preview: "Send it?",
-    runs: [
-      { ...running, state: "waiting" },
-      { id: "later", state: "running", title: "", canControl: true },
-    ],
-  });
-  for (const run of [job, later]) run.end("completed");
-  await shows({ title: "Refund", preview: "after the question", runs: [] });
+  server.publish("a", "tool", "1/3\r2/3\rDear customer,\n");
+  server.publish("a", "tool", '{"order":7}');
+  await shows({ title: "Refund", preview: "Dear customer,", runs: [] });
   assert.deepEqual(updated, ["a", "b"]);
   server.removeMember("a", "alice");
   await until(() => !feed.summaries.has("a"));

@@ -132,30 +132,6 @@ test("errors and urgent statuses are never held, and the place stays before a he
   assert.deepEqual((await follow(client, { from: subscription.place })).texts, ["held", "low"]);
 });
 
-test("a run's held progress arrives before the run's end", patience, async (t) => {
-  const { server, client } = begin(t);
-  const run = server.startRun("demo", "r1");
-  const categories: string[] = [];
-  await client
-    .conversation("demo")
-    .subscribe({ conflateMillis: never, onStatus: ({ category }) => categories.push(category) });
-  server.publish("demo", "engine", "first");
-  run.publish("progress", "50 %");
-  run.end("completed");
-  await until(() => categories.includes("workflow"));
-  assert.deepEqual(categories, ["engine", "progress", "workflow"]);
-});
-
-test("a delta does not replace the held status of its category", patience, async (t) => {
-  const { server, client } = begin(t);
-  const run = server.startRun("demo", "r1");
-  const { texts } = await follow(client, { conflateMillis: never });
-  for (const text of ["first", "replaced", "held"]) server.publish("demo", "engine", text);
-  run.append("answer", "delta");
-  await until(() => texts.includes("delta"));
-  assert.deepEqual(texts, ["first", "held", "delta"]);
-});
-
 const endings: Record<string, readonly [(server: TestServer, client: Client) => unknown, string[]]> = {
   "delivered before lost access ends the subscription": [
     (server) => server.removeMember("demo", "alice"),

@@ -25,9 +25,9 @@ func TestTabsShareConnection(t *testing.T) {
 }
 
 // TestHooks runs page/configured/hooks.mjs: React, Vue and Svelte in Chromium, with the
-// client's in-memory server. No real server takes part, so there is no kind of directory to vary.
+// client's in-memory server, and a real one for a run. No result depends on the kind of directory.
 func TestHooks(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
-	runNodeTests(t, "page", nil, "configured/hooks.mjs")
+	runNodeTests(t, "page", []string{"STATUSWIRE_BIN=" + binary(t)}, "configured/hooks.mjs")
 }

@@ -19,7 +19,7 @@ func TestClient(t *testing.T) {
 func TestClientDetails(t *testing.T) {
 	t.Parallel() // mostly idle
 	runClientTests(t, "filter.mjs", "stores.mjs", "refusal.mjs", "presence.mjs", "testing.mjs", "http.mjs",
-		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "released.mjs", "jobs.mjs", "job-call.mjs", "job-results.mjs",
+		"latest.mjs", "attempts.mjs", "inbox.mjs", "batch.mjs", "edge-cases.mjs", "jobs.mjs", "job-call.mjs", "job-results.mjs",
 		"real-server.mjs", "older.mjs")
 }
 
@@ -29,6 +29,15 @@ func TestClientTestServerWithAccessInToken(t *testing.T) {
 	t.Parallel() // mostly idle
 	needClient(t)
 	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)}, "client/real-server-token.mjs")
+}
+
+// TestClientViewers runs the tests of the client's followers, lists and stores of runs. They test
+// no access rule that depends on the kind of directory, so they run with one.
+func TestClientViewers(t *testing.T) {
+	t.Parallel() // mostly idle
+	needClient(t)
+	runNodeTests(t, "node", []string{"STATUSWIRE_BIN=" + binary(t)},
+		"client/viewer-follow.mjs", "client/viewer-restarts.mjs", "client/viewer-jobs.mjs", "client/viewer-outages.mjs")
 }
 
 func runClientTests(t *testing.T, files ...string) {

@@ -9,10 +9,10 @@ import { feedCategories, FeedChanges } from "../peer/latest.ts";
 import { operationsOf } from "../peer/operations.ts";
 import { info, message, ok, pong, refusal, type Sent } from "../peer/units.ts";
 import type { Crowd } from "./crowd.ts";
-import type { MemoryRuns } from "./runs.ts";
+import { previewOf } from "./preview.ts";
+import { runsRefusal } from "./runs.ts";
 import type { MemorySocket, Peer } from "./socket.ts";
 import type { Query, Stored, Stream } from "./stream.ts";
-import { summaryOf } from "./summary.ts";
 
 export interface Room {
   readonly users: Set<string>;
@@ -25,7 +25,6 @@ export interface Room {
 export interface House {
   readonly rooms: ReadonlyMap<string, Room>;
   readonly stream: Stream;
-  readonly runs: MemoryRuns;
   readonly blocked: ReadonlySet<string>;
   /** Until then subscriptions are refused for their number, by this machine's clock. */
   readonly limitedUntil: number;
@@ -113,8 +112,7 @@ export class Session implements Peer {
         const stored = (wanted.length > 0 ? wanted : categories).flatMap((category) => this.#house.stream.newest(conversation, category) ?? []);
         const [last] = stored.sort((a, b) => b.sequence - a.sequence);
         const event = last ? { type: "status", conversation, seq: last.sequence, subject: subjectOf(last), status: last.body } : { type: "empty", conversation };
-        const summary = summaryOf(this.#house.stream.of(conversation), this.#house.runs.outlines(conversation, this.user as string));
-        changes.take(JSON.stringify({ ...event, title: title || undefined, ...summary }));
+        changes.take(JSON.stringify({ ...event, title: title || undefined, preview: previewOf(this.#house.stream.of(conversation)) }));
       }
       changes.take(JSON.stringify({ type: "ready", conversation: null, truncated: false, limit: 200 }));
     }
@@ -193,9 +191,9 @@ export class Session implements Peer {
     if (subject === "gateway.subscriptions") this.#say(reply, this.#usage());
     else if (subject === "gateway.token") this.#say(reply, this.#renew(payload));
     else if (what === undefined) this.#refuse("Publish", subject, notGranted(publishAdvice(subject)));
+    else if (what === "run") this.#say(reply, runsRefusal);
     else if (room === undefined || !this.#mayEnter(conversation)) this.#refuse("Publish", subject, notTheirs(conversation));
     else if (what === "join") this.#say(reply, this.#join(conversation, room));
-    else if (what === "run") this.#say(reply, this.#house.runs.reply(conversation, this.user as string, parseJson(payload)));
     else if (what === "presence") this.#say(reply, { conversation, users: room.crowd.members.length, members: room.crowd.members });
     else this.#history(conversation, reply, (parseJson(payload) ?? {}) as Query);
   }

@@ -24,7 +24,6 @@ export interface Query {
   readonly min_priority?: string;
   readonly last?: number;
   readonly max_age_ms?: number;
-  readonly deltas?: boolean;
 }
 
 export interface Found {
@@ -57,11 +56,6 @@ export class Stream {
     this.#stored = [];
   }
 
-  /** Removes the statuses of deleted runs. */
-  remove(conversation: string, runs: ReadonlySet<unknown>): void {
-    this.#stored = this.#stored.filter((one) => one.conversation !== conversation || !runs.has(one.body.run));
-  }
-
   /** The newest one of a category, or the one that was before this sequence. */
   newest(conversation: string, category: string, before = Infinity): Stored | undefined {
     return this.#stored.filter((one) => one.conversation === conversation && one.category === category && one.sequence < before).at(-1);
@@ -82,13 +76,12 @@ export class Stream {
     return epoch === this.epoch && Math.max(after, ...Object.values(seen)) <= this.last;
   }
 
-  find(conversation: string, { categories = [], after = 0, before = Infinity, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low", deltas = true }: Query): Found {
+  find(conversation: string, { categories = [], after = 0, before = Infinity, seen = {}, since, last, max_age_ms = Infinity, limit = last ?? 1_000, min_priority = "low" }: Query): Found {
     const isWanted = (one: Stored): boolean =>
       one.conversation === conversation &&
       (categories.length === 0 || categories.includes(one.category)) &&
       one.sequence > Math.max(after, seen[one.category] ?? 0) &&
       one.sequence < before &&
-      (deltas || one.body.append === undefined) &&
       (since === undefined || one.storedAt >= new Date(since)) &&
       Date.now() - one.storedAt.getTime() <= max_age_ms &&
       priorities.indexOf(`${one.body.priority ?? "normal"}`) >= priorities.indexOf(min_priority);

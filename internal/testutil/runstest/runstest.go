@@ -1,6 +1,5 @@
 // Package runstest checks an implementation of runs against transitions.json. The table runs
-// against package state, the run service on a real NATS server, the binary over HTTP, and the npm
-// client's test server.
+// against package state, the run service on a real NATS server, and the binary over HTTP.
 //
 // Each case is a list of rows for one run. A row is a request in its NATS form. Its "user" sends it,
 // or else a service. The op "time_out" lets the run's timeout or queue timeout pass. A "run" or a

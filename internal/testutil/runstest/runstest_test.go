@@ -6,7 +6,6 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
-// Only the table checks that the npm client's test server knows a field.
 func TestEveryStartFieldHasACase(t *testing.T) {
 	used := map[string]bool{"timeout": true} // RunInRealTime adds it
 	for _, rows := range load(t) {

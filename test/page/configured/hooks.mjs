@@ -1,9 +1,12 @@
 // The hooks in real React, Vue and Svelte applications in Chromium, with the in-memory server.
+// Runs come from the real one.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { compile } from "../../../client/node_modules/svelte/src/compiler/index.js";
 import { build } from "../../../client/node_modules/vite/dist/node/index.js";
+import { Server } from "../../node/client/statuswire.mjs";
+import { startRun } from "../../node/worker.mjs";
 import { launch, openPage, shows } from "../chromium.mjs";
 
 const root = fileURLToPath(new URL("../../../client/", import.meta.url));
@@ -18,11 +21,12 @@ const sources = {
     import svelte from "./app-svelte.js";
     window.server = createTestServer();
     server.createConversation("demo", ["alice"]);
+    window.createClient = createClient;
     window.clientOf = (user) => createClient(server.optionsFor(user));
     window.describe = (timeline, progress, { conversations }) =>
       timeline.state + " [" + timeline.statuses.map(({ text }) => text) + "] progress " + progress.state + " " + progress.reason?.kind +
       " feed [" + conversations.map(({ id, status }) => id + ":" + status?.text) + "]";
-    window.describeRuns = ({ run, cancel }, { runs }) => ((window.cancel = cancel), run?.state + " " + run?.parts.answer + " [" + runs.map(({ id }) => id) + "]");
+    window.describeRuns = ({ run, cancel }, { runs, reason }) => ((window.cancel = cancel), reason?.message ?? run?.state + " " + run?.parts.answer + " [" + runs.map(({ id }) => id) + "]");
     window.start = (name) => ({ react, vue, svelte })[name](document.body.appendChild(document.createElement("main")), clientOf("alice"));`,
   "app-react.js": `
     import { Activity, createElement as h, StrictMode } from "react";
@@ -101,8 +105,8 @@ before(async () => {
 });
 after(() => browser?.close());
 
-async function open(t, framework) {
-  const page = await openPage(t, browser, { url: "about:blank" });
+async function open(t, framework, url = "about:blank") {
+  const page = await openPage(t, browser, { url });
   await page.addScriptTag({ type: "module", content: bundle });
   await page.waitForFunction(() => window.start !== undefined);
   const publish = (...texts) => page.evaluate((all) => all.forEach((text) => server.publish("demo", "tool", text)), texts);
@@ -115,7 +119,8 @@ async function open(t, framework) {
 
 for (const framework of ["react", "vue", "svelte"]) {
   test(`${framework} shows lost access, retries, drops the previous user's statuses with the client, and follows a run`, async (t) => {
-    const { page, publish, line } = await open(t, framework);
+    const real = await Server.start(t);
+    const { page, publish, line } = await open(t, framework, `${real.http}/readyz`); // an empty page of its origin
     await page.evaluate(() => server.removeMember("demo", "alice"));
     await shows(line, /^ended \[a,b\] progress ended access_ended feed \[\]/);
     await publish("c");
@@ -129,10 +134,15 @@ for (const framework of ["react", "vue", "svelte"]) {
     await page.evaluate(() => server.addMember("demo", "bob"));
     await shows(line, /^live \[a,b,c,d\] progress live .* feed \[demo:d\]/);
 
-    await page.evaluate(() => (window.worker = server.startRun("demo", "r")).append("answer", "Hello"));
+    await shows(page.locator("output"), /startServer/);
+    await real.putConversation("demo", "alice");
+    await page.evaluate((options) => use(createClient(options)), { servers: real.ws, token: await real.sign("alice", 3_600) });
+    const worker = await startRun(await real.service(), "demo", "r");
+    await worker.append("answer", "Hello");
     await shows(page.locator("output"), /^running Hello \[r\]$/);
     await page.evaluate(() => cancel());
-    await page.evaluate(() => (worker.append("answer", " world"), worker.end(worker.cancelRequested ? "cancelled" : "completed")));
+    await worker.append("answer", " world");
+    await worker.end((await worker.get()).cancel_requested ? "cancelled" : "completed");
     await shows(page.locator("output"), /^cancelled Hello world \[r\]$/);
   });
 }
