@@ -150,7 +150,7 @@ def test_encode_and_decode_restore_any_value(sw, c, caplog):
         sw.job(c, "c", lambda job: job.step("s", pytest.fail, encode=len))
 
 
-def test_a_server_without_the_field_stores_the_json(server, proxy, c, caplog):
+def test_the_json_is_stored_if_the_server_rejects_the_types(server, proxy, c, caplog):
     proxy.intercept = lambda request: setattr(request, "body", request.body.replace(b"typed_result", b"other_fields"))
     with Client(proxy.url, server.token) as sw:
         assert retried(sw, c, Decimal(40)) == "40"

@@ -148,17 +148,18 @@ def test_a_question_that_nobody_waits_for_is_withdrawn_unless_the_run_is_release
 
 
 @pytest.mark.parametrize("best_effort", [False, True])
-def test_an_older_server_releases_as_before_and_never_allows_a_commit(server, sw, proxy, c, caplog, best_effort):
-    def older(request):
+def test_a_proxy_that_refuses_routes_never_allows_a_commit(server, sw, proxy, c, caplog, best_effort):
+    def refuse(request):
         status = 404 if request.path.endswith("/release") else 405 if request.command == "PATCH" else None
         return status and (status, NO_ROUTE % status)
 
-    proxy.intercept = older
+    proxy.intercept = refuse
     with Client(proxy.url, server.token) as client, client.run(c, attempt=1, best_effort=best_effort) as run:
-        with pytest.raises(statuswire.StatuswireError, match=r"0\.5"):
+        with pytest.raises(statuswire.StatuswireError, match="no route"):
             run.point_of_no_return()
         run.release()
-    assert (len(proxy.seen("/release")), sw.get_run(c, run.id).state, caplog.text) == (1, "running", "")
+    assert (len(proxy.seen("/release")), sw.get_run(c, run.id).state) == (1, "running")
+    assert "could not queue the run" in caplog.text
 
 
 def test_only_an_ended_run_is_deleted_and_its_steps_go_too(sw, c):

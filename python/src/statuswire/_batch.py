@@ -53,7 +53,7 @@ class Batcher:
         await asyncio.gather(*(self._send_alone(delta) for delta in batch if not delta.stored.done()))
 
     async def _send_together(self, batch: list[_Delta]) -> None:
-        """Settles no delta if the route is refused, as by an older server or a proxy that does not know it."""
+        """Settles no delta if the route is refused, as by a proxy that does not know it."""
 
         def read(reply: Object) -> list[tuple[_Delta, StatuswireError | None]]:
             pairs = zip(batch, reply["results"], strict=True)

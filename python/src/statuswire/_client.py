@@ -100,7 +100,7 @@ class Client(BaseClient):
                 failed or timed out, and stops its earlier worker. One that has failed or timed out raises
                 RunEndedError, unless the run timed out before its first worker arrived.
             resume: Keeps the text, questions and answers at a restart.
-            if_exists: Raises NotFoundError instead of creating the run. Servers up to 0.4 reject it.
+            if_exists: Raises NotFoundError instead of creating the run.
             timeout: How long after this process has died the run times out. Default five minutes.
             cancelable: Default True.
             controllers: The users who may cancel and answer. Default: everyone who sees the conversation.
@@ -229,7 +229,7 @@ class Client(BaseClient):
         """Answers a question, with a user's token or, for `user`, with a key that may act for users.
 
         Pass the `asked_at` of the question that the user saw, so that the answer cannot count for another question
-        with the same id. Servers up to 0.4 reject it, and take only the `attempt` that the user saw.
+        with the same id.
         """
         return wait(
             _runs.answer_run(

@@ -150,12 +150,6 @@ def class_of(status: int) -> type[StatuswireError]:
     return _BY_STATUS.get(status, UnavailableError if status >= 500 else BadRequestError)
 
 
-def is_unsupported(error: BaseException) -> bool:
-    """Reports whether the server, or a proxy, does not know the operation's route."""
-    is_refusal = isinstance(error, StatuswireError) and error.code in ("bad_request", "refused", "not_served")
-    return is_refusal and getattr(error, "status_code", None) in (404, 405)
-
-
 def error_in(reply: Any) -> StatuswireError | None:
     """Returns the error in a decoded reply, or None if it has none in the server's format."""
     match reply:

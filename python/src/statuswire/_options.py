@@ -100,7 +100,7 @@ _CONVERSIONS: dict[str, Callable[[Any], object]] = {
 
 
 def settings_of(kind: type, options: Mapping[str, object]) -> Object:
-    """Returns a copy in the form of a request. Unused options are left out, because older servers reject them."""
+    """Returns a copy in the form of a request. Unused options are left out."""
     defaults = _defaults_of(kind)
     if unknown := options.keys() - defaults.keys():
         raise TypeError(f"got an unexpected keyword argument {min(unknown)!r}")

@@ -7,7 +7,7 @@ from typing import Any
 
 from ._arguments import Duration, Id, id_of, ids_of, random_id, segment, timeout_of
 from ._background import Call
-from ._errors import BadRequestError, ConflictError, QuestionExpiredError, StatuswireError, is_unsupported, log
+from ._errors import BadRequestError, ConflictError, QuestionExpiredError, StatuswireError, log
 from ._json import Object, cut_question, given, is_text, plain
 from ._models import Question
 from ._worker import Worker
@@ -125,7 +125,7 @@ class Questions:
                 if is_unwanted and not worker.closing and not worker.reason:
                     await self._delete(id)
             except StatuswireError as error:
-                if not is_unsupported(error) and not worker.closing:
+                if not worker.closing:
                     log.warning("could not withdraw the question %r of the run %r: %s", id, worker.run.id, error)
 
     async def _delete(self, id: str) -> None:

@@ -21,7 +21,6 @@ from ._errors import (
     RunEndedError,
     RunReplacedError,
     StatuswireError,
-    is_unsupported,
     log,
 )
 from ._json import Object, cut_text, encode, fitting, given
@@ -90,8 +89,7 @@ class Worker:
         """Takes the run that the server has returned for a start. Only for the background thread."""
         self.run = run = read_run(reply)
         self.fence = {"attempt": run.attempt} if "attempt" in request else {}
-        # Release 0.4 does not send `resumed`, but a new run has rev 1.
-        self.resumed = "resume" in request and reply.get("resumed", run.rev > 1)
+        self.resumed = "resume" in request and reply.get("resumed") is True
         self._claim = request.get("worker")
         self._can_replace = reply.get("replace") is True
         self.tails.begin(self._can_replace, is_shared=self.resumed or (not self._claim and run.rev > 1))
@@ -214,8 +212,6 @@ class Worker:
                 self._interrupt(error)
             elif isinstance(error, RunEndedError):
                 await self.refresh()
-            elif is_unsupported(error):
-                raise StatuswireError("the point of no return needs a server of 0.5 or later", code="too_old") from None
             if isinstance(error, StatuswireError):
                 self.check()
             raise
@@ -300,7 +296,7 @@ class Worker:
             if self._claim:
                 await self.request("POST", "/release", {"worker": self._claim, "keep_timeout": True})
         except StatuswireError as error:
-            if not is_unsupported(error) and not isinstance(error, RunReplacedError):
+            if not isinstance(error, RunReplacedError):
                 log.warning("could not queue the run %r again, so it may time out: %s", self.run.id, error)
 
     async def _end(self, result: object, error: object) -> None:

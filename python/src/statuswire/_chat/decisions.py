@@ -91,7 +91,7 @@ def _is_valid(decision: Decision, claims: Claims, records: Records) -> bool:
     question = approvals.questions[decision.id]
     if approvals.cancel_requested or _lacks_payload(decision, question):
         return False
-    if question.state != "answered":  # older pages decide without answering
+    if question.state != "answered":  # a page without the npm client, or with a narrow grant, does not answer
         return not needs_answer if question.state == "open" else is_denial
     if not _is_answer(question, exact_value if "controllers_digest" in question.metadata else decision.value):
         return False

@@ -11,7 +11,7 @@ from typing import Any
 from .._json import Object, encode_exactly
 from .ag_ui_filter import DELTA_FIELDS
 
-_WHOLE_BYTES = 3 << 20  # pages of release 0.4 skip compact records, so copies are stored whole within this
+_WHOLE_BYTES = 3 << 20  # the format promises readers that copies are stored whole within this
 _MIN_LENGTH = 1_024
 _DATA_URL_HEADER = re.compile("data:[^,]{0,256},")
 

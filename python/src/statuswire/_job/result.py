@@ -63,19 +63,13 @@ class ResultCodec:
 
 def after_rejection(run: str, fields: Object, error: BadRequestError) -> Object:
     """Returns an end with less of the result. Raises the error if there is nothing to leave out."""
-    if "typed_result" in fields:  # a server of release 0.6 lacks the field
+    if "typed_result" in fields:
         log.warning(_NOT_STORED if fields.get("result") == _OMITTED else _NOT_RESTORED, run, error)
         return {name: value for name, value in fields.items() if name != "typed_result"}
     if fields.get("result", _OMITTED) == _OMITTED:
         raise error
     log.warning(_NOT_STORED, run, error)
     return fields | {"result": _OMITTED}
-
-
-def check_types_stored(run: str, request: Object, reply: Object) -> None:
-    """In a cluster, a node of release 0.6 drops the field."""
-    if "typed_result" in request and "typed_result" not in reply:
-        log.warning(_NOT_RESTORED, run, "the server has not stored its types")
 
 
 def _typed_form(value: object) -> object:

@@ -33,7 +33,7 @@ from .._worker import Worker
 from .outage import Outage, continue_late
 from .outbox import LOG_PART, JobOutbox
 from .outcome import Report
-from .result import after_rejection, check_types_stored
+from .result import after_rejection
 
 T = TypeVar("T")
 
@@ -174,11 +174,7 @@ class JobWorker(Worker):
     async def _send(self, method: str, subpath: str, body: Object | None) -> StoredRun:
         def send() -> Call[StoredRun]:
             data = None if body is None else encode(body | self.fence)
-            return self._api.queue(read, method, self._path + subpath, data)
-
-        def read(reply: Object) -> StoredRun:
-            check_types_stored(self.run.id, body or {}, reply)
-            return read_run(reply)
+            return self._api.queue(read_run, method, self._path + subpath, data)
 
         return await self.deliver(send)
 
