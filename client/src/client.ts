@@ -6,7 +6,6 @@
 
 import { Adopted } from "./adopted.ts";
 import { bad, check, checkSignal, shown } from "./checks.ts";
-import type { Added } from "./compatible.ts";
 import { acrossMove, ask, type Context, type Participant, whileOpen } from "./context.ts";
 import { Credential, type Issued } from "./credential.ts";
 import { leavingQuietly, throwIfAborted, unlessAborted } from "./deferred.ts";
@@ -34,7 +33,7 @@ export interface Usage {
 }
 
 /** A connection to Statuswire that comes back by itself. */
-export interface Client extends AsyncDisposable, Added<LatestCalls>, Added<TokenCalls> {
+export interface Client extends AsyncDisposable {
   readonly state: ClientState;
   /** Why there is no connection just now: `reason.message` says it to a person. Undefined while there is one. */
   readonly reason: StatuswireError | undefined;
@@ -46,6 +45,14 @@ export interface Client extends AsyncDisposable, Added<LatestCalls>, Added<Token
   on(listener: (event: ClientEvent) => void): () => void;
   /** A conversation by its id, whose statuses have such metadata. Nothing is sent yet. */
   conversation<M = Metadata>(id: string): Conversation<M>;
+  /** The latest status of each of the user's conversations, including later ones. Resolves with the initial state. */
+  latest<M = Metadata>(options?: LatestOptions<M>): Promise<LatestFeed<M>>;
+  latest<M = Metadata>(categories: readonly string[] | undefined, options?: LatestOptions<M>): Promise<LatestFeed<M>>;
+  /**
+   * Calls the token function, and resolves when the server has the new token. Waits while there is
+   * no connection. Rejects with the cause, and with a RequestError if there is no token function.
+   */
+  renewToken(): Promise<void>;
   /** Asks the server what this connection is subscribed to, and what is left of its limits. */
   subscriptions(): Promise<Usage>;
   /**
@@ -64,20 +71,6 @@ export interface Client extends AsyncDisposable, Added<LatestCalls>, Added<Token
   offerToken(issued: Issued): Promise<void>;
   /** Ends it and all that lives on it. Twice is fine. */
   close(): Promise<void>;
-}
-
-interface TokenCalls {
-  /**
-   * Calls the token function, and resolves when the server has the new token. Waits while there is
-   * no connection. Rejects with the cause, and with a RequestError if there is no token function.
-   */
-  renewToken(): Promise<void>;
-}
-
-interface LatestCalls {
-  /** The latest status of each of the user's conversations, including later ones. Resolves with the initial state. */
-  latest<M = Metadata>(options?: LatestOptions<M>): Promise<LatestFeed<M>>;
-  latest<M = Metadata>(categories: readonly string[] | undefined, options?: LatestOptions<M>): Promise<LatestFeed<M>>;
 }
 
 /** A conversation, by its id. */

@@ -13,7 +13,7 @@ import type { Link, Source } from "./link.ts";
 import { Connection, type Ended } from "./nats/connection.ts";
 import { isAlive } from "./nats/wire.ts";
 import type { Settings } from "./options.ts";
-import { closeError } from "./refusal.ts";
+import { closeError, noAnswer } from "./refusal.ts";
 import { isRefused, Rejections } from "./rejections.ts";
 import { whyNotOpened, withSlash } from "./upgrade.ts";
 import { onWake } from "./wake.ts";
@@ -62,7 +62,7 @@ export class Dialer implements Source {
     if (!open || this.#link.wire !== open) return false;
     const alive = await (this.#probing ??= isAlive(open, timeoutMillis));
     this.#probing = undefined;
-    if (!alive) open.abandon("no answer to a ping");
+    if (!alive) open.abandon(noAnswer);
     return alive;
   }
 

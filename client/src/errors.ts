@@ -97,7 +97,7 @@ export class StatuswireError extends Error {
   declare readonly retryable: boolean;
   declare readonly retryAfterMillis: number | undefined;
   declare readonly errCode: number | undefined;
-  /** The server's code (docs/reference/errors.md). Undefined for an error of the client, a reply with only `errCode`, or an older server. */
+  /** The server's code (docs/reference/errors.md). Undefined for an error of the client, or a reply with only `errCode`. */
   declare readonly code: string | undefined;
 
   constructor(kind: ErrorKind, message: string, details: ErrorDetails = {}) {

@@ -49,7 +49,7 @@ interface Feed {
 /** How long it lingers after somebody has come or gone. */
 const lingerMillis = 2_500;
 
-/** The categories that a connection may have on an older server: what lingers must not take another's place. */
+/** The categories that a connection may have in one conversation by default: what lingers must not take another's place. */
 const roomy = 10;
 
 /** When a SUB that the wildcard stands in for is tried again, unless the server says it. */

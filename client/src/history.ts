@@ -130,7 +130,7 @@ async function readPage(context: Context, query: PageQuery, signal: AbortSignal 
     } catch (error) {
       throwIfAborted(signal);
       throwIfAborted(gone);
-      if ((error as StatuswireError).kind === "bad_request" && (query.last ?? query.maxAgeMillis ?? query.deltas) !== undefined) return emulatePage(context, query, signal, gone);
+      if ((error as StatuswireError).kind === "bad_request" && query.last !== undefined) return readToEnd(context, query, signal, gone);
       const again = error instanceof StatuswireError && againOf(error) !== "never";
       if (!again || attempt + 1 >= attempts) throw error;
       await pause(retryMillis(attempt, error.retryAfterMillis), context.link.ending);
@@ -138,18 +138,17 @@ async function readPage(context: Context, query: PageQuery, signal: AbortSignal 
   }
 }
 
-/** For a server that refuses `last`, `max_age_ms` or `deltas`: reads everything and keeps the end, and uses this device's clock. */
-async function emulatePage(context: Context, { last, maxAgeMillis, deltas = true, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
-  if (maxAgeMillis !== undefined) query.since = new Date(Math.max(Date.now() - maxAgeMillis, query.since?.getTime() ?? 0));
+/** Reads everything and keeps the end. The server refuses `last` above 10,000, and over HTTP together with `seen`. */
+async function readToEnd(context: Context, { last = 0, ...query }: PageQuery, signal: AbortSignal | undefined, gone: AbortSignal): Promise<Page> {
   let parts: Page["parts"] = [];
   let older = false;
   for (let rest: Page["rest"]; ; ) {
     const page = await readPage(context, { ...query, limit: pageSize }, signal, gone, rest);
     rest = page.rest;
-    parts = [...parts, ...page.parts.filter(({ status }) => deltas || !status.append)];
-    older ||= parts.length > (last ?? Infinity);
-    parts = parts.slice(-(last ?? 0));
-    if (!(last || rest) || !page.more) return { ...page, parts, older, truncated: parts.length === last ? undefined : page.truncated };
+    parts = [...parts, ...page.parts];
+    older ||= parts.length > last;
+    parts = parts.slice(-last);
+    if (!page.more) return { ...page, parts, older, truncated: parts.length === last ? undefined : page.truncated };
     query.place = { ...query.place, epoch: page.epoch, after: page.nextAfter };
   }
 }

@@ -1,7 +1,6 @@
 // The latest status of each of the user's conversations, kept up to date.
 
 import { checkCategories } from "./checks.ts";
-import type { Added } from "./compatible.ts";
 import type { Context } from "./context.ts";
 import type { Message } from "./nats/message.ts";
 import { fieldsOf, type Metadata, parseJson, readStatus, type Status } from "./status.ts";
@@ -23,7 +22,7 @@ export interface OpenRun {
   readonly canAnswer?: boolean;
 }
 
-/** What a sidebar shows of a conversation, whatever the feed's categories. An older server leaves all of it empty. */
+/** What a sidebar shows of a conversation, whatever the feed's categories. */
 export interface ConversationSummary {
   readonly title: string | undefined;
   /** One readable line: the open question, or else the newest status or text of a run. */
@@ -32,16 +31,13 @@ export interface ConversationSummary {
   readonly runs: readonly OpenRun[];
 }
 
-export interface LatestState<M = Metadata> extends Added<Summaries> {
+export interface LatestState<M = Metadata> {
   /** By conversation id: the latest status, or undefined if there is none. A change makes a new map. */
   readonly conversations: ReadonlyMap<string, Status<M> | undefined>;
-  /** The user has more conversations than the server's `limits.latest`. */
-  readonly truncated: boolean;
-}
-
-interface Summaries {
   /** By the ids in `conversations`. A summary can change while the status stays. */
   readonly summaries: ReadonlyMap<string, ConversationSummary>;
+  /** The user has more conversations than the server's `limits.latest`. */
+  readonly truncated: boolean;
 }
 
 export interface LatestChange<M = Metadata> extends LatestState<M> {

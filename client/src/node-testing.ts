@@ -21,7 +21,7 @@ export interface RunningServer extends WaitingCalls {
   /** Of a key that may also manage conversations and act for users. */
   readonly token: string;
   /** Uses that key. */
-  readonly publisher: Publisher<string | number, string | null | undefined>;
+  readonly publisher: Publisher;
   /**
    * Resolves with the options with which `createClient` or a provider connects as this user. With
    * `directory { kind: token }`, the token gives access to `conversations`, by default to all.

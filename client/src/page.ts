@@ -100,7 +100,7 @@ export class PageReader {
 
   #slice(): void {
     const newest = this.#parts[this.#parts.length - 1];
-    // A position without its epoch would hide a data reset. Servers up to 0.7 name it only at the end.
+    // A position without its epoch would hide a data reset.
     if (!newest || !this.#epoch) return;
     const { resolve } = this.#next;
     this.#next = deferred();

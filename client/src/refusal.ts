@@ -1,5 +1,4 @@
-// Turns the server's refusals into typed errors, by their codes (docs/reference/errors.md). The
-// text patterns are only for servers that send no code, or one that is unknown here.
+// Turns the server's refusals into typed errors, by their codes (docs/reference/errors.md).
 
 import {
   AccessError,
@@ -16,8 +15,8 @@ import {
 import { fieldsOf, isObject } from "./status.ts";
 
 type Make = (message: string, details: ErrorDetails) => StatuswireError;
-/** The server's code, the text that older servers send for it, and the error. */
-type Rule = readonly [code: string, text: RegExp, make: Make];
+/** The server's code, and the error. */
+type Rule = readonly [code: string, make: Make];
 
 type ErrorClass = new (kind: ErrorKind, message: string, details: ErrorDetails) => StatuswireError;
 
@@ -25,89 +24,99 @@ const maker = (Class: ErrorClass, kind: ErrorKind, fixed?: ErrorDetails): Make =
 const limited = (name: LimitName): Make => (message, details) => new LimitError(name, message, details);
 
 /** Rules for one class of error. The code is the same as the kind, unless it is given. */
-const rulesOf = (Class: ErrorClass) => (kind: ErrorKind, text: RegExp, code: string = kind, fixed?: ErrorDetails): Rule => [code, text, maker(Class, kind, fixed)];
+const rulesOf = (Class: ErrorClass) => (kind: ErrorKind, code: string = kind, fixed?: ErrorDetails): Rule => [code, maker(Class, kind, fixed)];
 
 const access = rulesOf(AccessError);
 const token = rulesOf(AuthenticationError);
 const request = rulesOf(RequestError);
 const unavailable = rulesOf(UnavailableError);
 const connection = rulesOf(ConnectionError);
-const limit = (name: LimitName, text: RegExp): Rule => [`too_many_${name}`, text, limited(name)];
+const limit = (name: LimitName): Rule => [`too_many_${name}`, limited(name)];
 
-const notAvailable = unavailable("unavailable", /^the (service is not available|server is starting|server follows)|^statuses cannot be/);
-const serverStopping = connection("server_stopping", /^(the )?server is stopping/);
-const grantChanges = limit("grant_changes", /^more than \d+ grant changes/);
-const failedLogins = limit("failed_logins", /failed logins/);
+const notAvailable = unavailable("unavailable");
+const serverStopping = connection("server_stopping");
+const grantChanges = limit("grant_changes");
+const failedLogins = limit("failed_logins");
 
 /** Reasons of a login. */
 const loginRules: readonly Rule[] = [
-  token("no_token", /^no token(:| given)/),
-  token("token_too_long", /^(token too long|maximum control line exceeded)/i),
-  token("token_malformed", /^token malformed/),
-  token("token_algorithm", /^token has the wrong signature algorithm/),
-  token("token_signature", /^token has a wrong signature/),
-  token("token_type", /^token has the wrong type/),
-  token("token_bad_claim", /^token has a bad claim/),
-  token("token_expired", /^token expired/),
-  token("token_revoked", /^token revoked/),
-  token("user_blocked", /^user blocked/),
-  token("token_not_yet_valid", /^token not yet valid/, undefined, { retryable: true }),
-  token("token_no_expiry", /^token has no expiry/),
-  token("token_no_user", /^token names no user/),
-  token("token_bad_user", /^token names an unusable user/),
-  token("token_issuer", /^token has the wrong issuer/),
-  token("token_audience", /^token has the wrong audience/),
-  token("token_other_user", /^the fresh token is another user/),
-  connection("protocol", /^CONNECT (is not valid JSON|must come first)|^a connection is/),
-  request("bad_conversation", /^bad conversation id/),
-  access("not_theirs", /is not found or not yours$/),
+  token("no_token"),
+  token("token_too_long"),
+  token("token_malformed"),
+  token("token_algorithm"),
+  token("token_signature"),
+  token("token_type"),
+  token("token_bad_claim"),
+  token("token_expired"),
+  token("token_revoked"),
+  token("user_blocked"),
+  token("token_not_yet_valid", undefined, { retryable: true }),
+  token("token_no_expiry"),
+  token("token_no_user"),
+  token("token_bad_user"),
+  token("token_issuer"),
+  token("token_audience"),
+  token("token_other_user"),
+  connection("protocol"),
+  request("bad_conversation"),
+  access("not_theirs"),
   grantChanges,
   failedLogins,
 ];
 
 /** Reasons after `Permissions Violation for … to "…": `. */
 const permissionRules: readonly Rule[] = [
-  access("access_ended", /^your access to conversation .* has ended$/),
-  limit("categories", /^this connection has \d+ categories|^it covers/),
-  limit("subscription_changes", /^more than \d+ subscription changes/),
-  limit("subscriptions", /^this connection has \d+ subscriptions|^you(r connections)? have/),
-  limit("conversations", /^this login has subscriptions/),
-  limit("requests", /^\d+ requests wait for an answer/),
-  request("not_served", /^only status, presence/),
-  request("bad_category", /^this is no category/),
-  request("bad_queue", /^the name of the queue/),
-  unavailable("ahead_of_stream", /^statuses of .* data was reset/, "stream_reset"),
-  unavailable("statuses_missing", /^statuses of .* are missing|^what was stored on/),
+  access("access_ended"),
+  limit("categories"),
+  limit("subscription_changes"),
+  limit("subscriptions"),
+  limit("conversations"),
+  limit("requests"),
+  request("not_served"),
+  request("bad_category"),
+  request("bad_queue"),
+  unavailable("ahead_of_stream", "stream_reset"),
+  unavailable("statuses_missing"),
   notAvailable,
   ...loginRules,
 ];
 
 /** Reasons of a close frame, or the -ERR before it. */
 const closeRules: readonly Rule[] = [
-  connection("grant_expired", /^grant expired/, "expired"),
+  connection("grant_expired", "expired"),
   serverStopping,
-  connection("no_answer", /^no answer to a ping/),
-  connection("ended_by_operator", /^connection ended/, "kicked"),
-  connection("access_unreadable", /^access changed/),
-  connection("too_slow_connect", /^no CONNECT in time/, "connect_timeout"),
-  connection("not_ready", /^the service is not available/, "unavailable"),
-  limit("connections_per_user", /^this user has \d+ connections/),
+  connection("no_answer"),
+  connection("ended_by_operator", "kicked"),
+  connection("access_unreadable"),
+  connection("too_slow_connect", "connect_timeout"),
+  connection("not_ready", "unavailable"),
+  limit("connections_per_user"),
   grantChanges,
   failedLogins,
-  limit("operations", /^too many operations/),
-  limit("frames", /^too many frames/),
-  connection("too_large", /^(too large|maximum control line exceeded|Maximum Payload Violation)/i),
+  limit("operations"),
+  limit("frames"),
+  connection("too_large"),
 ];
 
 /** Reasons why there is no socket at all, as the server says them over HTTP. */
 const upgradeRules: readonly Rule[] = [
-  connection("origin_not_allowed", /^this origin is not allowed/, undefined, { retryable: false }),
-  limit("connections_per_address", /^this address has \d+ connections/),
-  limit("upgrades_per_address", /^this address opens/),
+  connection("origin_not_allowed", undefined, { retryable: false }),
+  limit("connections_per_address"),
+  limit("upgrades_per_address"),
   serverStopping,
-  unavailable("overloaded", /^this server has all|^too many (logins|connections)/),
+  unavailable("overloaded"),
   notAvailable,
 ];
+
+/** Closes that have no code: those of nats-server itself on the native listener, and the client's own. */
+function uncodedClose({ code, message }: Refusal): ErrorKind | undefined {
+  if (code !== undefined) return undefined;
+  if (/^(maximum control line exceeded|maximum payload violation)/i.test(message)) return "too_large";
+  return message === noAnswer ? "no_answer" : undefined;
+}
+
+/** The reason with which the client gives up a silent connection. */
+export const noAnswer = "no answer to a ping";
 
 /** `err_code` → error, for the answers to requests. */
 const answerCodes: Readonly<Record<number, Make>> = {
@@ -140,9 +149,8 @@ export function untag(text: string): Refusal {
 const millis = (seconds: unknown): number | undefined => Number(seconds) * 1_000 || undefined;
 
 function read(rules: readonly Rule[], refusal: Refusal): StatuswireError | undefined {
-  const { message, code } = refusal;
-  const rule = rules.find(([known]) => known === code) ?? rules.find(([, text]) => text.test(message));
-  return rule?.[2](message, { ...refusal, retryAfterMillis: refusal.retryAfterMillis ?? millis(/try again in (\d+) s/.exec(message)?.[1]) });
+  const [, make] = rules.find(([known]) => known === refusal.code) ?? [];
+  return make?.(refusal.message, refusal);
 }
 
 /** What an -ERR refuses when the socket stays: a subscription, or a request. Undefined for any other. */
@@ -176,7 +184,8 @@ export function closeError(closeCode: number, reason: string, line = ""): Status
   const [frame, last] = [untag(reason), untag(line)];
   const known = read(closeRules, frame) ?? read(closeRules, last);
   if (known instanceof LimitError) return known;
-  const kind = known?.kind ?? (closeCode === 1002 || closeCode === 1007 || closeCode === 1008 ? "protocol" : "connection_lost");
+  const isViolation = closeCode === 1002 || closeCode === 1007 || closeCode === 1008;
+  const kind = known?.kind ?? uncodedClose(frame) ?? uncodedClose(last) ?? (isViolation ? "protocol" : "connection_lost");
   return new ConnectionError(kind, last.message || frame.message || `the connection was lost (close code ${closeCode})`, { closeCode, code: frame.code ?? last.code });
 }
 

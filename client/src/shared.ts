@@ -101,7 +101,7 @@ class SharedSocket extends Handlers {
     }
     signal.addEventListener("abort", release);
     const stalled = this.#site.stalled.get(this.#url);
-    // The 2 keeps away hubs up to release 0.7, which tell users apart only by `sub`.
+    // The 2 is the version of the messages between tabs. Tabs that differ in it share nothing.
     const name = `statuswire 2 ${this.#url}${stalled === undefined ? "" : ` after ${stalled}`}`;
     this.#channel = new BroadcastChannel(name);
     this.#channel.onmessage = ({ data }: MessageEvent<Message>) => this.#hear(data);

@@ -51,7 +51,7 @@ test("categories that a limit has wait begin after its seconds, and what is hear
 
   const changing = subscription.setCategories(["engine", "tool"]);
   await settle();
-  wire.refuse("status.c1.tool", permissionError('Permissions Violation for Subscription to "status.c1.tool": more than 30 subscription changes within a minute: try again in 12 s'));
+  wire.refuse("status.c1.tool", permissionError('Permissions Violation for Subscription to "status.c1.tool": more than 30 subscription changes within a minute: try again in 12 s [too_many_subscription_changes retry_after=12]'));
   wire.pong();
   assert.deepEqual([subscription.state, subscription.reason?.retryAfterMillis, subscription.categories], ["waiting", 12_000, ["engine"]]);
   wire.message("status.c1.engine", status("engine", 11));

@@ -72,7 +72,7 @@ test("a refusal ends what it names, and nothing else", async () => {
   const note = (name: string) => (error: StatuswireError): void => void errors.push(`${name}: ${error.kind}`);
   for (const subject of ["a", "b"]) connection.subscribe(subject, unheard, note(subject));
   for (const subject of ["ask.a", "ask.b"]) connection.ask(subject, "", unheard, note(subject));
-  const refuse = (what: string): void => socket.receive(`-ERR 'Permissions Violation for ${what}: conversation "c" is not found or not yours'`);
+  const refuse = (what: string): void => socket.receive(`-ERR 'Permissions Violation for ${what}: [not_theirs] conversation "c" is not found or not yours'`);
   refuse('Subscription to "a"');
   refuse('Publish to "ask.b"');
   assert.deepEqual([errors, connection.isClosed], [["a: not_theirs", "ask.b: not_theirs"], false]);

@@ -54,7 +54,7 @@ function clock(t: TestContext): { pass(millis: number): Promise<void> } {
   };
 }
 
-const tooMany = permissionError('Permissions Violation for Subscription to "status.c.a": this connection has 2 categories of 2: unsubscribe from one first');
+const tooMany = permissionError('Permissions Violation for Subscription to "status.c.a": this connection has 2 categories of 2: unsubscribe from one first [too_many_categories]');
 
 test("a subject is ready when the server has answered what was sent after its SUB", async () => {
   const { feeds, wire } = connected();
@@ -169,7 +169,7 @@ test("a SUB of its own that is refused for a while leaves it to the wildcard, an
   feeds.listen("status.c.a", some);
   feeds.leave("status.c.*", all);
   await pass(2_500);
-  wire.refuse("status.c.a", permissionError('Permissions Violation for Subscription to "status.c.a": more than 30 subscription changes within a minute: try again in 12 s'));
+  wire.refuse("status.c.a", permissionError('Permissions Violation for Subscription to "status.c.a": more than 30 subscription changes within a minute: try again in 12 s [too_many_subscription_changes retry_after=12]'));
   wire.pong();
   await pass(11_000);
   assert.deepEqual([some.heard, wire.sent.slice(2)], [["ready status.c.a"], ["SUB status.c.a", "PING"]]);
@@ -185,7 +185,7 @@ test("who is served by a wildcard that ends is told why", async () => {
   const some = new Ear();
   feeds.listen("status.c.a", some);
   await settle();
-  wire.refuse("status.c.*", permissionError('Permissions Violation for Subscription to "status.c.*": your access to conversation "c" has ended'));
+  wire.refuse("status.c.*", permissionError('Permissions Violation for Subscription to "status.c.*": your access to conversation "c" has ended [access_ended]: the subscription has ended'));
   assert.deepEqual([all.heard, some.heard.slice(1)], [["refused status.c.* access_ended"], ["refused status.c.a access_ended"]]);
 });
 
@@ -251,7 +251,7 @@ test("kept conversations give way when a subscription is refused for room", asyn
   assert.deepEqual(wire.sent.slice(-3), ["UNSUB status.a.*", "SUB status.c.a", "PING"]);
 });
 
-test("with a server that would show the user as present, nothing is kept, and it is asked once", async (t) => {
+test("if the reply names none to keep, as over HTTP, nothing is kept, and it is asked once", async (t) => {
   clock(t);
   const { go } = keeping(() => ({ subscriptions: [], limits: {} }));
   await go("", "a");
@@ -279,7 +279,7 @@ test("a refusal is told to all who listen, and what is listened to again is sent
   const [first, second] = [new Ear(), new Ear()];
   for (const ear of [first, second]) feeds.listen("status.c.a", ear);
   await settle();
-  wire.refuse("status.c.a", permissionError('Permissions Violation for Subscription to "status.c.a": conversation "c" is not found or not yours'));
+  wire.refuse("status.c.a", permissionError('Permissions Violation for Subscription to "status.c.a": [not_theirs] conversation "c" is not found or not yours'));
   wire.pong();
   await settle();
   for (const ear of [first, second]) assert.deepEqual(ear.heard, ["refused status.c.a not_theirs"]);

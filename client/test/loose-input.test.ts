@@ -1,9 +1,8 @@
-// Input that a released client accepted, and that must keep working.
+// Input that the types rule out or leave open, and that plain JavaScript passes.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { type Client, type ClientOptions, createClient, type LatestOptions, type Status } from "../src/mod.ts";
-import { conversationsOf } from "../src/stores/conversations.ts";
+import { type Client, type ClientOptions, createClient, type Status } from "../src/mod.ts";
 import { latestOf } from "../src/stores/latest.ts";
 import { Site } from "../src/stores/site.ts";
 import type { Store } from "../src/stores/store.ts";
@@ -121,16 +120,4 @@ test("a token that is not valid yet is retried, not replaced, until it is valid"
     );
   }
   assert.equal(asked, 1);
-});
-
-test("conversations are listed from a hand-written feed without summaries", { timeout: 20_000 }, async (t) => {
-  const latest = async ({ onChange }: LatestOptions) => {
-    onChange?.(untyped({ conversations: new Map([["42", undefined]]), truncated: false }));
-    return { closed: new Promise(() => {}) };
-  };
-  const store = conversationsOf(new Site({ client: untyped<Client>({ ...begin(t).client, latest }) }));
-  await new Promise<void>((resolve) => t.after(store.subscribe(resolve)));
-  assert.deepEqual(store.get().conversations, [
-    { id: "42", status: undefined, title: undefined, preview: undefined, runs: [] },
-  ]);
 });

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
 import { inspect } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Chunk, ChunkDecoder, ChunkEncoder } from "../src/ai/format.ts";
 import { createPublisher, type Publisher, StatuswireError } from "../src/server.ts";
 
@@ -52,18 +52,19 @@ function scripted(reply: (status: Body) => Response | undefined = () => undefine
 const replying = (run: object): Publisher =>
   createPublisher({ url, token, fetch: async () => Response.json({ rev: 2, attempt: 1, ...run }) });
 
-test("an unfinished attempt in the reply of release 0.4 is an error, unless it was cancelled", mayHang, async () => {
-  for (const state of ["failed", "timed_out"]) {
-    for (const attempt of [1, 2, "next"] as const) {
-      await assert.rejects(replying({ state }).startRun("c1", { attempt }), { code: "run_ended" });
+test(
+  "a start finds nothing to do in an unfinished run that was cancelled, or without an attempt",
+  mayHang,
+  async () => {
+    for (const state of ["failed", "timed_out"]) {
+      assert.equal(
+        (await replying({ state, cancel_requested: true }).startRun("c1", { attempt: 2 })).alreadyEnded,
+        state,
+      );
+      assert.equal((await replying({ state }).startRun("c1")).alreadyEnded, state);
     }
-    assert.equal(
-      (await replying({ state, cancel_requested: true }).startRun("c1", { attempt: 2 })).alreadyEnded,
-      state,
-    );
-    assert.equal((await replying({ state }).startRun("c1")).alreadyEnded, state);
-  }
-});
+  },
+);
 
 test("an error of null, as a callback passes it, does not fail the run", mayHang, async () => {
   const run = await scripted().publisher.startRun("c1");

@@ -1,4 +1,4 @@
-// Every message of the server is classified in test/compat/messages.mjs; these are the rules.
+// How the server's codes become typed errors.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ import {
   StatuswireError,
   UnavailableError,
 } from "../src/errors.ts";
-import { answerError, closeError, loginError, permissionError, upgradeError } from "../src/refusal.ts";
+import { answerError, closeError, loginError, noAnswer, permissionError, upgradeError } from "../src/refusal.ts";
 
 const refusedSub = (reason: string): StatuswireError => permissionError(`Permissions Violation for Subscription to "status.c1.engine": ${reason}`);
 
@@ -32,9 +32,16 @@ test("the code decides, whatever the text says, and is taken out of the message"
   for (const [error, kind, code, message, wait] of cases) assert.deepEqual([error?.kind, error?.code, error?.message, error?.retryAfterMillis], [kind, code, message, wait]);
 });
 
-test("an unknown code falls back to the text", () => {
-  assert.equal(loginError("Authorization Violation: token expired [brand_new]").kind, "token_expired");
+test("an unknown code, or none, is a plain refusal whatever the text says", () => {
+  assert.equal(loginError("Authorization Violation: token expired [brand_new]").kind, "token_refused");
+  assert.equal(refusedSub("this connection has 10 categories of 10").kind, "refused");
   assert.deepEqual([refusedSub("no [brand_new]").kind, refusedSub("no [brand_new]").code], ["refused", "brand_new"]);
+});
+
+test("closes of nats-server and of the client itself are known without a code", () => {
+  assert.equal(closeError(1009, "", "Maximum Payload Violation").kind, "too_large");
+  assert.equal(closeError(1009, "Maximum Control Line Exceeded").kind, "too_large");
+  assert.equal(closeError(1006, noAnswer).kind, "no_answer");
 });
 
 test("a failed upgrade that the server does not explain blames what is in between", () => {
@@ -45,18 +52,18 @@ test("a failed upgrade that the server does not explain blames what is in betwee
 test("the classes are what one tells apart", () => {
   const permission = (reason: string): StatuswireError => permissionError(`Permissions Violation for Subscription to "status.c1.engine": ${reason}`);
   const cases: [StatuswireError | undefined, abstract new (...args: never[]) => StatuswireError, ErrorKind][] = [
-    [permission('conversation "c1" is not found or not yours'), AccessError, "not_theirs"],
-    [permission('your access to conversation "c1" has ended'), AccessError, "access_ended"],
-    [permission("this connection has 10 categories of 10: unsubscribe from one first"), LimitError, "limited"],
-    [permission("the service is not available just now: try again"), UnavailableError, "unavailable"],
+    [permission('[not_theirs] conversation "c1" is not found or not yours'), AccessError, "not_theirs"],
+    [permission('your access to conversation "c1" has ended [access_ended]: the subscription has ended'), AccessError, "access_ended"],
+    [permission("this connection has 10 categories of 10: unsubscribe from one first [too_many_categories]"), LimitError, "limited"],
+    [permission("the service is not available just now: try again [unavailable]"), UnavailableError, "unavailable"],
     [permission("something that is new"), RequestError, "refused"],
     [permissionError('Permissions Violation for Subscription to "status.>"'), RequestError, "not_served"],
-    [loginError("Authorization Violation: token expired: get a fresh one"), AuthenticationError, "token_expired"],
+    [loginError("Authorization Violation: token expired: get a fresh one [token_expired]"), AuthenticationError, "token_expired"],
     [loginError("Authorization Violation"), AuthenticationError, "token_refused"],
-    [closeError(1000, "grant expired: reconnect with a fresh token"), ConnectionError, "grant_expired"],
-    [closeError(1008, "authorization violation", "Authorization Violation: no token: put it there"), AuthenticationError, "no_token"],
+    [closeError(1000, "grant expired: reconnect with a fresh token [expired]"), ConnectionError, "grant_expired"],
+    [closeError(1008, "authorization violation", "Authorization Violation: no token: put it there [no_token]"), AuthenticationError, "no_token"],
     [closeError(1008, "NATS protocol violation", "Unknown Protocol Operation"), ConnectionError, "protocol"],
-    [closeError(1013, "this user has 20 connections, which is the limit: close one first"), LimitError, "limited"],
+    [closeError(1013, "this user has 20 connections, which is the limit: close one first [too_many_connections_per_user]"), LimitError, "limited"],
     [answerError({ error: { code: 404, err_code: 20102, description: "x" } }), AccessError, "not_theirs"],
     [answerError({ error: { code: 503, description: "x" } }), UnavailableError, "unavailable"],
     [answerError({ error: { code: 418, err_code: 29999, description: "new" } }), RequestError, "refused"],
@@ -70,18 +77,18 @@ test("the classes are what one tells apart", () => {
 
 test("a limit has its name and the time to wait", () => {
   const cases: [string, LimitName, number | undefined][] = [
-    ["more than 30 subscription changes within a minute: try again in 12 s", "subscription_changes", 12_000],
-    ["more than 120 grant changes within a minute: try again in 12 s", "grant_changes", 12_000],
-    ["it covers 2 more categories, and this connection has 10 of 10: subscribe to single ones, or unsubscribe first", "categories", undefined],
-    ["this connection has 64 subscriptions, which is its limit: unsubscribe from one first", "subscriptions", undefined],
-    ["64 requests wait for an answer, which is the limit: wait for one first", "requests", undefined],
+    ["more than 30 subscription changes within a minute: try again in 12 s [too_many_subscription_changes retry_after=12]", "subscription_changes", 12_000],
+    ["more than 120 grant changes within a minute: try again in 12 s [too_many_grant_changes retry_after=12]", "grant_changes", 12_000],
+    ["it covers 2 more categories, and this connection has 10 of 10: subscribe to single ones, or unsubscribe first [too_many_categories]", "categories", undefined],
+    ["this connection has 64 subscriptions, which is its limit: unsubscribe from one first [too_many_subscriptions]", "subscriptions", undefined],
+    ["64 requests wait for an answer, which is the limit: wait for one first [too_many_requests]", "requests", undefined],
   ];
   for (const [reason, limit, wait] of cases) {
     const error = permissionError(`Permissions Violation for Publish to "edge.c1.join": ${reason}`);
     assert.ok(error instanceof LimitError, reason);
     assert.deepEqual([error.limit, error.retryAfterMillis], [limit, wait]);
   }
-  const logins = closeError(1013, "20 failed logins from this address within a minute, which is the limit: try again in 42 s");
+  const logins = closeError(1013, "20 failed logins from this address within a minute, which is the limit: try again in 42 s [too_many_failed_logins retry_after=42]");
   assert.equal(logins.retryAfterMillis, 42_000);
 });
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Chunk, subjectOf } from "../src/ai/format.ts";
 import { ChunkReader } from "../src/ai/reader.ts";
 import { sentMessageOf } from "../src/ai/replay.ts";
@@ -31,7 +31,7 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
       part: (name: string) => ({ write: (text: string) => (parts[name] = (parts[name] ?? "") + text) }),
       replace: (name: string, text: string) => (parts[name] = text),
     };
-    const writer = new ChunkWriter(run as unknown as WorkerRun, undefined, true);
+    const writer = new ChunkWriter(run as unknown as WorkerRun, undefined);
     const reader = new ChunkReader();
     const [written, read, calls]: [Chunk[], Chunk[], number[]] = [[], [], [0, 0]];
     const compare = (): void => {

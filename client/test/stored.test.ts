@@ -21,18 +21,18 @@ interface Socket {
   onmessage(event: { data: ArrayBuffer }): void;
 }
 
-/** An older server refuses the fields that it does not know. */
-const older = (Base: new (url: string) => Socket) =>
+/** Refuses `last`, as the real server does above 10,000. */
+const refusingLast = (Base: new (url: string) => Socket) =>
   class extends Base {
     #sid = "";
     override send(text: string): void {
       this.#sid = /SUB _INBOX\S+ (\d+)/.exec(text)?.[1] ?? this.#sid;
-      const request = /PUB \S+\.history (\S+) \d+\r\n.*"(?:last|max_age_ms|deltas)".*\r\n/;
+      const request = /PUB \S+\.history (\S+) \d+\r\n.*"last".*\r\n/;
       const [, reply] = request.exec(text) ?? [];
       super.send(text.replace(request, ""));
       if (reply === undefined) return;
-      const head = "NATS/1.0\r\nNats-Service-Error: unknown field\r\n\r\n";
-      const all = head + JSON.stringify({ error: { code: 400, err_code: 20101, description: "unknown field" } });
+      const head = "NATS/1.0\r\nNats-Service-Error: last is too large\r\n\r\n";
+      const all = head + JSON.stringify({ error: { code: 400, err_code: 20101, description: "last is too large" } });
       const { buffer } = new TextEncoder().encode(
         `HMSG ${reply} ${this.#sid} ${head.length} ${all.length}\r\n${all}\r\n`,
       );
@@ -40,12 +40,14 @@ const older = (Base: new (url: string) => Socket) =>
     }
   };
 
-function begin(t: TestContext, stored = 0, isOlder = false): { server: TestServer; client: Client; site: Site } {
+function begin(t: TestContext, stored = 0, refusesLast = false): { server: TestServer; client: Client; site: Site } {
   const server = createTestServer();
   server.createConversation("demo", ["alice"]);
   for (const text of range(0, stored)) server.publish("demo", Number(text) < 3 ? "error" : "tool", text);
   const settings = server.optionsFor("alice");
-  const client = createClient(isOlder ? { ...settings, WebSocket: older(settings.WebSocket as never) } : settings);
+  const client = createClient(
+    refusesLast ? { ...settings, WebSocket: refusingLast(settings.WebSocket as never) } : settings,
+  );
   t.after(() => client.close());
   return { server, client, site: new Site({ client }) };
 }
@@ -59,11 +61,11 @@ async function when<T>(store: Store<T>, fits: (value: T) => boolean): Promise<T>
 
 const isLive = ({ state }: { state: string }): boolean => state === "live";
 
-for (const isOlder of [false, true]) {
-  const of = isOlder ? "a server without `last`" : "the server";
+for (const refusesLast of [false, true]) {
+  const of = refusesLast ? "a server that refuses `last`" : "the server";
 
   test(`a history has the last statuses of ${of}`, options, async (t) => {
-    const { client } = begin(t, 1_300, isOlder);
+    const { client } = begin(t, 1_300, refusesLast);
     const cases: [HistoryOptions, string[]][] = [
       [{ last: 3 }, range(1_297, 1_300)],
       [{ last: 1_200 }, range(100, 1_300)],
@@ -79,37 +81,8 @@ for (const isOlder of [false, true]) {
     await assert.rejects(client.conversation("demo").history({ last: -1 }).next(), { kind: "bad_request" });
   });
 
-  test(`deltas of ${of} can be left out of a history, and do not empty a timeline`, options, async (t) => {
-    const { server, client, site } = begin(t, 3, isOlder);
-    const run = server.startRun("demo", "r");
-    for (const text of range(0, 1_100)) run.append("answer", text, "error");
-    server.publish("demo", "tool", "after");
-    const plain = [...range(0, 3), "Run started", "after"];
-    for (const [query, wanted] of [
-      [{}, plain],
-      [{ last: 3 }, plain.slice(-3)],
-      [{ limit: 2 }, plain.slice(0, 2)],
-    ] as const) {
-      const texts = [];
-      for await (const { text } of client.conversation("demo").history({ ...query, deltas: false })) texts.push(text);
-      assert.deepEqual(texts, wanted);
-    }
-    await assert.rejects(
-      client
-        .conversation("demo")
-        .history({ deltas: "no" as never })
-        .next(),
-      { kind: "bad_request" },
-    );
-    assert.deepEqual(textsOf((await when(new TimelineStore(site, "demo"), isLive)).statuses), [
-      ...plain.slice(0, -1),
-      ...range(1_005, 1_100),
-      "after",
-    ]);
-  });
-
   test(`a timeline is live with the newest statuses of ${of}, for each filter and limit`, options, async (t) => {
-    const timeline = new TimelineStore(begin(t, 150, isOlder).site, "demo");
+    const timeline = new TimelineStore(begin(t, 150, refusesLast).site, "demo");
     const cases: [TimelineOptions, string[]][] = [
       [{}, range(50, 150)],
       [{ categories: ["error"] }, range(0, 3)],

@@ -21,7 +21,7 @@ test("the reason is asked for where the WebSocket is, and has the seconds to wai
   const paths: (string | undefined)[] = [];
   const url = await serve(t, ({ url }, response) => {
     paths.push(url);
-    response.writeHead(503, { "Retry-After": "2" }).end('{"error":{"code":503,"err_code":20030,"description":"the server is stopping: try again"}}');
+    response.writeHead(503, { "Retry-After": "2" }).end('{"error":{"code":503,"err_code":20030,"description":"the server is stopping: try again","reason":"server_stopping"}}');
   });
   for (const path of ["/", "/ws", "/live/", "/live/ws?x=1"]) {
     const { kind, retryAfterMillis } = await whyNotOpened(url + path, 5_000, signal);
@@ -33,8 +33,8 @@ test("the reason is asked for where the WebSocket is, and has the seconds to wai
 
 test("a page whose own server refuses its origin hears of it, though no GET there names one", async (t) => {
   const url = await serve(t, ({ method }, response) => {
-    const [code, description] = method === "GET" ? [400, "bad conversation id"] : [403, "this origin is not allowed: add it to allowed_origins"];
-    response.writeHead(code).end(JSON.stringify({ error: { code, description } }));
+    const [code, reason] = method === "GET" ? [400, "bad_conversation"] : [403, "origin_not_allowed"];
+    response.writeHead(code).end(JSON.stringify({ error: { code, description: "refused", reason } }));
   });
   assert.equal((await whyNotOpened(url, 5_000, signal)).kind, "origin_not_allowed");
 });

@@ -10,7 +10,7 @@ const mayHang = { timeout: 120_000 };
 type Fields = Record<string, unknown>;
 const refusal = (status: number, errCode: number): Response =>
   Response.json({ error: { code: status, err_code: errCode, description: "refused" } }, { status });
-const oldServer = (): Response => new Response("Method Not Allowed", { status: 405 });
+const proxyRefusal = (): Response => new Response("Method Not Allowed", { status: 405 });
 
 /** `replies` has the replies by method and path after the run's. `change` alters the run, and ends the long poll. */
 function scripted(replies: Record<string, () => Response> = {}, stored: Fields = {}) {
@@ -79,7 +79,7 @@ test("the end after a cancel says what happened to the work", mayHang, async () 
 });
 
 test("the point of no return fails closed", mayHang, async () => {
-  for (const reply of [oldServer, () => refusal(503, 20030), () => Response.json({ state: "running", rev: 2 })]) {
+  for (const reply of [proxyRefusal, () => refusal(503, 20030), () => Response.json({ state: "running", rev: 2 })]) {
     const run = await scripted({ PATCH: reply }).start();
     await assert.rejects(run.pointOfNoReturn(), (error: { kind: string }) =>
       ["not_served", "unavailable"].includes(error.kind),
@@ -98,7 +98,7 @@ test("a cancel that wins against the point of no return is an ordinary cancel", 
 });
 
 test("only the worker that holds an attempt queues the run again", mayHang, async () => {
-  const holder = scripted({ "POST /release": oldServer });
+  const holder = scripted({ "POST /release": proxyRefusal });
   const held = await holder.start({ attempt: 1 });
   await Promise.all([held.release(), held.release()]);
   assert.deepEqual(holder.sent.slice(1), [
@@ -114,8 +114,8 @@ test("only the worker that holds an attempt queues the run again", mayHang, asyn
   assert.deepEqual([joiner.names(), skipper.names(), finisher.names()], [["PUT"], ["PUT"], ["PUT", "POST /end"]]);
 });
 
-test("an aborted ask withdraws its question, also against a server that cannot", mayHang, async () => {
-  const { start, names } = scripted({ "DELETE /questions/q?attempt=1": oldServer });
+test("an aborted ask withdraws its question, and stops waiting even if that fails", mayHang, async () => {
+  const { start, names } = scripted({ "DELETE /questions/q?attempt=1": proxyRefusal });
   const run = await start({ attempt: 1 });
   const leaving = new AbortController();
   const asked = run.ask("Go?", { id: "q", signal: leaving.signal });

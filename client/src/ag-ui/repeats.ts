@@ -9,8 +9,8 @@ import { type AgentEvent, deltaField } from "./format.ts";
 /** The type of a record that has an event without its repeated strings. */
 export const compactType = "compact";
 /**
- * Pages of release 0.4 skip compact records.
- * So copies are stored whole within this, which leaves 1 MB of the default `runs.text`.
+ * The format promises readers that copies are stored whole within this,
+ * which leaves 1 MB of the default `runs.text`.
  */
 const wholeBytes = 3 * 2 ** 20;
 const minLength = 1_024;

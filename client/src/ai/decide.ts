@@ -60,7 +60,7 @@ const find = (runs: Runs, id: string, parts: boolean): Promise<Run | undefined> 
 
 /** The newest approval run with one of these ids. Its metadata lists them only if they fit. */
 async function findApprovals(runs: Runs, ids: readonly string[]): Promise<Run | undefined> {
-  // An older server has no labels, and a narrow grant does not cover runs.
+  // A narrow grant does not cover runs.
   const page = await runs
     .list({ exclusive: approvalLabel })
     .catch((error: unknown) =>

@@ -40,7 +40,7 @@ export async function resume(
     }
   } catch (error) {
     throwIfAborted(stop);
-    failure = error; // an older server has no runs, and a narrow grant does not cover them
+    failure = error; // a narrow grant does not cover runs
   }
   const conversation = client.conversation(chatId);
   const welcome = await conversation

@@ -160,7 +160,7 @@ export class Content implements View {
     this.#drawNotice();
     if (!isLoading) this.#report(runs);
     this.#hadAccess ||= runs.length > 0 || standing.state === "live";
-    if (this.#hadAccess && standing.reason instanceof AccessError && this.#scene.site.client.accessClaim?.()) {
+    if (this.#hadAccess && standing.reason instanceof AccessError && this.#scene.site.client.accessClaim()) {
       this.#clear();
       this.onAccessLost();
     }

@@ -3,7 +3,7 @@
 
 import type { Run, shownAttempt } from "../runs/run.ts";
 import type { keepKeys, make, makeButton } from "./dom.ts";
-import type { AllLabels, fill } from "./labels.ts";
+import type { fill, Labels } from "./labels.ts";
 import { lineUrl, linkTo } from "./line-link.ts";
 import type { Log, LogTools } from "./log-tools.ts";
 
@@ -20,7 +20,7 @@ export interface Kit {
 export class LogBar {
   tools: LogTools | undefined;
   readonly #log: Log;
-  readonly #labels: AllLabels;
+  readonly #labels: Labels;
   readonly #kit: Kit;
   readonly #field: HTMLInputElement;
   readonly #note: HTMLElement;
@@ -31,7 +31,7 @@ export class LogBar {
   #hash = "";
   #hasFailed = false;
 
-  constructor(log: Log, run: Run, labels: AllLabels, kit: Kit) {
+  constructor(log: Log, run: Run, labels: Labels, kit: Kit) {
     this.#kit = kit;
     this.#log = log;
     this.#run = run;

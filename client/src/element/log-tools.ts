@@ -1,7 +1,7 @@
 // Searches a whole log, goes to its lines and saves it. This module is loaded on demand, and shares no code.
 
 import type { makeButton } from "./dom.ts";
-import type { AllLabels, fill } from "./labels.ts";
+import type { fill, Labels } from "./labels.ts";
 import { countUpTo, errorPattern, literalPattern, LogIndex, marked } from "./log-index.ts";
 import type { Span } from "./row.ts";
 import type { Screen } from "./screen.ts";
@@ -18,14 +18,14 @@ export interface Log {
   /** Scrolls to a row, and stays there while text arrives. */
   reveal(row: number): void;
   followEnd(): void;
-  /** False once the user has scrolled up. A page of release 0.7 lacks it. */
-  followsEnd?(): boolean;
+  /** False once the user has scrolled up. */
+  followsEnd(): boolean;
 }
 
 export interface Controls {
   readonly field: HTMLInputElement;
   readonly note: HTMLElement;
-  readonly labels: AllLabels;
+  readonly labels: Labels;
   readonly url: () => string;
   readonly select: (event: MouseEvent, line: number) => void;
   readonly makeButton: typeof makeButton;
@@ -94,7 +94,7 @@ export class LogTools {
   /** Like `findErrors`, unless the user has begun to read elsewhere or the log has no error. */
   openAtError(): void {
     this.#refresh();
-    const isUntouched = this.#isIdle && this.#controls.field.value === "" && this.#log.followsEnd?.();
+    const isUntouched = this.#isIdle && this.#controls.field.value === "" && this.#log.followsEnd();
     if (isUntouched && this.#index.find(errorPattern).length > 0) this.findErrors();
   }
 

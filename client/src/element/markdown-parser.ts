@@ -26,7 +26,6 @@ parser.inline.State = class extends parser.inline.State {
   }
 };
 
-/** A page that has loaded the script of release 0.6 calls this too. */
 export const parse = (text: string): Token[] => parser.parse(text, {});
 
 export const draw = (box: Element, text: string, makeLink: MakeLink): void => drawTokens(box, parse(text), makeLink);

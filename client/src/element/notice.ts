@@ -5,7 +5,7 @@ import { isNotFound } from "../runs/requests.ts";
 import type { Connection } from "../stores/connection.ts";
 import type { Standing } from "../stores/following.ts";
 import { make, makeButton, setNames, setText } from "./dom.ts";
-import { type AllLabels, fill } from "./labels.ts";
+import { fill, type Labels } from "./labels.ts";
 import { TokenUrlError } from "./token-url.ts";
 import { sentence } from "./words.ts";
 
@@ -27,7 +27,7 @@ export interface Situation {
   readonly content: "loading" | "empty" | "shown";
 }
 
-export function noticeOf(situation: Situation, labels: AllLabels): Notice | undefined {
+export function noticeOf(situation: Situation, labels: Labels): Notice | undefined {
   const { connection, wasConnected, blocked, standing, run, content } = situation;
   const error = connection.reason;
   // A user needs no details of an interruption, but a developer needs those of a first failure.
@@ -59,7 +59,7 @@ export function noticeOf(situation: Situation, labels: AllLabels): Notice | unde
 export const isInterruption = (error: unknown): boolean =>
   error instanceof ConnectionError || error instanceof UnavailableError;
 
-export function reconnectingNotice(error: Error, labels: AllLabels): Notice {
+export function reconnectingNotice(error: Error, labels: Labels): Notice {
   const label = labelOf(error);
   // The user has nothing to do while it tries again, so only a limit or a developer's mistake adds a sentence.
   const isExplained = label === undefined || label === "limitReached";
@@ -68,14 +68,14 @@ export function reconnectingNotice(error: Error, labels: AllLabels): Notice {
 }
 
 /** What the page's user reads about an error. The developer gets the error itself, with `statuswire-error`. */
-export function textOf(error: Error, labels: AllLabels): string {
+export function textOf(error: Error, labels: Labels): string {
   const label = labelOf(error);
   if (label) return labels[label];
   if ((error as StatuswireError).kind !== "origin_not_allowed") return sentence(error.message);
   return `The Statuswire server does not allow this origin: add "${location.origin}" to its allowed_origins.`;
 }
 
-const labelsByKind: Partial<Record<StatuswireError["kind"], keyof AllLabels>> = {
+const labelsByKind: Partial<Record<StatuswireError["kind"], keyof Labels>> = {
   logged_out: "signedOut",
   no_token: "signedOut",
   token_expired: "sessionEnded",
@@ -89,7 +89,7 @@ const labelsByKind: Partial<Record<StatuswireError["kind"], keyof AllLabels>> = 
 };
 
 /** Undefined for the page's own errors, and for mistakes in its set-up. */
-function labelOf(error: Error): keyof AllLabels | undefined {
+function labelOf(error: Error): keyof Labels | undefined {
   const route = error.cause instanceof TokenUrlError ? error.cause : error;
   if (route instanceof TokenUrlError) return route.isTemporary ? "unavailable" : undefined;
   if (!(error instanceof StatuswireError)) return undefined;

@@ -6,7 +6,7 @@ import { checkId } from "../runs/ids.ts";
 import { isConversationId, isObject, parseJson } from "../status.ts";
 import type { Source } from "./connections.ts";
 import { defaults } from "./defaults.ts";
-import { type AllLabels, defaultLabels, fill } from "./labels.ts";
+import { defaultLabels, fill, type Labels } from "./labels.ts";
 import { webUrlOf } from "./links.ts";
 
 export const attributeNames = [
@@ -36,7 +36,7 @@ export interface Settings {
   readonly limit: number;
   /** The address of a run's own page, with `{run}` for its id. */
   readonly runUrl: string | undefined;
-  readonly labels: AllLabels;
+  readonly labels: Labels;
   /** The fields of a question's metadata that are shown. */
   readonly details: readonly string[];
   readonly isMarkdown: boolean;
@@ -127,7 +127,7 @@ const urlOf = (name: string, text: string): string =>
   webUrlOf(text) ?? bad(`${name} must be a path, or an address with http or https`);
 
 /** Takes an object, or its JSON. */
-function labelsOf(given: unknown): AllLabels {
+function labelsOf(given: unknown): Labels {
   const labels = typeof given === "string" ? parseJson(given) : given;
   if (!isObject(labels)) bad(`labels must be a JSON object, such as {"cancel":"Stop"}`);
   for (const [name, text] of Object.entries(labels)) {

@@ -4,7 +4,7 @@
 import { entryOf, type Run, shownAttempt } from "../runs/run.ts";
 import { defaults } from "./defaults.ts";
 import { arrange, keepKeys, make, makeButton, setNames, setText } from "./dom.ts";
-import { type AllLabels, fill } from "./labels.ts";
+import { fill, type Labels } from "./labels.ts";
 import { untilLoaded } from "./loading.ts";
 import type { LogBar } from "./log-bar.ts";
 import type { Log } from "./log-tools.ts";
@@ -27,7 +27,7 @@ export class PartView implements Log {
   readonly element: HTMLElement;
   readonly controls = make("div", "controls log-tools");
   readonly name: string;
-  readonly #labels: AllLabels;
+  readonly #labels: Labels;
   readonly #loadEarlier: () => void;
   readonly #label: HTMLElement;
   readonly #earlier: HTMLElement;
@@ -52,7 +52,7 @@ export class PartView implements Log {
   #height = 0;
   #revealedTop = -1;
 
-  constructor(name: string, labels: AllLabels, loadEarlier: () => void) {
+  constructor(name: string, labels: Labels, loadEarlier: () => void) {
     this.name = name;
     this.#labels = labels;
     this.#loadEarlier = loadEarlier;

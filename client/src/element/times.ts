@@ -1,7 +1,7 @@
 // What the element says about times and durations.
 
 import type { RunSummary } from "../runs/run.ts";
-import { type AllLabels, fill } from "./labels.ts";
+import { fill, type Labels } from "./labels.ts";
 import { shownStateOf } from "./words.ts";
 
 const units = [
@@ -57,7 +57,7 @@ export function timesOf(
   run: RunSummary,
   now: number,
   isShort: boolean,
-  labels: AllLabels,
+  labels: Labels,
   locale: string | undefined,
 ): string {
   const { startedAt, takenAt = startedAt, endedAt, retryAt } = run;

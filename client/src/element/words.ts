@@ -2,7 +2,7 @@
 
 import { hasEnded, type Question, type Run, type RunSummary, shownAttempt, type StepCounts } from "../runs/run.ts";
 import { fieldsOf, isObject } from "../status.ts";
-import { type AllLabels, fill, type Labels } from "./labels.ts";
+import { fill, type Labels } from "./labels.ts";
 
 export type ShownState = keyof StepCounts | "cancelling";
 
@@ -22,7 +22,7 @@ export const awaitsRetry = (run: RunSummary & Partial<Run>): boolean =>
   shownStateOf(run) === "queued" && run.error !== undefined;
 
 /** After a restore, the numbers jump to 1,000 and no longer count tries. */
-export function triesOf(run: RunSummary, labels: AllLabels): string {
+export function triesOf(run: RunSummary, labels: Labels): string {
   const attempt = shownAttempt(run);
   if (attempt === 1) return "";
   if (run.job) return fill(labels.retries, { attempt, retries: attempt - 1 });
@@ -54,7 +54,7 @@ export function errorOf({ error }: { readonly error?: unknown }, labels: Labels)
 }
 
 /** A line for each attempt that a retry has followed. */
-export const failuresOf = ({ failedAttempts = [] }: Run, labels: AllLabels): string =>
+export const failuresOf = ({ failedAttempts = [] }: Run, labels: Labels): string =>
   failedAttempts
     .map((failure) => {
       const error = failure.state === "timed_out" ? labels.silent : errorOf(failure, labels);
@@ -87,7 +87,7 @@ export function detailsOf({ metadata }: Question, chosen: readonly string[]): (r
 }
 
 /** `statuswire exec` reports `exit_code` and `output_incomplete`, and its error often has the code too. */
-function resultOf({ result, error }: Run, labels: AllLabels, hasLink: boolean): (string | false)[] {
+function resultOf({ result, error }: Run, labels: Labels, hasLink: boolean): (string | false)[] {
   const { exit_code: code, output_incomplete: isIncomplete } = fieldsOf(result);
   const known = [
     hasLink && "link",
@@ -107,7 +107,7 @@ function resultOf({ result, error }: Run, labels: AllLabels, hasLink: boolean): 
   ];
 }
 
-export function outcomeOf(run: Run, labels: AllLabels, nameOf: (user: string) => string, hasLink: boolean): string {
+export function outcomeOf(run: Run, labels: Labels, nameOf: (user: string) => string, hasLink: boolean): string {
   const { state, cancelledBy, noReturnAttempt } = run;
   if (!hasEnded(state)) return "";
   return [

@@ -7,8 +7,7 @@ import { ServerClock } from "./clock.ts";
 export interface Refused {
   readonly code: number;
   readonly errCode: number;
-  readonly description: string;
-  /** The server's code; undefined from an older server. */
+  /** The server's code; undefined from a proxy. */
   readonly reason: string | undefined;
   /** The description with the code, as a socket would carry it. */
   readonly tagged: string;
@@ -56,10 +55,10 @@ export class HttpRequests {
   }
 
   /** Milliseconds until a token expires at `ends`, by the server's clock; undefined if that cannot be known. */
-  async leftOf(token: string, ends: number): Promise<number | undefined> {
+  async leftUntil(ends: number): Promise<number | undefined> {
     // No conversation has this name: the server responds without a login.
     if (!this.#clock.isFresh) await this.get("~/events").catch(() => {});
-    return this.#clock.leftOf(token, ends);
+    return this.#clock.leftUntil(ends);
   }
 }
 
@@ -72,12 +71,12 @@ export function refusedBy(text: string, status = 503): Refused {
   // A proxy refuses in a format of its own, also while the server restarts.
   const isOutage = status >= 500 || status === 408 || status === 429;
   const foreign = { code: isOutage ? 503 : status, description: `the request failed with HTTP status ${status}` };
+  const foreignReason = status === 401 ? "unauthorized" : "unavailable";
   return {
     code: typeof code === "number" ? code : foreign.code,
     errCode: typeof err_code === "number" ? err_code : 0,
-    description: message,
     reason: typeof reason === "string" ? reason : undefined,
-    tagged: typeof reason === "string" ? `${message} [${reason}${wait}]` : message,
+    tagged: `${message} [${typeof reason === "string" ? reason : foreignReason}${wait}]`,
     text: typeof code === "number" ? text : JSON.stringify({ error: foreign }),
   };
 }

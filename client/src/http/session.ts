@@ -126,8 +126,8 @@ export class HttpSession {
   }
 
   /** Ends the session for what is refused to the login, or for the number of connections. */
-  #isEnd({ code, errCode, description, reason, tagged }: Refused, path: string): boolean {
-    if (code === 429 && (reason === undefined ? /^this (address|user) /.test(description) : connectionLimits.includes(reason))) {
+  #isEnd({ code, errCode, reason = "", tagged }: Refused, path: string): boolean {
+    if (code === 429 && connectionLimits.includes(reason)) {
       this.#end(1013, tagged);
       return true;
     }
@@ -169,7 +169,7 @@ export class HttpSession {
     const refused = (why: Refused): void => {
       this.#unsubscribe(sid);
       if (this.#isEnd(why, "../latest?follow=false")) return;
-      const reason = why.code === 404 ? "the server is too old for the latest feed [not_granted]" : why.tagged;
+      const reason = why.code === 404 && why.reason === undefined ? "a proxy does not forward /v1/latest [not_granted]" : why.tagged;
       if (why.code === 503) this.#end(1013, reason);
       else this.#deliver(refusal(`Permissions Violation for Subscription to "${subject}": ${reason}`));
     };
@@ -277,7 +277,7 @@ export class HttpSession {
   async #renew(token: string): Promise<object> {
     const { token: old = "" } = this.#requests;
     const ends = expiryOf(token);
-    const left = ends === undefined ? undefined : await this.#requests.leftOf(token, ends);
+    const left = ends === undefined ? undefined : await this.#requests.leftUntil(ends);
     const isNewAccess = this.#requests.hasTokenAccess && token !== old;
     const refused = isNewAccess && (await this.#refusalOf(token));
     if (refused) return fieldsOf(parseJson(refused.text));

@@ -110,7 +110,7 @@ export class EventStream implements Following {
         const why = refusedBy(event.data);
         // The login of a stream is that of its request. There may be a fresh token since.
         if (why.errCode !== grantExpired || token === this.#requests.token) this.#refused(current, why);
-        else if (this.#lastId === "") this.#lost(current); // an older server sent no position: the client recovers by the history
+        else if (this.#lastId === "") this.#lost(current); // it ended before its first position: the client recovers by the history
         else await this.#open();
         return;
       }

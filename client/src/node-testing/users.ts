@@ -22,9 +22,8 @@ export async function tokenFor(
   conversations: readonly Id[] = everyConversation,
 ): Promise<string> {
   check("conversations", conversations, Array.isArray(conversations), "a list of conversation ids");
-  const command = ["token", `--user=${user}`, ...conversations.map((entry) => `--conversation=${entry}`)];
-  // Release 0.8 lacks the flag, which only a server with its own token settings needs.
-  return server.command(...command).catch(() => server.command(...command, "--as-issuer"));
+  const access = conversations.map((entry) => `--conversation=${entry}`);
+  return server.command("token", `--user=${user}`, "--as-issuer", ...access);
 }
 
 /** Acts with the publisher's key. If tokens give access, the server refuses that, and the user's token is sent. */

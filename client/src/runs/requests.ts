@@ -59,7 +59,6 @@ export interface Snapshot {
 
 export const maxPageSize = 100;
 const maxAnswerBytes = 4_096;
-const badRequest = 20101;
 /** A restart or a replacement between two pages fails a get. */
 const maxGetTries = 3;
 
@@ -155,15 +154,8 @@ export class RunRequests {
   }
 
   #getFirstPage(request: object, withParts: boolean | "tail", signal?: AbortSignal): Promise<Record<string, unknown>> {
-    if (withParts === "tail") return this.#getTail(request, signal);
+    if (withParts === "tail") return this.#send({ ...request, tail: true }, signal);
     return this.#send(withParts ? request : { ...request, parts: false }, signal);
-  }
-
-  /** A server up to 0.5 rejects the field, and is asked for the whole text. */
-  #getTail(request: object, signal?: AbortSignal): Promise<Record<string, unknown>> {
-    return this.#send({ ...request, tail: true }, signal).catch((error: unknown) =>
-      (error as StatuswireError).errCode === badRequest ? this.#send(request, signal) : Promise.reject(error),
-    );
   }
 
   async #withLaterPages(
@@ -229,13 +221,7 @@ export class RunRequests {
     checkAnswer(value);
     checkAttempt(attempt);
     const request = { op: "answer", run: checkId("run", id), question: checkId("question", question), value };
-    try {
-      readSummary(await this.#send({ ...request, attempt }));
-    } catch (error) {
-      // A server without attempts rejects the field.
-      if (attempt !== 1 || (error as StatuswireError).errCode !== badRequest) throw error;
-      readSummary(await this.#send(request));
-    }
+    readSummary(await this.#send({ ...request, attempt }));
   }
 
   async #send(request: object, signal?: AbortSignal): Promise<Record<string, unknown>> {

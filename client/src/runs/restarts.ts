@@ -100,7 +100,7 @@ class Restarts {
         await this.#client.latest(["workflow"], { signal, onChange })
       ).closed;
     } catch {
-      // The directory cannot list, or the grant or an older server has no feed.
+      // The directory cannot list, or the grant has no feed.
     }
     this.#feed = undefined;
   }

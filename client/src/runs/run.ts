@@ -285,16 +285,11 @@ export function afterEvent(before: Run, event: Metadata): Run {
     question ? { ...run, questions: { ...run.questions, [id]: question } } : run;
   switch (event.run_event) {
     case "cancel_requested":
-      return {
-        ...run,
-        cancelRequested: true,
-        cancelledBy: textOf(event.user),
-        questions: run.state === "waiting" ? run.questions : closed(run.questions),
-      }; // an older server keeps waiting
+      return { ...run, cancelRequested: true, cancelledBy: textOf(event.user), questions: closed(run.questions) };
     case "asked":
       return withQuestion(
         readQuestion(
-          { ...event, state: run.cancelRequested && run.state !== "waiting" ? "closed" : "open", asked_at: event.at },
+          { ...event, state: run.cancelRequested ? "closed" : "open", asked_at: event.at },
           id,
           run.canControl,
         ),

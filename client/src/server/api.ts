@@ -229,11 +229,11 @@ export class Api {
         error ??
         new RequestError(
           "not_served",
-          `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or too old for this request`,
+          `${this.#url} replied with HTTP ${status}: it is not a Statuswire server, or a proxy does not forward this request`,
         )
       );
     }
-    if (error && saysStorageIsFull(reply, error)) return new StorageFullError(error.kind, error.message, error);
+    if (error && saysStorageIsFull(reply)) return new StorageFullError(error.kind, error.message, error);
     if (error?.retryable === true) return error;
     return new UnavailableError("unavailable", error?.message ?? `${this.#url} replied with HTTP ${status}`, {
       errCode: error?.errCode,

@@ -79,7 +79,7 @@ export class Batcher {
     await Promise.all(batch.map(async (delta, index) => delta.resolve(results?.[index] ?? (await delta.sendAlone()))));
   }
 
-  /** Returns undefined if the route is rejected, as by an older server or a proxy that does not know it. */
+  /** Returns undefined if the route is rejected, as by a proxy that does not know it. */
   async #sendTogether(batch: readonly Delta[]): Promise<Results | undefined> {
     const items = batch.map(
       ({ conversation, json }) => `{"conversation":${JSON.stringify(conversation)},"status":${json}}`,

@@ -5,7 +5,6 @@ import { type ChatChanges, changesToStore, isChanges } from "../turns/changes.ts
 import { type Chunk, chatFormat } from "../ai/format.ts";
 import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";
-import { StatuswireError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { fieldsOf } from "../status.ts";
 import { isRequested, isTurnRefusal, isUnansweredId, refusalOf } from "../turns/turn.ts";
@@ -71,15 +70,9 @@ export interface ChatRun {
 
 type Produce = (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>;
 
-/** `isOldServer`: it has neither labels nor replacing deltas. */
-type Started = Turn & { readonly isOldServer?: boolean };
-
-/** Whether the caller uses an option that came with turns. Programs from before expect every request to be answered. */
+/** Without any of these options, every request is answered, even beside an open turn. */
 const takesTurns = ({ messages, after, attempt, parallel }: StreamChatOptions): boolean =>
   messages !== undefined || after !== undefined || attempt !== undefined || parallel === false;
-
-const badRequest = 20101;
-const isBadRequest = (error: unknown): boolean => error instanceof StatuswireError && error.errCode === badRequest;
 
 /**
  * Starts a run and resolves; the answer continues in the background. The run fails if the
@@ -105,7 +98,7 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
   const started = await start(publisher, titled);
   return {
     id: started.run.id,
-    finished: started.isNew ? answer(publisher, started, titled, produce) : Promise.resolve(),
+    finished: started.isNew ? answer(publisher, started.run, titled, produce) : Promise.resolve(),
   };
 }
 
@@ -118,7 +111,7 @@ function titleOf(messages: StreamChatOptions["messages"]): string | undefined {
 
 const isShown = (message: unknown): boolean => ["user", "assistant"].includes(String(fieldsOf(message).role));
 
-async function start(publisher: Publisher, options: StreamChatOptions): Promise<Started> {
+async function start(publisher: Publisher, options: StreamChatOptions): Promise<Turn> {
   const {
     chatId,
     runId,
@@ -159,16 +152,8 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
     });
   if (messages !== undefined || after !== undefined) return asTurn();
 
-  // The caller may have been written before turns.
-  // It expects no rejection, and its server or its own Publisher may be as old.
-  if (typeof publisher.listRuns !== "function") {
-    return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
-  }
   try {
-    if (!parallel && run.controllers && isUnansweredId(String(runId))) {
-      await newestApprovals(publisher, chatId); // an old server rejects this, and never had questions
-      throw refusalOf("turn_outdated");
-    }
+    if (!parallel && run.controllers && isUnansweredId(String(runId))) throw refusalOf("turn_outdated");
     if (!parallel && runId !== undefined && isRequested(runId)) {
       const turn = await asTurn().catch((error: unknown) =>
         isTurnRefusal(error) && !takesTurns(options) ? undefined : Promise.reject(error),
@@ -183,7 +168,6 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
     }
     return started;
   } catch (error) {
-    if (isBadRequest(error)) return { ...(await startUnlabelled(publisher, chatId, run)), isOldServer: true };
     if (!isTurnRefusal(error) || (run.attempt ?? 1) !== 1) throw error;
     const refused = await startUnlabelled(publisher, chatId, {
       ...run,
@@ -196,7 +180,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
 
 async function startUnlabelled(publisher: Publisher, chatId: string, options: RunOptions): Promise<Turn> {
   if (options.attempt !== undefined && options.id !== undefined) {
-    refuseTakeover(await find(publisher, chatId, options.id), options.attempt);
+    refuseTakeover(await find(publisher, chatId, `${options.id}`), options.attempt);
   }
   const worker = randomId();
   const run = await publisher.startRun(chatId, {
@@ -212,13 +196,12 @@ const isLast = (chunk: unknown): boolean => ["finish", "abort"].includes(String(
 
 async function answer(
   publisher: Publisher,
-  { run, isOldServer }: Started,
+  run: WorkerRun,
   options: StreamChatOptions,
   produce: Produce,
 ): Promise<void> {
   const { category, messages, parallel, hideErrors, onError = logError } = options;
-  const isBasic = isOldServer || typeof run.replace !== "function"; // also a WorkerRun that the caller wrote
-  const writer = new ChunkWriter(run, category, !isBasic);
+  const writer = new ChunkWriter(run, category);
   const approvals = new OpenApprovals(messages?.at(-1));
   const chunks = new Reading(async () => produce(run), run.signal, isLast);
   let error: string | undefined;
@@ -247,7 +230,7 @@ async function answer(
     if (!run.signal.aborted) error = report(onError, thrown);
   }
   const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
-  const outcome = { error, result, text, approvals: parallel || isBasic ? [] : approvals.all };
+  const outcome = { error, result, text, approvals: parallel ? [] : approvals.all };
   const onFailure = (failure: unknown): void => void report(onError, failure);
   await chunks.close(
     () => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure),

@@ -9,7 +9,7 @@ import { recordOf } from "../turns/records.ts";
 import { chatPart } from "../turns/turn.ts";
 import type { WorkerRun } from "./run.ts";
 
-/** The characters of later versions that are appended. Pages of the previous release see only those, and the last. */
+/** The characters of later versions that are appended. */
 const appendedBudget = 65_536;
 /** A part is replaced no more often, because every version goes to every viewer whole. */
 const replaceMillis = 100;
@@ -31,13 +31,12 @@ export class ChunkWriter {
   readonly #seen = new Set<string>();
   readonly #snapshots = new Map<string, Snapshot>(); // by subject
   readonly #freeParts: string[] = [];
-  #budget: number;
+  #budget = appendedBudget;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(run: WorkerRun, category: string | undefined, canReplace: boolean) {
+  constructor(run: WorkerRun, category: string | undefined) {
     this.#run = run;
     this.#options = { category };
-    this.#budget = canReplace ? appendedBudget : Infinity;
   }
 
   write(chunk: Chunk): void {

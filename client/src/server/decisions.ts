@@ -77,7 +77,7 @@ async function isValid(decision: Decision, claims: Claims, records: Records): Pr
     return mayBeOpen && (isDenial || !needsAnswer);
   }
   if (approvals.cancelRequested || lacksPayload(decision, question)) return false;
-  // Pages of release 0.3 decide without answering.
+  // A page decides without answering if it does not use this library, or its grant does not cover runs.
   if (question.answer === undefined) return question.state === "open" ? !needsAnswer : isDenial;
   if (!isAnswer(question, question.metadata.controllers_digest === undefined ? value : exactValue)) return false;
   if (!needsAnswer || isDenial) return true;

@@ -2,7 +2,6 @@
 // order; text that is written meanwhile, or within the same window, is coalesced.
 
 import { bad, check, shown } from "../checks.ts";
-import type { Widened } from "../compatible.ts";
 import { type Deferred, deferred } from "../deferred.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
@@ -33,12 +32,12 @@ export function checkBufferOptions({ flushMillis, bufferLength }: BufferOptions)
   check("bufferLength", bufferLength, typeof bufferLength === "number" && bufferLength >= 1, "a number from 1");
 }
 
-export interface PartWriter<Text = Widened> {
+export interface PartWriter {
   /**
    * Queues text; empty or missing text is skipped.
    * Throws if the run has ended, an earlier write has failed or `bufferLength` is exceeded.
    */
-  write(text: Text): void;
+  write(text: string | null | undefined): void;
   /** Resolves when everything written to the run so far is stored. */
   flush(): Promise<void>;
 }
@@ -46,7 +45,7 @@ export interface PartWriter<Text = Widened> {
 type Send = (status: OutgoingStatus & RunFields, batchMillis?: number) => Promise<Reply>;
 
 interface Part {
-  readonly writer: PartWriter<string | null | undefined>;
+  readonly writer: PartWriter;
   replace(text: string): void;
   finish(): void;
 }

@@ -26,7 +26,7 @@ export interface Circumstances {
   readonly noReturnAttempt?: unknown;
 }
 
-/** Older servers reject a longer error instead of cutting it. */
+/** The server keeps no more. A much longer error would exceed the size of a request. */
 const maxErrorBytes = 4_096;
 
 export const isFinal = (state: unknown): state is EndState =>

@@ -1,4 +1,3 @@
-import type { Added, Widened } from "../compatible.ts";
 import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
 import { type ConversationCalls, conversationCalls } from "./conversations.ts";
 import { runJob } from "./job/call.ts";
@@ -7,7 +6,16 @@ import type { JobOptions, Work } from "./job/types.ts";
 import { type QueueOptions, queueRun, type RunOptions, startRun, type WorkerRun } from "./run.ts";
 import { type RunCalls, runCalls, type StoredRun } from "./stored.ts";
 
-interface QueueCalls {
+/** A back end's access to Statuswire. It holds no connection, so there is nothing to close. */
+export interface Publisher extends RunCalls, ConversationCalls {
+  /** Resolves when the status is stored. */
+  publish(
+    conversation: string,
+    status: OutgoingStatus,
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<Acknowledgement>;
+  /** Starts a run, which sends heartbeats until you call `end` or `release`. */
+  startRun(conversation: string, options?: RunOptions): Promise<WorkerRun>;
   /**
    * Creates a run that waits for a worker, which takes it with `job` or `startRun`.
    * A run that exists is not queued again.
@@ -31,23 +39,8 @@ interface QueueCalls {
   ): Promise<T | undefined>;
 }
 
-/**
- * A back end's access to Statuswire. It holds no connection, so there is nothing to close. A hand-written
- * one needs only `publish` and `startRun`, unless it is used for shared chats or AG-UI.
- */
-export interface Publisher<Id = Widened, Text = Widened> extends Added<QueueCalls & RunCalls & ConversationCalls> {
-  /** Resolves when the status is stored. */
-  publish(
-    conversation: string,
-    status: OutgoingStatus,
-    options?: { readonly signal?: AbortSignal },
-  ): Promise<Acknowledgement>;
-  /** Starts a run, which sends heartbeats until you call `end` or `release`. */
-  startRun(conversation: string, options?: RunOptions<Id>): Promise<WorkerRun<Id, Text>>;
-}
-
 /** Throws a RequestError for invalid options. Sends nothing yet. */
-export function createPublisher(options: PublisherOptions): Publisher<string | number, string | null | undefined> {
+export function createPublisher(options: PublisherOptions): Publisher {
   const api = new Api({ ...options });
   const link = new Link(options);
   return {

@@ -1,15 +1,14 @@
 // A worker's question: its request, and what the stored question means for the worker.
 
 import { shown } from "../checks.ts";
-import type { Widened } from "../compatible.ts";
 import { RequestError } from "../errors.ts";
 import { textOfIds } from "../runs/ids.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { timeoutOf } from "./durations.ts";
 
-export interface AskOptions<Id = Widened> {
+export interface AskOptions {
   /** Default: a random one. Asking again with the same id and content, also after a resume, gives the same question. */
-  readonly id?: Id;
+  readonly id?: string | number | undefined;
   /** The valid answers. Default: any value. */
   readonly options?: readonly string[];
   /** Default a day, at most 30 days. */
@@ -18,7 +17,7 @@ export interface AskOptions<Id = Widened> {
   readonly timeout?: string;
   readonly metadata?: Metadata;
   /** The users who may answer, in place of the run's `controllers`. An empty list means nobody. */
-  readonly approvers?: readonly Id[] | undefined;
+  readonly approvers?: readonly (string | number)[] | undefined;
   /** The run still times out without heartbeats while this question is open. */
   readonly needsWorker?: boolean | undefined;
   /** Stops the wait of `ask` and withdraws the question. If an answer was accepted first, `ask` resolves with it. */

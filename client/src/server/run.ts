@@ -1,11 +1,10 @@
 // Queues or starts a run, and gives the application the worker's side of it.
 
 import { bad, check, isSequence } from "../checks.ts";
-import type { Added, Widened } from "../compatible.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { checkId, textOfIds } from "../runs/ids.ts";
-import { attemptOf, type Question } from "../runs/run.ts";
+import type { Question } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
 import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./api.ts";
 import { timeoutOf } from "./durations.ts";
@@ -19,10 +18,9 @@ import { Worker, type WorkerOptions } from "./worker.ts";
 
 export type { Answer, AskOptions, EndState, Outcome };
 
-/** An `Id` is a string or an integer. */
-export interface RunOptions<Id = Widened> extends WorkerOptions {
+export interface RunOptions extends WorkerOptions {
   /** Default: a random one. Without `attempt`, an existing id continues that run. */
-  readonly id?: Id | undefined;
+  readonly id?: string | number | undefined;
   readonly title?: string | undefined;
   /** The run times out when its worker is silent for so long. Default five minutes. */
   readonly timeoutMillis?: number | undefined;
@@ -31,7 +29,7 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
   /** Default true. */
   readonly cancelable?: boolean | undefined;
   /** The users who may cancel and answer. Default: everyone who sees the conversation. */
-  readonly controllers?: readonly Id[] | undefined;
+  readonly controllers?: readonly (string | number)[] | undefined;
   readonly metadata?: Metadata | undefined;
   /**
    * The queue's count of tries, from 1, or `"next"`. A higher attempt restarts a run that is open, `failed` or
@@ -42,7 +40,7 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
   readonly attempt?: number | "next" | undefined;
   /** A restart keeps the text, questions and answers. Needs `attempt`. */
   readonly resume?: boolean | undefined;
-  /** Rejects with the code `run_not_found` instead of creating the run. Servers up to 0.4 reject this option. */
+  /** Rejects with the code `run_not_found` instead of creating the run. */
   readonly ifExists?: boolean | undefined;
   /** A label. Rejects with the code `run_exclusive` while another run with it is open in the conversation. */
   readonly exclusive?: string | undefined;
@@ -53,7 +51,7 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
   /** Allows `replace`. */
   readonly replace?: boolean | undefined;
   /** Makes it a step of that run, which must exist in the conversation and not be a step itself. */
-  readonly parent?: Id | undefined;
+  readonly parent?: string | number | undefined;
   /**
    * The run times out when it is queued for so long, also after `release`. At most 30 days.
    * Default a day after `queueRun`, and otherwise `timeout`.
@@ -64,16 +62,37 @@ export interface RunOptions<Id = Widened> extends WorkerOptions {
 }
 
 /** The options of a run that has no worker yet. */
-export type QueueOptions = Omit<RunOptions<string | number>, keyof WorkerOptions | "attempt" | "resume">;
+export type QueueOptions = Omit<RunOptions, keyof WorkerOptions | "attempt" | "resume">;
 
-/** What the run of a hand-written Publisher may lack. */
-interface RunExtras {
+export interface WorkerRun {
+  readonly id: string;
+  readonly conversation: string;
   readonly attempt: number;
   /**
    * With the option `attempt`, set if the run was completed or somebody cancelled it: skip the work. Without it, set
    * after any end, also a failure. The signal is then aborted, writes throw, and `end` is not needed.
    */
   readonly alreadyEnded: EndState | undefined;
+  /**
+   * Whether the start had `resume` and found the run.
+   * If it had to create the run, earlier answers and `controllers` are gone.
+   */
+  readonly resumed?: boolean;
+  /** As stored by the first start of this id, or by the last restart that gave any. */
+  readonly metadata: Metadata;
+  /**
+   * Aborted when a user cancels (an `AbortError`), a later attempt takes over (an `AbortError` with the
+   * code `stale_attempt`), the run times out (a `TimeoutError`) or it cannot continue.
+   */
+  readonly signal: AbortSignal;
+  /** The writer of a part. Its deltas are published in `category`, by default `engine`. */
+  part(name: string | number, options?: { readonly category?: string | undefined }): PartWriter;
+  /** Publishes a status of the run, after the text written so far. */
+  publish(status: OutgoingStatus): Promise<Acknowledgement>;
+  /**
+   * Resolves with the first answer. Rejects with the signal's reason, or with kind `timeout` when the question expires.
+   */
+  ask(text: string, options?: AskOptions): Promise<Answer>;
   /**
    * Queues text that replaces the part; needs the option `replace`. It supersedes the part's unsent text.
    * Viewers get more than 60 kB in several pieces.
@@ -88,47 +107,20 @@ interface RunExtras {
    * Resolves once the question is stored, with its answer if it has one by now.
    * To wait without a worker, call `release` next.
    */
-  askWithoutWaiting(text: string, options?: AskOptions<string | number>): Promise<Question>;
+  askWithoutWaiting(text: string, options?: AskOptions): Promise<Question>;
   /** The stored run, after the text written so far. After a resume it has the kept text, questions and answers. */
   get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
   /** Set if an earlier attempt passed the point of no return: its work may be committed already. */
   readonly noReturnAttempt: number | undefined;
   /**
    * Await it before you commit the work. Once it resolves, no cancel is accepted in this attempt. If a cancel came
-   * first, it rejects with the signal's reason. After any rejection, also that of a server up to 0.4, do not commit.
+   * first, it rejects with the signal's reason. After any rejection, do not commit.
    */
   pointOfNoReturn(): Promise<void>;
   /** Starts a step of this run: a run with its own text, attempts and end. */
-  step(options?: Omit<RunOptions<string | number>, "parent">): Promise<StartedRun>;
+  step(options?: Omit<RunOptions, "parent">): Promise<WorkerRun>;
   /** Closes an open question. Rejects with the code `question_closed` if it was answered first. */
   withdraw(question: string | number): Promise<void>;
-}
-
-type StartedRun = WorkerRun<string | number, string | null | undefined>;
-
-export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras> {
-  readonly id: string;
-  readonly conversation: string;
-  /**
-   * Whether the start had `resume` and found the run.
-   * If it had to create the run, earlier answers and `controllers` are gone.
-   */
-  readonly resumed?: boolean;
-  /** As stored by the first start of this id, or by the last restart that gave any. */
-  readonly metadata: Metadata;
-  /**
-   * Aborted when a user cancels (an `AbortError`), a later attempt takes over (an `AbortError` with the
-   * code `stale_attempt`), the run times out (a `TimeoutError`) or it cannot continue.
-   */
-  readonly signal: AbortSignal;
-  /** The writer of a part. Its deltas are published in `category`, by default `engine`. */
-  part(name: Id, options?: { readonly category?: string | undefined }): PartWriter<Text>;
-  /** Publishes a status of the run, after the text written so far. */
-  publish(status: OutgoingStatus): Promise<Acknowledgement>;
-  /**
-   * Resolves with the first answer. Rejects with the signal's reason, or with kind `timeout` when the question expires.
-   */
-  ask(text: string, options?: AskOptions<Id>): Promise<Answer>;
   /**
    * Sends the remaining text and ends the run. Resolves with its final state, which is the
    * earlier one if it had ended. If text was lost or the outcome is invalid, the run fails
@@ -139,7 +131,7 @@ export interface WorkerRun<Id = Widened, Text = Widened> extends Added<RunExtras
   /**
    * Sends the remaining text and stops the heartbeats without ending the run, so that another worker can continue it.
    * A run that was started with `attempt` is queued again, and its questions stay open. Without `attempt`, or if the
-   * server is too old or cannot be reached, its `timeout` still applies.
+   * server cannot be reached, its `timeout` still applies.
    */
   release(): Promise<void>;
 }
@@ -163,32 +155,19 @@ export async function queueRun(
   return run;
 }
 
-export async function startRun(
-  api: Api,
-  conversation: string,
-  options: RunOptions<string | number>,
-): Promise<StartedRun & RunExtras> {
+export async function startRun(api: Api, conversation: string, options: RunOptions): Promise<WorkerRun> {
   const id = idOf(options);
   const path = runPath(conversation, id);
   checkBufferOptions(options);
   const claim = options.attempt === undefined ? undefined : randomId();
   const started = await api.call("PUT", path, { body: { ...startRequestOf(options), worker: claim } });
-  // Release 0.4 replies with the ended attempt, which is no reason to skip the job.
-  if (
-    options.attempt !== undefined &&
-    (started.state === "failed" || started.state === "timed_out") &&
-    started.cancel_requested !== true
-  ) {
-    throw attemptEnded(id, attemptOf(started.attempt), started.state);
-  }
   const worker = new Worker(api, conversation, id, started, claim, options);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
     id,
     conversation,
     attempt: worker.attempt,
-    // Release 0.4 does not say, but a new run has rev 1.
-    resumed: Boolean(options.resume && (started.resumed ?? Number(started.rev) > 1)),
+    resumed: Boolean(options.resume) && started.resumed === true,
     alreadyEnded: worker.alreadyEnded,
     noReturnAttempt: isSequence(started.no_return_attempt) ? started.no_return_attempt : undefined,
     metadata: fieldsOf(started.metadata),
@@ -233,8 +212,8 @@ function expectedNewestOf(ifNewest: string | number | null | undefined): string 
   return ifNewest === null || ifNewest === "" ? "" : checkId("run", ifNewest);
 }
 
-/** Options that are not in use are left out, because older servers reject them. */
-export function startRequestOf(options: RunOptions<string | number>): object {
+/** The fields of a `start` request. */
+export function startRequestOf(options: RunOptions): object {
   const { title, cancelable, controllers, metadata, attempt, resume, exclusive, ifNewest, replace, parent } = options;
   check(
     "attempt",

@@ -30,7 +30,7 @@ export interface RunCalls {
   /**
    * Answers a question for a user, whose access applies. Needs a key that may act for users.
    * Pass the `askedAt` of the question that the user saw, as a Date or in RFC 3339, so that the answer cannot count for
-   * another question with the same id. Servers up to 0.4 reject it, and take only the `attempt` that the user saw.
+   * another question with the same id.
    */
   answerRun(
     conversation: string | number,

@@ -39,7 +39,7 @@ export class Worker {
   /** Set if the start found nothing to do. */
   readonly alreadyEnded: EndState | undefined;
   readonly #api: Api;
-  /** Added to every write. Empty for a caller that named no attempt, as older servers require. */
+  /** Added to every write. Empty for a caller that named no attempt. */
   readonly #fence: { readonly attempt?: number };
   /** The token with which the start claimed its attempt. */
   readonly #claim: string | undefined;
@@ -133,7 +133,7 @@ export class Worker {
       throwIfAborted(this.#stopped.signal);
       if (state === "closed") throw questionWithdrawn(text);
       hasWithdrawn = options.signal?.aborted === true;
-      // The caller has stopped waiting, also if the server is too old to withdraw.
+      // The caller has stopped waiting, even if the question cannot be withdrawn.
       if (hasWithdrawn) await this.withdraw(id).catch(() => {});
       else await unlessAborted(unlessAborted(this.#changed.promise, signal), options.signal).catch(() => {});
     }
@@ -187,7 +187,7 @@ export class Worker {
     } finally {
       this.#stop();
     }
-    // After an error the run is another worker's, or it times out, as it does on a server without this route.
+    // After an error the run is another worker's, or it times out.
     if (holdsRun) {
       await this.#api
         .call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim, keep_timeout: true } })

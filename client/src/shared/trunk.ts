@@ -20,7 +20,7 @@ interface Feed {
 }
 
 /** What one connection has no room for, and another one may have. */
-const isFull = /: (it covers \d+ more|this connection has \d+) /;
+const isFull = / \[too_many_(categories|subscriptions)\]'$/;
 
 /** Tells a client that data is arriving, although none of it is complete or meant for that client. */
 const signOfLife: Unit = { line: "+OK", body: undefined };

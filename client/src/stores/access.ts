@@ -103,7 +103,7 @@ class Access {
   }
 
   get #backstopMillis(): number {
-    return this.#client.accessClaim?.() ? tokenBackstopMillis : backstopMillis;
+    return this.#client.accessClaim() ? tokenBackstopMillis : backstopMillis;
   }
 
   get #isClosed(): boolean {
@@ -189,7 +189,7 @@ class Access {
         await this.#client.latest(["error"], { signal: own.signal, onChange: (state) => this.update(own, state) })
       ).closed;
     } catch {
-      // The directory cannot list, or the grant or an older server has no feed.
+      // The directory cannot list, or the grant has no feed.
     }
     this.#canList &&= own.signal.aborted;
     this.remove(own);

@@ -79,15 +79,13 @@ export const conversationsOf = <M>(site: Site, categories?: readonly string[]): 
     }),
   );
 
+const noSummary = { title: undefined, preview: undefined, runs: [] };
+
 function newestFirst<M>(state: LatestState<M> | undefined): Conversations<M>["conversations"] {
-  // The feed of a hand-written Client may lack summaries.
   const list = Array.from(state?.conversations ?? [], ([id, status]) => ({
     id,
     status,
-    title: undefined,
-    preview: undefined,
-    runs: [],
-    ...state?.summaries?.get(id),
+    ...(state?.summaries.get(id) ?? noSummary),
   }));
   // oxlint-disable-next-line unicorn/no-array-sort -- the array is new, and React Native lacks toSorted
   return list.sort((a, b) => (b.status?.sequence ?? 0) - (a.status?.sequence ?? 0) || (a.id < b.id ? -1 : 1));

@@ -19,7 +19,7 @@ export const isChanges = (value: unknown): value is ChatChanges =>
   ["removed", "order", "changed"].every((name) => isIds(fieldsOf(value)[name]));
 
 const cutPrefix = "chat-ed17ed00";
-/** Follows the hash. Pages of release 0.5 write ids without it, for any cut. */
+/** Follows the hash. Turns that release 0.5 has stored have ids without it, for any cut. */
 const editMark = "ed17";
 const hashLength = 8;
 

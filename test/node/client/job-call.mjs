@@ -104,7 +104,7 @@ describe("the job call", { concurrency: 3 }, () => {
     });
   });
 
-  jobTest("a question keeps the id that release 0.6 gave it", async ({ job, get }) => {
+  jobTest("a question has the id under which release 0.6 stored it", async ({ job, get }) => {
     for (const approvers of [["bob", "alice"], ["alice", "bob"]]) await job(({ askAndRelease }) => askAndRelease("Go?", { approvers }));
     assert.deepEqual(Object.keys((await get()).questions), ["63d4954eec61bbacd34ceb1856d8fec2-1"]);
   });
@@ -293,7 +293,6 @@ describe("the job call", { concurrency: 3 }, () => {
   for (const [name, change] of Object.entries({
     "full storage": (text) => text,
     "full storage with another description": (text) => text.replaceAll("the storage for runs", "it"),
-    "an older server's full storage": (text) => text.replaceAll(',"run_storage_full":true', ""),
   })) {
     test(`${name} does not keep a run open`, MAY_HANG, async (t) => {
       async function changed(url, init) {

@@ -76,7 +76,7 @@ test("encode and decode restore any value", MAY_HANG, async (t) => {
   await assert.rejects(world.job(({ step }) => step("s", assert.fail, { encode: String })), /together with decode/);
 });
 
-test("a server without the field stores the JSON", MAY_HANG, async (t) => {
+test("if the server rejects the types of a result, its JSON is stored", MAY_HANG, async (t) => {
   const world = await begin(t, { fetch: (url, init) => fetch(url, { ...init, body: init.body?.replace("typed_result", "unknown") }) });
   assert.equal(await retried(world, "j", new Date(0)), "1970-01-01T00:00:00.000Z");
   assert.match(warnings()[0], /"j.Price".*as JSON/);

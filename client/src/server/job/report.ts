@@ -13,14 +13,10 @@ export async function report(
 ): Promise<void> {
   try {
     await attempt.report(route, body, flush);
-    // In a cluster, a node of release 0.6 drops the field.
-    if (body.typed_result !== undefined && attempt.run.typed_result === undefined) {
-      attempt.warn(notRestored, "the server has not stored its types");
-    }
   } catch (error) {
     if (attempt.dismissal) return;
     if (body.typed_result !== undefined) {
-      attempt.warn(isOmitted(body.result) ? notStored : notRestored, error); // a server of release 0.6 lacks the field
+      attempt.warn(isOmitted(body.result) ? notStored : notRestored, error);
       return report(attempt, route, { ...body, typed_result: undefined }, flush);
     }
     if (body.result === undefined || isOmitted(body.result)) return attempt.dismiss("unreported", error);

@@ -1,6 +1,5 @@
 // The public types of the job call.
 
-import type { Added, Widened } from "../../compatible.ts";
 import type { OutgoingStatus } from "../api.ts";
 import type { Answer, AskOptions } from "../questions.ts";
 import type { RunOptions } from "../run.ts";
@@ -48,7 +47,8 @@ export interface ResultCodec<T> {
   /** Returns the JSON value to store in place of the result. It needs `decode`. */
   readonly encode?: ((result: T) => unknown) | undefined;
   /** Gets the stored JSON value when the step is skipped, and returns the result. */
-  readonly decode?: ((stored: Widened) => T | Promise<T>) | undefined;
+  // oxlint-disable-next-line typescript/no-explicit-any -- like the result of JSON.parse, only the caller knows its type
+  readonly decode?: ((stored: any) => T | Promise<T>) | undefined;
 }
 
 /** A stream, or the result of the AI SDK's `streamText`. */
@@ -68,22 +68,9 @@ export interface StreamOptions<T> {
   readonly requireEnd?: boolean | undefined;
 }
 
-interface OutputCalls {
-  /**
-   * Writes a whole stream to a part, and resolves with its text.
-   * Rejects if the stream says that it failed, or if the job was told to stop, even if the stream has simply ended.
-   */
-  stream<T>(source: TextSource<T> | PromiseLike<TextSource<T>>, options?: StreamOptions<T>): Promise<string>;
-  /**
-   * Resolves when the text and progress so far are stored, or the server is down.
-   * Await it before work that blocks the event loop.
-   */
-  flush(): Promise<void>;
-}
-
 /** Settings that you omit stay as the run was queued. */
 export interface JobOptions extends Omit<
-  RunOptions<string | number>,
+  RunOptions,
   "id" | "attempt" | "resume" | "replace" | "ifNewest" | "stopsByThrowing" | "bufferLength"
 > {
   /** Without it, an error fails the run. */
@@ -109,15 +96,13 @@ export interface JobOptions extends Omit<
 /** The default `title` is the step's name. The default `timeout` and `category` are the job's. */
 export type StepOptions = Omit<JobOptions, "parent" | "queue" | "signal" | "onOutcome">;
 
-export interface QuestionOptions extends Omit<AskOptions, "id" | "approvers" | "signal"> {
+export interface QuestionOptions extends Omit<AskOptions, "id" | "signal"> {
   /** Default: derived from the content, so that a later attempt finds the answer. */
   readonly id?: string | number | undefined;
-  /** The users who may answer, in place of the run's `controllers`. An empty list means nobody. */
-  readonly approvers?: readonly (string | number)[] | undefined;
 }
 
 /** What the work gets. Its text, log, progress and statuses neither wait for the server nor throw. */
-export interface Job extends Added<OutputCalls> {
+export interface Job {
   readonly id: string;
   readonly conversation: string;
   /** Also grows after a postponement or a wait. It is 1 while the server has not been reached. */
@@ -137,6 +122,16 @@ export interface Job extends Added<OutputCalls> {
   progress(text: string, done?: number, total?: number): void;
   /** Publishes a status of the run, after the text written so far. */
   publish(status: OutgoingStatus): void;
+  /**
+   * Writes a whole stream to a part, and resolves with its text.
+   * Rejects if the stream says that it failed, or if the job was told to stop, even if the stream has simply ended.
+   */
+  stream<T>(source: TextSource<T> | PromiseLike<TextSource<T>>, options?: StreamOptions<T>): Promise<string>;
+  /**
+   * Resolves when the text and progress so far are stored, or the server is down.
+   * Await it before work that blocks the event loop.
+   */
+  flush(): Promise<void>;
   /** The stored run, after the text written so far. */
   get(options?: { readonly parts?: boolean }): Promise<StoredRun>;
   /**
