@@ -25,7 +25,7 @@ async function eventsOf(pieces: readonly Uint8Array[]): Promise<unknown[]> {
 
 test("server-sent events are read wherever they are cut", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.string({ unit: fc.constantFrom("a", "é", "😀", "\n", "\r", "\u2028", ":", " ") })),
       fc.constantFrom("\n", "\r\n"),
       fc.nat(),
@@ -50,13 +50,13 @@ test("any bytes in a response give objects", async () => {
     fc.constantFrom("data:", "\n", "\r", "{}", "null").map((text) => new TextEncoder().encode(text)),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(piece), async (pieces) =>
+    fc.property(fc.array(piece), async (pieces) =>
       assert.ok((await eventsOf(pieces)).every((event) => typeof event === "object" && event !== null)),
     ),
   );
 });
 
-test("a prompt or a raw event is removed at any depth", () => {
+test("a prompt or a raw event is removed at any depth", async () => {
   const hidden = fc.constantFrom<unknown>(
     { role: "system", content: "SECRET" },
     { role: "developer", content: [{ text: "SECRET" }] },
@@ -79,7 +79,7 @@ test("a prompt or a raw event is removed at any depth", () => {
     "ACTIVITY_DELTA",
     "RUN_FINISHED",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       type,
       fc.constantFrom("value", "messages", "snapshot", "delta", "content", "patch", "state"),
@@ -95,13 +95,13 @@ test("a prompt or a raw event is removed at any depth", () => {
   );
 });
 
-test("a reader ends with the writer's text and state, however its parts lag", () => {
+test("a reader ends with the writer's text and state, however its parts lag", async () => {
   const step = fc.record({
     kind: fc.constantFrom("text", "snapshot", "patch"),
     isFlushed: fc.boolean(),
     lag: fc.nat(80),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { size: "medium" }), (steps) => {
       const parts: Record<string, string> = {};
       const writer = new EventWriter(

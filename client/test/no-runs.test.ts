@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
+import { Chat } from "@ai-sdk/react";
+import { StatuswireAgent } from "../src/ag-ui.ts";
+import { shareChat } from "../src/ai/shared.ts";
 import { createClient } from "../src/mod.ts";
 import { runsOf } from "../src/runs.ts";
 import { runListOf, runOf } from "../src/stores/runs.ts";
@@ -43,4 +46,14 @@ test("followers, lists and the stores behind the hooks end with the reason", may
     await until(() => store.get().state === "ended");
     assert.match(`${store.get().reason?.message}`, remedy);
   }
+});
+
+test("a shared chat and an agent report the reason", mayHang, async (t) => {
+  const { client } = begin(t);
+  const shared = shareChat(Chat, { client, id: "c", send: async () => {} });
+  t.after(() => shared.close());
+  await until(() => shared.chat.error !== undefined);
+  assert.match(`${shared.chat.error?.message}`, remedy);
+  t.mock.method(console, "error", () => {}); // AG-UI logs what it throws
+  await assert.rejects(new StatuswireAgent({ client, threadId: "c", send: async () => {} }).runAgent(), remedy);
 });

@@ -61,12 +61,12 @@ const sessions = new URL("../../test/sessions/", import.meta.url);
 for (const name of readdirSync(sessions)) {
   const bytes = readFileSync(new URL(name, sessions));
 
-  test(`the recorded session ${name} is what nats-core makes of it, however it is cut`, () => {
+  test(`the recorded session ${name} is what nats-core makes of it, however it is cut`, async () => {
     const whole = cores([bytes]);
     assert.ok(whole.length > 10, `${whole.length} events`);
     assert.deepEqual(ours([bytes]), whole);
     assert.deepEqual(ours([...bytes].map((byte) => Uint8Array.of(byte))), whole);
-    fc.assert(fc.property(places, (at) => assert.deepEqual(ours(cut(bytes, at)), whole)), { numRuns: 50 });
+    await fc.assert(fc.property(places, (at) => assert.deepEqual(ours(cut(bytes, at)), whole)), { numRuns: 50 });
   });
 }
 
@@ -89,8 +89,8 @@ const operation = fc.oneof(
   }),
 );
 
-test("random sessions are what nats-core makes of them, however they are cut", () => {
-  fc.assert(
+test("random sessions are what nats-core makes of them, however they are cut", async () => {
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 12 }), places, (operations, at) => {
       const bytes = Buffer.concat(operations);
       const expected = cores([bytes]);
@@ -101,14 +101,14 @@ test("random sessions are what nats-core makes of them, however they are cut", (
   );
 });
 
-test("what is no NATS protocol is an error, and never a loop or a message", () => {
+test("what is no NATS protocol is an error, and never a loop or a message", async () => {
   const cases = [
     "HTTP/1.1 200 OK\r\n", "\r\n", "MSG a 1\r\n", "MSG a x 5\r\n", "MSG a 1 -5\r\n", "MSG a 1 999999999999\r\n", "MSG a 1 b c 5\r\n", "HMSG a 1 5\r\n", "HMSG a 1 9 5\r\n",
     "MSG a 1 2\r\nabc\r\n", "SUB a 1\r\n", "constructor\r\n",
   ];
   for (const text of cases) assert.throws(() => ours([encode(text)]), Error, text);
   assert.throws(() => ours(Array<Uint8Array>(20).fill(new Uint8Array(100_000).fill(65))), /protocol line too long/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), places, (bytes, at) => {
       let one: Told[] | string;
       let two: Told[] | string;

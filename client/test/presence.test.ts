@@ -55,9 +55,9 @@ test("what is no member and no change is none", () => {
  * A server that announces its changes in order, some of which are lost, and
  * answers for the whole list; a client that asks whenever the roster says so.
  */
-test("whatever is lost, the list is right when it is quiet", () => {
+test("whatever is lost, the list is right when it is quiet", async () => {
   const step = fc.record({ op: fc.constantFrom("join", "leave", "announce", "lose", "answer", "reset"), user: fc.constantFrom("a", "b", "c"), count: fc.integer({ min: 1, max: 3 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 60, size: "max" }), (steps) => {
       const truth = new Map<string, Member>();
       let told = new Map<string, Member>();

@@ -384,7 +384,7 @@ test("invalid ids and timeouts are rejected before a request", async () => {
   }
 });
 
-test("chunks survive the run format wherever the text is cut", () => {
+test("chunks survive the run format wherever the text is cut", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", "\n", "\u001e", '"', "😀", "\ud83d", "\ude00") });
   const chunk = fc.oneof(
     fc.record({ type: fc.constantFrom("text-delta", "reasoning-delta"), id: fc.constantFrom("1", "2"), delta: text }),
@@ -404,6 +404,6 @@ test("chunks survive the run format wherever the text is cut", () => {
     const pieces = stored.match(new RegExp(`[^]{1,${size}}`, "gu")) ?? [];
     assert.deepEqual(units(pieces.flatMap((piece) => decoder.decode(piece))), units(chunks));
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
   assert.throws(() => new ChunkDecoder().decode("\u001enull\n"), /invalid record/);
 });

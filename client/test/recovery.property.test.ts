@@ -72,8 +72,8 @@ const cases: [string, Step["op"][]][] = [
   ["with retention at work, what is missing was reported where it is missing", ["lose", "lag"]],
 ];
 for (const [name, without] of cases) {
-  test(name, () => {
-    fc.assert(
+  test(name, async () => {
+    await fc.assert(
       fc.property(options, steps(without), (config, todo) => {
         const { perCategory: _, ...unbounded } = config;
         holds(without.includes("drop") ? unbounded : config, todo);
@@ -83,9 +83,9 @@ for (const [name, without] of cases) {
 }
 
 /** A server that is stopped, loses its data, and stores more than there was while the client is away. */
-test("a stream that was made anew and has outgrown the place is no place to go on from", () => {
+test("a stream that was made anew and has outgrown the place is no place to go on from", async () => {
   const life = fc.record({ stored: fc.integer({ min: 1, max: 12 }), todo: steps(["reset", "lose", "lag"]) });
-  fc.assert(
+  await fc.assert(
     fc.property(options, fc.array(life, { minLength: 2, maxLength: 4 }), (config, lives) => {
       const world = new World(config);
       for (const [i, { stored, todo }] of lives.entries()) {
@@ -107,8 +107,8 @@ test("a stream that was made anew and has outgrown the place is no place to go o
 // connection that ends in that second: it is not told, and what of the old stream
 // came late may stand in its place.
 const quiet: Step["op"][] = ["purge", "lag", "lose", "drop"];
-test("a stream that is made anew under the client is had as a whole behind the last report", () => {
-  fc.assert(
+test("a stream that is made anew under the client is had as a whole behind the last report", async () => {
+  await fc.assert(
     fc.property(options, steps(quiet, true), steps([...quiet, "cut", "reset", "refuse"], true), (config, before, after) => {
       const { perCategory: _, ...unbounded } = config;
       const world = new World(unbounded);
@@ -123,8 +123,8 @@ test("a stream that is made anew under the client is had as a whole behind the l
   );
 });
 
-test("while nothing is dropped, nothing is reported", () => {
-  fc.assert(
+test("while nothing is dropped, nothing is reported", async () => {
+  await fc.assert(
     fc.property(options, steps(["drop", "purge", "reset", "lag"]), (config, todo) => {
       const { perCategory: _, ...rest } = config;
       const world = new World(rest);
@@ -135,8 +135,8 @@ test("while nothing is dropped, nothing is reported", () => {
   );
 });
 
-test("from a place that was kept, everything after it comes", () => {
-  fc.assert(
+test("from a place that was kept, everything after it comes", async () => {
+  await fc.assert(
     fc.property(options, fc.nat(8), steps(["lose", "lag"]), (config, after, todo) => {
       const { snapshot: _, ...rest } = config;
       const world = new World({ ...rest, from: { epoch: "0", after, seen: {} } });

@@ -18,7 +18,7 @@ const messageOf = (chunks: readonly Chunk[]): Chunk[] => [
   ...new Map(chunks.map((chunk, index) => [subjectOf(chunk) ?? index, chunk])).values(),
 ];
 
-test("a reader has the latest versions whenever it reads, and they take bounded space", (t) => {
+test("a reader has the latest versions whenever it reads, and they take bounded space", async (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const step = fc.record({
     subject: fc.integer({ min: 0, max: 4 }),
@@ -57,10 +57,10 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
     compare();
     assert.ok(Object.values(parts).join("").length < 70_000 + 2 * 10_200 * messageOf(written).length);
   });
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
 });
 
-test("any input or snapshot is read without an exception", () => {
+test("any input or snapshot is read without an exception", async () => {
   const message = fc.record({
     id: fc.jsonValue(),
     role: fc.constantFrom("user", "assistant", "system"),
@@ -74,5 +74,5 @@ test("any input or snapshot is read without an exception", () => {
     assert.deepEqual(new ChunkReader().read(run), []);
     assert.notEqual(sentMessageOf(run)?.role, "system");
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -75,7 +75,7 @@ test("huge parameters add at most a short row for each code", () => {
   }
 });
 
-test("any output gives the same result in any pieces, and shows no control character", () => {
+test("any output gives the same result in any pieces, and shows no control character", async () => {
   const atom = fc.oneof(
     fc.constantFrom(
       e,
@@ -105,7 +105,7 @@ test("any output gives the same result in any pieces, and shows no control chara
     screen.rows
       .flatMap((_, i) => screen.spansAt(i))
       .flatMap(({ text, style }) => Array.from(text, (character) => character + Object.values(style).join()));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(atom, { maxLength: 40, size: "max" }), fc.nat(6), (atoms, step) => {
       const [whole, divided] = [new Terminal(), new Terminal()];
       whole.write(atoms.join(""));

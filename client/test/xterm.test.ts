@@ -86,7 +86,7 @@ test("random output, divided anywhere", async () => {
     ),
   );
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(atom, { maxLength: 45, size: "max" }),
       fc.integer({ min: 1, max: 12 }),
       async (atoms, size) => {
@@ -114,7 +114,7 @@ test("random output in a narrow terminal has the same rows", async () => {
   const plain = fc.array(fc.constantFrom("a", "bcd", "efghijklm", "\n"));
   const mixed = fc.array(fc.constantFrom("n", "opq", "rstuvwxyz", "\n", ...codes), { maxLength: 30, size: "max" });
   await fc.assert(
-    fc.asyncProperty(plain, mixed, async (before, after) => {
+    fc.property(plain, mixed, async (before, after) => {
       const output = `${before.join("")}${e}[?8y${after.join("")}`;
       const terminal = new Terminal();
       terminal.write(output);

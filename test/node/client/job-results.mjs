@@ -44,7 +44,7 @@ test("a value keeps its type after a retry", MAY_HANG, async (t) => {
   const bytes = fc.uint8Array().chain((array) => fc.constantFrom(Buffer.from(array), array.buffer));
   const values = [fc.boolean(), fc.double(), fc.string({ unit: "binary" }), fc.date({ noInvalidDate: true }), bytes, fc.constantFrom(...awkward)];
   const anything = fc.anything({ values, maxDepth: 3, maxKeys: 4, withBigInt: true, withMap: true, withSet: true, withTypedArray: true, withNullPrototype: true });
-  const samples = fc.sample(fc.oneof(anything, fc.array(anything)), { seed: 1, numRuns: 80 });
+  const samples = await fc.sample(fc.oneof(anything, fc.array(anything)), { seed: 1, numRuns: 80 });
   for (const [id, value] of [...awkward, ...samples].entries()) assert.deepEqual(await retried(world, id, value), value);
   assert.deepEqual(warnings(), []);
 });

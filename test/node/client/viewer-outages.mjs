@@ -13,7 +13,7 @@ const begin = viewersOn("retention { max_per_subject: 2 }\n");
 
 function forAnyMix(steps, seed, play) {
   const mixes = fc.array(fc.constantFrom(...steps), { minLength: 10, maxLength: 30 });
-  return fc.assert(fc.asyncProperty(mixes, play), { seed, numRuns: 25 });
+  return fc.assert(fc.property(mixes, play), { seed, numRuns: 25 });
 }
 
 test("any mix of appends, lost connections and retention gives the exact text once", MAY_HANG, (t) =>
