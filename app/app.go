@@ -15,8 +15,6 @@ import (
 
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/edge"
-	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
@@ -40,6 +38,9 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/latest"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
+	"github.com/statuswire/statuswire/internal/edge"
+	"github.com/statuswire/statuswire/internal/externalnats"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/failures"
@@ -63,7 +64,6 @@ import (
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
-	"github.com/statuswire/statuswire/internal/transport/externalnats"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
 )
 

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 

@@ -1,8 +1,8 @@
 package app
 
 import (
-	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/bearer"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 )
 

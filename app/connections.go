@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/descriptors"
 )

@@ -12,12 +12,12 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/broadcaster"
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
 	"github.com/statuswire/statuswire/internal/platform/keys"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 )
 
 // maxIdlePipes is how many unused connections the Publisher keeps.

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/lease"
+	"github.com/statuswire/statuswire/internal/externalnats"
+	"github.com/statuswire/statuswire/internal/externalnats/externalstream"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/transport/externalnats"
-	"github.com/statuswire/statuswire/internal/transport/externalstream"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/ops/adminhttp"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"

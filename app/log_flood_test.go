@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/testutil/certificatetest"

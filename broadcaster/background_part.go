@@ -10,10 +10,10 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/statuswire/statuswire/internal/platform/textbuffer"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
 	"github.com/statuswire/statuswire/internal/protocol/deltaid"
-	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
+	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/textbuffer"
+	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 	"github.com/statuswire/statuswire/status"
 )
 

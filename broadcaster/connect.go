@@ -12,7 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 )
 
 const (

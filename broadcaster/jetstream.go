@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/options"
-	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
-	"github.com/statuswire/statuswire/internal/protocol/jobconsumer"
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
+	"github.com/statuswire/statuswire/internal/worker/jobconsumer"
 	"github.com/statuswire/statuswire/status"
 )
 

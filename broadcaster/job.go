@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 

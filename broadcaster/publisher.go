@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/options"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
-	"github.com/statuswire/statuswire/internal/protocol/jobclaim"
 	"github.com/statuswire/statuswire/internal/protocol/natslink"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/textbuffer"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 )
 
 // LogHandler returns a handler that writes records to the run's part "log", in the format of

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/transport/externalnats"
+	"github.com/statuswire/statuswire/internal/externalnats"
 )
 
 // externalNATSSettings returns the settings of the external_nats block.

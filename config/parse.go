@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 	"github.com/statuswire/statuswire/internal/platform/keys"

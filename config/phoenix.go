@@ -2,7 +2,7 @@ package config
 
 import (
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/gateway"
+	"github.com/statuswire/statuswire/internal/gateway"
 )
 
 func phoenixPath() kind {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire"
-	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/intake"
 )
 

@@ -8,11 +8,11 @@ tests-with    = '^($(shell sed -nE 's/^func ((Test|Fuzz|Example)[[:alnum:]_]*).*
 
 # The packages with the most concurrency. make check runs them with the race detector.
 # broadcaster is left to test-race: its tests start whole servers, whose dependencies no other package here needs.
-RACE_PACKAGES := ./gateway ./authcallout ./edge $(addprefix ./internal/, \
-	runs intake auth/access auth/nativeconn platform/textbuffer protocol/inproc store/kvcache \
+RACE_PACKAGES := ./authcallout $(addprefix ./internal/, \
+	gateway edge runs intake auth/access auth/nativeconn worker/textbuffer protocol/inproc store/kvcache \
 	$(addprefix cluster/,fence leader lease limitsync peers quorum routeprobe) \
 	$(addprefix delivery/,checkpoint fanout fanout/topic flow latest presence webhooks) \
-	$(addprefix ops/,follow linepub runexec) \
+	$(addprefix cli/,follow linepub runexec) \
 	$(addprefix transport/,clientconn cursor httpconn natsws phoenix publishapi readbuf relay sendqueue sse tlsconn userapi websocket))
 
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party

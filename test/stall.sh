@@ -2,7 +2,7 @@
 # Runs a test binary that stands still for 0.15 s again and again, as it does now and then on
 # a busy machine. A test that leans on a shorter time falls in minutes, not once in ten runs.
 #
-#   go test -exec "$PWD/test/stall.sh" ./gateway
+#   go test -exec "$PWD/test/stall.sh" ./internal/gateway
 set -u
 
 (

@@ -6,11 +6,11 @@ package figures
 
 import (
 	"github.com/statuswire/statuswire/authcallout"
-	"github.com/statuswire/statuswire/edge"
-	"github.com/statuswire/statuswire/gateway"
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/edge"
+	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/store/engine"

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 	"github.com/statuswire/statuswire/internal/platform/termtext"
 )
 

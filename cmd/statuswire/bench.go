@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/cli/loadtest"
 )
 
 type benchCommand struct {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 	"github.com/statuswire/statuswire/internal/platform/termtext"
 	"github.com/statuswire/statuswire/status"
 )

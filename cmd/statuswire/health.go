@@ -16,7 +16,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 )
 
 type healthCommand struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
-	"github.com/statuswire/statuswire/internal/ops/scaffold"
+	"github.com/statuswire/statuswire/internal/cli/scaffold"
 )
 
 const envFile = ".env"

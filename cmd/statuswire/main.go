@@ -15,7 +15,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/statuswire/statuswire/internal/platform/subprocess"
+	"github.com/statuswire/statuswire/internal/cli/subprocess"
 )
 
 func main() {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 )
 
 type noReturnCommand struct {

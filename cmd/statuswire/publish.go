@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/linepub"
-	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/cli/linepub"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/ops/runexec"
-	"github.com/statuswire/statuswire/internal/protocol/apiclient"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/app"
-	"github.com/statuswire/statuswire/internal/ops/runexec"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/redact"
 )

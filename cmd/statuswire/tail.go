@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/admin"
-	"github.com/statuswire/statuswire/internal/ops/follow"
+	"github.com/statuswire/statuswire/internal/cli/follow"
+	"github.com/statuswire/statuswire/internal/cli/subprocess"
 	"github.com/statuswire/statuswire/internal/platform/keys"
-	"github.com/statuswire/statuswire/internal/platform/subprocess"
 	"github.com/statuswire/statuswire/internal/platform/termtext"
 	"github.com/statuswire/statuswire/status"
 )

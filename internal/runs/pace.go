@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/textbuffer"
+	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 )
 
 // A delta costs about the same whatever its length. A busy owner therefore asks the libraries to merge

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/textbuffer"
+	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 )
 
 func TestPaceFollowsTheNumberOfAnswers(t *testing.T) {

@@ -32,7 +32,7 @@ var storedRecords = map[string][]string{
 	"webhook event":    {"internal/delivery/webhooks.Event"},
 	"restore journal":  {"internal/ops/backup.journal"},
 	"power cut marker": {"internal/store/powercut.marker"},
-	"stream bookmark":  {"internal/transport/externalstream.bookmark"},
+	"stream bookmark":  {"internal/externalnats/externalstream.bookmark"},
 	"node identity":    {"internal/store/datadir.Identity"},
 }
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/ops/loadtest"
+	"github.com/statuswire/statuswire/internal/cli/loadtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 

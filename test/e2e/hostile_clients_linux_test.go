@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 // TestClientsAreServedBesideHostileOnes has every kind of hostile client, at rates that a busy

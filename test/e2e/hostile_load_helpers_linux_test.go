@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 func testHostileLoad(t *testing.T, opts bench.SiegeOptions) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 // TestStressClientsAreServedUnderHostileLoad is a short version of the hostile-load benchmark.

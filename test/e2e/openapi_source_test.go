@@ -40,7 +40,7 @@ func serverRoutes(t *testing.T) map[string]string {
 	for _, op := range runop.All {
 		routes[op.Method+" "+op.Path] = "runop.All"
 	}
-	for _, dir := range []string{"../../app", "../../gateway", "../../internal/transport"} {
+	for _, dir := range []string{"../../app", "../../internal/gateway", "../../internal/transport"} {
 		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -34,8 +34,16 @@ var areas = map[string][]string{
 	"intake":        {"auth", "delivery", "protocol", "observability", "platform"},
 	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
 	"ops":           {"runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
+	"gateway":       {"transport", "delivery", "auth", "cluster", "protocol", "observability", "platform"},
+	"edge":          {"delivery", "auth", "store", "protocol", "platform"},
+	"externalnats":  {"protocol", "platform"},
+	"worker":        {"protocol", "platform"},
+	"cli":           {"ops", "worker", "auth", "protocol", "platform"},
 	"testutil":      {"ops", "transport", "delivery", "runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
 }
+
+// services are the areas that are a package themselves, with any parts below it.
+var services = []string{"edge", "externalnats", "gateway", "intake", "runs"}
 
 // layers orders the product's packages outside internal/. A package may import those of
 // a lower layer, and any area but testutil. Layer 0 imports nothing of this module.
@@ -46,10 +54,8 @@ var layers = map[string]int{
 	"app":               3,
 	"app/figures":       2,
 	"admin/adminclient": 2,
-	"gateway":           1,
 	"authcallout":       1,
 	"broadcaster":       1,
-	"edge":              1,
 	"admin":             1,
 	"console":           1,
 	"web":               1,
@@ -61,7 +67,7 @@ var layers = map[string]int{
 
 // nonProductDirs lists the directories that are not part of the product. They may import any
 // package.
-var nonProductDirs = []string{"bench", "test", "docs", "examples"}
+var nonProductDirs = []string{"bench", "internal/bench", "test", "docs", "examples"}
 
 // purePackages compute their results from their arguments alone.
 var purePackages = []string{"internal/intake/admission", "internal/runs/state", "internal/runs/text", "internal/runs/catalog"}
@@ -181,11 +187,11 @@ func TestForbiddenImportsAreRecognized(t *testing.T) {
 		{"internal/cluster/peers", "internal/store/engine"},
 		{"internal/transport/sse", "internal/store/history"},
 		{"internal/store/engine", "internal/testutil/logtest"},
-		{"internal/auth/access", "gateway"},
+		{"internal/auth/access", "authcallout"},
 		{"internal/auth/access", ""},
 		{"app", "internal/testutil/logtest"},
-		{"app", "bench"},
-		{"gateway", "edge"},
+		{"app", "internal/bench"},
+		{"internal/gateway", "internal/edge"},
 		{"status", "internal/platform/limit"},
 	} {
 		if mayImport(tt[0], tt[1]) {
@@ -213,15 +219,16 @@ func testTablesMatchPackages(t *testing.T, all []goPackage) {
 	var have []string
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
+		if isNonProduct(name) {
+			continue
+		}
 		if area, internal := areaOf(name); internal {
-			if name == "internal/"+area && area != "runs" && area != "intake" { // a service, with any parts below it
+			if name == "internal/"+area && !slices.Contains(services, area) {
 				t.Errorf("%s is a package: an area is only a directory", name)
 			}
 			name = "internal/" + area
 		}
-		if !isNonProduct(name) {
-			have = append(have, name)
-		}
+		have = append(have, name)
 	}
 	want := slices.Collect(maps.Keys(layers))
 	for area := range areas {

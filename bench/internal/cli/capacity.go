@@ -7,7 +7,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 func runCapacity(ctx context.Context, f *flags) error {

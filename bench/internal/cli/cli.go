@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 // command is a subcommand. run defines its flags on f, parses them and runs the benchmark.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
-	"github.com/statuswire/statuswire/bench/internal/allocs"
+	"github.com/statuswire/statuswire/internal/bench"
+	"github.com/statuswire/statuswire/internal/bench/allocs"
 )
 
 var commands = []command{

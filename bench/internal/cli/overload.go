@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 func runOverload(ctx context.Context, f *flags) error {

@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 func runPages(ctx context.Context, f *flags) error {

@@ -5,7 +5,7 @@ package cli
 import (
 	"context"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 func runRunRecovery(ctx context.Context, f *flags) (err error) {

@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/bench"
+	"github.com/statuswire/statuswire/internal/bench"
 )
 
 func runTokens(ctx context.Context, f *flags) error {
