@@ -1,136 +1,42 @@
 package admin
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"strings"
-	"unicode"
-
 	"github.com/statuswire/statuswire/internal/auth/session"
-	"github.com/statuswire/statuswire/internal/observability/audit"
-	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	// MaxReasonBytes is the maximum length of a kick reason, which must fit in a close frame
-	// (RFC 6455, section 5.5).
-	MaxReasonBytes = 123
-	// maxAuditReasonBytes is the maximum length of the reason in an audit record.
-	maxAuditReasonBytes = 512
-	// maxSubjectBytes is the maximum length of a subject or queue group in a why request.
-	maxSubjectBytes = 4096
-)
+// MaxReasonBytes is the maximum length of a kick reason, which must fit in a close frame
+// (RFC 6455, section 5.5).
+const MaxReasonBytes = 123
 
-// recordChange writes a change to the log and the audit log.
-func (s *Service) recordChange(ctx context.Context, kind audit.Kind, id status.ConversationID, user status.UserID, detail string) {
-	attrs := []any{"actor", actorOf(ctx)}
-	if id != "" {
-		attrs = append(attrs, "conversation", string(id))
-	}
-	if user != "" {
-		attrs = append(attrs, "user", string(user))
-	}
-	s.opts.Logger.Info("admin: "+strings.ReplaceAll(string(kind), "_", " "), append(attrs, "what", detail)...)
-	s.opts.Audit.Record(audit.Event{Kind: kind, Actor: actorOf(ctx), Conversation: id, User: user, Reason: detail})
+// SessionsRequest asks for one page of sessions.
+type SessionsRequest struct {
+	User status.UserID `json:"user,omitempty"` // empty means all users
+	// After maps each node to its highest session number on the previous pages.
+	After map[string]uint64 `json:"after,omitempty"`
+	Limit int               `json:"limit,omitempty"` // at most 1,000, which is the default
 }
 
-// rawSessions is a SessionsResponse with pre-encoded sessions.
-type rawSessions struct {
-	clusteradmin.Sessions
+// SessionsResponse is one page of sessions. It may be shorter than the limit even if More is
+// true.
+type SessionsResponse struct {
+	Sessions []session.Info `json:"sessions"` // ordered by node and number
+	More     bool           `json:"more,omitempty"`
+	Silent   []string       `json:"silent,omitempty"` // nodes that did not reply
+}
+
+// KickRequest ends the sessions of a user.
+type KickRequest struct {
+	User status.UserID `json:"user"`
+	// Reason is sent to the clients in the close frame, and is limited to MaxReasonBytes. The
+	// default is "connection ended by an operator: reconnect".
+	Reason string `json:"reason,omitempty"`
+}
+
+// KickResponse reports how many sessions were closed.
+type KickResponse struct {
+	User   status.UserID `json:"user"`
+	Kicked int           `json:"kicked"`
+	// Silent lists the nodes that did not reply. The user's sessions on them may still be open.
 	Silent []string `json:"silent,omitempty"`
-}
-
-// sessionsRequest is a SessionsRequest with filters and more forms of After.
-type sessionsRequest struct {
-	User  status.UserID `json:"user"`
-	After sessionCursor `json:"after"`
-	Limit int           `json:"limit"`
-
-	Query        string                `json:"q"`
-	Conversation status.ConversationID `json:"conversation"`
-}
-
-func (s *Service) listSessions(ctx context.Context, r sessionsRequest) (any, error) {
-	limit, err := pageLimit(r.Limit)
-	if err != nil {
-		return nil, err
-	}
-	text, err := searchText(r.Query)
-	if err != nil {
-		return nil, err
-	}
-	page, silent, err := s.opts.Fleet.Sessions(ctx, clusteradmin.Page{
-		User: r.User, Text: text, Conversation: r.Conversation, After: r.After.perNode(s.opts.Fleet), Limit: limit, Bytes: s.maxPageBytes(),
-	})
-	return rawSessions{page, silent}, err
-}
-
-func (s *Service) listNodes(ctx context.Context, _ struct{}) (any, error) {
-	return NodesResponse{s.opts.Fleet.Nodes(ctx)}, nil
-}
-
-func (s *Service) overview(ctx context.Context, _ struct{}) (any, error) {
-	return s.opts.Fleet.Overview(ctx), nil
-}
-
-func (s *Service) kick(ctx context.Context, r KickRequest) (any, error) {
-	if _, err := status.ParseUserID(string(r.User)); err != nil {
-		return nil, ErrBadRequest.Withf("%s", err)
-	}
-	if len(r.Reason) > MaxReasonBytes || strings.ContainsFunc(r.Reason, unicode.IsControl) {
-		return nil, ErrBadRequest.Withf("reason has %d bytes: use one line of at most %d", len(r.Reason), MaxReasonBytes)
-	}
-	n, silent := s.opts.Fleet.Kick(ctx, r.User, r.Reason, actorOf(ctx))
-	detail := fmt.Sprintf("sessions ended: %d", n)
-	if len(silent) > 0 {
-		detail += ", no reply from " + strings.Join(silent, ", ")
-	}
-	if r.Reason != "" {
-		detail += ": " + r.Reason
-	}
-	s.recordChange(ctx, audit.KindSessionsEnded, "", r.User, detail)
-	return KickResponse{User: r.User, Kicked: n, Silent: silent}, nil
-}
-
-func (s *Service) why(ctx context.Context, r whyRequest) (any, error) {
-	if r.Token != "" {
-		return s.whyToken(ctx, r)
-	}
-	q := r.Question
-	if _, err := status.ParseUserID(string(q.User)); err != nil {
-		return nil, ErrBadRequest.Withf("%s", err)
-	}
-	if err := validateProtocolArg("subject", q.Subject); err != nil {
-		return nil, err
-	}
-	if q.Queue != "" {
-		if err := validateProtocolArg("queue", q.Queue); err != nil {
-			return nil, err
-		}
-	}
-	switch q.Action {
-	case "", session.Subscribe, session.Publish:
-	default:
-		return nil, ErrBadRequest.Withf("unknown action %s: use subscribe or publish", status.Quote(q.Action))
-	}
-	x, err := s.opts.Fleet.Explain(ctx, q)
-	if denial, ok := errors.AsType[*session.Denial](err); ok {
-		return nil, ErrUnavailable.Withf("%s", denial.Reason)
-	}
-	return x, err
-}
-
-// validateProtocolArg rejects a value that could not appear in a SUB or PUB operation.
-func validateProtocolArg(field, value string) error {
-	switch {
-	case value == "":
-		return ErrBadRequest.Withf("%s is missing", field)
-	case len(value) > maxSubjectBytes:
-		return ErrBadRequest.Withf("%s has %d bytes: the maximum is %d", field, len(value), maxSubjectBytes)
-	case strings.ContainsFunc(value, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }):
-		return ErrBadRequest.Withf("%s %s contains whitespace", field, status.Quote(value))
-	}
-	return nil
 }

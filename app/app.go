@@ -13,8 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
+	"github.com/statuswire/statuswire/internal/adminservice"
 	"github.com/statuswire/statuswire/internal/auth/bearer"
 	"github.com/statuswire/statuswire/internal/auth/calloutconn"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
@@ -499,7 +499,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		return err
 	}
 	//lint:ignore SA1019 deprecated only for other modules
-	service, err := admin.New(nc, a.directory, admin.Options{
+	service, err := adminservice.New(nc, a.directory, adminservice.Options{
 		//lint:ignore SA1019 deprecated only for other modules
 		Revocations: a.revocations, Links: a.links, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
 		//lint:ignore SA1019 deprecated only for other modules

@@ -14,7 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -69,7 +69,7 @@ func TestBatchItemIsRetriedAloneWithItsID(t *testing.T) {
 	nc := s.natsKey(t, "agent", unlimited)
 	s.service.want(t, "PUT /c/runs/r", `{"timeout":"1h"}`, 200, "")
 	const delta = `{"category":"tool","run":"r","append":"a","text":"x"}`
-	for _, id := range []string{"own", new(deltaid.Writer).Next()} {
+	for _, id := range []string{"own", new(runop.DeltaIDs).Next()} {
 		item := fmt.Sprintf(`[{"conversation":"c","status":%s,"id":%q}]`, delta, id)
 		wantPart(t, sendRequest(t, nc, batchSubject, item)(), `"duplicate":false}`) // and no pace, on a quiet server
 		reply, err := nc.RequestMsg(&nats.Msg{Subject: "status.c.tool", Header: nats.Header{nats.MsgIdHdr: {id}}, Data: []byte(delta)}, testkit.WaitLimit)

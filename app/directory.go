@@ -6,8 +6,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
+	"github.com/statuswire/statuswire/internal/adminservice"
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/kv"
@@ -23,7 +23,7 @@ import (
 
 // directoryBackend is implemented by every kind of directory.
 type directoryBackend interface {
-	admin.Directory
+	adminservice.Directory
 	authcallout.Directory
 	edge.Directory
 	intake.Directory

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/statuswire/statuswire/internal/platform/atomicfile"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // EndpointsFile is the file in DataDir that lists the addresses of a running server.
@@ -57,7 +57,7 @@ func (e Endpoints) Write(dir string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(dir, EndpointsFile), append(line, '\n'))
+	return safefile.Write(filepath.Join(dir, EndpointsFile), append(line, '\n'))
 }
 
 // removeEndpoints removes EndpointsFile if it exists.

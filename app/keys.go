@@ -6,8 +6,8 @@ import (
 
 	"github.com/nats-io/nkeys"
 
-	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/authcallout"
+	"github.com/statuswire/statuswire/internal/adminservice"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
@@ -63,8 +63,8 @@ func (a *App) checkKeyUsable(k keyring.Key) error {
 }
 
 // builtInKeys returns the keys in DIR/keys that operators and services connect with.
-func (a *App) builtInKeys() ([]admin.BuiltInKey, error) {
-	var list []admin.BuiltInKey
+func (a *App) builtInKeys() ([]adminservice.BuiltInKey, error) {
+	var list []adminservice.BuiltInKey
 	for _, k := range []struct {
 		name string
 		pair nkeys.KeyPair
@@ -73,7 +73,7 @@ func (a *App) builtInKeys() ([]admin.BuiltInKey, error) {
 		if err != nil {
 			return nil, err
 		}
-		list = append(list, admin.BuiltInKey{Name: k.name, Role: k.name, Public: public})
+		list = append(list, adminservice.BuiltInKey{Name: k.name, Role: k.name, Public: public})
 	}
 	return list, nil
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
-	"github.com/statuswire/statuswire/internal/cluster/mesh"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
@@ -47,7 +46,7 @@ func (a *App) startPeers(ctx context.Context) (err error) {
 		return err
 	}
 	if a.engine.Clustered() {
-		a.steps.add("stop repairing routes", mesh.Start(a.peers, a.engine, a.log).Stop)
+		a.steps.add("stop repairing routes", peers.StartMesh(a.peers, a.engine, a.log).Stop)
 	}
 	return nil
 }

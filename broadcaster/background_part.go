@@ -10,7 +10,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/internal/worker/textbuffer"
@@ -43,7 +43,7 @@ type backgroundPart struct {
 	notice       string // to be sent before more text
 	showsCut     bool
 	lacksStorage bool // full run storage has rejected text
-	ids          deltaid.Writer
+	ids          runop.DeltaIDs
 	replaces     bool              // the next delta replaces the part
 	unsettled    *apiclient.Status // the last delta, if it has had only temporary errors
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/worker/apiclient"
@@ -101,7 +101,7 @@ type partWriter struct {
 	mu          sync.Mutex // guards the fields below and orders writes
 	partialRune []byte     // leading bytes of an incomplete rune
 	err         error
-	ids         deltaid.Writer
+	ids         runop.DeltaIDs
 }
 
 func (w *partWriter) Write(p []byte) (int, error) {

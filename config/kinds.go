@@ -12,7 +12,7 @@ import (
 
 	"unicode/utf8"
 
-	durations "github.com/statuswire/statuswire/internal/platform/duration"
+	durations "github.com/statuswire/statuswire/internal/platform/options"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/platform/redact"

@@ -13,7 +13,7 @@ import (
 	"github.com/statuswire/statuswire"
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/platform/conffile"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // Names of the configuration files that are read from the working directory
@@ -81,7 +81,7 @@ func read(name, fallback string, builtIn func() []byte) (string, []byte, error) 
 	case !given && errors.Is(err, fs.ErrNotExist):
 		return "built-in " + fallback, builtIn(), nil
 	}
-	return "", nil, &Error{File: name, Text: fmt.Sprintf("the configuration file cannot be read: %v", keys.PathCause(err))}
+	return "", nil, &Error{File: name, Text: fmt.Sprintf("the configuration file cannot be read: %v", safefile.PathCause(err))}
 }
 
 // Parse parses the contents of a statuswire.conf. name is used in errors and to resolve

@@ -14,8 +14,8 @@ import (
 	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/conffile"
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/redact"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // position is a location in a configuration file.
@@ -256,7 +256,7 @@ func (p *parser) validateCertificate(block string, files certificate.Files, maxA
 	default:
 		_, err := certificate.Read(files)
 		switch {
-		case errors.As(err, new(*keys.InsecureModeError)):
+		case errors.As(err, new(*safefile.InsecureModeError)):
 			p.errs.add(key.position, "%s.key_file is %v: %v", block, key, permissionsError(err, "key"))
 		case err != nil:
 			p.errs.add(cert.position, "%s: %v", block, err)

@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/jwk"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	utf "github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -60,7 +60,7 @@ func checkSecretNotReadable(file, secret string) error {
 	if err != nil || !strings.Contains(string(text), secret) {
 		return nil // not parsed from a file, or the secret came from the environment
 	}
-	if err := keys.CheckSecretFile(file); err != nil {
+	if err := safefile.CheckSecretFile(file); err != nil {
 		return fmt.Errorf("%w, and replace the secret if others may have seen it; or move it to a separate file and set secret_file", err)
 	}
 	return nil

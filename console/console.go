@@ -14,7 +14,6 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
-	"github.com/statuswire/statuswire/internal/protocol/staticfiles"
 )
 
 // Prefix is the URL path below which the console is served.
@@ -30,8 +29,8 @@ const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 
 var dist embed.FS
 
 // site is compressed on first use, which keeps that work out of the server's start.
-var site = sync.OnceValue(func() staticfiles.Site {
-	s := staticfiles.Site{}
+var site = sync.OnceValue(func() httpapi.StaticSite {
+	s := httpapi.StaticSite{}
 	files, err := fs.Sub(dist, "dist")
 	if err == nil {
 		err = s.AddAll(files)
@@ -47,13 +46,13 @@ const maxViewDepth = 8
 
 // views holds index.html for each depth below Prefix. Its links are relative, because a proxy may
 // serve the listener under a path that the server does not know.
-var views = sync.OnceValue(func() (byDepth [maxViewDepth]staticfiles.Site) {
+var views = sync.OnceValue(func() (byDepth [maxViewDepth]httpapi.StaticSite) {
 	index, err := dist.ReadFile("dist/index.html")
 	if err != nil { // It is embedded.
 		panic(err)
 	}
 	for depth := range byDepth {
-		byDepth[depth] = staticfiles.Site{}
+		byDepth[depth] = httpapi.StaticSite{}
 		byDepth[depth].Add("index.html", bytes.ReplaceAll(index, []byte(`="./`), []byte(`="./`+strings.Repeat("../", depth))))
 	}
 	return byDepth

@@ -13,7 +13,7 @@ RACE_PACKAGES := ./authcallout $(addprefix ./internal/, \
 	$(addprefix cluster/,fence leader lease limitsync peers quorum routeprobe) \
 	$(addprefix delivery/,checkpoint fanout fanout/topic flow latest presence webhooks) \
 	$(addprefix cli/,follow linepub runexec) \
-	$(addprefix transport/,clientconn cursor httpconn natsws phoenix publishapi readbuf relay sendqueue sse tlsconn userapi websocket))
+	$(addprefix transport/,clientconn cursor httpconn natsws phoenix publishapi relay sendqueue sse tlsconn userapi websocket))
 
 # The race detector skips Ed25519 arithmetic and the nats.conf parser. Both are third-party
 # code without shared state, and instrumenting them slows every test that starts a server.

@@ -14,7 +14,7 @@ import (
 	"path"
 	"regexp"
 
-	"github.com/statuswire/statuswire/internal/protocol/staticfiles"
+	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 )
 
 //go:embed all:dist
@@ -91,7 +91,7 @@ func Handler() http.Handler {
 
 // newHandler reads the whole page into memory. If page is nil, it serves the fallback page.
 func newHandler(page fs.FS) http.Handler {
-	site := staticfiles.Site{}
+	site := httpapi.StaticSite{}
 	site.Add("index.html", []byte(fallbackPage))
 	if page != nil {
 		if err := site.AddAll(page); err != nil { // An embedded directory is always readable.

@@ -11,7 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
-	"github.com/statuswire/statuswire/internal/platform/duration"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -123,7 +123,7 @@ func decodeDuration(ctx *kong.DecodeContext, target reflect.Value) error {
 	if err := ctx.Scan.PopValueInto("duration", &text); err != nil {
 		return err
 	}
-	d, err := duration.Parse(text)
+	d, err := options.ParseDuration(text)
 	target.SetInt(int64(d))
 	return err
 }

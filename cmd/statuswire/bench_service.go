@@ -13,6 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // connectService logs in with the service key. onDenied is called if the server later denies a
@@ -64,9 +65,9 @@ func tryInbox(nc *nats.Conn) error {
 }
 
 func serviceLogin(file string) (nats.Option, error) {
-	seed, err := keys.ReadSecretFile(file)
+	seed, err := safefile.ReadSecretFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("the service key cannot be read: %w", keys.PathCause(err))
+		return nil, fmt.Errorf("the service key cannot be read: %w", safefile.PathCause(err))
 	}
 	pair, err := nkeys.ParseDecoratedUserNKey(seed)
 	if err != nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/natscli"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/status"
 )
@@ -107,7 +108,7 @@ func issueUsers(dataDir string, opts loadtest.Options) ([]loadtest.User, error) 
 func readUsers(ctx context.Context, client *adminclient.Client, path string, limit int) (users []loadtest.User, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return nil, fmt.Errorf("--user-tokens cannot be read: %w", keys.PathCause(err))
+		return nil, fmt.Errorf("--user-tokens cannot be read: %w", safefile.PathCause(err))
 	}
 	defer f.Close()
 	known := map[status.UserID]bool{}

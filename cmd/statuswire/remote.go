@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/ops/backup"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,7 +66,7 @@ func (a adminFlags) dialRemote() (*caller, error) {
 func readKeyToken(path string) (token, name string, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return "", "", fmt.Errorf("--token-file cannot be read: %w", keys.PathCause(err))
+		return "", "", fmt.Errorf("--token-file cannot be read: %w", safefile.PathCause(err))
 	}
 	defer f.Close()
 	if token, err = readPastedToken(f); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/datalock"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
@@ -141,7 +142,7 @@ func (t shellTarget) locate(s apiclient.Server) (apiclient.Server, error) {
 // checkDataDir spares a mistyped or missing setting the wait for a server.
 func (t shellTarget) checkDataDir() error {
 	if _, err := os.Stat(t.dataDir); t.dataDir != "" && err != nil {
-		return fmt.Errorf("cannot use the data directory %s (%w): check --data, or set STATUSWIRE_URL and STATUSWIRE_TOKEN", t.dataDir, keys.PathCause(err))
+		return fmt.Errorf("cannot use the data directory %s (%w): check --data, or set STATUSWIRE_URL and STATUSWIRE_TOKEN", t.dataDir, safefile.PathCause(err))
 	}
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/identity"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -24,7 +24,7 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 	case c.TokenFile != "":
 		f, err := os.Open(c.TokenFile)
 		if err != nil {
-			return "", fmt.Errorf("--token-file cannot be read: %w", keys.PathCause(err))
+			return "", fmt.Errorf("--token-file cannot be read: %w", safefile.PathCause(err))
 		}
 		defer f.Close()
 		in = f
@@ -39,7 +39,7 @@ func readPastedToken(in io.Reader) (string, error) {
 	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), maxBytes+1))
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("the token cannot be read: %w", keys.PathCause(err))
+		return "", fmt.Errorf("the token cannot be read: %w", safefile.PathCause(err))
 	case len(data) > maxBytes:
 		return "", identity.ErrTooLong
 	}

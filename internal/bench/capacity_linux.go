@@ -13,13 +13,13 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cli/loadtest"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/worker/textbuffer"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
 // mergeIntervals has Centrifugo's workers, which get the libraries' shortest and longest interval.
 var mergeIntervals = map[string]time.Duration{
-	fmt.Sprint(viaMergedBatches, ", ", textbuffer.QuietInterval): textbuffer.QuietInterval,
-	fmt.Sprint(viaMergedBatches, ", ", textbuffer.BusyInterval):  textbuffer.BusyInterval,
+	fmt.Sprint(viaMergedBatches, ", ", runop.QuietInterval): runop.QuietInterval,
+	fmt.Sprint(viaMergedBatches, ", ", runop.BusyInterval):  runop.BusyInterval,
 }
 
 // RunCapacity searches for the number of concurrent answers that a server or a cluster delivers

@@ -13,7 +13,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -106,7 +106,7 @@ func (s *Service) serveQueued(j job) {
 // the cost of passing the bytes to the gateway and the client, which is much higher than
 // producing them and is not metered there.
 func (s *Service) cooldownAfter(u status.UserID, elapsed time.Duration, bytes int) time.Duration {
-	return max(min(elapsed, maxCooldown), s.byteAllowance.Spend(time.Now(), u, historylimit.ChargedBytes(u, bytes)))
+	return max(min(elapsed, maxCooldown), s.byteAllowance.Spend(time.Now(), u, streampos.ChargedBytes(u, bytes)))
 }
 
 // buildReply runs the handler and returns the reply message. A panic in the handler fails only

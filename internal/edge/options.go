@@ -8,7 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/options"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // Options configures a Service. A zero field selects its default.
@@ -109,13 +109,13 @@ func DefaultOptions() Options {
 		QueueLength:    4096,
 		MaxAnswerBytes: 256 << 10,
 
-		UserBytesPerSecond:       historylimit.PeakBytesPerSecond,
+		UserBytesPerSecond:       streampos.PeakBytesPerSecond,
 		UserSteadyBytesPerSecond: 512 << 10,
-		UserBurstBytes:           historylimit.BurstBytes,
+		UserBurstBytes:           streampos.BurstBytes,
 
 		Timeout: 2 * time.Second,
 		History: HistoryOptions{
-			MaxStatuses: historylimit.MaxStatuses,
+			MaxStatuses: streampos.MaxHistoryStatuses,
 			MaxBytes:    8 << 20,
 			MaxAge:      45 * time.Second,
 			FlowTimeout: 20 * time.Second,
@@ -124,7 +124,7 @@ func DefaultOptions() Options {
 			Waiting:     4096,
 			WaitTimeout: 15 * time.Second,
 
-			UserSteadyBytesPerSecond: historylimit.SteadyBytesPerSecond,
+			UserSteadyBytesPerSecond: streampos.SteadyBytesPerSecond,
 		},
 		Limits:  Limits{Categories: 600, CategoriesPerConversation: 10, ChangesPerMinute: 30, Subscriptions: 256, PayloadBytes: 64 << 10},
 		Version: "0.0.0",

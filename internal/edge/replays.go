@@ -10,7 +10,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -94,6 +94,6 @@ func (r *replayScheduler) runBatch(ctx context.Context, u status.UserID, batch f
 	if err == nil && more {
 		pause.For(ctx.Done(), min(elapsed, maxCooldown))
 	}
-	cooldown = r.byteAllowance.Spend(time.Now(), u, historylimit.ChargedBytes(u, bytes))
+	cooldown = r.byteAllowance.Spend(time.Now(), u, streampos.ChargedBytes(u, bytes))
 	return err
 }

@@ -14,7 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // login returns the options for authentication and TLS, after reading each file once. They call
@@ -67,7 +67,7 @@ func (o Options) login(store *certificate.Store, onReplaced func()) ([]nats.Opti
 }
 
 func readSecret(path string) ([]byte, error) {
-	content, err := keys.ReadSharedSecret(path, "check its path and its owner")
+	content, err := safefile.ReadSharedSecret(path, "check its path and its owner")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
@@ -76,7 +75,7 @@ func (g *Gateway) refuseHandshake(w http.ResponseWriter, r *http.Request, remote
 // hijackedConn is an admitted connection that was hijacked from the HTTP server.
 type hijackedConn struct {
 	conn net.Conn
-	in   *readbuf.Reader
+	in   *websocket.ReadBuffer
 	slot *slot
 }
 

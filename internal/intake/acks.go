@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
@@ -65,7 +65,7 @@ func newAckRouter(nc *nats.Conn) *ackRouter {
 // per request. Relaying may block, so it has its own goroutine.
 func (a *ackRouter) start(nc *nats.Conn) error {
 	own, err := inproc.Subscribe(nc, a.local.All(), "", inproc.Handler{Message: func(m *inproc.Msg) {
-		a.deliver(borrow.String(m.Subject), m.Data)
+		a.deliver(textenc.BorrowString(m.Subject), m.Data)
 	}})
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/intake/admission"
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 )
 
@@ -69,7 +69,7 @@ func (in *receiver) meter(p *ingest.Published, now time.Time) (isLight bool) {
 		return true
 	}
 	inbox := p.Reply[:bytes.LastIndexByte(p.Reply, '.')+1]
-	lightPublisher := in.publishers.Add(borrow.String(inbox), costOf(p), now)
+	lightPublisher := in.publishers.Add(textenc.BorrowString(inbox), costOf(p), now)
 	lightConversation := in.conversations.Add(string(p.Conversation), costOf(p), now)
 	return lightConversation || lightPublisher
 }

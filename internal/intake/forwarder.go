@@ -3,7 +3,7 @@ package intake
 import (
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
@@ -79,7 +79,7 @@ func (f *forwarder) submit(valid *ingest.Status) ingest.Verdict {
 		return verdict
 	}
 	if len(valid.Reply) > 0 {
-		f.service.recent.record(sendRecord{reply: borrow.String(valid.Reply), sentAt: time.Now()})
+		f.service.recent.record(sendRecord{reply: textenc.BorrowString(valid.Reply), sentAt: time.Now()})
 	}
 	f.service.counts.forwarded.Add(1)
 	return verdict
@@ -89,7 +89,7 @@ func (f *forwarder) submit(valid *ingest.Status) ingest.Verdict {
 // account, the reply is relayed.
 func (f *forwarder) send(valid *ingest.Status) *status.Error {
 	s := f.service
-	reply := borrow.String(valid.Reply)
+	reply := textenc.BorrowString(valid.Reply)
 	relayed := replysubject.IsImported(reply)
 	if reply != "" {
 		s.recent.record(sendRecord{reply, relayed, time.Now()})
@@ -120,7 +120,7 @@ func (f *forwarder) send(valid *ingest.Status) *status.Error {
 func (f *forwarder) publish(of *ingest.Status, reply string, header natsproto.Header, data []byte) error {
 	f.flushRuns()
 	f.subject = ingest.AppendSubject(f.subject[:0], of.Conversation, of.Category)
-	return f.out.Publish(borrow.String(f.subject), reply, header, data)
+	return f.out.Publish(textenc.BorrowString(f.subject), reply, header, data)
 }
 
 func (f *forwarder) flush() {

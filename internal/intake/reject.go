@@ -5,7 +5,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
@@ -15,7 +15,7 @@ import (
 // subject.
 func (s *Service) reject(p *ingest.Published, refusal *status.Error) {
 	s.recordRejection(p, refusal)
-	reply := borrow.String(p.Reply)
+	reply := textenc.BorrowString(p.Reply)
 	if !isAllowedReplySubject(reply) {
 		s.counts.unanswered.Add(1)
 		s.opts.Logger.Warn("rejected a status that has no reply subject",
@@ -65,7 +65,7 @@ func (s *Service) reportOverload(p *ingest.Published) {
 	s.opts.OnRejected(ingest.Rejection{
 		Conversation: p.Conversation,
 		Category:     p.Category,
-		Reply:        borrow.String(p.Reply),
+		Reply:        textenc.BorrowString(p.Reply),
 		Err:          errOverloaded,
 	})
 }

@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
@@ -57,7 +57,7 @@ func (j *rejecter) run() {
 			c.items[i].delay.end()
 			p := c.items[i].published()
 			j.pendingBytes.Add(-int64(sizeOf(p)))
-			if reply := borrow.String(p.Reply); isAllowedReplySubject(reply) {
+			if reply := textenc.BorrowString(p.Reply); isAllowedReplySubject(reply) {
 				j.service.counts.countRejection(errOverloaded)
 				j.service.reportOverload(p)
 				_ = out.Publish(reply, "", nil, response) // if this fails, the publisher times out

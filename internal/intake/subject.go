@@ -3,7 +3,7 @@ package intake
 import (
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
@@ -33,7 +33,7 @@ func spellsConversation(t *ingest.Target) bool { return strings.Count(t.Subject,
 
 // checkSubjects returns an error if the subject or the reply subject of a NATS message is invalid.
 func (s *Service) checkSubjects(p *ingest.Published) *status.Error {
-	if canReply(p) && !isAllowedReplySubject(borrow.String(p.Reply)) {
+	if canReply(p) && !isAllowedReplySubject(textenc.BorrowString(p.Reply)) {
 		return status.ErrBadReply.Withf("reply subject %s is not an inbox: use one that begins with _INBOX. or _INBOX_key.", status.Quote(string(p.Reply)))
 	}
 	if !isValid(p.Target) {

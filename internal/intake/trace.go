@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/observability/span"
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
@@ -41,10 +41,10 @@ func parentOf(header natsproto.Header) (parent span.Parent) {
 	for name, value := range header.All() {
 		switch {
 		case bytes.EqualFold(name, []byte("traceparent")):
-			parent.Traceparent = cmp.Or(parent.Traceparent, borrow.String(value))
+			parent.Traceparent = cmp.Or(parent.Traceparent, textenc.BorrowString(value))
 		case !bytes.EqualFold(name, []byte("tracestate")):
 		case parent.Tracestate == "":
-			parent.Tracestate = borrow.String(value)
+			parent.Tracestate = textenc.BorrowString(value)
 		default:
 			parent.Tracestate += "," + string(value)
 		}

@@ -3,11 +3,11 @@ package runs
 import (
 	"strconv"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -99,13 +99,13 @@ func (a *acceptor) take(valid *ingest.Status) ingest.Verdict {
 // scopedIDLocked returns the message id under which a status of the run is stored, or "". The result is
 // valid until table.mu is released.
 func (a *acceptor) scopedIDLocked(valid *ingest.Status, r *run) string {
-	id := borrow.String(valid.Header.Value(status.HeaderMsgID))
+	id := textenc.BorrowString(valid.Header.Value(status.HeaderMsgID))
 	isScoped := valid.Header.Value(status.HeaderRun) != nil // by a former owner of release 0.7 or earlier
 	if id == "" || isScoped {
 		return id
 	}
 	a.id = r.appendScopedID(a.id[:0], valid.Category, id)
-	return borrow.String(a.id)
+	return textenc.BorrowString(a.id)
 }
 
 // checkTargetLocked returns an error unless the status is for the current attempt of a run in memory,
@@ -165,7 +165,7 @@ func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendin
 // it recognizes the duplicates by itself. In a cluster, a deposed owner's write can arrive after the
 // next one's recovery, and only JetStream sees both.
 func (a *acceptor) noteWriterLocked(r *run, pending *pendingStatus, id string) {
-	writer, number := deltaid.Parse(id)
+	writer, number := runop.ParseDeltaID(id)
 	pending.followsPace = number != 0 && pending.HasPart()
 	if pending.followsPace && !a.deps.Clustered {
 		r.pruneMissingLocked() // while the text still knows the writer's last id

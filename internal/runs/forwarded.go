@@ -8,8 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
@@ -116,7 +116,7 @@ func (f *forwarded) submit(queue *nats.Subscription, header natsproto.Header, da
 
 func (f *forwarded) decide(queue *nats.Subscription, valid *ingest.Status) ingest.Verdict {
 	f.bursts.dropExpired()
-	if statusErr := f.bursts.failure(borrow.String(valid.Reply)); statusErr != nil {
+	if statusErr := f.bursts.failure(textenc.BorrowString(valid.Reply)); statusErr != nil {
 		return ingest.Rejected(statusErr)
 	}
 	if f.service.owner.Load() != f.owner || f.ctx.Err() != nil {

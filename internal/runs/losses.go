@@ -8,9 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -46,7 +45,7 @@ type loss struct {
 // an HTTP request waits for the error. A delta without an id may be retried unrecognized, so it
 // counts only under overload, which is where its publisher has not waited for replies.
 func countsAsLoss(reply []byte, hasID bool, reason *status.Error) bool {
-	if reason == nil || !reason.Retryable() || replysubject.BurstOf(borrow.String(reply)) != "" {
+	if reason == nil || !reason.Retryable() || replysubject.BurstOf(textenc.BorrowString(reply)) != "" {
 		return false
 	}
 	return hasID || len(reply) == 0 || reason.Is(status.ErrOverloaded)
@@ -64,7 +63,7 @@ func (s *Service) Lost(valid *ingest.Status, reason *status.Error) {
 	if !changesText || !countsAsLoss(valid.Reply, isPublishersID(lost.ID), reason) {
 		return
 	}
-	if _, number := deltaid.Parse(lost.ID); number != 0 && !lost.Unanswered { // its writer waits for the error
+	if _, number := runop.ParseDeltaID(lost.ID); number != 0 && !lost.Unanswered { // its writer waits for the error
 		return
 	}
 	if raw := fields.Raw("attempt"); raw != nil && lost.Attempt.UnmarshalJSON(raw) != nil {

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/worker/textbuffer"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
 // A delta costs about the same whatever its length. A busy owner therefore asks the libraries to merge
@@ -29,7 +29,7 @@ type pace struct {
 }
 
 func newPace(cores int) pace {
-	return pace{targetRate: float64(statusesPerCore * min(cores, maxPacedCores)), wanted: textbuffer.QuietInterval}
+	return pace{targetRate: float64(statusesPerCore * min(cores, maxPacedCores)), wanted: runop.QuietInterval}
 }
 
 // update takes the number of statuses so far.
@@ -44,9 +44,9 @@ func (p *pace) update(now time.Time, sent uint64) {
 	// It falls slowly, because a stall also lowers the rate.
 	const fastestFall = 0.95
 	p.wanted = time.Duration(float64(p.wanted) * max(rate/p.targetRate, fastestFall))
-	p.wanted = min(max(p.wanted, textbuffer.QuietInterval), textbuffer.BusyInterval)
+	p.wanted = min(max(p.wanted, runop.QuietInterval), runop.BusyInterval)
 	p.field = ""
-	if interval := p.wanted.Round(textbuffer.Slot); interval > textbuffer.QuietInterval {
+	if interval := p.wanted.Round(runop.MergeSlot); interval > runop.QuietInterval {
 		p.field = `"flush_ms":` + strconv.FormatInt(interval.Milliseconds(), 10)
 	}
 }

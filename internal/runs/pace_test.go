@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/worker/textbuffer"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
 func TestPaceFollowsTheNumberOfAnswers(t *testing.T) {
@@ -17,7 +17,7 @@ func TestPaceFollowsTheNumberOfAnswers(t *testing.T) {
 	}{{100, ""}, {320, `"flush_ms":80`}, {5000, `"flush_ms":120`}, {1, ""}} {
 		for range 50 {
 			now = now.Add(paceWindow)
-			sent += load.answers * uint64(paceWindow) / uint64(p.wanted.Round(textbuffer.Slot))
+			sent += load.answers * uint64(paceWindow) / uint64(p.wanted.Round(runop.MergeSlot))
 			p.update(now, sent)
 		}
 		if p.field != load.want {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
@@ -91,7 +91,7 @@ func (o *outbox) publish(messages []outgoing) (lost error) {
 	hasStatus := false
 	for i := range messages {
 		m := &messages[i]
-		subject := borrow.String(m.subject)
+		subject := textenc.BorrowString(m.subject)
 		if o.replies.add(subject, m.data) {
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/runs/journal"
@@ -49,7 +49,7 @@ func (r *routes) noteForwarded(valid *ingest.Status) {
 	if valid.NamesRun() {
 		r.extendForwarding(valid.Conversation)
 	}
-	if valid.Run.Run != "" && replysubject.BurstOf(borrow.String(valid.Reply)) == "" { // an HTTP request or a batch waits for its statuses
+	if valid.Run.Run != "" && replysubject.BurstOf(textenc.BorrowString(valid.Reply)) == "" { // an HTTP request or a batch waits for its statuses
 		r.noteSent(journal.Key{Conversation: valid.Conversation, Run: valid.Run.Run})
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -48,7 +48,7 @@ func TestLibraryDeltaIsStoredOnceAcrossCrash(t *testing.T) {
 			s := newServer(t, streams.Retention{}, runs.Options{})
 			s.do("", nil, `{"op":"start","run":"r"}`)
 			s.PostponeRollovers()
-			var writer deltaid.Writer
+			var writer runop.DeltaIDs
 			s.append(nil, "r", "a", writer.Next(), "A")
 			id := writer.Next()
 			storeBeforeCrash(s, id)
@@ -66,7 +66,7 @@ func TestLibraryDeltaIsStoredOnceAcrossCrash(t *testing.T) {
 func TestOverlappingAndLateTriesOfLibraryDeltaAreNotStored(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
-	var writer deltaid.Writer
+	var writer runop.DeltaIDs
 	id := writer.Next()
 	batch := s.NewBatch(ingest.AnyOrder)
 	for _, want := range []*status.Error{nil, status.ErrUnavailable} {
@@ -84,7 +84,7 @@ func TestOverlappingAndLateTriesOfLibraryDeltaAreNotStored(t *testing.T) {
 func TestOnlyApplicationIDsReachJetStream(t *testing.T) {
 	s := newServer(t, streams.Retention{}, runs.Options{})
 	s.do("", nil, `{"op":"start","run":"r"}`)
-	s.append(nil, "r", "a", new(deltaid.Writer).Next(), "A")
+	s.append(nil, "r", "a", new(runop.DeltaIDs).Next(), "A")
 	s.append(nil, "r", "a", "own", "B")
 	var ids []string
 	testkit.Must(t, scan(t.Context(), s.client, "STATUS", "status.c.engine", func(_ uint64, h nats.Header, _ []byte) bool {

@@ -43,7 +43,7 @@ var areas = map[string][]string{
 }
 
 // services are the areas that are a package themselves, with any parts below it.
-var services = []string{"edge", "externalnats", "gateway", "intake", "runs"}
+var services = []string{"adminservice", "edge", "externalnats", "gateway", "intake", "runs"}
 
 // layers orders the product's packages outside internal/. A package may import those of
 // a lower layer, and any area but testutil. Layer 0 imports nothing of this module.
@@ -350,7 +350,7 @@ func testNoInit(t *testing.T, all []goPackage) {
 // either triggered only by startup, shutdown or an operator, or carry a grouping key for
 // internal/observability/loglimit.
 var variableLogTexts = []string{
-	"admin/session.go", "app/connections.go", "cmd/statuswire/serve.go", "internal/store/engine/log.go", "internal/store/natsconf/field_errors.go",
+	"internal/adminservice/session.go", "app/connections.go", "cmd/statuswire/serve.go", "internal/store/engine/log.go", "internal/store/natsconf/field_errors.go",
 }
 
 // testLogTextsAreConstant checks an assumption of internal/observability/loglimit, which groups

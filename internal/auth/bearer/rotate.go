@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // builtInToken is the state of a built-in key's token. Its generation is the higher of the one
@@ -66,7 +67,7 @@ func (a *Authenticator) Start(ctx context.Context) error {
 				continue
 			}
 			token, err := keys.ReadToken(dir, string(name))
-			if modeErr := (*keys.InsecureModeError)(nil); errors.As(err, &modeErr) {
+			if modeErr := (*safefile.InsecureModeError)(nil); errors.As(err, &modeErr) {
 				return err
 			}
 			if generation, ok := a.opts.Keys.TokenGeneration(string(name), token); ok {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // deprecatedFields holds the deprecated fields of Options, which programs reach as
@@ -28,7 +28,7 @@ func (o Options) FillDeprecated() Options {
 	o.Audience = is.Audience
 	if len(is.Secret) == 0 && len(is.SecretFiles) > 0 {
 		// An unreadable file is reported later, by New.
-		if text, err := keys.ReadSharedSecret(is.SecretFiles[0], ""); err == nil {
+		if text, err := safefile.ReadSharedSecret(is.SecretFiles[0], ""); err == nil {
 			o.Secret = []byte(strings.TrimRight(string(text), " \t\r\n"))
 		}
 	}

@@ -9,9 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/statuswire/statuswire/internal/auth/jwk"
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
-	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -41,11 +40,11 @@ func ReadSecret(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 // readSecretFile returns the file's trimmed text, and its bytes without white space at the end.
 func readSecretFile(path string) (secret, raw []byte, err error) {
 	const space = " \t\r\n"
-	raw, err = keys.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
+	raw, err = safefile.ReadSharedSecretBytes(path, "write the secret there or remove the setting")
 	if err != nil {
 		return nil, nil, err
 	}
-	secret, err = keys.Decode(raw)
+	secret, err = safefile.Decode(raw)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -75,13 +74,13 @@ func inlineKeys(secret []byte, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
 // ReadPublicKeys reads PEM public keys from a file. It skips keys that match none of the
 // algorithms, and fails if none remain.
 func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error) {
-	text, err := keys.ReadTrustedFile(path)
-	var modeErr *keys.InsecureModeError
+	text, err := safefile.ReadTrustedFile(path)
+	var modeErr *safefile.InsecureModeError
 	switch {
 	case errors.As(err, &modeErr):
 		return nil, err
 	case err != nil:
-		return nil, fmt.Errorf("it cannot be read (%w): write the public key there or remove the setting", keys.PathCause(err))
+		return nil, fmt.Errorf("it cannot be read (%w): write the public key there or remove the setting", safefile.PathCause(err))
 	}
 	all, err := jwk.ParsePEM(text)
 	if err != nil {
@@ -98,13 +97,13 @@ func ReadPublicKeys(path string, algorithms []jwk.Algorithm) ([]*jwk.Key, error)
 type fileSource struct {
 	keySource
 	path string
-	file *filewatch.Watcher
+	file *safefile.Watcher
 	read func() ([]*jwk.Key, error)
 	log  *slog.Logger
 }
 
 func (is *issuer) addFile(path string, read keyReader, opts Options) error {
-	f := &fileSource{path: path, file: filewatch.New(path), read: func() ([]*jwk.Key, error) { return read(path, is.algorithms) }, log: opts.Logger}
+	f := &fileSource{path: path, file: safefile.NewWatcher(path), read: func() ([]*jwk.Key, error) { return read(path, is.algorithms) }, log: opts.Logger}
 	all, err := f.read()
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
@@ -117,7 +116,7 @@ func (is *issuer) addFile(path string, read keyReader, opts Options) error {
 
 // watch polls the key files until ctx is done.
 func (is *issuer) watch(ctx context.Context) {
-	for pause.For(ctx.Done(), filewatch.PollInterval) {
+	for pause.For(ctx.Done(), safefile.PollInterval) {
 		for _, f := range is.files {
 			f.reloadIfChanged(is)
 		}
@@ -129,9 +128,9 @@ func (f *fileSource) reloadIfChanged(is *issuer) {
 	var all []*jwk.Key
 	var err error
 	switch f.file.Poll(func() { all, err = f.read() }) {
-	case filewatch.Unchanged:
+	case safefile.Unchanged:
 		return
-	case filewatch.Missing:
+	case safefile.Missing:
 		f.handleMissing(is)
 		return
 	}

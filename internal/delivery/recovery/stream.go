@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
-	"github.com/statuswire/statuswire/internal/protocol/statusheader"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -48,10 +47,10 @@ func (r Rewind) Selects(subject string, h natsproto.Header, data []byte) bool {
 	switch {
 	case r.Categories != nil && !slices.Contains(r.Categories, category):
 		return false
-	case r.WithoutDeltas && statusheader.IsDelta(h, data):
+	case r.WithoutDeltas && natsproto.IsDelta(h, data):
 		return false
 	}
-	return statusheader.Passes(h, r.MinPriority)
+	return natsproto.Passes(h, r.MinPriority)
 }
 
 // Search finds the statuses of a Rewind, in short steps. It is not safe for concurrent use.

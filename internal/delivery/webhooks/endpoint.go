@@ -13,8 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
@@ -25,7 +25,7 @@ const maxDrainBytes = 16 << 10
 type endpoint struct {
 	receiver Receiver
 	log      *slog.Logger
-	files    *filewatch.Watcher // nil if the receiver has no files
+	files    *safefile.Watcher // nil if the receiver has no files
 	creds    atomic.Pointer[credentials]
 }
 
@@ -37,7 +37,7 @@ type credentials struct {
 func newEndpoint(r Receiver, log *slog.Logger) (*endpoint, error) {
 	e := &endpoint{receiver: r, log: log}
 	if paths := slices.DeleteFunc([]string{r.SecretFile, r.CAFile}, func(path string) bool { return path == "" }); len(paths) > 0 {
-		e.files = filewatch.New(paths...)
+		e.files = safefile.NewWatcher(paths...)
 	}
 	creds, err := r.readCredentials()
 	e.creds.Store(creds)
@@ -66,8 +66,8 @@ func (e *endpoint) reload() {
 	var creds *credentials
 	var err error
 	switch found := e.files.Poll(func() { creds, err = e.receiver.readCredentials() }); {
-	case found == filewatch.Unchanged:
-	case found == filewatch.Missing:
+	case found == safefile.Unchanged:
+	case found == safefile.Missing:
 		e.log.Error("the secret or CA file of a webhook receiver is missing; keeping its last contents until restart")
 	case err != nil:
 		e.log.Error("the changed secret or CA file of a webhook receiver is invalid; keeping its last contents", "error", err)

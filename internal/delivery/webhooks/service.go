@@ -16,9 +16,9 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
@@ -97,7 +97,7 @@ func (s *Service) Start(context.Context) error {
 	for _, sp := range s.spools {
 		s.loops.Go(sp.consume)
 		s.loops.Go(sp.watch)
-		s.loops.Every(filewatch.PollInterval, sp.endpoint.reload)
+		s.loops.Every(safefile.PollInterval, sp.endpoint.reload)
 	}
 	s.loops.Go(s.reportOrphans)
 	return nil

@@ -11,8 +11,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/atomicfile"
 	"github.com/statuswire/statuswire/internal/platform/localtls"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // Access is how a local program reaches the server. Its JSON fields are those of a context. The files are
@@ -45,7 +45,7 @@ func WriteAccess(dataDir, forwarderURL string, tlsFirst bool, identity localtls.
 			err = errors.Join(err, os.RemoveAll(path))
 			return
 		}
-		err = errors.Join(err, os.MkdirAll(tlsDir(dataDir), 0o700), atomicfile.Write(path, text))
+		err = errors.Join(err, os.MkdirAll(tlsDir(dataDir), 0o700), safefile.Write(path, text))
 	}
 	replace("ca.pem", identity.CA)
 	replace("key.pem", identity.Key)

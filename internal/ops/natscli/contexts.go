@@ -9,9 +9,8 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/statuswire/statuswire/internal/platform/atomicfile"
-	"github.com/statuswire/statuswire/internal/platform/fileowner"
 	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -50,7 +49,7 @@ func WriteContexts(dataDir string, access Access, apiPrefixes map[string]string)
 			return err
 		}
 	}
-	if err := atomicfile.Write(filepath.Join(dir, "nats", "context.txt"), []byte("operator")); err != nil {
+	if err := safefile.Write(filepath.Join(dir, "nats", "context.txt"), []byte("operator")); err != nil {
 		return fmt.Errorf("cannot select a context of the nats CLI: %w", err)
 	}
 	return refreshContexts(dir, access, contexts)
@@ -75,10 +74,10 @@ func writeContext(dir, name string, c any) error {
 	path := ContextFile(dir, name)
 	text, err := json.MarshalIndent(c, "", "  ")
 	if err == nil {
-		err = fileowner.MkdirAll(dir, filepath.Dir(path))
+		err = safefile.MkdirAll(dir, filepath.Dir(path))
 	}
 	if err == nil {
-		err = atomicfile.Write(path, append(text, '\n'))
+		err = safefile.Write(path, append(text, '\n'))
 	}
 	if err != nil {
 		return fmt.Errorf("cannot write the context %s of the nats CLI: %w", name, err)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // maxChainBytes is the maximum size of a certificate file. A larger file is assumed to be
@@ -20,7 +20,7 @@ const maxChainBytes = 256 << 10
 // Files holds the paths of a PEM key pair.
 type Files struct {
 	Cert string // server certificate, followed by any intermediates
-	Key  string // unencrypted private key, read with keys.ReadSecretFile
+	Key  string // unencrypted private key, read with safefile.ReadSecretFile
 }
 
 // Pair is a certificate with its key. Leaf is set.
@@ -32,7 +32,7 @@ func Read(f Files) (*Pair, error) {
 	if err != nil {
 		return nil, err
 	}
-	key, err := keys.ReadSecretFile(f.Key)
+	key, err := safefile.ReadSecretFile(f.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func readChain(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text, err = keys.Decode(text); err != nil {
+	if text, err = safefile.Decode(text); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil

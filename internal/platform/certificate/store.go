@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // Store holds the current key pair. It is safe for concurrent use.
@@ -18,7 +18,7 @@ type Store struct {
 	read      func(Files) (*Pair, error)
 	problem   func(*Pair, time.Time) error
 	beforeUse func(next *Pair) error // may be nil
-	watch     *filewatch.Watcher
+	watch     *safefile.Watcher
 	log       *slog.Logger
 	current   atomic.Pointer[Pair]
 
@@ -32,7 +32,7 @@ func Open(f Files, log *slog.Logger) (*Store, error) { return open(f, (*Pair).Pr
 func OpenClient(f Files, log *slog.Logger) (*Store, error) { return open(f, (*Pair).DateProblem, log) }
 
 func open(f Files, problem func(*Pair, time.Time) error, log *slog.Logger) (*Store, error) {
-	watch := filewatch.New(f.Cert, f.Key)
+	watch := safefile.NewWatcher(f.Cert, f.Key)
 	pair, err := Read(f)
 	if err != nil {
 		return nil, err
@@ -45,7 +45,7 @@ func open(f Files, problem func(*Pair, time.Time) error, log *slog.Logger) (*Sto
 // Adopt returns a Store for a pair that tls.LoadX509KeyPair has loaded from the files, and reloads
 // them the same way.
 func Adopt(f Files, loaded tls.Certificate, log *slog.Logger) *Store {
-	s := &Store{files: f, read: readPlain, problem: (*Pair).DateProblem, watch: filewatch.New(f.Cert, f.Key), log: log}
+	s := &Store{files: f, read: readPlain, problem: (*Pair).DateProblem, watch: safefile.NewWatcher(f.Cert, f.Key), log: log}
 	s.current.Store(&Pair{loaded})
 	if isRegular(f.Cert) && isRegular(f.Key) { // a pipe can be read only once
 		if pair, err := s.read(f); err == nil { // the files may have changed before the watcher saw them
@@ -65,21 +65,21 @@ func isRegular(path string) bool {
 func (s *Store) BeforeUse(f func(next *Pair) error) { s.beforeUse = f }
 
 // Start watches the files until Stop.
-func (s *Store) Start(context.Context) { s.tasks.Every(filewatch.PollInterval, s.Poll) }
+func (s *Store) Start(context.Context) { s.tasks.Every(safefile.PollInterval, s.Poll) }
 
 // Stop stops watching the files and waits for the watcher to exit.
 func (s *Store) Stop() { s.tasks.Stop() }
 
 // Poll reloads the pair if the files have changed. On error it keeps the current pair. An owner that
-// does not use Start calls it every filewatch.PollInterval, from one goroutine.
+// does not use Start calls it every safefile.PollInterval, from one goroutine.
 func (s *Store) Poll() {
 	var pair *Pair
 	var err error
 	read := func() { pair, err = s.read(s.files) }
 	switch s.watch.Poll(read) {
-	case filewatch.Unchanged:
+	case safefile.Unchanged:
 		return
-	case filewatch.Missing:
+	case safefile.Missing:
 		read() // to get an error that names the missing file
 	}
 	if err == nil && s.beforeUse != nil {

@@ -1,4 +1,4 @@
-// Package diskspace measures the file system of a directory.
+// Package diskspace measures the file system of a directory, and tells when it counts as full.
 package diskspace
 
 // Space is the state of a file system, in bytes.

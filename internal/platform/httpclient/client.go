@@ -14,7 +14,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // NewClient returns a client that trusts roots, or the system roots if nil. It keeps up to
@@ -48,9 +48,9 @@ func ReadCA(path string) (*x509.CertPool, error) {
 	if path == "" {
 		return nil, nil
 	}
-	text, err := keys.ReadTrustedFile(path)
+	text, err := safefile.ReadTrustedFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w", path, keys.PathCause(err))
+		return nil, fmt.Errorf("%s cannot be read: %w", path, safefile.PathCause(err))
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {

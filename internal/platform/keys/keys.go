@@ -20,7 +20,7 @@ import (
 
 	"github.com/nats-io/nkeys"
 
-	"github.com/statuswire/statuswire/internal/platform/fileowner"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // MinTokenSecretBytes is the minimum length of a token secret: the output size of SHA-256 (RFC
@@ -73,7 +73,7 @@ func Create(dir string) (*Set, error) {
 }
 
 func readSet(dir string, keyFn func(string, nkeys.PrefixByte) (nkeys.KeyPair, error), secretFn func(string) ([]byte, error)) (*Set, error) {
-	if err := checkDir(dir); err != nil {
+	if err := safefile.CheckKeysDir(dir); err != nil {
 		return nil, err
 	}
 	set := &Set{}
@@ -118,7 +118,7 @@ func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
 	if err := makeDir(dataDir); err != nil {
 		return nil, err
 	}
-	if err := checkDir(Dir(dataDir)); err != nil {
+	if err := safefile.CheckKeysDir(Dir(dataDir)); err != nil {
 		return nil, err
 	}
 	kp, err := nkeys.CreateUser()
@@ -134,7 +134,7 @@ func CreateNamed(dataDir, name string) (nkeys.KeyPair, error) {
 
 // makeDir creates Dir, unless it exists.
 func makeDir(dataDir string) error {
-	if err := fileowner.MkdirAll(dataDir, Dir(dataDir)); err != nil {
+	if err := safefile.MkdirAll(dataDir, Dir(dataDir)); err != nil {
 		return fmt.Errorf("cannot create the keys directory: %w", err)
 	}
 	return nil

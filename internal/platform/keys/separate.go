@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // pathFile, in the data directory, names the separate keys directory that the server last used.
@@ -86,7 +88,7 @@ func readMounted(dir string) (*Set, error) {
 func Export(dir string) (map[string][]byte, error) {
 	files := map[string][]byte{}
 	for _, name := range []string{serviceFile, operatorFile, systemFile, issuerFile, xkeyFile, secretFile, "service.token", "operator.token"} {
-		text, err := ReadSecretFile(filepath.Join(dir, name))
+		text, err := safefile.ReadSecretFile(filepath.Join(dir, name))
 		switch {
 		case err == nil:
 			files[name] = text

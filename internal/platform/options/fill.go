@@ -1,5 +1,6 @@
 // Package options fills in and checks the Options structs of other packages. Each package
-// declares its defaults once, in DefaultOptions, and its constructor calls Fill.
+// declares its defaults once, in DefaultOptions, and its constructor calls Fill. It also parses the
+// durations that people write in settings, flags and requests.
 package options
 
 import "reflect"

@@ -1,5 +1,5 @@
 // Package pause provides the ways in which goroutines wait: a cancellable sleep, a ticker loop, a
-// wake-up signal and an exponential backoff.
+// wake-up signal, an exponential backoff and staggered periodic calls.
 package pause
 
 import "time"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
@@ -99,7 +99,7 @@ func (s *Status) SetHeader(published natsproto.Header, defaultID string, idScope
 	}
 	stored, err := s.normalizer.Header(s.published, s.Conversation, idScope)
 	if err == nil && defaultID != "" && !hasMsgID(stored) && !hasMsgID(s.published) {
-		s.published = append(s.published, status.HeaderField{Name: borrow.Bytes(status.HeaderMsgID), Value: borrow.Bytes(defaultID)})
+		s.published = append(s.published, status.HeaderField{Name: textenc.BorrowBytes(status.HeaderMsgID), Value: textenc.BorrowBytes(defaultID)})
 		stored, err = s.normalizer.Header(s.published, s.Conversation, idScope)
 	}
 	for _, field := range stored {

@@ -1,5 +1,6 @@
 // Package streampos defines a subscriber's position in the STATUS stream. History queries,
-// the fan-out and checkpoints share it; checkpoint and sse each have their own encoding.
+// the fan-out and checkpoints share it; checkpoint and sse each have their own encoding. It also
+// has the limits on reading from a position.
 package streampos
 
 import "maps"

@@ -13,7 +13,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -73,7 +73,7 @@ func ParseSecrets(text []byte) (Secrets, error) {
 
 // ReadSecrets reads a file in the format of ParseSecrets. The error never includes a secret.
 func ReadSecrets(path string) (Secrets, error) {
-	text, err := keys.ReadSharedSecret(path, "write a secret to it, for example from "+SecretCommand)
+	text, err := safefile.ReadSharedSecret(path, "write a secret to it, for example from "+SecretCommand)
 	if err != nil {
 		return nil, err
 	}

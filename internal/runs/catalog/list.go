@@ -11,7 +11,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/statuswire/statuswire/internal/platform/duration"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/status"
@@ -80,7 +80,7 @@ func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry
 		q.isSilent = isSilent
 	}
 	if in.EndedWithin != "" {
-		d, err := duration.Parse(in.EndedWithin)
+		d, err := options.ParseDuration(in.EndedWithin)
 		if err != nil || d <= 0 {
 			return status.ErrBadRequest.Withf("ended_within is %s: use a duration such as 24h", status.Quote(in.EndedWithin))
 		}

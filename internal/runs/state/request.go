@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/duration"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -258,7 +258,7 @@ func checkValues(req status.RunRequest) *status.Error {
 func isEmptyOrRunID(s string) bool { return s == "" || status.ValidRunID(s) }
 
 func checkTimeout(name, value string, longest time.Duration) *status.Error {
-	if d, err := duration.Parse(value); value != "" && (err != nil || d < minTimeout || d > longest) {
+	if d, err := options.ParseDuration(value); value != "" && (err != nil || d < minTimeout || d > longest) {
 		return status.ErrBadRequest.Withf(`%s is %s: use a duration from "100ms" to "%dd"`,
 			name, status.Quote(value), longest/(24*time.Hour))
 	}
@@ -270,14 +270,14 @@ func ParseWait(s string) (time.Duration, bool) {
 	if _, err := strconv.Atoi(s); err == nil {
 		s += "s"
 	}
-	d, err := duration.Parse(s)
+	d, err := options.ParseDuration(s)
 	isValid := err == nil && d >= 0
 	return min(max(d, 0), maxWait), s == "" || isValid
 }
 
 // durationOr reads a duration that was validated before.
 func durationOr(s string, fallback time.Duration) time.Duration {
-	if d, err := duration.Parse(s); err == nil {
+	if d, err := options.ParseDuration(s); err == nil {
 		return d
 	}
 	return fallback

@@ -27,7 +27,7 @@ type Delta struct {
 	Sum        uint32 // hash of the content, if it has an id
 	Size       int    // of its payload
 
-	// Writer, unless 0, is the hash of a deltaid.Writer, and Number is the delta's number there. The text
+	// Writer, unless 0, is the hash of a writer of runop.DeltaIDs, and Number is the delta's number there. The text
 	// then remembers only that writer's last id.
 	Writer, Number uint64
 

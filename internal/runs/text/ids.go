@@ -6,7 +6,7 @@ import (
 	"hash/crc32"
 	"hash/fnv"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -138,7 +138,7 @@ func (d *Delta) identify(id string, payload []byte) {
 	}
 	var sum uint32
 	for _, piece := range [...]string{d.Part, separator, content} {
-		sum = crc32.Update(sum, crc32.IEEETable, borrow.Bytes(piece))
+		sum = crc32.Update(sum, crc32.IEEETable, textenc.BorrowBytes(piece))
 	}
 	d.ID = HashID(id)
 	d.Sum = max(sum, 1)
@@ -147,6 +147,6 @@ func (d *Delta) identify(id string, payload []byte) {
 // HashID returns the Delta.ID of a message id.
 func HashID(id string) uint64 {
 	h := fnv.New64a()
-	h.Write(borrow.Bytes(id))
+	h.Write(textenc.BorrowBytes(id))
 	return h.Sum64()
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/statuswire/statuswire/internal/platform/certificate"
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -179,7 +179,7 @@ func (e *Engine) watchCertificates() {
 	if len(e.certificates.stores) == 0 {
 		return
 	}
-	e.tasks.Every(filewatch.PollInterval, e.certificates.poll)
+	e.tasks.Every(safefile.PollInterval, e.certificates.poll)
 }
 
 // CertificateExpiries lists the certificates of nats.conf. Their uses are "nats" for the client listener,

@@ -20,11 +20,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/diskspace"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/powercut"
-	"github.com/statuswire/statuswire/internal/store/reserve"
 )
 
 // Engine manages one embedded NATS server. It cannot be started again after Stop. It is safe
@@ -35,7 +35,7 @@ type Engine struct {
 	conf   *natsconf.Config // as parsed by New
 	vars   *natsconf.Variables
 	power  *powercut.Guard
-	disk   *reserve.Gauge
+	disk   *diskspace.Reserve
 	files  map[string]*streamFiles // by stream
 
 	certificates *certificates

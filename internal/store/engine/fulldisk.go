@@ -15,11 +15,10 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
-	"github.com/statuswire/statuswire/internal/store/reserve"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// No purge or rollup may reach a full disk: see package reserve. A standalone server sends all of them
+// No purge or rollup may reach a full disk: see diskspace.Reserve. A standalone server sends all of them
 // itself, so each sender checks the disk, and the streams stay readable. A node of a cluster also
 // applies the purges of other nodes, so it shuts its JetStream down, and uses theirs.
 
@@ -37,8 +36,8 @@ var errDiskFull = fmt.Errorf("the streams are not writable: %w", syscall.ENOSPC)
 // purgedStreams are the streams in which Statuswire purges or rolls up messages.
 var purgedStreams = []string{StreamStatus, StreamRuns, StreamCheckpoints, StreamWebhooks}
 
-func (e *Engine) newDiskGauge() *reserve.Gauge {
-	return reserve.New(func() (diskspace.Space, bool) { return diskspace.Of(e.StoreDir()) })
+func (e *Engine) newDiskGauge() *diskspace.Reserve {
+	return diskspace.NewReserve(func() (diskspace.Space, bool) { return diskspace.Of(e.StoreDir()) })
 }
 
 // CheckSpace returns an error while the disk of a standalone server counts as full. Routine purges must

@@ -12,7 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/statuswire/statuswire/internal/cluster/mesh"
+	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
 	"github.com/statuswire/statuswire/status"
 )
@@ -46,20 +46,20 @@ func (e *Engine) routePool() (shared int, pinned []string) {
 	return cmp.Or(o.Cluster.PoolSize, server.DEFAULT_ROUTE_POOL_SIZE), append(pinned, o.SystemAccount)
 }
 
-// Links implements mesh.Server.
-func (e *Engine) Links() map[string]mesh.Route {
+// Links implements peers.MeshServer.
+func (e *Engine) Links() map[string]peers.Route {
 	shared, pinned := e.routePool()
-	routes := map[string]mesh.Route{}
+	routes := map[string]peers.Route{}
 	connections := map[string]int{}
 	for _, r := range routesOf(e.running()) {
 		node := status.SafeToken(r.RemoteName)
 		connections[node]++
-		routes[node] = mesh.Route{IP: r.IP, Complete: connections[node] >= shared+len(pinned)}
+		routes[node] = peers.Route{IP: r.IP, Complete: connections[node] >= shared+len(pinned)}
 	}
 	return routes
 }
 
-// AddRoute implements mesh.Server. It probes the address first, because nats-server logs an
+// AddRoute implements peers.MeshServer. It probes the address first, because nats-server logs an
 // error for each failed dial, and endlessly redials an address that accepts and then closes the
 // connection.
 func (e *Engine) AddRoute(ctx context.Context, node, address string) error {

@@ -3,7 +3,7 @@ package history
 import (
 	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/statusheader"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,8 +65,8 @@ func (f filter) matches(m Message) bool {
 		return false
 	case m.Time.Before(f.since):
 		return false
-	case f.withoutDeltas && statusheader.IsDelta(m.Header, m.Data):
+	case f.withoutDeltas && natsproto.IsDelta(m.Header, m.Data):
 		return false
 	}
-	return statusheader.Passes(m.Header, f.priority)
+	return natsproto.Passes(m.Header, f.priority)
 }

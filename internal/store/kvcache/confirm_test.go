@@ -5,7 +5,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/statuswire/statuswire/internal/platform/permit"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
@@ -70,7 +69,7 @@ func TestRetriedWriteRechecksPermit(t *testing.T) {
 	local, _ := open(t, e, silentPeers)
 	remote, _ := open(t, e, silentPeers)
 	revoked, checks := errors.New("revoked"), 0
-	ctx := permit.With(t.Context(), func(context.Context) error {
+	ctx := kvcache.WithPermit(t.Context(), func(context.Context) error {
 		checks++
 		if checks > 1 {
 			return revoked

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/statuswire/statuswire/internal/platform/permit"
 )
 
 // editMany is EditMany without the sync. It returns when the view shows all writes.
@@ -114,7 +112,7 @@ func (b *Bucket[T]) send(ctx context.Context, key string, e *Entry[T], decision 
 	if err != nil {
 		return nil, err
 	}
-	if err := permit.Check(ctx); err != nil {
+	if err := CheckPermit(ctx); err != nil {
 		return nil, err
 	}
 	return b.js.PublishMsgAsync(msg)

@@ -16,7 +16,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/platform/permit"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
@@ -108,7 +107,7 @@ func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T])
 func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, err error) {
 	msg.Header.Set(jetstream.MsgIDHeader, nuid.Next())
 	for sent := false; ; sent = true {
-		if denied := permit.Check(ctx); denied != nil {
+		if denied := CheckPermit(ctx); denied != nil {
 			if sent { // the write may be the one that revoked its own key
 				lookup, cancel := context.WithTimeout(ctx, lookupTimeout)
 				revision = b.revisionOf(lookup, msg)

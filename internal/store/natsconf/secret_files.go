@@ -4,15 +4,15 @@ import (
 	"errors"
 
 	"github.com/statuswire/statuswire/internal/platform/conffile"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // warnAboutReadableKeyFiles logs TLS private keys that every user of the machine can read. It
 // is only a warning, because Kubernetes mounts secrets that way by default.
 func (c *checker) warnAboutReadableKeyFiles() {
 	for _, path := range keyFiles(c.raw) {
-		var open *keys.InsecureModeError
-		if err := keys.CheckSecretFile(path); errors.As(err, &open) {
+		var open *safefile.InsecureModeError
+		if err := safefile.CheckSecretFile(path); errors.As(err, &open) {
 			c.opts.Logger.Warn("a private key file in nats.conf is accessible to all users of this machine", "error", err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/platform/atomicfile"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/store/datadir"
 )
 
@@ -30,7 +30,7 @@ func MarkRestored(dataDir string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Install(filepath.Join(dataDir, restoredFile), text, datadir.Rename)
+	return safefile.Install(filepath.Join(dataDir, restoredFile), text, datadir.Rename)
 }
 
 func (g *Guard) restoredPath() string { return filepath.Join(g.opts.DataDir, restoredFile) }

@@ -7,12 +7,12 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
-	"github.com/statuswire/statuswire/internal/transport/replaypace"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
 // replayPolicy counts the bytes that a session with a history replays between two PINGs.
-var replayPolicy = replaypace.Policy{Size: 64 << 10}
+var replayPolicy = sendqueue.ReplayPolicy{Size: 64 << 10}
 
 // CountReplayed counts the replayed statuses among the messages. The session must have a history.
 func (sub *Subscription) CountReplayed(messages ...*fanout.Message) {
@@ -30,7 +30,7 @@ func (sub *Subscription) CountReplayed(messages ...*fanout.Message) {
 // or ctx ends.
 func (s *Session) awaitAllowance(ctx context.Context) {
 	user := s.Grant().User
-	charge := historylimit.ChargedBytes(user, int(s.history.unchargedBytes.Swap(0)))
+	charge := streampos.ChargedBytes(user, int(s.history.unchargedBytes.Swap(0)))
 	if wait := s.hub.historyAllowance.Spend(time.Now(), user, charge); wait > 0 {
 		pause.For(ctx.Done(), wait)
 	}

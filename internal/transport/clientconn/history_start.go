@@ -5,7 +5,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
-	"github.com/statuswire/statuswire/internal/transport/replaypace"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -20,8 +20,8 @@ type historyOption struct {
 	statuses   int
 	withDeltas bool
 
-	unchargedBytes atomic.Int64      // replayed, and not yet taken from the user's allowance
-	window         replaypace.Window // its lock is Session.mu
+	unchargedBytes atomic.Int64           // replayed, and not yet taken from the user's allowance
+	window         sendqueue.ReplayWindow // its lock is Session.mu
 }
 
 // EnableHistory makes each subscription that does not resume begin with this many of its newest

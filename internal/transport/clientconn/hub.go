@@ -17,9 +17,9 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
-	"github.com/statuswire/statuswire/internal/platform/stagger"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/status"
 )
@@ -69,8 +69,8 @@ type Hub struct {
 	opts Options
 
 	changes          *limit.Changes                  // subscription changes of each user
-	ackScheduler     *stagger.Scheduler[*Session]    // schedules acknowledgement requests for resumable sessions
-	refreshScheduler *stagger.Scheduler[*Session]    // advances the positions of the idle ones
+	ackScheduler     *pause.Stagger[*Session]        // schedules acknowledgement requests for resumable sessions
+	refreshScheduler *pause.Stagger[*Session]        // advances the positions of the idle ones
 	historyAllowance *limit.Allowance[status.UserID] // for the replays of sessions with a history
 
 	mu       sync.Mutex // guards the fields below
@@ -101,13 +101,13 @@ type Stats struct {
 func NewHub(deps Deps, opts Options) *Hub {
 	h := &Hub{
 		deps: deps, opts: opts, sessions: map[*Session]struct{}{},
-		changes: limit.NewChanges(), ackScheduler: stagger.New(opts.AckInterval, (*Session).requestAck),
-		refreshScheduler: stagger.New(refreshPollInterval, (*Session).refreshIfIdle),
+		changes: limit.NewChanges(), ackScheduler: pause.NewStagger(opts.AckInterval, (*Session).requestAck),
+		refreshScheduler: pause.NewStagger(refreshPollInterval, (*Session).refreshIfIdle),
 		historyAllowance: limit.NewAllowance[status.UserID](limit.ByteRate{
-			Peak:   historylimit.PeakBytesPerSecond,
-			AtOnce: historylimit.AtOnceBytes,
-			Steady: historylimit.SteadyBytesPerSecond,
-			Burst:  historylimit.BurstBytes,
+			Peak:   streampos.PeakBytesPerSecond,
+			AtOnce: streampos.AtOnceBytes,
+			Steady: streampos.SteadyBytesPerSecond,
+			Burst:  streampos.BurstBytes,
 		}),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())

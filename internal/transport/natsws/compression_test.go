@@ -18,7 +18,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
@@ -43,7 +42,7 @@ func readCompressed(e *natsws.Endpoint, chunks ...[]byte) clienterr.CloseReason 
 	r.Header.Set("Sec-WebSocket-Extensions", "permessage-deflate")
 	hs, _ := websocket.Check(r, true)
 	conn := &scriptedConn{chunks: chunks}
-	return e.NewSocket(conn, readbuf.New(nil, conn), hs, netip.AddrPort{}, noSlot{}, "").ReadAll()
+	return e.NewSocket(conn, websocket.NewReadBuffer(nil, conn), hs, netip.AddrPort{}, noSlot{}, "").ReadAll()
 }
 
 func TestCompressedInput(t *testing.T) {

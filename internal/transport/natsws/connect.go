@@ -7,8 +7,8 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -47,7 +47,7 @@ func (s *Socket) doConnect(raw []byte) error {
 		return clienterr.End(clienterr.CloseDenied("CONNECT is not valid JSON"))
 	}
 	if s.hasBadHistory {
-		return clienterr.End(clienterr.CloseBadHistory(historylimit.MaxStatuses))
+		return clienterr.End(clienterr.CloseBadHistory(streampos.MaxHistoryStatuses))
 	}
 	if opts.AuthToken == "" {
 		opts.AuthToken = opts.Pass

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
-	"github.com/statuswire/statuswire/internal/protocol/historylimit"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -23,7 +23,7 @@ func (s *Socket) ApplyQuery(rawQuery string) {
 		return
 	}
 	statuses, err := strconv.Atoi(strings.TrimSpace(values[0]))
-	inRange := statuses >= 0 && statuses <= historylimit.MaxStatuses
+	inRange := statuses >= 0 && statuses <= streampos.MaxHistoryStatuses
 	if err != nil || !inRange || len(values) > 1 {
 		s.hasBadHistory = true
 		return

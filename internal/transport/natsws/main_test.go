@@ -19,7 +19,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
@@ -92,7 +91,7 @@ func newEndpointWith(tb testing.TB, deps access.Deps) (*natsws.Endpoint, *client
 // readFrames feeds the chunks to a socket and returns how it closes.
 func readFrames(e *natsws.Endpoint, chunks ...[]byte) (err string, code uint16, reason string) {
 	conn := &scriptedConn{chunks: chunks}
-	s := e.NewSocket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
+	s := e.NewSocket(conn, websocket.NewReadBuffer(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 	end := s.ReadAll()
 	return end.Err, uint16(end.Code), end.Reason
 }

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 )
 
@@ -38,7 +37,7 @@ func TestLocalRepliesAreRateLimitedByBytes(t *testing.T) {
 			in.WriteString("PUB gateway.subscriptions _INBOX.a 0\r\n\r\n")
 		}
 		conn := &countingConn{scriptedConn: scriptedConn{chunks: [][]byte{frame(0x82, true, uint64(in.Len()), []byte(in.String()))}}}
-		s := newEndpoint(t, fakeAuthorizer{}).NewSocket(conn, readbuf.New(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
+		s := newEndpoint(t, fakeAuthorizer{}).NewSocket(conn, websocket.NewReadBuffer(nil, conn), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 		start := time.Now()
 		if end := s.ReadAll(); end.Code != 1000 {
 			t.Fatalf("%+v", end)

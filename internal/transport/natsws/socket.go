@@ -13,7 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
 )
@@ -125,7 +124,7 @@ type Socket struct {
 
 // NewSocket creates a socket for conn. in is the reader that read the upgrade request. cookie
 // is the token from the request's cookie, or "". Call Accept next.
-func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs websocket.Handshake, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
+func (e *Endpoint) NewSocket(conn net.Conn, in *websocket.ReadBuffer, hs websocket.Handshake, remote netip.AddrPort, slot clientconn.Slot, cookie string) *Socket {
 	s := &Socket{
 		endpoint: e,
 		cookie:   cookie,

@@ -21,7 +21,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/internal/testutil/wstest"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
 )
@@ -71,7 +70,7 @@ func dialPipe(t *testing.T, lookup func(context.Context) error) *pipeClient {
 	c := &pipeClient{t: t, conn: client, start: time.Now(), closed: make(chan []byte, 1)}
 	decider := expiringAuthorizer{start: c.start, lookup: lookup}
 	e, hub := newEndpointWith(t, access.Deps{Authorizer: decider, Directory: decider})
-	s := e.NewSocket(server, readbuf.New(nil, server), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
+	s := e.NewSocket(server, websocket.NewReadBuffer(nil, server), websocket.Handshake{}, netip.AddrPort{}, noSlot{}, "")
 	if !hub.Serve(&s.Session) {
 		t.Fatal("the hub rejects the socket")
 	}

@@ -3,7 +3,7 @@ package phoenix
 import (
 	"time"
 
-	"github.com/statuswire/statuswire/internal/transport/replaypace"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
 // pongTimeout is when a ping is repeated. A client that has answered none by then is no longer paced.
@@ -11,7 +11,7 @@ const pongTimeout = 3 * time.Second
 
 // replayPolicy counts batches of about 16 KiB each. Without it, the reply to a heartbeat or a join could
 // time out behind a long replay. The pongs also save the progress for the next socket.
-var replayPolicy = replaypace.Policy{Size: 2, MaxDoublings: 6, RecheckInterval: pongTimeout}
+var replayPolicy = sendqueue.ReplayPolicy{Size: 2, MaxDoublings: 6, RecheckInterval: pongTimeout}
 
 // admitReplay counts a batch and returns nil, or returns the pong to wait for.
 func (r *resumption) admitReplay() <-chan struct{} {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
-	"github.com/statuswire/statuswire/internal/transport/replaypace"
+	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -34,7 +34,7 @@ type resumption struct {
 	lastRef  uint64
 	frozen   bool // the socket is closing
 	acks     ackState
-	window   replaypace.Window
+	window   sendqueue.ReplayWindow
 }
 
 // resumable is the state of one channel.

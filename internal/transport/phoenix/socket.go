@@ -21,7 +21,6 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/websocket"
 	"github.com/statuswire/statuswire/status"
 )
@@ -93,7 +92,7 @@ type Socket struct {
 // NewSocket creates a socket for conn. in is the reader that read the upgrade request. Nothing
 // is written before the login succeeds, because a Phoenix client that is accepted and then
 // closed retries after only 10 ms.
-func (e *Endpoint) NewSocket(conn net.Conn, in *readbuf.Reader, hs Handshake, remote netip.AddrPort, slot clientconn.Slot) *Socket {
+func (e *Endpoint) NewSocket(conn net.Conn, in *websocket.ReadBuffer, hs Handshake, remote netip.AddrPort, slot clientconn.Slot) *Socket {
 	s := &Socket{endpoint: e, format: hs.format, handshake: hs, channels: map[string]*channel{}}
 	s.Init(e.deps.Hub, conn, remote, slot, s)
 	s.Outbox().Hold()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"unicode/utf8"
 
-	"github.com/statuswire/statuswire/internal/platform/borrow"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
@@ -91,7 +90,7 @@ func parseBatchItem(element []byte) (item batchItem, ok bool) {
 	hasConversation := false
 	for rawName, value := range strictjson.Entries(element) {
 		decodedName, _ := strictjson.BorrowText(rawName)
-		switch name := borrow.String(decodedName); {
+		switch name := textenc.BorrowString(decodedName); {
 		case name == "status" && item.payload == nil:
 			item.payload = value
 		case name == "conversation" && !hasConversation && value[0] != '[':
@@ -100,7 +99,7 @@ func parseBatchItem(element []byte) (item batchItem, ok bool) {
 			}
 		case name == "id" && item.id == "":
 			id, _ := strictjson.BorrowText(value)
-			item.id = borrow.String(id)
+			item.id = textenc.BorrowString(id)
 			if item.id == "" {
 				return item, false
 			}

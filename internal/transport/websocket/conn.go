@@ -9,7 +9,6 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 )
 
@@ -55,7 +54,7 @@ type closeWatch struct {
 // that socket's goroutine.
 type Conn struct {
 	session *clientconn.Session
-	in      *readbuf.Reader
+	in      *ReadBuffer
 	opts    *Options
 	handler Handler
 	control *closeWatch // may be nil
@@ -75,7 +74,7 @@ type Conn struct {
 }
 
 // Init initializes a zero Conn. in is the reader that read the upgrade request.
-func (c *Conn) Init(session *clientconn.Session, in *readbuf.Reader, hs Handshake, opts *Options, h Handler) {
+func (c *Conn) Init(session *clientconn.Session, in *ReadBuffer, hs Handshake, opts *Options, h Handler) {
 	c.session = session
 	c.in = in
 	c.opts = opts

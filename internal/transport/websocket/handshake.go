@@ -12,7 +12,6 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
-	"github.com/statuswire/statuswire/internal/transport/readbuf"
 )
 
 // Constants of the opening handshake (RFC 6455, section 4.2).
@@ -89,7 +88,7 @@ func Check(r *http.Request, compression bool) (Handshake, *clienterr.UpgradeErro
 
 // Hijack takes over the connection of a valid upgrade request from the HTTP server. On failure,
 // the HTTP server still owns the connection and can send the error.
-func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.UpgradeError) {
+func Hijack(w http.ResponseWriter) (net.Conn, *ReadBuffer, *clienterr.UpgradeError) {
 	hijacker, ok := w.(http.Hijacker)
 	if !ok {
 		return nil, nil, clienterr.UpgradeProto()
@@ -98,7 +97,7 @@ func Hijack(w http.ResponseWriter) (net.Conn, *readbuf.Reader, *clienterr.Upgrad
 	if err != nil {
 		return nil, nil, clienterr.UpgradeUnavailable()
 	}
-	in := readbuf.New(rw.Reader, conn) // drops the HTTP server's buffer after the first read
+	in := NewReadBuffer(rw.Reader, conn) // drops the HTTP server's buffer after the first read
 	conn = httpconn.Unwrap(conn)
 	_ = conn.SetDeadline(time.Time{})
 	return conn, in, nil

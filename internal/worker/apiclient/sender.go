@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// gatherTime is how long a batch waits for the other deltas of its textbuffer.Slot.
+	// gatherTime is how long a batch waits for the other deltas of its runop.MergeSlot.
 	gatherTime = time.Millisecond
 	// A delta above maxSharedBytes gains little from a batch. A batch of maxBatchBytes fits into any
 	// max_payload that a server can have.

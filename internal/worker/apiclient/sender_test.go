@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/deltaid"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -32,7 +32,7 @@ func publishTogether(t *testing.T, s *Sender) []string {
 	outcomes := make([]string, 4)
 	var all sync.WaitGroup
 	for i := range outcomes {
-		p, err := Prepare("c", Status{Message: status.Message{Category: "engine", Text: "a"}, MergedID: new(deltaid.Writer).Next()})
+		p, err := Prepare("c", Status{Message: status.Message{Category: "engine", Text: "a"}, MergedID: new(runop.DeltaIDs).Next()})
 		testkit.Must(t, err)
 		all.Go(func() {
 			outcomes[i] = "shared"

@@ -19,7 +19,7 @@ type Status struct {
 	Append  string         `json:"append,omitempty"`
 	Replace bool           `json:"replace,omitempty"`
 	status.Message
-	// MergedID is set for merged text, which may travel in a batch. It is from a deltaid.Writer, and
+	// MergedID is set for merged text, which may travel in a batch. It is from runop.DeltaIDs, and
 	// applies unless Message.ID is set.
 	MergedID string `json:"-"`
 }

@@ -3,17 +3,12 @@ package textbuffer
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 )
 
-const (
-	// QuietInterval is for how long text is merged by default. A busy server asks for up to BusyInterval.
-	QuietInterval = 40 * time.Millisecond
-	BusyInterval  = 120 * time.Millisecond
-	// Slot divides an interval. The writers of one slot send together, so their deltas form a batch.
-	Slot = 20 * time.Millisecond
-	// maxInterval bounds what any server can ask for.
-	maxInterval = time.Second
-)
+// maxInterval bounds what any server can ask for.
+const maxInterval = time.Second
 
 // Schedule returns the end of the window that begins at a time.
 type Schedule func(time.Time) time.Time
@@ -29,7 +24,7 @@ func windowEnd(now time.Time, interval, offset time.Duration) time.Time {
 	return now.Add(interval - shifted.Sub(shifted.Truncate(interval)))
 }
 
-// Pace is the interval that a server has last asked a publisher for. The zero value is QuietInterval. It is
+// Pace is the interval that a server has last asked a publisher for. The zero value is runop.QuietInterval. It is
 // safe for concurrent use.
 type Pace struct {
 	interval atomic.Int64
@@ -41,9 +36,9 @@ func (p *Pace) Set(interval time.Duration) { p.interval.Store(int64(min(interval
 
 // NewSchedule returns the schedule for another writer. The writers take the slots in turn.
 func (p *Pace) NewSchedule() Schedule {
-	const slotsPerRound = 60 // a multiple of the slots of each interval up to BusyInterval
-	offset := time.Duration(p.writers.Add(1)%slotsPerRound) * Slot
+	const slotsPerRound = 60 // a multiple of the slots of each interval up to runop.BusyInterval
+	offset := time.Duration(p.writers.Add(1)%slotsPerRound) * runop.MergeSlot
 	return func(now time.Time) time.Time {
-		return windowEnd(now, max(time.Duration(p.interval.Load()), QuietInterval), offset)
+		return windowEnd(now, max(time.Duration(p.interval.Load()), runop.QuietInterval), offset)
 	}
 }

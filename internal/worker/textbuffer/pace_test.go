@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 )
 
@@ -11,10 +12,10 @@ func TestPaceSpreadsWritersOverItsInterval(t *testing.T) {
 	const writers = 60
 	now := time.Now()
 	for wanted, interval := range map[time.Duration]time.Duration{
-		0:                       textbuffer.QuietInterval,
-		time.Millisecond:        textbuffer.QuietInterval,
-		textbuffer.BusyInterval: textbuffer.BusyInterval,
-		time.Hour:               time.Second,
+		0:                  runop.QuietInterval,
+		time.Millisecond:   runop.QuietInterval,
+		runop.BusyInterval: runop.BusyInterval,
+		time.Hour:          time.Second,
 	} {
 		var pace textbuffer.Pace
 		pace.Set(wanted)
@@ -27,7 +28,7 @@ func TestPaceSpreadsWritersOverItsInterval(t *testing.T) {
 				t.Fatalf("asked for %v: windows of %v and %v, want %v", wanted, end.Sub(now), next, interval)
 			}
 		}
-		if len(slots) != int(interval/textbuffer.Slot) {
+		if len(slots) != int(interval/runop.MergeSlot) {
 			t.Errorf("asked for %v: %d slots", wanted, len(slots))
 		}
 	}

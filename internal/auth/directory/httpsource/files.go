@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 )
 
@@ -31,22 +31,22 @@ func (o Options) readCredentials() (credentials, error) {
 }
 
 // watchedFiles returns a watcher for the secret file and the CA file, if one is set.
-func (o Options) watchedFiles() *filewatch.Watcher {
+func (o Options) watchedFiles() *safefile.Watcher {
 	if o.CAFile == "" {
-		return filewatch.New(o.SecretFile)
+		return safefile.NewWatcher(o.SecretFile)
 	}
-	return filewatch.New(o.SecretFile, o.CAFile)
+	return safefile.NewWatcher(o.SecretFile, o.CAFile)
 }
 
 // reloadLoop reloads the files whenever one changes, until Stop.
 func (s *Source) reloadLoop() {
-	for pause.For(s.tasks.Done(), filewatch.PollInterval) {
+	for pause.For(s.tasks.Done(), safefile.PollInterval) {
 		var creds credentials
 		var err error
 		found := s.files.Poll(func() { creds, err = s.opts.readCredentials() })
 		switch {
-		case found == filewatch.Unchanged:
-		case found == filewatch.Missing:
+		case found == safefile.Unchanged:
+		case found == safefile.Missing:
 			s.opts.Logger.Error("directory backend secret or CA file is missing; keeping its last contents until restart")
 		case err != nil:
 			s.opts.Logger.Error("changed directory backend secret or CA file is invalid; keeping its last contents", "error", err)

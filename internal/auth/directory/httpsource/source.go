@@ -10,9 +10,9 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/wire"
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
 	"github.com/statuswire/statuswire/status"
 )
@@ -21,8 +21,8 @@ import (
 type Source struct {
 	opts   Options
 	creds  atomic.Pointer[credentials]
-	slots  chan struct{}      // semaphore for requests in flight
-	files  *filewatch.Watcher // used only by reloadLoop
+	slots  chan struct{}     // semaphore for requests in flight
+	files  *safefile.Watcher // used only by reloadLoop
 	health backendHealth
 	inbox  webhook.Verifier
 

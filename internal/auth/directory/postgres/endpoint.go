@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/statuswire/statuswire/internal/platform/certificate"
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
 // endpoint is a database address. It is replaced when its URL file changes.
@@ -35,7 +35,7 @@ type urlSetting struct {
 	setting   string // name used in errors
 	path      string // URL file; "" for an inline URL
 	variables []string
-	file      *filewatch.Watcher
+	file      *safefile.Watcher
 }
 
 // urlSettings returns the setting for queries, followed by the one for LISTEN if it is
@@ -87,13 +87,13 @@ func (s *urlSetting) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
 // reloadLoop reloads the URL file whenever it changes, until Stop. Idle connections are then
 // closed immediately, and busy ones after their query.
 func (s *Source) reloadLoop(a *urlSetting) {
-	for pause.For(s.tasks.Done(), filewatch.PollInterval) {
+	for pause.For(s.tasks.Done(), safefile.PollInterval) {
 		var t target
 		var err error
 		found := a.file.Poll(func() { t, err = a.read("") })
 		switch {
-		case found == filewatch.Unchanged:
-		case found == filewatch.Missing:
+		case found == safefile.Unchanged:
+		case found == safefile.Missing:
 			s.opts.Logger.Error("directory database URL file is missing; keeping the last URL until restart", "file", a.path)
 		case err != nil:
 			s.opts.Logger.Error("changed directory database URL file is invalid; keeping the last URL", "file", a.path, "error", err)

@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/platform/filewatch"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -46,7 +46,7 @@ func New(opts Options) (_ *Source, err error) {
 	all := opts.urlSettings()
 	for _, a := range all {
 		if a.path != "" {
-			a.file = filewatch.New(a.path)
+			a.file = safefile.NewWatcher(a.path)
 		}
 		t, err := a.read(opts.URL)
 		if err != nil {
@@ -80,7 +80,7 @@ func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) e
 	}
 	// These goroutines exit on Stop.
 	if s.queries.path != "" || s.notifications.path != "" || len(s.certificates()) > 0 { // a URL file may name one later
-		s.tasks.Every(filewatch.PollInterval, s.pollCertificates)
+		s.tasks.Every(safefile.PollInterval, s.pollCertificates)
 	}
 	if s.queries.file != nil {
 		s.tasks.Go(func() { s.reloadLoop(s.queries) })

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
-	"github.com/statuswire/statuswire/internal/platform/keys"
+	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
@@ -43,12 +43,12 @@ func CheckListenURLFile(path string) error {
 }
 
 func readURL(path string, variables []string) (target, error) {
-	content, err := keys.ReadSecretFile(path)
+	content, err := safefile.ReadSecretFile(path)
 	if err == nil {
 		content, err = textenc.Decode(content)
 	}
 	if err != nil {
-		return target{}, fmt.Errorf(`it cannot be read (%w): write the URL there, like "postgres://user:password@host:5432/name"`, keys.PathCause(err))
+		return target{}, fmt.Errorf(`it cannot be read (%w): write the URL there, like "postgres://user:password@host:5432/name"`, safefile.PathCause(err))
 	}
 	return parseURL(string(content), variables)
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/platform/duration"
+	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
@@ -116,7 +116,7 @@ func readTTL(raw json.RawMessage) (time.Duration, bool) {
 		}
 		text = seconds.String() + "s"
 	}
-	ttl, err := duration.Parse(text)
+	ttl, err := options.ParseDuration(text)
 	return max(ttl, 1), err == nil && ttl >= 0
 }
 

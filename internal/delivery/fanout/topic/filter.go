@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/filter"
-	"github.com/statuswire/statuswire/internal/protocol/statusheader"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -134,7 +134,7 @@ func (f *filterStage) processLocked(m *Message) {
 	m.Decline() // sendLocked counts the message if it is sent
 	priority := status.Priority(m.Header.Get(status.HeaderPriority))
 	switch {
-	case !f.filter.Passes(priority) && !statusheader.MustDeliver(m.Header):
+	case !f.filter.Passes(priority) && !natsproto.MustDeliver(m.Header):
 		f.receiver.Skip(m)
 	case f.filter.Conflate == 0:
 		f.sendLocked(m.filteredCopy())
@@ -145,7 +145,7 @@ func (f *filterStage) processLocked(m *Message) {
 
 func (f *filterStage) conflateLocked(c *filteredCopy, priority status.Priority) {
 	m := c.m // only its immutable fields are read here
-	isRunUpdate := statusheader.MustDeliver(m.Header)
+	isRunUpdate := natsproto.MustDeliver(m.Header)
 	if isRunUpdate && m.Header.Get(status.HeaderRun) == status.RunHeaderEvent {
 		f.flushLocked() // a run's last progress must not arrive after its end
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
-	"github.com/statuswire/statuswire/internal/protocol/statusheader"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -239,7 +238,7 @@ func (m *Message) markTruncated(first uint64) {
 }
 
 func isLow(h natsproto.Header) bool {
-	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !statusheader.MustDeliver(h)
+	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !natsproto.MustDeliver(h)
 }
 
 func formatSequence(n uint64) string { return strconv.FormatUint(n, 10) }

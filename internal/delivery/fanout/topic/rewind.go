@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
-	"github.com/statuswire/statuswire/internal/protocol/statusheader"
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
@@ -118,5 +118,5 @@ func (c *catchUp) isInHistory(m *Message) bool {
 
 // omits reports whether m is a delta that the rewind leaves out.
 func (c *catchUp) omits(m *Message) bool {
-	return c.rewind.WithoutDeltas && c.isInHistory(m) && statusheader.IsDelta(m.Header, m.Data)
+	return c.rewind.WithoutDeltas && c.isInHistory(m) && natsproto.IsDelta(m.Header, m.Data)
 }
