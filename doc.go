@@ -15,7 +15,8 @@
 //   - [github.com/statuswire/statuswire/admin/adminclient] administers a server: keys, sessions and
 //     blocked users.
 //
-// The other packages are components of the server. To run it as a separate process, in a clone:
+// The other packages are components of the server, and their API may change in any release. To run
+// the server as a separate process, in a clone:
 //
 //	go install -trimpath ./cmd/statuswire
 //	statuswire serve --demo

@@ -54,7 +54,6 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/platform/limit"
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/authorize"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
@@ -212,7 +211,6 @@ func New(opts Options) (*App, error) {
 		return nil, fmt.Errorf("external NATS: %w", err)
 	}
 	requested := opts
-	opts.Token = opts.Token.ApplyDeprecated()
 	opts.Gateway.MaxControlLineBytes = min(opts.Gateway.MaxControlLineBytes, gateway.MaxLineBytes)
 	if err := opts.applyDescriptorBudget(); err != nil {
 		return nil, err
@@ -451,12 +449,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own := a.opts.Broadcaster
-	opts := intake.Options{
-		Workers: own.Workers, QueueLength: own.QueueLength, MaxPendingBytes: own.MaxPendingBytes, MaxInFlight: own.MaxInFlight,
-		//lint:ignore SA1019 deprecated only for other modules
-		Undelivered: own.Undelivered, Tracer: own.Tracer,
-	}
+	opts := a.opts.Broadcaster
 	opts.Submissions = a.submissions.conn
 	opts.Entrance = a.submissions.entrance
 	opts.Logger = a.log
@@ -498,14 +491,10 @@ func (a *App) startAdmin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	//lint:ignore SA1019 deprecated only for other modules
 	service, err := adminservice.New(nc, a.directory, adminservice.Options{
-		//lint:ignore SA1019 deprecated only for other modules
 		Revocations: a.revocations, Links: a.links, TokensAreOurs: !a.opts.ExternalCallout, Tokens: tokenExplainer{a},
-		//lint:ignore SA1019 deprecated only for other modules
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
-		//lint:ignore SA1019 deprecated only for other modules
-		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: ingest.SinkOf(a.intake.Local()), Audit: a.audit,
+		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.intake.Local(), Audit: a.audit,
 		Members:            clusteradmin.NewRemover(a.peers, a.engine),
 		SyncPurges:         a.syncPurges,
 		DeleteRuns:         a.runs.Delete,
@@ -533,7 +522,6 @@ func (a *App) startGateway(ctx context.Context) error {
 	opts.Node = a.engine.Node()
 	opts.Logger = a.log
 	decider, prevalidate := a.loginAuthority()
-	//lint:ignore SA1019 deprecated only for other modules
 	a.gateway, err = gateway.New(gateway.Deps{
 		Verdicts:  decider,
 		Links:     a.calloutConns,

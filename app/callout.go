@@ -42,8 +42,7 @@ func (a *App) createCallout(context.Context) error {
 		Directory:   a.links,
 		Revocations: a.revocations,
 		Named:       a.namedKeys(),
-		//lint:ignore SA1019 deprecated only for other modules
-		IsCutOff: a.isCutOff,
+		IsCutOff:    a.isCutOff,
 	}
 	if w := a.native.Load(); w != nil {
 		deps.Native = w
@@ -51,7 +50,6 @@ func (a *App) createCallout(context.Context) error {
 	if a.engine.SealsCallouts() {
 		deps.XKey = a.keys.XKey
 	}
-	//lint:ignore SA1019 deprecated only for other modules
 	a.callout, err = authcallout.New(nc, deps, opts)
 	if err != nil {
 		return err
@@ -76,7 +74,6 @@ func (a *App) startCalloutObserver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	//lint:ignore SA1019 deprecated only for other modules
 	a.calloutObserver = authcallout.NewWitness(nc, authcallout.WitnessDeps{
 		ServerID: a.engine.ServerID, Issuer: a.engine.CalloutIssuer(), Answers: natsconf.CalloutReplySubjects,
 		Sessions: a.sessions, OnVerdict: a.onDecision,

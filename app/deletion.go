@@ -19,7 +19,7 @@ import (
 
 const kindConversationDeleted = "conversation-deleted"
 
-// discardQueued implements admin.Options.DiscardQueued.
+// discardQueued implements adminservice.Options.DiscardQueued.
 func (a *App) discardQueued(ctx context.Context, id status.ConversationID) error {
 	ctx, cancel := context.WithTimeout(ctx, enforceTimeout)
 	defer cancel()
@@ -74,7 +74,7 @@ func (a *App) connectForCutoffs() (err error) {
 	return err
 }
 
-// purgeLimit implements admin.Options.PurgeLimit. It stores the limit as the id's cutoff. It is the last
+// purgeLimit implements adminservice.Options.PurgeLimit. It stores the limit as the id's cutoff. It is the last
 // step before the purge, so it also makes room for that.
 func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
 	if last, err = a.runs.LastSequence(ctx); err != nil {

@@ -46,7 +46,6 @@ func (a *App) startEdge(ctx context.Context) error {
 		deps.Identify = a.identifyNative
 		deps.ClaimOf = a.claimOf
 	}
-	//lint:ignore SA1019 deprecated only for other modules
 	if a.edge, err = edge.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err
 	}

@@ -62,7 +62,6 @@ func (a *App) awaitClients(ctx context.Context) error {
 	if guard := a.fence.Load(); guard != nil && guard.WillRecheck() { // until then, the checks wait for the views
 		return nil
 	}
-	//lint:ignore SA1019 deprecated only for other modules
 	return a.gateway.AwaitChanges(ctx, a.bucketDecidesAccess())
 }
 

@@ -6,7 +6,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/app/figures" //lint:ignore SA1019 deprecated only for other modules
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
@@ -53,13 +52,13 @@ func (a *App) newMetrics() *metrics.Metrics {
 		Sources: metrics.Sources{
 			Ready:            func() bool { return a.Ready() == nil },
 			Running:          a.componentsUp.Load,
-			Gateway:          func() metrics.GatewayStats { return figures.Gateway(a.gateway, a.calloutConns) },
-			Fanout:           func() metrics.FanoutStats { return figures.Fanout(a.fanout) },
-			Callout:          func() metrics.CalloutStats { return figures.Callout(a.calloutStats()) },
+			Gateway:          func() metrics.GatewayStats { return gatewayFigures(a.gateway, a.calloutConns) },
+			Fanout:           func() metrics.FanoutStats { return fanoutFigures(a.fanout) },
+			Callout:          func() metrics.CalloutStats { return calloutFigures(a.calloutStats()) },
 			Intake:           a.intakeStats,
-			Edge:             func() map[string]metrics.EndpointStats { return figures.Edge(a.edge) },
-			Audit:            func() metrics.AuditStats { return figures.Audit(a.audit) },
-			Checkpoints:      func() metrics.CheckpointStats { return figures.Marks(a.checkpoints, a.checkpointKeeper) },
+			Edge:             func() map[string]metrics.EndpointStats { return edgeFigures(a.edge) },
+			Audit:            func() metrics.AuditStats { return auditFigures(a.audit) },
+			Checkpoints:      func() metrics.CheckpointStats { return checkpointFigures(a.checkpoints, a.checkpointKeeper) },
 			Runs:             func() metrics.RunStats { return metrics.RunStats(a.runs.Stats()) },
 			Webhooks:         a.webhookStats,
 			ExternalNATS:     a.externalNATSStats,
@@ -70,7 +69,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			MissingDataNodes: a.missingDataNodes,
 			Directory:        a.directoryStats,
 			Polling:          func() (polling, ok bool) { return a.externalDirectory.Polling() },
-			Server:           func() (metrics.ServerStats, error) { return figures.Server(a.engine) },
+			Server:           func() (metrics.ServerStats, error) { return serverFigures(a.engine) },
 		},
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/edge"
 	"github.com/statuswire/statuswire/internal/gateway"
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
@@ -94,10 +95,9 @@ type Options struct {
 
 	// Options of the components. App sets the fields that wire them together, such as the
 	// engine's Keys and StoreDir and every Logger.
-	Engine  engine.Options
-	Callout authcallout.Options
-	//lint:ignore SA1019 the type of this field is part of the API
-	Broadcaster broadcaster.Options
+	Engine      engine.Options
+	Callout     authcallout.Options
+	Broadcaster intake.Options
 	Edge        edge.Options
 	Fanout      fanout.Options
 	Gateway     gateway.Options

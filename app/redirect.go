@@ -19,11 +19,10 @@ func (a *App) startRedirects(context.Context) error {
 		CanStore:               func() bool { return storable() == nil },
 		IsAnotherServing:       a.peers.IsAnotherServing,
 		MayHaveQuorumElsewhere: a.engine.MayHaveQuorumElsewhere,
-		//lint:ignore SA1019 deprecated only for other modules
-		ClosePages: a.gateway.Redirect,
-		Services:   a.listServices,
-		Disconnect: a.engine.DisconnectClient,
-		Logger:     a.log,
+		ClosePages:             a.gateway.Redirect,
+		Services:               a.listServices,
+		Disconnect:             a.engine.DisconnectClient,
+		Logger:                 a.log,
 
 		AbortLongPolls: a.runs.AbortLongPolls,
 	})

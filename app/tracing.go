@@ -25,7 +25,6 @@ func (a *App) startTracing(ctx context.Context) error {
 		return nil
 	}
 	a.tracing = tracer
-	//lint:ignore SA1019 deprecated only for other modules
 	a.opts.Broadcaster.Tracer = tracer
 	a.steps.add("export the remaining spans", tracer.Stop)
 	return nil

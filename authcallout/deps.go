@@ -68,8 +68,6 @@ type Deps struct {
 	Revocations Revocations
 	// IsCutOff reports whether other nodes may be making changes that cannot reach this one. A blocked
 	// user is then told to retry, because the block may have been lifted. It must not block.
-	//
-	// Deprecated: Run the server with package app.
 	IsCutOff func() bool
 	// Named authorizes clients whose nkey is not listed in nats.conf. If nil, named keys are
 	// disabled.

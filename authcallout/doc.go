@@ -2,6 +2,9 @@
 // grant) or a denial. The gateway calls Decide in process, or nats-server sends an auth
 // callout request on $SYS.REQ.USER.AUTH (NATS ADR-26) before it accepts a connection.
 //
+// This package is part of the server, and its API may change in any release. Run the server with
+// package app.
+//
 // Both paths share one queue. A worker looks up the pending login (internal/auth/session),
 // verifies the token (Verifier), checks access (Directory) and signs the grant.
 //

@@ -47,8 +47,6 @@ type Service struct {
 
 // New validates the dependencies and returns a Service that is not yet started. nc must be
 // allowed to subscribe to $SYS.REQ.USER.AUTH in the callout's account and to respond.
-//
-// Deprecated: Other programs cannot create its dependencies. Run the server with package app.
 func New(nc *nats.Conn, deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err

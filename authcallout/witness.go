@@ -72,8 +72,6 @@ const (
 
 // NewWitness returns a Witness that is not yet started. nc must be allowed to subscribe to
 // $SYS.REQ.USER.AUTH and to the response subjects in the callout's account.
-//
-// Deprecated: Other programs cannot create its dependencies. Run the server with package app.
 // Set its option ExternalCallout.
 func NewWitness(nc *nats.Conn, deps WitnessDeps) *Witness {
 	return &Witness{nc: nc, deps: deps, messages: make(chan *nats.Msg, witnessQueueSize), pending: map[string]pendingRequest{}}

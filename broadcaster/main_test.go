@@ -11,12 +11,13 @@ import (
 	"github.com/nats-io/nkeys"
 	"go.uber.org/goleak"
 
-	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/intaketest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -44,19 +45,29 @@ func (d *fakeDirectory) Categories(_ context.Context, id status.ConversationID) 
 
 func (*fakeDirectory) Remembers(status.ConversationID) bool { return true }
 
+func (*fakeDirectory) KnowsCategory(status.ConversationID, status.Category) bool { return false }
+
+func (*fakeDirectory) Generation(status.ConversationID) string { return "" }
+
+func (*fakeDirectory) MayFindCategory(status.ConversationID, status.Category) bool { return false }
+
+func (*fakeDirectory) FindCategory(context.Context, status.ConversationID, status.Category) bool {
+	return false
+}
+
 func (d *fakeDirectory) setError(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.err = err
 }
 
-// fixture is a server with a broadcaster and two conversations: c1, which has the custom
+// fixture is a server with an intake and two conversations: c1, which has the custom
 // category "deploy", and c2.
 type fixture struct {
-	engine      *engine.Engine
-	keys        *keys.Set
-	dir         *fakeDirectory
-	broadcaster *broadcaster.Broadcaster
+	engine *engine.Engine
+	keys   *keys.Set
+	dir    *fakeDirectory
+	intake *intake.Service
 }
 
 func newFixture(t testing.TB) *fixture {
@@ -66,13 +77,17 @@ func newFixture(t testing.TB) *fixture {
 		"c1": {ID: "c1", Owner: "ann", Categories: []status.Category{"deploy"}},
 		"c2": {ID: "c2", Owner: "ben"},
 	}}}
-	nc := enginetest.Connect(t, h.engine, natsconf.ComponentBroadcaster)
-	var err error
-	h.broadcaster, err = broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{})
-	testkit.Must(t, err)
-	testkit.Must(t, h.broadcaster.Start(t.Context()))
-	t.Cleanup(func() { testkit.Must(t, h.broadcaster.Stop(waitContext(t))) })
+	h.intake = h.startIntake(t, enginetest.Connect(t, h.engine, natsconf.ComponentBroadcaster))
+	t.Cleanup(func() { testkit.Must(t, h.intake.Stop(waitContext(t))) })
 	return h
+}
+
+func (h *fixture) startIntake(t testing.TB, nc *nats.Conn) *intake.Service {
+	t.Helper()
+	s, err := intake.New(nc, h.engine.Node(), intaketest.Complete(intake.Deps{Directory: h.dir}), intake.Options{})
+	testkit.Must(t, err)
+	testkit.Must(t, s.Start(t.Context()))
+	return s
 }
 
 // service connects over TCP with the service key.

@@ -59,7 +59,7 @@ func TestPublisherReturnsTypedErrors(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
 	p := newTestPublisher(t, h, broadcaster.PublisherOptions{})
-	sent := h.broadcaster.Stats().Received
+	sent := h.intake.Stats().Received
 	for _, c := range []struct {
 		name  string
 		c     status.ConversationID
@@ -92,7 +92,7 @@ func TestPublisherReturnsTypedErrors(t *testing.T) {
 			if !c.local {
 				sent++
 			}
-			if n := h.broadcaster.Stats().Received; n != sent {
+			if n := h.intake.Stats().Received; n != sent {
 				t.Errorf("the broadcaster has received %d, want %d", n, sent)
 			}
 		})
@@ -112,7 +112,7 @@ func TestPublisherRetriesWhileUnavailable(t *testing.T) {
 		}
 		failed <- err
 	}()
-	testkit.Eventually(t, "three attempts were refused", func() bool { return h.broadcaster.Stats().Refused["unavailable"] >= 3 })
+	testkit.Eventually(t, "three attempts were refused", func() bool { return h.intake.Stats().Refused["unavailable"] >= 3 })
 	h.dir.setError(nil)
 	testkit.Must(t, <-failed)
 }
@@ -145,7 +145,7 @@ func TestPublisherRetryAfterLostAckStoresOnce(t *testing.T) {
 func TestPublisherStopsAtContextDeadline(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	testkit.Must(t, h.broadcaster.Stop(waitContext(t)))
+	testkit.Must(t, h.intake.Stop(waitContext(t)))
 	p := newTestPublisher(t, h, broadcaster.PublisherOptions{RetryWait: 10 * time.Millisecond})
 	testkit.Eventually(t, "the error includes the last attempt's error", func() bool { // on a busy machine no attempt may finish in time
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)

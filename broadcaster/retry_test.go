@@ -2,7 +2,6 @@ package broadcaster_test
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -114,7 +113,7 @@ func TestPublishersSurviveBroadcasterRestarts(t *testing.T) {
 			return false
 		}
 	}
-	current := h.broadcaster
+	current := h.intake
 	for ; ; restarts.Add(1) {
 		testkit.Eventually(t, "the broadcaster has received some statuses", func() bool { return finished() || current.Stats().Received > 50 })
 		if finished() {
@@ -125,8 +124,6 @@ func TestPublishersSurviveBroadcasterRestarts(t *testing.T) {
 			return
 		}
 		testkit.Must(t, current.Stop(waitContext(t)))
-		current, err = broadcaster.New(nc, h.engine.Node(), h.dir, broadcaster.Options{Logger: slog.New(slog.DiscardHandler)})
-		testkit.Must(t, err)
-		testkit.Must(t, current.Start(t.Context()))
+		current = h.startIntake(t, nc)
 	}
 }

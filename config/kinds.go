@@ -12,7 +12,7 @@ import (
 
 	"unicode/utf8"
 
-	durations "github.com/statuswire/statuswire/internal/platform/options"
+	"github.com/statuswire/statuswire/internal/platform/options"
 
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/platform/redact"
@@ -146,7 +146,7 @@ func readDuration(v any) (time.Duration, error) {
 		}
 		return time.Duration(v) * time.Second, nil
 	case string:
-		d, err := durations.Parse(v)
+		d, err := options.ParseDuration(v)
 		if err != nil {
 			return 0, errNotDuration
 		}

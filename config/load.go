@@ -104,7 +104,6 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 	if warnings != nil {
 		p.warnOfReadableWebhookSecrets(warnings)
 	}
-	o.Token = o.Token.FillDeprecated()
 	return o, nil
 }
 

@@ -62,7 +62,7 @@ func Start(t testing.TB, configure ...func(*app.Options)) *Server {
 	s.Publisher = server.Publisher()
 	s.URL = server.Endpoints().HTTP
 	s.users = &users{
-		tokens:            opts.Token.ApplyDeprecated().OrSharedSecret(set.TokenSecret),
+		tokens:            opts.Token.OrSharedSecret(set.TokenSecret),
 		developmentSecret: set.TokenSecret,
 		directory:         opts.Directory,
 		members:           map[status.ConversationID][]status.UserID{},

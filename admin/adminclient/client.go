@@ -18,7 +18,9 @@ import (
 // Client calls the admin service. It is safe for concurrent use. An error reply is a
 // *status.Error: compare it with errors.Is and the variables of package admin. If no service
 // replies, the error is ErrNoService.
-type Client struct{ caller adminrpc.Caller }
+type Client adminrpc.Handle
+
+func (c *Client) caller() adminrpc.Caller { return (*adminrpc.Handle)(c).Caller() }
 
 // New returns a client for a connection that is authenticated with the given key name: a named
 // key, or admin.OperatorName for the built-in operator key. The caller closes the connection.
@@ -30,13 +32,9 @@ func New(nc *nats.Conn, name string) *Client {
 	if name == admin.OperatorName {
 		prefix = status.InboxOperator
 	}
-	return &Client{adminrpc.Caller{Conn: nc, Name: name, Inbox: natsconn.NewInbox(nc, prefix)}}
+	caller := adminrpc.Caller{Conn: nc, Name: name, Inbox: natsconn.NewInbox(nc, prefix)}
+	return (*Client)(caller.Handle())
 }
-
-// NewRemote returns a client that uses the admin HTTP API, for the statuswire command.
-//
-// Deprecated: Other programs cannot create its argument. Use New.
-func NewRemote(remote *adminrpc.Remote) *Client { return &Client{adminrpc.Caller{Remote: remote}} }
 
 // Create creates a conversation.
 func (c *Client) Create(ctx context.Context, r admin.CreateRequest) (directory.Conversation, error) {
@@ -51,12 +49,12 @@ func (c *Client) Show(ctx context.Context, id status.ConversationID) (directory.
 // Subscribers returns a conversation and its subscribers. The subscribers are nil if the
 // replying node has no gateway.
 func (c *Client) Subscribers(ctx context.Context, id status.ConversationID) (admin.ConversationResponse, error) {
-	return adminrpc.Request[admin.ConversationResponse](ctx, c.caller, "conversation.show", admin.ShowRequest{ID: id})
+	return adminrpc.Request[admin.ConversationResponse](ctx, c.caller(), "conversation.show", admin.ShowRequest{ID: id})
 }
 
 // Nodes returns all known nodes, including unreachable ones, ordered by name.
 func (c *Client) Nodes(ctx context.Context) ([]clusteradmin.Member, error) {
-	reply, err := adminrpc.Request[admin.NodesResponse](ctx, c.caller, "node.list", struct{}{})
+	reply, err := adminrpc.Request[admin.NodesResponse](ctx, c.caller(), "node.list", struct{}{})
 	return reply.Nodes, err
 }
 
@@ -70,42 +68,36 @@ func (c *Client) RetireCategory(ctx context.Context, id status.ConversationID, n
 	return c.callConversation(ctx, "category.retire", admin.CategoryRequest{ID: id, Category: name})
 }
 
-// Sessions returns the user's sessions on all nodes, ordered by id, and the nodes that did not
-// reply. An empty user selects all sessions. It fetches all pages.
-func (c *Client) Sessions(ctx context.Context, user status.UserID) (list []session.Info, silent []string, err error) {
-	return c.caller.Sessions(ctx, user)
-}
-
 // Kick closes the user's sessions on all nodes that reply.
 func (c *Client) Kick(ctx context.Context, user status.UserID, reason string) (admin.KickResponse, error) {
-	return adminrpc.Request[admin.KickResponse](ctx, c.caller, "session.kick", admin.KickRequest{User: user, Reason: reason})
+	return adminrpc.Request[admin.KickResponse](ctx, c.caller(), "session.kick", admin.KickRequest{User: user, Reason: reason})
 }
 
 // Why explains the current access decision for q.
 func (c *Client) Why(ctx context.Context, q session.Question) (session.Explanation, error) {
-	return adminrpc.Request[session.Explanation](ctx, c.caller, "why", q)
+	return adminrpc.Request[session.Explanation](ctx, c.caller(), "why", q)
 }
 
 // CreateKey registers a public key as a named key. It is idempotent.
 func (c *Client) CreateKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyInfo, error) {
-	reply, err := adminrpc.Request[admin.KeyResponse](ctx, c.caller, "key.create", r)
+	reply, err := adminrpc.Request[admin.KeyResponse](ctx, c.caller(), "key.create", r)
 	return reply.Key, err
 }
 
 // CreateBearerKey creates a named key with a bearer token, which the server does not keep.
 func (c *Client) CreateBearerKey(ctx context.Context, r admin.CreateKeyRequest) (admin.KeyTokenResponse, error) {
 	r.Bearer = true
-	return adminrpc.Request[admin.KeyTokenResponse](ctx, c.caller, "key.create", r)
+	return adminrpc.Request[admin.KeyTokenResponse](ctx, c.caller(), "key.create", r)
 }
 
 // RotateKey replaces the bearer token of a named or built-in key on all nodes.
 func (c *Client) RotateKey(ctx context.Context, name string) (admin.KeyTokenResponse, error) {
-	return adminrpc.Request[admin.KeyTokenResponse](ctx, c.caller, "key.rotate", admin.RotateKeyRequest{Name: name})
+	return adminrpc.Request[admin.KeyTokenResponse](ctx, c.caller(), "key.rotate", admin.RotateKeyRequest{Name: name})
 }
 
 // EndKey revokes a named key and closes its connections on all nodes.
 func (c *Client) EndKey(ctx context.Context, name string) (admin.KeyInfo, error) {
-	reply, err := adminrpc.Request[admin.KeyResponse](ctx, c.caller, "key.end", admin.EndKeyRequest{Name: name})
+	reply, err := adminrpc.Request[admin.KeyResponse](ctx, c.caller(), "key.end", admin.EndKeyRequest{Name: name})
 	return reply.Key, err
 }
 
@@ -115,7 +107,7 @@ func (c *Client) Keys(ctx context.Context) ([]admin.KeyInfo, error) {
 	r := admin.KeysRequest{}
 	for {
 		var page admin.KeysResponse
-		if err := c.caller.Call(ctx, "key.list", r, &page); err != nil {
+		if err := c.caller().Call(ctx, "key.list", r, &page); err != nil {
 			return nil, err
 		}
 		list = append(list, page.Keys...)
@@ -138,18 +130,12 @@ func (c *Client) Remove(ctx context.Context, id status.ConversationID, member st
 
 // Delete removes a conversation and its statuses, and returns the number of purged statuses.
 func (c *Client) Delete(ctx context.Context, id status.ConversationID) (purged uint64, err error) {
-	reply, err := adminrpc.Request[admin.DeleteResponse](ctx, c.caller, "conversation.delete", admin.DeleteRequest{ID: id})
+	reply, err := adminrpc.Request[admin.DeleteResponse](ctx, c.caller(), "conversation.delete", admin.DeleteRequest{ID: id})
 	return reply.Purged, err
 }
 
-// List returns the conversations of owner, or all if owner is empty, ordered by id. It fetches
-// all pages.
-func (c *Client) List(ctx context.Context, owner status.UserID) ([]directory.Conversation, error) {
-	return c.caller.Conversations(ctx, owner)
-}
-
 func (c *Client) callConversation(ctx context.Context, subject string, request any) (directory.Conversation, error) {
-	reply, err := adminrpc.Request[admin.ConversationResponse](ctx, c.caller, subject, request)
+	reply, err := adminrpc.Request[admin.ConversationResponse](ctx, c.caller(), subject, request)
 	return reply.Conversation, err
 }
 

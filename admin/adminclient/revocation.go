@@ -12,25 +12,25 @@ import (
 // Block blocks the user on all nodes. The user's connections are closed with the reason, and
 // logins are rejected until Unblock.
 func (c *Client) Block(ctx context.Context, user status.UserID, reason string) (revocation.Entry, error) {
-	reply, err := adminrpc.Request[admin.RevocationResponse](ctx, c.caller, "user.block", admin.BlockRequest{User: user, Reason: reason})
+	reply, err := adminrpc.Request[admin.RevocationResponse](ctx, c.caller(), "user.block", admin.BlockRequest{User: user, Reason: reason})
 	return reply.Revocation, err
 }
 
 // Unblock lifts a block. It reports whether the user was blocked.
 func (c *Client) Unblock(ctx context.Context, user status.UserID) (bool, error) {
-	reply, err := adminrpc.Request[admin.GivenBackResponse](ctx, c.caller, "user.unblock", admin.BlockRequest{User: user})
+	reply, err := adminrpc.Request[admin.GivenBackResponse](ctx, c.caller(), "user.unblock", admin.BlockRequest{User: user})
 	return reply.Was, err
 }
 
 // Revoke revokes tokens on all nodes and closes the connections that use them.
 func (c *Client) Revoke(ctx context.Context, r revocation.Request) (revocation.Entry, error) {
-	reply, err := adminrpc.Request[admin.RevocationResponse](ctx, c.caller, "token.revoke", r)
+	reply, err := adminrpc.Request[admin.RevocationResponse](ctx, c.caller(), "token.revoke", r)
 	return reply.Revocation, err
 }
 
 // Restore undoes a revocation. It reports whether the revocation existed.
 func (c *Client) Restore(ctx context.Context, tokens revocation.Tokens) (bool, error) {
-	reply, err := adminrpc.Request[admin.GivenBackResponse](ctx, c.caller, "token.restore", tokens)
+	reply, err := adminrpc.Request[admin.GivenBackResponse](ctx, c.caller(), "token.restore", tokens)
 	return reply.Was, err
 }
 
@@ -49,7 +49,7 @@ func (c *Client) revocations(ctx context.Context, verb string) ([]revocation.Ent
 	r := admin.RevocationsRequest{}
 	for {
 		var page admin.RevocationsResponse
-		if err := c.caller.Call(ctx, verb, r, &page); err != nil {
+		if err := c.caller().Call(ctx, verb, r, &page); err != nil {
 			return nil, err
 		}
 		list = append(list, page.Revocations...)

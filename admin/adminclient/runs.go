@@ -37,7 +37,7 @@ func (c *Client) ListRuns(ctx context.Context, q RunQuery) (runs []status.Run, m
 		if q.Parent != "" { // servers up to 0.4 reject the field
 			request["parent"] = q.Parent
 		}
-		if err := c.caller.Call(ctx, "run.list", request, &page); err != nil {
+		if err := c.caller().Call(ctx, "run.list", request, &page); err != nil {
 			return nil, false, err
 		}
 		runs = append(runs, page.Runs...)
@@ -51,7 +51,7 @@ func (c *Client) ListRuns(ctx context.Context, q RunQuery) (runs []status.Run, m
 // Run returns a run with its questions and its whole text.
 func (c *Client) Run(ctx context.Context, id status.ConversationID, run string) (whole status.Run, err error) {
 	page := func(cursor string) ([]byte, error) {
-		return adminrpc.Request[json.RawMessage](ctx, c.caller, "run.show", map[string]any{"id": id, "run": run, "cursor": cursor})
+		return adminrpc.Request[json.RawMessage](ctx, c.caller(), "run.show", map[string]any{"id": id, "run": run, "cursor": cursor})
 	}
 	reply, err := page("")
 	if err == nil {
@@ -66,7 +66,7 @@ func (c *Client) Run(ctx context.Context, id status.ConversationID, run string) 
 // EndRun ends a run as status.RunCancelled, or as status.RunFailed, which a later attempt can
 // restart. reason becomes the run's error, and may be empty.
 func (c *Client) EndRun(ctx context.Context, id status.ConversationID, run string, state status.RunState, reason string) (status.Run, error) {
-	return adminrpc.Request[status.Run](ctx, c.caller, "run.end", map[string]any{"id": id, "run": run, "state": state, "reason": reason})
+	return adminrpc.Request[status.Run](ctx, c.caller(), "run.end", map[string]any{"id": id, "run": run, "state": state, "reason": reason})
 }
 
 // DeleteRun deletes an ended run with its steps and their statuses, and returns the number of
@@ -75,6 +75,6 @@ func (c *Client) DeleteRun(ctx context.Context, id status.ConversationID, run st
 	var reply struct {
 		Steps int `json:"deleted_steps"`
 	}
-	err = c.caller.Call(ctx, "run.delete", map[string]any{"id": id, "run": run}, &reply)
+	err = c.caller().Call(ctx, "run.delete", map[string]any{"id": id, "run": run}, &reply)
 	return reply.Steps, err
 }

@@ -9,5 +9,5 @@ import (
 
 // WhyToken explains why a login with the token would be accepted or refused now.
 func (c *Client) WhyToken(ctx context.Context, token string) (session.Explanation, error) {
-	return adminrpc.Request[session.Explanation](ctx, c.caller, "why", map[string]string{"token": token})
+	return adminrpc.Request[session.Explanation](ctx, c.caller(), "why", map[string]string{"token": token})
 }

@@ -45,8 +45,8 @@ func (a adminFlags) dialRemote() (*caller, error) {
 	var refusal *status.Error
 	switch {
 	case err == nil:
-		//lint:ignore SA1019 deprecated only for other modules
-		return &caller{remote: remote, client: adminclient.NewRemote(remote), key: name}, nil
+		client := (*adminclient.Client)(adminrpc.Caller{Remote: remote}.Handle())
+		return &caller{remote: remote, client: client, key: name}, nil
 	case errors.Is(err, status.ErrNotGranted):
 		return nil, fmt.Errorf("%w: %s (%w)", errNotAllowed, name, err)
 	case errors.Is(err, status.ErrUnauthorized):

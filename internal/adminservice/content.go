@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/observability/audit"
@@ -71,24 +69,26 @@ func (s *Service) publish(ctx context.Context, r publishRequest) (any, error) {
 		s.opts.Statuses.Rejected(refusal)
 		return nil, refusal
 	}
-	m, refusal := s.opts.Statuses.Check(ctx, ingest.Submission{Conversation: r.ID, Category: category, Payload: r.Status})
+	target := &ingest.Target{Conversation: r.ID, Category: category}
+	valid, refusal := s.opts.Statuses.Validate(ctx, ingest.Published{Target: target, Data: r.Status})
 	if refusal != nil {
 		s.opts.Statuses.Rejected(refusal)
 		return nil, refusal
 	}
-	acks, refusal := s.opts.Statuses.StoreIf([]*nats.Msg{m}, func() (denied *status.Error) {
+	defer valid.Release()
+	outcomes := s.opts.Statuses.StoreInOrder([]*ingest.Status{valid}, func() (denied *status.Error) {
 		if err := kvcache.CheckPermit(ctx); err != nil {
 			denied, _ = toReplyError(err)
 		}
 		return denied
 	})
-	if refusal != nil {
+	if refusal := outcomes[0].Err; refusal != nil {
 		if refusal.Code >= 500 {
 			s.recordChange(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, not acknowledged: it may have been stored", category))
 		}
 		return nil, refusal
 	}
-	ack := acks[0]
+	ack := outcomes[0].Ack
 	if !ack.Duplicate {
 		s.recordChange(ctx, audit.KindStatusPublished, r.ID, "", fmt.Sprintf("category %s, sequence %d", category, ack.Sequence))
 	}

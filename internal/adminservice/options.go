@@ -45,51 +45,33 @@ type Options struct {
 	Version string
 	// Fleet gives access to all nodes and their sessions. If nil, the session, node and why
 	// endpoints are disabled, and conversation.show omits subscribers.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Fleet *clusteradmin.Fleet
 	// Keyring stores the named keys. If nil, the key endpoints are disabled.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Keyring Keyring
 	// KeyTokens rotates bearer tokens. If nil, key.rotate is disabled.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	KeyTokens KeyTokens
 	// KeyGuard rejects queued requests whose key has been revoked. If nil, they proceed.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	KeyGuard *keyguard.Guard
 	// Revocations stores blocked users and revoked tokens. If nil, the user and token endpoints
 	// are disabled.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Revocations Revocations
 	// Links makes read-only links. It requires Revocations. If nil, conversation.share and
 	// conversation.unshare are disabled.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Links *sharelink.Links
 	// TokensAreOurs is true if this server verifies tokens itself, which token revocation
 	// requires. Blocking users works either way.
 	TokensAreOurs bool
 	// Tokens explains tokens for the why endpoint. If nil, such requests are rejected.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Tokens TokenExplainer
 	// BuiltInKeys lists the keys in DIR/keys, for key.list.
 	BuiltInKeys []BuiltInKey
 	// KeyAvailable returns an error if nats.conf defines no permissions for such a key. If nil,
 	// every key is available.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	KeyAvailable func(keyring.Key) error
 	// Members manages the cluster's nodes. If nil, node.remove is disabled.
 	Members Members
 	// Presence returns the users present in a conversation, across all nodes. It requires
 	// Fleet. If nil, session.presence is disabled.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Presence func(status.ConversationID) []presence.Member
 	// ReadRuns executes a read-only status.RunRequest. A list has further fields if the operator
 	// searches or counts. If nil, the run endpoints are disabled.
@@ -101,12 +83,8 @@ type Options struct {
 	DeleteRun func(ctx context.Context, id status.ConversationID, run string) ([]byte, error)
 	// Statuses validates and stores statuses published by operators. If nil, status.publish is
 	// disabled.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
-	Statuses ingest.Sink
+	Statuses ingest.Intake
 	// Audit records each change. Default: discard.
-	//
-	// Deprecated: Only package app can set it, because it needs internal types.
 	Audit Recorder
 	// Logger logs each change, and error causes that are hidden from callers. Default: discard.
 	Logger *slog.Logger

@@ -62,8 +62,6 @@ type Service struct {
 // New creates the service without starting it. The connection must be allowed to subscribe to
 // admin.> and $SRV.>, send replies, and purge the stream. The caller still owns the connection
 // and the directory.
-//
-// Deprecated: Other programs cannot create its dependencies. Run the server with package app.
 // To call the service, use package adminclient.
 func New(nc *nats.Conn, dir Directory, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {

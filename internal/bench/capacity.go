@@ -9,8 +9,6 @@ import (
 )
 
 // CapacityOptions configure RunCapacity.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type CapacityOptions struct {
 	Statuswire string        // path of the binary
 	NPM        string        // path of the built module @statuswire/client/server; "" omits its rows
@@ -50,8 +48,6 @@ func (o CapacityOptions) Validate() error {
 }
 
 // CapacityReport is the result of RunCapacity.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type CapacityReport struct {
 	opts CapacityOptions
 	rows []capacityRow

@@ -24,8 +24,6 @@ var mergeIntervals = map[string]time.Duration{
 
 // RunCapacity searches for the number of concurrent answers that a server or a cluster delivers
 // within a latency limit. The answers are written through the worker libraries, with their defaults.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunCapacity(ctx context.Context, opts CapacityOptions) (report CapacityReport, err error) {
 	report.opts = opts
 	if err := opts.Validate(); err != nil {

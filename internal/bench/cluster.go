@@ -11,8 +11,6 @@ import (
 const maxUnacknowledged = 4096
 
 // ClusterOptions configure RunCluster.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ClusterOptions struct {
 	Statuswire  string        // path of the binary
 	Nodes       int           // cluster size; every node holds a replica of the streams
@@ -27,8 +25,6 @@ type ClusterOptions struct {
 }
 
 // DefaultCluster returns the defaults of the cluster benchmark.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultCluster() ClusterOptions {
 	return ClusterOptions{Statuswire: "bin/statuswire", Nodes: 3, Rounds: 3, Rate: 200, Duration: 4 * time.Second, Outstanding: []int{1, 64, 512}}
 }
@@ -49,8 +45,6 @@ func (o ClusterOptions) Validate() error {
 }
 
 // ClusterReport holds the rounds of the single node and of the cluster.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ClusterReport struct {
 	Options      ClusterOptions
 	One, Cluster []ClusterRound
@@ -65,8 +59,6 @@ type failoverRound struct {
 }
 
 // ClusterRound is the result of one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ClusterRound struct {
 	// Same is the latency from the publish call to a client on the publisher's node, and Other to
 	// clients on the other nodes. Other is zero for a single node.
@@ -75,8 +67,6 @@ type ClusterRound struct {
 }
 
 // Percentiles are latency percentiles. They are zero if there were no messages.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Percentiles struct{ P50, P99 time.Duration }
 
 // Print writes the medians of the rounds as a Markdown table.

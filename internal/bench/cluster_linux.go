@@ -26,8 +26,6 @@ const (
 )
 
 // RunCluster alternately measures a single node and a cluster on the same machine.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunCluster(ctx context.Context, opts ClusterOptions) (report ClusterReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

@@ -14,8 +14,6 @@ const consoleTarget = 200 * time.Millisecond
 const consoleViewTarget = time.Second
 
 // ConsoleOptions configure RunConsole.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ConsoleOptions struct {
 	// Statuswire is the path of the binary to measure.
 	Statuswire string
@@ -42,8 +40,6 @@ func (o ConsoleOptions) Validate() error {
 }
 
 // ConsoleReport is the result of RunConsole.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ConsoleReport struct {
 	Options ConsoleOptions
 	Rows    []ConsoleRow
@@ -51,8 +47,6 @@ type ConsoleReport struct {
 }
 
 // ConsoleRow has the response times of one request or view.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ConsoleRow struct {
 	Name            string
 	Items           int // length of the list in the reply

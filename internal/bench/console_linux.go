@@ -14,8 +14,6 @@ import (
 // RunConsole times the admin API's lists and the console's views on a server with many
 // conversations, sessions, runs, statuses and audit records. It creates a conversation before each
 // round of requests, so that the results do not depend on an unchanging directory.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunConsole(ctx context.Context, opts ConsoleOptions) (report ConsoleReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

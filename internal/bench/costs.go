@@ -6,8 +6,6 @@ import (
 )
 
 // CostsOptions configure RunCosts. All but Before, Settle and Log are required.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type CostsOptions struct {
 	Statuswire string        // path of the binary
 	Before     string        // path of an older binary to compare with
@@ -25,8 +23,6 @@ type CostsOptions struct {
 }
 
 // DefaultCosts returns the published workloads.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultCosts() CostsOptions {
 	return CostsOptions{
 		Rows:    []string{"restart", "failover", "inbox", "webhooks", "batches", "timeouts", "bulk", "queue-inbox", "idle-queues", "full"},
@@ -36,13 +32,9 @@ func DefaultCosts() CostsOptions {
 }
 
 // CostsReport is the result of RunCosts.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type CostsReport struct{ Costs []Cost }
 
 // Cost is one figure of one server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Cost struct {
 	Work, Figure, Server string
 	Value                string // with its unit

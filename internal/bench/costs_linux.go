@@ -33,8 +33,6 @@ var costRows = map[string]func(*costRow, context.Context) error{
 }
 
 // RunCosts measures work whose cost must not grow with history or with what other clients do.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunCosts(ctx context.Context, opts CostsOptions) (report CostsReport, err error) {
 	err = cmp.Or(
 		require(min(opts.Waiting, opts.Later, opts.Inbox, opts.TextBytes, opts.Hung, opts.Batches) > 0, "the counts and the size must be positive"),

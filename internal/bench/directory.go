@@ -8,8 +8,6 @@ import (
 )
 
 // DirectoryOptions configure RunDirectory.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type DirectoryOptions struct {
 	// Statuswire is the path of the binary to measure.
 	Statuswire string
@@ -24,8 +22,6 @@ type DirectoryOptions struct {
 }
 
 // DefaultDirectoryOptions returns options for a run of about half a minute.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultDirectoryOptions() DirectoryOptions {
 	return DirectoryOptions{Conversations: 50_000, Users: 10_000, Logins: 5000, AtOnce: 8}
 }
@@ -42,16 +38,12 @@ func (o DirectoryOptions) Validate() error {
 }
 
 // DirectoryReport is the result of RunDirectory.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type DirectoryReport struct {
 	Options DirectoryOptions
 	Kinds   []DirectoryRow
 }
 
 // DirectoryRow is the result for one kind of directory.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type DirectoryRow struct {
 	Kind          string
 	Ready         time.Duration // startup time of the server

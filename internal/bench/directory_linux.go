@@ -17,8 +17,6 @@ import (
 
 // RunDirectory measures logins with the built-in directory, and then with the same conversations
 // in PostgreSQL.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunDirectory(ctx context.Context, opts DirectoryOptions) (report DirectoryReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

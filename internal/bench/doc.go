@@ -23,6 +23,4 @@
 //
 // Linux only: CPU time is read from the other process's clock, and all clients share one epoll
 // loop so that they take little CPU from the server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 package bench

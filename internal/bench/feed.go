@@ -7,8 +7,6 @@ import (
 )
 
 // FeedOptions configure RunFeed.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type FeedOptions struct {
 	// Statuswire is the path of the binary.
 	Statuswire string
@@ -27,8 +25,6 @@ func (o FeedOptions) Validate() error {
 }
 
 // FeedReport is the result of RunFeed.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type FeedReport struct {
 	Options FeedOptions
 	// Resident memory of the server in bytes: without feeds, right after the last one has

@@ -10,8 +10,6 @@ import (
 
 // RunFeed measures how much the server's resident memory grows when each user opens the
 // latest feed over SSE. Users share no conversation, and each conversation has one status.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunFeed(ctx context.Context, opts FeedOptions) (report FeedReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

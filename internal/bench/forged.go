@@ -8,8 +8,6 @@ import (
 )
 
 // JunkOptions configure RunJunk, the forged-token benchmark.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type JunkOptions struct {
 	// Statuswire is the path of the binary to measure.
 	Statuswire string
@@ -22,8 +20,6 @@ type JunkOptions struct {
 }
 
 // DefaultJunkOptions returns options for a run of about half a minute.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultJunkOptions() JunkOptions { return JunkOptions{Logins: 2000, AtOnce: 8, Rounds: 4} }
 
 // Validate reports the first option that is missing or out of range.
@@ -36,24 +32,18 @@ func (o JunkOptions) Validate() error {
 }
 
 // JunkReport is the result of RunJunk.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type JunkReport struct {
 	Options JunkOptions
 	Kinds   []JunkRow
 }
 
 // JunkRow holds the results for one kind of login.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type JunkRow struct {
 	Kind   string
 	Rounds []JunkTurn
 }
 
 // JunkTurn is the result for one kind of login in one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type JunkTurn struct {
 	PerLogin time.Duration // user and system CPU time of the server
 	Rate     float64       // logins per second

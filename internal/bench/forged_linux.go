@@ -49,8 +49,6 @@ func loginKinds() []loginKind {
 }
 
 // RunJunk compares the server's CPU time for logins with valid and with forged tokens.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunJunk(ctx context.Context, opts JunkOptions) (report JunkReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

@@ -11,8 +11,6 @@ import (
 
 // SiegeOptions configure RunSiege, the hostile-load benchmark. It measures legitimate clients
 // first alone, and then while one network tries to overload the server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type SiegeOptions struct {
 	// Statuswire is the path of the binary to measure.
 	Statuswire string
@@ -40,8 +38,6 @@ type SiegeOptions struct {
 
 // Hostile is the load from one IPv6 /64 network: from unauthenticated clients, and from users
 // with valid tokens. Zero disables a kind of load.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Hostile struct {
 	JunkTokens   int // logins per second with forged tokens
 	Origins      int // WebSocket upgrades per second from a disallowed origin
@@ -52,8 +48,6 @@ type Hostile struct {
 }
 
 // DefaultSiege returns the defaults of the hostile-load benchmark.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultSiege() SiegeOptions {
 	return SiegeOptions{
 		Browsers: 100, Rate: 50, Logins: 2, Changes: 20,
@@ -81,8 +75,6 @@ func (o SiegeOptions) Validate() error {
 }
 
 // SiegeReport is the result of RunSiege.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type SiegeReport struct {
 	Options SiegeOptions
 	// Calm is the phase without hostile load, and Siege the phase with it.
@@ -102,8 +94,6 @@ type SiegeReport struct {
 }
 
 // SiegePhase holds the results of the legitimate clients in one phase.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type SiegePhase struct {
 	Delivery    Delivery      // latency of the deliveries
 	Deliveries  int           // number of statuses received

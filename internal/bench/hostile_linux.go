@@ -26,8 +26,6 @@ type hostileRun struct {
 
 // RunSiege measures legitimate clients without hostile load, with it, and while it goes to a
 // second server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunSiege(ctx context.Context, opts SiegeOptions) (report SiegeReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

@@ -9,8 +9,6 @@ import (
 )
 
 // IdleOptions configure RunIdle.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type IdleOptions struct {
 	// Rows are the workloads. Each row and round has its own servers. A row gets fewer sockets if
 	// the descriptor limit requires it.
@@ -33,8 +31,6 @@ type IdleOptions struct {
 }
 
 // IdleRow is a workload of idle sockets.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type IdleRow struct {
 	Name              string
 	Sockets, Subjects int // the sockets are divided evenly among the subjects
@@ -45,8 +41,6 @@ type IdleRow struct {
 }
 
 // IdleRows returns the workloads shown in docs/reference/benchmarks.md.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func IdleRows() []IdleRow {
 	const hold = 150 * time.Second // six ping intervals and five check intervals
 	return []IdleRow{
@@ -57,8 +51,6 @@ func IdleRows() []IdleRow {
 }
 
 // DefaultIdle returns the options used for docs/reference/benchmarks.md.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultIdle() IdleOptions {
 	return IdleOptions{Rows: IdleRows(), Rounds: 3, Servers: []string{Centrifugo, Statuswire}}
 }
@@ -90,16 +82,12 @@ func (o IdleOptions) Validate() error {
 }
 
 // IdleReport is the result of RunIdle.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type IdleReport struct {
 	Options IdleOptions
 	Crowds  []IdleCrowd
 }
 
 // IdleCrowd holds the results of one workload on one server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type IdleCrowd struct {
 	Row    IdleRow
 	Server string
@@ -107,8 +95,6 @@ type IdleCrowd struct {
 }
 
 // IdleMeasurement is the result of one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type IdleMeasurement struct {
 	// Resident memory of the server in bytes: before the sockets are opened, at the end of
 	// IdleRow.Hold, and at the end of IdleRow.After.

@@ -15,8 +15,6 @@ import (
 
 // RunIdle measures the memory and CPU time of idle sockets. The servers of all rows run at the
 // same time, and are measured once all of them have their sockets.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunIdle(ctx context.Context, opts IdleOptions) (report IdleReport, err error) {
 	report.Options = opts
 	if err := opts.Validate(); err != nil {

@@ -9,8 +9,6 @@ import (
 )
 
 // Server names, for Options.Servers and in reports.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 const (
 	Floor           = "floor" // the baseline: only write(2) of the same bytes
 	RawNATS         = "nats"
@@ -35,8 +33,6 @@ const httpBatches = "batches"
 const tokenClaim = "claim"
 
 // Row is a workload.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Row struct {
 	Name        string
 	Sockets     int
@@ -46,8 +42,6 @@ type Row struct {
 }
 
 // Rows returns the delivery workloads shown in docs/reference/benchmarks.md.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Rows() []Row {
 	return []Row{
 		{Name: "fanout", Sockets: 1000, Subjects: 1, Rate: 50},
@@ -79,8 +73,6 @@ func (r Row) Validate() error {
 }
 
 // Options configure Run, RunPublish and RunTracing.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Options struct {
 	// Row is the workload.
 	Row Row
@@ -115,8 +107,6 @@ type Options struct {
 
 // DefaultLatency returns the options of the latency benchmark in docs/reference/benchmarks.md.
 // Each subject has one socket, and the rate is too low for messages to be batched.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultLatency() Options {
 	return Options{
 		Row:      Row{Name: "latency", Sockets: 1000, Subjects: 1000, Rate: 1000},

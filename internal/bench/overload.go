@@ -9,8 +9,6 @@ import (
 
 // OverloadOptions configure RunOverload. Row.Rate is ignored. Only Statuswire is measured for
 // several Rounds, and the one with the median delivered rate is reported.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type OverloadOptions struct {
 	Options
 	// Rates are the offered statuses per second. Each gets a new server.
@@ -22,8 +20,6 @@ type OverloadOptions struct {
 }
 
 // DefaultOverload returns the defaults of the overload benchmark.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultOverload() OverloadOptions {
 	return OverloadOptions{
 		Options: Options{
@@ -47,8 +43,6 @@ func (o OverloadOptions) Validate() error {
 }
 
 // OverloadPoint is the result of one server at one rate.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type OverloadPoint struct {
 	Server string
 	// Statuses per second during the load. Sent is below Offered if the publishers were blocked.
@@ -64,8 +58,6 @@ type OverloadPoint struct {
 }
 
 // OverloadReport is the result of RunOverload.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type OverloadReport []OverloadPoint
 
 // Print writes a Markdown table.

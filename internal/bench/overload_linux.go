@@ -25,8 +25,6 @@ const (
 
 // RunOverload offers each server more statuses than it may be able to take, and measures what it
 // delivers. It fails if a status is delivered twice or out of order.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunOverload(ctx context.Context, opts OverloadOptions) (report OverloadReport, err error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err

@@ -23,8 +23,6 @@ const (
 const historyRequest = "request"
 
 // PagesOptions configure RunPages.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type PagesOptions struct {
 	Statuswire, Before, Centrifugo, Redis string // paths; a server without its path is left out
 
@@ -50,8 +48,6 @@ type PagesOptions struct {
 }
 
 // DefaultPages returns the published workload.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultPages() PagesOptions {
 	return PagesOptions{
 		Servers: []string{Statuswire, historyRequest, Before, CentrifugoRedis, Centrifugo},
@@ -116,8 +112,6 @@ func (o PagesOptions) hasRow(rows ...string) bool {
 }
 
 // PagesReport is the result of RunPages.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type PagesReport struct {
 	servers []string
 	figures []string // with their units, in the order of the table

@@ -26,8 +26,6 @@ type pagesRun struct {
 
 // RunPages measures pages that connect, log in, subscribe and read the last statuses of their
 // conversation. After an error, the report has the figures up to it.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunPages(ctx context.Context, opts PagesOptions) (_ PagesReport, err error) {
 	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {

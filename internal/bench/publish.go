@@ -7,8 +7,6 @@ import (
 
 // PublishRow is a publishing workload and the servers to compare on it. Ratios are relative to
 // the first server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type PublishRow struct {
 	Row     Row
 	Servers []string
@@ -16,8 +14,6 @@ type PublishRow struct {
 
 // PublishRows returns the workloads of the publishing benchmark. No sockets are opened:
 // Row.Sockets only gives each conversation a member.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func PublishRows() []PublishRow {
 	return []PublishRow{
 		{Row{Name: "single", Sockets: 100, Subjects: 100, Rate: 2000}, []string{Centrifugo, HTTP}},

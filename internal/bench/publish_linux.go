@@ -15,8 +15,6 @@ import (
 
 // RunPublish measures each server's CPU time per published status, without subscribers, and
 // reports it as Measurement.PerDelivery.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunPublish(ctx context.Context, opts Options) (report Report, err error) {
 	opts.Servers = withRedis(opts.Servers, opts.Redis)
 	e, err := newEnv(func() error {

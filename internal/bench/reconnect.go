@@ -10,8 +10,6 @@ import (
 
 // StormOptions configure RunStorm, the reconnect benchmark: all clients lose their connection
 // at once, and then reconnect at once.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StormOptions struct {
 	// Clients is the number of clients, and Subjects the number of conversations. Each client
 	// subscribes to one conversation, which only its user can access.
@@ -34,8 +32,6 @@ type StormOptions struct {
 }
 
 // DefaultStorm returns the options used for docs/reference/benchmarks.md.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultStorm() StormOptions {
 	return StormOptions{Clients: 2000, Subjects: 1000, Missed: 10, Live: 100, Rest: 4 * time.Second, Rounds: 3, Contenders: Contenders()}
 }
@@ -72,26 +68,18 @@ func (o StormOptions) contenders() (all []Contender) {
 }
 
 // Calamity is the kind of outage that disconnects the clients.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Calamity string
 
 // The kinds of outage.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 const (
 	Cut     Calamity = "cut"     // all connections are reset, as in a network failure; the server keeps running
 	Restart Calamity = "restart" // the server is stopped and started
 )
 
 // Contender is a server and the method by which its clients recover missed statuses.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Contender struct{ Server, Recovery string }
 
 // The servers and recovery methods that RunStorm supports.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 var (
 	statuswirePosition = Contender{Statuswire, "position"} // as @statuswire/client: SUB with a position, then the history if necessary
 	StatuswireResume   = Contender{Statuswire, "resume"}   // unmodified NATS clients, recognized by their connection name
@@ -100,23 +88,17 @@ var (
 )
 
 // Contenders returns all supported servers and recovery methods.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Contenders() []Contender {
 	return []Contender{statuswirePosition, StatuswireResume, StatuswireHistory, CentrifugoRecovery}
 }
 
 // StormReport is the result of RunStorm.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StormReport struct {
 	Options StormOptions
 	Rows    []StormRow
 }
 
 // StormRow holds the results for one kind of outage on one server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StormRow struct {
 	Contender Contender
 	Calamity  Calamity
@@ -124,8 +106,6 @@ type StormRow struct {
 }
 
 // StormMeasurement is the result of one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StormMeasurement struct {
 	CaughtUp       int           // number of clients that received all statuses they had missed
 	All            time.Duration // from the first dial until the last client has caught up

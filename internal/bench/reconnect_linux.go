@@ -26,8 +26,6 @@ func (t *reconnectTarget) String() string { return t.contender.Server + "-" + t.
 
 // RunStorm measures how long each server takes to deliver missed statuses when all its clients
 // reconnect at once.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunStorm(ctx context.Context, opts StormOptions) (report StormReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

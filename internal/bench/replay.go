@@ -8,8 +8,6 @@ import (
 )
 
 // ReplayOptions configure Replay.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ReplayOptions struct {
 	// Statuswire is the path of the binary to measure.
 	Statuswire string
@@ -33,8 +31,6 @@ const maxReplayed = 10_000
 
 // DefaultReplayOptions returns options that read 10,000 statuses out of a million, with the
 // first of Rows as the live workload.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultReplayOptions() ReplayOptions {
 	return ReplayOptions{Stream: 1_000_000, Replayed: maxReplayed, Readers: 1, Live: Rows()[0], Duration: 10 * time.Second, Rounds: 4}
 }
@@ -53,8 +49,6 @@ func (o ReplayOptions) Validate() error {
 }
 
 // ReplayReport is the result of Replay.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ReplayReport struct {
 	Options ReplayOptions
 	// Resident memory of the server in bytes: before the first history read, at its peak during
@@ -64,8 +58,6 @@ type ReplayReport struct {
 }
 
 // ReplayRound is the result of one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ReplayRound struct {
 	// Quiet is the live latency without the readers, and Reading with them.
 	Quiet, Reading Delivery
@@ -74,8 +66,6 @@ type ReplayRound struct {
 }
 
 // Delivery is the latency of live messages, from the publish call to the client's read.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Delivery struct {
 	P50, P99, Max time.Duration
 	Others        float64 // share of the machine's CPU time that was unavailable to the benchmark, 0 to 1

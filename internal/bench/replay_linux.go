@@ -24,8 +24,6 @@ const (
 
 // Replay measures how reading a long history affects the server's memory and the latency of
 // live messages.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Replay(ctx context.Context, opts ReplayOptions) (report ReplayReport, err error) {
 	report.Options = opts
 	e, err := newEnv(opts.Validate, opts.Log)

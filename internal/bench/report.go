@@ -7,8 +7,6 @@ import (
 )
 
 // Report is the result of Run or RunPublish.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Report struct {
 	Row      Row
 	Rounds   int
@@ -17,8 +15,6 @@ type Report struct {
 }
 
 // ServerReport holds the results of one server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type ServerReport struct {
 	Name        string
 	Bytes       int // bytes received per delivery
@@ -27,8 +23,6 @@ type ServerReport struct {
 }
 
 // Measurement is the result of one server in one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type Measurement struct {
 	PerDelivery time.Duration // user and system CPU time of the server
 	P50, P99    time.Duration // latency from the publish call to the client's read

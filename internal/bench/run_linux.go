@@ -10,8 +10,6 @@ import (
 var settleTime = 3 * time.Second
 
 // Run measures the CPU time and latency of deliveries on each server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Run(ctx context.Context, opts Options) (report Report, err error) {
 	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {

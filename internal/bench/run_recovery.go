@@ -6,8 +6,6 @@ import (
 )
 
 // RunRecoveryOptions configure RunRunRecovery. All but Before and Log are required.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunRecoveryOptions struct {
 	Statuswire string   // path of the binary
 	Before     string   // path of an older binary to compare with
@@ -21,8 +19,6 @@ type RunRecoveryOptions struct {
 }
 
 // DefaultRunRecovery returns the published workloads.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultRunRecovery() RunRecoveryOptions {
 	return RunRecoveryOptions{
 		Rows:    []string{"waiting", "ended", "failover", "readers"},
@@ -31,8 +27,6 @@ func DefaultRunRecovery() RunRecoveryOptions {
 }
 
 // RunRecoveryReport is the result of RunRunRecovery.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunRecoveryReport struct {
 	Restarts  []RunRestart
 	Failovers []RunFailover
@@ -40,8 +34,6 @@ type RunRecoveryReport struct {
 }
 
 // RunRestart is the cost of a start, until the server has served a run.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunRestart struct {
 	Server, Workload string
 	CPU, Elapsed     time.Duration
@@ -49,8 +41,6 @@ type RunRestart struct {
 }
 
 // RunFailover holds times since the leader of STATUS was killed.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunFailover struct {
 	Server string
 	Open   int
@@ -61,8 +51,6 @@ type RunFailover struct {
 }
 
 // RunReads is the result of concurrent reads of one run.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunReads struct {
 	Server, Path    string
 	Readers, Served int

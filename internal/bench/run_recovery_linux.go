@@ -30,8 +30,6 @@ type runRecovery struct {
 }
 
 // RunRunRecovery measures restarts and a failover with many runs, and many readers of a long one.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunRunRecovery(ctx context.Context, opts RunRecoveryOptions) (_ RunRecoveryReport, err error) {
 	e, err := newEnv(func() error {
 		return require(min(opts.Waiting, opts.Ended, opts.Open, opts.Readers, opts.TextBytes) > 0, "the counts and the size must be positive")

@@ -7,8 +7,6 @@ import (
 )
 
 // RunsOptions configure RunRuns. All but Before and Log are required.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunsOptions struct {
 	Statuswire string        // path of the binary
 	Before     string        // path of an older binary, to compare plain statuses
@@ -29,8 +27,6 @@ const (
 )
 
 // RunsReport is the result of RunRuns.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type RunsReport struct {
 	Statuses             Report        // CPU time per status; plain statuses come first
 	CancelP50, CancelP99 time.Duration // from the user's HTTP request to the worker's context

@@ -20,8 +20,6 @@ const (
 )
 
 // RunRuns measures the cost of deltas, the latency of a cancel and the cost of idle runs.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunRuns(ctx context.Context, opts RunsOptions) (report RunsReport, err error) {
 	e, err := newEnv(func() error {
 		return require(min(opts.Rate, opts.Rounds, opts.Cancels, opts.OpenRuns) > 0 && min(opts.Duration, opts.Idle) > 0, "the rate, the durations and the counts must be positive")

@@ -7,8 +7,6 @@ import (
 )
 
 // StoreOptions configure the benchmark of reads from large stores.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StoreOptions struct {
 	// Statuswire is the path of the binary.
 	Statuswire string
@@ -40,8 +38,6 @@ const (
 )
 
 // DefaultStore returns the options used for docs/reference/benchmarks.md.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func DefaultStore() StoreOptions {
 	return StoreOptions{Conversations: []int{10_000, 100_000}, Reads: 100, Rounds: 3}
 }
@@ -57,13 +53,9 @@ func (o StoreOptions) Validate() error {
 }
 
 // StoreReport has one row for each store and server.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StoreReport []StoreRow
 
 // StoreRow is the result for one store.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StoreRow struct {
 	Server        string
 	Conversations int
@@ -72,8 +64,6 @@ type StoreRow struct {
 }
 
 // StoreRound is the result of one round.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type StoreRound struct {
 	Join, History time.Duration // median latencies
 	Slowest       time.Duration // the slowest history read

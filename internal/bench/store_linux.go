@@ -19,8 +19,6 @@ import (
 )
 
 // RunStore measures joins, history reads and memory after a restart, for each size of store.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunStore(ctx context.Context, opts StoreOptions) (report StoreReport, err error) {
 	e, err := newEnv(opts.Validate, opts.Log)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The client modes of Serve. They are part of the API: see IdleOptions.Self and SiegeOptions.Self.
+// The client modes of Serve. See IdleOptions.Self and SiegeOptions.Self.
 const (
 	socketsMode = "crowd"
 	hostileMode = "strangers"
@@ -20,8 +20,6 @@ const (
 // Serve runs a helper process of a benchmark: a baseline server or a group of clients. The
 // program in Options.Self must call it with the arguments that follow "serve". It returns when
 // the standard input is closed, or on an error.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func Serve(args []string) error {
 	switch mode := strings.Join(args, " "); {
 	case len(args) == 2 && args[0] == Floor:

@@ -9,8 +9,6 @@ import (
 )
 
 // TokensOptions configure RunTokens. An empty Before, Centrifugo or NPM omits its rows.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type TokensOptions struct {
 	Statuswire, Before, Centrifugo string        // paths of the binaries
 	NPM                            string        // path of the built module @statuswire/client/server
@@ -41,8 +39,6 @@ const (
 )
 
 // TokensReport is the result of RunTokens.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type TokensReport struct {
 	opts TokensOptions
 	rows []tokensRow

@@ -19,8 +19,6 @@ func (t *tokensTarget) String() string { return t.server + ", " + t.via }
 
 // RunTokens measures the server's CPU time per token of streamed text, with one message per token
 // and with the worker libraries, which merge tokens.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunTokens(ctx context.Context, opts TokensOptions) (report TokensReport, err error) {
 	report.opts = opts
 	e, err := newEnv(opts.Validate, opts.Log)

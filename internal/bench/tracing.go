@@ -7,8 +7,6 @@ import (
 )
 
 // TracingReport is the CPU time per status with and without tracing.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 type TracingReport struct {
 	Row      Row
 	Statuses int // number of statuses measured on each server

@@ -35,8 +35,6 @@ func (s tracedPublisher) publish(number int, payload []byte) error {
 // RunTracing measures the cost of tracing. Each server is charged all its CPU time since the
 // warm-up, because it still exports spans while the next server is measured. RunTracing removes
 // the OTEL_* variables from the environment of this process.
-//
-// Deprecated: Only for the benchmark command. Use "go run ./bench/cmd".
 func RunTracing(ctx context.Context, opts Options) (report TracingReport, err error) {
 	opts.Servers = []string{Statuswire}
 	e, err := newEnv(opts.Validate, opts.Log)

@@ -23,14 +23,6 @@ type Options struct {
 	// requests pending.
 	Waiting     int
 	UserWaiting int
-	// Workers replaces AtOnce if that is zero or has its default value.
-	//
-	// Deprecated: Use AtOnce.
-	Workers int
-	// QueueLength replaces Waiting if that is zero or has its default value.
-	//
-	// Deprecated: Use Waiting.
-	QueueLength int
 	// MaxAnswerBytes limits the size of the statuses and members in one reply. A reply
 	// indicates what it omits. Default 256 KiB, a quarter of a client's send queue.
 	MaxAnswerBytes int
@@ -105,8 +97,6 @@ func DefaultOptions() Options {
 		UserAtOnce:     2,
 		Waiting:        4096,
 		UserWaiting:    128,
-		Workers:        16,
-		QueueLength:    4096,
 		MaxAnswerBytes: 256 << 10,
 
 		UserBytesPerSecond:       streampos.PeakBytesPerSecond,
@@ -135,8 +125,6 @@ func DefaultOptions() Options {
 // Validate returns an error that lists every invalid value.
 func (o Options) Validate() error {
 	return errors.Join(
-		notNegative("workers", o.Workers),
-		notNegative("queue length", o.QueueLength),
 		notNegative("concurrent requests", o.AtOnce),
 		notNegative("concurrent requests per user", o.UserAtOnce),
 		notNegative("queued requests", o.Waiting),
@@ -171,15 +159,7 @@ func notNegative[T options.Number](name string, value T) error {
 }
 
 func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	o = options.Fill(o, d)
-	if o.AtOnce == d.AtOnce {
-		o.AtOnce = o.Workers
-	}
-	if o.Waiting == d.Waiting {
-		o.Waiting = o.QueueLength
-	}
-	return o
+	return options.Fill(o, DefaultOptions())
 }
 
 // byteRate returns the per-user byte rate limit with the given sustained bytes per second.

@@ -67,8 +67,6 @@ func (s *Service) endpoints() []endpoint {
 
 // New creates a Service for the clients of the named node, without starting it. nc needs
 // permission to subscribe to edge.*.*, edge.*.*.*.* and $SRV.>, and to reply.
-//
-// Deprecated: Other programs cannot create its dependencies. Run the server with package app.
 func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err

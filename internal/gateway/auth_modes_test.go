@@ -94,7 +94,6 @@ func (c *calloutFixture) startCallout(opts authcallout.Options) {
 	testkit.Must(c.t, err)
 	verifier, err := identity.New(identity.SharedSecret(testTokenSecret))
 	testkit.Must(c.t, err)
-	//lint:ignore SA1019 deprecated only for other modules
 	c.service, err = authcallout.New(nc, authcallout.Deps{
 		ServerID: c.engine.ServerID, Issuer: c.keys.Issuer, Sessions: c.sessions, Verifier: verifier, Directory: c.directory,
 	}, opts)

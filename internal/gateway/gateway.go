@@ -103,9 +103,6 @@ type Gateway struct {
 }
 
 // New creates a gateway without starting it.
-//
-// Deprecated: Other programs cannot create its dependencies. Run the server with package app.
-// To mount it in your own HTTP server, use App.Handler.
 func New(deps Deps, opts Options) (*Gateway, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("gateway options: %w", err)
@@ -223,16 +220,12 @@ func (g *Gateway) LookAgain(since time.Time, conversations bool) {
 
 // AwaitChanges returns nil when the revocations that were reported so far have ended their
 // subscriptions. If conversations is set, so must the changes of conversations.
-//
-// Deprecated: Run the server with package app.
 func (g *Gateway) AwaitChanges(ctx context.Context, conversations bool) error {
 	return g.hub.AwaitChanges(ctx, conversations)
 }
 
 // Redirect closes the connections that were opened before a time with a temporary error, and returns
 // their number. Unless all is set, it spares clients that may not reconnect or resume.
-//
-// Deprecated: Run the server with package app.
 func (g *Gateway) Redirect(openedBefore time.Time, all bool) int {
 	return g.hub.Redirect(openedBefore, all)
 }

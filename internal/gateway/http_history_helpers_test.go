@@ -19,7 +19,6 @@ func newFixtureWithEdge(t *testing.T, opts gateway.Options, historyOpts edge.His
 	testkit.Must(t, err)
 	t.Cleanup(nc.Close)
 	historyOpts.MaxAge = 10 * time.Minute // the default truncates long replies on a busy machine
-	//lint:ignore SA1019 deprecated only for other modules
 	e, err := edge.New(nc, r.engine.Node(), edge.Deps{Directory: r.members, History: history.NewReader(nc)}, edge.Options{History: historyOpts, Timeout: testkit.WaitLimit})
 	testkit.Must(t, err)
 	testkit.Must(t, e.Start(t.Context()))

@@ -99,11 +99,6 @@ type Options struct {
 	// Without it, an overloaded callout would make every login time out. Default 64.
 	MaxVerdicts int
 
-	// MaxLinks applies while MaxVerdicts is zero or its default.
-	//
-	// Deprecated: Use MaxVerdicts.
-	MaxLinks int
-
 	// Idle limits the grants that stay cached without a socket.
 	Idle access.IdleOptions
 
@@ -145,7 +140,6 @@ func DefaultOptions() Options {
 		VerdictTimeout:      4 * time.Second,
 		LoginTimeout:        15 * time.Second,
 		MaxVerdicts:         64,
-		MaxLinks:            64,
 		Idle:                access.IdleOptions{}.WithDefaults(),
 		PingInterval:        25 * time.Second,
 		PongTimeout:         10 * time.Second,
@@ -174,9 +168,6 @@ func (o Options) withDefaults() Options {
 	o = options.Fill(o, d)
 	o.Limits = limits // Fill would take a false ExemptWildcards for unset
 	o.MaxControlLineBytes = min(o.MaxControlLineBytes, MaxLineBytes)
-	if o.MaxVerdicts == d.MaxVerdicts {
-		o.MaxVerdicts = o.MaxLinks
-	}
 	return o
 }
 
@@ -240,7 +231,6 @@ func (o Options) Validate() error {
 		options.AtLeast("ConnectTimeout", o.ConnectTimeout, time.Millisecond),
 		options.AtLeast("VerdictTimeout", o.VerdictTimeout, time.Millisecond),
 		options.AtLeast("LoginTimeout", o.LoginTimeout, time.Millisecond),
-		options.AtLeast("MaxLinks", o.MaxLinks, 1),
 		options.AtLeast("MaxVerdicts", o.MaxVerdicts, 1),
 		options.AtLeast("Idle.Grants", o.Idle.Grants, 1),
 		options.AtLeast("Idle.Bytes", o.Idle.Bytes, 1),

@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -190,7 +191,7 @@ func parseOutcome(reply []byte) ingest.Outcome {
 	if ack, ok := parseUsualAck(reply); ok {
 		return ingest.Outcome{Ack: ack}
 	}
-	var r ingest.Reply
+	var r runop.PublishReply
 	switch err := json.Unmarshal(reply, &r); {
 	case err == nil && r.Error != nil:
 		return ingest.Outcome{Err: r.Error}

@@ -6,10 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/intake"
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -28,11 +25,7 @@ func TestLargeLocalBurstWaitsForDelivery(t *testing.T) {
 	t.Parallel()
 	c := newCongestion(t, intake.Options{})
 	store := func(n int) (int, *status.Error) {
-		msgs := make([]*nats.Msg, n)
-		for i := range msgs {
-			msgs[i], _ = ingest.SinkOf(c.intake.Local()).Check(t.Context(), ingest.Submission{Conversation: "c2", Category: "engine", Payload: []byte(`{"text":"hi"}`)})
-		}
-		acks, refusal := ingest.SinkOf(c.intake.Local()).Store(msgs)
+		acks, refusal := storeBurst(t, c.intake, "c2", n)
 		return len(acks), refusal
 	}
 	if n, refusal := store(1); n != 1 {

@@ -64,9 +64,6 @@ func (s *Service) wasDeleted(held *heldStatus) bool {
 // has confirmed.
 type Deletions func(context.Context) (map[status.ConversationID]time.Time, error)
 
-// NoDeletions is the Deletions of a directory that does not record them.
-func NoDeletions(context.Context) (map[status.ConversationID]time.Time, error) { return nil, nil }
-
 // applyMissedDeletions does after an outage what Discard does at other times. A node that was
 // starting or partitioned was not asked to discard anything.
 func (in *receiver) applyMissedDeletions(ctx context.Context) error {

@@ -66,17 +66,6 @@ type Runs interface {
 	Lost(valid *ingest.Status, reason *status.Error)
 }
 
-// NoRuns disables runs: run requests and empty deltas are rejected, and no status is submitted.
-var NoRuns Runs = noRuns{}
-
-type noRuns struct{ Runs }
-
-func (noRuns) Wants(*ingest.Status) bool { return false }
-
-func (noRuns) MayWant(status.ConversationID, status.Category, []byte) bool { return false }
-
-func (noRuns) NewBatch(ingest.Order) ingest.RunBatch { return nil }
-
 // Senders keeps a key from writing through messages that were still waiting when it was revoked.
 type Senders interface {
 	// HoldFrom is called when a NATS message begins to wait, and for every run request. Its result,

@@ -9,14 +9,38 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go"
-
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
+
+func validate(t *testing.T, s *intake.Service, c status.ConversationID, cat status.Category) (*ingest.Status, *status.Error) {
+	target := &ingest.Target{Conversation: c, Category: cat}
+	return s.Local().Validate(t.Context(), ingest.Published{Target: target, Data: []byte(`{"text":"a"}`)})
+}
+
+// storeBurst stores n statuses in order, and returns the acknowledgements up to the first failure.
+func storeBurst(t *testing.T, s *intake.Service, c status.ConversationID, n int) ([]ingest.Ack, *status.Error) {
+	t.Helper()
+	var burst []*ingest.Status
+	for range n {
+		valid, refusal := validate(t, s, c, "engine")
+		if refusal != nil {
+			t.Fatal(refusal)
+		}
+		burst = append(burst, valid)
+	}
+	var acks []ingest.Ack
+	for _, outcome := range s.Local().StoreInOrder(burst, func() *status.Error { return nil }) {
+		if outcome.Err != nil {
+			return acks, outcome.Err
+		}
+		acks = append(acks, outcome.Ack)
+	}
+	return acks, nil
+}
 
 func TestLocalStoreStopsAtFirstFailure(t *testing.T) {
 	t.Parallel()
@@ -27,23 +51,14 @@ func TestLocalStoreStopsAtFirstFailure(t *testing.T) {
 		}
 		return nil
 	}})
-	sink := ingest.SinkOf(h.intake.Local())
-	var burst []*nats.Msg
-	for range 5 {
-		m, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: "deploy", Payload: []byte(`{"text":"a"}`)})
-		if refusal != nil {
-			t.Fatal(refusal)
-		}
-		burst = append(burst, m)
-	}
-	acks, refusal := sink.Store(burst)
+	acks, refusal := storeBurst(t, h.intake, "c1", 5)
 	if len(acks) != 2 || acks[1].Sequence != 2 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
 		t.Fatalf("got %v, %v", acks, refusal)
 	}
 	if s := h.intake.Stats(); s.Received != 3 || s.Forwarded != 2 || s.Refused["unavailable"] != 1 {
 		t.Errorf("stats: %+v", s)
 	}
-	if acks, refusal = sink.Store(burst[2:]); refusal != nil || acks[0].Sequence != 3 {
+	if acks, refusal = storeBurst(t, h.intake, "c1", 3); refusal != nil || acks[0].Sequence != 3 {
 		t.Errorf("the rest: %v, %v", acks, refusal)
 	}
 }
@@ -65,7 +80,7 @@ func (d *fakeDirectory) FindCategory(_ context.Context, id status.ConversationID
 func TestAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 	t.Parallel()
 	h := newFixture(t)
-	nc, sink := h.service(t), ingest.SinkOf(h.intake.Local())
+	nc := h.service(t)
 	replies, err := nc.SubscribeSync(nc.NewInbox())
 	testkit.Must(t, err)
 	for _, cat := range []string{"never", "engine", "late", "never", "engine"} {
@@ -87,7 +102,7 @@ func TestAcceptsCategoryJustAddedOnOtherNode(t *testing.T) {
 		t.Errorf("%d statuses were stored over NATS, want 3", stored)
 	}
 	for cat, known := range map[status.Category]bool{"late": true, "never": false} {
-		_, refusal := sink.Check(t.Context(), ingest.Submission{Conversation: "c1", Category: cat, Payload: []byte(`{"text":"a"}`)})
+		_, refusal := validate(t, h.intake, "c1", cat)
 		if (refusal == nil) != known {
 			t.Errorf("%s: %v", cat, refusal)
 		}
@@ -102,7 +117,7 @@ func TestStreamFailedNotifiesLocalPublishers(t *testing.T) {
 		h.intake.StreamFailed(time.Time{})
 		return nil
 	}})
-	acks, refusal := ingest.SinkOf(h.intake.Local()).Store([]*nats.Msg{{Subject: status.IngestSubject("c1", "tool"), Data: []byte(`{"text":"a"}`)}})
+	acks, refusal := storeBurst(t, h.intake, "c1", 1)
 	if len(acks) != 0 || refusal == nil || !errors.Is(refusal, status.ErrUnavailable) {
 		t.Fatalf("got %v, %v", acks, refusal)
 	}

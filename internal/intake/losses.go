@@ -9,7 +9,7 @@ import (
 // reportLoss keeps a run from completing without a valid delta that is not stored. A reply is not
 // enough, because an asynchronous publisher may end the run without having read it.
 func (s *Service) reportLoss(p *ingest.Published, reason *status.Error) {
-	if !s.hasRuns || !isStatus(p.Target) || !ingest.MayNameRun(p.Data) {
+	if !isStatus(p.Target) || !ingest.MayNameRun(p.Data) {
 		return
 	}
 	header, _ := natsproto.ParseHeader(p.Header)

@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/intaketest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -106,26 +107,10 @@ func (greedyRuns) Wants(*ingest.Status) bool { return true }
 
 func (greedyRuns) MayWant(status.ConversationID, status.Category, []byte) bool { return true }
 
-type ignoredDelays struct{}
-
-func (ignoredDelays) Hold(status.ConversationID, status.Category, []byte) func() { return nil }
-
 // complete returns deps with the directory, and with stand-ins for the other missing dependencies.
 func complete(deps intake.Deps, dir intake.Directory) intake.Deps {
 	deps.Directory = dir
-	if deps.Runs == nil {
-		deps.Runs = intake.NoRuns
-	}
-	if deps.Senders == nil {
-		deps.Senders = fakeSenders(nil)
-	}
-	if deps.Deletions == nil {
-		deps.Deletions = intake.NoDeletions
-	}
-	if deps.Delays == nil {
-		deps.Delays = ignoredDelays{}
-	}
-	return deps
+	return intaketest.Complete(deps)
 }
 
 func (d *fakeDirectory) put(id status.ConversationID) {

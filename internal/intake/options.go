@@ -62,9 +62,6 @@ type Options struct {
 	// AwaitStored returns when the stream has stored everything that the first connection has sent.
 	// Default: it returns at once.
 	AwaitStored func(context.Context) error
-	// HoldPerWait calls Senders.HoldFrom for each wait and at no other time, and its result once, as
-	// the deprecated broadcaster.Options.Hold promises. That rejects more after a revocation.
-	HoldPerWait bool
 	// BatchSubject returns the subject on which the client with a public nkey may send batches, or "".
 	// It must not block. Default: always "".
 	BatchSubject func(nkey string) string

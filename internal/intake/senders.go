@@ -28,19 +28,9 @@ func (s *Service) newSenderCheck(p *ingest.Published) senderCheck {
 // keep copies a submission out of a worker's queue, for another wait.
 func (s *Service) keep(held *heldStatus) heldStatus {
 	kept := held.clone()
-	if kept.check == nil || s.opts.HoldPerWait {
+	if kept.check == nil {
 		kept.check = s.newSenderCheck(kept.published())
 	}
-	return kept
-}
-
-// keepRunRequest is keep for a request that is executed at once. For Options.HoldPerWait, that is no wait.
-func (s *Service) keepRunRequest(held *heldStatus) heldStatus {
-	if !s.opts.HoldPerWait {
-		return s.keep(held)
-	}
-	kept := held.clone()
-	kept.check = nil
 	return kept
 }
 

@@ -36,8 +36,6 @@ type Service struct {
 	storeSpans  storeSpans
 	unconfirmed unconfirmed
 
-	hasRuns bool // deps.Runs is not NoRuns
-
 	window   *flow.Window
 	markers  *markers
 	rejecter *rejecter
@@ -72,7 +70,6 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		node:        node,
 		deps:        deps,
 		opts:        opts,
-		hasRuns:     deps.Runs != NoRuns,
 		limits:      admission.NewLimits(opts.MaxPendingBytes),
 		counts:      newCounters(),
 		ackProxy:    newAckProxy(nc),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/testutil/intaketest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -93,7 +94,7 @@ func TestParkedMessagesSkipReusedID(t *testing.T) {
 		"status.c1.engine": `{"text":"for the former owner"}`,
 		"status.c1._run":   `{"op":"start","run":"r1"}`,
 	} {
-		runs := struct{ intake.Runs }{intake.NoRuns} // NoRuns itself has no subject for run requests
+		runs := intaketest.NoRuns{}
 		h := newFixtureWithDeps(t, intake.Deps{Runs: runs}, intake.Options{})
 		h.dir.mu.Lock()
 		h.dir.uncached = map[status.ConversationID]bool{"c1": true}

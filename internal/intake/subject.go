@@ -11,7 +11,7 @@ import (
 // parseSubject is like status.ParseSubmitSubject, but also accepts status.RunRequests as the category.
 func (s *Service) parseSubject(subject string) (status.ConversationID, status.Category, error) {
 	c, cat, err := status.ParseSubmitSubject(subject)
-	if err == nil || !s.hasRuns {
+	if err == nil {
 		return c, cat, err
 	}
 	if tokens := strings.SplitN(subject, ".", 5); len(tokens) >= 4 && tokens[3] == string(status.RunRequests) {

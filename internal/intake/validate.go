@@ -43,9 +43,6 @@ func (s *Service) normalize(valid *ingest.Status, p *ingest.Published, header na
 	if refusal := valid.SetPayload(p, time.Now()); refusal != nil {
 		return refusal
 	}
-	if !s.hasRuns && valid.IsEmptyDelta() {
-		return status.ErrNoText.Withf(`text is empty: put what happened into "text"`)
-	}
 	var unknown *status.Error
 	if lookup != nil { // before the id is scoped, because the lookup may find a new generation
 		unknown = s.checkCategory(lookup, p.Conversation, p.Category)

@@ -77,7 +77,7 @@ func (w *worker) handle(held *heldStatus) {
 	case isValid(p.Target) && s.needsLookup(p.Target):
 		w.park(held)
 	case isRunRequest(p.Target):
-		w.requestRun(s.keepRunRequest(held), s.deps.Directory.Categories)
+		w.requestRun(s.keep(held), s.deps.Directory.Categories)
 	default:
 		w.forwarder.forward(p, s.deps.Directory.Categories)
 	}

@@ -1,7 +1,5 @@
 //go:build e2e
 
-//lint:file-ignore SA1019 package bench is deprecated only for other modules
-
 package e2e
 
 import (

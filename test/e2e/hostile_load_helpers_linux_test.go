@@ -1,7 +1,5 @@
 package e2e
 
-//lint:file-ignore SA1019 package bench is deprecated only for other modules
-
 import (
 	"context"
 	"strings"

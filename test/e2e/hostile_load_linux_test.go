@@ -2,8 +2,6 @@
 
 package e2e
 
-//lint:file-ignore SA1019 package bench is deprecated only for other modules
-
 import (
 	"testing"
 	"time"

@@ -36,10 +36,11 @@ var areas = map[string][]string{
 	"ops":           {"runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
 	"gateway":       {"transport", "delivery", "auth", "cluster", "protocol", "observability", "platform"},
 	"edge":          {"delivery", "auth", "store", "protocol", "platform"},
+	"adminservice":  {"ops", "delivery", "auth", "store", "cluster", "protocol", "observability", "platform"},
 	"externalnats":  {"protocol", "platform"},
 	"worker":        {"protocol", "platform"},
 	"cli":           {"ops", "worker", "auth", "protocol", "platform"},
-	"testutil":      {"ops", "transport", "delivery", "runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
+	"testutil":      {"intake", "ops", "transport", "delivery", "runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
 }
 
 // services are the areas that are a package themselves, with any parts below it.
@@ -52,7 +53,6 @@ var layers = map[string]int{
 	"statuswiretest":    4,
 	"config":            4,
 	"app":               3,
-	"app/figures":       2,
 	"admin/adminclient": 2,
 	"authcallout":       1,
 	"broadcaster":       1,
@@ -149,6 +149,7 @@ func TestStructure(t *testing.T) {
 		{"pure packages read no clock, and only the journal of runs uses JetStream", testRunsLayers},
 		{"the compiler checks every optional interface", testOptionalInterfaces},
 		{"a program that only reports links few modules", testLibraryModules},
+		{"the Go library has no part of the server", testLibraryPackages},
 		{"there is no init function", testNoInit},
 		{"log messages are constant", testLogTextsAreConstant},
 	} {
@@ -174,7 +175,7 @@ func mayImport(from, to string) bool {
 	case fromInternal && toInternal:
 		return fromArea == toArea || slices.Contains(areas[fromArea], toArea)
 	case fromInternal:
-		return to == "status" || to == "" && (fromArea == "store" || fromArea == "testutil")
+		return to == "status" || to == "admin" && fromArea == "adminservice" || to == "" && (fromArea == "store" || fromArea == "testutil")
 	case toInternal:
 		return layers[from] > 0 && toArea != "testutil"
 	}
@@ -279,6 +280,32 @@ func testLibraryModules(t *testing.T, _ []goPackage) {
 	}
 }
 
+// testLibraryPackages keeps the server out of the Go library. The server's use of nkeys and jwt is tied to
+// the versions that nats-server needs, and a program that only reports must be free to choose later ones.
+func testLibraryPackages(t *testing.T, all []goPackage) {
+	byPath := map[string]goPackage{}
+	for _, p := range all {
+		byPath[p.ImportPath] = p
+	}
+	library := byPath[module+"/broadcaster"]
+	for _, path := range append(library.Deps, library.ImportPath) {
+		name, inModule := relative(path)
+		if !inModule {
+			continue
+		}
+		area, internal := areaOf(name)
+		isShared := slices.Contains([]string{"worker", "protocol", "platform"}, area)
+		if internal && !isShared || slices.Contains([]string{"internal/platform/keys", "internal/protocol/ingest"}, name) {
+			t.Errorf("broadcaster depends on %s, which is part of the server", name)
+		}
+		for _, imported := range byPath[path].Imports {
+			if imported == "github.com/nats-io/nkeys" || strings.HasPrefix(imported, "github.com/nats-io/jwt") {
+				t.Errorf("broadcaster depends on %s through %s", imported, name)
+			}
+		}
+	}
+}
+
 // foreignInterfaces describe the types of other modules.
 var foreignInterfaces = []string{"token"}
 
@@ -290,7 +317,7 @@ func testOptionalInterfaces(t *testing.T, all []goPackage) {
 	for _, p := range all {
 		name, _ := relative(p.ImportPath)
 		for _, f := range p.GoFiles {
-			if isNonProduct(name) || strings.HasPrefix(f, "deprecated") { // these ask the types of programs
+			if isNonProduct(name) {
 				continue
 			}
 			parsed, err := parser.ParseFile(files, filepath.Join(p.Dir, f), nil, parser.SkipObjectResolution)

@@ -23,7 +23,7 @@ func Issue(secret []byte, user status.UserID, ttl time.Duration, now time.Time) 
 // IssueAs is IssueWith for the first issuer in o that has an HS256 secret. The token has that issuer's name,
 // audience and user claim.
 func IssueAs(o Options, user status.UserID, ttl time.Duration, now time.Time, further map[string]any) (string, error) {
-	issuers := o.ApplyDeprecated().Issuers
+	issuers := o.Issuers
 	i := slices.IndexFunc(issuers, func(is Issuer) bool {
 		return slices.Contains(is.Algorithms, jwk.HS256) && (len(is.Secret) > 0 || len(is.SecretFiles) > 0)
 	})

@@ -47,21 +47,6 @@ type Options struct {
 	CacheBytes int
 	// Logger receives key changes, identified by file or host name. Default: discard.
 	Logger *slog.Logger
-
-	// Secret is the HS256 secret of the only issuer.
-	//
-	// Deprecated: Use Issuers.
-	Secret []byte
-	// Issuer is the required iss claim if there is only one issuer.
-	//
-	// Deprecated: Use Issuers.
-	Issuer string
-	// Audience must be listed in the aud claim if there is only one issuer.
-	//
-	// Deprecated: Use Issuers.
-	Audience string
-
-	filledDeprecated deprecatedFields // the values that FillDeprecated set in the three fields above
 }
 
 // Issuer configures a trusted token issuer and its keys.
@@ -130,7 +115,7 @@ func SharedSecret(secret []byte) Options {
 }
 
 func (o Options) withDefaults() Options {
-	o = options.Fill(o.ApplyDeprecated(), Options{CacheBytes: 16 << 20, Logger: slog.New(slog.DiscardHandler)})
+	o = options.Fill(o, Options{CacheBytes: 16 << 20, Logger: slog.New(slog.DiscardHandler)})
 	o.Issuers = slices.Clone(o.Issuers)
 	for i, is := range o.Issuers {
 		o.Issuers[i] = is.withDefaults()
@@ -140,13 +125,12 @@ func (o Options) withDefaults() Options {
 
 // HasKeys reports whether any issuer has a key source.
 func (o Options) HasKeys() bool {
-	return slices.ContainsFunc(o.ApplyDeprecated().Issuers, Issuer.hasKeys)
+	return slices.ContainsFunc(o.Issuers, Issuer.hasKeys)
 }
 
 // OrSharedSecret returns o if it has keys. Otherwise it returns options that use the secret, as
 // SharedSecret does, and keep the issuer and audience requirements.
 func (o Options) OrSharedSecret(secret []byte) Options {
-	o = o.ApplyDeprecated()
 	if o.HasKeys() {
 		return o
 	}
@@ -198,10 +182,7 @@ func (j JWKS) withDefaults() JWKS {
 
 // Validate reports the first invalid option. It reads no files and never quotes a secret.
 func (o Options) Validate() error {
-	o = o.ApplyDeprecated()
 	switch {
-	case o.deprecated() != o.filledDeprecated:
-		return errors.New("the options Secret, Issuer and Audience describe a single issuer, but Issuers has several: set them there")
 	case len(o.Issuers) == 0:
 		return errors.New("no token issuer is configured, so nobody could log in")
 	case len(o.Issuers) > MaxIssuers:

@@ -1,6 +1,5 @@
-// Package adminrpc sends requests to the admin service: single calls, paged lists and
-// imports. It is shared by adminclient.Client and the deprecated admin.Client, which cannot
-// wrap the former because adminclient imports admin.
+// Package adminrpc sends requests to the admin service, over NATS or through its HTTP API.
+// Packages adminclient and adminhttp and the commands use it.
 package adminrpc
 
 import (
@@ -31,15 +30,24 @@ type Caller struct {
 	Conn *nats.Conn
 	// Name is the name of the connection's key, which is the last token of each subject.
 	Name string
-	// InboxPrefix is the prefix of reply subjects. Default: the connection's prefix.
-	InboxPrefix string
-	// Inbox, if set, chooses the prefix instead.
+	// Inbox chooses the prefix of reply subjects. Default: the connection's prefix.
 	Inbox *natsconn.Inbox
 	// Remote, if set, carries the requests over HTTP instead, and the other fields are unused.
 	Remote *Remote
 }
 
-func (c Caller) maxPayload() int64 {
+// Handle holds a Caller without exposing it. adminclient.Client is a Handle, so the commands can
+// create one for any Caller.
+type Handle struct{ caller Caller }
+
+// Handle returns a Handle for c.
+func (c Caller) Handle() *Handle { return &Handle{c} }
+
+// Caller returns the Caller that h holds.
+func (h *Handle) Caller() Caller { return h.caller }
+
+// MaxPayload returns the server's limit on the size of a request, in bytes.
+func (c Caller) MaxPayload() int64 {
 	if c.Remote != nil {
 		return c.Remote.maxPayload
 	}
@@ -59,11 +67,11 @@ func (c Caller) Call(ctx context.Context, subject string, request, response any)
 	if err != nil {
 		return err
 	}
-	return c.send(ctx, subject, body, response)
+	return c.Send(ctx, subject, body, response)
 }
 
-// send sends an encoded request to admin.<subject>.<name>.
-func (c Caller) send(ctx context.Context, subject string, body []byte, response any) error {
+// Send sends an encoded request to admin.<subject>.<name>.
+func (c Caller) Send(ctx context.Context, subject string, body []byte, response any) error {
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, clientTimeout)
@@ -134,7 +142,7 @@ func (c Caller) request(ctx context.Context, subject string, body []byte) (*nats
 
 func (c Caller) inboxPrefix(ctx context.Context) (string, error) {
 	if c.Inbox == nil {
-		return c.InboxPrefix, nil
+		return "", nil
 	}
 	prefix, err := c.Inbox.Prefix(ctx)
 	for errors.Is(err, nats.ErrDisconnected) { // the next probe waits for the reconnect

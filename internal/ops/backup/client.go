@@ -36,7 +36,7 @@ type Client struct {
 }
 
 // NewClient returns a client for a connection that is authenticated with the named key, like
-// admin.NewClient. The caller must close the connection.
+// adminclient.New. The caller must close the connection.
 func NewClient(nc *nats.Conn, keyName string) *Client { return &Client{nc, keyName} }
 
 // Take writes a whole backup to w.

@@ -10,12 +10,13 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
 	// MaxBurst is the maximum number of statuses that are stored with one call.
-	MaxBurst = 256
+	MaxBurst = runop.MaxBatchLength
 	// MaxBatchBytes limits a publisher's batch, which has at most MaxBurst statuses.
 	MaxBatchBytes = 1 << 20
 )
@@ -35,21 +36,6 @@ type Ack struct {
 	// FlushMillis, unless 0, is for how long a busy owner asks the library to merge text.
 	FlushMillis int
 }
-
-// Reply is JetStream's reply to a publish, or a rejection by the intake.
-type Reply struct {
-	Error     *status.Error `json:"error"`
-	Stream    string        `json:"stream"`
-	Sequence  uint64        `json:"seq"`
-	Duplicate bool          `json:"duplicate"`
-	Joined    *bool         `json:"joined"`
-
-	CancelRequested bool `json:"cancel_requested"`
-	FlushMillis     int  `json:"flush_ms"`
-}
-
-// Unjoined reports whether the status is a delta whose run does not exist.
-func (r Reply) Unjoined() bool { return r.Joined != nil && !*r.Joined }
 
 // Intake validates and stores statuses for a transport in the same process. It is safe for
 // concurrent use.

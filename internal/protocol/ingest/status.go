@@ -154,11 +154,3 @@ func (s *Status) Msg() *nats.Msg {
 		Data:    bytes.Clone(s.Data),
 	}
 }
-
-// SetMsg is the inverse of Msg.
-func (s *Status) SetMsg(m *nats.Msg) {
-	c, cat, _ := strings.Cut(strings.TrimPrefix(m.Subject, subjectPrefix), ".")
-	s.SetValidated(status.ConversationID(c), status.Category(cat), m.Data)
-	s.Reply = []byte(m.Reply)
-	s.Header = natsproto.AppendFields(s.Header, m.Header)
-}

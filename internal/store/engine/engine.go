@@ -11,7 +11,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -87,9 +86,6 @@ func New(opts Options) (*Engine, error) {
 	conf, err := natsconf.Parse(opts.conf(), vars)
 	if err != nil {
 		return nil, err
-	}
-	if opts.Replicas > conf.Replicas() {
-		return nil, fmt.Errorf("replicas %d: %s provides for %d; list a route to every node that stores data, or leave Replicas unset", opts.Replicas, opts.ConfigName, conf.Replicas())
 	}
 	e := &Engine{
 		opts: opts, logger: opts.Logger, conf: conf, vars: vars,

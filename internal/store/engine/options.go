@@ -56,11 +56,6 @@ type Options struct {
 	// LineBytes is the longest protocol line that a client or callout connection may send. A
 	// larger max_control_line in Config takes precedence. Default: from Config.
 	LineBytes int
-	// Replicas is the minimum number of nodes that must store each stream, 1 to 5. New fails if
-	// Config has fewer data nodes. Default 1.
-	//
-	// Deprecated: Every data node stores every stream. Leave it unset.
-	Replicas int
 	// ReadyTimeout limits Start on a standalone server. A cluster node waits for its peers
 	// indefinitely. Default 30 s.
 	ReadyTimeout time.Duration
@@ -81,7 +76,6 @@ func DefaultOptions() Options {
 		Config:          statuswire.DefaultNATSConfig(),
 		ConfigName:      "nats.conf",
 		Retention:       streams.Retention{MaxAge: 24 * time.Hour, MaxBytes: 1 << 30, MaxPerSubject: 10_000},
-		Replicas:        1,
 		ReadyTimeout:    30 * time.Second,
 		OnBoot:          func() {},
 		OnPublishDenied: func(string) {},
@@ -122,9 +116,6 @@ func (o Options) Validate() error {
 	}
 	if r := o.Retention; r.MaxPerSubject < 0 {
 		bad("retention: max per subject %d is negative", r.MaxPerSubject)
-	}
-	if o.Replicas < 0 || o.Replicas > 5 {
-		bad("replicas %d is out of range: use 1 to 5", o.Replicas)
 	}
 	if o.ReadyTimeout < 0 {
 		bad("ready timeout %v is negative", o.ReadyTimeout)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
@@ -20,7 +19,7 @@ type replyError struct {
 
 // publishReply is the reply to one status.
 type publishReply struct {
-	ingest.Reply
+	runop.PublishReply
 	Error *replyError `json:"error"` // hides the embedded field
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/worker/textbuffer"
 )
 
@@ -107,7 +107,7 @@ func (s *Sender) share(ctx context.Context, p *Prepared) (Ack, error) {
 func (s *Sender) add(p *Prepared) (b *sharedBatch, index int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open == nil || s.open.count == ingest.MaxBurst || len(s.open.body) >= maxBatchBytes {
+	if s.open == nil || s.open.count == runop.MaxBatchLength || len(s.open.body) >= maxBatchBytes {
 		next := &sharedBatch{body: append(make([]byte, 0, maxSharedBytes), '['), done: make(chan struct{})}
 		time.AfterFunc(gatherTime, func() { s.send(next) })
 		s.open = next

@@ -1,6 +1,4 @@
-package cli
-
-//lint:file-ignore SA1019 package bench is deprecated only for other modules
+package main
 
 import (
 	"cmp"

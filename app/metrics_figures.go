@@ -1,8 +1,4 @@
-// Package figures converts each component's statistics to the types of package metrics,
-// so that metrics need not import the components. Package app calls it.
-//
-// Deprecated: Only for package app. Read the metrics from /metrics.
-package figures
+package app
 
 import (
 	"github.com/statuswire/statuswire/authcallout"
@@ -16,8 +12,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
-// Gateway returns the statistics of client sessions and callout connections.
-func Gateway(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
+// gatewayFigures returns the statistics of client sessions and callout connections.
+func gatewayFigures(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
 	s := g.Stats()
 	http := g.Connections().Usage()
 	links := l.Stats()
@@ -28,8 +24,8 @@ func Gateway(g *gateway.Gateway, l *calloutconn.Dialer) metrics.GatewayStats {
 	}
 }
 
-// Fanout returns the statistics of the fan-out's topics.
-func Fanout(f *fanout.Fanout) metrics.FanoutStats {
+// fanoutFigures returns the statistics of the fan-out's topics.
+func fanoutFigures(f *fanout.Fanout) metrics.FanoutStats {
 	s := f.Stats()
 	return metrics.FanoutStats{
 		Topics: s.Topics, Upstream: s.Upstream, Limit: s.Limit, CatchingUp: s.CatchingUp,
@@ -38,9 +34,9 @@ func Fanout(f *fanout.Fanout) metrics.FanoutStats {
 	}
 }
 
-// Callout converts the decision counts of the callout, or of the observer of an external
+// calloutFigures converts the decision counts of the callout, or of the observer of an external
 // callout.
-func Callout(s authcallout.Stats) metrics.CalloutStats {
+func calloutFigures(s authcallout.Stats) metrics.CalloutStats {
 	denied := make(map[string]uint64, len(s.Denied))
 	// The alert StatuswireLoginsFailing needs an initial zero to see the first failures.
 	for _, cause := range []authcallout.Cause{
@@ -54,8 +50,8 @@ func Callout(s authcallout.Stats) metrics.CalloutStats {
 	return metrics.CalloutStats{Granted: s.Granted, Denied: denied, Foreign: s.Foreign, Queued: s.Queued}
 }
 
-// Audit returns the statistics of the audit recorder.
-func Audit(r *audit.Recorder) metrics.AuditStats {
+// auditFigures returns the statistics of the audit recorder.
+func auditFigures(r *audit.Recorder) metrics.AuditStats {
 	s := r.Stats()
 	return metrics.AuditStats{
 		Recorded: s.Recorded, Lost: s.Lost, Overflowed: s.Overflowed, Records: s.Records, Retries: s.Retries, Open: s.Open,
@@ -63,8 +59,8 @@ func Audit(r *audit.Recorder) metrics.AuditStats {
 	}
 }
 
-// Edge returns the statistics of client requests, keyed by endpoint name.
-func Edge(e *edge.Service) map[string]metrics.EndpointStats {
+// edgeFigures returns the statistics of client requests, keyed by endpoint name.
+func edgeFigures(e *edge.Service) map[string]metrics.EndpointStats {
 	all := map[string]metrics.EndpointStats{}
 	for name, s := range e.Stats() {
 		all[name] = metrics.EndpointStats{Answered: s.Answered, Refused: s.Refused, DurationTotal: s.DurationTotal}
@@ -72,8 +68,8 @@ func Edge(e *edge.Service) map[string]metrics.EndpointStats {
 	return all
 }
 
-// Marks returns the statistics of the checkpoint store and its writer.
-func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
+// checkpointFigures returns the statistics of the checkpoint store and its writer.
+func checkpointFigures(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
 	s := m.Stats()
 	k := w.Stats()
 	return metrics.CheckpointStats{
@@ -82,8 +78,8 @@ func Marks(m *checkpoint.Store, w *checkpoint.Keeper) metrics.CheckpointStats {
 	}
 }
 
-// Server returns the statistics of the embedded NATS server.
-func Server(e *engine.Engine) (metrics.ServerStats, error) {
+// serverFigures returns the statistics of the embedded NATS server.
+func serverFigures(e *engine.Engine) (metrics.ServerStats, error) {
 	s, err := e.Stats()
 	if err != nil {
 		return metrics.ServerStats{}, err
