@@ -17,7 +17,7 @@ export interface Login {
 }
 
 /** A test compares it with the package's. */
-export const version = "0.9.0";
+export const version = "0.10.0";
 
 export function connect({ name, token }: Login): string {
   const fields = { lang: "statuswire", version, name, auth_token: token, verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true };

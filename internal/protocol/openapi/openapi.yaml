@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Statuswire
-  version: "0.9.0"
+  version: "0.10.0"
   description: |
     Publish statuses, read them, and administer the server.
 
