@@ -100,8 +100,7 @@ func (a *acceptor) take(valid *ingest.Status) ingest.Verdict {
 // valid until table.mu is released.
 func (a *acceptor) scopedIDLocked(valid *ingest.Status, r *run) string {
 	id := textenc.BorrowString(valid.Header.Value(status.HeaderMsgID))
-	isScoped := valid.Header.Value(status.HeaderRun) != nil // by a former owner of release 0.7 or earlier
-	if id == "" || isScoped {
+	if id == "" {
 		return id
 	}
 	a.id = r.appendScopedID(a.id[:0], valid.Category, id)

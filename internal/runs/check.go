@@ -49,7 +49,7 @@ func (s *Service) readRecord(
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	stored, err := s.store.Record(ctx, journal.Key{Conversation: c, Run: run})
-	if err != nil && !journal.IsNoStream(err) {
+	if err != nil {
 		return rec, false, errUnavailable
 	}
 	return stored.Record, stored.Record.ID != "", nil

@@ -2,45 +2,19 @@ package runs
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
-	"github.com/statuswire/statuswire/internal/runs/journal"
-	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
 // Delete removes the runs of a deleted conversation, unless another has its id by now.
 func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
-	if s.deps.Clustered && !s.deps.HasOwner() { // the leader may be a version without runs
-		if reused, err := s.deps.isReused(ctx, c); err != nil || reused {
-			return err
-		}
-		// An owner that appears later subscribes before it reads the records.
-		if err := s.deleteWithoutOwner(ctx, c); err != nil || !s.deps.HasOwner() {
-			return err
-		}
-	}
 	if _, statusErr := s.do(ctx, call{Conversation: c, Sender: Sender{Role: roleAdmin}}); statusErr != nil {
 		return statusErr
 	}
 	return nil
-}
-
-func (s *Service) deleteWithoutOwner(ctx context.Context, c status.ConversationID) error {
-	if s.deps.OnEvent != nil {
-		byID := map[string]state.Record{}
-		err := s.store.Records(ctx, c, func(stored journal.StoredRecord) { byID[stored.Record.ID] = stored.Record })
-		if err != nil && !journal.IsNoStream(err) {
-			return err
-		}
-		if err := s.deps.notifyDeletion(ctx, slices.Collect(maps.Values(byID))); err != nil {
-			return err
-		}
-	}
-	return s.store.PurgeConversation(ctx, c)
 }
 
 func (d *Deps) isReused(ctx context.Context, c status.ConversationID) (bool, error) {

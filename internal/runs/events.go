@@ -72,14 +72,14 @@ func (d *Deps) notifyAs(ctx context.Context, rec *state.Record, at time.Time) er
 	})
 }
 
-// notifyDeletion reports the ends of the open runs among those that are about to be deleted, and
+// notifyDeletion reports the ends of open runs that are about to be deleted, and
 // any event that is still pending. A retry reports the same IDs.
 func (d *Deps) notifyDeletion(ctx context.Context, records []state.Record) error {
 	return journal.InParallel(records, func(rec state.Record) (err error) {
 		if rec.Pending != nil {
 			err = d.notify(ctx, &rec)
 		}
-		if err != nil || rec.State.Ended() {
+		if err != nil {
 			return err
 		}
 		return d.notifyAs(ctx, new(rec.Deleted(time.Now())), rec.StartedAt)

@@ -51,8 +51,8 @@ func (f *forwarded) announce() error {
 		f.deps.State.Publish(electedSubject, nil),
 		f.subscribe(f.deps.State, lostSubject, f.handleLost),
 		f.subscribe(f.deps.State, resetSubject, reset),
-		f.subscribe(f.deps.Ingest, StatusSubject, f.handleStatus),
 		f.subscribe(f.deps.Ingest, BatchSubject, f.handleBatch),
+		f.subscribe(f.deps.Ingest, StatusSubject, f.handleStatus), // last, because Deps.HasOwner goes by it
 	)
 	if err == nil {
 		pause.For(f.ctx.Done(), settleTime)

@@ -21,11 +21,10 @@ import (
 )
 
 // forward submits statuses on another node.
-func (s *server) forward(ownerKnowsGeneratedIDs bool, statuses ...*ingest.Status) {
+func (s *server) forward(statuses ...*ingest.Status) {
 	deps := s.deps
 	deps.Clustered = true
 	deps.HasOwner = func() bool { return true }
-	deps.OwnerKnowsGeneratedIDs = func() bool { return ownerKnowsGeneratedIDs }
 	batch := runs.New(deps, runs.Options{}).NewBatch(ingest.InOrder)
 	for _, m := range statuses {
 		if verdict := batch.Submit(m); verdict != ingest.Taken {
@@ -46,7 +45,7 @@ func TestStatusWithoutIDIsStoredOnceByTwoOwners(t *testing.T) {
 		testkit.Must(t, err)
 		owners = append(owners, sub)
 	}
-	s.forward(true,
+	s.forward(
 		s.message("engine", `{"run":"r","append":"a","text":"delta"}`, ""),
 		s.message("engine", `{"run":"r","append":"b","text":"acknowledged delta"}`, s.inbox().Subject),
 		s.message("engine", `{"run":"r","text":"of the run"}`, ""),
@@ -83,18 +82,16 @@ func TestRunCompletesAfterRetryOfForwardedDeltaWithoutID(t *testing.T) {
 	forwarded, err := s.deps.Ingest.SubscribeSync(runs.StatusSubject)
 	testkit.Must(t, err)
 	const payload = `{"run":"r","append":"a","text":"A"}`
-	for _, ownerKnows := range []bool{false, true} {
-		rejected := s.message("engine", payload, s.inbox().Subject)
-		s.forward(ownerKnows, rejected)
-		m, err := forwarded.NextMsg(testkit.WaitLimit)
-		testkit.Must(t, err)
-		id := m.Header.Get(status.HeaderMsgID)
-		if (id != "") != ownerKnows {
-			t.Fatalf("the id is %q, and the owner knows generated ids: %v", id, ownerKnows)
-		}
-		rejected.Header = natsproto.AppendField(rejected.Header[:0], status.HeaderMsgID, id)
-		s.Lost(rejected, status.ErrUnavailable)
+	rejected := s.message("engine", payload, s.inbox().Subject)
+	s.forward(rejected)
+	m, err := forwarded.NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
+	id := m.Header.Get(status.HeaderMsgID)
+	if id == "" {
+		t.Fatal("the forwarded delta has no id")
 	}
+	rejected.Header = natsproto.AppendField(rejected.Header[:0], status.HeaderMsgID, id)
+	s.Lost(rejected, status.ErrUnavailable)
 	s.check("the retry", s.publish("engine", payload), nil)
 	s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
 }
@@ -106,9 +103,9 @@ func TestRequestThatWaitsForAnOwnerSurvivesItsElection(t *testing.T) {
 	deps.Clustered = true
 	deps.IsLeader = func() bool { return false }
 	deps.HasOwner = func() bool { return true }
-	deps.Authorize = func(context.Context, status.ConversationID, runs.Sender) *status.Error {
+	deps.HasStateSubscriber = func(subject string) bool {
 		attempts.Add(1)
-		return nil
+		return s.deps.HasStateSubscriber(subject)
 	}
 	node := runs.New(deps, runs.Options{})
 	testkit.Must(t, node.Start(t.Context()))
@@ -132,6 +129,26 @@ func TestRequestThatWaitsForAnOwnerSurvivesItsElection(t *testing.T) {
 	cancel()
 	if statusErr := <-result; statusErr == nil || !strings.Contains(statusErr.Description, "no node owns the runs") {
 		t.Errorf("got %v, want the request to wait until it is cancelled", statusErr)
+	}
+}
+
+// Nodes of release 0.9 choose among these subjects by the request's fields.
+func TestOwnerTakesRequestsOfPreviousRelease(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	s.deps.Clustered = true
+	s.deps.HasOwner = func() bool { return false }
+	s.restart()
+	testkit.Eventually(t, "the owner takes requests", func() bool { return s.deps.HasStateSubscriber("runs.request") })
+	s.do("", nil, `{"op":"start","run":"r"}`)
+	node := s.connect(natsconf.ComponentRuns)
+	defer node.Close()
+	get := `{"conversation":"` + string(s.c) + `","role":"service","request":{"op":"get","run":"r"}}`
+	for _, subject := range []string{"runs.request", "runs.extended", "runs.conditional", "runs.job"} {
+		reply, err := node.Request(subject, []byte(get), testkit.WaitLimit)
+		testkit.Must(t, err)
+		if !strings.Contains(string(reply.Data), `"state":"running"`) {
+			t.Errorf("%s: got %s", subject, reply.Data)
+		}
 	}
 }
 

@@ -12,16 +12,17 @@ import (
 
 // Subjects between nodes.
 const (
-	StatusSubject      = "runs.status"      // account STATUS: statuses for the owner
-	BatchSubject       = "runs.batch"       // account STATUS: several of those in one message, which release 0.6 does not take
-	requestSubject     = "runs.request"     // account STATE
-	extendedSubject    = "runs.extended"    // account STATE: requests that release 0.3 cannot execute
-	conditionalSubject = "runs.conditional" // account STATE: requests that release 0.4 would refuse, or execute unconditionally
-	jobSubject         = "runs.job"         // account STATE: requests that release 0.5 would execute without the rules for jobs
-	electedSubject     = "runs.elected"     // account STATE: there is a new owner
-	lostSubject        = "runs.lost"        // account STATE: a delta that another node has dropped
-	resetSubject       = "runs.reset"       // account STATE: the streams were replaced
+	StatusSubject  = "runs.status"  // account STATUS: statuses for the owner
+	BatchSubject   = "runs.batch"   // account STATUS: several of those in one message
+	requestSubject = "runs.request" // account STATE
+	electedSubject = "runs.elected" // account STATE: there is a new owner
+	lostSubject    = "runs.lost"    // account STATE: a delta that another node has dropped
+	resetSubject   = "runs.reset"   // account STATE: the streams were replaced
 )
+
+// requestSubjects has the subjects on which the owner takes requests. Only nodes of release 0.9
+// send on the first three. requestSubject is last, because it shows that the owner is available.
+var requestSubjects = []string{"runs.job", "runs.conditional", "runs.extended", requestSubject}
 
 // Reload makes the owner read the streams again, after they were replaced. It returns when the
 // owner, on whichever node, has discarded its memory or failed to reply.
@@ -53,9 +54,6 @@ func (s *Service) loop() {
 	for pause.UntilAligned(s.tasks.Done(), state.TickInterval) {
 		o := s.owner.Load()
 		if o == nil {
-			if s.deps.Clustered && !s.hadOwner.Load() && s.deps.HasOwner() {
-				s.hadOwner.Store(true)
-			}
 			if s.deps.IsLeader() {
 				s.takeOver()
 			}
@@ -98,12 +96,11 @@ func (s *Service) beginTerm(o *owner, first bool) error {
 	}
 	o.markTick()
 	s.owner.Store(o)
-	s.hadOwner.Store(true)
 	if !s.deps.Clustered {
 		return nil
 	}
 	var err error
-	for _, subject := range []string{jobSubject, conditionalSubject, extendedSubject, requestSubject} {
+	for _, subject := range requestSubjects {
 		err = errors.Join(err, o.subscribe(s.deps.State, subject, peers.handleRequest))
 	}
 	return err

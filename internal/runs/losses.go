@@ -74,7 +74,7 @@ func (s *Service) Lost(valid *ingest.Status, reason *status.Error) {
 		return
 	}
 	s.losses.add(key, lost)
-	if lost.Unanswered && s.deps.Clustered { // this stops the run sooner, and an owner of release 0.4 reads it
+	if lost.Unanswered && s.deps.Clustered { // this stops the run sooner
 		_ = s.deps.State.PublishMsg(&nats.Msg{
 			Subject: lostSubject,
 			Header:  nats.Header{headerSubject: {string(valid.Conversation)}},
@@ -110,8 +110,7 @@ func (s *Service) flushDeltas(ctx context.Context, key journal.Key) *status.Erro
 	return s.sendLosses(ctx, key)
 }
 
-// sendLosses returns when the owner has the run's queued losses. They travel with a read, which
-// an owner of any release can execute.
+// sendLosses returns when the owner has the run's queued losses. They travel with a read.
 func (s *Service) sendLosses(ctx context.Context, key journal.Key) *status.Error {
 	for {
 		batch := s.losses.peek(key, lossesPerCall)

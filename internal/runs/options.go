@@ -45,10 +45,6 @@ type Deps struct {
 	IsLeader, HasOwner func() bool
 	// HasStateSubscriber reports whether any node subscribes to a subject of State.
 	HasStateSubscriber func(subject string) bool
-	// OwnerTakesBatches reports whether any node subscribes to BatchSubject.
-	OwnerTakesBatches func() bool
-	// OwnerKnowsGeneratedIDs is false while a data node of release 0.8 or earlier may become the owner.
-	OwnerKnowsGeneratedIDs func() bool
 	// OnSequence, if set, is called with the sequence of a status before it is acknowledged.
 	OnSequence func(uint64)
 	// CheckWritable returns an error if STATUS cannot accept writes. It must not block.

@@ -46,7 +46,6 @@ func TestAdmittedRunKeepsItsPlace(t *testing.T) {
 	s.do("", nil, `{"op":"start","run":"next"}`)
 }
 
-// Release 0.5 had only runs.open, so operators raised that to allow a long queue.
 func TestQueueLimitIsAtLeastTheLimitOnOpenRuns(t *testing.T) {
 	t.Parallel()
 	for opts, want := range map[runs.Options]int{{}: 10_000, {Open: 5}: 10_000, {Open: 50_000}: 50_000, {Open: 50_000, Queued: 7}: 7} {

@@ -25,8 +25,8 @@ func (s *Service) Conversations(ctx context.Context) (all []status.ConversationI
 		if statusErr != nil {
 			return nil, statusErr
 		}
-		var page *conversationPage
-		if err := json.Unmarshal(data, &page); err != nil || page == nil { // an owner of release 0.8 replies with null
+		var page conversationPage
+		if err := json.Unmarshal(data, &page); err != nil {
 			return nil, errUnavailable
 		}
 		all = append(all, page.IDs...)

@@ -113,7 +113,7 @@ func (rc *recovery) confirmSoleOwner(runs []*run, journaled map[*run][]journal.E
 func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	entries := map[journal.Key]*catalog.Entry{}
 	recent := map[*catalog.Entry]*run{}
-	err = rc.store.Records(rc.ctx, "*", func(stored journal.StoredRecord) {
+	err = rc.store.Records(rc.ctx, func(stored journal.StoredRecord) {
 		rec := &stored.Record
 		e := catalog.NewEntry(rec, stored.Bytes)
 		isUnfinished := !rec.State.Ended() || rec.Pending != nil

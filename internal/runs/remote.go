@@ -12,8 +12,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Headers of a status that is forwarded to the owner. A second value of headerSubject names its key,
-// because an owner of release 0.3 would store a separate header.
+// Headers of a status that is forwarded to the owner. A second value of headerSubject names its key.
 const (
 	headerSubject = "Status-Route-Subject"
 	headerReply   = "Status-Route-Reply"
@@ -26,17 +25,10 @@ type remoteBatch struct {
 	header natsproto.Header
 	packs  bool   // the owner gets one message
 	packed []byte // that message: see appendPacked
-
-	generatesIDs bool
 }
 
 func newRemoteBatch(deps *Deps, order ingest.Order) *remoteBatch {
-	return &remoteBatch{
-		nc:           deps.Ingest,
-		out:          inproc.NewWriter(deps.Ingest),
-		packs:        order == ingest.AnyOrder && deps.OwnerTakesBatches(),
-		generatesIDs: deps.OwnerKnowsGeneratedIDs(),
-	}
+	return &remoteBatch{nc: deps.Ingest, out: inproc.NewWriter(deps.Ingest), packs: order == ingest.AnyOrder}
 }
 
 func (b *remoteBatch) add(valid *ingest.Status) error {
@@ -46,7 +38,7 @@ func (b *remoteBatch) add(valid *ingest.Status) error {
 	}
 	b.header = natsproto.AppendField(b.header, headerReply, valid.Reply)
 	b.header = append(b.header, valid.Header...)
-	if b.generatesIDs && valid.Header.Value(status.HeaderMsgID) == nil {
+	if valid.Header.Value(status.HeaderMsgID) == nil {
 		b.header = natsproto.AppendField(b.header, status.HeaderMsgID, generateID(valid))
 	}
 	if b.packs {

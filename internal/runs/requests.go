@@ -147,19 +147,16 @@ func (s *Service) do(ctx context.Context, call call) ([]byte, *status.Error) {
 			return nil, statusErr
 		}
 	}
-	for forward := s.executeRemotely; ; forward = s.retryRemotely {
+	for {
 		data, statusErr := s.executeLocally(ctx, call)
 		if statusErr == errNotOwner && s.deps.Clustered {
-			data, statusErr = forward(ctx, call)
+			data, statusErr = s.executeRemotely(ctx, call)
 		}
-		if statusErr != errNotOwner {
+		if statusErr != errNotOwner || s.tasks.Context().Err() != nil {
 			return data, statusErr
 		}
-		if s.tasks.Context().Err() != nil {
-			return data, noOwnerError(call)
-		}
 		if !pause.For(ctx.Done(), state.TickInterval/2) {
-			return data, noOwnerError(call)
+			return data, errNotOwner
 		}
 	}
 }
@@ -170,14 +167,6 @@ func (s *Service) AbortLongPolls() {
 	defer s.mu.Unlock()
 	s.abortPolls()
 	s.pollsCtx, s.abortPolls = context.WithCancel(context.Background())
-}
-
-// noOwnerError is the error for a call that has waited for an owner in vain.
-func noOwnerError(c call) *status.Error {
-	if c.subject() == requestSubject {
-		return errNotOwner
-	}
-	return errNotOwner.Withf("%s; during an upgrade, this request needs an upgraded owner", errNotOwner.Description)
 }
 
 func (s *Service) executeLocally(ctx context.Context, c call) ([]byte, *status.Error) {
@@ -208,7 +197,7 @@ func (s *Service) mayBeDeposed() bool { return s.deps.Clustered && s.deps.CheckW
 
 func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.Error) {
 	// A new owner's announcement aborts the requests in flight, even one that nobody has received.
-	if !s.deps.HasStateSubscriber(c.subject()) {
+	if !s.deps.HasStateSubscriber(requestSubject) {
 		return nil, errNotOwner
 	}
 	if r := c.Request; r.Op == runop.Get && r.Wait == "" && (r.Parts == nil || *r.Parts) {
@@ -227,7 +216,7 @@ func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.
 	if err != nil {
 		return nil, errUnavailable
 	}
-	m, err := s.deps.State.RequestWithContext(ctx, c.subject(), body)
+	m, err := s.deps.State.RequestWithContext(ctx, requestSubject, body)
 	if errors.Is(err, nats.ErrNoResponders) {
 		return nil, errNotOwner
 	}
@@ -239,18 +228,4 @@ func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.
 		statusErr = errNotOwner
 	}
 	return m.Data, statusErr
-}
-
-// retryRemotely forwards a request that has waited for an owner. It also authorizes a write,
-// because an owner of release 0.3 does not.
-func (s *Service) retryRemotely(ctx context.Context, c call) ([]byte, *status.Error) {
-	if c.has(runop.Writes) {
-		if !s.deps.HasOwner() {
-			return nil, errNotOwner
-		}
-		if statusErr := s.deps.Authorize(ctx, c.Conversation, c.Sender); statusErr != nil {
-			return nil, statusErr
-		}
-	}
-	return s.executeRemotely(ctx, c)
 }

@@ -98,7 +98,7 @@ func (r *routes) hasSent(key journal.Key) bool {
 
 // awaitForwarded returns when the owner has handled the run's statuses that this node has forwarded.
 // Requests take another path, and would overtake them. It sends a status behind them that the stream
-// rejects, which an owner of any release replies to.
+// rejects, and waits for the reply.
 func (s *Service) awaitForwarded(ctx context.Context, key journal.Key) *status.Error {
 	if !s.deps.Clustered || !s.routes.hasSent(key) {
 		return nil

@@ -2,7 +2,6 @@ package runs
 
 import (
 	"context"
-	"strings"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -21,7 +20,7 @@ const (
 )
 
 // Sender is the authenticated sender of a request. It is forwarded to the owner with the
-// request. A node of release 0.3 sends only Role and User.
+// request.
 type Sender struct {
 	Role state.Role    `json:"role"`
 	User status.UserID `json:"user,omitempty"`
@@ -67,56 +66,6 @@ func (c call) request() state.Request {
 		req.Key = c.Key.Name
 	}
 	return req
-}
-
-// subject returns the subject on which the call is forwarded. An owner of an earlier release ignores
-// unknown fields, so it must not get a call that depends on them.
-func (c call) subject() string {
-	switch {
-	case c.needsJobSubject():
-		return jobSubject
-	case c.needsConditionalSubject():
-		return conditionalSubject
-	case c.needsExtendedSubject():
-		return extendedSubject
-	}
-	return requestSubject
-}
-
-// needsJobSubject reports whether the call uses something that release 0.5 lacks.
-func (c call) needsJobSubject() bool {
-	r := c.Request
-	if r.Job {
-		return true
-	}
-	describesRetry := r.Error != nil || r.RetryIn != "" || r.Resume || r.WithParent
-	return r.Op == runop.Release && describesRetry
-}
-
-// needsConditionalSubject reports whether the call uses something that release 0.4 lacks.
-func (c call) needsConditionalSubject() bool {
-	r := c.Request
-	switch r.Op {
-	case runop.Release, runop.Update, runop.Withdraw, opDelete:
-		return true
-	}
-	inspects := c.Inspection != runop.Inspection{Nested: c.Inspection.Nested} // an earlier owner has no steps to omit
-	hasCondition := r.IfExists || !r.AskedAt.IsZero() || r.Approvers != nil || r.NeedsWorker
-	usesQueue := r.Queued || r.QueueTimeout != "" || strings.Contains(string(r.State), "queued")
-	usesSteps := r.Parent != "" || r.Steps != nil
-	return inspects || hasCondition || usesQueue || usesSteps
-}
-
-// needsExtendedSubject reports whether the call uses something that release 0.3 lacks.
-func (c call) needsExtendedSubject() bool {
-	r := c.Request
-	usesAttempts := r.Attempt > 1 || r.Attempt == status.NextAttempt || r.Worker != ""
-	if usesAttempts || r.Exclusive != "" || r.Replace {
-		return true
-	}
-	hasEncodedID := r.Run != status.SafeToken(r.Run)
-	isOperatorWrite := c.Role == RoleOperator && c.has(runop.Writes)
-	return hasEncodedID || r.User != "" || c.Conversation == "" || isOperatorWrite
 }
 
 // has reports whether the call is a request with the given effect.

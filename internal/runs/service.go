@@ -46,7 +46,6 @@ type Service struct {
 	owner            atomic.Pointer[owner] // nil unless this node owns the runs and has recovered them
 	latest           atomic.Pointer[owner] // the newest owner, even during recovery
 	skipLookupsUntil atomic.Int64          // submitWithoutOwner skips lookups until then, in nanoseconds since startedAt
-	hadOwner         atomic.Bool           // some node has owned the runs
 	counts           counts
 	startedAt        time.Time
 	slots            chan struct{}       // semaphore for requests in progress
@@ -100,7 +99,7 @@ func (s *Service) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop moves the journal into chunks, because a successor of release 0.3 cannot read it.
+// Stop moves the journal into chunks, so that the next owner need not replay it.
 // It then moves the watermark, and stops all work.
 func (s *Service) Stop(context.Context) error {
 	if o := s.owner.Load(); o != nil && o.checkSpace() == nil {

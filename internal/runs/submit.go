@@ -90,10 +90,7 @@ func (s *Service) submitWithoutOwner(valid *ingest.Status) ingest.Verdict {
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
 	stored, err := s.store.Record(ctx, journal.Key{Conversation: valid.Conversation, Run: run})
-	hasNoRecord := err == nil && stored.Seq == 0
-	// RUNS is missing if all data nodes run a version without runs, but also during a restore.
-	runsNeverExisted := err != nil && journal.IsNoStream(err) && !s.hadOwner.Load()
-	if hasNoRecord || runsNeverExisted {
+	if err == nil && stored.Seq == 0 {
 		return s.passthrough.storeWithoutRun(valid)
 	}
 	if err != nil {

@@ -97,7 +97,7 @@ func TestRecoveryReplaysStatusesAfterWatermark(t *testing.T) {
 	s.append(nil, "r", "a", "2", "NOT ")
 	s.check("progress", s.publish("progress", `{"run":"r","text":"half"}`), nil)
 	s.Crash()
-	// An owner of release 0.3 knows neither the journal nor the watermark.
+	// Release 0.3 stored deltas without a journal or a watermark.
 	s.storeDirectly(`{"category":"engine","run":"r","append":"a","text":"delete"}`, nats.Header{status.HeaderRun: {status.RunHeaderDelta}})
 	s.restart()
 	s.storePlain(10)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/store/streams"
-	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -31,25 +30,5 @@ func TestReplyIsCurrentIfWebhookCannotBeStored(t *testing.T) {
 		if stored := s.get("r"); reply.State != step.want || reply.Rev != stored.Rev || w.last("r").State != step.want {
 			t.Fatalf("%s: the reply is %+v, the run %+v, the webhook %+v", step.fields, reply, stored, w.last("r"))
 		}
-	}
-}
-
-func TestDeletionWithoutOwnerReportsEnds(t *testing.T) {
-	s := newServer(t, streams.Retention{}, runs.Options{})
-	w := s.recordWebhooks()
-	s.complete("done", "text")
-	s.do("", nil, `{"op":"start","run":"open"}`)
-	s.Crash()
-	deps := s.deps
-	deps.Clustered, deps.HasOwner = true, func() bool { return false }
-	follower := runs.New(deps, s.opts)
-	w.failing.Store(true)
-	if follower.Delete(t.Context(), s.c) == nil {
-		t.Fatal("the runs were deleted without their webhooks")
-	}
-	w.failing.Store(false)
-	testkit.Must(t, follower.Delete(t.Context(), s.c))
-	if open, done := w.last("open"), w.last("done"); open.State != status.RunFailed || done.State != status.RunCompleted || s.count("run.c.>") != 0 {
-		t.Errorf("the webhooks are %+v and %+v", open, done)
 	}
 }

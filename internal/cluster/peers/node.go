@@ -23,10 +23,9 @@ type Node struct {
 	Route string `json:"route,omitempty"`
 	// Stores is true if the node stores streams.
 	Stores bool `json:"stores,omitempty"`
-	// Durable is true for versions that sync a stream on request and detect power cuts.
-	Durable bool `json:"durable,omitempty"`
-	// KnowsGeneratedIDs is true for versions whose owner of the runs tells a generated message id
-	// from a publisher's.
+	// Durable and KnowsGeneratedIDs are always true. A node of release 0.9 would otherwise neither
+	// wait for this one to sync, nor give ids to the statuses that it forwards.
+	Durable           bool `json:"durable,omitempty"`
 	KnowsGeneratedIDs bool `json:"knows_generated_ids,omitempty"`
 	// Since is the process start time, in UTC.
 	Since time.Time `json:"since"`
@@ -117,18 +116,6 @@ func (p *Peers) Others() []NodeState {
 	}
 	slices.SortFunc(list, func(a, b NodeState) int { return strings.Compare(a.Name, b.Name) })
 	return list
-}
-
-// AllKnowGeneratedIDs reports whether every other known data node has Node.KnowsGeneratedIDs.
-func (p *Peers) AllKnowGeneratedIDs() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, m := range p.others {
-		if m.Stores && !m.KnowsGeneratedIDs {
-			return false
-		}
-	}
-	return true
 }
 
 // Stats describes the cluster membership for metrics.

@@ -7,7 +7,7 @@ import (
 )
 
 // A transport in this process stores several statuses with one call. Each has a reply subject of its
-// own, for the stream and for an owner of release 0.6. A later owner sends the replies that it has
+// own, for the stream. The owner of the runs sends the replies that it has
 // ready for a batch in one message, with a line "<index> <reply>" for each.
 const (
 	itemSuffix   = ".item"

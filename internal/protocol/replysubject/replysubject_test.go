@@ -9,7 +9,7 @@ import (
 
 const inbox replysubject.Inbox = "_INBOX_broadcaster.abc"
 
-// These are the subjects of release 0.7, whose nodes read them during a rolling upgrade.
+// These are the subjects of release 0.9, whose nodes read them during a rolling upgrade.
 func TestForms(t *testing.T) {
 	burst := string(inbox.AppendBurst(nil, 7, 2))
 	for _, c := range []struct{ got, want, burst, publisher string }{

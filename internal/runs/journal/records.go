@@ -25,10 +25,10 @@ func (s *Store) Record(ctx context.Context, k Key) (StoredRecord, error) {
 	return stored, err
 }
 
-// Records visits the readable records of a conversation, or of all if c is "*". A lagging
-// replica, or a backup, may have a record that was replaced: a run's last one counts.
-func (s *Store) Records(ctx context.Context, c status.ConversationID, f func(StoredRecord)) error {
-	return s.scanRuns(ctx, subjectsOf(c, kindState), 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
+// Records visits all readable records. A lagging replica, or a backup, may have a record that was
+// replaced: a run's last one counts.
+func (s *Store) Records(ctx context.Context, f func(StoredRecord)) error {
+	return s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok {
 			f(StoredRecord{rec.Upgraded(), seq, len(data)})
 		} else {

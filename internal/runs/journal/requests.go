@@ -38,13 +38,10 @@ func hasCode(err error, code jetstream.ErrorCode) bool {
 	return errors.As(err, &e) && e.ErrCode == int(code)
 }
 
-// IsNoStream reports whether a request failed because its stream does not exist.
-func IsNoStream(err error) bool { return hasCode(err, jetstream.JSErrCodeStreamNotFound) }
-
 // purge deletes all messages of RUNS that match the filter.
 func (s *Store) purge(ctx context.Context, filter string) error {
 	err := s.requestPurge(ctx, jetstream.StreamPurgeRequest{Subject: filter})
-	if IsNoStream(err) {
+	if hasCode(err, jetstream.JSErrCodeStreamNotFound) {
 		return nil
 	}
 	return err

@@ -41,7 +41,7 @@ func (r Record) hasEndedWith(req status.RunRequest) bool {
 }
 
 // acceptsLateEnd reports whether an end succeeds although the server has ended the run first.
-// Programs of release 0.4 end every cancelled run themselves. Those that use the queue, steps or the
+// Programs may end every cancelled run themselves. Those that use the queue, steps or the
 // point of no return rely on an error to learn that their job is not completed.
 func (r Record) acceptsLateEnd(requested status.RunState) bool {
 	reliesOnError := r.QueueTimeout != "" || r.Parent != "" || r.NoReturnAttempt != 0

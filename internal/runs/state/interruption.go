@@ -45,7 +45,7 @@ func (r Record) Removed(now time.Time) Record {
 
 // AsTombstone returns the record that replaces an ended run which is deleted now. Without it, a late
 // status of the run would be stored as an ordinary one, and bring deleted text back. keepsParent lets
-// a step go on counting in its job. Earlier releases take the record for an evicted run.
+// a step go on counting in its job.
 func (r Record) AsTombstone(keepsParent bool, now time.Time) Record {
 	run := status.Run{
 		ID:           r.ID,

@@ -10,8 +10,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// reloadRevGap is added to the rev by a change that a viewer cannot apply from its event. Viewers of
-// every release reload a run whose rev jumps.
+// reloadRevGap is added to the rev by a change that a viewer cannot apply from its event. Viewers
+// reload a run whose rev jumps.
 const reloadRevGap = 2
 
 // maxMergedMetadataBytes bounds the metadata that several starts of one attempt have added up.
@@ -52,8 +52,7 @@ func (r Record) withSettings(req status.RunRequest) Record {
 }
 
 // keepingMetadata returns a start of the current attempt with the run's metadata added to its own.
-// Programs of release 0.4 rely on such a start leaving the application's keys in place. Those that
-// queue their runs rely on the first worker replacing them.
+// Such a start leaves the application's keys in place, but the first worker of a queued run replaces them.
 func (r Record) keepingMetadata(req status.RunRequest) status.RunRequest {
 	if r.Metadata == nil || req.Metadata == nil || r.awaitsFirstWorker() {
 		return req
