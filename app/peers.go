@@ -60,7 +60,7 @@ func (a *App) sharedSettings() map[string]string {
 	var issuers []string
 	for _, is := range o.Token.Issuers {
 		issuers = append(issuers, is.Name, is.Audience, fmt.Sprint(is.Algorithms), is.UserClaim)
-		if len(is.Audiences) > 0 || is.AudienceClaim != "" { // otherwise keep the digest of older versions
+		if len(is.Audiences) > 0 || is.AudienceClaim != "" { // otherwise keep the digest of release 0.9
 			issuers = append(append(issuers, is.AudienceClaim), is.Audiences...)
 		}
 	}

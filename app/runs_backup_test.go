@@ -26,7 +26,7 @@ func TestRestoreReplacesRuns(t *testing.T) {
 	}
 	for _, stream := range file.Manifest.Streams {
 		if stream.Name == engine.StreamRuns {
-			t.Error("a backup without runs has the stream RUNS, which earlier releases refuse")
+			t.Error("a backup without runs has the stream RUNS")
 		}
 	}
 

@@ -31,6 +31,6 @@
 // whether a message passes, waits, is rejected or is dropped. The last two places only hold messages
 // that have passed, and reject those above their limit.
 //
-// The released name of this component is "broadcaster". It remains in the settings, in the NATS
+// This component is called "broadcaster" in the settings, in the NATS
 // user and in error texts.
 package intake

@@ -18,8 +18,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// releasedPermissions are those in the manuals of 0.7 and 0.8, for a stream in the domain hub.
-const releasedPermissions = `subscribe: ["status.*.*", "_INBOX.statuswire.>"], allow_responses: true, publish: [
+// documentedPermissions are those in the manual, for a stream in the domain hub.
+const documentedPermissions = `subscribe: ["status.*.*", "_INBOX.statuswire.>"], allow_responses: true, publish: [
 	"$JS.hub.API.STREAM.NAMES", "$JS.hub.API.STREAM.INFO.QUEUE", "$JS.hub.API.STREAM.MSG.GET.QUEUE",
 	"$JS.hub.API.CONSUMER.INFO.QUEUE.statuswire", "$JS.hub.API.CONSUMER.CREATE.QUEUE.statuswire.>",
 	"$JS.hub.API.CONSUMER.MSG.NEXT.QUEUE.statuswire", "$JS.ACK.QUEUE.statuswire.>", "$JS.ACK.*.*.QUEUE.statuswire.>"]`
@@ -45,7 +45,7 @@ func startHubAndLeaf(t *testing.T, replicas int) *hubAndLeaf {
 		h.theirServer = startTheirServer(t, conf+h.clusterConfOf(i))
 	}
 	h.leaf = startTheirServer(t, fmt.Sprintf("server_name: leaf\njetstream { store_dir: %q, domain: leaf }\nleafnodes { remotes: [{ url: \"nats://%s\" }] }\n%s",
-		t.TempDir(), leafAddress, theirUsers(releasedPermissions)))
+		t.TempDir(), leafAddress, theirUsers(documentedPermissions)))
 	h.connect(t)
 	h.create(t, jetstream.StreamConfig{Name: "QUEUE", Subjects: []string{"queue.*.*", "other"}, Replicas: replicas})
 	h.ours = startAlone(t, h.directory.flagsWith(t, h.leaf.Address, readQueue+", jetstream_domain: hub")).Nodes[0]

@@ -14,8 +14,8 @@ import (
 
 // This file has the faults of the job scenario in which the server replies, but writes fail or seem to.
 
-// outageWrites is how many writes of an ending job an outage lasts. Release 0.7 gave text up after a try
-// in a batch and five more.
+// outageWrites is how many writes of an ending job an outage lasts. A worker must not give its text
+// up after a few tries.
 const outageWrites = 7
 
 // countWrite counts a worker's request for each job whose status or end it has.

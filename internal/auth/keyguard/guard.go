@@ -78,7 +78,7 @@ func (g *Guard) Stop(context.Context) error {
 }
 
 // credentialOf returns a credential whose fingerprint covers the key and its limits. It omits
-// later fields such as ActForUsers, because nodes of release 0.3 must compute the same value.
+// later fields such as ActForUsers, because nodes of release 0.9 must compute the same value.
 func credentialOf(k keyring.Key) credential.Key {
 	sum := sha256.Sum256(fmt.Appendln(nil, k.Role, k.Public, k.TokenHash, k.Categories, k.Conversations))
 	return credential.Key{Name: string(k.Name), Fingerprint: hex.EncodeToString(sum[:12])}

@@ -22,7 +22,7 @@ func TestReusedNameIsValidOnlyWithSameKeyAndLimits(t *testing.T) {
 		valid  bool
 	}{
 		"same":          {func(*keyring.Key) {}, true},
-		"later-field":   {func(k *keyring.Key) { k.ActForUsers = true }, true}, // older nodes do not know it
+		"later-field":   {func(k *keyring.Key) { k.ActForUsers = true }, true}, // nodes of release 0.9 leave it out
 		"seed":          {func(k *keyring.Key) { *k = n.serviceKey(k.Name) }, false},
 		"role":          {func(k *keyring.Key) { k.Role = keyring.RoleViewer }, false},
 		"categories":    {func(k *keyring.Key) { k.Categories = []status.Category{"tool"} }, false},

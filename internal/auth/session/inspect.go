@@ -59,7 +59,7 @@ type Info struct {
 	ID      ID            `json:"id"`
 	User    status.UserID `json:"user"`
 	Address string        `json:"address"` // client address, without the port
-	// Transport is websocket, sse or phoenix. Older nodes leave it out.
+	// Transport is websocket, sse or phoenix.
 	Transport string `json:"transport,omitempty"`
 	// ConnectedAt is when the WebSocket was opened, UTC.
 	ConnectedAt time.Time `json:"connected_at,omitzero"`

@@ -27,7 +27,7 @@ func (l *Links) Revoke(ctx context.Context, c status.ConversationID, id, by stri
 	if record.Conversation != c {
 		return ErrNoSuchLink
 	}
-	err := l.revokeUser(ctx, credential.LinkUser(id), by) // release 0.6 knows only this form
+	err := l.revokeUser(ctx, credential.LinkUser(id), by) // this also applies if the record has ended, or is lost
 	if errors.Is(err, revocation.ErrTooMany) {
 		return l.deps.Records.EndLinks(ctx, revocation.LinkRevoked, record)
 	}

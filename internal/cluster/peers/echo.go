@@ -92,8 +92,8 @@ func (p *Peers) IsAnotherServing() bool {
 	return false
 }
 
-// Holders returns this node and the others, except those that are known to make no reports. They are
-// of release 0.8 or earlier, or serve no clients at the moment.
+// Holders returns this node and the others, except those that are known to make no reports, because
+// they serve no clients at the moment.
 func (p *Peers) Holders() []Holder {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -150,7 +150,7 @@ type helloMessage struct {
 	Isolated bool `json:"apart,omitempty"`
 	// Contacts lists the nodes that the sender is in contact with. Only data nodes set it.
 	Contacts []string `json:"hears,omitempty"`
-	// See echo.go. Release 0.8 sends none of these.
+	// See echo.go.
 	Stamp  int64            `json:"stamp,omitempty"`
 	Echoes map[string]int64 `json:"echoes,omitempty"`
 	Report *Report          `json:"report,omitempty"`

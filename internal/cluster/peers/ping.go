@@ -8,7 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/quorum"
 )
 
-// kindPing has no handler, because every release replies to a kind that it does not know.
+// kindPing has no handler, because a node replies to a kind that it does not know.
 const kindPing = "ping"
 
 // PingMajority reports whether a majority of the data nodes, which may include this one, replies

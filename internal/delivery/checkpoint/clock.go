@@ -28,7 +28,7 @@ func senderClock(header nats.Header) (millis int64, ok bool) {
 }
 
 // adjustForClockSkew converts the records' expiry times to this node's clock. createdAt is the
-// creation time of the message by this node's clock. Messages from earlier versions have no
+// creation time of the message by this node's clock. Messages that earlier versions stored have no
 // clockHeader and are not adjusted.
 func adjustForClockSkew(records []record, header nats.Header, createdAt time.Time) {
 	senderMillis, ok := senderClock(header)

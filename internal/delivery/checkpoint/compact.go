@@ -79,8 +79,7 @@ func (l *ownLog) needsRewrite(stream *jetstream.StreamInfo, keys int) bool {
 	mostlyOutdated := l.records > 2*keys+minOutdatedRecords
 	old := time.Since(l.firstAt) >= longRewriteInterval
 	lost := stream.State.FirstSeq > l.firstSeq
-	expiresEarly := stream.Config.MaxAge > 0 && stream.Config.MaxAge < longKeep // a node of release 0.8 has set it
-	return l.records > 0 && (mostlyOutdated || old || lost || expiresEarly)
+	return l.records > 0 && (mostlyOutdated || old || lost)
 }
 
 // plannedPurge is the removal of a node's messages up to a sequence.

@@ -149,7 +149,6 @@ func TestNodeReadsWhatItHasMissed(t *testing.T) {
 	testkit.Eventually(t, "the node has the checkpoint", func() bool { return len(partitioned.Subjects(tabKey)) == 1 })
 }
 
-// Release 0.8 sets the stream's age limit to 195 s when it starts.
 func TestRecordsAreWrittenAgainAfterStreamHasLostThem(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
@@ -157,13 +156,6 @@ func TestRecordsAreWrittenAgainAfterStreamHasLostThem(t *testing.T) {
 	store, k := s.startNode(quick)
 	closeAt(store.OpenLongLived(tabKey), 100)
 	awaitWritten(t, k, 1)
-	config := stream.CachedInfo().Config
-	config.MaxAge = 195 * time.Second
-	_, err := adminJetStream(t, s).UpdateStream(t.Context(), config)
-	testkit.Must(t, err)
-	awaitWritten(t, k, 5)
-	_, err = adminJetStream(t, s).UpdateStream(t.Context(), stream.CachedInfo().Config)
-	testkit.Must(t, err)
 
 	testkit.Must(t, stream.Purge(t.Context()))
 	testkit.Eventually(t, "a new process has the checkpoint", func() bool {

@@ -6,8 +6,7 @@ import (
 )
 
 // A heartbeat is a broadcast without records. It says that the sender still maintains its stored
-// records, so no other node needs to adopt them. Release 0.8 sends none, and writes all its records
-// again instead.
+// records, so no other node needs to adopt them.
 
 func (k *Keeper) sendHeartbeat() {
 	if len(k.peerSubs) > 0 {

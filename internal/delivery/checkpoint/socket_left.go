@@ -11,8 +11,7 @@ import (
 // ones nor keep their pages from being recognized.
 
 const (
-	// leftSuffix ends the client string of a left socket. Nodes of release 0.7 then match no page
-	// with it, instead of treating it as lost.
+	// leftSuffix ends the client string of a left socket.
 	leftSuffix = " left"
 	// backWindow is how long a page is expected to stay in the back/forward cache.
 	backWindow = 30 * time.Minute

@@ -8,7 +8,7 @@ import (
 )
 
 // wireSocket is the stored form of a socketState. Times are in Unix milliseconds. Its record has
-// no checkpoints, so release 0.3 reads it as the deletion of an unknown key.
+// no checkpoints.
 type wireSocket struct {
 	Version  int64                                 `json:"v"`
 	Client   string                                `json:"b,omitempty"`

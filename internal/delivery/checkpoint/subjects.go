@@ -11,7 +11,7 @@ import (
 
 // A client that keeps its own position has no checkpoint. So that the next process can prepare for
 // such clients too, a process saves its subscribed subjects when it stops. They are the header of a
-// message without records, which earlier releases ignore.
+// message without records.
 
 const (
 	subjectsHeader = "Statuswire-Subjects"

@@ -11,11 +11,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// The checksum protocol uses headers and the existing verbs, because release 0.2 rejects
-// unknown fields, and 0.3 unknown verbs. Both values are decimal.
+// The headers of the checksum protocol. Both values are decimal.
 const (
-	// headerChecksum is the sum of the checksums of the sender's entries, modulo 2^64. A node
-	// that omits it cannot request snapshots, and needs one in every interval.
+	// headerChecksum is the sum of the checksums of the sender's entries, modulo 2^64.
 	headerChecksum = "Presence-Checksum"
 	// headerResync requests a snapshot from the node with this incarnation.
 	headerResync = "Presence-Resync"
@@ -37,10 +35,7 @@ func checksumOf(k key, v value) uint64 {
 
 // header returns the headers to publish with the message.
 func (m message) header() nats.Header {
-	h := nats.Header{}
-	if m.hasChecksum {
-		h.Set(headerChecksum, strconv.FormatUint(m.checksum, 10))
-	}
+	h := nats.Header{headerChecksum: {strconv.FormatUint(m.checksum, 10)}}
 	if m.resync != 0 {
 		h.Set(headerResync, strconv.FormatUint(m.resync, 10))
 	}
@@ -49,20 +44,21 @@ func (m message) header() nats.Header {
 
 // parseHeader sets the fields that travel in headers.
 func (m *message) parseHeader(h nats.Header) (err error) {
-	if m.checksum, m.hasChecksum, err = parseNumber(h, headerChecksum); err != nil {
+	if m.checksum, err = parseNumber(h, headerChecksum); err != nil {
 		return err
 	}
-	m.resync, _, err = parseNumber(h, headerResync)
+	m.resync, err = parseNumber(h, headerResync)
 	return err
 }
 
-func parseNumber(h nats.Header, name string) (n uint64, found bool, err error) {
+// parseNumber returns 0 for a missing header.
+func parseNumber(h nats.Header, name string) (n uint64, err error) {
 	text := h.Get(name)
 	if text == "" {
-		return 0, false, nil
+		return 0, nil
 	}
 	if n, err = strconv.ParseUint(text, 10, 64); err != nil {
-		return 0, false, fmt.Errorf("presence: header %s is %s, not a number", name, status.Quote(text))
+		return 0, fmt.Errorf("presence: header %s is %s, not a number", name, status.Quote(text))
 	}
-	return n, true, nil
+	return n, nil
 }

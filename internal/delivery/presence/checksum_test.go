@@ -80,22 +80,6 @@ func TestNextHeartbeatRepairsLostDiff(t *testing.T) {
 	}
 }
 
-func TestSnapshotsContinueUntilLastNodeIsUpgraded(t *testing.T) {
-	t.Parallel()
-	w := settledCluster(t, 10)
-	w.nodes["n3"].withoutHeaders = true
-	w.run(time.Minute)
-	w.sentEntries = 0
-	w.run(time.Minute)
-	if w.sentEntries != 12*3*10 {
-		t.Errorf("%d entries were sent, want all in every interval", w.sentEntries)
-	}
-	w.nodes["n3"].withoutHeaders = false
-	w.boot("n3")
-	w.run(time.Minute)
-	w.wantOnlyHeartbeats()
-}
-
 func FuzzHeaders(f *testing.F) {
 	f.Add("0", "")
 	f.Add("18446744073709551615", "1")

@@ -22,8 +22,7 @@
 // replicas converge despite lost, duplicated or reordered messages (replica.apply).
 //
 // Every five seconds a node sends a heartbeat: an empty snapshot with the checksum of its entries
-// (checksum.go). It sends the entries only when a node appears or reports a mismatch, and in
-// every interval while it knows a node of a release without checksums.
+// (checksum.go). It sends the entries only when a node appears or reports a mismatch.
 //
 //	        any message                bye
 //	unknown ───────────▶ known ─────────────────────▶ ended ──grace──▶ its members leave

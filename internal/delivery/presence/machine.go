@@ -55,7 +55,6 @@ type peer struct {
 	lastSeen       time.Time
 	expiresAt      time.Time // end of the grace period after its bye; otherwise zero
 	reportedUsLost bool      // its last snapshot listed this node as lost
-	usesChecksums  bool      // it requests a snapshot when it needs one
 	diverged       bool      // its heartbeat did not match its replica, and no snapshot was requested yet
 }
 
@@ -172,7 +171,6 @@ func (m *stateMachine) receive(now time.Time, msg message) {
 	if msg.verb == verbSnapshot {
 		m.handleLostReport(now, p, slices.Contains(msg.Lost, m.self))
 	}
-	p.usesChecksums = msg.hasChecksum
 	if msg.isChecksumHeartbeat() {
 		p.diverged = msg.checksum != r.checksum
 	}
@@ -384,20 +382,10 @@ func (m *stateMachine) resyncRequests(out []outgoing) []outgoing {
 	return out
 }
 
-// peerNeedsEntries reports whether a heartbeat would not be enough for some peer.
-func (m *stateMachine) peerNeedsEntries() bool {
-	for _, p := range m.peers {
-		if m.entriesDue || !p.usesChecksums {
-			return true
-		}
-	}
-	return false
-}
-
 // snapshot appends messages with all entries, or only a heartbeat if no peer needs them.
 func (m *stateMachine) snapshot(out []outgoing, now time.Time) []outgoing {
 	parts := []message{{verb: verbSnapshot}}
-	if m.peerNeedsEntries() {
+	if m.entriesDue && len(m.peers) > 0 {
 		parts = m.own.snapshot(maxMessageBytes)
 	}
 	m.entriesDue = false
@@ -415,7 +403,6 @@ func (m *stateMachine) newOutgoing(msg message) outgoing {
 	msg.Seq = m.seq
 	msg.Ready = m.ready
 	msg.checksum = m.own.checksum
-	msg.hasChecksum = true
 	return outgoing{nodePrefix + msg.verb, msg}
 }
 

@@ -53,14 +53,13 @@ type message struct {
 	Lost []string `json:"lost,omitempty"`
 
 	// The fields below travel in headers; see checksum.go.
-	checksum    uint64
-	hasChecksum bool
-	resync      uint64
+	checksum uint64
+	resync   uint64
 }
 
 // isChecksumHeartbeat reports whether the message has a checksum in place of a snapshot's entries.
 func (m message) isChecksumHeartbeat() bool {
-	return m.verb == verbSnapshot && m.To == 0 && m.hasChecksum
+	return m.verb == verbSnapshot && m.To == 0
 }
 
 // key identifies a user in a conversation.

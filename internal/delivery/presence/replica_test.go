@@ -32,7 +32,7 @@ func randomHistory(r *rand.Rand, incarnations int) nodeHistory {
 			l.messages = append(l.messages, m.As(verb))
 		}
 		snapshot := func() {
-			cut := r.IntN(presence.NumBuckets + 1)
+			cut := 1 + r.IntN(presence.NumBuckets) // a snapshot that ends at 0 is a heartbeat
 			for _, part := range [][2]int{{0, cut}, {cut, presence.NumBuckets}} {
 				m := presence.Message{From: part[0], To: part[1]}
 				for _, e := range entries {

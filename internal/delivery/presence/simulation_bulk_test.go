@@ -16,7 +16,6 @@ func TestClusterConvergesAfterRandomFaults(t *testing.T) {
 	for seed := range testkit.Seeds(80) {
 		w := newSimulation(t, seed, 1+int(seed%4))
 		w.lossy = seed%2 == 1
-		w.nodes["n1"].withoutHeaders = seed%5 == 0
 		for range 100 {
 			w.randomAction()
 			w.run(time.Duration(w.r.Int64N(int64(2 * time.Second))))

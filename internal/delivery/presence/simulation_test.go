@@ -41,7 +41,6 @@ type simNode struct {
 	watch             map[status.ConversationID]*watcher
 	conns             map[connection]bool // the open connections of the node's gateway
 	dropAnnouncements int                 // number of upcoming announcements that its watchers miss
-	withoutHeaders    bool                // it neither sends nor reads headers, like release 0.3
 }
 
 type connection struct {
@@ -147,10 +146,6 @@ func (w *simulation) broadcast(from *simNode, packets []presence.Packet) {
 					to.watcher(c).apply(w.t, p.Data)
 				}
 				continue
-			}
-			p := p
-			if from.withoutHeaders || to.withoutHeaders {
-				p.Header = nil
 			}
 			copies := 1
 			if w.lossy {

@@ -72,7 +72,7 @@ func decideResume(f resumeFacts) resumeDecision {
 		return needsSearch
 	case !f.hasFoundMessage:
 		return skipToConsumer
-	default: // the data directory is a copy, or release 0.7 has read the stream meanwhile
+	default: // the data directory is a copy, or its bookmark is outdated
 		return replayFromHeaders
 	}
 }

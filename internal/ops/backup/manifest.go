@@ -13,8 +13,6 @@ import (
 )
 
 // format is the version of the backup file format. Files with a higher number cannot be read.
-// Increase it together with datadir.Format, because the first release with backups checks only
-// this number.
 const format = 1
 
 // defaultDataFormat is the data format of a backup whose manifest names none. Data format 1 had

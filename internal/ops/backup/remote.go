@@ -34,10 +34,7 @@ func (c RemoteClient) Take(ctx context.Context, w io.Writer, report Progress) er
 // Restore is like Client.Restore.
 func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
 	file := &progressReader{r: r, report: report}
-	path := "/restore?replace=" + strconv.FormatBool(opts.Replace)
-	if opts.KeepRunsOpen { // older servers reject the parameter
-		path += "&keep_runs_open=true"
-	}
+	path := "/restore?replace=" + strconv.FormatBool(opts.Replace) + "&keep_runs_open=" + strconv.FormatBool(opts.KeepRunsOpen)
 	reply, err := c.Remote.Do(ctx, http.MethodPost, path, "application/octet-stream", file, bytes)
 	sent := file.stop()
 	switch {

@@ -16,13 +16,9 @@ import (
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
 
-// hasRuns reports whether RUNS holds anything. A backup omits the stream otherwise, so that
-// releases without runs can restore it.
+// hasRuns reports whether RUNS holds anything. A backup omits the stream otherwise.
 func (c conns) hasRuns(ctx context.Context) (bool, error) {
 	info, err := snapshot.StreamInfo(ctx, c.state, engine.StreamRuns)
-	if errors.Is(err, jetstream.ErrStreamNotFound) { // the data nodes run an older version
-		return false, nil
-	}
 	return err == nil && info.State.Msgs > 0, err
 }
 

@@ -41,7 +41,7 @@ type Fleet struct {
 // Request kinds.
 const (
 	kindSessions = "sessions"
-	kindSearch   = "search" // sessions with filters, which older versions would ignore
+	kindSearch   = "search" // the same, from a node of release 0.9
 	kindKick     = "kick"
 	kindUse      = "use"
 	kindWhy      = "why"
@@ -90,11 +90,7 @@ type Sessions struct {
 func (f *Fleet) Sessions(ctx context.Context, q Page) (page Sessions, silent []string, err error) {
 	share := q
 	share.Bytes /= len(f.peers.Others()) + 1
-	kind := kindSessions
-	if q.Text != "" || q.Conversation != "" {
-		kind = kindSearch
-	}
-	replies, silent := peers.Request[Sessions](ctx, f.peers, kind, share)
+	replies, silent := peers.Request[Sessions](ctx, f.peers, kindSessions, share)
 	own, err := f.sessions(share)
 	if err != nil {
 		return page, nil, err

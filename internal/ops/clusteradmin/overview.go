@@ -41,7 +41,7 @@ type Overview struct {
 	Silent []string `json:"silent,omitempty"`
 }
 
-// NodeLoad is a node with its counters, which a silent node or an older version lacks.
+// NodeLoad is a node with its counters, which a silent node lacks.
 type NodeLoad struct {
 	Member
 	Counters *Counters `json:"counters,omitempty"`
@@ -51,17 +51,11 @@ type NodeLoad struct {
 func (f *Fleet) Overview(ctx context.Context) Overview {
 	o := Overview{Time: time.Now().UTC(), Node: f.peers.Self().Name, Ready: true, LatencyBounds: metrics.LatencyBounds()}
 	own := peers.Reply[Report]{Node: o.Node, Value: f.local.Report()} // before the requests, so that it matches Time
-	others, silent := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
+	others, _ := peers.Request[Report](ctx, f.peers, kindReport, struct{}{})
 	reports := append(others, own)
 	states := map[string]State{}
 	counters := map[string]*Counters{}
 	builds := map[string]string{}
-	if len(silent) > len(f.Silent()) { // older versions report only their state
-		replies, _ := peers.Request[State](ctx, f.peers, kindState, struct{}{})
-		for _, r := range replies {
-			states[r.Node] = r.Value
-		}
-	}
 	for _, r := range reports {
 		states[r.Node] = r.Value.State
 		counters[r.Node] = &r.Value.Counters

@@ -55,7 +55,7 @@ type Diagnosis struct {
 	Summary      string                `json:"summary"`
 	Causes       []Cause               `json:"causes"`
 	Access       session.Explanation   `json:"access"`
-	Delivery     Delivery              `json:"delivery,omitzero"` // older servers leave it out
+	Delivery     Delivery              `json:"delivery,omitzero"`
 
 	Block         *revocation.Entry `json:"block,omitempty"`
 	RevokedBefore time.Time         `json:"tokens_revoked_before,omitzero"`

@@ -3,7 +3,6 @@ package durable
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
@@ -56,8 +55,7 @@ func NewStreams(node Node, p *peers.Peers) *Streams {
 }
 
 // Sync returns when every write to the stream that was acknowledged before the call is on disk: in
-// a cluster, in the Raft log of a majority that includes the leader. While nodes of a version that
-// cannot sync are running, it is enough that all the other nodes have synced.
+// a cluster, in the Raft log of a majority that includes the leader.
 func (s *Streams) Sync(ctx context.Context, stream string) error {
 	return s.collect(ctx, stream, &syncVotes{}, syncTimeout)
 }
@@ -87,16 +85,13 @@ func (s *Streams) collect(ctx context.Context, stream string, count *syncVotes, 
 			return err
 		}
 		done := err == nil && count.add("", own)
-		pending, mixed := s.others()
 		if !done {
 			peers.RequestEach(ctx, s.peers, syncKind, stream, func(node string, r Replica) bool {
-				pending = slices.DeleteFunc(pending, func(name string) bool { return name == node })
 				done = count.add(node, r)
 				return !done
 			})
 		}
-		allCapableReplied := err == nil && len(pending) == 0
-		if done || (mixed && allCapableReplied) {
+		if done {
 			return nil
 		}
 		if !backoff.Wait(ctx.Done()) {
@@ -120,21 +115,6 @@ func (s *Streams) syncLocal(ctx context.Context, stream string) (Replica, error)
 	case <-ctx.Done():
 		return Replica{}, fmt.Errorf("sync stream %s: %w", stream, ctx.Err())
 	}
-}
-
-// others lists the running data nodes that can sync. mixed is true if any runs a version that
-// cannot.
-func (s *Streams) others() (capable []string, mixed bool) {
-	for _, other := range s.peers.Others() {
-		switch {
-		case other.Silent || !other.Stores:
-		case other.Durable:
-			capable = append(capable, other.Name)
-		default:
-			mixed = true
-		}
-	}
-	return capable, mixed
 }
 
 // syncVotes collects the replies to one Sync.

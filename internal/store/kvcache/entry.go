@@ -17,11 +17,10 @@ const (
 	deleteOperation = "DEL"
 )
 
-// GenerationHeader stores Entry.Generation. It is not part of the value, because release 0.2
-// rejects unknown fields there.
+// GenerationHeader stores Entry.Generation.
 const GenerationHeader = "Statuswire-Generation"
 
-// CutoffHeader stores Entry.Cutoff, for the same reason.
+// CutoffHeader stores Entry.Cutoff.
 const CutoffHeader = "Statuswire-Cutoff"
 
 // State is the kind of entry stored under a key.

@@ -2,7 +2,6 @@ package powercut
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
@@ -63,16 +62,12 @@ func (g *Guard) clusterLossReason(ctx context.Context, p *peers.Peers) (reason s
 	}
 }
 
-// queryIntact returns whether each node has kept its writes. A running node whose version does
-// not support the request counts as intact.
+// queryIntact returns whether each node has kept its writes.
 func queryIntact(ctx context.Context, p *peers.Peers) map[string]bool {
 	intact := map[string]bool{}
 	replies, _ := peers.Request[bool](ctx, p, intactKind, struct{}{})
 	for _, reply := range replies {
 		intact[reply.Node] = reply.Value
-	}
-	for _, old := range slices.DeleteFunc(p.Others(), func(n peers.NodeState) bool { return n.Silent || n.Durable || !n.Stores }) {
-		intact[old.Name] = true
 	}
 	return intact
 }

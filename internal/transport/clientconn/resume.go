@@ -197,7 +197,7 @@ func (s *Session) setStart(sub *Subscription, p streampos.Position, atHistorySta
 // confirmedLocked returns the checkpoint of what the client has acknowledged.
 func (sub *Subscription) confirmedLocked() checkpoint.Checkpoint {
 	cp := checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter(), AtHistoryStart: sub.startUnacked}
-	if sub.session.HasHistory() { // release 0.2 rejects a record with this field
+	if sub.session.HasHistory() {
 		cp.HighestID = sub.numericID()
 	}
 	return cp

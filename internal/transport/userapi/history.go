@@ -93,7 +93,7 @@ func parseHistoryQuery(raw string) (historyQuery, error) {
 		h.Before = &before
 	}
 	if !deltas {
-		h.Deltas = &deltas // only then, because an older node's edge rejects the field
+		h.Deltas = &deltas
 	}
 	return h, cmp.Or(errs[:]...)
 }
