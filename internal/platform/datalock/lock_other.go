@@ -6,5 +6,3 @@ import "os"
 
 // lockFile does nothing on this platform, which has no lock that is released on process exit.
 func lockFile(*os.File) error { return nil }
-
-func isLockedByThisProcess(os.FileInfo) bool { return false }

@@ -16,5 +16,3 @@ func lockFile(file *os.File) error {
 	}
 	return err
 }
-
-func isLockedByThisProcess(os.FileInfo) bool { return false }
