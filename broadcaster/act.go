@@ -19,7 +19,7 @@ type UserAnswer struct {
 	// for a question that a later attempt has asked under the same id.
 	Attempt status.Attempt
 	// AskedAt is that of the status.Question which the user saw. If it is set, the answer counts for
-	// no other question, even if the run was lost and started again. Servers up to 0.4 reject it.
+	// no other question, even if the run was lost and started again.
 	AskedAt time.Time
 }
 

@@ -13,7 +13,7 @@ import (
 
 // PointOfNoReturn makes the run uncancelable for the rest of this attempt. Call it before a step
 // that cannot be undone, and take that step only if it returns nil. The error is ErrRunCancelled if
-// a cancel came first. Servers up to 0.4 reject it.
+// a cancel came first.
 func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 	r.beginCommit()
 	defer func() { r.endCommit(err == nil) }()

@@ -106,7 +106,7 @@ type Job struct {
 //   - While the server is unreachable, work goes on. Only asking and committing fail.
 //
 // A nil error therefore does not mean that the work is done: JobOptions.Outcome says that. The id must
-// be unique in the conversation, also across queues. Servers up to 0.5 reject the call.
+// be unique in the conversation, also across queues.
 func (p *Publisher) Job(ctx context.Context, c status.ConversationID, id string, work Work, opts ...JobOptions) error {
 	o, err := oneJobOptions(opts)
 	if err != nil {

@@ -26,11 +26,10 @@ type Question struct {
 	Timeout time.Duration
 	// Metadata is a JSON object.
 	Metadata json.RawMessage
-	// Approvers, unless nil, are the users who may answer, in place of the run's controllers. Servers
-	// up to 0.4 reject it.
+	// Approvers, unless nil, are the users who may answer, in place of the run's controllers.
 	Approvers []status.UserID
 	// NeedsWorker makes the run time out without heartbeats while the question is open. Set it if no
-	// later attempt would act on the answer. Servers up to 0.4 reject it.
+	// later attempt would act on the answer.
 	NeedsWorker bool
 }
 
@@ -109,7 +108,7 @@ func (r *Run) AskWithoutWaiting(ctx context.Context, q Question) (status.Questio
 }
 
 // Withdraw closes an open question, such as one from AskWithoutWaiting. The error is
-// status.ErrQuestionClosed if it was answered first. Servers up to 0.4 reject it.
+// status.ErrQuestionClosed if it was answered first.
 func (r *Run) Withdraw(ctx context.Context, question string) error {
 	if q := r.abandoned.Load(); q != nil && q.ID == question {
 		r.abandoned.CompareAndSwap(q, nil)

@@ -13,7 +13,7 @@ import (
 // QueueRun creates a run that no worker holds yet, for a job that is being enqueued or for the
 // parent of steps. It needs no heartbeats, and a cancel ends it at once. StartRun takes it. If the
 // run exists, only opts.Controllers, opts.NotCancelable and opts.QueueTimeout can have an effect.
-// opts.Attempt and opts.Resume must be zero. Servers up to 0.4 reject it.
+// opts.Attempt and opts.Resume must be zero.
 //
 // In a web request, give ctx a short deadline, and enqueue the job even after an error. Pass the
 // controllers to its worker too, which then creates the run.
@@ -61,7 +61,7 @@ func (r *Run) StartStep(ctx context.Context, id string, opts RunOptions) (*Run, 
 
 // Detach stops the heartbeats and ends Context, but leaves the run and its questions open. If
 // StartRun had RunOptions.Attempt, the run is queued again, or cancelled if a user has requested
-// that. Otherwise, and on servers up to 0.4, it times out unless it waits for an answer. The error
+// that. Otherwise it times out unless it waits for an answer. The error
 // tells whether a part has lost text, or the run could not be queued.
 func (r *Run) Detach(ctx context.Context) error {
 	defer r.stop(errDetached)
@@ -87,8 +87,7 @@ func (r *Run) Detach(ctx context.Context) error {
 }
 
 func hasNothingToRelease(err error) bool {
-	isOlderServer := errors.Is(err, status.ErrBadRequest)
 	isReplaced := errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken)
 	isGone := errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation)
-	return isOlderServer || isReplaced || isGone
+	return isReplaced || isGone
 }

@@ -53,7 +53,7 @@ type RunOptions struct {
 	// Resume keeps the text, questions and answers of earlier attempts. See Run.Get.
 	Resume bool
 	// IfExists makes StartRun return status.ErrRunNotFound instead of creating the run. Set it for a
-	// job that relies on earlier answers or Controllers. Servers up to 0.4 reject it.
+	// job that relies on earlier answers or Controllers.
 	IfExists bool
 	// Exclusive is a label. While another run with it is open in the conversation, the error is
 	// status.ErrRunExclusive.
@@ -64,7 +64,7 @@ type RunOptions struct {
 	// Replace allows Run.Replace.
 	Replace bool
 	// Parent is the id of the run that this one is a step of, in the same conversation. A cancel of
-	// the parent reaches its steps. Servers up to 0.4 reject it.
+	// the parent reaches its steps.
 	Parent string
 	// QueueTimeout is how long the run may be queued, after QueueRun or Detach, at most 30 days.
 	// The default is 24 hours for a run from QueueRun, and otherwise Timeout.
@@ -186,8 +186,7 @@ func (r *Run) start(ctx context.Context, opts RunOptions) error {
 	r.isStep = state.Parent != ""
 	r.ignoresJobCancel = r.isStep && !state.Cancelable
 	r.passedNoReturn.Store(state.NoReturnAttempt != 0) // an earlier attempt may have committed
-	// Release 0.4 does not send Resumed, but a new run has rev 1.
-	r.resumed = opts.Resume && *cmp.Or(state.Resumed, new(state.Rev > 1))
+	r.resumed = opts.Resume && state.Resumed != nil && *state.Resumed
 	timeout, err := time.ParseDuration(state.Timeout)
 	if err != nil {
 		return fmt.Errorf("run %q: %w", r.id, err)

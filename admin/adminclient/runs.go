@@ -33,10 +33,7 @@ func (c *Client) ListRuns(ctx context.Context, q RunQuery) (runs []status.Run, m
 			Runs []status.Run
 			Next string
 		}
-		request := map[string]any{"id": q.Conversation, "state": q.States, "limit": min(q.Limit-len(runs), runsPerRequest), "cursor": cursor}
-		if q.Parent != "" { // servers up to 0.4 reject the field
-			request["parent"] = q.Parent
-		}
+		request := map[string]any{"id": q.Conversation, "state": q.States, "parent": q.Parent, "limit": min(q.Limit-len(runs), runsPerRequest), "cursor": cursor}
 		if err := c.caller().Call(ctx, "run.list", request, &page); err != nil {
 			return nil, false, err
 		}

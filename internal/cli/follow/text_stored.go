@@ -70,7 +70,7 @@ func (p *TextPrinter) load(ctx context.Context, id string) (run status.Run, err 
 }
 
 // learnReplace finds out whether the run allows replacing. The event that says so may come later
-// or not at all, and an older server's does not say. Then the run is read, once per attempt.
+// or not at all. Then the run is read, once per attempt.
 func (p *TextPrinter) learnReplace(ctx context.Context, run *runView, m message, stored status.Run) (err error) {
 	switch {
 	case m.event == "started", m.event == "restarted", m.event == "updated":

@@ -120,10 +120,5 @@ func (p Parent) store(waiting context.Context, disconnect func(), client apiclie
 		Op: runop.Ask, Run: reply.Run, Attempt: reply.Attempt, Question: q.ID, Text: q.Text, Options: q.Options, Timeout: q.Timeout.String(),
 		Approvers: q.Approvers, NeedsWorker: true,
 	}
-	run, err = client.Do(ctx, request)
-	if errors.Is(err, status.ErrBadRequest) {
-		request.NeedsWorker = false // servers up to 0.4 reject it
-		return client.Do(ctx, request)
-	}
-	return run, err
+	return client.Do(ctx, request)
 }

@@ -2,7 +2,6 @@ package runexec
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -135,7 +134,6 @@ func (p Parent) connect(ctx context.Context, path string, body []byte) (reply sy
 	case reply.Error != "":
 		return reply, errors.New(reply.Error)
 	}
-	reply.Run = cmp.Or(reply.Run, p.run) // an Exec up to 0.5 does not send it
 	return reply, nil
 }
 

@@ -97,7 +97,7 @@ func (q *questions) withdrawOne(ctx context.Context, client apiclient.Client) er
 	ctx, cancel := context.WithTimeout(ctx, withdrawTimeout)
 	defer cancel()
 	run, err := client.Try(ctx, request)
-	if !apiclient.Temporary(err) { // it is refused if an answer came first, or by an older server
+	if !apiclient.Temporary(err) { // it is refused if an answer came first
 		q.change(func() { delete(q.waiting, request.Question) })
 		q.observe(run)
 	}

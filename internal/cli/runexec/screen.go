@@ -8,7 +8,7 @@ import (
 )
 
 // screenStream keeps those of a terminal's codes without which the text would be wrong: they move the
-// cursor or erase. Colours are opt-in, because released programs show the output as plain text.
+// cursor or erase. Colours are opt-in, because pages may show the output as plain text.
 type screenStream struct {
 	io.WriteCloser
 	keepsColors bool

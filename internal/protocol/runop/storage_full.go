@@ -7,9 +7,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// storageFull begins the error's description, and must not change: the libraries of release 0.8 match
-// it. The error shares its code with outages, because released clients retry only that code. In a
-// reply, the field run_storage_full tells them apart.
+// storageFull begins the error's description, by which the server recognizes it. The error shares its
+// code with outages, because clients retry that code. In a reply, the field run_storage_full tells
+// them apart.
 const storageFull = "the storage for runs is full (runs.storage)"
 
 // StorageFullError rejects a write of a conversation that holds too much of the storage for runs.
@@ -17,7 +17,7 @@ func StorageFullError(c status.ConversationID, heldBytes int64) *status.Error {
 	return status.ErrUnavailable.Withf("%s, and conversation %q holds %d bytes: end its runs, or retry later with the same id", storageFull, c, heldBytes)
 }
 
-// IsStorageFull recognizes a StorageFullError inside the server, or from a server before release 0.9.
+// IsStorageFull recognizes a StorageFullError inside the server.
 // Unlike other errors with its code, it says that the write was not applied.
 func IsStorageFull(err error) bool {
 	e, ok := errors.AsType[*status.Error](err)

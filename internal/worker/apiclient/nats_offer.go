@@ -14,8 +14,8 @@ import (
 
 const offerTimeout = 10 * time.Second
 
-// batchOffer is a server's reply to runop.HeaderBatchQuery. After a reconnect, the connection may have a
-// server of another release.
+// batchOffer is a server's reply to runop.HeaderBatchQuery. After a reconnect, the connection may have
+// another server.
 type batchOffer struct {
 	serverID string
 	subject  string // empty if it takes no batches, or has not replied yet
@@ -37,7 +37,7 @@ func (n *NATS) takesBatches(p *Prepared) bool {
 	return false
 }
 
-// askForOffer reads the run of a delta, which every release lets its worker do. It returns nil without a
+// askForOffer reads the run of a delta, which its worker may do. It returns nil without a
 // clear reply, so that the next delta asks again.
 func (n *NATS) askForOffer(serverID string, p *Prepared) *batchOffer {
 	request := nats.NewMsg(status.Subject(p.Conversation, status.RunRequests))

@@ -35,7 +35,7 @@ const (
 )
 
 // replyFilter tells Statuswire's replies from those of the streams and services of an external NATS.
-// There, servers since 0.7 mark theirs with natslink.HeaderReply. Other replies are judged by their
+// There, Statuswire marks its own with natslink.HeaderReply. Other replies are judged by their
 // fields. It is safe for concurrent use.
 type replyFilter struct {
 	nc           *nats.Conn

@@ -49,7 +49,7 @@ func (e storageFullError) Unwrap() error { return e.error }
 
 // IsStorageFull reports whether full run storage has rejected a write, which was therefore not applied.
 func IsStorageFull(err error) bool {
-	return errors.As(err, new(storageFullError)) || runop.IsStorageFull(err) // an older server has only the text
+	return errors.As(err, new(storageFullError))
 }
 
 type heldError struct {
@@ -63,9 +63,6 @@ func (e heldError) Unwrap() error { return e.error }
 func HeldFor(err error) time.Duration {
 	if held, ok := errors.AsType[heldError](err); ok {
 		return held.wait
-	}
-	if refusal, ok := errors.AsType[*status.Error](err); ok {
-		return time.Duration(runop.HeldSeconds(refusal)) * time.Second
 	}
 	return 0
 }

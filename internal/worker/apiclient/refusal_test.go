@@ -25,7 +25,6 @@ func TestErrorsAreRecognizedByTheirFields(t *testing.T) {
 		held   time.Duration
 	}{
 		"full storage": {reworded, status.ErrUnavailable, true, 0},
-		"older server": {`{"error":{"code":503,"err_code":20030,"description":"the storage for runs is full (runs.storage), and…"}}`, status.ErrUnavailable, true, 0},
 		"outage":       {string(status.ErrUnavailable.Response()), status.ErrUnavailable, false, 0},
 		"held":         {`{"error":{"code":409,"err_code":20319,"description":"busy","retry_after":7}}`, status.ErrRunHeld, false, 7 * time.Second},
 	} {
