@@ -63,7 +63,7 @@ func (s *Service) completeGrant(ctx context.Context, g grant, tokenExpiry time.T
 	if err != nil || !credential.IsLink(g.user) {
 		return g, err
 	}
-	// Directory is released, so it cannot require the method. Without it, no link gets a grant.
+	// Without this method, no link gets a grant.
 	limiter, ok := s.deps.Directory.(directory.CategoryLimiter)
 	if !ok {
 		return g, fmt.Errorf("%w: it does not know the categories of read-only links", errDirectory)

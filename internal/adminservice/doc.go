@@ -11,8 +11,8 @@
 // # Deletion
 //
 // Delete first removes the directory entry, which stops new publishes and joins. It then has
-// every node discard the statuses that wait, and purges status.<id>.* from the stream. A node of
-// an earlier release can still store some, so delete waits for Options.Settle and purges again
+// every node discard the statuses that wait, and purges status.<id>.* from the stream. A node that
+// does not confirm can still store some, so delete waits for Options.Settle and purges again
 // until nothing is left; "purged" is the total. A status stored even later is unreadable, and the
 // directory purges again before it reuses an id. If the purge fails, retry the delete. ADR 0039
 // explains why a purge cannot harm a new conversation with the same id.

@@ -172,7 +172,7 @@ func (s *pagingScenario) check(t *testing.T, page olderPage, want []uint64, requ
 	}
 }
 
-// Released clients expect no Status-Truncated on a full first page, so the next page reports the loss.
+// Clients expect no Status-Truncated on a full first page, so the next page reports the loss.
 func TestExactlyFullFirstPageLeadsToEarlierLoss(t *testing.T) {
 	t.Parallel()
 	r := newFixture(t, fixtureOptions{})

@@ -28,7 +28,7 @@ func TestRefusalOfPlainNATSHabitsSaysWhatToDo(t *testing.T) {
 		b.send(operation)
 		_, reason, _ := strings.Cut(b.expect("-ERR 'Permissions Violation for "), `": `)
 		if !strings.HasPrefix(reason, "only status, presence and inbox subjects that the login grants are allowed: ") || !strings.Contains(reason, want) {
-			t.Errorf("%q: got %s, want the released text and %q", operation, reason, want)
+			t.Errorf("%q: got %s, want the usual text and %q", operation, reason, want)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestUserNameInConnectSaysWhatToDo(t *testing.T) {
 	}
 	missing := deny("alice")
 	if !strings.HasPrefix(missing, `conversation "alice" is not found or not yours: `) || clienterr.CodeOf(missing) != "not_theirs" {
-		t.Errorf("got %s, want the first and last words that released clients match", missing)
+		t.Errorf("got %s, want the first and last words of the usual text", missing)
 	}
 	if foreign := deny("bobs"); foreign != strings.Replace(missing, "alice", "bobs", 1) {
 		t.Errorf("another user's conversation got %s, a missing one %s", foreign, missing)

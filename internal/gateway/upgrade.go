@@ -123,7 +123,7 @@ func (g *Gateway) recordOriginRejection(r *http.Request, remote netip.AddrPort) 
 }
 
 // refuseUpgrade rejects a request to a WebSocket route and closes its connection. A WebSocket
-// client gets the reason as text, which released clients match. Any other client gets JSON.
+// client gets the reason as text. Any other client gets JSON.
 func refuseUpgrade(w http.ResponseWriter, r *http.Request, reason *clienterr.UpgradeError) {
 	h := w.Header()
 	switch reason.Code {

@@ -51,7 +51,7 @@ func TestRestoreFailsOpenRuns(t *testing.T) {
 
 	s.run(t, "restore", file, "--replace")
 	got := p.mustRun(t, "GET", "r", "")
-	// A released client reloads the text only if rev skips a number.
+	// A client reloads the text only if rev skips a number.
 	if got.State != status.RunFailed || got.Parts["a"] != "Do " || got.Rev <= seen+1 || !strings.Contains(string(got.Error), "restore") {
 		t.Fatalf("after rev %d: %+v", seen, got)
 	}

@@ -2,8 +2,7 @@ package session
 
 import "github.com/statuswire/statuswire/internal/protocol/credential"
 
-// ClaimProof is a Proof that knows the conversations of its token. Proof is released, so it cannot have
-// the method itself.
+// ClaimProof is a Proof that knows the conversations of its token.
 type ClaimProof interface {
 	Proof
 	Conversations() credential.Conversations

@@ -60,7 +60,7 @@ func (c CloseReason) WithUserAdvice() CloseReason {
 	switch c.ErrorCode {
 	case codeBadConversation:
 		c.Err += ": " + adviceUser
-	case codeNotTheirs: // released clients match the last words
+	case codeNotTheirs: // CodeOf matches the last words
 		c.Err += ": " + adviceUser + " and fails the login if that is not found or not yours"
 	}
 	return c

@@ -49,7 +49,7 @@ type CodeInfo struct {
 
 	// message matches the messages that have this code; nil if it is only assigned by
 	// name. Reasons arrive here as text, from the token verifier, the auth callout and
-	// the fan-out. Their first words are fixed, because released clients match them.
+	// the fan-out. Their first words are therefore fixed.
 	message *regexp.Regexp
 	start   string // source of the message pattern
 }

@@ -11,8 +11,8 @@
 // get a fresh one [token_expired]", or as the field "reason" of a JSON error. Logs and the
 // audit keep the message without the tag.
 //
-// Released clients match the messages, mostly by their first words. The rest can be reworded;
-// TestReleasedClientsClassifyEveryMessageAsBefore detects an incompatible change.
+// Clients go by the code, but those of release 0.9 also read a few messages.
+// TestClientsClassifyEveryMessageAsBefore detects an incompatible change.
 //
 // Permanent errors are sent so that NATS clients give up ("Authorization Violation", HTTP 401,
 // 403), temporary ones so that they reconnect (a plain close, HTTP 429, 503).

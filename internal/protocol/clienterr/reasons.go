@@ -87,8 +87,7 @@ func ReasonTooManyRequests(limit int) string {
 	return fmt.Sprintf("%d requests wait for an answer, which is the limit: wait for one first", limit)
 }
 
-// reasonSubjectNotGranted replaces an empty reason on a WebSocket. Released clients treat its
-// first words like an empty reason.
+// reasonSubjectNotGranted replaces an empty reason on a WebSocket.
 const reasonSubjectNotGranted = "only status, presence and inbox subjects that the login grants are allowed"
 
 // Reasons without parameters.

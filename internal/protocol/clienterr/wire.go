@@ -28,7 +28,7 @@ func (c Code) tag(retryAfter int) string {
 
 // tagged adds the code to a message, for transports that carry only text. The message itself
 // stays contiguous. The tag normally ends the text, after anything that a user or an operator
-// wrote. For two codes it is placed earlier, because released clients match the last words.
+// wrote. For two codes it is placed earlier, as docs/reference/errors.md promises.
 func tagged(message string, code Code, retryAfter int) string {
 	tag := code.tag(retryAfter)
 	switch code {

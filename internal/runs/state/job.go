@@ -10,7 +10,7 @@ import (
 )
 
 // A start with "job" leaves to the server what a worker otherwise chooses with attempt and resume.
-// These rules are opt-in, because released programs rely on the others. See ADR 0045.
+// These rules are opt-in, because programs that use the lower calls rely on the others. See ADR 0045.
 
 // maxHeldWait bounds the wait of a second delivery, because the first worker may release the run
 // long before its timeout.

@@ -13,7 +13,7 @@ import (
 const nodePresence = "presence.node.*"
 
 // extendLastWildcards lets a user who may subscribe to status.<conversation>.* or presence.* also write
-// ">" for that last token, as the gateway's clients can. Released programs do, and nats-server
+// ">" for that last token, as the gateway's clients can. nats-server
 // accepts it only if a permission ends in ">" too. Named keys inherit the result.
 func extendLastWildcards(o *server.Options, raw *conffile.Node) {
 	for _, u := range o.Users {
