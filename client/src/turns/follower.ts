@@ -174,7 +174,7 @@ export class TurnFollower extends Tracker {
     void this.#work();
   }
 
-  /** A run from before turns had a label counts too. */
+  /** A chat run without the label counts too: a parallel answer, or one that release 0.3 has stored. */
   #isShown({ id, exclusive, metadata }: RunSummary): boolean {
     const { format = isRequested(id) ? "ai-sdk" : undefined, refused } = metadata;
     return format === this.#options.format && refused === undefined && exclusive !== approvalLabel;

@@ -61,7 +61,7 @@ export class Room {
   #gate;
   #open;
 
-  /** `stores`: the back end passes the messages on, which programs from before turns do not. */
+  /** `stores`: the back end passes the messages on, and not only `chatId` and `runId`. */
   static async create(t, { stores = true, exists = true, run = {}, on = server } = {}) {
     const own = createPublisher({ url: on.http, token: await readFile(join(on.data, "keys", "service.token"), "utf8") });
     const room = Object.assign(new Room(), { t, stores, run, server: on, publisher: own });

@@ -503,7 +503,7 @@ if (sdkVersion >= 7) {
 }
 
 for (const stores of [true, false]) {
-  describe(`chatTransport with a back end that ${stores ? "stores messages" : "was written before turns"}`, { concurrency: 4 }, () => {
+  describe(`chatTransport with a back end that ${stores ? "stores messages" : "passes no messages"}`, { concurrency: 4 }, () => {
     async function ask(t) {
       const room = await Room.create(t, { stores });
       const first = await room.plain();
