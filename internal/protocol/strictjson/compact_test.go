@@ -9,7 +9,7 @@ import (
 )
 
 func FuzzCompactEqualsTheStandardOne(f *testing.F) {
-	for _, s := range []string{" null ", `"a b"`, "{ \"a \\\" b\" :\t[ 1 ,\r\n\"\\\\\" , { } ] }", `[ "<&>\u0041", "é  😀" ]`} {
+	for _, s := range []string{" null ", `"a b"`, "{ \"a \\\" b\" :\t[ 1 ,\r\n\"\\\\\" , { } ] }", `[ "<&>\u0041", "é  😀" ]`, "{\"a\": \"\u2028\xff\", \"a\": \"\\ud800\"}"} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {

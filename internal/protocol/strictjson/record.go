@@ -4,12 +4,16 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
+	"unicode/utf8"
+
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // ErrLetterCase means that a name differs from a known one only in letter case.
@@ -22,18 +26,35 @@ var ErrLetterCase = errors.New("field name has the wrong letter case")
 // are not checked. The error may quote the data.
 func DecodeRecord[T any](data []byte) (T, error) {
 	var record T
-	fields, err := Read(data)
-	if err != nil {
+	object := skipSpace(data)
+	if !bytes.HasPrefix(object, []byte("{")) || !utf8.Valid(object) {
+		return record, ErrNotObject
+	}
+	if err := jsonv2.Unmarshal(object, &record, onePass); err != nil {
 		return record, err
 	}
-	known := fieldNames(reflect.TypeFor[T]())
-	for name := range fields {
-		if !slices.Contains(known, name) && slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) }) {
-			return record, ErrLetterCase
+	return record, checkNames(object, fieldNames(reflect.TypeFor[T]()))
+}
+
+// onePass omits the validation with which encoding/json begins.
+var onePass = jsonv2.JoinOptions(format, json.ReportErrorsWithLegacySemantics(false))
+
+// checkNames checks the top level of a valid object. The decoder can only check all levels or none.
+func checkNames(object []byte, known []string) error {
+	seen := map[string]bool{}
+	for quoted := range Entries(object) {
+		text, _ := BorrowText(quoted) // a name is a string
+		name := textenc.BorrowString(text)
+		isKnown := func(k string) bool { return strings.EqualFold(k, name) }
+		switch {
+		case seen[name]:
+			return ErrDuplicateField
+		case !slices.Contains(known, name) && slices.ContainsFunc(known, isKnown):
+			return ErrLetterCase
 		}
+		seen[name] = true
 	}
-	err = json.Unmarshal(data, &record)
-	return record, err
+	return nil
 }
 
 // Unknown returns the fields of a record that the struct T does not have, for WithFields.
