@@ -15,7 +15,6 @@ func TestDatabaseURLFromEnv(t *testing.T) {
 	for _, url := range []string{
 		"postgres://app:hunter2@127.0.0.1:5432/shop?schema=public&sslmode=disable",
 		"postgres://app:hunter2,;$x'y@[::1]:5432/shop",
-		"host=127.0.0.1 user=app password=hunter2#x",
 	} {
 		t.Setenv("DATABASE_URL", url)
 		if got, err := parse("url: $DATABASE_URL"); err != nil || got != url {
@@ -28,7 +27,7 @@ func TestDatabaseURLFromEnv(t *testing.T) {
 		}
 	}
 	t.Setenv("DATABASE_URL", "mysql://app:hunter2@127.0.0.1/shop")
-	if _, err := parse("url: $DATABASE_URL"); err == nil || !strings.Contains(err.Error(), "mysql URL") || strings.Contains(err.Error(), "hunter") {
+	if _, err := parse("url: $DATABASE_URL"); err == nil || !strings.Contains(err.Error(), "no PostgreSQL URL") || strings.Contains(err.Error(), "hunter") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -82,12 +82,11 @@ func utf16Of(order binary.AppendByteOrder, s string) string {
 func fileEncodings(text string) map[string]string {
 	crlf := strings.ReplaceAll(text+"\n", "\n", "\r\n")
 	return map[string]string{
-		"CRLF":               crlf,
-		"blank lines":        "\n" + text + "\n\n \n",
-		"BOM":                "\ufeff" + text,
-		"UTF-16 LE":          utf16Of(binary.LittleEndian, "\ufeff"+crlf),
-		"UTF-16 BE":          utf16Of(binary.BigEndian, "\ufeff"+text),
-		"UTF-16 with no BOM": utf16Of(binary.LittleEndian, crlf),
+		"CRLF":        crlf,
+		"blank lines": "\n" + text + "\n\n \n",
+		"BOM":         "\ufeff" + text,
+		"UTF-16 LE":   utf16Of(binary.LittleEndian, "\ufeff"+crlf),
+		"UTF-16 BE":   utf16Of(binary.BigEndian, "\ufeff"+text),
 	}
 }
 
@@ -147,6 +146,7 @@ func TestUnreadableSecretFileReportsCause(t *testing.T) {
 	for content, want := range map[string]string{
 		utf16Of(binary.LittleEndian, "\ufeff"+strings.Repeat("s", 40)) + "\n": "not valid UTF-16",
 		"\xff\xfe\x00\x00" + strings.Repeat("s\x00\x00\x00", 40):              "UTF-32",
+		utf16Of(binary.LittleEndian, strings.Repeat("s", 40)):                 "UTF-16 without a byte order mark",
 		utf16Of(binary.LittleEndian, "\ufeff"+strings.Repeat("s", 20)):        "has 20 bytes",
 	} {
 		write(t, filepath.Join(dir, "key"), content)

@@ -111,8 +111,12 @@ func readUsers(ctx context.Context, client *adminclient.Client, path string, lim
 		return nil, fmt.Errorf("--user-tokens cannot be read: %w", safefile.PathCause(err))
 	}
 	defer f.Close()
+	text, err := textenc.NewReader(f)
+	if err != nil {
+		return nil, fmt.Errorf("--user-tokens cannot be read: %w", safefile.PathCause(err))
+	}
 	known := map[status.UserID]bool{}
-	lines := bufio.NewScanner(textenc.NewReader(f))
+	lines := bufio.NewScanner(text)
 	lines.Split(scanAnyLines)
 	for n := 1; len(users) < limit && lines.Scan(); n++ {
 		if strings.TrimSpace(lines.Text()) == "" {

@@ -32,11 +32,14 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 	return readPastedToken(in)
 }
 
-// readPastedToken reads a token, tolerating other text encodings, surrounding quotes and a
+// readPastedToken reads a token, tolerating a byte order mark, surrounding quotes and a
 // "Bearer" prefix.
 func readPastedToken(in io.Reader) (string, error) {
-	const maxBytes = 2 * identity.MaxTokenBytes
-	data, err := io.ReadAll(io.LimitReader(textenc.NewReader(in), maxBytes+1))
+	const maxBytes = 4 * identity.MaxTokenBytes // also in UTF-16
+	data, err := io.ReadAll(io.LimitReader(in, maxBytes+1))
+	if err == nil && len(data) <= maxBytes {
+		data, err = textenc.Decode(data)
+	}
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("the token cannot be read: %w", safefile.PathCause(err))

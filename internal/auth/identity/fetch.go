@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -74,9 +75,9 @@ func (j JWKS) get(ctx context.Context, name, address string) ([]byte, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("HTTP status %d, expected 200: %s must be the document's final URL, redirects are not followed", resp.StatusCode, name)
 	}
-	body, err := io.ReadAll(io.LimitReader(textenc.NewReader(resp.Body), jwk.MaxSetBytes+1))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, jwk.MaxSetBytes+1))
 	if err != nil {
 		return nil, fmt.Errorf("incomplete response: %w", err)
 	}
-	return body, nil
+	return bytes.TrimPrefix(body, []byte(textenc.BOM)), nil
 }

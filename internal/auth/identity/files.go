@@ -44,7 +44,7 @@ func readSecretFile(path string) (secret, raw []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	secret, err = safefile.Decode(raw)
+	secret, err = textenc.Decode(raw)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -17,7 +17,11 @@ import (
 // readLines passes each line that is not blank to emit, as valid UTF-8. CR ends a line too, as in
 // a progress bar. What exceeds the size of a status is dropped, after the secrets are hidden.
 func readLines(r io.Reader, secrets *redact.Secrets, emit func(string)) error {
-	in := bufio.NewReader(secrets.NewReader(textenc.NewReader(r)))
+	decoded, err := textenc.NewReader(r)
+	if err != nil {
+		return err
+	}
+	in := bufio.NewReader(secrets.NewReader(decoded))
 	var line []byte
 	for {
 		b, err := in.ReadByte()

@@ -15,7 +15,7 @@ import (
 
 func TestLineIsReadBeforeMoreInputArrives(t *testing.T) {
 	t.Parallel()
-	for _, input := range []string{"a\n", "a\r", "\ufeff \r\na\r\n", "\xff\xfea\x00\r\x00\n\x00", "\xfe\xff\x00a\x00\n", "a\x00\n\x00"} {
+	for _, input := range []string{"a\n", "a\r", "\ufeff \r\na\r\n", "\xff\xfea\x00\r\x00\n\x00", "\xfe\xff\x00a\x00\n"} {
 		synctest.Test(t, func(t *testing.T) {
 			r, w := io.Pipe()
 			defer w.Close()
@@ -57,7 +57,7 @@ func FuzzLines(f *testing.F) {
 	f.Add("\ufeffone\r\n\xff\x00\x00\x00\x00\néééééééééé")
 	f.Add("\xff\xfea\x00\x00\xd8")
 	f.Fuzz(func(t *testing.T, input string) {
-		_ = readLines(strings.NewReader(input), redact.NewSecrets(), func(text string) { // invalid UTF-16 is an error
+		_ = readLines(strings.NewReader(input), redact.NewSecrets(), func(text string) { // UTF-16 without a mark is an error
 			text = fit(text, 16)
 			encoded, _ := strictjson.Encode(text)
 			if len(encoded) > 16 || strings.TrimSpace(text) == "" || !utf8.ValidString(text) || strings.ContainsAny(text, "\r\n") {

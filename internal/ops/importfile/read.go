@@ -66,8 +66,15 @@ func Check(file io.Reader, maxBytes, maxRecords int) error {
 }
 
 func read(file io.Reader, maxBytes, maxRecords int, each func(Record) error) (Summary, error) {
+	text, err := textenc.NewReader(file)
+	if errors.Is(err, textenc.ErrWide) {
+		err = fmt.Errorf("%w: %w", ErrFormat, err)
+	}
+	if err != nil {
+		return Summary{}, err
+	}
 	r := reader{maxBytes: maxBytes, maxRecords: maxRecords, each: each, lineOf: map[string]int{}}
-	err := r.read(bufio.NewReaderSize(textenc.NewReader(file), headBytes))
+	err = r.read(bufio.NewReaderSize(text, headBytes))
 	return Summary{Lines: r.lines, Warnings: r.warnings.list()}, err
 }
 

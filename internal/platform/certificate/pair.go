@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/safefile"
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // maxChainBytes is the maximum size of a certificate file. A larger file is assumed to be
@@ -69,7 +70,7 @@ func readChain(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if text, err = safefile.Decode(text); err != nil {
+	if text, err = textenc.Decode(text); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil

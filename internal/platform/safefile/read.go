@@ -6,6 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"os"
+
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // worldBits are the permission bits for users other than the owner and the group. Group access
@@ -21,8 +23,8 @@ const worldWriteBit fs.FileMode = 0o002
 // something else.
 const MaxSecretFileBytes = 64 << 10
 
-// ReadSecretFile reads a file that contains a secret, including any trailing newline. Text is
-// returned as UTF-8 without a byte order mark, and binary content unchanged.
+// ReadSecretFile reads a file that contains a secret, including any trailing newline. It applies
+// textenc.Decode.
 //
 // It returns an *InsecureModeError if the file is world-accessible, and also rejects files that
 // are not regular or exceed MaxSecretFileBytes. The checks apply to the opened file, so
@@ -36,10 +38,10 @@ func ReadSharedSecret(path, advice string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Decode(content)
+	return textenc.Decode(content)
 }
 
-// ReadSharedSecretBytes is ReadSharedSecret without Decode.
+// ReadSharedSecretBytes is ReadSharedSecret without textenc.Decode.
 func ReadSharedSecretBytes(path, advice string) ([]byte, error) {
 	text, err := readFile(path, worldBits)
 	var modeErr *InsecureModeError
@@ -55,6 +57,17 @@ func ReadSharedSecretBytes(path, advice string) ([]byte, error) {
 // ReadTrustedFile is like ReadSecretFile for trusted public data, such as a public key or a
 // certificate. The file may be world-readable but not world-writable.
 func ReadTrustedFile(path string) ([]byte, error) { return readDecoded(path, worldWriteBit) }
+
+func readDecoded(path string, forbidden fs.FileMode) ([]byte, error) {
+	content, err := readFile(path, forbidden)
+	if err != nil {
+		return nil, err
+	}
+	if content, err = textenc.Decode(content); err != nil {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	return content, nil
+}
 
 // readFile reads a small regular file whose mode has none of the forbidden bits.
 func readFile(path string, forbidden fs.FileMode) ([]byte, error) {

@@ -3,12 +3,12 @@ package textenc
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io"
-	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // BOM is the byte order mark in UTF-8.
@@ -17,100 +17,46 @@ const BOM = "\ufeff"
 // Errors of Decode and NewReader. They quote no content, which may be secret.
 var (
 	ErrBadUTF16 = errors.New("the text starts as UTF-16 but is not valid UTF-16: save it as UTF-8")
-	ErrUTF32    = errors.New("the text is UTF-32: save it as UTF-8")
+	ErrWide     = errors.New("the text has zero bytes, like UTF-32, or UTF-16 without a byte order mark: save it as UTF-8")
 )
 
-// Decode converts text, as editors and shells save it, to UTF-8 without a byte order mark. It
-// recognizes UTF-16 by its byte order mark, or by two ASCII characters at the start. Other
-// input is returned unchanged; use Check to find invalid UTF-8.
+// Decode converts text with a byte order mark to UTF-8 without one. Other input is returned
+// unchanged; use Check to find invalid UTF-8. An unpaired surrogate becomes U+FFFD, which no id may have.
 func Decode(data []byte) ([]byte, error) {
-	return io.ReadAll(NewReader(bytes.NewReader(data)))
-}
-
-// NewReader is Decode for a stream. It blocks until it can tell the encoding, which takes two to
-// four bytes.
-func NewReader(r io.Reader) io.Reader {
-	in := bufio.NewReader(r)
-	head, err := in.Peek(2)
-	if err == nil && (head[0] >= BOM[0] || head[0] == 0 || head[1] == 0) {
-		head, err = in.Peek(4)
-	}
-	if err != nil && !errors.Is(err, io.EOF) {
-		return &utf16Reader{err: err}
-	}
-	skip := func(mark string) bool {
-		found := bytes.HasPrefix(head, []byte(mark))
-		if found {
-			_, _ = in.Discard(len(mark)) // cannot fail: the bytes are buffered
-		}
-		return found
-	}
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
+	lacksLastByte := len(data)%2 == 1 && bytes.HasSuffix(text, []byte("\ufffd")) && !utf8.Valid(data)
 	switch {
-	case skip("\xff\xfe\x00\x00"), skip("\x00\x00\xfe\xff"):
-		return &utf16Reader{err: ErrUTF32}
-	case skip("\xff\xfe"), startsWithASCII(head, binary.LittleEndian):
-		return &utf16Reader{in: in, order: binary.LittleEndian}
-	case skip("\xfe\xff"), startsWithASCII(head, binary.BigEndian):
-		return &utf16Reader{in: in, order: binary.BigEndian}
+	case lacksLastByte:
+		return nil, ErrBadUTF16
+	case startsWide(text) && utf8.Valid(text): // a binary secret is not valid UTF-8
+		return nil, ErrWide
 	}
-	skip(BOM)
-	return in
+	return text, err
 }
 
-func startsWithASCII(head []byte, order binary.ByteOrder) bool {
-	isASCII := func(unit uint16) bool { return unit > 0 && unit < utf8.RuneSelf }
-	return len(head) == 4 && isASCII(order.Uint16(head)) && isASCII(order.Uint16(head[2:]))
-}
-
-// utf16Reader converts UTF-16 to UTF-8. Unlike the decoder of golang.org/x/text it
-// fails on an unpaired surrogate, because U+FFFD in its place could make two ids equal.
-type utf16Reader struct {
-	in      *bufio.Reader
-	order   binary.ByteOrder
-	decoded []byte // not yet read
-	err     error  // returned after decoded
-}
-
-func (r *utf16Reader) Read(p []byte) (int, error) {
-	for r.err == nil && len(r.decoded) < len(p) {
-		if len(r.decoded) > 0 && r.in.Buffered() < 2 {
-			break // the next read of a pipe may block
-		}
-		var c rune
-		c, r.err = r.readRune()
-		if r.err == nil {
-			r.decoded = utf8.AppendRune(r.decoded, c)
-		}
+// NewReader is Decode for a stream. It blocks until the stream has begun.
+func NewReader(r io.Reader) (io.Reader, error) {
+	in := bufio.NewReader(r)
+	head, err := in.Peek(1)
+	if err == nil && head[0] >= BOM[0] { // the decoder waits for three bytes, which a pipe's first line may not have
+		in = bufio.NewReader(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
+		_, err = in.Peek(1)
 	}
-	if len(r.decoded) == 0 {
-		return 0, r.err
-	}
-	n := copy(p, r.decoded)
-	r.decoded = r.decoded[n:]
-	return n, nil
-}
-
-func (r *utf16Reader) readRune() (rune, error) {
-	first, err := r.readUnit()
-	if err != nil || !utf16.IsSurrogate(first) {
-		return first, err
-	}
-	second, err := r.readUnit()
 	if err != nil && !errors.Is(err, io.EOF) {
-		return 0, err
+		return nil, err
 	}
-	c := utf16.DecodeRune(first, second)
-	if c == unicode.ReplacementChar {
-		return 0, ErrBadUTF16
+	if head, _ = in.Peek(in.Buffered()); startsWide(head) {
+		return nil, ErrWide
 	}
-	return c, nil
+	return in, nil
 }
 
-func (r *utf16Reader) readUnit() (rune, error) {
-	var unit [2]byte
-	_, err := io.ReadFull(r.in, unit[:])
-	if errors.Is(err, io.ErrUnexpectedEOF) {
-		err = ErrBadUTF16
+// startsWide reports whether every other one of the first four bytes is zero. Read as UTF-8, such text
+// would silently be another secret, or hide a secret from the search for it.
+func startsWide(text []byte) bool {
+	if len(text) < 4 {
+		return false
 	}
-	return rune(r.order.Uint16(unit[:])), err
+	isZero := func(i int) bool { return text[i] == 0 }
+	return isZero(0) != isZero(1) && isZero(0) == isZero(2) && isZero(1) == isZero(3)
 }

@@ -1,4 +1,4 @@
-// Package textenc decodes text files saved in common encodings, and detects invalid UTF-8. JSON
+// Package textenc decodes text files that have a byte order mark, and detects invalid UTF-8. JSON
 // decoders silently read invalid bytes as U+FFFD, which can make two names equal, so files,
 // requests and command-line arguments are checked here first.
 package textenc

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/certificate"
 )
 
-var certificateParameter = regexp.MustCompile(`\bssl(cert|key)\s*=`)
+var certificateParameter = regexp.MustCompile(`\bssl(cert|key)=`)
 
 // certificateFiles returns the URL's sslcert and sslkey. pgx does not expose them, but it keeps
 // parameters that it does not know.

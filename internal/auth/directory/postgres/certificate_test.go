@@ -20,7 +20,6 @@ func TestClientCertificateIsReportedAndOutlastsFaultyRenewal(t *testing.T) {
 	for text, isPresented := range map[string]bool{
 		"postgres://app@db/shop?sslmode=require&" + parameters:     true,
 		"postgres://app@a,b/shop?" + parameters:                    true,
-		"host=db sslcert = '" + cert + "' sslkey='" + key + "'":    true,
 		"postgres://app@db/shop?sslmode=disable&" + parameters:     false,
 		"postgres://app@db/shop?sslcertmode=disable&" + parameters: false,
 		"postgres://app@db/shop?sslmode=require":                   false,

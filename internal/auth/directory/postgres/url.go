@@ -15,7 +15,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/safefile"
-	"github.com/statuswire/statuswire/internal/platform/textenc"
 )
 
 // target is a parsed connection string.
@@ -44,30 +43,19 @@ func CheckListenURLFile(path string) error {
 
 func readURL(path string, variables []string) (target, error) {
 	content, err := safefile.ReadSecretFile(path)
-	if err == nil {
-		content, err = textenc.Decode(content)
-	}
 	if err != nil {
 		return target{}, fmt.Errorf(`it cannot be read (%w): write the URL there, like "postgres://user:password@host:5432/name"`, safefile.PathCause(err))
 	}
 	return parseURL(string(content), variables)
 }
 
-// keepBackslashes keeps Windows paths in key=value strings working. Released versions unescape
-// only \\ and \', whereas libpq drops a backslash before any character.
-var keepBackslashes = strings.NewReplacer(`\\`, `\\`, `\'`, `\'`, `\`, `\\\`)
-
 func parseURL(text string, variables []string) (target, error) {
 	s, err := findURL(text, variables)
 	if err != nil {
 		return target{}, err
 	}
-	if scheme := postgresScheme.FindString(s); scheme != "" {
-		if s, err = libpqURL(s[len(scheme):]); err != nil {
-			return target{}, err
-		}
-	} else {
-		s = keepBackslashes.Replace(s)
+	if s, err = libpqURL(postgresScheme.ReplaceAllString(s, "")); err != nil {
+		return target{}, err
 	}
 	config, err := pgxpool.ParseConfig(s)
 	if err != nil {
@@ -164,7 +152,7 @@ func libpqURL(rest string) (string, error) {
 	return "postgres://" + libpqAuthority(host) + strings.ReplaceAll(address[len(host):], " ", "%20") + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), nil
 }
 
-// libpqAuthority rewrites user:password@hosts to keep the behavior of released versions where
+// libpqAuthority rewrites user:password@hosts so that pgx reads it as the frameworks do, where
 // libpq differs: the password ends at the last @, a single port applies to every host, and an
 // IPv6 address without a port needs no brackets.
 func libpqAuthority(authority string) string {

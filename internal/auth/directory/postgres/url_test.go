@@ -28,16 +28,14 @@ func TestURLFileAcceptsCommonFormats(t *testing.T) {
 	rest := strings.TrimPrefix(cleanURL, "postgres")
 	for _, content := range []string{
 		cleanURL, "\ufeff" + cleanURL, string(wide), "\r\n  " + cleanURL + " \r\n\r\n", `"` + cleanURL + `"`,
-		"# production\n" + cleanURL + " # read only\n# postgres://old/db", "Our database\r" + cleanURL, "psql '" + cleanURL + "'",
-		"DATABASE_URL=" + cleanURL, `export DATABASE_URL="` + cleanURL + `" # why`, "set PGURL=" + cleanURL,
-		"$env:DATABASE_URL = '" + cleanURL + "'", "production:\n  url: " + cleanURL,
+		"# production\n" + cleanURL + " # read only\n# postgres://old/db", "# ours\r" + cleanURL,
+		"DATABASE_URL=" + cleanURL, `export DATABASE_URL="` + cleanURL + `" # why`, "DATABASE_URL = '" + cleanURL + "'",
+		"KEY=\"-----BEGIN\nabc=\n-----END\"\r\nDATABASE_URL=" + cleanURL + "\r\nEMPTY=\r\n",
 		"PORT=3000\nDATABASE_URL=postgres://old/db\nDATABASE_URL=" + cleanURL + "\nDIRECT_URL=postgres://other/db\nREDIS_URL=redis://cache\nuser=me",
 		cleanURL + "?schema=public&connection_limit=5&pgbouncer=true&pool_timeout=10",
-		"spring.datasource.url=jdbc:postgresql://db.example.com:6543/shop?user=app&password=s3cr%23t&ssl=true&currentSchema=app&prepareThreshold=0&ApplicationName=x",
+		"jdbc:postgresql://db.example.com:6543/shop?user=app&password=s3cr%23t&ssl=true&currentSchema=app&prepareThreshold=0&ApplicationName=x",
 		"postgresql+psycopg2" + rest + "?keepalives=1", "postgresql+asyncpg" + rest + "?ssl=require", "ecto" + rest + "?ssl=false&pool_size=10",
 		"postgis" + rest + "?pool=5&encoding=unicode&prepared_statements=false", "POSTGRESQL" + rest + "?serverVersion=16&charset=utf8",
-		"host=db.example.com port=6543\r\nuser=app password=s3cr#t dbname=shop",
-		`DATABASE_URL="host=db.example.com port=6543 user=app password='s3cr#t' dbname=shop"`,
 	} {
 		got, err := parseSaved(t, content)
 		if err != nil {
@@ -55,14 +53,16 @@ func TestURLErrorsExplainCauseAndOmitPassword(t *testing.T) {
 	for content, want := range map[string]string{
 		"\n# nothing\n": "empty",
 		"hunter2":       "no PostgreSQL URL",
-		"DB_HOST=db\nDB_USER=app\nDB_PASSWORD=hunter2":                        "no PostgreSQL URL",
-		"production:\n  adapter: postgresql\n  host: db\n  password: hunter2": "no PostgreSQL URL",
-		"Host=db;Username=app;Password=hunter2":                               ".NET",
-		"DATABASE_URL=mysql://app:hunter2@db/shop":                            "mysql URL",
-		"prisma+postgres://accelerate.example.com/?api_key=hunter2":           "prisma URL",
+		"DB_HOST=db\nDB_USER=app\nDB_PASSWORD=hunter2":                        "neither a URL alone nor the variable DATABASE_URL",
+		"production:\n  adapter: postgresql\n  host: db\n  password: hunter2": "neither a URL alone nor the variable DATABASE_URL",
+		"Host=db;Username=app;Password=hunter2":                               "neither a URL alone nor the variable DATABASE_URL",
+		"DATABASE_URL=mysql://app:hunter2@db/shop":                            "DATABASE_URL holds no PostgreSQL URL",
+		"prisma+postgres://accelerate.example.com/?api_key=hunter2":           "no PostgreSQL URL",
+		"host=db user=app password=hunter2":                                   "write a URL like",
+		"psql 'postgres://app:hunter2@db/shop'":                               "no PostgreSQL URL",
 		"DATABASE_URL=postgres://app:hunter2@${HOST}/shop":                    "other variables",
-		"A=postgres://app:hunter2@a/x\nB=postgres://app:hunter2@b/x":          "more than one URL (A, B)",
-		"postgres://app:hunter2@a/x\npostgres://app:hunter2@b/x":              "more than one URL",
+		"A=postgres://app:hunter2@a/x\nB=postgres://app:hunter2@b/x":          "neither a URL alone nor the variable DATABASE_URL",
+		"postgres://app:hunter2@a/x\npostgres://app:hunter2@b/x":              "neither a URL alone nor the variable DATABASE_URL",
 		"postgres://app:12/hunter2@db/shop":                                   "percent-encode",
 		"postgres://app:12?hunter2@db/shop":                                   "percent-encode",
 		"postgres://app:12?hunter=2@db/shop":                                  "percent-encode",
@@ -91,6 +91,17 @@ func TestWarnsAboutRemoteHostWithoutVerifiedTLS(t *testing.T) {
 		}
 		if got := (Options{URL: url}).Warnings(); len(got) != want || strings.Contains(fmt.Sprint(got), "s3cr") {
 			t.Errorf("%s: %v", url, got)
+		}
+	}
+}
+
+func TestListenURLPrefersTheDirectVariable(t *testing.T) {
+	for text, want := range map[string]string{
+		"DATABASE_URL=postgres://pooler/db\nDIRECT_URL=postgres://primary/db": "postgres://primary/db",
+		"DATABASE_URL=postgres://only/db\nDIRECT_URL=":                        "postgres://only/db",
+	} {
+		if got, err := findURL(text, listenVariables); got != want {
+			t.Errorf("%q: got %q, %v", text, got, err)
 		}
 	}
 }

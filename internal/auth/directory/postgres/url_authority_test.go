@@ -2,9 +2,7 @@ package postgres
 
 import "testing"
 
-// Released versions used pgx 5.10, which parsed URLs with net/url. Later pgx versions follow
-// libpq.
-func TestURLParsingIsBackwardCompatible(t *testing.T) {
+func TestURLIsReadAsFrameworksReadIt(t *testing.T) {
 	t.Parallel()
 	got, err := parseURL("postgres://app@corp:p@s+s@h1,h2:6543/shop?sslmode=disable&application_name=a+b%20c%2Bd", queryVariables)
 	if err != nil {
@@ -19,11 +17,5 @@ func TestURLParsingIsBackwardCompatible(t *testing.T) {
 	}
 	if c = got.ConnConfig; c.Host != "::1" || c.Database != "my shop" {
 		t.Errorf("got host %q, database %q", c.Host, c.Database)
-	}
-	if got, err = parseURL(`host=h1 password=a\b\\c\'d`, queryVariables); err != nil {
-		t.Fatal(err)
-	}
-	if password := got.ConnConfig.Password; password != `a\b\c'd` {
-		t.Errorf("got password %q", password)
 	}
 }
