@@ -29,7 +29,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	// A join reply reports the same limits as the grants.
 	opts.Limits = edge.Limits{
 		Categories:                a.opts.Callout.MaxCategories,
-		CategoriesPerConversation: a.opts.Callout.CategoriesPerConversation(),
+		CategoriesPerConversation: a.opts.Callout.MaxCategoriesPerConversation,
 		ChangesPerMinute:          a.opts.Callout.ChangesPerMinute,
 		Subscriptions:             a.opts.Callout.MaxSubscriptions,
 		PayloadBytes:              a.opts.Callout.MaxPayloadBytes,

@@ -87,9 +87,9 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	c.Tags = jwt.TagList{
 		fmt.Sprintf("categories:%d", o.MaxCategories),
 		fmt.Sprintf("changes:%d", o.ChangesPerMinute),
-		fmt.Sprintf("categories_per_conversation:%d", o.CategoriesPerConversation()),
+		fmt.Sprintf("categories_per_conversation:%d", o.MaxCategoriesPerConversation),
 	}
-	if o.ExemptsWildcards() {
+	if !o.CountWildcards {
 		c.Tags.Add(session.ExemptWildcardsTag)
 	}
 	// An empty allow list would allow everything; these are never empty.

@@ -37,9 +37,11 @@ type Options struct {
 	MaxCategories    int
 	ChangesPerMinute int
 	// MaxCategoriesPerConversation goes into each grant as the tag
-	// "categories_per_conversation:10". Default: 10, or MaxCategories if that was
-	// changed to more than 10.
+	// "categories_per_conversation:10". Default 10.
 	MaxCategoriesPerConversation int
+	// CountWildcards omits the tag "wildcards:exempt", so that a wildcard counts every category
+	// that it matches. By default, only the categories that a client names count.
+	CountWildcards bool
 	// MaxConversations is the maximum number of conversations in a grant. Default 100.
 	MaxConversations int
 	// NativeWebSocket allows clients of nats-server's own WebSocket listener, which bypass the
@@ -72,6 +74,8 @@ func DefaultOptions() Options {
 		MaxConversations: 100,
 		OnVerdict:        func(Verdict) {},
 		Logger:           slog.New(slog.DiscardHandler),
+
+		MaxCategoriesPerConversation: limit.DefaultPerConversation,
 	}
 }
 
@@ -92,22 +96,4 @@ func (o Options) Validate() error {
 		errs = append(errs, fmt.Errorf("authcallout: grant lifetime %v is too short: at least 1s", o.GrantLifetime))
 	}
 	return errors.Join(errs...)
-}
-
-// CategoriesPerConversation returns MaxCategoriesPerConversation or its default.
-func (o Options) CategoriesPerConversation() int {
-	switch {
-	case o.MaxCategoriesPerConversation != 0:
-		return o.MaxCategoriesPerConversation
-	case o.MaxCategories == DefaultOptions().MaxCategories:
-		return limit.DefaultPerConversation
-	}
-	return limit.PerConversation(limit.DefaultPerConversation, o.MaxCategories)
-}
-
-// ExemptsWildcards reports whether both limits on categories have their defaults, which apply only to
-// the categories that a client names.
-func (o Options) ExemptsWildcards() bool {
-	limits := limit.CategoryLimits{PerConnection: o.MaxCategories, PerConversation: o.MaxCategoriesPerConversation}
-	return limit.CalloutExemptsWildcards(limits)
 }

@@ -72,7 +72,7 @@ func TestGrantContainsConfiguredLimits(t *testing.T) {
 	if claims.Limits.Subs != 7 || claims.Limits.Payload != 1000 {
 		t.Errorf("limits %+v", claims.Limits.NatsLimits)
 	}
-	if got := strings.Join(claims.Tags, " "); got != "categories:3 changes:4 categories_per_conversation:10" {
+	if got := strings.Join(claims.Tags, " "); got != "categories:3 changes:4 categories_per_conversation:10 wildcards:exempt" {
 		t.Errorf("tags %q", got)
 	}
 	if len(claims.Pub.Allow) != 3+2*len(status.EdgeVerbs()) {

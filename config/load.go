@@ -61,11 +61,7 @@ func loadStatuswire(name string, warnings *slog.Logger) (app.Options, error) {
 	if err != nil {
 		return app.Options{}, err
 	}
-	o, err := parse(name, data, warnings)
-	if bytes.Equal(data, statuswire.DefaultConfig()) {
-		unsetCategoryLimits(&o)
-	}
-	return o, err
+	return parse(name, data, warnings)
 }
 
 // read returns a configuration file's display name and contents.
@@ -103,6 +99,7 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 	}
 	if warnings != nil {
 		p.warnOfReadableWebhookSecrets(warnings)
+		p.warnOfLimitsThatFollowed(warnings)
 	}
 	return o, nil
 }

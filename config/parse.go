@@ -191,7 +191,6 @@ func asProblems(err error) (problems, bool) {
 func (p *parser) validateCombinations() {
 	p.validateDirectory()
 	p.validateExternalNATS()
-	p.inheritCategoryLimit()
 	secret := p.seen["token.secret"]
 	file := p.seen["token.secret_file"]
 	if isSet(secret) && isSet(file) {

@@ -63,8 +63,6 @@ shutdown { drain: "1m", close_spread: "0.5s" }
 				Categories:    limit.Rule{Value: 3, DryRun: true},
 				Subscriptions: limit.Rule{Value: 7},
 				Operations:    limit.Rule{Value: 4},
-
-				CategoriesPerConversation: limit.Rule{DryRun: true},
 			},
 			Frames:                limit.Rule{Value: 12},
 			SubscriptionChanges:   limit.Rule{Value: 5},

@@ -57,6 +57,9 @@ func settings() []setting {
 		{"token.issuers", issuers()},
 		{"token.leeway", duration(0, identity.MaxLeeway, func(o *o) *time.Duration { return &o.Token.Leeway })},
 	}, limitSettings(), []setting{
+		{"limits.count_wildcards", boolean(
+			func(o *o) *bool { return &o.Gateway.Limits.CountWildcards },
+			func(o *o) *bool { return &o.Callout.CountWildcards })},
 		{"limits.latest", number(1, 1000, func(o *o) *int { return &o.Gateway.MaxLatest })},
 		{"limits.dry_run", dryRunLimits("limits.dry_run", func(o *o) *limit.Options { return &o.Gateway.Limits })},
 		{"limits.control_line", size(512, mb, func(o *o) *int { return &o.Gateway.MaxControlLineBytes })},
@@ -115,30 +118,6 @@ func limitSettings() []setting {
 		all = append(all, setting{"limits." + string(s.Name), number(int64(s.Min), int64(s.Max), to...)})
 	}
 	return all
-}
-
-// inheritCategoryLimit derives limits.categories_per_conversation from limits.categories if the
-// file does not set it, so that the default never rejects what the value or dry-run mode of
-// limits.categories allows.
-func (p *parser) inheritCategoryLimit() {
-	if _, set := p.seen["limits."+string(limit.CategoriesPerConversation)]; set {
-		return
-	}
-	limits := &p.options.Gateway.Limits
-	limits.CategoriesPerConversation.DryRun = limits.CategoriesPerConversation.DryRun || limits.Categories.DryRun
-	if n := limits.Categories.Value; n > limit.DefaultPerConversation {
-		limits.CategoriesPerConversation.Value = n
-		p.options.Callout.MaxCategoriesPerConversation = n
-	}
-}
-
-// unsetCategoryLimits is for the built-in file, which only documents these limits. Package limit
-// distinguishes a limit that is not set from one that is set to its default.
-func unsetCategoryLimits(o *app.Options) {
-	o.Gateway.Limits.Categories.Value = 0
-	o.Gateway.Limits.CategoriesPerConversation.Value = 0
-	o.Callout.MaxCategories = 0
-	o.Callout.MaxCategoriesPerConversation = 0
 }
 
 const day = 24 * time.Hour

@@ -41,7 +41,6 @@ func TestDefaultFileMatchesDefaultOptions(t *testing.T) {
 		Fanout:           fanout.DefaultOptions(),
 		Runs:             runs.DefaultOptions(),
 	}
-	defaults.Callout.MaxCategoriesPerConversation = defaults.Callout.CategoriesPerConversation()
 	compareNonZero(t, "Options", reflect.ValueOf(o), reflect.ValueOf(defaults))
 }
 

@@ -156,7 +156,8 @@ func newFixture(t testing.TB, opts gateway.Options, change ...func(*gateway.Deps
 	return r
 }
 
-// withHighLimits sets the unset limits high enough that unrelated tests never reach them.
+// withHighLimits sets the unset limits high enough that unrelated tests never reach them. Wildcards
+// count, so that a test can reach a low limit with one.
 func withHighLimits(o limit.Options) limit.Options {
 	for rule, value := range map[*limit.Rule]int{
 		&o.Categories: 10_000, &o.SubscriptionChanges: 10_000, &o.GrantChanges: 10_000, &o.Operations: 100_000,
@@ -165,6 +166,7 @@ func withHighLimits(o limit.Options) limit.Options {
 	} {
 		rule.Value = cmp.Or(rule.Value, value)
 	}
+	o.CountWildcards = true
 	return o
 }
 

@@ -163,10 +163,7 @@ func (o Options) MinQueueBytes() int {
 
 // withDefaults fills the zero fields.
 func (o Options) withDefaults() Options {
-	d := DefaultOptions()
-	limits := o.Limits.WithDefaults()
-	o = options.Fill(o, d)
-	o.Limits = limits // Fill would take a false ExemptWildcards for unset
+	o = options.Fill(o, DefaultOptions())
 	o.MaxControlLineBytes = min(o.MaxControlLineBytes, MaxLineBytes)
 	return o
 }

@@ -16,7 +16,7 @@ func TestTabsShareConnection(t *testing.T) {
 	needClient(t)
 	modules := httptest.NewServer(http.FileServer(http.Dir("../../client/dist")))
 	t.Cleanup(modules.Close)
-	config := fmt.Sprintf("allowed_origins: [%q]\nlimits { categories: 10 }\n", modules.URL)
+	config := fmt.Sprintf("allowed_origins: [%q]\nlimits { categories: 10, count_wildcards: true }\n", modules.URL)
 	withEachDirectory(t, func(t *testing.T, d directoryKind) {
 		s := startStatuswire(t, "--config", writeConfig(t, d.config+config))
 		env := append(nodeEnv(t, s), "STATUSWIRE_ALLOWED="+modules.URL)

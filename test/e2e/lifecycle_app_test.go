@@ -62,6 +62,7 @@ func startFuzzApp(dir string, keepLinks bool) (*fuzzApp, error) {
 	opts := app.Options{DataDir: dir, HTTP: "127.0.0.1:0"}
 	opts.Engine.Listen = "127.0.0.1:0"
 	opts.Callout.MaxCategories = fuzzCategories
+	opts.Callout.CountWildcards = true
 	opts.Callout.MaxSubscriptions = fuzzSubscriptions
 	opts.Callout.ChangesPerMinute = fuzzChanges
 	opts.Presence.Grace = fuzzGrace

@@ -68,7 +68,7 @@ func TestSubscribeBeyondUpstreamLimitIsRejected(t *testing.T) {
 		t.Fatalf("nats.conf has no %s", limit)
 	}
 	s := startStatuswire(t, "--nats", writeConfig(t, lowered), "--config", writeConfig(t, `
-limits { categories: 1000, subscriptions: 1000, subscription_changes: 10000, operations: 1000 }`))
+limits { categories: 1000, categories_per_conversation: 1000, subscriptions: 1000, subscription_changes: 10000, operations: 1000 }`))
 	got := nodeTestsWithLedger(t, s, "configured/full.mjs")
 	wantMetrics(t, got, map[string]float64{
 		refusalMetric("unavailable", "false"):   2,
@@ -86,6 +86,7 @@ func TestDryRunLimitsCountWithoutRejecting(t *testing.T) {
 	s := startStatuswire(t, "--config", writeConfig(t, `
 limits {
   categories: 2
+  count_wildcards: true
   subscriptions: 3
   subscription_changes: 4
   connections_per_user: 2

@@ -15,7 +15,7 @@ import (
 // clients and a service.
 func TestMetricsAndAuditMatchScriptedSession(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
+	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10, count_wildcards: true }"))
 	l := newLedger()
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob", "--category", "build")
 	s.run(t, "conversation", "create", "c2", "--owner", "bob")

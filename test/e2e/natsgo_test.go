@@ -16,7 +16,7 @@ import (
 // rejection to the subscription that it names, and that the other subscriptions continue.
 func TestNATSGoRoutesErrorsToSubscription(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10 }"))
+	s := startStatuswire(t, "--config", writeConfig(t, "limits { categories: 10, count_wildcards: true }"))
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--category", "build", "--category", "deploy")
 	s.run(t, "conversation", "create", "c2", "--owner", "bob", "--member", "alice")
 	s.run(t, "conversation", "create", "c3", "--owner", "bob")

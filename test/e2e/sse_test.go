@@ -105,6 +105,7 @@ func TestSSEStreamsAreLimitedKickedListedAndAudited(t *testing.T) {
 	s := startStatuswire(t, "--config", writeConfig(t, `
 limits {
   categories: 3
+  count_wildcards: true
   subscription_changes: 1
   connections_per_user: 2
   failed_logins: 2
@@ -150,6 +151,7 @@ limits {
 	s = restartWithConfig(t, s, `
 limits {
   categories: 3
+  count_wildcards: true
   subscription_changes: 1
   connections_per_user: 2
 }`)

@@ -88,7 +88,7 @@ func TestWhyHasNoCauseOnceStatusesArrive(t *testing.T) {
 
 func TestAddingCategoryBeyondSetLimitWarns(t *testing.T) {
 	t.Parallel()
-	for config, warns := range map[string]bool{"": false, "limits { categories_per_conversation: 10 }": true, "limits { categories: 10 }": true} {
+	for config, warns := range map[string]bool{"": false, "limits { categories_per_conversation: 10 }": false, "limits { count_wildcards: true }": true} {
 		s := startStatuswire(t, "--config", writeConfig(t, config))
 		if created := s.command(t, "", strings.Fields("conversation create c1 --owner alice --category a --category b --category c --category d")...); created.err != "" {
 			t.Errorf("%q: ten categories: %+v", config, created)

@@ -9,7 +9,7 @@ import (
 )
 
 func TestMeterCheckHasNoSideEffects(t *testing.T) {
-	rules := limit.MeterRules{Categories: limit.Rule{Value: 3}, Subscriptions: limit.Rule{Value: 4}, Operations: limit.Rule{Value: 10}}
+	rules := limit.MeterRules{CountWildcards: true, Categories: limit.Rule{Value: 3}, Subscriptions: limit.Rule{Value: 4}, Operations: limit.Rule{Value: 10}}
 	m, now := limit.NewMeter(rules), time.Now()
 	literal := func(category string) limit.SubOp { return limit.SubOp{Conversation: "c1", Category: category} }
 	wide := limit.SubOp{Conversation: "c2", Category: limit.Wildcard, Covered: []string{"a", "b"}}

@@ -29,7 +29,7 @@ func TestExemptFirstChangesAppliesOncePerConversation(t *testing.T) {
 }
 
 func TestCategoriesAreLimitedPerConversationAndPerConnection(t *testing.T) {
-	set := limit.Options{MeterRules: limit.MeterRules{Categories: limit.Rule{Value: 600}, CategoriesPerConversation: limit.Rule{Value: 10}}}
+	set := limit.Options{MeterRules: limit.MeterRules{CountWildcards: true}}
 	m := limit.NewMeter(set.WithDefaults().MeterRules)
 	ten := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
 	all := func(i int) limit.SubOp {

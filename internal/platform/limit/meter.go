@@ -79,7 +79,7 @@ func (m *Meter) Sub(op SubOp) Result {
 	use := categoryUse{total: len(m.pairs), inConversation: m.countInConversation(op)}
 	duplicates := m.add(op)
 	use.added = len(m.pairs) - use.total
-	if m.rules.ExemptWildcards {
+	if !m.rules.CountWildcards {
 		use = m.namedUse(op, use.added)
 	}
 	v = v.merge(m.rules.Categories.check(Categories, use.total, use.added))

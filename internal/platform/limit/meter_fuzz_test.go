@@ -49,8 +49,9 @@ func (m *model) remove(op limit.SubOp) bool {
 func FuzzMeter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, subs, cats uint8, steps []byte) {
 		rules := limit.MeterRules{
-			Subscriptions: limit.Rule{Value: int(subs % 9), DryRun: subs&128 != 0},
-			Categories:    limit.Rule{Value: int(cats % 9), DryRun: cats&128 != 0},
+			CountWildcards: true,
+			Subscriptions:  limit.Rule{Value: int(subs % 9), DryRun: subs&128 != 0},
+			Categories:     limit.Rule{Value: int(cats % 9), DryRun: cats&128 != 0},
 		}
 		meter := limit.NewMeter(rules)
 		have := model{covered: map[string][]string{}}

@@ -11,7 +11,7 @@ import (
 // highLimits returns rules that these tests never reach.
 func highLimits() limit.MeterRules {
 	r := limit.Rule{Value: 1000}
-	return limit.MeterRules{Categories: r, Subscriptions: r, Operations: r}
+	return limit.MeterRules{Categories: r, Subscriptions: r, Operations: r, CountWildcards: true}
 }
 
 func rulesWithCategoryLimit(value int) limit.MeterRules {
@@ -209,9 +209,10 @@ func TestMeterIgnoresUnknownUnsub(t *testing.T) {
 
 func TestMeterDryRun(t *testing.T) {
 	rules := limit.MeterRules{
-		Categories:    limit.Rule{Value: 1, DryRun: true},
-		Subscriptions: limit.Rule{Value: 2, DryRun: true},
-		Operations:    limit.Rule{Value: 1, DryRun: true},
+		CountWildcards: true,
+		Categories:     limit.Rule{Value: 1, DryRun: true},
+		Subscriptions:  limit.Rule{Value: 2, DryRun: true},
+		Operations:     limit.Rule{Value: 1, DryRun: true},
 	}
 	m := limit.NewMeter(rules)
 	now := time.Now()

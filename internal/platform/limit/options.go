@@ -83,13 +83,6 @@ func DefaultOptions() Options { return Options{}.WithDefaults() }
 
 // WithDefaults returns the options with every Value of 0 set to its default.
 func (o Options) WithDefaults() Options {
-	if link := &o.ConnectionsPerLink; link.Value == 0 { // in release 0.6, the limit of users applied to links
-		link.DryRun = link.DryRun || o.ConnectionsPerUser.DryRun
-		if o.ConnectionsPerUser.Value != Lookup(ConnectionsPerUser).Default {
-			link.Value = o.ConnectionsPerUser.Value
-		}
-	}
-	o.ExemptWildcards = settingsExemptWildcards(o.MeterRules)
 	for _, s := range table {
 		s.rule(&o).Value = cmp.Or(s.rule(&o).Value, s.Default)
 	}
@@ -113,14 +106,4 @@ func (o *Options) Rule(name Name) *Rule {
 		return s.rule(o)
 	}
 	return nil
-}
-
-// PerConversation returns the per-conversation limit to use when only the per-connection limit
-// is configured (0 if it is not). All of the connection's categories may then be in one
-// conversation.
-func PerConversation(fallback, perConnection int) int {
-	if fallback < 0 || perConnection < 0 {
-		return Unlimited
-	}
-	return max(fallback, perConnection)
 }

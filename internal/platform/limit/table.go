@@ -33,9 +33,10 @@ type MeterRules struct {
 	// CategoriesPerConversation limits the categories within each conversation. 0 means no
 	// limit.
 	CategoriesPerConversation Rule
-	// ExemptWildcards applies both limits on categories only to those that a client names.
-	// Options.WithDefaults sets it if neither limit is set.
-	ExemptWildcards bool
+	// CountWildcards applies both limits on categories to every category that a wildcard matches.
+	// Otherwise they count only those that a client names, so that adding a category to a
+	// conversation stops no page.
+	CountWildcards bool
 }
 
 // Options configures all limits. A Value of 0 selects the default from Settings.
@@ -54,8 +55,7 @@ type Options struct {
 	// are grouped by /64.
 	ConnectionsPerUser    Rule
 	ConnectionsPerAddress Rule
-	// ConnectionsPerLink replaces ConnectionsPerUser for the holders of one read-only link. If its Value
-	// is 0, it follows a ConnectionsPerUser that differs from its default.
+	// ConnectionsPerLink replaces ConnectionsPerUser for the holders of one read-only link.
 	ConnectionsPerLink Rule
 	// FailedLogins is per address in any 60 s.
 	FailedLogins Rule

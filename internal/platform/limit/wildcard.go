@@ -9,7 +9,7 @@ func CheckWildcard(categories, limit int) error {
 		return nil
 	}
 	return fmt.Errorf("has %d categories, and a connection may subscribe to %d of them, so status.<conversation>.* is refused: "+
-		"raise limits.%s or limits.%s, or subscribe to categories by name", categories, limit, CategoriesPerConversation, Categories)
+		"raise limits.%s and limits.%s, or remove limits.count_wildcards", categories, limit, CategoriesPerConversation, Categories)
 }
 
 // categoryUse is what a subscription asks of the limits on categories.

@@ -106,6 +106,7 @@ func newFixture(t testing.TB, change ...func(*clientconn.Options, *clientconn.De
 
 	deps := clientconn.Deps{Access: r.access, Fanout: f, Relay: requests, Checkpoints: r.checkpoints, Presence: r, Audit: r.audit}
 	limits := limit.DefaultOptions()
+	limits.CountWildcards = true
 	limits.Categories.Value = 50 // high enough for unrelated tests
 	opts := clientconn.Options{
 		Limits: limits, MaxQueueBytes: 1 << 20, WriteTimeout: testkit.WaitLimit, MaxRequests: 2,

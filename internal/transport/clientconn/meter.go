@@ -16,8 +16,11 @@ import (
 // limitRules returns the limits for a connection with the given grant. The grant's values
 // override the settings, but dry-run flags always come from the settings.
 func (h *Hub) limitRules(grant *session.Grant) (meter limit.MeterRules, changes limit.Rule) {
-	granted := limit.CategoryLimits{PerConnection: grant.MaxCategories, PerConversation: grant.MaxCategoriesPerConversation}
-	meter = limit.ApplyGrant(h.opts.Limits.MeterRules, granted, grant.ExemptWildcards)
+	meter = limit.ApplyGrant(h.opts.Limits.MeterRules, limit.CategoryTags{
+		PerConnection:   grant.MaxCategories,
+		PerConversation: grant.MaxCategoriesPerConversation,
+		ExemptWildcards: grant.ExemptWildcards,
+	})
 	meter.Subscriptions.Value = grant.MaxSubscriptions
 	changes = h.opts.Limits.SubscriptionChanges
 	changes.Value = cmp.Or(grant.MaxChanges, changes.Value)

@@ -410,7 +410,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
   });
 
   test("forty subscriptions come back without breaking the limit on operations", MAY_HANG, async (t) => {
-    const server = await Server.start(t, "limits { subscription_changes: 1000, categories: 1000 }\n");
+    const server = await Server.start(t, "limits { subscription_changes: 1000, categories: 1000, categories_per_conversation: 1000 }\n");
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();
     const events = new Events();

@@ -11,7 +11,7 @@ describe("being refused", () => {
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "limits { connections_per_user: 3, subscription_changes: 5, categories: 10 }\n");
+    server = await Server.start(undefined, "limits { connections_per_user: 3, subscription_changes: 5, categories: 10, count_wildcards: true }\n");
     publish = await server.publisher();
   });
   after(() => server.close());

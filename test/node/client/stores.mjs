@@ -12,7 +12,7 @@ describe("an interface that shows conversations", () => {
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "metrics: http\nlimits { categories: 10 }\n");
+    server = await Server.start(undefined, "metrics: http\nlimits { categories: 10, count_wildcards: true }\n");
     publish = await server.publisher();
   });
   after(() => server.close());
