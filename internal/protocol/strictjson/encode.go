@@ -1,6 +1,7 @@
 package strictjson
 
 import (
+	"bytes"
 	"encoding/json"
 	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
@@ -25,6 +26,9 @@ var verbatim = jsonv2.JoinOptions(format, jsontext.EscapeForJS(false))
 
 // Compact returns a copy of a valid JSON value without the white space outside its strings.
 func Compact(raw json.RawMessage) json.RawMessage {
-	compact, _ := jsontext.AppendFormat(nil, raw, verbatim) // fails only for invalid JSON
-	return compact
+	// jsontext.AppendFormat would allocate six times the size of a large value. An Encoder appends a
+	// newline, and grows a buffer that has less than a quarter to spare.
+	compact := bytes.NewBuffer(make([]byte, 0, len(raw)+len(raw)/4+2))
+	_ = jsontext.NewEncoder(compact, verbatim).WriteValue(jsontext.Value(raw)) // fails only for invalid JSON
+	return bytes.TrimSuffix(compact.Bytes(), []byte("\n"))
 }

@@ -16,7 +16,7 @@ describe("a client and a server of different releases", { timeout: 180_000 }, ()
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "limits { connections_per_user: 2, categories: 10 }\n");
+    server = await Server.start(undefined, "limits { connections_per_user: 2, categories: 10, count_wildcards: true }\n");
     publish = await server.publisher(30_000);
   });
   after(() => server.close());
