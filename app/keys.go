@@ -9,7 +9,6 @@ import (
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/internal/adminservice"
 	"github.com/statuswire/statuswire/internal/auth/keyring"
-	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/ops/clusteradmin"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -36,8 +35,6 @@ func (a *App) startKeyring(ctx context.Context) error {
 
 // namedKeys returns the callout's dependencies for authorizing named keys.
 func (a *App) namedKeys() *authcallout.NamedKeys {
-	var _ keyring.ConnectionObserver = a.keyGuard // authcallout.Keyring is public, so it cannot require this
-	var _ session.Retrier = a.engine              // nor can authcallout.Connections
 	named := &authcallout.NamedKeys{Keyring: a.keyGuard, Connections: a.engine, Patterns: map[string]authcallout.Pattern{}}
 	for _, name := range keyring.Patterns() {
 		account, permissions, err := a.engine.Pattern(name)

@@ -211,9 +211,7 @@ func (s *Service) retryLogin(client session.Key) {
 	if isFromGateway || s.deps.Named == nil {
 		return
 	}
-	if retrier, ok := s.deps.Named.Connections.(session.Retrier); ok {
-		retrier.RetryLogin(client.ServerID, client.ClientID)
-	}
+	s.deps.Named.Connections.RetryLogin(client.ServerID, client.ClientID)
 }
 
 // recordDecision updates the counters. It is called before the response is sent, so that Stats

@@ -24,6 +24,8 @@ type Keyring interface {
 	// Current waits until ByPublic is up to date. Its errors are transient.
 	Current(ctx context.Context) error
 	ByPublic(public string) (keyring.Key, bool)
+	// Connected is told of a key's connection before that gets its permissions.
+	Connected(key keyring.Key, serverID string, clientID uint64)
 }
 
 // Connections gives access to the client connections of the local server.
@@ -32,6 +34,8 @@ type Connections interface {
 	Alive(serverID string, clientID uint64) bool
 	// Disconnect closes the client's connection, whether it has logged in or not.
 	Disconnect(serverID string, clientID uint64)
+	// RetryLogin ends the login of a client that does not come through the gateway, so that it tries again.
+	RetryLogin(serverID string, clientID uint64)
 }
 
 // Pattern is the account and permissions that nats.conf assigns to one kind of key.
@@ -141,8 +145,8 @@ func (s *Service) decideKey(ctx context.Context, req *jwt.AuthorizationRequestCl
 		return key, "", errUnknownKey
 	}
 	client := registryKey(req)
-	if observer, ok := s.deps.Named.Keyring.(keyring.ConnectionObserver); ok && s.isConnected(client) {
-		observer.Connected(key, client.ServerID, client.ClientID)
+	if s.isConnected(client) {
+		s.deps.Named.Keyring.Connected(key, client.ServerID, client.ClientID)
 	}
 	userJWT, err := s.opts.keyClaims(req.UserNkey, key, pattern).Encode(s.signer)
 	if err != nil {

@@ -57,7 +57,7 @@ func withKeys(t testing.TB, base *fixture, s fixtureOptions) *keyFixture {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(t, r.ring.Stop) })
-	s.named = &authcallout.NamedKeys{Keyring: r.ring, Connections: r.engine, Patterns: map[string]authcallout.Pattern{}}
+	s.named = &authcallout.NamedKeys{Keyring: unguardedRing{r.ring}, Connections: r.engine, Patterns: map[string]authcallout.Pattern{}}
 	for _, name := range keyring.Patterns() {
 		account, permissions, err := r.engine.Pattern(name)
 		if err != nil {
@@ -332,3 +332,8 @@ func BenchmarkKeyLogin(b *testing.B) {
 		})
 	}
 }
+
+// unguardedRing does not follow the connections of its keys.
+type unguardedRing struct{ *keyring.Ring }
+
+func (unguardedRing) Connected(keyring.Key, string, uint64) {}

@@ -39,10 +39,8 @@ type proof struct {
 // User implements session.Proof.
 func (p *proof) User() status.UserID { return p.identity.User }
 
-// Conversations implements session.ClaimProof.
+// Conversations implements session.Proof.
 func (p *proof) Conversations() credential.Conversations { return p.identity.Conversations }
-
-var _ session.ClaimProof = (*proof)(nil)
 
 // verifiedIdentity returns the identity from the login's proof, if this service issued the
 // proof for the same token.

@@ -17,8 +17,9 @@ import (
 // staleKeyring is the keyring of a partitioned node, which has missed the creation of a key.
 type staleKeyring struct{}
 
-func (staleKeyring) Current(context.Context) error       { return errors.New("no leader") }
-func (staleKeyring) ByPublic(string) (keyring.Key, bool) { return keyring.Key{}, false }
+func (staleKeyring) Current(context.Context) error         { return errors.New("no leader") }
+func (staleKeyring) ByPublic(string) (keyring.Key, bool)   { return keyring.Key{}, false }
+func (staleKeyring) Connected(keyring.Key, string, uint64) {}
 
 func TestStaleKeyringRefusesNoKey(t *testing.T) {
 	t.Parallel()

@@ -21,6 +21,8 @@ type Revocations interface {
 	// the given entry.
 	Users(after revocation.Entry, limit int) []revocation.Entry
 	Revocations(after revocation.Entry, limit int) []revocation.Entry
+	Blocked(status.UserID) (revocation.Entry, bool)
+	IssuedAtCutoff(status.UserID) time.Time
 }
 
 func (s *Service) blockUser(ctx context.Context, r admin.BlockRequest) (any, error) {

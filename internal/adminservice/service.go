@@ -160,8 +160,8 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"conversation", "unshare", withRequest(s.unshare), `{"id","link"}`, `{"id","link"}`},
 			endpoint{"conversation", "unshare-all", withRequest(s.unshareAll), `{"id"}`, `{"id","revoked"}`})
 	}
-	if users, ok := s.opts.Revocations.(userLookup); ok {
-		list = append(list, endpoint{"user", "show", showUser(users), `{"user"}`, `{"user","block","tokens_revoked_before"}`})
+	if s.opts.Revocations != nil {
+		list = append(list, endpoint{"user", "show", showUser(s.opts.Revocations), `{"user"}`, `{"user","block","tokens_revoked_before"}`})
 	}
 	if s.opts.Presence != nil && s.opts.Fleet != nil {
 		list = append(list, endpoint{"session", "presence", withRequest(s.listPresence), `{"id","after","limit"}`, `{"members":[{"user","connections","since"}],"total","more","silent"}`})

@@ -9,16 +9,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// userLookup is implemented by a Revocations that supports lookups by user.
-type userLookup interface {
-	Blocked(status.UserID) (revocation.Entry, bool)
-	IssuedAtCutoff(status.UserID) time.Time
-}
-
-var _ userLookup = (*revocation.List)(nil)
-
 // showUser returns the handler that reports a user's block and revoked tokens.
-func showUser(list userLookup) func(context.Context, []byte) (any, error) {
+func showUser(list Revocations) func(context.Context, []byte) (any, error) {
 	return func(_ context.Context, data []byte) (any, error) {
 		var r struct {
 			User status.UserID `json:"user"`

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/gateway"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -46,6 +47,8 @@ func (s *fakePrevalidator) Screen(_ context.Context, token string) (session.Proo
 }
 
 type fakeProof status.UserID
+
+func (fakeProof) Conversations() credential.Conversations { return credential.Conversations{} }
 
 func (p fakeProof) User() status.UserID { return status.UserID(p) }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -611,6 +612,8 @@ func TestInvalidateGrantsForcesNewDecision(t *testing.T) {
 
 // proof implements session.Proof for a user.
 type proof status.UserID
+
+func (proof) Conversations() credential.Conversations { return credential.Conversations{} }
 
 func (p proof) User() status.UserID { return status.UserID(p) }
 

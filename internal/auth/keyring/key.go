@@ -262,9 +262,3 @@ func decode(name string, data []byte) (Key, error) {
 }
 
 func encode(k Key) ([]byte, error) { return json.Marshal(k) }
-
-// ConnectionObserver is an authcallout.Keyring that is told of a key's connection before that gets
-// its permissions.
-type ConnectionObserver interface {
-	Connected(key Key, serverID string, clientID uint64)
-}

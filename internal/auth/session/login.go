@@ -3,6 +3,7 @@ package session
 import (
 	"net/netip"
 
+	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -26,4 +27,6 @@ type Login struct {
 type Proof interface {
 	// User returns the token's user.
 	User() status.UserID
+	// Conversations returns those that the token lists.
+	Conversations() credential.Conversations
 }

@@ -34,8 +34,8 @@ func DecodeCursor[T any](list string, q Query) (T, error) {
 	return c.After, nil
 }
 
-// WithNextCursor adds next_cursor to a page from a service that calls its cursor "next". Both
-// names are released, so both stay.
+// WithNextCursor adds next_cursor to a page from a service that calls its cursor "next". The
+// manual shows both names.
 func WithNextCursor(page []byte) ([]byte, error) {
 	fields, err := strictjson.Select(page, "next")
 	if err != nil || fields["next"] == nil {
