@@ -77,7 +77,7 @@ const (
 	DefaultPerConversation = 10
 )
 
-// table lists the limits in the order of statuswire.conf. Released clients match the messages.
+// table lists the limits in the order of statuswire.conf. The client of 0.9 matches the messages.
 var table = []Setting{
 	{Name: Categories, Default: DefaultCategories, Min: 1, Max: 10_000, rule: func(o *Options) *Rule { return &o.Categories },
 		Kind: Concurrent, Code: "too_many_categories", Message: "this connection has $used categories of $limit: unsubscribe from one first"},
