@@ -4,6 +4,7 @@ package compat
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -15,8 +16,9 @@ import (
 
 func TestReleasedNATSConfIsEmbedded(t *testing.T) {
 	t.Parallel()
-	if path := "internal/store/natsconf/nats-" + latest.Name + ".conf"; readFile(t, repoRoot(t), path) != latest.file(t, "nats.conf") {
-		t.Errorf("%s differs from the release's nats.conf", path)
+	want := regexp.MustCompile(`(?m)^ *#.*\n`).ReplaceAllString(latest.file(t, "nats.conf"), "")
+	if path := "internal/store/natsconf/nats-" + latest.Name + ".conf"; readFile(t, repoRoot(t), path) != want {
+		t.Errorf("%s differs from the release's nats.conf without its comment lines", path)
 	}
 }
 

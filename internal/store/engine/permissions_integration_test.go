@@ -188,7 +188,7 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.STATUS", "$JS.API.STREAM.DELETE.AUDIT",
 				"$JS.API.STREAM.UPDATE.STATUS", "$JS.API.STREAM.MSG.DELETE.STATUS", "$SYS.REQ.SERVER.N1.RELOAD", "$SYS.REQ.SERVER.PING.PROFILEZ",
 			},
-			subscribe: []string{">", "submit.*.*.*", "ingest.*.*", "edge.*.*", "edge.*.*.*.*", "admin.>", "_INBOX.>", "_INBOX_gateway.>", "_INBOX_system.>", "_R_.>", "$SYS.>", "$KV.>"},
+			subscribe: []string{"audit.admin", ">", "submit.*.*.*", "ingest.*.*", "edge.*.*", "edge.*.*.*.*", "admin.>", "_INBOX.>", "_INBOX_gateway.>", "_INBOX_system.>", "_R_.>", "$SYS.>", "$KV.>"},
 		},
 		"MANAGER_KEY": {
 			publish: []string{
@@ -204,7 +204,7 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 				"status.c1.engine", "submit.statuswire.c1.engine", "ingest.c1.engine", "edge.c1.join.alice.statuswire", "consumer.create.STATUS.view", "$SRV.RESET", "audit.denied",
 				"$JS.API.STREAM.PURGE.STATUS", "$JS.API.STREAM.DELETE.AUDIT", "$JS.API.STREAM.CREATE.X", "$SYS.REQ.SERVER.PING", "$KV.directory.c1",
 			},
-			subscribe: []string{">", "admin.>", "_INBOX.>", "_INBOX_operator.>", "_INBOX_key.>", "_R_.>", "$SYS.>", "$KV.>"},
+			subscribe: []string{"audit.admin", ">", "admin.>", "_INBOX.>", "_INBOX_operator.>", "_INBOX_key.>", "_R_.>", "$SYS.>", "$KV.>"},
 		},
 		"KEYS_KEY": {
 			publish:   []string{"$KV.directory.c1", "marks.node", "audit.admin.kicked", "$JS.API.STREAM.DELETE.KV_keys", "$JS.API.CONSUMER.CREATE.KV_directory.w", "$JS.API.CONSUMER.CREATE.KV_keys"},

@@ -8,8 +8,8 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/conffile"
 )
 
-// previousText is the nats.conf of release 0.9. It never changes: an operator's changes to a copy
-// are found by comparing the two (ADR 0030).
+// previousText is the nats.conf of release 0.9, without its comment lines. An operator's changes to a
+// copy are found by comparing the two (ADR 0030).
 //
 //go:embed nats-0.9.conf
 var previousText []byte
