@@ -4,6 +4,7 @@ package compat
 
 import (
 	"go/types"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,13 +30,21 @@ func TestGoAPIIsBackwardCompatible(t *testing.T) {
 			continue
 		}
 		for _, change := range apidiff.Changes(before, current[path]).Changes {
-			if !change.Compatible {
-				name, what, _ := strings.Cut(change.Message, ": ")
+			name, what, _ := strings.Cut(change.Message, ": ")
+			if !change.Compatible && !hasOnlyMoved(what) {
 				found[path+"."+withoutPointer.Replace(name)] = what
 			}
 		}
 	}
 	checkBreaks(t, "go", found)
+}
+
+var internalPackage = regexp.MustCompile(regexp.QuoteMeta(modulePath) + `/internal/[\w/]+\.`)
+
+// hasOnlyMoved reports whether a change concerns only the path of an internal type, which no program can name.
+func hasOnlyMoved(change string) bool {
+	before, now, _ := strings.Cut(internalPackage.ReplaceAllString(change, "internal."), " to ")
+	return before == "changed from "+now
 }
 
 // withoutPointer turns (*T).Method into T.Method.

@@ -4,7 +4,37 @@
 #   step        what users must do; the changelog says it too
 #   go          packages and their exports, as apidiff finds them
 #   npm         the client's exports
+#   python      the package's exports, and the members of its classes
 #   javascript  examples and code blocks of the manual that no longer compile
 #   settings    files and code blocks that statuswire check refuses
 #   commands    commands and their flags
 #   metrics     metrics and their labels
+
+- step: Start the server with package app, and assign the fields of its Options one by one.
+  go: [gateway, edge, app.Options.Gateway, app.Options.Edge, app.Options.Broadcaster]
+
+- step: Use package app for the server, and broadcaster.Publisher to publish.
+  go: [broadcaster.Broadcaster, broadcaster.DefaultOptions, broadcaster.Directory, broadcaster.New,
+    broadcaster.Options, broadcaster.RefuseAll, broadcaster.Runs, broadcaster.Stats]
+
+- step: Use package app, which runs the admin service.
+  go: [admin.BuiltInKey, admin.DefaultOptions, admin.Directory, admin.Keyring, admin.KeyTokens, admin.Members,
+    admin.New, admin.Options, admin.Recorder, admin.Revocations, admin.Service, admin.TokenExplainer]
+
+- step: Use adminclient.New.
+  go: [admin.Client, admin.ErrNoService, admin.NewClient, admin/adminclient.NewRemote]
+
+- step: Read /demo.json.
+  go: [app.DemoConversation, app.DemoOwner, app.DemoStranger]
+
+- step: Read /metrics.
+  go: [app/figures]
+
+- step: Run go run ./bench/cmd NAME.
+  go: [bench]
+
+- step: Use your NATS client's inbox.
+  go: [status.IsReserved]
+
+- step: Test runs with startServer from @statuswire/client/testing/node, and its publisher.
+  npm: [import ./testing TestRun, import ./testing TestRunOptions]

@@ -17,7 +17,7 @@ import (
 const breaksFile = "breaks.yaml"
 
 // breakKinds are the kinds of names that breaksFile can list.
-var breakKinds = []string{"go", "npm", "javascript", "settings", "commands", "metrics"}
+var breakKinds = []string{"go", "npm", "python", "javascript", "settings", "commands", "metrics"}
 
 // deliberateBreak is an entry of breaksFile.
 type deliberateBreak struct {

@@ -32,7 +32,7 @@ func TestReleasedSettingsAreAccepted(t *testing.T) {
 	for _, settings := range files {
 		testkit.Must(t, check(latest.Binary(t), settings))
 	}
-	documented := latest.documentedCode(t, ".text")
+	documented := latest.documentedCode(t, ".") // blocks of settings name no language
 	maps.DeleteFunc(documented, func(_, text string) bool { return check(latest.Binary(t), text) != nil })
 	if len(documented) < 5 {
 		t.Fatalf("found only these settings in the manual: %q", documented)
