@@ -74,8 +74,8 @@ page: $(STAMP)/client $(STAMP)/web $(STAMP)/console ## rebuild web/dist and cons
 	cd console && NODE_ENV=production npm run --silent build
 
 # Most of its time goes to compiling this module's packages, which is faster without inlining and
-# debug information. lint-go reuses the result. The dependencies are the same as for make build.
-test lint-go: export GOFLAGS += '-gcflags=$(MODULE)/...=-l -dwarf=false'
+# debug information. The other targets here reuse the result. The dependencies are the same as for make build.
+test lint-go check-unit check-bulk: export GOFLAGS += '-gcflags=$(MODULE)/...=-l -dwarf=false'
 # The packages keep every core busy, and a linker with one thread uses less CPU time.
 test: LESS_GC += GOMAXPROCS=1
 
@@ -93,8 +93,8 @@ test: $(STAMP)/test-readme ## run go test ./... and the README's nats.ws example
 # CHECK_SETUP. They run from the start with the lowest priority, while downloads and tests leave a core idle.
 CHECK_SETUP  := setup-go node-deps python-tools
 CHECK_STAGES  = check-browser $(PYTHON_STAGES) lint-js lint-workflows check-page test-monitoring \
-	then check-e2e check-unit check-bulk test-client test-web \
-	then test-compat then test-unit-race meanwhile build-releases build-race lint-go \
+	then check-e2e check-unit then test-compat check-bulk test-client test-web \
+	then test-unit-race meanwhile build-releases build-race lint-go \
 	then check-stress then check-scenario
 
 # PART selects some of the stages, so that several machines can share them. The part unit has the rest.
