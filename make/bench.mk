@@ -4,7 +4,8 @@
 bench: ## compare with Centrifugo, bare JetStream and earlier releases (about 30 minutes)
 	@$(MAKE) --keep-going bench-overload bench-private bench-broadcast bench-tokens bench-run-recovery bench-reconnect bench-idle bench-store
 
-BENCH_RELEASE = $(TOOLS)/statuswire-0bd1ad42
+# The last release, which the tables call "before".
+BENCH_RELEASE = $(TOOLS)/statuswire-34e073e1
 WITH_REDIS = -centrifugo $(TOOLS)/centrifugo -redis redis-server
 OVERLOAD = go run ./bench/cmd overload -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo
 
@@ -42,7 +43,7 @@ bench-run-recovery: build $(BENCH_RELEASE) ## measure restarts and a failover wi
 	go run ./bench/cmd run-recovery -statuswire $(BIN) -before $(BENCH_RELEASE)
 
 .PHONY: bench-costs
-bench-costs: build $(BENCH_RELEASE) ## compare with release 0.7: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
+bench-costs: build $(BENCH_RELEASE) ## compare with the last release: full conversations, recovery after many statuses, a large inbox, hung webhooks, huge batches and long queues; ROW=name selects one (about 25 minutes)
 	go run ./bench/cmd costs -statuswire $(BIN) -before $(BENCH_RELEASE) $(if $(ROW),-row $(ROW))
 
 COMPARE = go run ./bench/cmd latency -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -rounds 3 -duration 5s -warm-up 2s
@@ -64,8 +65,8 @@ bench-store: build $(TOOLS)/centrifugo $(BENCH_RELEASE) ## measure joins, histor
 	go run ./bench/cmd store -statuswire $(BIN) -centrifugo $(TOOLS)/centrifugo -before $(BENCH_RELEASE)
 
 .PHONY: bench-pages
-bench-pages: build $(TOOLS)/centrifugo redis $(TOOLS)/statuswire-01cf7da5 ## compare opening and reloading pages with release 0.8 and Centrifugo; FLAGS adds flags (about 8 minutes)
-	go run ./bench/cmd pages -statuswire $(BIN) $(WITH_REDIS) -before $(TOOLS)/statuswire-01cf7da5 $(FLAGS)
+bench-pages: build $(TOOLS)/centrifugo redis $(BENCH_RELEASE) ## compare opening and reloading pages with the last release and Centrifugo; FLAGS adds flags (about 8 minutes)
+	go run ./bench/cmd pages -statuswire $(BIN) $(WITH_REDIS) -before $(BENCH_RELEASE) $(FLAGS)
 
 .PHONY: bench-deliver
 bench-deliver: build ## compare CPU per delivery with write(2) and nats-server (about 10 minutes)
@@ -143,5 +144,5 @@ bench-cluster: build ## compare deliveries and acknowledgements on three nodes a
 	go run ./bench/cmd cluster -statuswire $(BIN)
 
 .PHONY: bench-failover
-bench-failover: build $(TOOLS)/statuswire-01cf7da5 ## compare a cluster's p99, idle CPU and stall after a leader is killed with release 0.8 (about 11 minutes)
-	go run ./bench/cmd cluster -statuswire $(BIN) -before $(TOOLS)/statuswire-01cf7da5 -rounds 7 -duration 10s
+bench-failover: build $(BENCH_RELEASE) ## compare a cluster's p99, idle CPU and stall after a leader is killed with the last release (about 11 minutes)
+	go run ./bench/cmd cluster -statuswire $(BIN) -before $(BENCH_RELEASE) -rounds 7 -duration 10s
