@@ -70,7 +70,7 @@ func (a *App) sharedSettings() map[string]string {
 	}
 	slices.Sort(receivers)
 	return peers.Digests(map[string]any{
-		"limits":         limits,
+		"limits":         digestibleLimits(limits),
 		"token":          issuers,
 		"directory":      o.Directory.Answers(),
 		"retention":      a.engine.Retention(),

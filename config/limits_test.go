@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/authcallout"
 	"github.com/statuswire/statuswire/config"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -44,25 +45,29 @@ func TestCountWildcardsAppliesToTheGatewayAndToGrants(t *testing.T) {
 	}
 }
 
-func TestLoadNamesTheLineThatKeepsALimit(t *testing.T) {
-	addition := regexp.MustCompile(`line=2 .* add="(.*)"`)
+func TestCheckNamesTheLineThatKeepsALimit(t *testing.T) {
+	addition := regexp.MustCompile("(?:add|and) `([^`]*)` to limits")
 	for text, want := range map[string][]string{
 		`subscriptions: 7`:                                    nil,
 		`connections_per_user: 50`:                            nil,
 		`connections_per_user: 5`:                             {"connections_per_link: 5"},
 		`connections_per_user: 5, connections_per_link: 1000`: nil,
 		`categories: 3`:                                       {"count_wildcards: true"},
-		`categories: 40`:                                      {"categories_per_conversation: 40", "count_wildcards: true"},
+		`categories: 40`:                                      {"count_wildcards: true", "categories_per_conversation: 40"},
 		`categories_per_conversation: 10`:                     {"count_wildcards: true"},
 		`categories: 40, categories_per_conversation: 10, count_wildcards: false`: nil,
-		`dry_run: [categories, connections_per_user]`:                             {"connections_per_link in dry_run", "categories_per_conversation in dry_run"},
+		`dry_run: [categories, connections_per_user]`:                             {"connections_per_link", "categories_per_conversation"},
+		`connections_per_user: 5, dry_run: [connections_per_user]`:                {"connections_per_link: 5", "connections_per_link"},
+		`categories: 600, categories_per_conversation: 10`:                        nil,
 		`dry_run: [categories, categories_per_conversation]`:                      nil,
 	} {
 		file := filepath.Join(t.TempDir(), "statuswire.conf")
 		write(t, file, "limits {\n"+text+"\n}")
 		var log strings.Builder
-		_, err := config.Load(config.Files{Statuswire: file}, slog.New(slog.NewTextHandler(&log, nil)))
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		o, err := config.Load(config.Files{Statuswire: file}, logger)
 		testkit.Must(t, err)
+		o.Report(logger)
 		var got []string
 		for _, m := range addition.FindAllStringSubmatch(log.String(), -1) {
 			got = append(got, m[1])
@@ -70,5 +75,15 @@ func TestLoadNamesTheLineThatKeepsALimit(t *testing.T) {
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: got\n%s\nwant the lines %q", text, &log, want)
 		}
+	}
+}
+
+func TestEmbeddingProgramIsToldOfALimitThatFollowed(t *testing.T) {
+	var o app.Options
+	o.Callout.MaxCategories = 1000
+	var log strings.Builder
+	o.Report(slog.New(slog.NewTextHandler(&log, nil)))
+	if !strings.Contains(log.String(), "`categories_per_conversation: 1000`") {
+		t.Errorf("got %s", &log)
 	}
 }

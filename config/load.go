@@ -99,7 +99,7 @@ func parse(name string, data []byte, warnings *slog.Logger) (app.Options, error)
 	}
 	if warnings != nil {
 		p.warnOfReadableWebhookSecrets(warnings)
-		p.warnOfLimitsThatFollowed(warnings)
+		p.warnOfUncountedWildcards(warnings)
 	}
 	return o, nil
 }

@@ -29,7 +29,7 @@ func TestURLFileAcceptsCommonFormats(t *testing.T) {
 	for _, content := range []string{
 		cleanURL, "\ufeff" + cleanURL, string(wide), "\r\n  " + cleanURL + " \r\n\r\n", `"` + cleanURL + `"`,
 		"# production\n" + cleanURL + " # read only\n# postgres://old/db", "# ours\r" + cleanURL,
-		"DATABASE_URL=" + cleanURL, `export DATABASE_URL="` + cleanURL + `" # why`, "DATABASE_URL = '" + cleanURL + "'",
+		"DATABASE_URL=" + cleanURL, `export DATABASE_URL="` + cleanURL + `" # why`, "DATABASE_URL = '" + cleanURL + "';", `DATABASE_URL="` + cleanURL + `"# why`,
 		"KEY=\"-----BEGIN\nabc=\n-----END\"\r\nDATABASE_URL=" + cleanURL + "\r\nEMPTY=\r\n",
 		"PORT=3000\nDATABASE_URL=postgres://old/db\nDATABASE_URL=" + cleanURL + "\nDIRECT_URL=postgres://other/db\nREDIS_URL=redis://cache\nuser=me",
 		cleanURL + "?schema=public&connection_limit=5&pgbouncer=true&pool_timeout=10",

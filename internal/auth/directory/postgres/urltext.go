@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -18,8 +19,9 @@ var (
 var (
 	// postgresScheme matches the schemes of libpq, JDBC, SQLAlchemy, Ecto, Rails, Django and Doctrine.
 	postgresScheme = regexp.MustCompile(`(?i)^(jdbc:)?(postgres|postgresql|postgis|pgsql|psql|ecto)(\+\w+)?://`)
-	// envLine matches a line of a .env file, or a value alone. Its groups are the name and the value.
-	envLine = regexp.MustCompile(`^(?:(?:export\s+)?(\w+)\s*=\s*)?("[^"]*"|'[^']*'|.*?)(?:\s+#.*)?$`)
+	// envLine matches a line of a .env file, or a value alone. Its groups are the name, and the
+	// value in double quotes, in single quotes and without any.
+	envLine = regexp.MustCompile(`^(?:(?:export\s+)?(\w+)\s*=\s*)?(?:"([^"]*)".*|'([^']*)'.*|(.*?)(?:\s+#.*)?)$`)
 )
 
 // findURL returns the URL in a text that has only that, or in the first of the variables that a .env
@@ -33,7 +35,7 @@ func findURL(text string, variables []string) (string, error) {
 		}
 		lines++
 		m := envLine.FindStringSubmatch(line)
-		values[m[1]] = unquote(m[2])
+		values[m[1]] = cmp.Or(m[2:]...)
 	}
 	for _, name := range variables {
 		if values[name] != "" {
@@ -47,13 +49,6 @@ func findURL(text string, variables []string) (string, error) {
 		return "", errors.New("it has neither a URL alone nor the variable DATABASE_URL: " + urlFormatHint)
 	}
 	return checkedURL(values[""], "it")
-}
-
-func unquote(value string) string {
-	if len(value) >= 2 && strings.ContainsRune("\"'`", rune(value[0])) && value[len(value)-1] == value[0] {
-		return value[1 : len(value)-1]
-	}
-	return value
 }
 
 // checkedURL returns value if it is a PostgreSQL URL. what names it in errors.
