@@ -16,7 +16,7 @@ describe("a client and a server of different releases", { timeout: 180_000 }, ()
   let server;
   let publish;
   before(async () => {
-    server = await Server.start(undefined, "limits { connections_per_user: 2, categories: 10, count_wildcards: true }\n");
+    server = await Server.start(undefined, "limits { connections_per_user: 2, categories: 3 }\n");
     publish = await server.publisher(30_000);
   });
   after(() => server.close());
@@ -124,9 +124,9 @@ describe("a client and a server of different releases", { timeout: 180_000 }, ()
     }
     await assert.rejects(conversation.history({ after: 1_000_000 }).next(), refusal("RequestError", "ahead_of_stream"));
 
-    await conversation.subscribe();
+    await conversation.subscribe(["engine", "tool"]);
     const second = client.conversation(await server.newConversation(user));
-    await assert.rejects(second.subscribe(), refusal("LimitError", "limited", { limit: "categories" }));
+    await assert.rejects(second.subscribe(["engine", "tool"]), refusal("LimitError", "limited", { limit: "categories" }));
     await connect(t, { token });
     await assert.rejects(connect(t, { token, waitOnFirstConnect: false }), refusal("LimitError", "limited", { limit: "connections_per_user" }));
   });
