@@ -48,6 +48,11 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 	}
 	p.awaitProgress(t)
 	acked := p.stop()
+	for i, n := range nodes {
+		if n.log.Count(`differ="version, `) > 0 {
+			t.Errorf("node %d reports that the same settings differ", i)
+		}
+	}
 
 	stored := storedMessages(t, nodes[1].operator(t), "STATUS")
 	if len(stored) != len(acked) {
