@@ -56,7 +56,7 @@ func ownerOf(stack []uintptr) (owner string) {
 		var frame runtime.Frame
 		frame, more = frames.Next()
 		switch name := frame.Function; {
-		case strings.HasPrefix(name, module+"bench/"):
+		case strings.HasPrefix(name, module+"internal/bench"):
 			return generator
 		case owner != "":
 		case strings.HasPrefix(name, "github.com/nats-io/nats-server/"):
