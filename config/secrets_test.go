@@ -137,6 +137,9 @@ func TestBinarySecretIsNotDecoded(t *testing.T) {
 	for _, start := range []string{"", "\xff\xfe", "\xfe\xff", "\xef\xbb\xbf", "a\x00b\x00", "\n ", "\xff\xfe\x00\x00"} {
 		mustAccept(t, "token { secret_file: key }", start+random, signedWith(t, start+random))
 	}
+	for _, likeUTF16 := range []string{"\xff\xfe" + random + "\x8c", "\xff\xfe" + strings.Repeat("\x91\x05", 15)} {
+		mustAccept(t, "token { secret_file: key }", likeUTF16, signedWith(t, likeUTF16))
+	}
 	withBOM := "\ufeff" + strings.Repeat("s", 32) // the application reads the file as raw bytes
 	mustAccept(t, "token { secret_file: key }", withBOM+"\r\n", signedWith(t, withBOM))
 }

@@ -45,6 +45,12 @@ func readSecretFile(path string) (secret, raw []byte, err error) {
 		return nil, nil, err
 	}
 	secret, err = textenc.Decode(raw)
+	// Random bytes can begin like UTF-16, but have hardly any zeros.
+	mayBeRandom := !utf8.Valid(raw) && bytes.Count(raw, []byte{0}) < len(raw)/4
+	if mayBeRandom && (err != nil || len(secret) < jwk.HS256.MinSecretBytes()) {
+		secret = raw
+		err = nil
+	}
 	if err != nil {
 		return nil, nil, err
 	}

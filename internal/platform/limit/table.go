@@ -35,7 +35,7 @@ type MeterRules struct {
 	CategoriesPerConversation Rule
 	// CountWildcards applies both limits on categories to every category that a wildcard matches.
 	// Otherwise they count only those that a client names, so that adding a category to a
-	// conversation stops no page.
+	// conversation stops no page. A grant with a limit on categories decides this too.
 	CountWildcards bool
 }
 

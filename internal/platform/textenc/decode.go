@@ -28,7 +28,7 @@ func Decode(data []byte) ([]byte, error) {
 	switch {
 	case lacksLastByte:
 		return nil, ErrBadUTF16
-	case startsWide(text) && utf8.Valid(text): // a binary secret is not valid UTF-8
+	case startsWide(text):
 		return nil, ErrWide
 	}
 	return text, err
@@ -51,12 +51,15 @@ func NewReader(r io.Reader) (io.Reader, error) {
 	return in, nil
 }
 
-// startsWide reports whether every other one of the first four bytes is zero. Read as UTF-8, such text
-// would silently be another secret, or hide a secret from the search for it.
+// startsWide reports whether text begins with the mark of UTF-32BE, or every other one of its first four
+// bytes is zero. Read as UTF-8, it would silently be another secret, or hide a secret from redaction.
 func startsWide(text []byte) bool {
 	if len(text) < 4 {
 		return false
 	}
 	isZero := func(i int) bool { return text[i] == 0 }
+	if string(text[:4]) == "\x00\x00\xfe\xff" {
+		return true
+	}
 	return isZero(0) != isZero(1) && isZero(0) == isZero(2) && isZero(1) == isZero(3)
 }

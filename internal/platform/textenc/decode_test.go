@@ -31,6 +31,7 @@ func TestDecode(t *testing.T) {
 		{name: "half a code unit", in: "\xff\xfea\x00b", err: textenc.ErrBadUTF16},
 		{name: "an unpaired surrogate", in: "\xff\xfe\x3d\xd8a\x00", want: "\ufffda"},
 		{name: "a surrogate at the end", in: "\xff\xfe\x3d\xd8", want: "\ufffd"},
+		{name: "UTF-32BE", in: "\x00\x00\xfe\xff\x00\x00\x00a", err: textenc.ErrWide},
 		{name: "UTF-32", in: "\xff\xfe\x00\x00a\x00\x00\x00b\x00\x00\x00", err: textenc.ErrWide},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
