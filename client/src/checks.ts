@@ -13,6 +13,11 @@ export function check(name: string, value: unknown, isRight: boolean, right: str
   if (value !== undefined && !isRight) bad(`${name} is ${shown(value)}: expected ${right}`);
 }
 
+/** Refuses a string or a number, whose missing fields would select the defaults. */
+export function checkObject(name: string, value: unknown, example: string): void {
+  check(name, value, typeof value === "object", `an object, such as ${example}`);
+}
+
 /** A value as a person would write it, however long. */
 export function shown(value: unknown): string {
   let text: string | undefined;

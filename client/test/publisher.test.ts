@@ -407,3 +407,17 @@ test("chunks survive the run format wherever the text is cut", async () => {
   await fc.assert(property, { seed: 1, numRuns: 300 });
   assert.throws(() => new ChunkDecoder().decode("\u001enull\n"), /invalid record/);
 });
+
+test("a string in place of the options or the outcome is refused, and completes no run", async () => {
+  const { publisher, ends } = scripted();
+  await assert.rejects(publisher.startRun("c1", "r1" as never), /is "r1": expected an object/);
+  await assert.rejects(publisher.queueRun("c1", "r1" as never), /is "r1": expected an object/);
+  await assert.rejects(publisher.endRun("c1", "r1", "failed" as never), /the outcome is "failed"/);
+  assert.equal(ends.length, 0);
+  const run = await publisher.startRun("c1");
+  await assert.rejects(run.end("failed" as never), /the outcome is "failed"/);
+  assert.deepEqual(
+    ends.map((end) => end.state),
+    ["failed"],
+  );
+});

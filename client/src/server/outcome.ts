@@ -1,5 +1,6 @@
 // What a worker reports at the end of a run, from what the application says and what it knows of a cancel. Pure.
 
+import { checkObject } from "../checks.ts";
 import { fieldsOf } from "../status.ts";
 import { shortened } from "./text.ts";
 
@@ -38,9 +39,12 @@ export const isAbort = (error: unknown, cancel: Error | undefined): boolean =>
 
 /** The fields of an `end` request. */
 export function endRequestOf(
-  { state, error, result }: Outcome,
+  outcome: Outcome,
   { cancel, stopsByThrowing, noReturnAttempt }: Circumstances = {},
 ): object {
+  checkObject("the outcome", outcome, `{ state: "failed" }`);
+  let { state } = outcome;
+  const { error, result } = outcome;
   const hasError = error !== undefined && error !== null;
   const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
   const otherError = isAbort(error, cancel) ? undefined : error;

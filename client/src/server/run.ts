@@ -1,6 +1,6 @@
 // Queues or starts a run, and gives the application the worker's side of it.
 
-import { bad, check, isSequence } from "../checks.ts";
+import { bad, check, checkObject, isSequence } from "../checks.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { checkId, textOfIds } from "../runs/ids.ts";
@@ -136,7 +136,11 @@ export interface WorkerRun {
   release(): Promise<void>;
 }
 
-const idOf = ({ id = randomId() }: QueueOptions): string => checkId("run", id);
+function idOf(options: QueueOptions): string {
+  checkObject("the second argument", options, `{ id: "r1" }`);
+  const { id = randomId() } = options;
+  return checkId("run", id);
+}
 
 export async function queueRun(
   api: Api,
