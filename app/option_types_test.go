@@ -18,7 +18,7 @@ var aliases = []reflect.Type{
 
 // wiring lists the options with which App connects its components.
 var wiring = []string{
-	"app.Options.Broadcaster.OnRejected", "app.Options.Broadcaster.Tracer", "app.Options.Engine.Keys",
+	"app.Options.Broadcaster.Entrance", "app.Options.Broadcaster.OnRejected", "app.Options.Broadcaster.Tracer", "app.Options.Engine.Keys",
 	"app.Options.Fanout.Interest", "app.Options.Fanout.OnDelivered", "app.Options.Storage.OnChange",
 }
 
