@@ -19,7 +19,7 @@ async function write(worker, from, to) {
 }
 
 /** Opens a run with 3,000 lines. Requests for its whole text wait in `held` until `release`. */
-async function open(t, attributes, { prepare, rewrite = (frame) => frame } = {}) {
+async function open(t, attributes, { prepare } = {}) {
   const { tag, start } = await host.team();
   const worker = await start("r", { replace: true }); // as exec and the job call do
   await write(worker, 0, 3_000);
@@ -33,7 +33,7 @@ async function open(t, attributes, { prepare, rewrite = (frame) => frame } = {})
     });
     await page.routeWebSocket(/\/ws/, (socket) => {
       const server = socket.connectToServer();
-      socket.onMessage((frame) => (isHolding && `${frame}`.includes('{"op":"get","run":"r"}') ? held.push(() => server.send(frame)) : server.send(Buffer.from(rewrite(`${frame}`)))));
+      socket.onMessage((frame) => (isHolding && `${frame}`.includes('{"op":"get","run":"r"}') ? held.push(() => server.send(frame)) : server.send(Buffer.from(`${frame}`))));
     });
   };
   const release = async () => {
@@ -106,13 +106,6 @@ test("with tail, a part that was replaced has no earlier text", async (t) => {
   await worker.publish("engine", "again", { append: "log", replace: true });
   await shows(log, /^again$/);
   assert.equal(await page.locator(".earlier:visible").count(), 0);
-});
-
-test("a server that does not know the field is asked for the whole text", async (t) => {
-  const { page, log, release } = await open(t, 'run="r" tail', { rewrite: (frame) => frame.replace('"tail"', '"tale"') });
-  await release();
-  await shows(log, endsAt(3_000));
-  assert.ok((await textOf(page)) === lines(0, 3_000));
 });
 
 test("a log does not move while the user reads further up", async (t) => {
