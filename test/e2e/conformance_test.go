@@ -274,7 +274,7 @@ var conformanceCases = []struct {
 	}},
 }
 
-const lowLimits = "limits { queue: 256KB, connections_per_user: 5, grant_changes: 8, count_wildcards: true }\n"
+const lowLimits = "limits { queue: 256KB, connections_per_user: 5, connections_per_link: 5, grant_changes: 8, count_wildcards: true }\n"
 
 func TestTransportConformance(t *testing.T) {
 	t.Parallel()
