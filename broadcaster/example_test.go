@@ -232,7 +232,7 @@ func Example_withoutPublisher() {
 	// nats: text is a number: make it a string
 }
 
-func ExampleBroadcaster_replies() {
+func Example_replies() {
 	nc, stop := serve()
 	defer stop()
 	for _, payload := range []string{`{"text":"hi"}`, `{"text":7}`, `hi`} {

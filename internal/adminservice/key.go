@@ -77,9 +77,9 @@ func (s *Service) createKey(ctx context.Context, r admin.CreateKeyRequest) (any,
 	}
 	s.recordChange(ctx, audit.KindKeyCreated, "", "", "key created: "+string(k.Name)+", "+k.Rights())
 	if r.Bearer {
-		return admin.KeyTokenResponse{infoOf(k), token}, nil
+		return admin.KeyTokenResponse{Key: infoOf(k), Token: token}, nil
 	}
-	return admin.KeyResponse{infoOf(k)}, nil
+	return admin.KeyResponse{Key: infoOf(k)}, nil
 }
 
 func (s *Service) rotateKey(ctx context.Context, r admin.RotateKeyRequest) (any, error) {
@@ -95,9 +95,9 @@ func (s *Service) rotateKey(ctx context.Context, r admin.RotateKeyRequest) (any,
 	s.recordChange(ctx, audit.KindKeyRotated, "", "", "token rotated: "+string(k.Name))
 	s.enforce(ctx, k.Name)
 	if i >= 0 {
-		return admin.KeyTokenResponse{s.opts.BuiltInKeys[i].info(), token}, nil
+		return admin.KeyTokenResponse{Key: s.opts.BuiltInKeys[i].info(), Token: token}, nil
 	}
-	return admin.KeyTokenResponse{infoOf(k), token}, nil
+	return admin.KeyTokenResponse{Key: infoOf(k), Token: token}, nil
 }
 
 func (s *Service) revokeKey(ctx context.Context, r admin.EndKeyRequest) (any, error) {
@@ -115,7 +115,7 @@ func (s *Service) revokeKey(ctx context.Context, r admin.EndKeyRequest) (any, er
 	}
 	s.recordChange(ctx, audit.KindKeyEnded, "", "", "key ended: "+string(k.Name))
 	s.enforce(ctx, k.Name)
-	return admin.KeyResponse{infoOf(k)}, nil
+	return admin.KeyResponse{Key: infoOf(k)}, nil
 }
 
 // rawKeys is a admin.KeysResponse with pre-encoded keys.

@@ -31,7 +31,7 @@ func (s *Service) blockUser(ctx context.Context, r admin.BlockRequest) (any, err
 		return nil, err
 	}
 	s.recordChange(ctx, audit.KindUserBlocked, "", e.User, cmp.Or(e.Reason, "no reason given"))
-	return admin.RevocationResponse{e}, nil
+	return admin.RevocationResponse{Revocation: e}, nil
 }
 
 func (s *Service) unblockUser(ctx context.Context, r admin.BlockRequest) (any, error) {
@@ -42,7 +42,7 @@ func (s *Service) unblockUser(ctx context.Context, r admin.BlockRequest) (any, e
 	if err == nil && existed {
 		s.recordChange(ctx, audit.KindUserUnblocked, "", r.User, "")
 	}
-	return admin.GivenBackResponse{existed}, err
+	return admin.GivenBackResponse{Was: existed}, err
 }
 
 func (s *Service) revokeToken(ctx context.Context, r revocation.Request) (any, error) {
@@ -61,7 +61,7 @@ func (s *Service) revokeToken(ctx context.Context, r revocation.Request) (any, e
 		detail = "tokens issued before " + e.Before.Format(time.RFC3339)
 	}
 	s.recordChange(ctx, audit.KindTokenRevoked, "", e.User, detail+"; kept until "+e.Until.Format(time.RFC3339))
-	return admin.RevocationResponse{e}, nil
+	return admin.RevocationResponse{Revocation: e}, nil
 }
 
 func (s *Service) restoreToken(ctx context.Context, tokens revocation.Tokens) (any, error) {
@@ -77,7 +77,7 @@ func (s *Service) restoreToken(ctx context.Context, tokens revocation.Tokens) (a
 		}
 		s.recordChange(ctx, audit.KindTokenRestored, "", tokens.User, detail)
 	}
-	return admin.GivenBackResponse{existed}, err
+	return admin.GivenBackResponse{Was: existed}, err
 }
 
 func (s *Service) listBlocked(_ context.Context, r admin.RevocationsRequest) (any, error) {

@@ -66,7 +66,7 @@ func (s *Service) listSessions(ctx context.Context, r sessionsRequest) (any, err
 }
 
 func (s *Service) listNodes(ctx context.Context, _ struct{}) (any, error) {
-	return admin.NodesResponse{s.opts.Fleet.Nodes(ctx)}, nil
+	return admin.NodesResponse{Nodes: s.opts.Fleet.Nodes(ctx)}, nil
 }
 
 func (s *Service) overview(ctx context.Context, _ struct{}) (any, error) {
