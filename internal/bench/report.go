@@ -38,13 +38,6 @@ func (m Measurement) p99Millis() float64     { return millis(m.P99) }
 func (m Measurement) rate() float64          { return m.Rate }
 func (m Measurement) othersPercent() float64 { return 100 * (m.Others + m.Stolen) }
 
-// Ratios compares the CPU time of s with that of the first server. It returns the ratio of the
-// medians, and the lowest and highest ratio of a single round.
-func (r Report) Ratios(s ServerReport) (ofMedians, least, most float64) {
-	ratio := r.cpuRatio(s)
-	return ratio.median, ratio.min, ratio.max
-}
-
 func (r Report) cpuRatio(s ServerReport) spread {
 	base := r.Servers[0].Rounds
 	ratio := ratiosOf(s.Rounds, base, Measurement.cpuMicros)

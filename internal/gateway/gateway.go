@@ -171,22 +171,15 @@ func (g *Gateway) Stop(ctx context.Context) error {
 	return errors.Join(err, g.relay.Stop())
 }
 
-// AccessChanged notifies the gateway that a conversation's owner or members have changed, or
-// that it was deleted. It does not block. Within a second, clients whose user lost access get
-// an -ERR for each subscription to that conversation, and keep their other subscriptions.
-func (g *Gateway) AccessChanged(c status.ConversationID) {
-	g.notifyLatestFeeds(directory.Change{Conversation: c})
-	g.access.Changed(c)
-}
-
 func (g *Gateway) notifyLatestFeeds(c directory.Change) {
 	if g.deps.Latest != nil {
 		g.deps.Latest.Changed(c.Conversation, c.User)
 	}
 }
 
-// DirectoryChanged is like AccessChanged, for a change that may affect a conversation, a user
-// or the whole directory.
+// DirectoryChanged notifies the gateway of a change that may affect a conversation, a user or the
+// whole directory. It does not block. Within a second, clients whose user lost access get an -ERR
+// for each subscription to that conversation, and keep their other subscriptions.
 func (g *Gateway) DirectoryChanged(c directory.Change) {
 	g.notifyLatestFeeds(c)
 	if c.Everything() {

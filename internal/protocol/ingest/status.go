@@ -132,9 +132,6 @@ func (s *Status) NamesRun() bool { return s.Run.Run != "" || s.Impersonates != n
 // IsDelta reports whether the status has the fields "run" and "append", whose values may be invalid.
 func (s *Status) IsDelta() bool { return s.Run.Raw("run") != nil && s.Run.Raw("append") != nil }
 
-// IsEmptyDelta reports whether the status is valid only as part of a run.
-func (s *Status) IsEmptyDelta() bool { return string(s.Run.Raw("text")) == `""` }
-
 var subjectPrefix = strings.TrimSuffix(status.AllIngestSubjects, "*.*")
 
 // AppendSubject appends status.IngestSubject.
