@@ -35,10 +35,11 @@ func (c *whyCommand) readToken(stdin io.Reader) (string, error) {
 // readPastedToken reads a token, tolerating a byte order mark, surrounding quotes and a
 // "Bearer" prefix.
 func readPastedToken(in io.Reader) (string, error) {
-	const maxBytes = 4 * identity.MaxTokenBytes // also in UTF-16
-	data, err := io.ReadAll(io.LimitReader(in, maxBytes+1))
-	if err == nil && len(data) <= maxBytes {
-		data, err = textenc.Decode(data)
+	const maxBytes = 2 * identity.MaxTokenBytes
+	var data []byte
+	text, err := textenc.NewReader(in)
+	if err == nil {
+		data, err = io.ReadAll(io.LimitReader(text, maxBytes+1))
 	}
 	switch {
 	case err != nil:
