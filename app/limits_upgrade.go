@@ -30,7 +30,8 @@ func (o Options) followingLimitWarnings() (all []error) {
 	return all
 }
 
-// adviseLimit returns a warning unless follower took nothing from leader, which is the zero Rule.
+// adviseLimit names the lines that give follower what it took from leader in 0.9. followed has that
+// value and that dry run. If it has neither, there is no warning.
 func adviseLimit(follower, leader limit.Name, followed limit.Rule) []error {
 	var additions []string
 	if followed.Value != 0 {
