@@ -29,7 +29,7 @@
 //	                           Ordered by id. If "more" is true, send the last id as "after".
 //	admin.conversation.delete  {"id"} → {"id","purged"}
 //	admin.conversation.share   {"id","run","expires_in"} → {"link","conversation","expires_at","token","path",
-//	                           "categories","kept_until","warnings"}
+//	                           "run","categories","kept_until","warnings"}
 //	admin.conversation.unshare {"id","link"} → the same
 //	admin.conversation.unshare-all {"id"} → {"id","revoked"}
 //	admin.conversation.import  at most 10,000 JSON lines, one conversation each →

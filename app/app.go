@@ -129,7 +129,7 @@ type App struct {
 	keyGuard          *keyguard.Guard
 	bearer            *bearer.Authenticator
 	revocations       *revocation.List
-	linkWatcher       atomic.Pointer[sharelink.Watcher]
+	linkWatcher       atomic.Pointer[sharelink.Watcher] // nil without an external directory
 	sessions          *session.Registry
 	calloutConns      *calloutconn.Dialer
 	fanout            *fanout.Fanout
@@ -528,6 +528,7 @@ func (a *App) startGateway(ctx context.Context) error {
 		Directory: a.links,
 		Fanout:    a.fanout,
 		Latest:    a.latest,
+		RunScope:  a.runs.Scope,
 		Screen:    prevalidate,
 		Blocked:   a.blockedDenial,
 		Requests:  nc,

@@ -22,15 +22,16 @@ func (a *App) startLinks(ctx context.Context) error {
 	deps := sharelink.Deps{
 		Secret: seed, Records: a.revocations, Keys: a.keyring, EarlierCreation: a.earlierCreation(),
 		KeepsRuns: a.opts.Runs.MaxAge == 0, RunsKeptUntil: a.runsKeptUntil, Audit: a.audit.Record, Logger: a.log,
+		HasNativeListener: a.opts.Callout.NativeWebSocket,
 	}
-	if a.externalDirectory == nil {
-		a.links = sharelink.New(a.directory, deps)
-		return nil
+	if a.externalDirectory != nil {
+		deps.External = a.externalDirectory
 	}
-	deps.External = a.externalDirectory
 	a.links = sharelink.New(a.directory, deps)
 	watcher := sharelink.NewWatcher(a.links)
-	a.linkWatcher.Store(watcher)
+	if a.externalDirectory != nil {
+		a.linkWatcher.Store(watcher)
+	}
 	return a.steps.start(ctx, watcher, "stop watching links")
 }
 
@@ -71,5 +72,5 @@ func (a *App) runsKeptUntil(ctx context.Context, c status.ConversationID, run st
 			until = listed.KeptUntil
 		}
 	}
-	return until, nil
+	return until, err
 }

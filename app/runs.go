@@ -41,6 +41,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		HasOwner:       func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Cutoffs:        a.directoryBucket.Cutoff,
 		LinkedUntil:    a.links.KeepsUntil,
+		EndLinks:       a.links.EndWithRuns,
 		Exists:         a.directory.Exists,
 		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams, shortQueue) },
 		OnRejected:     a.recordRejection,
@@ -106,7 +107,10 @@ func (a *App) doRunRequest(ctx context.Context, c status.ConversationID, user st
 	if user == "" {
 		role = runs.RoleOperator
 	}
-	sender := runs.Sender{Role: role, User: user, Token: credential.From[credential.Token](ctx), Categories: a.links.CategoriesOf(user)}
+	sender := runs.Sender{Role: role, User: user, Token: credential.From[credential.Token](ctx)}
+	limits := a.links.LimitsOf(user)
+	sender.Categories = limits.Categories
+	sender.OnlyRun = limits.Run
 	if a.tokenDirectory != nil {
 		sender.Claim = credential.From[credential.Conversations](ctx)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -55,7 +56,7 @@ type grant struct {
 	user          status.UserID
 	expires       time.Time
 	conversations []status.ConversationID
-	categories    []status.Category // of a read-only link; empty means all
+	limits        directory.Limits // of a read-only link
 	// connectionType is the only connection type for which the grant is valid.
 	connectionType string
 	nativeInbox    string // set for jwt.ConnectionTypeWebsocket
@@ -97,8 +98,11 @@ func (o Options) claims(userNkey string, g grant) *jwt.UserClaims {
 	c.Pub.Allow = jwt.StringList{status.GatewaySubscriptions, status.GatewayToken, status.GatewayOptions}
 	if credential.IsLink(g.user) {
 		g.allowWatching(&c.Permissions)
-		for _, category := range g.categories {
+		for _, category := range g.limits.Categories {
 			c.Tags.Add(session.LinkCategoryTag + string(category))
+		}
+		if g.limits.Run != "" {
+			c.Tags.Add(session.LinkRunTag(g.limits.Run))
 		}
 		return c
 	}
@@ -124,8 +128,11 @@ func (g grant) allowWatching(p *jwt.Permissions) {
 	for _, id := range g.conversations {
 		p.Sub.Deny.Add(g.allCategories(id) + " >") // in a queue group, it would take statuses from the members
 		p.Pub.Allow.Add(status.EdgeSubject(id, status.EdgeRun))
-		if g.connectionType == jwt.ConnectionTypeWebsocket && len(g.categories) > 0 { // only the gateway filters wildcards and history
-			for _, category := range g.categories {
+		if g.connectionType == jwt.ConnectionTypeWebsocket && g.limits.Run != "" { // nats-server cannot tell one run's statuses from another's
+			continue
+		}
+		if g.connectionType == jwt.ConnectionTypeWebsocket && len(g.limits.Categories) > 0 { // only the gateway filters wildcards and history
+			for _, category := range g.limits.Categories {
 				p.Sub.Allow.Add(status.Subject(id, category))
 			}
 			continue

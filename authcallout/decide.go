@@ -64,11 +64,11 @@ func (s *Service) completeGrant(ctx context.Context, g grant, tokenExpiry time.T
 		return g, err
 	}
 	// Without this method, no link gets a grant.
-	limiter, ok := s.deps.Directory.(directory.CategoryLimiter)
+	limiter, ok := s.deps.Directory.(directory.Limiter)
 	if !ok {
-		return g, fmt.Errorf("%w: it does not know the categories of read-only links", errDirectory)
+		return g, fmt.Errorf("%w: it does not know the limits of read-only links", errDirectory)
 	}
-	g.categories = limiter.CategoriesOf(g.user)
+	g.limits = limiter.LimitsOf(g.user)
 	return g, nil
 }
 

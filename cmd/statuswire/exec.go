@@ -28,7 +28,7 @@ type execCommand struct {
 	Timeout      time.Duration `default:"5m" placeholder:"5m" help:"Time after which the run ends if exec disappears. It does not limit the command. Default: ${default}."`
 	Grace        time.Duration `default:"10s" placeholder:"10s" help:"Time between SIGTERM and SIGKILL after a cancel. Default: ${default}."`
 	FlushTimeout time.Duration `default:"4s" placeholder:"4s" help:"Time to wait for an unresponsive server after the command's exit. Default: ${default}."`
-	Share        bool          `help:"Print a read-only link to the run on standard error. It shows the whole conversation."`
+	Share        bool          `help:"Print a read-only link to the run on standard error. It shows only this run and its steps."`
 	linkFlags
 }
 
@@ -43,7 +43,7 @@ func (c *execCommand) linkPrinter(ctx context.Context, std streams) func(run str
 	return func(run string) {
 		ctx, cancel := context.WithTimeout(ctx, shareTimeout)
 		defer cancel()
-		link, err := c.create(ctx, std, c.target(), c.Conversation, run)
+		link, err := c.create(ctx, std, c.target(), linkSubject{conversation: c.Conversation, run: run, isStarting: true})
 		if err != nil {
 			std.warn(fmt.Errorf("cannot make a link: %w", err))
 			return

@@ -25,7 +25,7 @@ type keyCommand struct {
 	Create keyCreateCommand `cmd:"" help:"Create a named key with the role operator, viewer, manager, service or responder."`
 	List   keyListCommand   `cmd:"" help:"List keys."`
 	Rotate keyRotateCommand `cmd:"" help:"Replace the bearer token of a key, and print the new one."`
-	Revoke keyRevokeCommand `cmd:"" aliases:"end" help:"Revoke a key permanently and close its connections."`
+	Revoke keyRevokeCommand `cmd:"" aliases:"end" help:"Revoke a key permanently, with its connections and links."`
 }
 
 type keyCreateCommand struct {

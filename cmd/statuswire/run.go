@@ -48,7 +48,7 @@ type commands struct {
 	Publish publishCommand `cmd:"" group:"Get started:" help:"Publish a status, or each line of standard input."`
 	Tail    tailCommand    `cmd:"" group:"Get started:" help:"Print a conversation's statuses as they arrive."`
 	Exec    execCommand    `cmd:"" group:"Get started:" help:"Run a command, report it as a run, and exit with its code."`
-	Share   shareCommand   `cmd:"" group:"Get started:" help:"Print a read-only link to a conversation, or revoke one."`
+	Share   shareCommand   `cmd:"" group:"Get started:" help:"Print a read-only link to a run or a conversation, or revoke one."`
 
 	Queue    queueCommand    `cmd:"" group:"Script jobs:" help:"Queue a run for a later exec, or as the parent of steps, and print its id."`
 	End      endCommand      `cmd:"" group:"Script jobs:" help:"End a queued run, by default as completed. For any other run, see 'run end'."`

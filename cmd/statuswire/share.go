@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,29 +32,49 @@ func (f linkFlags) check() error {
 	return checkDuration("--expires-in", f.ExpiresIn, time.Second, 90)
 }
 
+// linkSubject is what a new link shows.
+type linkSubject struct {
+	conversation conversationID
+	run          string // empty for the whole conversation
+	isStarting   bool   // this process starts the run, so it may not exist yet
+}
+
 // create returns the URL of a new link. It tells the user what the link shows, and for how long.
-func (f linkFlags) create(ctx context.Context, std streams, target shellTarget, c conversationID, run string) (string, error) {
+func (f linkFlags) create(ctx context.Context, std streams, target shellTarget, subject linkSubject) (string, error) {
+	c := subject.conversation
+	run := subject.run
 	var link sharelink.Shared
 	fields := map[string]any{"run": run, "expires_in": f.ExpiresIn.String()}
 	base, err := target.manage(ctx, c, linkRequest{"conversation.share", http.MethodPost, "/links", fields}, &link)
 	if err != nil {
 		return "", err
 	}
-	scope := "with all its runs"
-	if len(link.Categories) > 0 {
-		scope = fmt.Sprintf("but only in the key's categories %v", link.Categories)
+	fmt.Fprintf(std.err, "statuswire: anyone with the link can read %s, until %s\n", describeLink(c, link), link.ExpiresAt.Format(time.RFC3339))
+	if subject.isStarting {
+		link.Warnings = slices.DeleteFunc(link.Warnings, func(w string) bool { return w == sharelink.MissingRunWarning(run) })
 	}
-	fmt.Fprintf(std.err, "statuswire: anyone with the link can read the whole conversation %s, %s, until %s\n", c, scope, link.ExpiresAt.Format(time.RFC3339))
 	std.warnAll(link.Warnings)
 	fmt.Fprintf(std.err, "statuswire: to revoke it: statuswire share %s --revoke %s\n", c, link.ID)
 	return strings.TrimSuffix(cmp.Or(f.PublicURL, base), "/") + link.PathTo(run), nil
+}
+
+// describeLink goes by the reply, because an earlier server shares the whole conversation in any case.
+func describeLink(c conversationID, link sharelink.Shared) string {
+	shown := fmt.Sprintf("the whole conversation %s, with all its runs", c)
+	if link.Run != "" {
+		shown = fmt.Sprintf("the run %q of %s, with its steps", link.Run, c)
+	}
+	if len(link.Categories) > 0 {
+		shown += fmt.Sprintf(", but only in the key's categories %v", link.Categories)
+	}
+	return shown
 }
 
 type shareCommand struct {
 	retryFlags
 	linkFlags
 	Conversation conversationID `arg:"" optional:"" help:"Conversation id. Only --revoke with a URL needs none."`
-	RunID        string         `arg:"" optional:"" name:"run" help:"The run that the link opens and keeps. Default: the list of runs."`
+	RunID        string         `arg:"" optional:"" name:"run" help:"The run that the link shows and keeps, with its steps. Default: the whole conversation."`
 	Revoke       *string        `xor:"revoke" placeholder:"ID|URL" help:"Revoke the link with this id or URL instead."`
 	RevokeAll    bool           `xor:"revoke" help:"Revoke all links of the conversation instead."`
 }
@@ -68,7 +89,7 @@ func (c *shareCommand) Run(ctx context.Context, std streams) error {
 	case c.RunID != "" && !status.ValidRunID(c.RunID):
 		return &usageError{"<run>: use 1 to 256 bytes of text without control characters"}
 	case c.RunID != "" && c.RevokeAll:
-		return &usageError{"--revoke-all takes no run, because every link shows the whole conversation"}
+		return &usageError{"--revoke-all takes no run, because it ends every link of the conversation: to end one link, use --revoke"}
 	}
 	return c.withClient(ctx, c.Conversation, func(ctx context.Context, _ apiclient.Client) error {
 		switch {
@@ -79,7 +100,7 @@ func (c *shareCommand) Run(ctx context.Context, std streams) error {
 		case c.RevokeAll:
 			return c.revokeAll(ctx, std)
 		}
-		link, err := c.create(ctx, std, c.target(), c.Conversation, c.RunID)
+		link, err := c.create(ctx, std, c.target(), linkSubject{conversation: c.Conversation, run: c.RunID})
 		if err == nil {
 			_, err = fmt.Fprintln(std.out, link)
 		}

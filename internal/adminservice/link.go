@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/admin"
+	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/sharelink"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/options"
@@ -55,6 +56,14 @@ func (s *Service) share(ctx context.Context, r shareRequest) (any, error) {
 	}
 	s.recordChange(ctx, audit.KindLinkCreated, r.ID, credential.LinkUser(link.ID), "expires at "+link.ExpiresAt.Format(time.RFC3339))
 	return link, nil
+}
+
+// endLinksOf ends the links that a revoked key has made.
+func (s *Service) endLinksOf(ctx context.Context, key keyring.Name) error {
+	if s.opts.Links == nil {
+		return nil
+	}
+	return s.opts.Links.EndWithKey(ctx, key)
 }
 
 func (s *Service) unshare(ctx context.Context, r unshareRequest) (any, error) {

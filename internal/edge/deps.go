@@ -6,6 +6,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -42,6 +43,8 @@ type Deps struct {
 	// Runs executes a status.RunRequest. The user is empty for operators. If Runs is nil, runs
 	// are disabled.
 	Runs func(ctx context.Context, c status.ConversationID, u status.UserID, body []byte) ([]byte, error)
+	// RunScope returns the scope of a link that is limited to one run. If it is nil, the scope lists no steps.
+	RunScope func(ctx context.Context, c status.ConversationID, run string) (*runscope.Scope, error)
 	// Identify returns the user of a token that a client of nats-server's own WebSocket listener
 	// sent with a run request. Its error is a *status.Error. If Identify is nil, such a request
 	// can only read.

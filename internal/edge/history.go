@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -169,11 +170,11 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 		defer closeFlow()
 		r.flow = fl
 	}
-	if len(req.categories) == 0 {
-		req.categories = r.service.categoriesOfLink(r.request.user)
-	}
 	r.remaining = req.limit
 	query := req.query(r.request.conversation)
+	if err := r.service.narrowQuery(ctx, r.request, &query); err != nil {
+		return err
+	}
 	r.from = heldPosition(query)
 	replay := r.service.deps.History.Replay(query)
 	if req.last > 0 {
@@ -358,7 +359,9 @@ func (r *historyReply) statusMessage(m history.Message) *nats.Msg {
 		status.HeaderTimeStamp: {m.Time.Format(time.RFC3339Nano)},
 	}
 	for name, value := range m.Header.All() {
-		h.Add(string(name), string(value))
+		if string(name) != runscope.HeaderParent {
+			h.Add(string(name), string(value))
+		}
 	}
 	return &nats.Msg{Subject: r.job.reply, Header: h, Data: m.Data}
 }

@@ -23,6 +23,9 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}
+	if err := s.narrowSnapshot(ctx, r, &snapshot); err != nil {
+		return nil, err
+	}
 	list := s.listMembers(r)
 	if err := s.recheckAccess(ctx, r, fenceCount); err != nil {
 		return nil, err

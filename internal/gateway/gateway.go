@@ -23,6 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/internal/transport/natsws"
@@ -44,6 +45,8 @@ type Deps struct {
 	AccessClaim string
 	// Latest serves latest feeds. If it is nil, they are rejected.
 	Latest *latest.Hub
+	// RunScope is as in clientconn.Deps.
+	RunScope func(ctx context.Context, c status.ConversationID, run string) (*runscope.Scope, error)
 	// Requests is the connection on which the gateway forwards requests to the edge of Node,
 	// the engine's node name.
 	Requests *nats.Conn
@@ -134,7 +137,7 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 	g.relay.UseLocal(deps.Edge)
 	g.hub = clientconn.NewHub(clientconn.Deps{
 		Access: g.access, Fanout: deps.Fanout, Relay: g.relay, Checkpoints: deps.Marks, Latest: deps.Latest,
-		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics,
+		Presence: deps.Presence, Audit: deps.Audit, Metrics: deps.Metrics, RunScope: deps.RunScope,
 		Changed: func(u status.UserID) { g.admission.limitSync.SubscriptionChanged(u) },
 	}, g.opts.sessionOptions())
 	g.admission.limitSync = limitsync.New(deps.Peers, limitsync.Limits{

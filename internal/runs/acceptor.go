@@ -8,6 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -148,6 +149,9 @@ func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendin
 		return statusErr
 	}
 	a.header = pending.appendHeader(a.header[:0], valid.Header, id)
+	if run.parentMark != "" {
+		a.header = natsproto.AppendField(a.header, runscope.HeaderParent, run.parentMark)
+	}
 	if isJoined {
 		a.header = natsproto.AppendField(a.header, headerHalf, strconv.FormatInt(int64(pending.Half), 16))
 	}

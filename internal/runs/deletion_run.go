@@ -45,6 +45,9 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 	if err != nil {
 		return deletedRun{}, err
 	}
+	if err := s.endLinks(ctx, c, entries); err != nil {
+		return deletedRun{}, err
+	}
 	if err := s.deleteStatuses(ctx, c, entries); err != nil {
 		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
 		return deletedRun{}, err
@@ -57,6 +60,18 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 	}
 	reply := deletedRun{ID: id, Conversation: c, Steps: len(events) - 1}
 	return reply, s.replaceWithTombstones(entries, records, events)
+}
+
+// endLinks keeps the links to deleted runs from showing later runs with their ids.
+func (s *sweeper) endLinks(ctx context.Context, c status.ConversationID, entries []*catalog.Entry) error {
+	if s.deps.EndLinks == nil {
+		return nil
+	}
+	var ids []string
+	for _, e := range entries {
+		ids = append(ids, e.ID)
+	}
+	return s.deps.EndLinks(ctx, c, ids)
 }
 
 // replaceWithTombstones replaces a run, which is the last entry, and its steps. It publishes the events

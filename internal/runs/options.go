@@ -83,6 +83,8 @@ type Deps struct {
 	DeliveredUpTo func(context.Context) (time.Time, error)
 	// LinkedUntil returns how long read-only links keep a run, or the zero time. It must not block.
 	LinkedUntil func(c status.ConversationID, run string) time.Time
+	// EndLinks, if set, ends the read-only links to runs that are about to be deleted.
+	EndLinks func(ctx context.Context, c status.ConversationID, runs []string) error
 	// ConnectManager opens a connection that may update STATUS and delete its messages. Ingest must
 	// not have that permission, because it publishes to reply subjects that services choose.
 	ConnectManager func() (*nats.Conn, error)

@@ -89,6 +89,8 @@ func (o *owner) execute(ctx context.Context, call call) (any, error) {
 		return o.reader.summaries(call), nil
 	case call.Inspection.Counts:
 		return o.reader.countRuns(), nil
+	case call.StartsOnly:
+		return o.reader.stepStarts(call), nil
 	case call.Request.Op == runop.List:
 		return o.reader.list(ctx, call)
 	case call.Request.Op == runop.Start:

@@ -24,6 +24,7 @@ func (rd *reader) list(ctx context.Context, call call) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	query.LimitTo(call.OnlyRun)
 	allConversations := call.Conversation == "" && call.Role == RoleOperator
 	rd.table.mu.Lock()
 	found, next := rd.table.catalog.List(call.Conversation, allConversations, query)

@@ -227,5 +227,8 @@ func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.
 	if statusErr != nil && *statusErr == *errNotOwner {
 		statusErr = errNotOwner
 	}
+	if statusErr == nil && c.OnlyRun != "" {
+		return narrowReply(c, m.Data)
+	}
 	return m.Data, statusErr
 }

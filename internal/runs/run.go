@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
@@ -23,6 +24,7 @@ type run struct {
 
 	rec                   state.Record // Rev is 0 until it has started; changed under writeMu and table.mu
 	scope                 string       // makes message ids unique to this run
+	parentMark            string       // the value of runscope.HeaderParent; empty unless it is a step
 	stateSeq              uint64       // sequence of the record in RUNS; guarded by writeMu
 	recordBytes           int
 	seq                   uint64 // last sequence in STATUS
@@ -63,6 +65,7 @@ func newRun(e *catalog.Entry, rec state.Record) *run {
 		seq:          rec.Seq,
 		recordedSeq:  rec.Seq,
 		scope:        scopeOf(&rec),
+		parentMark:   runscope.Mark(rec.Parent),
 		missing:      maps.Clone(rec.Missing),
 		savedMissing: rec.Missing,
 		content:      content{text: text.New(rec.Progress), generation: rec.Generation},

@@ -36,6 +36,8 @@ type Sender struct {
 	Reader string `json:"reader,omitempty"`
 	// Categories limits what the user of a read-only link may read. Empty means all.
 	Categories []status.Category `json:"categories,omitempty"`
+	// OnlyRun limits the user of a read-only link to this run and its steps. Empty means all.
+	OnlyRun string `json:"only_run,omitempty"`
 	// ActsForUsers allows a service with a Key to cancel and answer for a user. Such a request
 	// continues with RoleUser, and keeps its Key.
 	ActsForUsers bool `json:"-"`
@@ -48,6 +50,8 @@ type call struct {
 	Request status.RunRequest `json:"request"`
 	// Inspection extends an operator's list.
 	Inspection runop.Inspection `json:"inspection,omitzero"`
+	// StartsOnly says that a list of steps needs only their ids and starts.
+	StartsOnly bool `json:"starts_only,omitempty"`
 	// TextDigest identifies the whole text of a question that Request holds only the beginning of.
 	TextDigest string `json:"text_digest,omitempty"`
 	// Losses are deltas of the request's run that the calling node has rejected.

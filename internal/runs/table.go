@@ -131,7 +131,7 @@ func economize(runs int) {
 func (t *table) find(ctx context.Context, c call) (*run, error) {
 	t.mu.Lock()
 	e := t.catalog.Lookup(c.Conversation, c.Request.Run)
-	if e == nil || !e.HasStarted() || e.Tombstone {
+	if e == nil || !e.HasStarted() || e.Tombstone || !c.maySee(e.ID, e.ParentID()) {
 		t.mu.Unlock()
 		return nil, state.NotFoundError(c.Request.Run)
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
 // conformanceCases is the behaviour that every transport must show, with the same error codes.
@@ -22,7 +24,7 @@ var conformanceCases = []struct {
 	name       string
 	lowLimits  bool   // run on the server with lowLimits instead of the defaults
 	websockets bool   // not for SSE, which needs a connection per conversation
-	only       string // "member" or "link", unless the case is for both
+	only       string // "member", "link" for both kinds of link, or runLink; empty for all viewers
 	builtIn    bool   // not for the directory kind token
 	run        func(*conformance)
 }{
@@ -130,7 +132,7 @@ var conformanceCases = []struct {
 	{name: "a revoked link is disconnected and refused", only: "link", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		tab, revoked := c.subscribed(o), c.link
-		c.link = c.server.share(c.t, o.conversation)
+		c.link = c.share(o.conversation)
 		other := c.subscribed(o)
 		c.server.run(c.t, "share", o.conversation, "--revoke", revoked.id)
 		c.expectEnd(tab, "", "token_revoked")
@@ -142,7 +144,7 @@ var conformanceCases = []struct {
 	{name: "a link has only the categories of its key", only: "link", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		name := "key-" + strings.ToLower(c.link.id[:12])
-		c.link = httpPublisher{c.server, "", o.conversation}.withKey(c.t, name, "--manage-conversations", "--category", "engine").newLink(c.t)
+		c.link = httpPublisher{c.server, "", o.conversation}.withKey(c.t, name, "--manage-conversations", "--category", "engine").newLinkTo(c.t, c.link.run)
 		c.publish(o.conversation, "tool", "", "earlier")
 		tab := c.subscribed(o)
 		c.publish(o.conversation, "tool", "", "live")
@@ -155,6 +157,35 @@ var conformanceCases = []struct {
 		c.expectResumed(tab, []string{"1"}, "2")
 		o.categories = []string{"tool"}
 		c.subscribe(c.tab(), o, "not_granted")
+	}},
+	{name: "a link ends with its key", only: "link", run: func(c *conformance) {
+		o := subscribeOptions{conversation: c.conversation()}
+		name := "key-" + strings.ToLower(c.link.id[:12])
+		c.link = httpPublisher{c.server, "", o.conversation}.withKey(c.t, name, "--manage-conversations").newLinkTo(c.t, c.link.run)
+		tab := c.subscribed(o)
+		c.server.run(c.t, "key", "revoke", name)
+		c.expectEnd(tab, "", "token_revoked")
+		tab.disconnect()
+		c.subscribe(tab, o, "token_revoked")
+	}},
+	{name: "a link to a run gets the steps that begin later", only: runLink, run: func(c *conformance) {
+		id := c.conversation()
+		o := subscribeOptions{conversation: id, categories: []string{"engine"}} // without the step's events
+		tab, events := c.subscribed(o), c.subscribed(subscribeOptions{conversation: id, categories: []string{"workflow"}})
+		c.service(id).mustRun(c.t, "PUT", "payroll-step", `{"parent":"payroll"}`)
+		c.service(id).mustRun(c.t, "PUT", "step", `{"parent":"build","queued":true}`)
+		c.expect(events, "Run queued")
+		publish := func(text string) {
+			c.send(id, "engine", map[string]string{"run": "payroll-step", "append": "log", "text": "secret"})
+			c.send(id, "engine", map[string]string{"run": "step", "append": "log", "text": text})
+		}
+		publish("1")
+		c.expect(tab, "1")
+		tab.disconnect()
+		publish("2")
+		c.subscribe(tab, o, "")
+		publish("3")
+		c.expectResumed(tab, []string{"1"}, "2", "3")
 	}},
 	{name: "a link ends with its conversation", only: "link", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
@@ -274,6 +305,10 @@ var conformanceCases = []struct {
 	}},
 }
 
+// runLink is the viewer with a link to the run build. Each of its statuses is followed by a delta of the
+// run payroll, and by a status that names no run.
+const runLink = "link-to-run"
+
 const lowLimits = "limits { queue: 256KB, connections_per_user: 5, connections_per_link: 5, grant_changes: 8, count_wildcards: true }\n"
 
 func TestTransportConformance(t *testing.T) {
@@ -310,10 +345,10 @@ func testConformance(t *testing.T, usesClaims bool, size int) {
 		config += accessInToken
 	}
 	servers := map[bool][]*statuswire{false: startNodes(t, size, config), true: startNodes(t, size, config+lowLimits)}
-	for _, viewer := range []string{"member", "link"} {
+	for _, viewer := range []string{"member", "link", runLink} {
 		for transport := range transportClients {
 			for i, test := range conformanceCases {
-				isForOthers := (test.websockets && transport == "sse") || (test.only != "" && test.only != viewer)
+				isForOthers := (test.websockets && transport == "sse") || !strings.HasPrefix(viewer, test.only)
 				if isForOthers || (test.builtIn && usesClaims) {
 					continue
 				}
@@ -338,7 +373,7 @@ type conformance struct {
 	js         nats.JetStreamContext
 	user       string
 	viewer     string
-	link       sharedLink // to the first conversation, if the viewer is "link"
+	link       sharedLink // to the first conversation, unless the viewer is "member"
 	usesClaims bool       // the directory has the kind token
 }
 
@@ -360,8 +395,13 @@ func (c *conformance) conversations(n int, categories ...string) (ids []string) 
 	if !c.usesClaims {
 		c.server.run(c.t, "conversation", "import", writeConfig(c.t, lines.String()))
 	}
-	if c.viewer == "link" {
-		c.link = c.server.share(c.t, ids[0])
+	if c.viewer == runLink {
+		c.service(ids[0]).mustRun(c.t, "PUT", "build", `{}`)
+		c.service(ids[0]).mustRun(c.t, "PUT", "payroll", `{}`)
+		c.awaitNodeCaughtUp()
+	}
+	if c.viewer != "member" {
+		c.link = c.share(ids[0])
 		c.user = string(credential.LinkUser(c.link.id))
 	}
 	return ids
@@ -369,8 +409,21 @@ func (c *conformance) conversations(n int, categories ...string) (ids []string) 
 
 func (c *conformance) conversation() string { return c.conversations(1)[0] }
 
+func (c *conformance) share(conversation string) sharedLink {
+	if c.viewer == runLink {
+		return c.server.share(c.t, conversation, "build")
+	}
+	return c.server.share(c.t, conversation)
+}
+
+func (c *conformance) service(conversation string) httpPublisher {
+	token, err := keys.ReadToken(keys.Dir(c.server.DataDir), "service")
+	testkit.Must(c.t, err)
+	return httpPublisher{c.server, token, conversation}
+}
+
 func (c *conformance) tab() transportClient {
-	if c.viewer == "link" {
+	if c.viewer != "member" {
 		return newTransportClient(c.t, c.transport, c.server, c.link.token)
 	}
 	return newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "conversations": []string{c.user + "-*"}}))
@@ -398,10 +451,22 @@ func (c *conformance) publish(conversation, category, priority string, texts ...
 		if priority != "" {
 			status["priority"] = priority
 		}
-		payload, _ := json.Marshal(status)
-		if _, err := c.js.Publish("status."+conversation+"."+category, payload); err != nil {
-			c.t.Fatal(err)
+		if c.viewer != runLink {
+			c.send(conversation, category, status)
+			continue
 		}
+		status["run"] = "build"
+		c.send(conversation, category, status)
+		c.send(conversation, category, map[string]string{"run": "payroll", "append": category, "text": "secret"})
+		c.send(conversation, category, map[string]string{"text": "secret"})
+	}
+}
+
+func (c *conformance) send(conversation, category string, status map[string]string) {
+	c.t.Helper()
+	payload, _ := json.Marshal(status)
+	if _, err := c.js.Publish("status."+conversation+"."+category, payload); err != nil {
+		c.t.Fatal(err)
 	}
 }
 

@@ -51,9 +51,15 @@ func (p httpPublisher) wantLinksReply(t *testing.T, want int, method, path, body
 
 func (p httpPublisher) newLink(t *testing.T) sharedLink {
 	t.Helper()
+	return p.newLinkTo(t, "")
+}
+
+// newLinkTo shares the whole conversation if run is empty.
+func (p httpPublisher) newLinkTo(t *testing.T, run string) sharedLink {
+	t.Helper()
 	var made struct{ Link, Token string }
-	testkit.Must(t, json.Unmarshal(p.wantLinksReply(t, http.StatusCreated, "POST", "/links", "{}"), &made))
-	return sharedLink{id: made.Link, token: made.Token}
+	testkit.Must(t, json.Unmarshal(p.wantLinksReply(t, http.StatusCreated, "POST", "/links", `{"run":"`+run+`"}`), &made))
+	return sharedLink{id: made.Link, token: made.Token, run: run}
 }
 
 func TestLinkEndsWithItsRowInPostgres(t *testing.T) {

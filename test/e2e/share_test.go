@@ -26,7 +26,7 @@ type sharedLink struct{ id, token, run string }
 
 func parseLink(t *testing.T, printed cliResult) sharedLink {
 	t.Helper()
-	found := regexp.MustCompile(`(?s)whole conversation.*--revoke (\w+).*/share#(\S+)`).FindStringSubmatch(printed.err + printed.out)
+	found := regexp.MustCompile(`(?s)anyone with the link.*--revoke (\w+).*/share#(\S+)`).FindStringSubmatch(printed.err + printed.out)
 	if found == nil || printed.code != 0 {
 		t.Fatalf("no link in %+v", printed)
 	}
@@ -155,6 +155,9 @@ func TestExecSharesItsRun(t *testing.T) {
 		}
 		with(manager, "share", "c1", "--revoke", link.id)
 		holder.wantRunCode(t, http.StatusUnauthorized, "GET", url.PathEscape(link.run), "")
+	}
+	if got := with(manager, "exec", "c1", "--share", "--", "true"); strings.Contains(got.err, "exist") {
+		t.Errorf("exec warns of the run that it is starting: %s", got.err)
 	}
 	if got := with(service, "exec", "c1", "--share", "--", "echo", "built"); got.code != 0 || got.out != "built\n" || !strings.Contains(got.err, "--manage-conversations") {
 		t.Errorf("with a key that may not share: %+v", got)

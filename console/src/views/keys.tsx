@@ -51,7 +51,7 @@ export function Keys(): VNode {
       )}
       {!built_in && (
         <ActionButton label="Revoke" target={name} title={`Revoke the key ${name}?`} look="danger" small perform={() => revoke(name)} onDone={list.reload}>
-          <p>It stops working at once, and its connections are closed. This cannot be undone.{name === own.name && " You are signed in with this key and will be signed out."}</p>
+          <p>It stops working at once, its connections are closed, and its read-only links end. This cannot be undone.{name === own.name && " You are signed in with this key and will be signed out."}</p>
         </ActionButton>
       )}
     </>

@@ -28,8 +28,14 @@ type Searcher interface {
 	Search(ctx context.Context, s Search, after status.ConversationID, limit int) ([]Conversation, error)
 }
 
-// CategoryLimiter admits some users to only some categories.
-type CategoryLimiter interface {
-	// CategoriesOf returns nil for a user who may see all categories. Call it after Admits.
-	CategoriesOf(status.UserID) []status.Category
+// Limiter admits some users to only a part of a conversation.
+type Limiter interface {
+	// LimitsOf returns zero for a user who may see everything. Call it after Admits.
+	LimitsOf(status.UserID) Limits
+}
+
+// Limits is the part of a conversation that a read-only link shows.
+type Limits struct {
+	Categories []status.Category // empty means all
+	Run        string            // this run and its steps; empty means all runs and statuses
 }

@@ -12,6 +12,7 @@ type index struct {
 	linkBytes      int
 	byConversation linkSets[string] // by directory.SpellingKey
 	byRun          linkSets[runKey]
+	byMaker        linkSets[LinkMaker] // only links that have not ended
 	withoutMembers linkSets[status.ConversationID]
 }
 
@@ -21,7 +22,10 @@ type runKey struct {
 }
 
 func newIndex() kvcache.Index[stored] {
-	return &index{byConversation: linkSets[string]{}, byRun: linkSets[runKey]{}, withoutMembers: linkSets[status.ConversationID]{}}
+	return &index{
+		byConversation: linkSets[string]{}, byRun: linkSets[runKey]{}, byMaker: linkSets[LinkMaker]{},
+		withoutMembers: linkSets[status.ConversationID]{},
+	}
 }
 
 // Put implements kvcache.Index.
@@ -35,6 +39,9 @@ func (x *index) Put(_ string, s stored) {
 	if s.Link.FollowsMembers && len(s.Link.Members) == 0 {
 		x.withoutMembers.add(s.Link.Conversation, s.Link)
 	}
+	if s.Link.Maker.Name != "" && s.Link.End == "" {
+		x.byMaker.add(s.Link.Maker, s.Link)
+	}
 	x.byRun.add(runKey{s.Link.Conversation, s.Link.Run}, s.Link)
 }
 
@@ -47,6 +54,7 @@ func (x *index) Drop(_ string, s stored) {
 	x.linkBytes -= s.Link.bytes()
 	x.byConversation.remove(directory.SpellingKey(string(s.Link.Conversation)), s.Link)
 	x.withoutMembers.remove(s.Link.Conversation, s.Link)
+	x.byMaker.remove(s.Link.Maker, s.Link)
 	x.byRun.remove(runKey{s.Link.Conversation, s.Link.Run}, s.Link)
 }
 

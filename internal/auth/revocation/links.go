@@ -26,7 +26,7 @@ const (
 )
 
 // ErrNoRoomForLink means that another link has the record's key, or that the records are too large.
-var ErrNoRoomForLink = errors.New("the server has too many links that have not expired")
+var ErrNoRoomForLink = errors.New("the server has too many links that have not expired: wait until some expire, and give new links a shorter life")
 
 // LinkEnd says why a link has ended before its expiry.
 type LinkEnd string
@@ -34,7 +34,7 @@ type LinkEnd string
 // The ends of a link.
 const (
 	LinkRevoked  LinkEnd = "revoked"
-	LinkOrphaned LinkEnd = "orphaned" // its conversation has left an external directory
+	LinkOrphaned LinkEnd = "orphaned" // its run was deleted, or its conversation has left an external directory
 )
 
 // Link is the record of a read-only link. It has no secret. See package sharelink.
@@ -42,10 +42,11 @@ type Link struct {
 	ID           string                `json:"id"`
 	Conversation status.ConversationID `json:"conversation"`
 	Generation   string                `json:"generation,omitempty"`
-	Run          string                `json:"run,omitempty"`
+	Run          string                `json:"run,omitempty"`        // the link shows only this run and its steps
 	Categories   []status.Category     `json:"categories,omitempty"` // empty means all
 	Expires      time.Time             `json:"expires"`
 	End          LinkEnd               `json:"end,omitempty"`
+	Maker        LinkMaker             `json:"maker,omitzero"` // zero for a built-in key, and before release 0.10
 
 	// Unlisted means that only directory.accept_unknown made the conversation exist.
 	Unlisted bool `json:"unlisted,omitempty"`
@@ -53,6 +54,12 @@ type Link struct {
 	// some of the users whom it has admitted.
 	FollowsMembers bool            `json:"follows_members,omitempty"`
 	Members        []status.UserID `json:"members,omitempty"`
+}
+
+// LinkMaker identifies a named key. A rotation does not change it, but a later key with the name has another time.
+type LinkMaker struct {
+	Name          string `json:"name"`
+	CreatedMillis int64  `json:"created_ms"`
 }
 
 func (k *Link) bytes() int {
@@ -86,6 +93,23 @@ func (l *List) LinksOf(c status.ConversationID) []Link {
 // LinksTo returns the active links that open a run.
 func (l *List) LinksTo(c status.ConversationID, run string) []Link {
 	return l.activeLinks(func(x *index) map[string]*Link { return x.byRun[runKey{c, run}] })
+}
+
+// LinkMakers returns the named keys that have links whose records have not ended.
+func (l *List) LinkMakers() (makers []LinkMaker) {
+	l.readIndex(func(x *index) { makers = slices.Collect(maps.Keys(x.byMaker)) })
+	return makers
+}
+
+// LinksBy returns a key's links whose records have not ended. That includes links whose user is revoked,
+// because an operator can undo that.
+func (l *List) LinksBy(maker LinkMaker) (links []Link) {
+	l.readIndex(func(x *index) {
+		for _, link := range x.byMaker[maker] {
+			links = append(links, *link)
+		}
+	})
+	return links
 }
 
 // HasLinkWithoutMembers reports whether an active link follows members, and knows none yet.

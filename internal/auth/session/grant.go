@@ -36,6 +36,8 @@ type Grant struct {
 	ExemptWildcards bool
 	// Conversations lists the conversations in which the holder may subscribe, sorted.
 	Conversations []status.ConversationID
+	// LinkRun comes from LinkRunTag. If it is set, the holder receives only the statuses of that run and its steps.
+	LinkRun string
 
 	sub, pub permissions
 
@@ -57,7 +59,7 @@ const grantOverheadBytes = 512
 // Bytes returns a conservative estimate of the grant's memory use. The JWT itself is not
 // retained.
 func (g *Grant) Bytes() int {
-	n := grantOverheadBytes + len(g.User) + g.sub.bytes() + g.pub.bytes()
+	n := grantOverheadBytes + len(g.User) + len(g.LinkRun) + g.sub.bytes() + g.pub.bytes()
 	for _, all := range [][]status.ConversationID{g.Conversations, g.removed} {
 		for _, c := range all {
 			n += len(c) + int(unsafe.Sizeof(c))
@@ -105,6 +107,9 @@ func GrantOf(claims *jwt.UserClaims) (*Grant, error) {
 		g.denied = append(g.denied, strings.Clone(subject[strings.LastIndexByte(subject, '.')+1:]))
 	}
 	g.linkCategories = linkCategoriesOf(claims.Tags)
+	if g.LinkRun, err = linkRunOf(claims.Tags); err != nil {
+		return nil, fmt.Errorf("user JWT: %w", err)
+	}
 	g.MaxCategories = tagNumber(claims.Tags, "categories")
 	g.MaxCategoriesPerConversation = tagNumber(claims.Tags, "categories_per_conversation")
 	g.ExemptWildcards = slices.Contains(claims.Tags, ExemptWildcardsTag)

@@ -35,7 +35,7 @@ func (l *Links) Revoke(ctx context.Context, c status.ConversationID, id, by stri
 }
 
 func (l *Links) revokeUnrecorded(ctx context.Context, c status.ConversationID, id, by string) error {
-	switch isFor, err := l.IsFor(ctx, c, id, nil); {
+	switch isFor, err := l.IsFor(ctx, c, id, directory.Limits{}); {
 	case err != nil:
 		return err
 	case isFor:
@@ -66,6 +66,18 @@ func (l *Links) RevokeAll(ctx context.Context, c status.ConversationID, by strin
 		return 0, err
 	}
 	return len(links), l.revokeUser(ctx, credential.UnrecordedLinksUser(c), by)
+}
+
+// EndWithRuns ends the links to runs that are being deleted. It may be repeated.
+func (l *Links) EndWithRuns(ctx context.Context, c status.ConversationID, runs []string) error {
+	if err := l.deps.Records.ConfirmLinks(ctx); err != nil {
+		return err
+	}
+	var links []revocation.Link
+	for _, run := range runs {
+		links = append(links, l.deps.Records.LinksTo(c, run)...)
+	}
+	return l.endAll(ctx, revocation.LinkOrphaned, links, "the run was deleted")
 }
 
 func (l *Links) revokeUser(ctx context.Context, user status.UserID, by string) error {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
@@ -23,7 +22,7 @@ const (
 // Request describes a link to make.
 type Request struct {
 	Conversation status.ConversationID
-	Run          string // optional; it need not exist yet
+	Run          string // empty for the whole conversation; it need not exist yet
 	Expires      time.Time
 	By           string // the name of the key
 }
@@ -31,6 +30,7 @@ type Request struct {
 // Shared is a new link, and what its maker should know about it.
 type Shared struct {
 	Link
+	Run        string            `json:"run,omitempty"`        // empty means the whole conversation
 	Categories []status.Category `json:"categories,omitempty"` // empty means all
 	// KeptUntil is set if a run that the link opens or lists may be deleted before the link expires.
 	KeptUntil time.Time `json:"kept_until,omitzero"`
@@ -41,7 +41,7 @@ func (s *Shared) warn(format string, args ...any) {
 	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
 }
 
-// Share makes a link that shows no more categories than its key has.
+// Share makes a link that shows no more categories than its key has, and ends with that key.
 func (l *Links) Share(ctx context.Context, r Request) (Shared, error) {
 	key, err := l.keyNamed(r.By)
 	if err != nil {
@@ -49,18 +49,20 @@ func (l *Links) Share(ctx context.Context, r Request) (Shared, error) {
 	}
 	record := revocation.Link{
 		Conversation: r.Conversation, Generation: l.Generation(r.Conversation), Run: r.Run,
-		Categories: key.Categories, Expires: r.Expires.UTC().Truncate(time.Second),
+		Categories: key.Categories, Expires: r.Expires.UTC().Truncate(time.Second), Maker: makerOf(key),
 	}
-	shared := Shared{Categories: key.Categories}
+	shared := Shared{Run: r.Run, Categories: key.Categories}
 	if err := l.planEnd(ctx, &record, &shared); err != nil {
 		return Shared{}, err
 	}
 	shared.Link, err = l.createRecorded(ctx, record)
-	isRecorded := err == nil
 	if l.worksUnrecorded(record, err) {
 		shared.warn("the link is not recorded, because the server has too many links or cannot write: " +
-			"it keeps no run, and you should revoke it when you delete its conversation")
+			"you should revoke it when you delete its conversation")
 		shared.Link, err = l.Issue(ctx, record)
+	}
+	if err == nil {
+		err = l.checkMaker(ctx, record.Maker)
 	}
 	if err != nil {
 		return Shared{}, err
@@ -69,22 +71,17 @@ func (l *Links) Share(ctx context.Context, r Request) (Shared, error) {
 		shared.warn("the link shows no runs, so its page stays empty: use a key that has the category workflow")
 		return shared, nil
 	}
-	l.describeRetention(ctx, &shared, r.Run, isRecorded)
+	if r.Run != "" && l.deps.HasNativeListener { // nats-server does not say why it refuses a subscription
+		shared.warn("on the native WebSocket listener, the link can get its runs but no statuses, " +
+			"because nats-server cannot tell one run's statuses from another's: connect to /ws, as the link's page does")
+	}
+	l.describeRuns(ctx, &shared)
 	return shared, nil
 }
 
 // ShowsRuns reports whether a link with these categories may read runs, as its key may.
 func ShowsRuns(categories []status.Category) bool {
 	return len(categories) == 0 || slices.Contains(categories, "workflow")
-}
-
-// keyNamed returns a key without limits for the built-in names.
-func (l *Links) keyNamed(name string) (keyring.Key, error) {
-	key, found := l.deps.Keys.Get(keyring.Name(name))
-	if !found && name != string(keyring.RoleOperator) && name != string(keyring.RoleService) {
-		return key, fmt.Errorf("%w: %q", keyring.ErrNotFound, name)
-	}
-	return key, nil
 }
 
 func (l *Links) createRecorded(ctx context.Context, record revocation.Link) (link Link, err error) {
@@ -105,34 +102,44 @@ func (l *Links) createRecorded(ctx context.Context, record revocation.Link) (lin
 // worksUnrecorded reports whether a link can do without the record that err has prevented.
 func (l *Links) worksUnrecorded(record revocation.Link, err error) bool {
 	cannotStore := errors.Is(err, revocation.ErrNoRoomForLink) || errors.Is(err, revocation.ErrUnavailable)
-	return cannotStore && len(record.Categories) == 0 && !l.unrecordedHaveEnded(record.Conversation)
+	needsRecord := len(record.Categories) > 0 || record.Run != "" || record.Maker.Name != ""
+	return cannotStore && !needsRecord && !l.unrecordedHaveEnded(record.Conversation)
 }
 
-func (l *Links) describeRetention(ctx context.Context, shared *Shared, run string, isRecorded bool) {
-	if run != "" && isRecorded && l.deps.KeepsRuns {
-		return
-	}
+// MissingRunWarning returns the warning for a link to a run that does not exist.
+func MissingRunWarning(run string) string {
+	return fmt.Sprintf("run %q does not exist yet, so the link shows nothing until it starts: check the id", run)
+}
+
+// describeRuns warns if the link's run is missing, or if its runs may be deleted before it expires.
+func (l *Links) describeRuns(ctx context.Context, shared *Shared) {
 	ctx, cancel := context.WithTimeout(ctx, optionalStepTimeout)
 	defer cancel()
-	until, err := l.deps.RunsKeptUntil(ctx, shared.Conversation, run, credential.LinkUser(shared.ID))
-	if err != nil {
+	until, err := l.deps.RunsKeptUntil(ctx, shared.Conversation, shared.Run, credential.LinkUser(shared.ID))
+	if errors.Is(err, status.ErrRunNotFound) {
+		shared.Warnings = append(shared.Warnings, MissingRunWarning(shared.Run))
+		err = nil
+	}
+	isKept := shared.Run != "" && l.deps.KeepsRuns
+	switch {
+	case isKept && err != nil:
+		shared.warn("the server cannot tell at the moment whether run %q exists", shared.Run)
+	case err != nil:
 		shared.warn("runs may be deleted before the link expires, and the server cannot tell the date at the moment")
-		return
+	case !isKept && until.Before(shared.ExpiresAt):
+		l.describeRetention(shared, until)
 	}
-	if !until.Before(shared.ExpiresAt) {
-		return
-	}
+}
+
+func (l *Links) describeRetention(shared *Shared, until time.Time) {
 	shared.KeptUntil = until.UTC().Truncate(time.Second)
 	subject := "the run"
-	if run == "" {
+	if shared.Run == "" {
 		subject = "runs"
 	}
-	reason := "only a recorded link to a run keeps that run"
-	switch {
-	case !l.deps.KeepsRuns:
+	reason := "to keep a run, make a link to that run"
+	if !l.deps.KeepsRuns {
 		reason = "runs.max_age is set, and a link does not extend it"
-	case run == "":
-		reason = "to keep a run, make a link to that run"
 	}
 	shared.warn("%s may be deleted from %s on, before the link expires: %s", subject, shared.KeptUntil.Format(time.RFC3339), reason)
 }

@@ -1,7 +1,7 @@
-// Package sharelink makes and checks read-only links to one conversation. A link is a token for a user
+// Package sharelink makes and checks read-only links to one conversation or run. A link is a token for a user
 // of its own, so logins, limits and revocation treat it as any other. The link's id proves which
 // conversation it is for, and package authcallout gives its user a narrower grant. A record in package
-// revocation has its run, its categories and its end. Links of release 0.6 have none. See ADR 0046 and 0051.
+// revocation has its run, its categories, its key and its end. Links of release 0.6 have none. See ADR 0046 and 0051.
 package sharelink
 
 import (
@@ -14,10 +14,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/auth/keyring"
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -47,17 +47,18 @@ type Deps struct {
 	// Secret must be the same on all nodes, and known only to them.
 	Secret  []byte
 	Records *revocation.List
-	Keys    interface {
-		Get(keyring.Name) (keyring.Key, bool)
-	}
-	// External is the same directory, or nil if that is the built-in one. It needs a Watcher.
+	Keys    Keys
+	// External is the same directory, or nil if that is the built-in one.
 	External External
 	// EarlierCreation returns the time of creation with which the previous kind of directory has signed a
 	// conversation's links. It is nil unless those links go on.
 	EarlierCreation func(status.ConversationID) time.Time
+	// HasNativeListener says that clients can also connect to nats-server's own WebSocket listener.
+	HasNativeListener bool
 	// KeepsRuns is false if the operator has limited the age of runs.
 	KeepsRuns bool
 	// RunsKeptUntil returns the time from which a run may be deleted, or any listed run if run is empty.
+	// If the run does not exist, it returns the time for one that starts now, with status.ErrRunNotFound.
 	RunsKeptUntil func(ctx context.Context, c status.ConversationID, run string, holder status.UserID) (time.Time, error)
 	Audit         func(audit.Event)
 	Logger        *slog.Logger
@@ -71,7 +72,7 @@ type Links struct {
 	urgent          chan status.ConversationID // for the Watcher
 }
 
-var _ directory.CategoryLimiter = (*Links)(nil)
+var _ directory.Limiter = (*Links)(nil)
 
 // New returns the links of a server.
 func New(d Directory, deps Deps) *Links {
@@ -116,18 +117,21 @@ func (l *Links) Issue(ctx context.Context, record revocation.Link) (link Link, e
 	if err != nil {
 		return Link{}, err
 	}
-	link.ID = l.idFor(record.Conversation, created, rand.Text()[:nonceLength], record.Categories)
+	link.ID = l.idFor(record.Conversation, created, rand.Text()[:nonceLength], limitsOf(record))
 	link.Token, err = l.signToken(link)
 	link.Path = link.PathTo(record.Run)
 	return link, err
 }
 
 // idFor binds an id to the conversation that exists now, and to no later one with the same id. It also
-// signs the categories, so that a limited link shows nothing where its record is unknown.
-func (l *Links) idFor(c status.ConversationID, created time.Time, nonce string, categories []status.Category) string {
+// signs the limits, so that a limited link shows nothing where its record is unknown.
+func (l *Links) idFor(c status.ConversationID, created time.Time, nonce string, limits directory.Limits) string {
 	signed := fmt.Sprintf("%q %q %q %d", nonce, c, l.Generation(c), created.UnixMilli())
-	for _, category := range categories {
+	for _, category := range limits.Categories {
 		signed += " " + string(category)
+	}
+	if limits.Run != "" {
+		signed += " " + strconv.Quote(limits.Run)
 	}
 	return (nonce + base32.StdEncoding.EncodeToString(sign(l.idKey, signed)))[:credential.LinkIDLength]
 }
@@ -141,9 +145,9 @@ func (l *Links) creationOf(ctx context.Context, c status.ConversationID) (time.T
 	return conversation.Created, err
 }
 
-// IsFor reports whether the id is that of a link to these categories of the conversation, even one
-// that has ended. No categories means the whole conversation.
-func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string, categories []status.Category) (bool, error) {
+// IsFor reports whether the id is that of a link to the conversation with these limits, even one that
+// has ended.
+func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string, limits directory.Limits) (bool, error) {
 	created, err := l.creationOf(ctx, c)
 	if errors.Is(err, directory.ErrNotFound) {
 		return false, nil
@@ -152,7 +156,10 @@ func (l *Links) IsFor(ctx context.Context, c status.ConversationID, id string, c
 		return false, err
 	}
 	isSignedWith := func(created time.Time) bool {
-		return hmac.Equal([]byte(id), []byte(l.idFor(c, created, id[:min(len(id), nonceLength)], categories)))
+		signs := func(limits directory.Limits) bool {
+			return hmac.Equal([]byte(id), []byte(l.idFor(c, created, id[:min(len(id), nonceLength)], limits)))
+		}
+		return signs(limits) || signs(directory.Limits{Categories: limits.Categories}) // release 0.9 did not sign the run
 	}
 	return isSignedWith(created) || l.deps.EarlierCreation != nil && isSignedWith(l.deps.EarlierCreation(c)), nil
 }
@@ -183,7 +190,7 @@ func (l *Links) admitsLink(ctx context.Context, c status.ConversationID, id stri
 	if !isRecorded || record.End == revocation.LinkOrphaned {
 		return false, nil
 	}
-	isFor, err := l.IsFor(ctx, c, id, record.Categories)
+	isFor, err := l.IsFor(ctx, c, id, limitsOf(record))
 	if !isFor || l.deps.External == nil {
 		return isFor, err
 	}
@@ -194,21 +201,25 @@ func (l *Links) admitsUnrecorded(ctx context.Context, c status.ConversationID, i
 	if l.unrecordedHaveEnded(c) {
 		return false, nil
 	}
-	isFor, err := l.IsFor(ctx, c, id, nil)
+	isFor, err := l.IsFor(ctx, c, id, directory.Limits{})
 	if !isFor || l.deps.External == nil {
 		return isFor, err
 	}
 	return l.keepOrEndUnrecorded(ctx, c)
 }
 
-// CategoriesOf implements directory.CategoryLimiter.
-func (l *Links) CategoriesOf(u status.UserID) []status.Category {
+// LimitsOf implements directory.Limiter.
+func (l *Links) LimitsOf(u status.UserID) directory.Limits {
 	id, isLink := credential.LinkOf(u)
 	if !isLink {
-		return nil
+		return directory.Limits{}
 	}
 	record, _ := l.deps.Records.Link(id)
-	return record.Categories
+	return limitsOf(record)
+}
+
+func limitsOf(record revocation.Link) directory.Limits {
+	return directory.Limits{Categories: record.Categories, Run: record.Run}
 }
 
 // OfUser implements Directory. The holder of a link must name its conversation.

@@ -46,7 +46,7 @@ func FuzzChangedLinkIsRefused(f *testing.F) {
 			t.Errorf("%q gives %+v and the error %v", token, verified, err)
 		}
 		for _, c := range []status.ConversationID{"c1", "c2"} {
-			if isFor, _ := links.IsFor(t.Context(), c, id, nil); isFor != (id == link.ID && c == "c1") {
+			if isFor, _ := links.IsFor(t.Context(), c, id, directory.Limits{}); isFor != (id == link.ID && c == "c1") {
 				t.Errorf("IsFor(%s, %q) is %v", c, id, isFor)
 			}
 		}

@@ -16,26 +16,32 @@ const (
 	roundInterval  = 4 * time.Second
 	reviewInterval = 100 * time.Millisecond
 	reviewTimeout  = 10 * time.Second
+	// keyReviewInterval is the pause between two reviews of the keys, which read only memory.
+	keyReviewInterval = 500 * time.Millisecond
 	// maxUrgentReviews is how many reported changes can wait. Others are left to the next round.
 	maxUrgentReviews = 4096
 )
 
-// Watcher ends the links whose conversations leave an external directory, even if nobody opens them.
+// Watcher ends the links whose keys are revoked, or whose conversations leave an external directory, even if
+// nobody opens them.
 type Watcher struct {
 	links     *Links
 	tasks     lifecycle.Group
 	wakeRound chan struct{}
 }
 
-// NewWatcher returns the one Watcher of links, which must have Deps.External.
+// NewWatcher returns the one Watcher of links.
 func NewWatcher(links *Links) *Watcher {
 	return &Watcher{links: links, wakeRound: make(chan struct{}, 1)}
 }
 
 // Start begins the reviews.
 func (w *Watcher) Start(context.Context) error {
-	w.tasks.Go(w.runUrgentReviews)
-	w.tasks.Go(w.runRounds)
+	w.tasks.Go(w.runKeyReviews)
+	if w.links.deps.External != nil {
+		w.tasks.Go(w.runUrgentReviews)
+		w.tasks.Go(w.runRounds)
+	}
 	return nil
 }
 
@@ -65,6 +71,14 @@ func (l *Links) reviewSoon(c status.ConversationID) {
 func (l *Links) noteMember(c status.ConversationID) {
 	if l.deps.External != nil && l.deps.Records.HasLinkWithoutMembers(c) {
 		l.reviewSoon(c)
+	}
+}
+
+func (w *Watcher) runKeyReviews() {
+	for range pause.Ticks(w.tasks.Done(), keyReviewInterval) {
+		ctx, cancel := context.WithTimeout(w.tasks.Context(), reviewTimeout)
+		_ = w.links.reviewMakers(ctx) // the next review repeats what has failed
+		cancel()
 	}
 }
 
@@ -102,7 +116,7 @@ func (w *Watcher) review(c status.ConversationID) bool {
 	l := w.links
 	links := l.deps.Records.LinksOf(c)
 	for _, link := range links {
-		if isFor, _ := l.IsFor(ctx, c, link.ID, link.Categories); !isFor && link.Generation == l.Generation(c) {
+		if isFor, _ := l.IsFor(ctx, c, link.ID, limitsOf(link)); !isFor && link.Generation == l.Generation(c) {
 			continue // the built-in directory has made it, and may be used again
 		}
 		members := link.Members

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -39,18 +40,21 @@ type Rewind struct {
 	Categories    []status.Category // of a wildcard, those that count; nil for all
 	MinPriority   status.Priority   // statuses of a lower priority do not count
 	WithoutDeltas bool              // deltas neither count nor are sent
+	Scope         *runscope.Scope   // statuses outside it do not count; nil for all
 }
 
 // Selects reports whether a status of the conversation counts.
-func (r Rewind) Selects(subject string, h natsproto.Header, data []byte) bool {
-	category := status.Category(subject[strings.LastIndexByte(subject, '.')+1:])
+func (r Rewind) Selects(st StoredStatus) bool {
+	category := status.Category(st.Subject[strings.LastIndexByte(st.Subject, '.')+1:])
 	switch {
 	case r.Categories != nil && !slices.Contains(r.Categories, category):
 		return false
-	case r.WithoutDeltas && natsproto.IsDelta(h, data):
+	case r.WithoutDeltas && natsproto.IsDelta(st.Header, st.Data):
+		return false
+	case !r.Scope.Selects(st.Header, st.Data, st.Time):
 		return false
 	}
-	return natsproto.Passes(h, r.MinPriority)
+	return natsproto.Passes(st.Header, r.MinPriority)
 }
 
 // Search finds the statuses of a Rewind, in short steps. It is not safe for concurrent use.

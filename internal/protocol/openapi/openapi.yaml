@@ -1891,6 +1891,7 @@ components:
         expires_at: *time
         token: {type: string, description: The secret. It works wherever a user's token does.}
         path: {type: string, description: "The page, with the secret in the fragment. Put the server's public address before it."}
+        run: {type: string, description: Set if the link shows only this run and its steps.}
         categories: {type: array, items: *string, description: Set if the link shows only these categories because its key has no others.}
         kept_until: {<<: *time, description: Set if a run that the link opens or lists may be deleted before the link expires.}
         warnings: {type: array, items: *string, description: What the person who shares the link should know.}

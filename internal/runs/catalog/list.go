@@ -33,6 +33,7 @@ type Query struct {
 	before    int64
 	after     int64 // the cursor, for oldestFirst
 	limit     int
+	onlyRun   string // see LimitTo
 
 	// Set by Inspect.
 	search      string // see foldCase
@@ -67,6 +68,9 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 	}
 	return q, nil
 }
+
+// LimitTo leaves out all runs but one and its steps, unless run is empty.
+func (q *Query) LimitTo(run string) { q.onlyRun = run }
 
 // Inspect adds an operator's filters. List calls isSilent for open runs.
 func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry) bool) error {
@@ -172,6 +176,8 @@ func (q *Query) candidates(in *conversation) []*Entry {
 func (q *Query) selects(e *Entry) bool {
 	switch {
 	case !q.Wants(e.State, e.queued), e.Evicted:
+		return false
+	case q.onlyRun != "" && q.onlyRun != e.ID && q.onlyRun != e.parentID:
 		return false
 	case q.exclusive != "" && q.exclusive != e.exclusive:
 		return false

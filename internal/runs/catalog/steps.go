@@ -88,6 +88,9 @@ func (e *Entry) waitingStep() *Entry {
 // Parent returns the entry of a step's parent, or nil.
 func (e *Entry) Parent() *Entry { return e.parent }
 
+// ParentID returns the id of a step's parent, even a missing one, or "".
+func (e *Entry) ParentID() string { return e.parentID }
+
 // Steps returns the steps of a run, by start time. e may be nil. Do not modify or keep the result.
 func (e *Entry) Steps() []*Entry {
 	if e == nil || e.steps == nil {

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -16,6 +17,7 @@ type filter struct {
 	since           time.Time
 	priority        status.Priority
 	withoutDeltas   bool
+	scope           *runscope.Scope
 }
 
 // The range of times that nats-server 2.15.2 can search for, in Unix seconds. It uses 64-bit
@@ -26,7 +28,10 @@ const (
 )
 
 func newFilter(q Query) filter {
-	f := filter{conversation: q.Conversation, coveringSubject: status.ConversationSubjects(q.Conversation), priority: q.MinPriority, withoutDeltas: q.WithoutDeltas}
+	f := filter{
+		conversation: q.Conversation, coveringSubject: status.ConversationSubjects(q.Conversation),
+		priority: q.MinPriority, withoutDeltas: q.WithoutDeltas, scope: q.Scope,
+	}
 	switch since := q.Since.Unix(); {
 	case since > maxUnixTime:
 		f.since = time.Unix(maxUnixTime, 0)
@@ -66,6 +71,8 @@ func (f filter) matches(m Message) bool {
 	case m.Time.Before(f.since):
 		return false
 	case f.withoutDeltas && natsproto.IsDelta(m.Header, m.Data):
+		return false
+	case !f.scope.Selects(m.Header, m.Data, m.Time):
 		return false
 	}
 	return natsproto.Passes(m.Header, f.priority)

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,6 +25,8 @@ type Query struct {
 	MinPriority status.Priority
 	// WithoutDeltas excludes statuses that append to a part of a run, or replace it.
 	WithoutDeltas bool
+	// Scope excludes the statuses outside one run and its steps. Nil excludes none.
+	Scope *runscope.Scope
 	// Before excludes this sequence and all later ones. Zero excludes none.
 	Before uint64
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.

@@ -70,6 +70,7 @@ func (s *Session) historyOf(sub *Subscription) recovery.Rewind {
 		return recovery.Rewind{}
 	}
 	rewind := recovery.Rewind{Statuses: s.history.statuses, MinPriority: sub.Filter().MinPriority, WithoutDeltas: !s.history.withDeltas}
+	rewind.Scope = s.RunScope()
 	if !sub.Filtered() {
 		return rewind
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/relay"
 	"github.com/statuswire/statuswire/status"
@@ -40,6 +41,8 @@ type Deps struct {
 	Latest *latest.Hub
 	// Checkpoints stores resume positions. If it is nil, no connection is resumable.
 	Checkpoints *checkpoint.Store
+	// RunScope returns the scope of a grant that is limited to one run. If it is nil, the scope lists no steps.
+	RunScope func(ctx context.Context, c status.ConversationID, run string) (*runscope.Scope, error)
 	// Presence, Audit and Metrics are optional.
 	Presence Presence
 	Audit    *audit.Recorder

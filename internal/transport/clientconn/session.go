@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/metrics"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/transport/sendqueue"
 	"github.com/statuswire/statuswire/status"
 )
@@ -29,6 +30,8 @@ type Session struct {
 	// denying is the grant if it has any deny rule, and otherwise nil.
 	denying atomic.Pointer[session.Grant]
 	out     sendqueue.Outbox
+
+	runScope atomic.Pointer[runscope.Scope] // see RunScope
 
 	hub        *Hub
 	transport  Transport

@@ -116,6 +116,9 @@ func (s *Session) admit(join joinFunc, subs ...*Subscription) clienterr.Refusal 
 	if !r.IsRefused() {
 		r = count()
 	}
+	if !r.IsRefused() && len(subs) > 0 {
+		r = s.loadRunScope(subs[0].conversation)
+	}
 	if r.IsRefused() && counted {
 		s.refundLimits(subs...)
 	}

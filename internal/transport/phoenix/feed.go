@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
@@ -234,6 +235,9 @@ func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
 
 // Filter implements fanout.FilteredReceiver.
 func (f *statusFeed) Filter() fanout.Filter { return f.filter }
+
+// Scope implements fanout.FilteredReceiver.
+func (f *statusFeed) Scope() *runscope.Scope { return f.channel.socket.RunScope() }
 
 // Skip implements fanout.FilteredReceiver: a gap before the status is still reported.
 func (f *statusFeed) Skip(m *fanout.Message) {

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
 	"github.com/statuswire/statuswire/internal/transport/cursor"
 	"github.com/statuswire/statuswire/status"
@@ -178,6 +179,9 @@ func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 
 // Filter implements fanout.FilteredReceiver.
 func (e *events) Filter() fanout.Filter { return e.query.filter }
+
+// Scope implements fanout.FilteredReceiver.
+func (e *events) Scope() *runscope.Scope { return e.stream.RunScope() }
 
 // Skip implements fanout.FilteredReceiver: a gap before the status is still reported.
 func (e *events) Skip(m *fanout.Message) {

@@ -57,6 +57,7 @@ func (r StreamReader) Search(subject string, pos streampos.Position, rewind reco
 	q.IgnoreEarlierLoss = true
 	q.MinPriority = rewind.MinPriority
 	q.WithoutDeltas = rewind.WithoutDeltas
+	q.Scope = rewind.Scope
 	if q.Categories == nil {
 		q.Categories = rewind.Categories
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/filter"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -20,8 +21,11 @@ type FilteredReceiver interface {
 	Receiver
 	// Filter is read once, when the subscription starts. See also Subscription.SetFilter.
 	Filter() filter.Filter
-	// Skip is called instead of Deliver for a status below the minimum priority, so that the
-	// receiver can report a gap that it carries. It must not block.
+	// Scope returns the only statuses that the receiver may get, or nil for all. It is read once, when
+	// the subscription starts. A receiver with a scope must not join a queue group.
+	Scope() *runscope.Scope
+	// Skip is called instead of Deliver for a status outside the scope or below the minimum priority,
+	// so that the receiver can report a gap that it carries. It must not block.
 	Skip(m *Message)
 }
 
@@ -33,23 +37,24 @@ func (s *Subscription) SetFilter(f filter.Filter) {
 		current.set(f)
 		return
 	}
-	if s.installFilter(f) {
+	if s.installFilter(f, nil) { // a subscription with a scope has had its stage from the start
 		s.topic.mu.Lock()
 		s.topic.snapshot = nil
 		s.topic.mu.Unlock()
 	}
 }
 
-func (s *Subscription) installFilter(f filter.Filter) bool {
+func (s *Subscription) installFilter(f filter.Filter, scope *runscope.Scope) bool {
 	to, ok := s.receiver.(FilteredReceiver)
-	if !ok || f == (filter.Filter{}) || s.Queue != "" || !status.CarriesStatuses(s.Subject) {
+	skipsNothing := f == (filter.Filter{}) && scope == nil
+	if !ok || skipsNothing || s.Queue != "" || !status.CarriesStatuses(s.Subject) {
 		return false
 	}
-	s.filter.Store(&filterStage{sub: s, receiver: to, filter: f})
+	s.filter.Store(&filterStage{sub: s, receiver: to, scope: scope, filter: f})
 	return true
 }
 
-// filterStage sits between a topic and one receiver, and applies the receiver's filter.
+// filterStage sits between a topic and one receiver, and applies the receiver's scope and filter.
 //
 // A status that arrives outside a conflation interval is delivered immediately and starts an
 // interval. Until the interval ends, the newest status of each subject is held. Errors, urgent
@@ -60,6 +65,7 @@ func (s *Subscription) installFilter(f filter.Filter) bool {
 type filterStage struct {
 	sub      *Subscription
 	receiver FilteredReceiver
+	scope    *runscope.Scope // nil for the whole conversation
 
 	stopped atomic.Bool
 	// heldFrom is a position before every held status, or nil if none is held.
@@ -79,6 +85,8 @@ type filterStage struct {
 type filteredCopy struct {
 	mu sync.Mutex // held during Deliver, which caches encodings in the message
 	m  *Message
+
+	origin *runscope.Origin // parsed for the first receiver with a scope; only the topic's delivery uses it
 }
 
 // filteredCopy omits Nats-Last-Sequence, which would make a skipped status look like a gap.
@@ -89,6 +97,15 @@ func (m *Message) filteredCopy() *filteredCopy {
 		m.filtered = &filteredCopy{m: c}
 	}
 	return m.filtered
+}
+
+// isIn reports whether m is in the scope. It parses m once for all viewers of a link.
+func (m *Message) isIn(scope *runscope.Scope) bool {
+	c := m.filteredCopy()
+	if c.origin == nil {
+		c.origin = new(runscope.OriginOf(m.Header, m.Data))
+	}
+	return scope.Has(*c.origin, func() time.Time { return storedAt(m.Header) })
 }
 
 // withPosition returns a copy of m whose Place method returns p.
@@ -127,13 +144,15 @@ func (f *filterStage) process(ms ...*Message) {
 }
 
 func (f *filterStage) processLocked(m *Message) {
-	if f.filter == (filter.Filter{}) {
+	if f.filter == (filter.Filter{}) && f.scope == nil {
 		f.receiver.Deliver(m, f.sub)
 		return
 	}
 	m.Decline() // sendLocked counts the message if it is sent
 	priority := status.Priority(m.Header.Get(status.HeaderPriority))
 	switch {
+	case f.scope != nil && !m.isIn(f.scope): // before conflation, so that it supersedes nothing
+		f.receiver.Skip(m)
 	case !f.filter.Passes(priority) && !natsproto.MustDeliver(m.Header):
 		f.receiver.Skip(m)
 	case f.filter.Conflate == 0:

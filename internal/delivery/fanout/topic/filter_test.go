@@ -15,6 +15,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout/topic"
 	"github.com/statuswire/statuswire/internal/delivery/filter"
+	"github.com/statuswire/statuswire/internal/protocol/runscope"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
@@ -44,6 +45,7 @@ func (r *filterFixture) Filter() filter.Filter             { return r.filter }
 func (r *filterFixture) HasRoom() bool                     { return !r.behind.Load() }
 func (r *filterFixture) Ready(context.Context) error       { return nil }
 func (r *filterFixture) User() status.UserID               { return "alice" }
+func (r *filterFixture) Scope() *runscope.Scope            { return nil }
 func (r *filterFixture) Skip(*topic.Message)               {}
 func (r *filterFixture) Ended(*topic.Subscription, string) {}
 func (r *filterFixture) Deleted(uint64)                    {}

@@ -241,6 +241,12 @@ func isLow(h natsproto.Header) bool {
 	return string(h.Value(status.HeaderPriority)) == string(status.PriorityLow) && !natsproto.MustDeliver(h)
 }
 
+// storedAt returns the zero time if the header does not say when the stream stored its status.
+func storedAt(h natsproto.Header) (at time.Time) {
+	_ = at.UnmarshalText(h.Value(headerTime))
+	return at
+}
+
 func formatSequence(n uint64) string { return strconv.FormatUint(n, 10) }
 
 // parseSequence returns 0 for a value that is not a number.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
@@ -56,7 +57,7 @@ func (c *catchUp) findStartInCache() (start streampos.Position, hasOlder, ok boo
 	start = streampos.Position{Epoch: c.start.Epoch, After: c.start.After}
 	missing := c.rewind.Statuses
 	for _, st := range slices.Backward(cached) {
-		if st.Sequence > end || !c.rewind.Selects(st.Subject, st.Header, st.Data) {
+		if st.Sequence > end || !c.rewind.Selects(c.rewindCandidate(st)) {
 			continue
 		}
 		if missing == 0 {
@@ -67,6 +68,15 @@ func (c *catchUp) findStartInCache() (start streampos.Position, hasOlder, ok boo
 	}
 	start.After = min(start.After, c.start.After) // a status that the topic has lost may follow that
 	return start, false, isAll
+}
+
+// rewindCandidate converts a cache entry for Rewind.Selects. Only a scope needs its time.
+func (c *catchUp) rewindCandidate(st replaycache.Status) recovery.StoredStatus {
+	candidate := recovery.StoredStatus{Subject: st.Subject, Header: st.Header, Data: st.Data}
+	if c.rewind.Scope != nil {
+		candidate.Time = storedAt(st.Header)
+	}
+	return candidate
 }
 
 func (c *catchUp) seek(search recovery.Search) error {

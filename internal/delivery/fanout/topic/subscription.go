@@ -29,7 +29,7 @@ type Subscription struct {
 func NewSubscription(subject, queue, sid string, r Receiver) *Subscription {
 	s := &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r}
 	if filtered, ok := r.(FilteredReceiver); ok {
-		s.installFilter(filtered.Filter())
+		s.installFilter(filtered.Filter(), filtered.Scope())
 	}
 	return s
 }

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -18,6 +20,27 @@ func linkCategoriesOf(tags jwt.TagList) (categories []string) {
 		}
 	}
 	return categories
+}
+
+const linkRunPrefix = "link_run:"
+
+// LinkRunTag returns the tag that limits a read-only link to one run and its steps. The id is encoded,
+// because tags are converted to lower case.
+func LinkRunTag(run string) string { return linkRunPrefix + hex.EncodeToString([]byte(run)) }
+
+func linkRunOf(tags jwt.TagList) (string, error) {
+	for _, tag := range tags {
+		encoded, ok := strings.CutPrefix(tag, linkRunPrefix)
+		if !ok {
+			continue
+		}
+		run, err := hex.DecodeString(encoded)
+		if err != nil || len(run) == 0 {
+			return "", fmt.Errorf("the tag %q does not name a run in hexadecimal", tag)
+		}
+		return string(run), nil
+	}
+	return "", nil
 }
 
 // linkHides reports whether a subject names a category that the link does not have.
