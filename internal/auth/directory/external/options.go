@@ -48,10 +48,7 @@ func (o Options) Elsewhere() bool { return o.Kind != "" && o.Kind != KV }
 
 // Warnings reports settings that are valid but unsafe, or probably unintended. It does not connect.
 func (o Options) Warnings() []error {
-	switch o.Kind {
-	case Postgres:
-		return o.Postgres.Warnings()
-	case Token:
+	if o.Kind == Token {
 		return tokenclaim.Warnings(o.Token)
 	}
 	return nil

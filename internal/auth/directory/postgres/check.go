@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -39,22 +38,36 @@ func (s *Source) Check(ctx context.Context) error {
 // errRejected is wrapped when the database is up and rejects the connection as configured.
 var errRejected = errors.New("the database rejects the connection")
 
-const hostNameHint = "use a host name that the certificate has, or set sslmode=verify-ca and sslrootcert=FILE with your database's private CA"
-
 // connectionError distinguishes a wrong URL, which retrying cannot fix, from a database that is
 // down.
 func connectionError(err error) error {
 	var e *pgconn.PgError
 	switch {
-	case errors.As(err, new(x509.HostnameError)):
-		return fmt.Errorf("%w: %w: %s", directory.ErrUnavailable, err, hostNameHint)
+	case errors.Is(err, errTLS):
+		return err
 	case !errors.As(err, &e):
 	case e.Code == "42704" || e.Code == "22023" || strings.Contains(e.Message, "unsupported startup parameter"):
 		return fmt.Errorf("%w: %s: remove or correct that parameter of the URL", errRejected, e.Message)
 	case strings.HasPrefix(e.Code, "28") || e.Code == "3D000" || e.Code == "42501" || strings.Contains(e.Message, "authentication failed"):
-		return fmt.Errorf("%w: %s (SQLSTATE %s)", errRejected, e.Message, e.Code)
+		return fmt.Errorf("%w: %s (SQLSTATE %s)%s", errRejected, e.Message, e.Code, modeOf(err))
 	}
 	return fmt.Errorf("%w: %w", directory.ErrUnavailable, err)
+}
+
+// checkListenTLS returns an error if a separate URL for LISTEN fails the TLS check. The listener retries after
+// other failures.
+func (s *Source) checkListenTLS(ctx context.Context) error {
+	if s.notifications == s.queries {
+		return nil
+	}
+	conn, err := s.notifications.Load().connect(ctx, nil)
+	switch {
+	case err == nil:
+		s.disconnect(conn)
+	case errors.Is(err, errTLS):
+		return fmt.Errorf("directory.listen_url_file: %w", err)
+	}
+	return nil
 }
 
 // prepare has the database parse each query and reports any problems.
@@ -79,7 +92,7 @@ func (s *Source) prepare(ctx context.Context) error {
 }
 
 func (s *Source) describe(ctx context.Context, sql string) (*pgconn.StatementDescription, error) {
-	pooled, err := s.pool.Acquire(ctx)
+	pooled, err := s.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -9,5 +9,6 @@
 // (listen.go). While notifications do not arrive, or queries go to a replica, open
 // subscriptions are polled instead (poll.go).
 //
-// Start tolerates a database that is down, but fails if a query cannot be prepared.
+// Start tolerates a database that is down, but fails if a query cannot be prepared, or if the
+// database fails the TLS check (tls.go).
 package postgres

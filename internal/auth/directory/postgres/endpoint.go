@@ -26,7 +26,8 @@ type endpoint struct {
 func (e *endpoint) connect(ctx context.Context, onNotification pgconn.NotificationHandler) (*pgconn.PgConn, error) {
 	config := e.ConnConfig.Config.Copy()
 	config.OnNotification = onNotification
-	return pgconn.ConnectConfig(ctx, config)
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	return conn, e.explain(err)
 }
 
 // urlSetting holds the current endpoint of a URL setting.
@@ -48,16 +49,6 @@ func (o Options) urlSettings() []*urlSetting {
 	}
 	if o.ListenURLFile != "" {
 		all = append(all, &urlSetting{setting: "listen_url_file", path: o.ListenURLFile, variables: listenVariables})
-	}
-	return all
-}
-
-// Warnings reports URL settings that are valid but unsafe. It does not connect.
-func (o Options) Warnings() (all []error) {
-	for _, a := range o.urlSettings() {
-		if t, err := a.read(o.URL); err == nil && t.tlsWarning() != nil {
-			all = append(all, t.tlsWarning())
-		}
 	}
 	return all
 }
@@ -104,9 +95,6 @@ func (s *Source) reloadLoop(a *urlSetting) {
 			}
 			before.cancel()
 			s.opts.Logger.Info("reloaded the directory database URL", "file", a.path)
-			if err := t.tlsWarning(); err != nil {
-				s.opts.Logger.Warn("the new URL of the directory's database is unsafe", "error", err)
-			}
 		}
 	}
 }

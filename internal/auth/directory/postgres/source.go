@@ -66,7 +66,7 @@ func New(opts Options) (_ *Source, err error) {
 }
 
 // Start checks the queries and starts reporting changes. An unreachable database is retried and
-// is not an error. Other problems that Check would report are logged.
+// is not an error, but one that fails the TLS check is. Other problems that Check would report are logged.
 func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) error {
 	switch err := s.prepare(ctx); {
 	case errors.Is(err, directory.ErrUnavailable), errors.Is(err, errRejected):
@@ -77,6 +77,9 @@ func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) e
 		if err := s.inspect(ctx); err != nil {
 			s.opts.Logger.Error("the directory's queries do not work as configured", "error", err)
 		}
+	}
+	if err := s.checkListenTLS(ctx); err != nil {
+		return err
 	}
 	// These goroutines exit on Stop.
 	if s.queries.path != "" || s.notifications.path != "" || len(s.certificates()) > 0 { // a URL file may name one later

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // statement is SQL with parameters in text format. A nil parameter is NULL.
@@ -46,7 +47,7 @@ func (s *Source) run(ctx context.Context, statements ...statement) error {
 // runOnce sends the whole transaction in one round trip, with unnamed statements. It ends with
 // a rollback, which also undoes any setting that a configured query changes.
 func (s *Source) runOnce(ctx context.Context, statements []statement) (read bool, err error) {
-	pooled, err := s.pool.Acquire(ctx)
+	pooled, err := s.acquire(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -79,6 +80,12 @@ func (s *Source) runOnce(ctx context.Context, statements []statement) (read bool
 		_ = conn.Exec(ctx, "rollback").Close()
 	}
 	return read, err
+}
+
+// acquire takes a connection from the pool, which may have to open one.
+func (s *Source) acquire(ctx context.Context) (*pgxpool.Conn, error) {
+	pooled, err := s.pool.Acquire(ctx)
+	return pooled, s.queries.Load().explain(err)
 }
 
 // begin returns the statements that start every transaction.

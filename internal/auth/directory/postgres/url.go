@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/safefile"
 )
 
@@ -21,6 +20,7 @@ import (
 type target struct {
 	*pgxpool.Config
 	searchPath string // set in each transaction, because poolers reject it at connect
+	tlsMode    string // the sslmode and its source, for errors
 }
 
 // CheckURL validates a value for Options.URL. The error never quotes the URL.
@@ -54,7 +54,8 @@ func parseURL(text string, variables []string) (target, error) {
 	if err != nil {
 		return target{}, err
 	}
-	if s, err = libpqURL(postgresScheme.ReplaceAllString(s, "")); err != nil {
+	s, parameters, err := libpqURL(postgresScheme.ReplaceAllString(s, ""))
+	if err != nil {
 		return target{}, err
 	}
 	config, err := pgxpool.ParseConfig(s)
@@ -65,6 +66,7 @@ func parseURL(text string, variables []string) (target, error) {
 	t := target{Config: config, searchPath: params["search_path"]}
 	delete(params, "search_path")
 	params["application_name"] = cmp.Or(params["application_name"], "statuswire")
+	t.chooseTLS(parameters)
 	return t, nil
 }
 
@@ -102,8 +104,8 @@ var driverParameters = strings.Fields(`
 	keepalives keepalives_idle keepalives_interval keepalives_count fallback_application_name sslcompression`)
 
 // libpqURL converts a framework-specific URL, given without its scheme, to one that pgx
-// accepts.
-func libpqURL(rest string) (string, error) {
+// accepts. It also returns the parameters of that URL.
+func libpqURL(rest string) (string, url.Values, error) {
 	address, query, _ := strings.Cut(rest, "?")
 	host, path, _ := strings.Cut(address, "/")
 	given, err := url.ParseQuery(query)
@@ -115,9 +117,9 @@ func libpqURL(rest string) (string, error) {
 	}
 	switch {
 	case truncated || strings.Contains(path, "@") || strings.Contains(rest, "#"):
-		return "", errors.New("the URL cannot be read: " + encodePasswordHint)
+		return "", nil, errors.New("the URL cannot be read: " + encodePasswordHint)
 	case err != nil:
-		return "", errors.New("the URL cannot be read: separate its parameters with &, and " + encodePasswordHint)
+		return "", nil, errors.New("the URL cannot be read: separate its parameters with &, and " + encodePasswordHint)
 	}
 	kept := url.Values{}
 	implied := url.Values{}
@@ -148,8 +150,11 @@ func libpqURL(rest string) (string, error) {
 	if given.Get("sslaccept") == "strict" && kept.Get("sslmode") != "disable" {
 		kept.Set("sslmode", "verify-full")
 	}
+	if given.Get("sslaccept") == "accept_invalid_certs" && !kept.Has("sslmode") {
+		kept.Set("sslmode", "require")
+	}
 	// Like libpq, pgx does not read + as a space.
-	return "postgres://" + libpqAuthority(host) + strings.ReplaceAll(address[len(host):], " ", "%20") + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), nil
+	return "postgres://" + libpqAuthority(host) + strings.ReplaceAll(address[len(host):], " ", "%20") + "?" + strings.ReplaceAll(kept.Encode(), "+", "%20"), kept, nil
 }
 
 // libpqAuthority rewrites user:password@hosts so that pgx reads it as the frameworks do, where
@@ -193,27 +198,4 @@ func sslMode(value string) string {
 		return "require"
 	}
 	return value
-}
-
-// unverifiedHost returns a remote host that may be reached without TLS or without certificate
-// verification, or "" if there is none.
-func (t target) unverifiedHost() string {
-	c := t.ConnConfig
-	for _, f := range append([]*pgconn.FallbackConfig{{Host: c.Host, TLSConfig: c.TLSConfig}}, c.Fallbacks...) {
-		network, address := pgconn.NetworkAddress(f.Host, c.Port)
-		local := network == "unix" || httpclient.IsLocal(&url.URL{Host: address})
-		if verified := f.TLSConfig != nil && (!f.TLSConfig.InsecureSkipVerify || f.TLSConfig.VerifyPeerCertificate != nil); !local && !verified {
-			return f.Host
-		}
-	}
-	return ""
-}
-
-// tlsWarning returns a warning if the target has an unverified host, and nil otherwise.
-func (t target) tlsWarning() error {
-	host := t.unverifiedHost()
-	if host == "" {
-		return nil
-	}
-	return fmt.Errorf("the directory's database at %s is used without verified TLS, so anyone on the network path can change who has access: add sslmode=verify-full to the URL, and sslrootcert=FILE for a private CA", host)
 }

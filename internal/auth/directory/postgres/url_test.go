@@ -79,22 +79,6 @@ func TestURLErrorsExplainCauseAndOmitPassword(t *testing.T) {
 	}
 }
 
-func TestWarnsAboutRemoteHostWithoutVerifiedTLS(t *testing.T) {
-	for url, want := range map[string]int{
-		cleanURL: 1, cleanURL + "?sslmode=disable": 1, cleanURL + "?sslmode=require": 1, cleanURL + "?sslmode=no-verify": 1,
-		"postgres://localhost:5432,db.example.com:5432/shop": 1,
-		cleanURL + "?sslmode=verify-full":                    0, cleanURL + "?ssl=true": 0, cleanURL + "?sslmode=require&sslaccept=strict": 0,
-		"postgres://localhost/shop": 0, "postgres://[::1]:5432/shop": 0, "postgres:///shop?host=/run/postgresql": 0,
-	} {
-		if _, err := parseURL(url, nil); err != nil {
-			t.Errorf("%s: %v", url, err)
-		}
-		if got := (Options{URL: url}).Warnings(); len(got) != want || strings.Contains(fmt.Sprint(got), "s3cr") {
-			t.Errorf("%s: %v", url, got)
-		}
-	}
-}
-
 func TestListenURLPrefersTheDirectVariable(t *testing.T) {
 	for text, want := range map[string]string{
 		"DATABASE_URL=postgres://pooler/db\nDIRECT_URL=postgres://primary/db": "postgres://primary/db",
