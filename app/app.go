@@ -542,7 +542,8 @@ func (a *App) startGateway(ctx context.Context) error {
 		Hear:      a.directoryWebhook(),
 		Peers:     a.peers,
 
-		AccessClaim: a.accessClaim(),
+		AccessClaim:      a.accessClaim(),
+		MaxConfirmations: a.opts.Directory.MaxConfirmations(),
 	}, opts)
 	if err != nil {
 		return err

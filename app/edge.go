@@ -40,6 +40,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	reader.UseSeenSequence(a.fanout.Newest)
 	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
 	deps.RunScope = a.runs.Scope
+	deps.IsDirectoryExternal = a.externalDirectory != nil
 	if a.tokenDirectory != nil {
 		deps.LastDeletion = a.lastDeletion
 	}

@@ -34,6 +34,7 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 	default:
 		deps.Directory = externalLister{a.externalDirectory, a.opts.Directory.Kind}
 		deps.Key = directory.SpellingKey
+		deps.ConfirmedUntil = directory.ConfirmedUntil
 	}
 	a.latest = latest.New(deps)
 	reader.UseSeenSequence(a.latest.Heard)

@@ -17,7 +17,9 @@ func (a *App) startNativeWatcher(ctx context.Context) error {
 	if !a.opts.Callout.NativeWebSocket || a.opts.ExternalCallout {
 		return nil
 	}
-	w := nativeconn.New(nativeconn.Deps{Directory: a.links, Revocations: a.revocations, Connections: a.engine, Logger: a.log})
+	w := nativeconn.New(nativeconn.Deps{
+		Directory: a.links, Revocations: a.revocations, Connections: a.engine, IsDirectoryExternal: a.externalDirectory != nil, Logger: a.log,
+	})
 	a.native.Store(w)
 	return a.steps.start(ctx, w, "stop watching native WebSocket clients")
 }

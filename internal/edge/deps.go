@@ -38,6 +38,9 @@ type Presence interface {
 type Deps struct {
 	Directory Directory
 	History   History
+	// IsDirectoryExternal means that access may end without a report. It is then checked again before each
+	// reply, because a read can wait for longer than a check is valid.
+	IsDirectoryExternal bool
 	// Presence is optional. If it is nil, all member lists are empty.
 	Presence Presence
 	// Runs executes a status.RunRequest. The user is empty for operators. If Runs is nil, runs

@@ -66,14 +66,14 @@ func (s *Service) checkAccess(ctx context.Context, r request) (fenceCount uint64
 	return fenceCount, nil
 }
 
-// recheckAccess repeats checkAccess if the node has been fenced since that check, because the
-// data read since then may have been published after the user lost access.
+// recheckAccess repeats checkAccess if the node has been fenced since that check, or if the directory is
+// external. The data read since then may have been published after the user lost access.
 func (s *Service) recheckAccess(ctx context.Context, r request, fenceCount uint64) error {
 	if r.user == "" {
 		return nil
 	}
 	current, err := s.awaitAccessData(ctx)
-	if err == nil && current != fenceCount {
+	if err == nil && (current != fenceCount || s.deps.IsDirectoryExternal) {
 		_, err = s.checkAccess(ctx, r)
 	}
 	return err

@@ -40,6 +40,9 @@ type Deps struct {
 	Links     access.CalloutDialer
 	Directory access.Directory
 	Fanout    *fanout.Fanout
+	// MaxConfirmations is set if the directory may change without reporting it. It limits the concurrent
+	// checks of open subscriptions.
+	MaxConfirmations int
 	// AccessClaim is set if tokens list the conversations, and names the top-level claim that has
 	// the list. Clients are told, so that they get a new token when a conversation is refused.
 	AccessClaim string
@@ -130,9 +133,11 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 			g.recordLimitHit(v, &slot{from: from}, "")
 		},
 	})
+	accessOptions := g.opts.accessOptions()
+	accessOptions.MaxConfirmations = deps.MaxConfirmations
 	g.access = access.New(access.Deps{
 		Authorizer: deps.Verdicts, Dialer: deps.Links, Directory: deps.Directory, Screener: deps.Screen, Blocked: deps.Blocked,
-	}, g.opts.accessOptions())
+	}, accessOptions)
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
 	g.relay.UseLocal(deps.Edge)
 	g.hub = clientconn.NewHub(clientconn.Deps{

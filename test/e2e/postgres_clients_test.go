@@ -12,3 +12,10 @@ func TestClientsWithPostgresDirectory(t *testing.T) {
 	d := newPostgresFixture(t, "directory {", "limits { subscription_changes: 10000 }\ndirectory {")
 	runNodeTests(t, "node", append(nodeEnv(t, d.s), d.pg.Env()...), "configured/team.mjs")
 }
+
+// TestUnmodifiedClientsOutlastOutageOfDirectory runs node/configured/outage.mjs.
+func TestUnmodifiedClientsOutlastOutageOfDirectory(t *testing.T) {
+	t.Parallel() // mostly idle
+	d := newPostgresFixture(t)
+	runNodeTests(t, "node", append(nodeEnv(t, d.s), d.pg.Env()...), "configured/outage.mjs")
+}

@@ -77,6 +77,7 @@ type Options struct {
 	LoginTimeout           time.Duration // for a login, join or renewal, including queueing
 	MaxConcurrentDecisions int           // maximum decisions in flight
 	GrantChanges           limit.Rule    // decisions that a user may cause per minute
+	MaxConfirmations       int           // concurrent checks of open subscriptions; 0 if the directory reports every change
 	Idle                   IdleOptions   // limits on cached grants without clients
 	Logger                 *slog.Logger
 }
@@ -86,11 +87,12 @@ type Access struct {
 	deps Deps
 	opts Options
 
-	slots        chan struct{}                 // semaphore for decisions in flight
-	grantChanges *limit.Windows[status.UserID] // rate-limits decisions per user
-	reviews      *reviews
-	revocations  *revocationChecker
-	decisions    atomic.Uint64 // number of decisions requested
+	slots         chan struct{}                 // semaphore for decisions in flight
+	grantChanges  *limit.Windows[status.UserID] // rate-limits decisions per user
+	reviews       *reviews
+	revocations   *revocationChecker
+	confirmations confirmations
+	decisions     atomic.Uint64 // number of decisions requested
 
 	mu          sync.Mutex // guards the fields below
 	credentials map[credentialKey]*Credential
@@ -118,6 +120,8 @@ func New(deps Deps, opts Options) *Access {
 		credentials:  map[credentialKey]*Credential{},
 		idle:         newIdleGrants(opts.Idle),
 	}
+	a.confirmations.slots = make(chan struct{}, opts.MaxConfirmations)
+	a.confirmations.warning.Interval = time.Minute
 	a.reviews = newReviews(a)
 	a.revocations = newRevocationChecker(a)
 	return a

@@ -38,11 +38,23 @@ func (a *Access) Login(ctx context.Context, b Client, id uint64, failures Failur
 	}
 	c := a.credential(login.Token, proof, id)
 	c.markChecked(generation)
-	if err := c.ensure(ctx, b, login, n); err != nil {
+	err = c.ensure(ctx, b, login, n)
+	if len(n.likely) > 0 && isUndecided(err) { // a client gives up after some failed logins, but not after failed subscriptions
+		n.likely = nil
+		n.rateLimited = false
+		err = c.ensure(ctx, b, login, n)
+	}
+	if err != nil {
 		c.release()
 		return nil, recordIfBadToken(failures, err)
 	}
 	return c, nil
+}
+
+// isUndecided reports whether err is transient, and not caused by a limit.
+func isUndecided(err error) bool {
+	denial, isDenial := errors.AsType[*session.Denial](err)
+	return err != nil && !(isDenial && denial.Final) && !Refusal(err).IsRefused()
 }
 
 // SwitchToken returns the credential for a logged-in client's new token, or old if the token is

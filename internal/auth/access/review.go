@@ -171,7 +171,7 @@ func (r *reviews) finishReview(id status.ConversationID) {
 }
 
 // Failed directory lookups are retried with exponential backoff. Access is not known to be
-// lost, so it continues until the grants expire.
+// lost, so the grants stay.
 const (
 	minRetryDelay = time.Second
 	maxRetryDelay = 15 * time.Second

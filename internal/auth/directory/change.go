@@ -16,9 +16,6 @@ func (c Change) Everything() bool { return c.Conversation == "" && c.User == "" 
 
 // ChangeListener receives the changes that a source detects. It is safe for concurrent use.
 type ChangeListener interface {
-	// SetWatching reports whether the source is delivering changes. When delivery starts, an
-	// empty Change follows, because changes may have been missed.
-	SetWatching(watching bool)
 	// Changed reports a change.
 	Changed(Change)
 }

@@ -28,6 +28,9 @@ const (
 	lookupTimeout = 5 * time.Second
 	// retryDelay follows a failed lookup. Access is not known to be lost, so the client stays.
 	retryDelay = time.Second
+	// recheckInterval applies to an external directory. nats-server cannot hold back a status until access
+	// is confirmed, so a client is checked even while it receives nothing.
+	recheckInterval = directory.ConfirmedFor - 500*time.Millisecond
 	// sweepInterval is how often closed connections are forgotten.
 	sweepInterval = 10 * time.Second
 	// minScanInterval batches a series of changes into one pass over the clients.
@@ -47,7 +50,9 @@ type Deps struct {
 		Alive(serverID string, clientID uint64) bool
 		Disconnect(serverID string, clientID uint64)
 	}
-	Logger *slog.Logger
+	// IsDirectoryExternal means that access may end without a report.
+	IsDirectoryExternal bool
+	Logger              *slog.Logger
 }
 
 // client is one login. Its fields do not change.
@@ -80,6 +85,7 @@ type Watcher struct {
 	tasks                 lifecycle.Group
 	wakeScan, wakeLookups chan struct{}
 	generation            atomic.Uint64
+	rechecks              *pause.Stagger[*client] // empty unless the directory is external
 
 	mu      sync.Mutex // guards the fields below
 	clients map[session.Key]*client
@@ -89,22 +95,26 @@ type Watcher struct {
 
 // New returns a Watcher that is not yet started.
 func New(deps Deps) *Watcher {
-	return &Watcher{
+	w := &Watcher{
 		deps: deps, wakeScan: make(chan struct{}, 1), wakeLookups: make(chan struct{}, 1),
 		clients: map[session.Key]*client{}, changes: newChanges(), lookups: map[lookup]struct{}{},
 	}
+	w.rechecks = pause.NewStagger(recheckInterval, w.recheck)
+	return w
 }
 
 // Start begins to act on changes.
 func (w *Watcher) Start(context.Context) error {
 	w.tasks.Go(w.runScans)
 	w.tasks.Go(w.runLookups)
+	w.tasks.Go(w.rechecks.Run)
 	w.tasks.Every(sweepInterval, w.sweep)
 	return nil
 }
 
 // Stop returns when all goroutines have ended.
 func (w *Watcher) Stop(context.Context) error {
+	w.rechecks.Stop()
 	w.tasks.Stop()
 	return nil
 }
@@ -122,8 +132,22 @@ func (w *Watcher) Add(key session.Key, id identity.Identity, conversations []sta
 	w.mu.Lock()
 	w.clients[key] = c
 	w.mu.Unlock()
+	if w.deps.IsDirectoryExternal {
+		w.rechecks.Add(directory.TurnOf(id.User), c)
+	}
 	if w.Generation() != generation {
 		w.check(c, changes{all: true})
+	}
+}
+
+// recheck queues the lookups of all of c's conversations, for as long as c is watched.
+func (w *Watcher) recheck(c *client) {
+	if !w.watches(c) {
+		w.rechecks.Remove(directory.TurnOf(c.identity.User), c)
+		return
+	}
+	for conversation := range c.granted {
+		w.queue(lookup{c, conversation})
 	}
 }
 
@@ -226,6 +250,7 @@ func (w *Watcher) lookUp(l lookup) {
 	defer cancel()
 	ctx = credential.With(ctx, &l.client.identity.Conversations)
 	switch admitted, err := w.deps.Directory.Admits(ctx, l.conversation, l.client.identity.User); {
+	case err != nil && w.deps.IsDirectoryExternal: // the next recheck repeats it
 	case err != nil:
 		time.AfterFunc(retryDelay, func() { w.queue(l) })
 	case !admitted:

@@ -20,6 +20,8 @@ type (
 	QueueReceiver = topic.QueueReceiver
 	GapReceiver   = topic.GapReceiver
 	Pacer         = topic.Pacer
+	GatedReceiver = topic.GatedReceiver
+	Gate          = topic.Gate
 
 	Filter           = filter.Filter
 	FilteredReceiver = topic.FilteredReceiver

@@ -17,7 +17,8 @@
 // (claimed.go).
 //
 // A directory change immediately pauses the affected conversations. Their statuses are sent
-// once the directory has confirmed access, and dropped otherwise.
+// once the directory has confirmed access, and dropped otherwise. With an external directory, a
+// conversation is also paused when it has something to send and its last check is too old.
 //
 // Locks are taken in the order Hub.mu, Feed.mu, and then those of the Sink and the storedIndex.
 package latest

@@ -72,15 +72,16 @@ type entry struct {
 	id   status.ConversationID
 	key  string // see Deps.Key
 
-	queue      []*update // unsent; all but the last are immediate
-	sequence   uint64    // sequence of the newest status that was queued
-	nextSendAt time.Time // when the next ordinary status may be sent
-	changes    uint32    // counts check requests, to detect an outdated result
-	unchecked  bool      // access needs to be checked
-	held       bool      // nothing is sent until access is confirmed
-	loaded     bool      // the last stored status was read
-	announced  bool      // an event has been sent for the conversation
-	removed    bool
+	queue          []*update // unsent; all but the last are immediate
+	sequence       uint64    // sequence of the newest status that was queued
+	nextSendAt     time.Time // when the next ordinary status may be sent
+	confirmedUntil time.Time // see Deps.ConfirmedUntil; zero without it
+	changes        uint32    // counts check requests, to detect an outdated result
+	unchecked      bool      // access needs to be checked
+	held           bool      // nothing is sent until access is confirmed
+	loaded         bool      // the last stored status was read
+	announced      bool      // an event has been sent for the conversation
+	removed        bool
 	details
 }
 
@@ -113,19 +114,27 @@ func (f *Feed) recheck(hold bool) {
 }
 
 // holdAll pauses every conversation. The access check of an idle conversation is deferred until
-// it has a status to send, and a new listing shows which conversations are gone. A polling
-// directory reports a global change every few seconds, and must not get one query per
-// conversation each time.
+// it has a status to send, and a new listing shows which conversations are gone. An external
+// directory would otherwise get one query per conversation.
 func (f *Feed) holdAll() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, e := range f.entries {
-		e.changes++
-		e.held = true
-		e.unchecked = e.unchecked || !e.loaded || !e.announced || len(e.queue) > 0
+		e.holdUntilNeeded()
 	}
 	f.relist = true
 	f.signal()
+}
+
+// holdUntilNeeded pauses the entry, and requests a check only if it has something to send.
+func (e *entry) holdUntilNeeded() {
+	e.changes++
+	e.held = true
+	e.unchecked = e.unchecked || !e.loaded || !e.announced || len(e.queue) > 0
+}
+
+func (e *entry) isOverdue() bool {
+	return !e.confirmedUntil.IsZero() && time.Now().After(e.confirmedUntil)
 }
 
 func (f *Feed) hold(e *entry) {
@@ -231,6 +240,10 @@ func (e *entry) push(u *update) {
 // sendLocked sends the entry's statuses that are due, and schedules the rest.
 func (f *Feed) sendLocked(e *entry) {
 	delete(f.waiting, e)
+	if !e.held && e.isOverdue() {
+		e.holdUntilNeeded()
+		f.signal()
+	}
 	if e.held && !e.unchecked && (len(e.queue) > 0 || e.outdated) { // see holdAll
 		e.unchecked = true
 		f.signal()

@@ -49,6 +49,9 @@ type Deps struct {
 	// Cached returns a conversation's owner and members from memory. It is nil for an
 	// external directory, where any change may add a conversation to any feed.
 	Cached func(status.ConversationID) (owner status.UserID, members []status.UserID)
+	// ConfirmedUntil is set for an external directory, which need not report its changes. It returns until
+	// when a successful access check that began at the given time is valid.
+	ConfirmedUntil func(began time.Time) time.Time
 	// Recent returns all conversations of a user from memory, the most recently changed first, and
 	// the times of those changes. It replaces Directory.OfUser, and is nil for an external directory.
 	Recent func(status.UserID) ([]status.ConversationID, []time.Time)

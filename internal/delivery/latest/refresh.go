@@ -228,6 +228,7 @@ func (f *Feed) checkOne(e *entry) error {
 	f.mu.Unlock()
 	ctx, cancel := context.WithTimeout(f.ctx, history.DefaultTimeout)
 	defer cancel()
+	began := time.Now()
 	admitted, err := f.admits(ctx, e.id)
 	if err != nil {
 		return err
@@ -247,6 +248,9 @@ func (f *Feed) checkOne(e *entry) error {
 	if e.changes == changes {
 		e.unchecked = false
 		e.held = false
+		if until := f.hub.deps.ConfirmedUntil; until != nil {
+			e.confirmedUntil = until(began)
+		}
 		f.sendLocked(e)
 	}
 	return nil

@@ -100,7 +100,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	if s.Polling != nil {
 		if polling, ok := s.Polling(); ok {
-			to.gauge("statuswire_directory_polling", "1 while access is polled because PostgreSQL notifications fail or queries use a replica, else 0; absent without directory.listen.").set(boolToFloat(polling))
+			to.gauge("statuswire_directory_polling", "1 while only periodic checks find changes, because PostgreSQL notifications fail or queries use a replica, else 0; absent without directory.listen.").set(boolToFloat(polling))
 		}
 	}
 	if s.Server == nil {

@@ -32,7 +32,7 @@ type Sources struct {
 	MissingDataNodes func() (int, bool)
 	// Directory returns false unless an external directory is configured.
 	Directory func() (DirectoryStats, bool)
-	// Polling reports whether a PostgreSQL directory is being polled. ok is false unless
+	// Polling reports whether only periodic checks find the changes of a PostgreSQL directory. ok is false unless
 	// notifications are configured.
 	Polling func() (polling, ok bool)
 	// Server returns the statistics of the embedded NATS server. On error, statuswire_nats_up

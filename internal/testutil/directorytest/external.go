@@ -1,6 +1,7 @@
 package directorytest
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"testing"
@@ -58,7 +59,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 	RunReader(t, func(t *testing.T) (Reader, Content) {
 		backend := open(t)
 		r := startFixture(t, backend, cache.Options{})
-		r.waitForResync()
+		r.waitForNotifications()
 		return r, backend
 	})
 	t.Run("slow query does not block others", func(t *testing.T) {
@@ -85,7 +86,7 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		testkit.Must(t, <-slow)
 	})
 	t.Run("outage denies new access and loses no changes", func(t *testing.T) {
-		r := startFilled(t, open(t), cache.Options{})
+		r := startFilled(t, open(t), cache.Options{Positive: time.Second})
 		r.wantAdmits("c1", "bob", true)
 		if _, err := r.Categories(t.Context(), "c1"); err != nil {
 			t.Fatal(err)
@@ -107,11 +108,11 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		r := startFixture(t, backend, cache.Options{})
 		testkit.Eventually(r.t, "a request gets a temporary error", r.unavailable("c1", "bob"))
 		backend.Up(func() { fill(backend) })
-		r.waitForResync()
+		r.waitForNotifications()
 		testkit.Eventually(r.t, "it answers", r.admits("c1", "bob", true))
 	})
 	t.Run("LastGood keeps recent access during an outage", func(t *testing.T) {
-		r := startFilled(t, open(t), cache.Options{LastGood: time.Hour, Heard: time.Nanosecond, Unheard: time.Nanosecond})
+		r := startFilled(t, open(t), cache.Options{LastGood: time.Hour, Positive: time.Nanosecond})
 		r.wantAdmits("c1", "bob", true)
 		r.backend.Down()
 		testkit.Eventually(r.t, "a new request gets a temporary error", r.unavailable("c2", "alice"))
@@ -155,8 +156,8 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 	})
 }
 
-// fixture is an external directory behind the server's cache. Denials are cached for an hour
-// and grants for minutes, so any earlier change must come from a notification.
+// fixture is an external directory behind the server's cache. Replies are cached for an hour,
+// so any earlier change must come from a notification.
 type fixture struct {
 	readerChecker
 	backend Backend
@@ -168,12 +169,13 @@ func startFilled(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	t.Helper()
 	fill(backend)
 	r := startFixture(t, backend, opts)
-	r.waitForResync()
+	r.waitForNotifications()
 	return r
 }
 
 func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	t.Helper()
+	opts.Positive = cmp.Or(opts.Positive, time.Hour)
 	opts.Negative = time.Hour
 	opts.Timeout = 20 * time.Second
 	source := backend.Source(t)
@@ -188,6 +190,18 @@ func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 		testkit.Must(t, source.Stop(context.Background()))
 	})
 	return r
+}
+
+// waitForNotifications returns when the source receives them, and all earlier ones have arrived.
+func (f *fixture) waitForNotifications() {
+	f.t.Helper()
+	testkit.Eventually(f.t, "a notification arrives", func() bool {
+		testkit.Must(f.t, f.backend.Notify(`{"user":"first"}`))
+		return len(f.changes) > 0
+	})
+	testkit.Must(f.t, f.backend.Notify(`{"user":"last"}`))
+	for f.next().User != "last" {
+	}
 }
 
 // waitForResync waits for a change that invalidates everything.

@@ -112,8 +112,8 @@ func (s *Session) endAfterSettle(lost []*Subscription) {
 	s.recordRevoked(lost)
 	for _, sub := range lost {
 		settling.Go(func() {
-			if up := sub.source(); up != nil {
-				if err := s.hub.deps.Fanout.Settle(ctx, up); err != nil && s.ctx.Err() == nil {
+			if up := sub.source(); up != nil && !sub.isWithheld() {
+				if err := s.hub.deps.Fanout.Settle(ctx, up); err != nil && s.ctx.Err() == nil && !sub.isWithheld() {
 					s.hub.opts.Logger.Warn("access ended before all earlier statuses were delivered", "subject", sub.subject, "error", err)
 				}
 			}

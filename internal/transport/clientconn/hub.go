@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/access"
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/delivery/checkpoint"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
@@ -74,6 +75,7 @@ type Hub struct {
 	changes          *limit.Changes                  // subscription changes of each user
 	ackScheduler     *pause.Stagger[*Session]        // schedules acknowledgement requests for resumable sessions
 	refreshScheduler *pause.Stagger[*Session]        // advances the positions of the idle ones
+	recheckScheduler *pause.Stagger[*Session]        // confirms the access of sessions with a gate
 	historyAllowance *limit.Allowance[status.UserID] // for the replays of sessions with a history
 
 	mu       sync.Mutex // guards the fields below
@@ -106,6 +108,7 @@ func NewHub(deps Deps, opts Options) *Hub {
 		deps: deps, opts: opts, sessions: map[*Session]struct{}{},
 		changes: limit.NewChanges(), ackScheduler: pause.NewStagger(opts.AckInterval, (*Session).requestAck),
 		refreshScheduler: pause.NewStagger(refreshPollInterval, (*Session).refreshIfIdle),
+		recheckScheduler: pause.NewStagger(directory.IdleInterval, (*Session).recheckSubscriptions),
 		historyAllowance: limit.NewAllowance[status.UserID](limit.ByteRate{
 			Peak:   streampos.PeakBytesPerSecond,
 			AtOnce: streampos.AtOnceBytes,
@@ -117,10 +120,11 @@ func NewHub(deps Deps, opts Options) *Hub {
 	return h
 }
 
-// Start starts sending acknowledgement requests.
+// Start starts the periodic work, such as acknowledgement requests.
 func (h *Hub) Start() {
 	h.running.Go(h.ackScheduler.Run)
 	h.running.Go(h.refreshScheduler.Run)
+	h.running.Go(h.recheckScheduler.Run)
 }
 
 // Stop rejects new sessions and closes the open ones, spread over Options.CloseSpread. It
@@ -133,6 +137,7 @@ func (h *Hub) Stop(ctx context.Context) error {
 	h.closeGradually(ctx, open)
 	h.ackScheduler.Stop()
 	h.refreshScheduler.Stop()
+	h.recheckScheduler.Stop()
 	defer h.cancel()
 	done := make(chan struct{})
 	go func() { h.running.Wait(); close(done) }()

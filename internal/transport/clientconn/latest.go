@@ -60,8 +60,7 @@ func (s *Session) countFeeds() (n int) {
 	return n
 }
 
-// recheckFeedsLocked makes the latest feeds query the directory again, as a renewed grant does
-// for other subscriptions. This limits stale access when the directory reports no changes. It
+// recheckFeedsLocked makes the latest feeds follow a new grant or token. It
 // uses goroutines because mu is held, and a feed may take mu while holding its own lock.
 func (s *Session) recheckFeedsLocked() {
 	for _, sub := range s.subs {

@@ -45,6 +45,8 @@ type Session struct {
 	settling   atomic.Int32 // calls of endAfterSettle
 	reconnects atomic.Bool  // see SetReconnects
 
+	isRechecking atomic.Bool // see recheckSubscriptions
+
 	mu                 sync.Mutex // guards the fields below
 	credential         *access.Credential
 	grant              *session.Grant
@@ -144,6 +146,7 @@ func (s *Session) release() {
 	}
 	cred := s.credential
 	s.credential = nil
+	s.stopRechecksLocked()
 	for c := range s.subsByConversation {
 		s.updatePresenceLocked(c, -s.subsByConversation[c])
 	}

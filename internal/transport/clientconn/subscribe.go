@@ -106,6 +106,10 @@ func (s *Session) admit(join joinFunc, subs ...*Subscription) clienterr.Refusal 
 		return clienterr.Refusal{}
 	}
 	r := clienterr.Refusal{}
+	began := time.Now()
+	if len(subs) > 0 && s.needsGate(subs[0].conversation) { // the grant may be older than a removal
+		_, r = join(subs[0].subject, s.Grant(), count)
+	}
 	for i := 0; i < len(subs) && !r.IsRefused(); i++ {
 		sub := subs[i]
 		g := s.Grant()
@@ -123,6 +127,7 @@ func (s *Session) admit(join joinFunc, subs ...*Subscription) clienterr.Refusal 
 		s.refundLimits(subs...)
 	}
 	if !r.IsRefused() {
+		s.installGate(subs, began)
 		s.refreshWildcards(subs, changes)
 	}
 	return r
@@ -133,17 +138,20 @@ func (s *Session) joinWithRetry(subject string, g *session.Grant, beforeCallout 
 	return s.hub.deps.Access.RetryDecision(s.ctx, func() (*session.Grant, clienterr.Refusal) { return s.join(subject, g, beforeCallout) })
 }
 
-// join tries to extend the grant to the subject's conversation. beforeCallout is called after
-// the access check, before each callout, and can refuse it. join returns the resulting grant,
-// and a refusal if that does not cover the conversation.
+// join tries to extend the grant to the subject's conversation, or confirms one that it covers.
+// beforeCallout is called after the access check, before each callout, and can refuse it. join
+// returns the resulting grant, and a refusal if that does not cover the conversation.
 func (s *Session) join(subject string, g *session.Grant, beforeCallout func() clienterr.Refusal) (*session.Grant, clienterr.Refusal) {
 	c, ok := status.ConversationOf(subject)
-	if !ok || g.Covers(c) {
+	if !ok {
 		return g, clienterr.Refusal{}
 	}
 	ctx, cancel := s.hub.deps.Access.WithLoginTimeout(s.ctx)
 	defer cancel()
 	cred := s.currentCredential()
+	if g.Covers(c) {
+		return g, s.hub.deps.Access.ConfirmGranted(ctx, c, g.User, cred)
+	}
 	restored := s.isResubscribe(subject)
 	if r := s.hub.deps.Access.RequestJoin(ctx, s, c, g.User, cred, restored); r.IsRefused() {
 		return g, r

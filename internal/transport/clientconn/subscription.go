@@ -5,6 +5,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/statuswire/statuswire/internal/auth/access"
 	"github.com/statuswire/statuswire/internal/auth/session"
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/delivery/latest"
@@ -33,6 +34,7 @@ type Subscription struct {
 	feed             *latest.Feed                         // only for latest.<user>, which has no conversation or upstream
 	borrowedUpstream *atomic.Pointer[fanout.Subscription] // see BorrowUpstream; may be nil
 
+	gate   *access.Gate   // nil unless the directory is external; set by Admit
 	filter *fanout.Filter // may be nil; written with Session.mu held
 
 	// lastGrant is the last grant that covered the subscription. It is set only between losing

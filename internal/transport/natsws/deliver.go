@@ -70,6 +70,7 @@ func encodeMessage(dst []byte, m *fanout.Message, sid string, variant uint8) []b
 var (
 	_ fanout.BatchReceiver    = (*receiver)(nil)
 	_ fanout.FilteredReceiver = (*receiver)(nil)
+	_ fanout.GatedReceiver    = (*receiver)(nil)
 	_ fanout.Pacer            = (*receiver)(nil)
 	_ fanout.QueueReceiver    = (*receiver)(nil)
 )

@@ -30,6 +30,7 @@ type statusFeed struct {
 
 	channel *channel
 	filter  fanout.Filter
+	gate    fanout.Gate
 	start   cursor.Start // cleared by flush
 	up      *fanout.Subscription
 	// released is closed by release. It is nil unless the feed began on hold.
@@ -233,6 +234,9 @@ func (f *statusFeed) writeRunLocked(r *fanout.Batch) bool {
 	return true
 }
 
+// Gate implements fanout.GatedReceiver.
+func (f *statusFeed) Gate() fanout.Gate { return f.gate }
+
 // Filter implements fanout.FilteredReceiver.
 func (f *statusFeed) Filter() fanout.Filter { return f.filter }
 
@@ -306,5 +310,6 @@ var (
 	_ fanout.BatchReceiver    = (*statusFeed)(nil)
 	_ fanout.FilteredReceiver = (*statusFeed)(nil)
 	_ fanout.GapReceiver      = (*statusFeed)(nil)
+	_ fanout.GatedReceiver    = (*statusFeed)(nil)
 	_ fanout.Pacer            = (*statusFeed)(nil)
 )

@@ -100,8 +100,9 @@ type roster struct {
 	mu       sync.Mutex // guards the fields below
 	metas    []meta
 	watchers map[*channel]*clientconn.Subscription
-	recheck  *time.Timer // nil until the first announcement
-	failed   bool        // the fan-out has ended the subscription
+	waiting  map[*channel]context.CancelFunc // watchers whose gate is closed; see mustWaitLocked
+	recheck  *time.Timer                     // nil until the first announcement
+	failed   bool                            // the fan-out has ended the subscription
 }
 
 // acquire returns the conversation's roster once it is subscribed to announcements. The caller
@@ -133,6 +134,7 @@ func (all *rosterSet) acquire(ctx context.Context, c status.ConversationID) (*ro
 func (r *roster) release(ch *channel) {
 	r.mu.Lock()
 	delete(r.watchers, ch)
+	r.stopWaitingLocked(ch)
 	if len(r.watchers) == 0 && r.recheck != nil {
 		r.recheck.Stop()
 	}
@@ -184,21 +186,40 @@ func (r *roster) updateLocked() {
 		return
 	}
 	now := metasOf(r.set.members(r.conversation))
-	joins := difference(now, r.metas)
-	leaves := difference(r.metas, now)
+	before := r.metas
 	r.metas = now
-	if len(joins)+len(leaves) == 0 || len(r.watchers) == 0 {
+	if len(r.watchers) == 0 {
 		return
 	}
-	diff := marshal(map[string]any{"joins": byUser(joins), "leaves": byUser(leaves)})
+	diff := presenceDiff(before, now)
+	if diff == nil {
+		return
+	}
 	bodies := map[format]pushBody{}
 	for ch, sub := range r.watchers {
+		if r.mustWaitLocked(ch, sub, before) {
+			continue
+		}
 		f := ch.socket.format
 		if bodies[f] == nil {
 			bodies[f] = f.body(r.conversation, "presence_diff", diff)
 		}
-		sub.Outbox().DeliverUnshared(sub.Tally(), false, func(dst []byte) []byte { return bodies[f].append(dst, ch.pushRef()) })
+		ch.sendPresenceDiff(sub, bodies[f])
 	}
+}
+
+// presenceDiff returns the payload of presence_diff, or nil if nothing has changed.
+func presenceDiff(before, after []meta) []byte {
+	joins := difference(after, before)
+	leaves := difference(before, after)
+	if len(joins)+len(leaves) == 0 {
+		return nil
+	}
+	return marshal(map[string]any{"joins": byUser(joins), "leaves": byUser(leaves)})
+}
+
+func (ch *channel) sendPresenceDiff(sub *clientconn.Subscription, body pushBody) {
+	sub.Outbox().DeliverUnshared(sub.Tally(), false, func(dst []byte) []byte { return body.append(dst, ch.pushRef()) })
 }
 
 // Deliver implements fanout.Receiver.

@@ -75,6 +75,7 @@ func (ch *channel) connect(a *subscribeOp) *failure {
 		return nil
 	}
 	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, joinRef: ch.pushRef(), filter: ch.params.filter, categories: a.added, buffering: true}
+	f.gate = a.added[0].sub.Gate()
 	if a.holdsFeed {
 		f.released = make(chan struct{})
 	}

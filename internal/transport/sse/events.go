@@ -47,8 +47,7 @@ func (e *events) open(s *Stream) error {
 	e.framing = s.framing
 	s.heartbeatIsEvent = e.query.heartbeat
 	if r := e.admit(); r.IsRefused() {
-		s.RecordRefusal(e.auditSubject(), r)
-		return clienterr.End(clienterr.CloseRefused(r))
+		return s.refuse(e.auditSubject(), r)
 	}
 	start, err := cursor.Begin(&s.Session, e.conversation, e.query.from)
 	if err != nil {
@@ -176,6 +175,9 @@ func (e *events) Deliver(m *fanout.Message, _ *fanout.Subscription) {
 	}
 	sub.Write(m, "", uint8(e.framing), encodeEvent)
 }
+
+// Gate implements fanout.GatedReceiver. The stream's subscriptions share one.
+func (e *events) Gate() fanout.Gate { return e.subs[0].Gate() }
 
 // Filter implements fanout.FilteredReceiver.
 func (e *events) Filter() fanout.Filter { return e.query.filter }

@@ -53,8 +53,7 @@ func (l *latestEvents) open(s *Stream) error {
 	s.heartbeatIsEvent = l.heartbeat
 	feed, r := s.SubscribeLatest(l.Subscription, l)
 	if r = r.WithDefaultReason(); r.IsRefused() {
-		s.RecordRefusal(subject, r)
-		return clienterr.End(clienterr.CloseRefused(r))
+		return s.refuse(subject, r)
 	}
 	opening := append(appendRetry(nil, reconnectAfter()), '\n')
 	if err := s.begin(s.appendHeartbeatEvent(opening)); err != nil {

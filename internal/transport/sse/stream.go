@@ -121,6 +121,16 @@ func (s *Stream) begin(first []byte) error {
 	return nil
 }
 
+// refuse returns the error that ends a stream whose subscription is refused. EventSource stops at any HTTP error,
+// so it gets a transient one as an event. With heartbeat=true, the manual's code opens a new stream.
+func (s *Stream) refuse(subject string, r clienterr.Refusal) error {
+	s.RecordRefusal(subject, r)
+	if r.IsTransient() && s.isEventSource && !s.heartbeatIsEvent {
+		_ = s.begin(append(appendRetry(nil, reconnectAfter()), '\n')) // fails only if the stream has ended
+	}
+	return clienterr.End(clienterr.CloseRefused(r))
+}
+
 // EncodeClose implements clientconn.Transport. It returns a whole error response if none has begun, and
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
 // permanent error as an HTTP status.

@@ -31,22 +31,21 @@ type Directory struct {
 	tasks     lifecycle.Group // requests to the source
 	listeners []func(directory.Change)
 
-	mu       sync.Mutex // guards the fields below
-	watching bool
-	replies  replyCache
-	flights  map[directory.Query]*flight
+	mu      sync.Mutex // guards the fields below
+	replies replyCache
+	flights map[directory.Query]*flight
 }
 
 // flight is a lookup in progress. reply and err are valid once done is closed.
 type flight struct {
 	keys  indexKeys
+	began time.Time
 	done  chan struct{}
 	reply directory.Reply
 	err   error
 }
 
-// New returns a Directory. It assumes that there are no change notifications until
-// SetWatching(true) is called.
+// New returns a Directory.
 func New(source Source, opts Options) (*Directory, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory: %w", err)
@@ -82,13 +81,6 @@ func (d *Directory) Changed(c directory.Change) {
 	for _, f := range d.listeners {
 		f(c)
 	}
-}
-
-// SetWatching sets whether the source is delivering change notifications.
-func (d *Directory) SetWatching(watching bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.watching = watching
 }
 
 // Admits reports whether the user may access the conversation. The error wraps
@@ -159,7 +151,7 @@ func (d *Directory) Remembers(id status.ConversationID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	m, known := d.replies.get(q)
-	return known && (d.isFresh(m) || d.canServeStale(q, m))
+	return known && (d.isFresh(m) || d.canServeStale(q, m) && !m.mustTryRefresh())
 }
 
 // Exists invalidates the conversation's entries and asks the source whether it exists. The
@@ -192,14 +184,14 @@ func (d *Directory) lookupWith(ctx context.Context, q directory.Query, acceptSta
 		d.mu.Unlock()
 		return m.reply, nil
 	}
-	f := d.joinFlight(q)
 	serveStale := acceptStale && known && d.canServeStale(q, m)
+	f := d.joinFlight(q, serveStale)
 	d.mu.Unlock()
 	if f == nil {
 		return directory.Reply{}, unavailable(errors.New("it is not running"))
 	}
 	if serveStale {
-		return m.reply, nil
+		return d.staleOrRefreshed(ctx, q, m, f), nil
 	}
 	select {
 	case <-f.done:
@@ -227,17 +219,9 @@ func (d *Directory) isFresh(m entry) bool {
 	case !m.reply.OK:
 		return age < d.opts.Negative
 	case m.reply.TTL > 0:
-		return age < min(m.reply.TTL, d.opts.Heard)
-	case d.watching:
-		return age < d.opts.Heard
+		return age < min(m.reply.TTL, d.opts.Positive)
 	}
-	return age < d.opts.Unheard
-}
-
-// canServeStale reports whether an expired existence entry may be served while it is refreshed,
-// so that publishing does not block.
-func (d *Directory) canServeStale(q directory.Query, m entry) bool {
-	return q.User == "" && m.reply.OK && time.Since(m.requestedAt) < d.opts.Known
+	return age < d.opts.Positive
 }
 
 // canServeOnError reports whether a positive entry for q is younger than Options.LastGood and
@@ -249,13 +233,13 @@ func (d *Directory) canServeOnError(q directory.Query) bool {
 	return known && m.reply.OK && time.Since(m.requestedAt) < d.opts.LastGood
 }
 
-// joinFlight returns the lookup in progress for q, starting one if necessary. It returns nil
-// after Stop. d.mu must be held.
-func (d *Directory) joinFlight(q directory.Query) *flight {
-	if f := d.flights[q]; f != nil {
+// joinFlight returns the lookup in progress for q, starting one if necessary. Unless acceptOld is set, it
+// joins none whose reply has already expired. It returns nil after Stop. d.mu must be held.
+func (d *Directory) joinFlight(q directory.Query, acceptOld bool) *flight {
+	if f := d.flights[q]; f != nil && (acceptOld || time.Since(f.began) < d.opts.Positive) {
 		return f
 	}
-	f := &flight{keys: keysOf(q), done: make(chan struct{})}
+	f := &flight{keys: keysOf(q), began: time.Now(), done: make(chan struct{})}
 	if !d.tasks.Go(func() { d.runFlight(q, f) }) { // exits with the reply, or on Stop
 		return nil
 	}
@@ -267,7 +251,6 @@ func (d *Directory) joinFlight(q directory.Query) *flight {
 func (d *Directory) runFlight(q directory.Query, f *flight) {
 	ctx, cancel := context.WithTimeout(d.tasks.Context(), d.opts.Timeout)
 	defer cancel()
-	requestedAt := time.Now()
 	f.reply, f.err = d.source.Lookup(ctx, q)
 	if f.err == nil {
 		f.reply.Categories, f.err = customCategories(f.reply.Categories)
@@ -280,7 +263,9 @@ func (d *Directory) runFlight(q directory.Query, f *flight) {
 	}
 	delete(d.flights, q)
 	if f.err == nil {
-		d.replies.put(q, entry{reply: f.reply, requestedAt: requestedAt})
+		d.replies.put(q, entry{reply: f.reply, requestedAt: f.began})
+	} else {
+		d.replies.noteFailure(q)
 	}
 }
 

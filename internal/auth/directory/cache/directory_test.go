@@ -119,8 +119,7 @@ func TestPositiveReplyIsCachedUntilChange(t *testing.T) {
 		"conversation change": {Conversation: "c1"}, "user change": {User: "alice"}, "of everything": {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withCache(t, cache.Options{Heard: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-				d.SetWatching(true)
+			withCache(t, cache.Options{Positive: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 				for range 3 {
 					wantAdmits(t, d, aliceC1, true)
 					time.Sleep(20 * time.Second)
@@ -138,7 +137,6 @@ func TestPositiveReplyIsCachedUntilChange(t *testing.T) {
 
 func TestChangeKeepsUnrelatedEntries(t *testing.T) {
 	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		for _, q := range []directory.Query{aliceC1, bobC1, aliceC2} {
 			wantAdmits(t, d, q, true)
 		}
@@ -157,35 +155,74 @@ func TestChangeKeepsUnrelatedEntries(t *testing.T) {
 	})
 }
 
-func TestShorterTTLAppliesWithoutNotifications(t *testing.T) {
-	withCache(t, cache.Options{Unheard: 5 * time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
-		wantAdmits(t, d, aliceC1, true)
-		time.Sleep(5 * time.Second)
-		wantAdmits(t, d, aliceC1, true)
-		s.wantLookups(t, 1)
-		d.SetWatching(false)
-		wantAdmits(t, d, aliceC1, true)
-		s.wantLookups(t, 1)
+func TestSourceTTLOnlyShortensCaching(t *testing.T) {
+	for ttl, want := range map[time.Duration]time.Duration{0: 5 * time.Second, 2 * time.Second: 2 * time.Second, 10 * time.Minute: 5 * time.Second} {
+		withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+			s.put(aliceC1, directory.Reply{OK: true, TTL: ttl})
+			wantAdmits(t, d, aliceC1, true)
+			s.put(aliceC1, directory.Reply{})
+			time.Sleep(want - time.Millisecond)
+			wantAdmits(t, d, aliceC1, true)
+			time.Sleep(time.Millisecond)
+			wantAdmits(t, d, aliceC1, false)
+		})
+	}
+}
+
+func TestLookupDoesNotJoinExpiredRequest(t *testing.T) {
+	withCache(t, cache.Options{Timeout: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		s.set(func(s *fakeSource) { s.latency = 20 * time.Second })
+		var before sync.WaitGroup
+		before.Go(func() { wantAdmits(t, d, aliceC1, true) })
+		time.Sleep(time.Second)
+		s.put(aliceC1, directory.Reply{})
+		time.Sleep(10 * time.Second)
+		wantAdmits(t, d, aliceC1, false)
+		before.Wait()
 	})
 }
 
-func TestCacheHonorsSourceTTL(t *testing.T) {
+func TestUnreportedChangeOfConversationShowsAfterTenSeconds(t *testing.T) {
 	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		s.put(aliceC1, directory.Reply{OK: true, TTL: 30 * time.Second})
-		wantAdmits(t, d, aliceC1, true)
-		time.Sleep(29 * time.Second)
-		wantAdmits(t, d, aliceC1, true)
-		s.wantLookups(t, 1)
-		time.Sleep(time.Second)
-		wantAdmits(t, d, aliceC1, true)
-		s.wantLookups(t, 1)
+		s.put(c1, directory.Reply{OK: true, Categories: []status.Category{"render"}})
+		if all, err := d.Categories(t.Context(), "c1"); !slices.Contains(all, "render") {
+			t.Fatalf("got %v, %v", all, err)
+		}
+		s.put(c1, directory.Reply{OK: true})
+		time.Sleep(10 * time.Second)
+		if all, err := d.Categories(t.Context(), "c1"); !slices.Equal(all, status.DefaultCategories()) {
+			t.Errorf("after the category's removal: %v, %v", all, err)
+		}
+		s.put(c1, directory.Reply{})
+		time.Sleep(10 * time.Second)
+		if _, err := d.Categories(t.Context(), "c1"); !errors.Is(err, directory.ErrNotFound) {
+			t.Errorf("after the deletion: %v", err)
+		}
+	})
+}
+
+func TestPublishingWaitsOnceForHangingSource(t *testing.T) {
+	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+		if _, err := d.Categories(t.Context(), "c1"); err != nil {
+			t.Fatal(err)
+		}
+		s.set(func(s *fakeSource) { s.latency = time.Hour })
+		time.Sleep(time.Minute)
+		begin := time.Now()
+		for range 30 {
+			if _, err := d.Categories(t.Context(), "c1"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		if waited := time.Since(begin) - 30*time.Second; waited != 500*time.Millisecond {
+			t.Errorf("waited for %v", waited)
+		}
 	})
 }
 
 func TestNegativeEntryExpires(t *testing.T) {
 	withCache(t, cache.Options{Negative: time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		mallory := directory.Query{Conversation: "c1", User: "mallory"}
 		wantAdmits(t, d, mallory, false)
 		s.put(mallory, directory.Reply{OK: true})
@@ -200,7 +237,6 @@ func TestNegativeEntryExpires(t *testing.T) {
 // Denied lookups must neither exhaust memory nor evict positive entries.
 func TestCacheLimitsNegativeEntries(t *testing.T) {
 	withCache(t, cache.Options{MaxNegatives: 10, MaxAnswers: 10}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		wantAdmits(t, d, aliceC1, true)
 		lookUpMany := func() {
 			for i := range 1000 {
@@ -234,7 +270,6 @@ func TestConcurrentLookupsShareOneRequest(t *testing.T) {
 // change.
 func TestReplyInFlightDuringChangeIsNotCached(t *testing.T) {
 	withCache(t, cache.Options{Negative: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		s.set(func(s *fakeSource) { s.latency = time.Second })
 		var before sync.WaitGroup
 		before.Go(func() { wantAdmits(t, d, aliceC1, true) })
@@ -305,7 +340,6 @@ func TestOfUserErrorsAreTransientExceptErrExternal(t *testing.T) {
 
 func TestOnChangeRunsAfterInvalidation(t *testing.T) {
 	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		calls := 0
 		d.OnChange(func(c directory.Change) {
 			calls++
@@ -321,7 +355,7 @@ func TestOnChangeRunsAfterInvalidation(t *testing.T) {
 }
 
 func TestSourceFailureReturnsErrUnavailable(t *testing.T) {
-	withCache(t, cache.Options{Unheard: time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+	withCache(t, cache.Options{Positive: time.Second}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		wantAdmits(t, d, aliceC1, true)
 		time.Sleep(time.Second)
 		s.set(func(s *fakeSource) { s.err = errDown })
@@ -334,7 +368,6 @@ func TestSourceFailureReturnsErrUnavailable(t *testing.T) {
 
 func TestExpiredEntryIsServedWhileSourceFails(t *testing.T) {
 	withCache(t, cache.Options{LastGood: time.Minute}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		wantAdmits(t, d, aliceC1, true)
 		wantAdmits(t, d, bobC1, true)
 		s.set(func(s *fakeSource) { s.err = errDown })
@@ -367,7 +400,7 @@ func TestSlowSourceTimesOut(t *testing.T) {
 
 // Publishing to a recently seen conversation must not wait for the source.
 func TestCategoriesServesStaleWhileRefreshing(t *testing.T) {
-	withCache(t, cache.Options{Unheard: time.Second, Known: time.Hour}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
+	withCache(t, cache.Options{Positive: time.Second, Known: time.Hour}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		categories := func() []status.Category {
 			t.Helper()
 			all, err := d.Categories(t.Context(), "c1")
@@ -401,7 +434,6 @@ func TestCategoriesServesStaleWhileRefreshing(t *testing.T) {
 
 func TestDeletedConversationIsNotFoundImmediately(t *testing.T) {
 	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		d.SetWatching(true)
 		if _, err := d.Categories(t.Context(), "c1"); err != nil {
 			t.Fatal(err)
 		}
@@ -461,7 +493,7 @@ func TestNoLookupsAfterStop(t *testing.T) {
 }
 
 func TestNewValidatesOptions(t *testing.T) {
-	for _, o := range []cache.Options{{Heard: -1}, {MaxNegatives: -1}} {
+	for _, o := range []cache.Options{{Positive: -1}, {MaxNegatives: -1}} {
 		if _, err := cache.New(newFakeSource(), o); err == nil {
 			t.Errorf("%+v was accepted", o)
 		}

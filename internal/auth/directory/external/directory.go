@@ -49,6 +49,7 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 		return nil, err
 	}
 	opts.Cache.Timeout = cmp.Or(opts.Cache.Timeout, opts.lookupTimeout())
+	opts.Cache.Positive = min(opts.Cache.Positive, directory.MaxReplyAge)
 	d := &Directory{kind: opts.Kind, source: source}
 	d.Reason = status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
 	if s, ok := source.(pingSource); ok {

@@ -61,7 +61,27 @@ func (o Options) Answers() string {
 		claim := strings.Join(tokenclaim.PathOf(o.Token), "\n") // differs from one name with dots
 		return fmt.Sprintf("%s %q %v %v", o.Kind, claim, o.Token.AllowAll, o.Token.AllCategories())
 	}
-	return fmt.Sprintf("%s %+v", cmp.Or(o.Kind, KV), o.Cache)
+	return fmt.Sprintf(answersFormat, cmp.Or(o.Kind, KV), o.Cache.LastGood, o.Cache.AcceptUnknown)
+}
+
+// answersFormat gives the same text as release 0.9, whose nodes compare its digest.
+const answersFormat = "%s {Timeout:0s Heard:0s Unheard:0s Negative:0s LastGood:%v Known:0s MaxAnswers:0 MaxNegatives:0 AcceptUnknown:%t}"
+
+// natsConfirmations leaves a responder that handles one request at a time room for logins.
+const natsConfirmations = 16
+
+// MaxConfirmations returns how many checks of open subscriptions may run at once. It is 0 for the kinds that
+// need none, because they report every change.
+func (o Options) MaxConfirmations() int {
+	switch o.Kind {
+	case Postgres:
+		return cmp.Or(o.Postgres.Connections, postgres.DefaultOptions().Connections)
+	case HTTP:
+		return cmp.Or(o.HTTP.Connections, httpsource.DefaultOptions().Connections)
+	case NATS:
+		return natsConfirmations
+	}
+	return 0
 }
 
 // lookupTimeout is an upper bound for one lookup, which is up to two queries, or one request

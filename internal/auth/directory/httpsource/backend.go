@@ -23,34 +23,28 @@ const (
 
 // backendHealth tracks the state of the backend. A failed lookup starts a probe, which repeats
 // a query that succeeded before. Otherwise a user who found a query that breaks the backend
-// could lock everyone out. If the probe fails too, the backend is unreachable and its change
-// notifications may have been lost, so all access is rechecked when it recovers.
+// could lock everyone out.
 //
-//	   lookup fails        probe fails            repeated failures
-//	up ──────────▶ probing ──────────▶ unreachable ──────────────▶ down: probes only
-//	▲                 │ success             │ success               │ success
-//	└─────────────────┴─────────────────────┴── recheck all access ─┘
+//	   lookup fails       repeated failures
+//	up ──────────▶ probing ──────────────▶ down: probes only
+//	▲                 │ success             │ success
+//	└─────────────────┴─────────────────────┘
 type backendHealth struct {
-	mu            sync.Mutex // guards the fields below
-	failures      int        // consecutive
-	probing       bool
-	unreachable   bool // a probe has failed and none has succeeded since
-	isNotFound    bool // the last probe got status 404
-	missedChanges bool // changes may have been lost since the last recheck
-	rechecks      recheckBackoff
-	stats         Stats
-	lastSuccess   directory.Query // last query that succeeded
-	fallback      directory.Query // last failed or rejected query; probed if lastSuccess fails
-	lastFailure   directory.Query // query that failed since the last probe began, if any
+	mu          sync.Mutex // guards the fields below
+	failures    int        // consecutive
+	probing     bool
+	isNotFound  bool // the last probe got status 404
+	stats       Stats
+	lastSuccess directory.Query // last query that succeeded
+	fallback    directory.Query // last failed or rejected query; probed if lastSuccess fails
+	lastFailure directory.Query // query that failed since the last probe began, if any
 }
 
-// markStarting makes the backend count as down if the first probe fails. It also requests a
-// recheck, because earlier changes were missed.
+// markStarting makes the backend count as down if the first probe fails.
 func (b *backendHealth) markStarting() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.failures = downThreshold
-	b.missedChanges = true
 }
 
 // isDown reports whether lookups should fail at once. If the backend is down, it keeps q as the fallback
@@ -86,8 +80,6 @@ func (b *backendHealth) recordProbeFailure(err error) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.isNotFound = reply != nil && reply.code == http.StatusNotFound
-	b.unreachable = true
-	b.missedChanges = true
 	b.failures++
 	if b.stats.Down || b.failures < downThreshold {
 		return false
@@ -105,7 +97,6 @@ func (b *backendHealth) recordProbeSuccess() (wasDown bool, lastFailure director
 	lastFailure = b.lastFailure
 	b.stats.Down = false
 	b.probing = false
-	b.unreachable = false
 	b.failures = 0
 	return wasDown, lastFailure
 }
@@ -163,7 +154,6 @@ func (s *Source) probeUntilHealthy() {
 	if wasDown {
 		s.opts.Logger.Info("directory backend recovered", "host", httpclient.Host(s.opts.URL))
 	}
-	s.scheduleRecheck()
 	if lastFailure.Conversation != "" {
 		s.startProbing(lastFailure)
 	}

@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -14,10 +16,10 @@ func respond500(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(http.StatusInternalServerError)
 }
 
-func TestDownBackendFailsFastAndRechecksOnRecovery(t *testing.T) {
+func TestDownBackendFailsFastAndRecovers(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
-	s, received := b.startSource()
+	s, _ := b.startSource()
 	if _, err := s.Lookup(t.Context(), aliceC1); err != nil {
 		t.Fatal(err)
 	}
@@ -37,11 +39,12 @@ func TestDownBackendFailsFastAndRechecksOnRecovery(t *testing.T) {
 			}
 		})
 		b.setHandler(nil)
-		received.want(t, directory.Change{})
+		testkit.Eventually(t, "the backend has recovered", func() bool { return !s.Stats().Down })
 		if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {
 			t.Errorf("after recovery: %+v, %v", a, err)
 		}
 	}
+	testkit.Eventually(t, "the recovery is logged", func() bool { return b.log.Count("backend recovered") >= 2 })
 	for _, once := range []string{"is not responding", "backend recovered"} {
 		if n := b.log.Count(once); n != 2 {
 			t.Errorf("the log says %q %d times:\n%s", once, n, b.log)
@@ -104,7 +107,7 @@ func TestUnknownIDsDoNotKeepBackendDown(t *testing.T) {
 func TestProbeFallsBackToLatestQuery(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
-	s, received := b.startSource()
+	s, _ := b.startSource()
 	if _, err := s.Lookup(t.Context(), aliceC1); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +124,6 @@ func TestProbeFallsBackToLatestQuery(t *testing.T) {
 		a, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "carol"})
 		return err == nil && a.OK
 	})
-	received.want(t, directory.Change{})
 }
 
 func TestStartRetriesUnreachableBackend(t *testing.T) {
@@ -132,8 +134,16 @@ func TestStartRetriesUnreachableBackend(t *testing.T) {
 	testkit.Must(t, s.Start(t.Context(), received))
 	testkit.Eventually(t, "the backend is marked down", func() bool { return s.Stats().Down })
 	b.setHandler(nil)
-	received.want(t, directory.Change{})
+	testkit.Eventually(t, "the backend has recovered", func() bool { return !s.Stats().Down })
 	if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK {
 		t.Errorf("got %+v, %v", a, err)
 	}
+}
+
+func TestHealthCheckDetectsOutageWhileIdle(t *testing.T) {
+	t.Parallel()
+	b := newFakeBackend(t)
+	s, _ := b.startSource(func(o *httpsource.Options) { o.Alive = 10 * time.Millisecond })
+	b.setHandler(respond500)
+	testkit.Eventually(t, "the backend is marked down", func() bool { return s.Stats().Down })
 }

@@ -194,7 +194,6 @@ func (b *fakeBackend) options() httpsource.Options {
 // changeRecorder collects the changes that a Source reports.
 type changeRecorder chan directory.Change
 
-func (c changeRecorder) SetWatching(bool)           {}
 func (c changeRecorder) Changed(d directory.Change) { c <- d }
 
 // newSource returns a Source that is not yet started. On cleanup it checks that no secret was
@@ -223,7 +222,7 @@ func (b *fakeBackend) startSource(change ...func(*httpsource.Options)) (*httpsou
 	b.t.Helper()
 	s, received := b.newSource(change...), make(changeRecorder, 100)
 	testkit.Must(b.t, s.Start(b.t.Context(), received))
-	received.want(b.t, directory.Change{}) // triggered by the first response
+	testkit.Eventually(b.t, "the first probe has succeeded", func() bool { return !s.IsStarting() })
 	return s, received
 }
 

@@ -29,7 +29,7 @@ func (s *Source) HandleWebhook(h http.Header, body []byte) error {
 	return nil
 }
 
-// notify passes a change to the listener. All changes go through it.
+// notify passes a change to the listener.
 func (s *Source) notify(c directory.Change) {
 	s.listenerMu.Lock()
 	defer s.listenerMu.Unlock()

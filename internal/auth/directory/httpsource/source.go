@@ -69,8 +69,8 @@ func (s *Source) Check(ctx context.Context) error {
 	return nil
 }
 
-// Start starts watching the files and reporting changes to the listener. The backend's first
-// response triggers a full recheck. An unreachable backend is retried and is not an error.
+// Start starts watching the files and reporting changes to the listener. An unreachable
+// backend is retried and is not an error.
 func (s *Source) Start(_ context.Context, listener directory.ChangeListener) error {
 	s.listenerMu.Lock()
 	s.listener = listener

@@ -3,11 +3,7 @@
 //
 //	directory.check          request: may the user see it, or does it exist?
 //	directory.conversations  optional request: the conversations of a user
-//	directory.changed        change notification; an empty message is a heartbeat
-//
-// Notifications count as reliable while heartbeats arrive (Options.Silence). When heartbeats
-// start, or messages may have been missed, all access is rechecked. Without heartbeats,
-// replies are cached only briefly.
+//	directory.changed        optional change notification; an empty message is ignored
 //
 // The permissions in nats.conf name these subjects: change them together with Options.Subject.
 package natssource

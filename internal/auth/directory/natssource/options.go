@@ -25,9 +25,6 @@ type Options struct {
 	Subject string
 	// Timeout limits each request. Default 1 s.
 	Timeout time.Duration
-	// Silence is the heartbeat timeout: how long notifications are trusted after the last empty
-	// message on <subject>.changed. Default 15 s; services send a heartbeat every 5 s.
-	Silence time.Duration
 	// Logger receives operational messages. Default: discard.
 	Logger *slog.Logger
 }
@@ -39,15 +36,15 @@ func (o Options) Validate() error {
 		return errors.New("the connection is missing")
 	case !IsSubject(cmp.Or(o.Subject, defaultSubject)):
 		return fmt.Errorf("the subject %s is invalid: use tokens like %q, without wildcards", status.Quote(o.Subject), defaultSubject)
-	case o.Timeout < 0 || o.Silence < 0:
-		return fmt.Errorf("timeout is %v, silence %v: they must not be negative", o.Timeout, o.Silence)
+	case o.Timeout < 0:
+		return fmt.Errorf("timeout is %v: it must not be negative", o.Timeout)
 	}
 	return nil
 }
 
 // DefaultOptions returns the defaults of the optional settings.
 func DefaultOptions() Options {
-	return Options{Subject: defaultSubject, Timeout: time.Second, Silence: 15 * time.Second, Logger: slog.New(slog.DiscardHandler)}
+	return Options{Subject: defaultSubject, Timeout: time.Second, Logger: slog.New(slog.DiscardHandler)}
 }
 
 // IsSubject reports whether s is a valid Options.Subject.

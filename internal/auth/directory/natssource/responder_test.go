@@ -1,11 +1,9 @@
 package natssource_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -72,7 +70,7 @@ func (s *fakeService) Source(t *testing.T) directorytest.Source {
 	if strings.Contains(t.Name(), "outage") { // these cases wait for the timeout
 		timeout = 3 * time.Second
 	}
-	source, err := natssource.New(natssource.Options{Conn: s.sourceConn, Timeout: timeout, Silence: 100 * time.Millisecond})
+	source, err := natssource.New(natssource.Options{Conn: s.sourceConn, Timeout: timeout})
 	testkit.Must(t, err)
 	return source
 }
@@ -303,14 +301,6 @@ func TestCustomSubject(t *testing.T) {
 // eventRecorder records a source's listener calls as strings.
 type eventRecorder chan string
 
-func (h eventRecorder) SetWatching(watching bool) {
-	if watching {
-		h <- "hearing"
-	} else {
-		h <- "not hearing"
-	}
-}
-
 func (h eventRecorder) Changed(c directory.Change) {
 	h <- "changed " + string(c.Conversation) + string(c.User)
 }
@@ -329,59 +319,24 @@ func (h eventRecorder) want(t *testing.T, want ...string) {
 	}
 }
 
-// Notifications are applied even without heartbeats, but only heartbeats make the source report
-// that it is watching.
-func TestWatchingRequiresHeartbeats(t *testing.T) {
+func TestHeartbeatsCauseNoRecheck(t *testing.T) {
 	t.Parallel()
 	sourceConn, serviceConn := connections(t)
-	var log bytes.Buffer
-	source, err := natssource.New(natssource.Options{Conn: sourceConn, Silence: 200 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	source, err := natssource.New(natssource.Options{Conn: sourceConn})
 	testkit.Must(t, err)
 	h := make(eventRecorder, 100)
 	testkit.Must(t, source.Start(t.Context(), h))
 	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
-	publish := func(text string) { t.Helper(); testkit.Must(t, serviceConn.Publish("directory.changed", []byte(text))) }
-
-	publish(`{"conversation":"c1"}`)
-	h.want(t, "changed c1", "not hearing")
-	for range 2 {
-		publish("")
-		h.want(t, "hearing", "changed ")
-		publish(`{"user":"bob"}`)
-		publish("")
-		publish(`{"user":"carol"}`)
-		h.want(t, "changed bob", "changed carol", "not hearing")
+	for _, text := range []string{"", `{"user":"bob"}`, "", `{"user":"carol"}`} {
+		testkit.Must(t, serviceConn.Publish("directory.changed", []byte(text)))
 	}
+	h.want(t, "changed bob", "changed carol")
 	testkit.Must(t, source.Stop(t.Context()))
-	if n := strings.Count(log.String(), "no directory heartbeat received"); n != 3 {
-		t.Errorf("missing heartbeats were logged %d times, want 3:\n%s", n, log.String())
-	}
-}
-
-// A brief disconnect can lose notifications without triggering the heartbeat timeout.
-func TestReconnectTriggersFullRecheck(t *testing.T) {
-	t.Parallel()
-	sourceConn, serviceConn := connections(t)
-	source, err := natssource.New(natssource.Options{Conn: sourceConn, Silence: time.Hour})
-	testkit.Must(t, err)
-	h := make(eventRecorder, 100)
-	testkit.Must(t, source.Start(t.Context(), h))
-	defer func() { testkit.Must(t, source.Stop(context.Background())) }()
-	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
-	testkit.Must(t, serviceConn.Publish("directory.changed", nil))
-	h.want(t, "hearing", "changed ")
-	testkit.Must(t, sourceConn.ForceReconnect())
-	for !sourceConn.IsConnected() || sourceConn.Stats().Reconnects == 0 {
-		time.Sleep(time.Millisecond)
-	}
-	testkit.Must(t, sourceConn.FlushTimeout(testkit.WaitLimit))
-	testkit.Must(t, serviceConn.Publish("directory.changed", nil))
-	h.want(t, "changed ")
 }
 
 func TestNewValidatesOptions(t *testing.T) {
 	t.Parallel()
-	for _, o := range []natssource.Options{{}, {Conn: &nats.Conn{}, Timeout: -1}, {Conn: &nats.Conn{}, Silence: -1}} {
+	for _, o := range []natssource.Options{{}, {Conn: &nats.Conn{}, Timeout: -1}} {
 		if _, err := natssource.New(o); err == nil {
 			t.Errorf("%+v was accepted", o)
 		}

@@ -30,7 +30,7 @@ func (s *Source) Check(ctx context.Context) error {
 		s.unsubscribe(conn)
 		return err
 	case errors.Is(listenErr, errNoNotifications):
-		return errors.Join(err, fmt.Errorf("directory.listen: %w; until then the server polls every %v", listenErr, pollInterval))
+		return errors.Join(err, fmt.Errorf("directory.listen: %w", listenErr))
 	}
 	return errors.Join(err, fmt.Errorf("directory.listen: %w", connectionError(listenErr)))
 }
@@ -178,7 +178,7 @@ func (s *Source) inspect(ctx context.Context) error {
 		s.opts.Logger.Warn("directory.access admits a made-up user to a made-up conversation: it may admit everyone")
 	}
 	if s.onReplica() {
-		s.opts.Logger.Warn("the directory's queries go to a read replica, which may lag: changes of access take effect late, and with directory.listen the server polls for them")
+		s.opts.Logger.Warn("the directory's queries go to a read replica, which may lag: its lag delays changes of access")
 	}
 	return errors.Join(errs...)
 }
@@ -193,7 +193,7 @@ func (s *Source) tablesOf(ctx context.Context, sql string, args [][]byte) (table
 
 func (s *Source) inspectTable(ctx context.Context, q query, t tableInfo) error {
 	if s.opts.Listen != "" && t.missingTriggers != "" {
-		s.opts.Logger.Warn("a table that the directory reads lacks a trigger, so such a change does not end open subscriptions at once: see docs/how-to/external-directory.md", "table", t.name, "events", t.missingTriggers)
+		s.opts.Logger.Warn("a table that the directory reads lacks a trigger, so it sends no notification for such a change: see docs/how-to/external-directory.md", "table", t.name, "events", t.missingTriggers)
 	}
 	if !t.rowSecurity {
 		return nil

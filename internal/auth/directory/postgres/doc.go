@@ -6,8 +6,7 @@
 // access, unless the query also returns one for unknown ids (decide.go).
 //
 // Changes arrive by LISTEN on a separate connection, which is verified with a test notification
-// (listen.go). While notifications do not arrive, or queries go to a replica, open
-// subscriptions are polled instead (poll.go).
+// (listen.go). They only make a change take effect sooner.
 //
 // Start tolerates a database that is down, but fails if a query cannot be prepared, or if the
 // database fails the TLS check (tls.go).

@@ -27,6 +27,9 @@ const (
 	// poolerCheckRounds is how many times checkSession compares the server processes of two
 	// connections.
 	poolerCheckRounds = 8
+	// replicaWindow is how long the queries count as going to a replica after one did. One
+	// address may alternate between the primary and replicas.
+	replicaWindow = time.Minute
 )
 
 // errNoNotifications is wrapped by the errors that explain why a reachable database delivers no
@@ -41,6 +44,18 @@ var (
 	errTestNotificationLost = fmt.Errorf("%w: a test notification was sent and not received, so LISTEN goes through a pooler or to another database than the queries: %s", errNoNotifications, useListenURL)
 )
 
+// Polling reports whether only the periodic checks find changes: notifications do not arrive, or the
+// queries go to a replica, which may not show a change yet when its notification does.
+// ok is false if Options.Listen is empty.
+func (s *Source) Polling() (polling, ok bool) {
+	return !s.listening.Load() || s.onReplica(), s.opts.Listen != ""
+}
+
+func (s *Source) onReplica() bool {
+	seen := s.replicaSeen.Load()
+	return seen != nil && time.Since(*seen) < replicaWindow
+}
+
 // listen receives changes until Stop, reconnecting as needed.
 func (s *Source) listen(listener directory.ChangeListener) {
 	backoff := pause.Backoff{First: s.opts.Retry, Max: maxRetryDelay}
@@ -52,7 +67,6 @@ func (s *Source) listen(listener directory.ChangeListener) {
 		stop := context.AfterFunc(s.queries.Load().ctx, cancel)
 		worked, err := s.receive(ctx, ep, listener)
 		s.listening.Store(false)
-		listener.SetWatching(false)
 		if worked {
 			backoff.Reset()
 			warned = nil
@@ -61,12 +75,12 @@ func (s *Source) listen(listener directory.ChangeListener) {
 		case ctx.Err() != nil: // stopped, or a URL has changed
 		case errors.Is(err, errNoNotifications):
 			if err != warned {
-				s.opts.Logger.Warn("the directory's database delivers no notifications: open subscriptions are checked by polling", "every", pollInterval, "error", err)
+				s.opts.Logger.Warn("the directory's database delivers no notifications, although directory.listen is set", "error", err)
 			}
 			warned = err
 			pause.For(ctx.Done(), unsupportedRetryDelay)
 		default:
-			s.opts.Logger.Warn("cannot listen for changes in the directory's database: polling, and retrying", "error", err)
+			s.opts.Logger.Warn("cannot listen for changes in the directory's database; retrying", "error", err)
 			backoff.Wait(ctx.Done())
 		}
 		stop()
@@ -83,7 +97,6 @@ func (s *Source) receive(ctx context.Context, ep *endpoint, listener directory.C
 	}
 	defer s.unsubscribe(conn)
 	s.listening.Store(true)
-	listener.SetWatching(true)
 	listener.Changed(directory.Change{}) // earlier changes may have been missed
 	for {
 		waiting, cancel := context.WithTimeout(ctx, pingInterval)

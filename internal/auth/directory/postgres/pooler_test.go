@@ -55,13 +55,12 @@ func TestPoolersAndReplicas(t *testing.T) {
 		if want := `off 0 "$user", public 0 0`; state != want {
 			t.Errorf("the application's session is %q, want %q", state, want)
 		}
-		for len(r.changes) > 0 {
-			<-r.changes
-		}
 		_, err = app.Exec(t.Context(), "delete from members where user_id = 'bob'")
 		testkit.Must(t, err)
-		r.wantChange(directory.Change{})
-		r.wantAdmits("c1", "bob", false)
+		testkit.Eventually(t, "the removal takes effect", func() bool {
+			admitted, err := r.Admits(t.Context(), "c1", "bob")
+			return err == nil && !admitted
+		})
 	})
 
 	t.Run("listen_url_file delivers notifications despite a pooler", func(t *testing.T) {

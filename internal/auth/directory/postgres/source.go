@@ -93,7 +93,6 @@ func (s *Source) Start(ctx context.Context, listener directory.ChangeListener) e
 	}
 	if s.opts.Listen != "" {
 		s.tasks.Go(func() { s.listen(listener) })
-		s.tasks.Go(func() { s.poll(listener) })
 	}
 	return nil
 }

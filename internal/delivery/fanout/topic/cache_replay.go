@@ -50,7 +50,9 @@ func (c *catchUp) recordCacheHit() {
 }
 
 // receiverIsReady reports whether the receiver can accept messages without waiting.
-func (c *catchUp) receiverIsReady() bool { return c.pacer == nil || c.pacer.HasRoom() }
+func (c *catchUp) receiverIsReady() bool {
+	return (c.pacer == nil || c.pacer.HasRoom()) && c.sub.mayPass()
+}
 
 // stateForCache returns the stream state against which cached statuses are validated. It
 // returns false if the topic has no cache or the cache cannot be used.

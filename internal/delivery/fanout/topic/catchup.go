@@ -119,11 +119,15 @@ func (c *catchUp) end() {
 func (c *catchUp) Deliver(m *Message, _ *Subscription) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
+	switch next := c.sub.catchUp.Load(); {
+	case next != nil && next != c: // c was replaced during the batch; see pauseLocked
+		next.Deliver(m, c.sub)
 	case m.Sequence == 0:
 		c.deliverLiveLocked(m)
 	case c.phase == buffering:
 		c.bufferLocked(m)
+	case c.phase == following && !c.sub.mayPass():
+		c.pauseLocked(m)
 	case c.phase == following:
 		c.followLocked(m)
 	}

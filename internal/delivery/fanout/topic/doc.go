@@ -12,7 +12,8 @@
 // A resuming receiver starts at a position. If the replay cache (cache.go) has all the statuses
 // that it missed, it is served from there (cache_replay.go). Otherwise a catchUp reads the
 // stream for it (replay.go) and buffers live messages until it has caught up (catchup.go).
-// A receiver can also begin with the last statuses before its position (rewind.go).
+// A receiver can also begin with the last statuses before its position (rewind.go). A receiver whose
+// access must be confirmed first waits behind a gate (gate.go).
 //
 // Delivery never blocks: a Receiver must handle a slow client itself. The topic's Upstream owns
 // the NATS subscription and decides when to check for lost messages.

@@ -43,6 +43,7 @@ func (t *Topic) add(s *Subscription) bool {
 	if t.retired {
 		return false
 	}
+	s.installGate()
 	s.index = len(t.members)
 	s.isMember = true
 	t.members = append(t.members, s)
@@ -93,10 +94,7 @@ func (t *Topic) currentMembers() *memberSnapshot {
 				t.snapshot.recipients[i] = Recipient{receiver: c, subscription: s}
 				continue
 			}
-			to := s.receiver
-			if f := s.filter.Load(); f != nil {
-				to = f
-			}
+			to := s.firstStage()
 			batchReceiver, _ := to.(BatchReceiver)
 			t.snapshot.recipients[i] = Recipient{to, batchReceiver, s}
 			t.snapshot.live++

@@ -1,6 +1,7 @@
 package topic
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -184,6 +185,9 @@ func (c *catchUp) state() (isBuffering, reached bool) {
 // finish delivers the buffered messages and starts the following phase. It returns false if the
 // buffer has overflowed.
 func (c *catchUp) finish() (bool, error) {
+	if err := c.awaitGate(); err != nil {
+		return false, err
+	}
 	for {
 		c.mu.Lock()
 		if len(c.buffered) <= maxBufferedUnderLock {
@@ -259,12 +263,12 @@ func (c *catchUp) stopOnError(err error) bool {
 
 func (c *catchUp) waitReady() error {
 	if c.pacer == nil {
-		return c.ctx.Err()
+		return cmp.Or(c.awaitGate(), c.ctx.Err())
 	}
 	if err := c.pacer.Ready(c.ctx); err != nil {
 		return &pacerError{err}
 	}
-	return nil
+	return c.awaitGate()
 }
 
 // restart resets the position to the start of the stream, because it belonged to another

@@ -19,6 +19,8 @@ type Subscription struct {
 	hasStart   bool
 	catchUp    atomic.Pointer[catchUp]     // replaces the receiver until it is live; then nil
 	filter     atomic.Pointer[filterStage] // nil until a filter is set
+	gate       Gate                        // may be nil
+	gateBuffer *gateBuffer                 // nil without a gate, and for a resumable topic
 	hasOlder   atomic.Bool
 	readFailed bool // ended because the stream could not be read
 	index      int  // index in topic.members; guarded by topic.mu
@@ -27,11 +29,18 @@ type Subscription struct {
 
 // NewSubscription returns a subscription that is not yet a member of a topic.
 func NewSubscription(subject, queue, sid string, r Receiver) *Subscription {
-	s := &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r}
+	s := &Subscription{Subject: subject, Queue: queue, SID: sid, receiver: r, gate: gateOf(r)}
 	if filtered, ok := r.(FilteredReceiver); ok {
 		s.installFilter(filtered.Filter(), filtered.Scope())
 	}
 	return s
+}
+
+func (s *Subscription) filterOrReceiver() Receiver {
+	if f := s.filter.Load(); f != nil {
+		return f
+	}
+	return s.receiver
 }
 
 // Unsubscribe ends the subscription. Only a delivery that is already in progress may still
@@ -45,13 +54,12 @@ func (s *Subscription) Unsubscribe() {
 // Place returns the position up to which s has received every status. ok is false if s has no
 // position.
 func (s *Subscription) Place() (p streampos.Position, ok bool) {
+	p, ok = s.topic.Position()
+	// Read these afterwards, because a status is held before the topic counts it as delivered.
 	if c := s.catchUp.Load(); c != nil {
 		p = *c.position.Load()
 		ok = true
-	} else {
-		p, ok = s.topic.Position()
 	}
-	// Read this second, because a status is held before the topic counts it as delivered.
 	if f := s.filter.Load(); f != nil && ok {
 		if held := f.heldFrom.Load(); held != nil {
 			return *held, true
@@ -107,8 +115,11 @@ func (s *Subscription) Settle(ctx context.Context) error {
 // could not be read. A client that then resumes from its position misses nothing.
 func (s *Subscription) Unread() bool { return s.readFailed }
 
-// stop stops the subscription's filter stage and replay.
+// stop stops the subscription's stages and replay.
 func (s *Subscription) stop() {
+	if s.gateBuffer != nil {
+		s.gateBuffer.stop()
+	}
 	if f := s.filter.Load(); f != nil {
 		f.stopped.Store(true)
 	}
