@@ -7,9 +7,11 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/webhooks"
 	"github.com/statuswire/statuswire/internal/observability/loglimit"
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/status"
 )
 
 // openWebhooks connects the runs to the receivers, if there are any.
@@ -21,7 +23,8 @@ func (a *App) openWebhooks(deps *runs.Deps) error {
 	if err != nil {
 		return err
 	}
-	if a.webhooks, err = webhooks.New(nc, a.engine.CheckSpace, a.opts.Webhooks, webhooks.Options{OnFailed: a.recordWebhookFailure, Logger: loglimit.Always(a.log)}); err != nil {
+	opts := webhooks.Options{OnFailed: a.recordWebhookFailure, ReadRun: a.readRunForWebhook, Logger: loglimit.Always(a.log)}
+	if a.webhooks, err = webhooks.New(nc, a.engine.CheckSpace, a.opts.Webhooks, opts); err != nil {
 		return err
 	}
 	deps.OnEvent = a.enqueueWebhook
@@ -36,6 +39,19 @@ func (a *App) enqueueWebhook(ctx context.Context, e runs.Event) error {
 	}
 	data.State = e.State
 	return a.webhooks.Enqueue(ctx, webhooks.Event{ID: e.ID, Type: webhooks.TypePrefix + e.Kind, Timestamp: e.At, Data: data})
+}
+
+func (a *App) readRunForWebhook(ctx context.Context, c status.ConversationID, id string) (run status.Run, err error) {
+	request, err := json.Marshal(status.RunRequest{Op: runop.Get, Run: id, Parts: new(false)})
+	if err != nil {
+		return run, err
+	}
+	reply, err := a.readRuns(ctx, c, request)
+	if err != nil {
+		return run, err
+	}
+	err = json.Unmarshal(reply, &run)
+	return run, err
 }
 
 // startWebhooks starts the delivery. It comes after the listeners, because a receiver usually

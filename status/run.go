@@ -162,6 +162,9 @@ type RunRequest struct {
 	Tail       bool   `json:"tail,omitempty"`        // a get returns only the end of a long text
 
 	TypedResult json.RawMessage `json:"typed_result,omitempty"` // see Run.TypedResult
+
+	// InternalError is the whole error, for services, operators and webhooks. Users see only Error.
+	InternalError json.RawMessage `json:"internal_error,omitempty"`
 }
 
 // Run is the reply to a RunRequest.
@@ -213,6 +216,9 @@ type Run struct {
 	// TypedResult is the result in a form that keeps the types of the worker's language. The server
 	// does not interpret it, and sends it only to services.
 	TypedResult json.RawMessage `json:"typed_result,omitempty"`
+	// UserError is what users see in place of Error. It is set only if Error is an internal error, which
+	// the server sends only to services and operators.
+	UserError json.RawMessage `json:"user_error,omitempty"`
 
 	// The fields below are set only in the reply to get. More is the cursor of the remaining
 	// text, if there is any.
@@ -232,6 +238,8 @@ type FailedAttempt struct {
 	State  RunState        `json:"state"` // RunFailed or RunTimedOut
 	Error  json.RawMessage `json:"error,omitempty"`
 	At     time.Time       `json:"at"`
+	// UserError is as in Run.
+	UserError json.RawMessage `json:"user_error,omitempty"`
 }
 
 // StepCounts counts the steps of a run by state. Running does not include Queued.

@@ -32,6 +32,7 @@ func (rd *reader) summary(r *run, c call) status.Run {
 	v := rd.table.view(r, c)
 	v.Questions = nil
 	v.Error = nil
+	v.UserError = nil
 	v.Result = nil
 	v.Controllers = nil
 	v.TypedResult = nil

@@ -167,7 +167,13 @@ func (sp *spool) send(ctx context.Context, m jetstream.Msg, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, sp.opts.Timeout)
 	defer cancel()
 	result := make(chan error, 1)
-	go func() { result <- sp.endpoint.post(ctx, id, m.Data()) }()
+	go func() {
+		body, err := sp.opts.withRunError(ctx, m.Data())
+		if err == nil {
+			err = sp.endpoint.post(ctx, id, body)
+		}
+		result <- err
+	}()
 	tick := time.NewTicker(sp.opts.AckWait / 3)
 	defer tick.Stop()
 	for {

@@ -20,6 +20,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/platform/safefile"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/status"
 )
 
 const (
@@ -34,6 +35,8 @@ type Options struct {
 	// OnFailed, if set, is called for each failed request, with its body. httpStatus is 0 if the
 	// receiver did not reply.
 	OnFailed func(receiver string, event []byte, httpStatus int, err error)
+	// ReadRun, if set, returns a run as a service gets it. Without it, run.ended has no error.
+	ReadRun func(ctx context.Context, c status.ConversationID, id string) (status.Run, error)
 	// Timeout limits a request. Default 15 s.
 	Timeout time.Duration
 	// FirstRetry is the delay after an event's first failure. Each later one is twice as long, up to

@@ -450,7 +450,8 @@ paths:
                 attempt: *attempt
                 worker: {<<: *optionalRunID, description: "The token of the start. The reply is 409 if another worker has taken the run since."}
                 keep_timeout: {type: boolean, description: "If the run has no `queue_timeout`, its `timeout` applies in the queue, instead of 24 hours."}
-                error: {description: "Why this attempt failed: any JSON value, cut to 4 KiB. The queued run shows it until the next attempt."}
+                error: {description: "Why this attempt failed: any JSON value, cut to 4 KiB. The queued run shows it until the next attempt. Users see it."}
+                internal_error: {description: "The whole error, which users do not see: any JSON value, cut to 4 KiB."}
                 retry_in: {<<: *duration, description: "When the next worker is expected. The queue timeout begins then. More than `30d` counts as `30d`."}
                 resume: {type: boolean, description: "The next start with `job` acts as if it had `resume`."}
                 with_parent: {type: boolean, description: "Only the parent's worker continues this step. It fails if the parent completes or fails first."}
@@ -1655,7 +1656,8 @@ components:
       additionalProperties: false
       properties:
         state: {type: string, enum: [completed, failed, cancelled]}
-        error: {<<: *anyValue, description: Cut to 4 KiB.}
+        error: {<<: *anyValue, description: Users see it. Cut to 4 KiB.}
+        internal_error: {<<: *anyValue, description: "The whole error, which users do not see. Cut to 4 KiB."}
         attempt: *attempt
         result: {<<: *anyValue, description: At most 32 KiB.}
         typed_result: {<<: *anyValue, description: "The result of a completed run, in a form that keeps its types. At most 128 KiB."}
@@ -1736,6 +1738,7 @@ components:
               number: {<<: *count, description: "The attempt as users see it: for a job `retries` plus one, and otherwise `attempt`."}
               state: {type: string, enum: [failed, timed_out]}
               error: *anyValue
+              user_error: {<<: *anyValue, description: As in the run.}
               at: *time
         taken_at: {<<: *time, description: When the first worker took a run that was created as queued.}
         retry_at: {<<: *time, description: When the queued run expects its next worker.}
@@ -1748,7 +1751,8 @@ components:
         metadata: *anyObject
         started_at: *time
         ended_at: *time
-        error: *anyValue
+        error: {<<: *anyValue, description: "Services and operators get the worker's `internal_error` here, if it sent one."}
+        user_error: {<<: *anyValue, description: "What users see instead, if `error` is an internal error."}
         result: *anyValue
         typed_result: {<<: *anyValue, description: Sent only to services.}
         questions: {type: object, additionalProperties: {$ref: "#/components/schemas/RunQuestion"}, description: "Lists omit them, but operators get the oldest open one, shortened."}
@@ -1792,6 +1796,7 @@ components:
             state: {$ref: "#/components/schemas/RunState"}
             question: *runID
             user: *userID
+            error: {<<: *anyValue, description: "In `run.ended`: the whole error, as a service reads it. Do not show it to users."}
 
     Conversation:
       type: object

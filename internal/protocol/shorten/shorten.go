@@ -28,12 +28,13 @@ const (
 	ellipsis = "…"
 )
 
-// Request cuts the title, the question's text and the error of a request. Questions that differ
+// Request cuts the title, the question's text and the errors of a request. Questions that differ
 // only in what is cut must stay different, so a long one ends with the SHA-256 of its whole text.
 // Cutting a request again changes nothing. The npm and Python libraries produce the same form.
 func Request(r *status.RunRequest) {
 	r.Title = Text(r.Title, maxTitleBytes)
 	r.Error = value(r.Error, maxErrorBytes)
+	r.InternalError = value(r.InternalError, maxErrorBytes)
 	if len(r.Text) > maxQuestionBytes+hex.EncodedLen(sha256.Size) {
 		r.Text = Text(r.Text, maxQuestionBytes) + digestOf(r.Text)
 	}

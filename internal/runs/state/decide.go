@@ -93,6 +93,7 @@ func nextRecord(rec Record, req Request, facts Facts) (Record, error) {
 	if statusErr := rec.checkSender(req, facts); statusErr != nil {
 		return rec, statusErr
 	}
+	req.RunRequest = rec.keepingErrorInternal(req.RunRequest)
 	switch req.Op {
 	case runop.Release:
 		return rec.release(req.RunRequest, facts)

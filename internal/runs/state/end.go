@@ -26,6 +26,7 @@ func (r Record) end(req Request, facts Facts) (Record, error) {
 }
 
 func (r Record) endedBy(req status.RunRequest, revGap uint64, facts Facts) Record {
+	r = r.withErrorOf(req)
 	r.TypedResult = req.TypedResult
 	e := Event{Kind: EventEnded, Rev: r.Rev + revGap, State: req.State, Error: req.Error, Result: req.Result}
 	e.HasTypedResult = req.TypedResult != nil
@@ -37,7 +38,7 @@ func (r Record) endedBy(req status.RunRequest, revGap uint64, facts Facts) Recor
 func (r Record) hasEndedWith(req status.RunRequest) bool {
 	cancelledAfterFailure := req.State == status.RunFailed && r.State == status.RunCancelled && !r.CancelledAt.IsZero()
 	sameState := req.State == r.State || cancelledAfterFailure
-	return sameState && sameJSON(req.Error, r.Error) && sameJSON(req.Result, r.Result)
+	return sameState && r.hasErrorOf(req) && sameJSON(req.Result, r.Result)
 }
 
 // acceptsLateEnd reports whether an end succeeds although the server has ended the run first.
@@ -54,7 +55,7 @@ func (r Record) withLateReport(req status.RunRequest, facts Facts) Record {
 	addsError := r.Error == nil && req.Error != nil
 	addsResult := r.Result == nil && req.Result != nil
 	if addsError {
-		r.Error = req.Error
+		r = r.withErrorOf(req)
 	}
 	if addsResult {
 		r.Result = req.Result

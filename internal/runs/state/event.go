@@ -125,6 +125,9 @@ func (r Record) Apply(event Event) Record {
 	}
 	if event.Kind == EventEnded {
 		r.State = event.State
+		if !sameJSON(event.Error, r.Error) { // otherwise the end keeps the error of the last attempt
+			r.InternalError = nil
+		}
 		r.Error = event.Error
 		r.Result = event.Result
 		r.Queued = false

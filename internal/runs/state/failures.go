@@ -2,6 +2,7 @@ package state
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"time"
 
@@ -30,7 +31,22 @@ func (r Record) keepingFailureOf(before Record, now time.Time) Record {
 	if lostWorker {
 		failure.State = status.RunTimedOut
 	}
-	kept := r.FailedAttempts[max(len(r.FailedAttempts)+1-maxFailedAttempts, 0):]
-	r.FailedAttempts = append(slices.Clone(kept), failure)
+	return r.withFailure(failure, before.InternalError)
+}
+
+// withFailure adds a failed attempt, and drops the oldest one if there are too many.
+func (r Record) withFailure(failure status.FailedAttempt, internalError json.RawMessage) Record {
+	dropped := max(len(r.FailedAttempts)+1-maxFailedAttempts, 0)
+	internalErrors := map[int]json.RawMessage{}
+	for i, earlier := range r.FailedInternalErrors {
+		if i >= dropped {
+			internalErrors[i-dropped] = earlier
+		}
+	}
+	r.FailedAttempts = append(slices.Clone(r.FailedAttempts[dropped:]), failure)
+	if internalError != nil {
+		internalErrors[len(r.FailedAttempts)-1] = internalError
+	}
+	r.FailedInternalErrors = internalErrors
 	return r
 }

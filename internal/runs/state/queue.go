@@ -51,7 +51,7 @@ func (r Record) held(facts Facts) Record {
 	r.Queued = false
 	r.QueuedAt = time.Time{}
 	r.Released = false
-	r.Error = nil
+	r = r.withoutError()
 	r.RetryAt = time.Time{}
 	r.ResumesNext = false
 	r.WithParent = false
@@ -80,12 +80,10 @@ func (r Record) release(req status.RunRequest, facts Facts) (Record, error) {
 	case req.Worker != "" && req.Worker != r.Worker: // a late retry, after another start has taken the run
 		return r, attemptTakenError(r)
 	case r.State.Ended() && r.CancelRequested:
-		r.Error = req.Error
-		return r.leftAfterCancel(facts), nil
+		return r.withErrorOf(req).leftAfterCancel(facts), nil
 	}
-	next := r.inQueue(facts.Now)
+	next := r.inQueue(facts.Now).withErrorOf(req)
 	next.Released = true
-	next.Error = req.Error
 	next.RetryAt = time.Time{}
 	next.ResumesNext = req.Resume
 	next.WithParent = req.WithParent

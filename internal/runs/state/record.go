@@ -79,6 +79,11 @@ type Record struct {
 	// ResumesNext and WithParent are the fields resume and with_parent of the attempt's release.
 	ResumesNext bool `json:"resumes_next,omitempty"`
 	WithParent  bool `json:"with_parent,omitempty"`
+
+	// InternalError is what services and operators get in place of Error, if the worker has sent one.
+	InternalError json.RawMessage `json:"internal_error,omitempty"`
+	// FailedInternalErrors has the same for FailedAttempts, by index.
+	FailedInternalErrors map[int]json.RawMessage `json:"failed_internal_errors,omitempty"`
 }
 
 // CurrentAttempt returns the current attempt. Run.Attempt is 0 if no start has given one.
@@ -133,6 +138,9 @@ func (r Record) View(role Role, user status.UserID, f Family) status.Run {
 	}
 	if role != RoleService {
 		v.TypedResult = nil
+	}
+	if role == RoleService || role == RoleOperator {
+		v = r.withInternalErrors(v)
 	}
 	if role == RoleUser {
 		v.CanControl = new(Controls(v.Controllers, user))

@@ -46,7 +46,7 @@ var fieldTypes = map[string]string{
 var idFields = []string{"run", "question", "user", "controllers", "worker", "exclusive", "if_newest", "parent", "approvers"}
 
 // rawFields take any JSON value, and are not decoded.
-var rawFields = []string{"metadata", "error", "result", "typed_result", "value"}
+var rawFields = []string{"metadata", "error", "internal_error", "result", "typed_result", "value"}
 
 // ParseRequest decodes and validates a request. actsForUsers allows a service to cancel and answer.
 func ParseRequest(body []byte, role Role, actsForUsers bool) (req status.RunRequest, statusErr *status.Error) {
@@ -80,6 +80,9 @@ func ParseRequest(body []byte, role Role, actsForUsers bool) (req status.RunRequ
 	if statusErr := compactRawFields(&req); statusErr != nil {
 		return req, statusErr
 	}
+	if req.InternalError != nil && req.Error == nil {
+		req.Error = json.RawMessage(strconv.Quote(runop.HiddenError))
+	}
 	lowerState := strings.ToLower(string(req.State))
 	req.State = status.RunState(strings.ReplaceAll(lowerState, "canceled", "cancelled"))
 	shorten.Request(&req)
@@ -105,7 +108,7 @@ func checkIDs(op runop.Operation, r status.RunRequest) *status.Error {
 // compactRawFields removes the white space from rawFields, and turns null into nil. It returns an error
 // if a value nests too deeply.
 func compactRawFields(r *status.RunRequest) *status.Error {
-	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.Result, &r.TypedResult, &r.Value} {
+	for _, raw := range []*json.RawMessage{&r.Metadata, &r.Error, &r.InternalError, &r.Result, &r.TypedResult, &r.Value} {
 		*raw = strictjson.Compact(*raw)
 		if len(*raw) == 0 || string(*raw) == "null" {
 			*raw = nil

@@ -135,7 +135,7 @@ func (r Record) restart(req status.RunRequest, keep kept, facts Facts) (Record, 
 	r = r.withSettings(req)
 	r.Attempt = max(r.Attempt, req.Attempt)
 	r.EndedAt = time.Time{}
-	r.Error = nil
+	r = r.withoutError()
 	r.Result = nil
 	r.Restored = false
 	r.Evicted = false
