@@ -3,6 +3,7 @@ package broadcaster
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 
@@ -47,8 +48,8 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 // even after a cancel request. result may be nil. With a cause, the run is cancelled if a user has
 // requested that or cause is ErrRunCancelled, and otherwise failed. Once any attempt has passed
 // PointOfNoReturn, it is always failed. cause becomes the run's error, unless it only reports the
-// cancellation. If a part has lost text, or the result is rejected, the run ends as failed instead of
-// completed, and End returns that error.
+// cancellation. Users see only what RunOptions.OnError returns for it. If a part has lost text, or the
+// result is rejected, the run ends as failed instead of completed, and End returns that error.
 //
 // End works even if ctx has already ended, as Context has after a cancel request;
 // PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
@@ -116,7 +117,8 @@ func onlyCancellation(err error) bool {
 func (r *Run) endAs(ctx context.Context, state status.RunState, cause error) error {
 	request := status.RunRequest{State: state}
 	if cause != nil {
-		request.Error, _ = strictjson.Encode(cause.Error()) // a string always encodes
+		logger := slog.With("conversation", r.conversation, "run", r.id)
+		request = errorPolicy{r.onError, runop.HiddenError, logger}.withError(request, cause)
 	}
 	return r.end(ctx, request)
 }

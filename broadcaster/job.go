@@ -14,7 +14,8 @@ import (
 //
 // ctx ends when a user cancels. Return an error then, such as ctx.Err(): nil means that the work has
 // finished. ErrRunCancelled ends the run as cancelled also without a cancel, for example after a denied
-// approval. The users of the conversation see the result and the error's text.
+// approval. The users of the conversation see the result. Of an error, they see only what
+// JobOptions.OnError returns.
 type Work func(ctx context.Context, job *Job) (result any, err error)
 
 // JobOptions configures a job or a step. A zero field keeps what QueueRun has set, or else the default.
@@ -37,6 +38,10 @@ type JobOptions struct {
 	// Result, unless nil, is a pointer that gets the work's result as by json.Unmarshal, also if an
 	// earlier attempt has completed the work. Only a result of up to 32 KiB is stored for that.
 	Result any
+	// OnError returns the text that users see for an error or a panic of the work. Without it, or if it
+	// returns "", they see only that the job failed. Services and operators get the whole error. The
+	// default for a step is that of its job.
+	OnError func(err error) string
 	// Queue describes the queue that has delivered the job. Steps use their job's.
 	Queue Queue
 	// Outcome, unless nil, is a pointer that gets the reason why Publisher.Job has returned nil. After

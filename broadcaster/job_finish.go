@@ -54,7 +54,7 @@ func (j *Job) finish(ctx context.Context, result any, err error) error {
 	j.mu.Unlock()
 	end.cancelRequested = j.claim.Cancelled() || context.Cause(j.ctx) == ErrRunCancelled
 	end.isShutdown = ctx.Err() == context.Canceled
-	request, err := j.withQueue(end).decide()
+	request, err := j.withOptions(end).decide()
 	if err == nil {
 		return j.complete(request, result)
 	}
@@ -70,12 +70,14 @@ func (j *Job) finish(ctx context.Context, result any, err error) error {
 
 // reportCrash reports work that has not returned.
 func (j *Job) reportCrash(err error) {
-	request, _ := j.withQueue(workEnd{err: err}).decide() // the call does not return either
+	request, _ := j.withOptions(workEnd{err: err}).decide() // the call does not return either
 	j.leave(request)
 }
 
-// withQueue adds who continues the work: the job of a step, and the queue after a failure.
-func (j *Job) withQueue(end workEnd) workEnd {
+// withOptions adds what users see of an error, and who continues the work: the job of a step, and the
+// queue after a failure.
+func (j *Job) withOptions(end workEnd) workEnd {
+	end.errors = errorPolicy{j.opts.OnError, runop.HiddenJobError, j.logger()}
 	end.isStep = j.parent != nil
 	end.hasQueue = j.opts.Queue.Retry != nil
 	if end.hasQueue && end.hasOwnError() {

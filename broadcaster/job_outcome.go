@@ -1,16 +1,14 @@
 package broadcaster
 
 import (
-	"encoding/json"
 	"errors"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
-	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 
-// This file decides what the server and the caller are told about a job. It does no I/O.
+// This file decides what the server and the caller are told about a job. It sends nothing.
 
 // errWaiting unwinds work that waits for an answer without a worker.
 var errWaiting = errors.New("the job waits for an answer: return this error from the work")
@@ -24,6 +22,7 @@ type workEnd struct {
 	isStep          bool
 	hasQueue        bool
 	retry           Retry // what the queue does after a failure
+	errors          errorPolicy
 }
 
 // decide returns the attempt's last request, without a result, and the call's error.
@@ -58,7 +57,7 @@ func (e workEnd) release() status.RunRequest {
 func (e workEnd) cancellation() status.RunRequest {
 	request := status.RunRequest{Op: runop.End, State: status.RunCancelled}
 	if e.hasOwnError() && !e.retry.Postponed {
-		request.Error = e.errorText()
+		return e.errors.withError(request, e.err)
 	}
 	return request
 }
@@ -74,13 +73,7 @@ func (e workEnd) failure() status.RunRequest {
 	case !e.retry.Follows:
 		request = status.RunRequest{Op: runop.End, State: status.RunFailed}
 	}
-	request.Error = e.errorText()
-	return request
-}
-
-func (e workEnd) errorText() json.RawMessage {
-	text, _ := strictjson.Encode(e.err.Error()) // a string always encodes
-	return text
+	return e.errors.withError(request, e.err)
 }
 
 // outcomeOf takes an attempt's error and its jobclaim.Claim.Dismissal.

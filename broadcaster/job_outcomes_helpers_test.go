@@ -182,6 +182,14 @@ func (d *delivery) options() (o broadcaster.JobOptions) {
 	if d.row.Exclusive {
 		o.Exclusive = d.id(d.form)
 	}
+	if d.row.Marks {
+		o.OnError = func(err error) string {
+			if errors.Is(err, errBoom) {
+				return "Out of paper."
+			}
+			return ""
+		}
+	}
 	if d.row.Queue == "" {
 		return o
 	}
@@ -260,6 +268,8 @@ func (d *delivery) await(name string, want map[string]any) {
 			switch field {
 			case "error":
 				return strings.Contains(string(run.Error), text) && (run.Error == nil) == (text == "") && run.Rev > 0
+			case "user_error":
+				return string(run.UserError) == strconv.Quote(text)
 			case "keeps":
 				return strings.HasPrefix(run.Parts[text], strings.Join(floodLines(1, 100), "")) &&
 					strings.HasSuffix(run.Parts[text], strings.Join(floodLines(d.flooded-49, d.flooded), ""))

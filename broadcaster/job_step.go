@@ -40,6 +40,9 @@ func (j *Job) stepOptions(name string, o JobOptions) JobOptions {
 	o.Title = cmp.Or(o.Title, name)
 	o.Category = cmp.Or(o.Category, j.opts.Category)
 	o.Queue = Queue{Retry: j.opts.Queue.Retry}
+	if o.OnError == nil {
+		o.OnError = j.opts.OnError
+	}
 	if o.Parent != j.id && j.opts.NotCancelable {
 		o.NotCancelable = true
 	}

@@ -56,6 +56,9 @@ func (p *Publisher) EndRun(ctx context.Context, c status.ConversationID, id stri
 // PointOfNoReturn, goes on: its own Context does not end, so do its work with that one.
 func (r *Run) StartStep(ctx context.Context, id string, opts RunOptions) (*Run, error) {
 	opts.Parent = r.id
+	if opts.OnError == nil {
+		opts.OnError = r.onError
+	}
 	return r.publisher.startRun(ctx, r.conversation, id, opts, r)
 }
 

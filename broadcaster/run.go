@@ -69,6 +69,10 @@ type RunOptions struct {
 	// QueueTimeout is how long the run may be queued, after QueueRun or Detach, at most 30 days.
 	// The default is 24 hours for a run from QueueRun, and otherwise Timeout.
 	QueueTimeout time.Duration
+	// OnError returns the text that users see for the cause of Run.End. Without it, or if it returns "",
+	// they see only that an error occurred. Services and operators get the whole error. The default for
+	// Run.StartStep is that of its run.
+	OnError func(err error) string
 
 	// FlushInterval is how long Run.BufferedPart merges text. Default 40 ms, and up to about 120 ms while
 	// the server is busy.
@@ -87,6 +91,7 @@ type Run struct {
 	category     status.Category
 	attempt      status.Attempt // 0 if RunOptions has none
 	token        string         // with which this worker has claimed attempt
+	onError      func(error) string
 	canReplace   bool
 	resumed      bool
 	isStep       bool
@@ -145,6 +150,7 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 		conversation: c,
 		id:           id,
 		category:     cmp.Or(opts.Category, defaultCategory),
+		onError:      opts.OnError,
 		startCtx:     ctx,
 		outer:        runOf(ctx),
 		job:          job,

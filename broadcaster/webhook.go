@@ -14,7 +14,7 @@ import (
 // maxWebhookBytes is far above the size of an event.
 const maxWebhookBytes = 64 << 10
 
-// WebhookEvent is a change of a run. It has no texts or answers: Publisher.GetRun returns those.
+// WebhookEvent is a change of a run. It has no parts or answers: Publisher.GetRun returns those.
 type WebhookEvent struct {
 	// ID is the same in each delivery of the event.
 	ID string `json:"id"`
@@ -30,6 +30,9 @@ type WebhookEvent struct {
 	User         status.UserID         `json:"user,omitempty"`     // who answered or cancelled
 	Parent       string                `json:"parent,omitempty"`   // set for a step
 	Queued       bool                  `json:"queued,omitempty"`
+	// Error is the whole error of a run that has ended, which is not meant for users. A value that is
+	// not a string is given as JSON.
+	Error string `json:"-"`
 }
 
 // VerifyWebhook reads the body of a request from the server, and returns its event. secret is as in
@@ -55,12 +58,18 @@ func VerifyWebhook(secret string, r *http.Request) (WebhookEvent, error) {
 	var sent struct {
 		Type      string
 		Timestamp time.Time
-		Data      WebhookEvent
+		Data      struct {
+			WebhookEvent
+			Error json.RawMessage
+		}
 	}
 	if json.Unmarshal(body, &sent) != nil || sent.Type == "" {
 		return WebhookEvent{}, status.ErrBadRequest.Withf("the webhook is signed, but is not a Statuswire event")
 	}
-	event := sent.Data
+	event := sent.Data.WebhookEvent
+	if json.Unmarshal(sent.Data.Error, &event.Error) != nil {
+		event.Error = string(sent.Data.Error)
+	}
 	event.ID = r.Header.Get(webhook.HeaderID)
 	event.Type = sent.Type
 	event.Timestamp = sent.Timestamp

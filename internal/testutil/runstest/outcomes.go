@@ -16,7 +16,7 @@ type Delivery struct {
 	Before, Meanwhile, Work     []string
 	Queue, Timeout              string
 	Call, Result, Outcome, Logs string
-	Impatient, Exclusive        bool
+	Impatient, Exclusive, Marks bool
 	Commits                     int
 	Run, Step, Inner            map[string]any
 }

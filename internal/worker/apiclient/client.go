@@ -9,7 +9,9 @@ package apiclient
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -56,6 +58,9 @@ func (c Client) Do(ctx context.Context, request status.RunRequest) (status.Run, 
 // Try is like Do, but does not retry.
 func (c Client) Try(ctx context.Context, request status.RunRequest) (run status.Run, err error) {
 	reply, err := c.Transport.Request(ctx, c.Conversation, request)
+	if request.InternalError != nil && errors.Is(err, status.ErrBadRequest) {
+		reply, err = c.requestWithoutInternalError(ctx, request)
+	}
 	if err != nil {
 		return run, err
 	}
@@ -63,6 +68,18 @@ func (c Client) Try(ctx context.Context, request status.RunRequest) (run status.
 		return status.Run{}, unreadableReply(err)
 	}
 	return run, nil
+}
+
+// requestWithoutInternalError is for a server of release 0.9, which rejects that field.
+func (c Client) requestWithoutInternalError(ctx context.Context, request status.RunRequest) ([]byte, error) {
+	internal := string(request.InternalError)
+	request.InternalError = nil
+	reply, err := c.Transport.Request(ctx, c.Conversation, request)
+	if err == nil {
+		slog.Warn("the server has stored only the error for users: upgrade it",
+			"conversation", c.Conversation, "run", request.Run, "error", internal)
+	}
+	return reply, err
 }
 
 func unreadableReply(cause error) error {

@@ -26,6 +26,10 @@ func FailUndelivered(ctx context.Context, client apiclient.Client, id string, at
 		err = errNotReleased
 	case awaitsDelivery(run, attempt):
 		request := status.RunRequest{Op: runop.End, State: status.RunFailed, Error: run.Error}
+		if run.UserError != nil {
+			request.Error = run.UserError
+			request.InternalError = run.Error
+		}
 		if request.Error == nil {
 			request.Error = []byte(undeliveredError)
 		}

@@ -43,6 +43,12 @@ func playExport(ctx context.Context, publisher *broadcaster.Publisher) error {
 	opts.Queue.Retry = func(err error) broadcaster.Retry {
 		return broadcaster.Retry{Follows: errors.Is(err, errStoreBusy), After: retryDelay}
 	}
+	opts.OnError = func(err error) string {
+		if errors.Is(err, errStoreBusy) {
+			return err.Error()
+		}
+		return ""
+	}
 	for {
 		err := publisher.Job(ctx, demo.JobConversation, id, export, opts)
 		if !errors.Is(err, errStoreBusy) || !pause.For(ctx.Done(), retryDelay) {
