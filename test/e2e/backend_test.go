@@ -196,8 +196,6 @@ func testExampleBackend(t *testing.T, language string) {
 	if refused := alice.subscribe("status.c3.tool"); refused != "" {
 		t.Errorf("rejected after being added: %s", refused)
 	}
-	// The backend's replies are cached for ten minutes, so only its change notification can end
-	// this subscription.
 	b.changeMember("PUT", "c2/alice") // changes nothing
 	d.wantDelivery(alice, "status.c2.engine")
 	b.changeMember("DELETE", "c1/alice")
@@ -206,12 +204,13 @@ func testExampleBackend(t *testing.T, language string) {
 
 	b.stop()
 	bob := d.connect("bob")
-	bob.send(t, "SUB status.c3.tool 0\r\n") // blocks until the backend is back
-	d.wantDelivery(alice, "status.c2.engine")
-	// The server notices the outage only if it queries the backend before the restart.
+	bob.send(t, "SUB status.c3.tool 0\r\n")        // blocks until the backend is back
+	publishTexts(t, d.s, "status.c2.engine", "hi") // may wait until then too
 	testkit.Eventually(t, "the directory is reported as down", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 0\n") })
 	b.start("c2/alice c3/bob") // alice leaves c3 without a notification
-	alice.wantError(`Subscription to "status.c3.tool"`, `your access to conversation "c3" has ended`)
+	testkit.Eventually(t, "the directory is reported as up", func() bool { return strings.Contains(metricsText(t, b.s), "\nstatuswire_directory_up 1\n") })
+	alice.wantStatus("status.c2.engine")
+	d.wantUnreportedEnd(alice, "status.c3.tool")
 	testkit.Eventually(t, "the backend is queried again", func() bool { return bob.subscribe("status.c3.tool") == "" })
 	d.wantDelivery(alice, "status.c2.engine")
 	if log := b.s.Log(); strings.Contains(log, backendSecret) {

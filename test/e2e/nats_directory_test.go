@@ -102,13 +102,14 @@ func TestNATSDirectoryControlsAccess(t *testing.T) {
 	d.wantDelivery(alice, "status.c1.engine")
 	wantContains(t, "another user's", mallory.subscribe("status.c1.engine"), `"c1" is not found or not yours`)
 	stop()
-	d.wantDelivery(alice, "status.c1.engine") // existing subscriptions continue
+	publishTexts(t, d.s, "status.c1.engine", "hi") // may wait for the second responder
 
 	nc, _ := connectNamed(t, d.s, "app")
 	p := &natsDirectory{t: t, nc: nc, members: map[string][]string{"c1": {"alice"}, "c2": {"alice"}, "c3": {"bob"}}}
 	if _, err := nc.Subscribe("directory.check", p.handle); err != nil {
 		t.Fatal(err)
 	}
+	alice.wantStatus("status.c1.engine")
 	testkit.Eventually(t, "the second responder replies", func() bool { return alice.subscribe("status.c2.engine") == "" })
 	wantContains(t, "another user's", alice.subscribe("status.c3.tool"), `"c3" is not found or not yours`)
 	p.setMembers("c1")

@@ -73,7 +73,7 @@ func TestPgBouncerInTransactionMode(t *testing.T) {
 		t.Fatalf("the application cannot write: %v", err)
 	}
 	removed := time.Now()
-	alice.wantError(`your access to conversation "c1" has ended`)
+	d.wantUnreportedEnd(alice, "status.c1.engine")
 	t.Logf("the subscription ended after %v", time.Since(removed))
 	wantContains(t, "metrics", metricsText(t, d.s), "\nstatuswire_directory_polling 1\n")
 	testkit.Eventually(t, "the log names the pooler", func() bool { return strings.Contains(d.s.Log(), "pooler in transaction mode") })

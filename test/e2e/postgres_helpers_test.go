@@ -129,9 +129,35 @@ func (v *userClient) wantError(wants ...string) {
 func (d directoryFixture) wantDelivery(v *userClient, subject string) {
 	d.t.Helper()
 	publishTexts(d.t, d.s, subject, "hi")
-	wantContains(d.t, "delivery", v.line(d.t), "MSG "+subject+" ")
-	for !strings.Contains(v.line(d.t), `"text":"hi"`) {
+	v.wantStatus(subject)
+}
+
+// wantStatus checks that the client's next message is the status "hi".
+func (v *userClient) wantStatus(subject string) {
+	v.t.Helper()
+	wantContains(v.t, "delivery", v.line(v.t), "MSG "+subject+" ")
+	v.skipPayload()
+}
+
+func (v *userClient) skipPayload() {
+	v.t.Helper()
+	for !strings.Contains(v.line(v.t), `"text":"hi"`) {
 	}
+}
+
+// wantUnreportedEnd publishes until the client's subscription ends. An idle one would take up to a minute.
+func (d directoryFixture) wantUnreportedEnd(v *userClient, subject string) {
+	d.t.Helper()
+	var line string
+	testkit.Eventually(d.t, "the subscription ends", func() bool {
+		publishTexts(d.t, d.s, subject, "hi")
+		if line = v.line(d.t); !strings.Contains(line, "MSG "+subject+" ") {
+			return true
+		}
+		v.skipPayload()
+		return false
+	})
+	wantContains(d.t, "told", line, "-ERR", subject, "has ended")
 }
 
 func (v *userClient) mustSubscribe(subject string) {

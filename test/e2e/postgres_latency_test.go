@@ -2,7 +2,12 @@
 
 package e2e
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+)
 
 func TestPublishingCachesPostgresLookup(t *testing.T) {
 	t.Parallel()
@@ -20,12 +25,14 @@ func TestPublishingCachesPostgresLookup(t *testing.T) {
 	d.exec("delete from members where conversation = 'later'")
 	dave.wantError(`Subscription to "status.later.engine"`, "has ended")
 
+	began := time.Now()
 	publishTexts(t, d.s, "status.busy.engine", numberedTexts("status", 200)...)
+	allowed := 1 + int(time.Since(began)/directory.MaxReplyAge)
 	var queries int
 	if err := d.pg.Connect(t, "team").QueryRow(t.Context(), "select count(*) from pg_locks where locktype = 'advisory'").Scan(&queries); err != nil {
 		t.Fatal(err)
 	}
-	if queries != 1 {
-		t.Errorf("200 statuses in one conversation caused %d queries, want 1", queries)
+	if queries < 1 || queries > allowed {
+		t.Errorf("200 statuses in one conversation caused %d queries, want 1 to %d", queries, allowed)
 	}
 }

@@ -35,11 +35,11 @@ func TestPostgresDirectoryControlsAccess(t *testing.T) {
 	d.wantDelivery(alice, "status.c2.engine") // the connection is still open
 
 	d.pg.Down()
-	d.wantDelivery(alice, "status.c2.engine")
 	bob := d.connect("bob")
-	bob.send(t, "SUB status.c1.engine 0\r\n") // blocks until the database is back
-	d.wantDelivery(alice, "status.c3.tool")
+	bob.send(t, "SUB status.c1.engine 0\r\n")    // blocks until the database is back
+	publishTexts(t, d.s, "status.c3.tool", "hi") // may wait until then too
 	d.pg.Up()
+	alice.wantStatus("status.c3.tool")
 	d.exec("delete from members where conversation = 'c2' and user_id = 'alice'")
 	alice.wantError(`Subscription to "status.c2.engine"`, `your access to conversation "c2" has ended`)
 	d.exec("insert into members values ('c1', 'bob')")

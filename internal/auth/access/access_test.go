@@ -635,3 +635,17 @@ func TestLoginGrantIncludesLikelyConversations(t *testing.T) {
 		t.Error("a likely conversation alone caused a decision")
 	}
 }
+
+// A NATS client gives up after some failed logins, which an outage of the directory must not cause.
+func TestLoginDoesNotDependOnLikelyConversations(t *testing.T) {
+	t.Parallel()
+	r := newFixture(t, func(_ *access.Options, d *access.Deps) { d.Screener = fakeScreener{} })
+	r.setMember("c1", "alice", true)
+	r.update(func() { r.unavailable = "c1" })
+	b := r.newClient(1, "alice")
+	b.likely = []status.ConversationID{"c1"}
+	testkit.Must(t, b.login(""))
+	if b.covers("c1") {
+		t.Error("the grant covers a conversation that was not checked")
+	}
+}

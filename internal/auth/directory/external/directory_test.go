@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
@@ -24,5 +25,16 @@ func TestNewRejectsUnknownKind(t *testing.T) {
 	opts := external.Options{Kind: "mongo"}
 	if _, err := external.New(opts, nil); !opts.Elsewhere() || err == nil || !strings.Contains(err.Error(), `"mongo"`) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// Nodes compare the digest of this text, also during a rolling upgrade.
+func TestAnswersKeepTheirText(t *testing.T) {
+	o := external.Options{Kind: external.HTTP}
+	o.Cache.LastGood = time.Minute
+	o.Cache.AcceptUnknown = true
+	const want = "http {Timeout:0s Heard:0s Unheard:0s Negative:0s LastGood:1m0s Known:0s MaxAnswers:0 MaxNegatives:0 AcceptUnknown:true}"
+	if got := o.Answers(); got != want {
+		t.Errorf("got %s", got)
 	}
 }
