@@ -22,7 +22,7 @@ func (a *App) startLinks(ctx context.Context) error {
 	deps := sharelink.Deps{
 		Secret: seed, Records: a.revocations, Keys: a.keyring, EarlierCreation: a.earlierCreation(),
 		KeepsRuns: a.opts.Runs.MaxAge == 0, RunsKeptUntil: a.runsKeptUntil, Audit: a.audit.Record, Logger: a.log,
-		HasNativeListener: a.opts.Callout.NativeWebSocket,
+		HasNativeListener: a.opts.Callout.NativeWebSocket, AuditedLinks: a.auditedLinks,
 	}
 	if a.externalDirectory != nil {
 		deps.External = a.externalDirectory

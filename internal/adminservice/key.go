@@ -110,14 +110,14 @@ func (s *Service) revokeKey(ctx context.Context, r admin.EndKeyRequest) (any, er
 	k, err := s.opts.Keyring.End(ctx, keyring.Name(r.Name))
 	if errors.Is(err, keyring.ErrNotFound) { // this may be a retried revocation
 		s.enforce(ctx, keyring.Name(r.Name))
-		err = cmp.Or(s.endLinksOf(ctx, keyring.Name(r.Name)), err)
+		err = cmp.Or(s.endLinksOf(ctx, keyring.Key{Name: keyring.Name(r.Name)}), err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	s.recordChange(ctx, audit.KindKeyEnded, "", "", "key ended: "+string(k.Name))
 	s.enforce(ctx, k.Name)
-	if err := s.endLinksOf(ctx, k.Name); err != nil {
+	if err := s.endLinksOf(ctx, k); err != nil {
 		return nil, err
 	}
 	return admin.KeyResponse{Key: infoOf(k)}, nil

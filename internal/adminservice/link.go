@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/statuswire/statuswire/admin"
@@ -54,16 +55,17 @@ func (s *Service) share(ctx context.Context, r shareRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.recordChange(ctx, audit.KindLinkCreated, r.ID, credential.LinkUser(link.ID), "expires at "+link.ExpiresAt.Format(time.RFC3339))
+	s.recordChange(ctx, audit.KindLinkCreated, r.ID, credential.LinkUser(link.ID), link.AuditReason())
 	return link, nil
 }
 
-// endLinksOf ends the links that a revoked key has made.
-func (s *Service) endLinksOf(ctx context.Context, key keyring.Name) error {
-	if s.opts.Links == nil {
+// endLinksOf ends the links that a revoked key has made. Its role is empty if that is no longer known.
+func (s *Service) endLinksOf(ctx context.Context, key keyring.Key) error {
+	mayHaveLinks := key.ManageConversations || slices.Contains([]keyring.Role{"", keyring.RoleOperator, keyring.RoleManager}, key.Role)
+	if s.opts.Links == nil || !mayHaveLinks {
 		return nil
 	}
-	return s.opts.Links.EndWithKey(ctx, key)
+	return s.opts.Links.EndWithKey(ctx, key.Name)
 }
 
 func (s *Service) unshare(ctx context.Context, r unshareRequest) (any, error) {

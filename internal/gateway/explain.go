@@ -229,6 +229,9 @@ func (e *explainer) addGrantStep(from, owner string, o clientconn.Outcome) {
 // describeGrant returns the rest of a sentence about the grant. expires may be zero.
 func (e *explainer) describeGrant(o clientconn.Outcome, expires time.Time) string {
 	covers := "covers " + listConversations(o.Grant.Conversations)
+	if o.Grant.LinkRun != "" {
+		covers = fmt.Sprintf("covers only the run %q with its steps, in %s", o.Grant.LinkRun, listConversations(o.Grant.Conversations))
+	}
 	allows := "does not allow"
 	if e.isAllowedBy(o.Grant) {
 		allows = "allows"

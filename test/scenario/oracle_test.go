@@ -55,6 +55,11 @@ func (r *record) check() []violation {
 			all = append(all, violation{ruleDelivery, a.completed, []string{a.conversation}, a.name + " " + problem})
 		}
 	}
+	for _, s := range r.sharedRuns {
+		if problem := checkSharedRun(s); problem != "" {
+			all = append(all, violation{ruleAccess, s.opened, []string{s.step.conversation}, s.name + " " + problem})
+		}
+	}
 	slices.SortStableFunc(all, func(a, b violation) int { return cmp.Compare(a.at, b.at) })
 	return all
 }

@@ -29,6 +29,7 @@ type record struct {
 	services   []*service
 	pagings    []*paging
 	answers    []*answer
+	sharedRuns []*sharedRun
 	restore    *restore    // nil until a backup is restored
 	nodeFaults []moment    // each beginning and each repair
 	isolations [][2]moment // from and until

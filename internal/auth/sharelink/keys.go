@@ -44,6 +44,9 @@ func makerOf(key keyring.Key) revocation.LinkMaker {
 
 // isRevoked goes by what this node knows. A key that is merely absent may be about to be restored.
 func (l *Links) isRevoked(maker revocation.LinkMaker) bool {
+	if maker.Name == "" {
+		return false
+	}
 	if key, exists := l.deps.Keys.Get(keyring.Name(maker.Name)); exists {
 		return makerOf(key) != maker
 	}
@@ -75,7 +78,11 @@ func (l *Links) EndWithKey(ctx context.Context, name keyring.Name) error {
 		return err
 	}
 	makers := slices.DeleteFunc(l.deps.Records.LinkMakers(), func(m revocation.LinkMaker) bool { return m.Name != string(name) })
-	return l.endIfRevoked(ctx, makers)
+	err := l.endIfRevoked(ctx, makers)
+	if l.deps.Keys.WasRevoked(name) {
+		err = cmp.Or(err, l.endAudited(ctx, string(name)))
+	}
+	return err
 }
 
 // reviewMakers ends the links of all revoked keys. It makes no request unless there are any.
@@ -88,12 +95,14 @@ func (l *Links) endIfRevoked(ctx context.Context, makers []revocation.LinkMaker)
 	for _, maker := range makers {
 		isRevoked, failure := l.confirmRevoked(ctx, maker)
 		if isRevoked {
-			failure = l.endAll(ctx, revocation.LinkRevoked, l.deps.Records.LinksBy(maker), "the key "+maker.Name+" was revoked")
+			failure = l.endAll(ctx, revocation.LinkRevoked, l.deps.Records.LinksBy(maker), keyRevokedReason(maker.Name))
 		}
 		err = cmp.Or(err, failure)
 	}
 	return err
 }
+
+func keyRevokedReason(key string) string { return "the key " + key + " was revoked" }
 
 // endAll ends links that have records, and audits that.
 func (l *Links) endAll(ctx context.Context, end revocation.LinkEnd, links []revocation.Link, reason string) error {

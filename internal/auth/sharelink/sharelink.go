@@ -60,8 +60,10 @@ type Deps struct {
 	// RunsKeptUntil returns the time from which a run may be deleted, or any listed run if run is empty.
 	// If the run does not exist, it returns the time for one that starts now, with status.ErrRunNotFound.
 	RunsKeptUntil func(ctx context.Context, c status.ConversationID, run string, holder status.UserID) (time.Time, error)
-	Audit         func(audit.Event)
-	Logger        *slog.Logger
+	// AuditedLinks returns the audit records of the links that a key has made within MaxLifetime.
+	AuditedLinks func(ctx context.Context, key string) ([]audit.Record, error)
+	Audit        func(audit.Event)
+	Logger       *slog.Logger
 }
 
 // Links is a Directory that also admits the user of a link. It is safe for concurrent use.
@@ -189,6 +191,11 @@ func (l *Links) admitsLink(ctx context.Context, c status.ConversationID, id stri
 	}
 	if !isRecorded || record.End == revocation.LinkOrphaned {
 		return false, nil
+	}
+	if l.isRevoked(record.Maker) { // its record may not say so yet
+		if isRevoked, err := l.confirmRevoked(ctx, record.Maker); isRevoked || err != nil {
+			return false, err
+		}
 	}
 	isFor, err := l.IsFor(ctx, c, id, limitsOf(record))
 	if !isFor || l.deps.External == nil {

@@ -236,7 +236,7 @@ paths:
     post:
       <<: *asBackEnd
       operationId: createOwnLink
-      summary: Make a read-only link to the whole conversation
+      summary: Make a read-only link to a run, or to the whole conversation
       parameters: [*inConversation]
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewLink"}}}}
       responses:
@@ -1010,7 +1010,7 @@ paths:
     post:
       <<: *asAdmin
       operationId: createLink
-      summary: Make a read-only link to the whole conversation
+      summary: Make a read-only link to a run, or to the whole conversation
       x-roles: [operator, manager]
       parameters: [*inID]
       requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/NewLink"}}}}
@@ -1885,7 +1885,7 @@ components:
     NewLink:
       type: object
       properties:
-        run: {<<: *optionalRunID, description: The run that the page opens and that the link keeps. It does not limit what the link can read.}
+        run: {<<: *optionalRunID, description: "The run that the link shows and keeps, with its steps. Without it, the link shows the whole conversation."}
         expires_in: {<<: *duration, description: "At most `90d`. Default: `7d`."}
     Link:
       type: object

@@ -8,7 +8,7 @@ import { pipeline } from "node:stream";
 import { after, before, test } from "node:test";
 import { until } from "../../node/until.mjs";
 import { launch, openPage, shows } from "../chromium.mjs";
-import { button, checkLooks, notice, stateOf } from "../element-parts.mjs";
+import { button, checkLooks, notice, stateOf, stepOf } from "../element-parts.mjs";
 import { startHost } from "../host.mjs";
 
 let browser, host;
@@ -68,6 +68,37 @@ test("a link without a run lists the runs, and offers no answer", async (t) => {
   await checkLooks(page, "shared-list");
   await Promise.all([page.waitForEvent("load"), page.getByRole("link", { name: "Open" }).last().click()]);
   await shows(page.locator("article"), /^TestCompleted.*$/);
+});
+
+test("a link to a run shows its steps and questions, and no other run", async (t) => {
+  const { c, start } = await host.team();
+  const [payroll, build] = [await start("payroll", { title: "Payroll" }), await start("build", { title: "Build" })];
+  const url = await share(c, "build");
+  const page = await openPage(t, browser, { url });
+  await shows(page.locator("article"), /^Build/);
+  const step = await start("Test", { parent: "build" });
+  await button(page, "Test").click();
+  const log = stepOf(page, "Test").locator(".log");
+  for (const line of ["one", "two"]) {
+    await payroll.append("log", "Payroll\n");
+    await step.append("log", `${line}\n`);
+    await shows(log, new RegExp(`${line}\\n$`));
+  }
+  await step.end("failed"); // it then opens by itself
+  await payroll.ask("q", "Payroll?", ["Yes"]);
+  await build.ask("q", "Go on?", ["Yes"]);
+  await shows(page.locator("article").first(), /Go on\?/);
+  await page.reload();
+  await shows(page.locator("article").first(), /Go on\?/);
+  await shows(log, /^one\ntwo\n$/);
+
+  await page.goto("about:blank");
+  await page.goto(url.replace("&run=build", ""));
+  await shows(page.locator("article").first(), /^Build/);
+  assert.equal(await page.getByText("Payroll").count(), 0);
+  await page.goto("about:blank");
+  await page.goto(url.replace("&run=build", "&run=payroll"));
+  await shows(notice(page), /has not started, or no longer exists/);
 });
 
 test("a path of the application is shown as text, and a whole address as a link", async (t) => {
