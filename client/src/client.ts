@@ -67,8 +67,10 @@ export interface Client extends AsyncDisposable {
   acceptedToken(): string | undefined;
   /** @internal The claim that lists the conversations, if the server has named one and the token can be renewed. */
   accessClaim(): string | undefined;
-  /** @internal Hands in a token that the element has requested itself, unless a newer one is current. */
-  offerToken(issued: Issued): Promise<void>;
+  /** @internal Hands in a token, unless a newer one is current. False if the server has not compared its user. */
+  offerToken(issued: Issued): Promise<boolean>;
+  /** @internal Later connections log in with this string, in place of the one in the options. */
+  replaceToken(token: string): void;
   /** Ends it and all that lives on it. Twice is fine. */
   close(): Promise<void>;
 }
@@ -178,6 +180,7 @@ function begin(context: Context, source: Source, credential: Credential, renewal
     acceptedToken: () => credential.last?.token,
     accessClaim: () => (credential.isRenewable ? renewal.accessClaim : undefined),
     offerToken: (issued) => whileOpen(context, (wire) => renewal.offer(wire, issued)),
+    replaceToken: (token) => credential.replace(token),
     probe: () => source.probe(),
     close,
     [Symbol.asyncDispose]: close,

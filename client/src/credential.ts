@@ -23,7 +23,7 @@ export const nextOrder = (): number => ++lastOrder;
 const timeoutMillis = 60_000;
 
 export class Credential {
-  readonly #source: string | AskToken | undefined;
+  #source: string | AskToken | undefined;
   readonly #ending: AbortSignal;
   #ends = 0; // by this machine's clock
   /** The last one that was kept, also after its end. */
@@ -34,7 +34,7 @@ export class Credential {
     this.#ending = ending;
   }
 
-  /** There will never be another one. A cookie may have one at any time. */
+  /** The client cannot ask for another one. A cookie may have one at any time. */
   get isFixed(): boolean {
     return typeof this.#source === "string";
   }
@@ -66,6 +66,10 @@ export class Credential {
     this.last = issued;
     // One that has ended and was just taken: it is the clock that is wrong.
     this.#ends = ends === undefined || ends <= Date.now() ? Infinity : ends;
+  }
+
+  replace(token: string): void {
+    this.#source = token;
   }
 
   /** A later request has returned the current one again. */

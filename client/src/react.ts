@@ -1,7 +1,7 @@
 "use client";
 // Hooks for React. They may be drawn on a server, where nothing is connected.
 
-import { createElement, type ReactElement, type ReactNode, useEffect, useMemo, useState } from "react";
+import { createElement, type ReactElement, type ReactNode, useEffect, useMemo, useState, useSyncExternalStore } from "react";
 import { showPanel } from "./devtools/panel.ts";
 import { Context, useSite, useStore } from "./react/site.ts";
 import { type Connection, connectionOf } from "./stores/connection.ts";
@@ -18,16 +18,15 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
 /**
  * Gives the hooks below it a client: the one in `client`, or one of its own that is made
  * of these options, when a hook needs it, and closed when the provider has gone. With another
- * `client`, `connection`, `servers` or token string the hooks start over. When a token function
- * stands for another user, give the provider another `key`.
+ * `client`, `connection` or `servers`, or when `token` gives another user, the hooks start over.
  */
 export function StatuswireProvider({ children, ...options }: SiteOptions & { readonly children?: ReactNode }): ReactElement {
   const [kept, keep] = useState(() => new Site(options));
   // During the render, so that no child shows the previous user's statuses.
-  const site = kept.fits(options) ? kept : new Site(options);
+  const site = kept.orNext(options);
   if (site !== kept) keep(site);
   useEffect(() => site.update(options));
-  useEffect(() => site.hold(), [site]);
+  useSyncExternalStore(site.provide, () => site.isOutdated, () => false);
   return createElement(Context.Provider, { value: site }, children);
 }
 

@@ -39,6 +39,8 @@ interface Login {
   readonly expires: Date | undefined;
   /** By ours. */
   readonly ends: number | undefined;
+  /** The server has found the same user in the token. Over HTTP, it does not compare them. */
+  readonly isUserChecked: boolean;
 }
 
 /** A renewal for refused conversations. */
@@ -104,7 +106,7 @@ export class Renewal implements Attached {
       const wire = await this.#connection();
       if (this.#credential.hasNewerThan(since)) return;
       try {
-        return await this.offer(wire, (await ask()) as Issued);
+        return void (await this.offer(wire, (await ask()) as Issued));
       } catch (error) {
         // A shared connection sends a tab away whose token has other claims. It then logs in with a fresh one.
         if (wire === this.#link.wire || connections >= maxConnections) throw error;
@@ -112,15 +114,19 @@ export class Renewal implements Attached {
     }
   }
 
-  /** Makes it the current token, unless a newer one is. Rejects if the server refuses it. */
-  offer(wire: Wire, issued: Issued): Promise<void> {
+  /** Makes it the current token, unless a newer one is. Rejects if the server refuses it. Resolves with `isUserChecked`. */
+  offer(wire: Wire, issued: Issued): Promise<boolean> {
     return this.#inTurn(async () => {
-      if (this.#credential.hasNewerThan(issued.order)) return;
-      if (issued.token === this.#credential.current?.token) return this.#credential.confirm(issued);
-      const { expires, ends } = await this.#handIn(wire, issued.token);
+      if (this.#credential.hasNewerThan(issued.order)) return true;
+      if (issued.token === this.#credential.current?.token) {
+        this.#credential.confirm(issued);
+        return true;
+      }
+      const { expires, ends, isUserChecked } = await this.#handIn(wire, issued.token);
       this.#credential.keep(issued, ends);
-      this.#renewBefore(wire, ends);
+      if (this.#credential.isRenewable) this.#renewBefore(wire, ends);
       this.#events.tell({ type: "token", expires });
+      return isUserChecked;
     });
   }
 
@@ -178,7 +184,8 @@ export class Renewal implements Attached {
         return issued;
       };
       this.#renewAfter(since, ask).then(end, (error: StatuswireError) => {
-        this.#events.tell({ type: "token failed", error });
+        if (error.kind === "token_other_user") this.#link.close(error);
+        else this.#events.tell({ type: "token failed", error });
         resolve(issued && isUnchecked(error) && this.#hasOtherClaims(issued) ? error : undefined);
       });
     });
@@ -194,7 +201,7 @@ export class Renewal implements Attached {
   }
 
   /** One token at a time, because the server keeps the last one that it gets. */
-  #inTurn(act: () => Promise<void>): Promise<void> {
+  #inTurn<T>(act: () => Promise<T>): Promise<T> {
     const done = this.#idle.then(act);
     this.#idle = done.catch(() => {});
     return done;
@@ -239,16 +246,17 @@ export class Renewal implements Attached {
   }
 
   #failed(error: StatuswireError): void {
-    if (error.kind === "logged_out") this.#link.close(error);
+    if (error.kind === "logged_out" || error.kind === "token_other_user") this.#link.close(error);
     else this.#events.tell({ type: "token failed", error });
   }
 
   async #handIn(wire: Wire, token: string): Promise<Login> {
     const asked = Date.now();
-    const { expires, expires_in } = fieldsOf(await this.#requests.json(wire, "gateway.token", token));
+    const { expires, expires_in, user_unchecked } = fieldsOf(await this.#requests.json(wire, "gateway.token", token));
     return {
       expires: typeof expires === "string" ? new Date(expires) : undefined,
       ends: typeof expires_in === "number" ? asked + expires_in * 1_000 : undefined,
+      isUserChecked: !user_unchecked,
     };
   }
 }

@@ -18,24 +18,24 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
 /**
  * Gives this component and those below it a client: the one in `client`, or one of its own
  * that is made of these options, when a store needs it, and closed with the component. Options that
- * change are a store: with another `client`, `connection`, `servers` or token string the stores start over.
+ * change are a store: with another `client`, `connection` or `servers`, or when `token` gives another user,
+ * the stores start over.
  */
 export function setStatuswire(options: SiteOptions | Readable<SiteOptions>): void {
   let site = new Site("subscribe" in options ? get(options) : options);
-  let release = site.hold();
   const sites = writable(site);
+  const update = (now?: SiteOptions): void => {
+    const next = site.next(now);
+    if (next === site) return;
+    release();
+    site = next;
+    release = next.provide(update);
+    sites.set(next);
+  };
+  let release = site.provide(update);
   setContext(key, sites);
   onDestroy(() => release());
-  if (!("subscribe" in options)) return;
-  onDestroy(
-    options.subscribe((now) => {
-      const next = site.next(now);
-      if (next === site) return;
-      release();
-      [site, release] = [next, next.hold()];
-      sites.set(next);
-    }),
-  );
+  if ("subscribe" in options) onDestroy(options.subscribe((now) => update({ ...now })));
 }
 
 /**

@@ -16,15 +16,18 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
 /**
  * Gives an application a client: the one in `client`, or one of its own that is made of
  * these options, when a composable needs it, and closed with the application. The options
- * may be reactive: with another `client`, `connection`, `servers` or token string the composables start over.
+ * may be reactive: with another `client`, `connection` or `servers`, or when `token` gives another user,
+ * the composables start over.
  */
 export const createStatuswire = (options: MaybeRefOrGetter<SiteOptions>): Plugin => ({
   install(app: App) {
     const site = shallowRef(new Site(toValue(options)));
+    site.value.update(toValue(options));
+    const startOver = (): void => void (site.value = site.value.next());
     app.provide(key, site);
     const mayChange = isRef(options) || isReactive(options) || typeof options === "function";
     if (mayChange) app.onUnmount(watch(() => ({ ...toValue(options) }), (now) => (site.value = site.value.next(now))));
-    app.onUnmount(watch(site, (now, _, onCleanup) => onCleanup(now.hold()), { immediate: true }));
+    app.onUnmount(watch(site, (now, _, onCleanup) => onCleanup(now.provide(startOver)), { immediate: true }));
   },
 });
 

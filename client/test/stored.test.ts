@@ -216,10 +216,31 @@ for (const feed of ["a feed", "no feed"]) {
   );
 }
 
-test("another client, server or token string needs another site, and another token function does not", () => {
+test("another client, server or opaque token string needs another site, and another token function does not", () => {
   const site = new Site({ servers: ["/ws"], token: () => "a" });
   assert.equal(site.next({ servers: ["/ws"], token: () => "b" }), site);
   assert.ok(!site.fits({ servers: "/other", token: () => "a" }));
   assert.ok(!site.fits({ client: {} as Client }));
   assert.ok(!new Site({ servers: "/ws", token: "alice" }).fits({ servers: "/ws", token: "bob" }));
+});
+
+test("a client ends when the server finds another user in its new token", async (t) => {
+  const { server } = begin(t);
+  let user = "alice";
+  const client = createClient({ ...server.optionsFor(user), token: () => user });
+  await client.connected;
+  user = "bob";
+  await assert.rejects(client.renewToken(), { kind: "token_other_user" });
+  assert.deepEqual([client.state, client.reason?.kind], ["refused", "token_other_user"]);
+});
+
+test("a site is outdated before its client can log in as another user", async (t) => {
+  const { server } = begin(t);
+  let user = "alice";
+  const site = new Site({ ...server.optionsFor(user), token: () => user });
+  const { client } = site;
+  await client.connected;
+  user = "bob";
+  await assert.rejects(client.renewToken());
+  assert.deepEqual([site.isOutdated, client.state, await client.closed], [true, "closed", undefined]);
 });

@@ -2,9 +2,9 @@
 // when the page's user changes.
 
 import type { Client } from "../client.ts";
-import { retryMillis } from "../context.ts";
 import type { Site } from "../stores/site.ts";
-import { clientLogin, cookieLogin, type Login, type Request, TokenLogin } from "./logins.ts";
+import { UserChecks } from "../stores/user-checks.ts";
+import { clientLogin, cookieLogin, type Login, type Request, tokenLogin } from "./logins.ts";
 
 /** Without `tokenUrl`, the token is in a cookie that the server reads. */
 export type Source = { readonly client: Client } | { readonly server: string; readonly tokenUrl: string | undefined };
@@ -31,22 +31,6 @@ export interface Share {
   replace(): void;
 }
 
-/** After each of these, somebody may have signed in or out: in another tab, or without a page load. */
-const windowEvents = ["focus", "pageshow", "popstate", "online"];
-const documentEvents = [
-  "visibilitychange",
-  "resume",
-  "turbo:load",
-  "turbo:render",
-  "turbo:frame-load",
-  "turbo:submit-end",
-  "turbolinks:load",
-  "htmx:afterRequest",
-  "htmx:historyRestore",
-];
-/** A page that polls with htmx has such events all the time. */
-const checkGapMillis = 1_000;
-
 const byAddress = new Map<string, SharedLogin>();
 const byClient = new WeakMap<Client, SharedLogin>();
 
@@ -54,12 +38,10 @@ class SharedLogin {
   readonly #members = new Set<Member>();
   readonly #source: Source;
   readonly #login: Login;
+  readonly #checks = new UserChecks(() => this.#check());
   /** Until the task that made it ends, the user cannot have changed. */
   #isNew = true;
   #listening: AbortController | undefined;
-  #due: { readonly at: number; readonly timer: ReturnType<typeof setTimeout> } | undefined;
-  #checkedAt = -Infinity;
-  #failures = 0;
   isReplaced = false;
 
   constructor(source: Source) {
@@ -69,7 +51,7 @@ class SharedLogin {
       this.#login =
         source.tokenUrl === undefined
           ? cookieLogin(source.server)
-          : new TokenLogin(source.server, source.tokenUrl, this.#replace);
+          : tokenLogin(source.server, source.tokenUrl, this.#replace);
     }
     setTimeout(() => (this.#isNew = false));
   }
@@ -80,8 +62,8 @@ class SharedLogin {
     const isConfirmed = this.#isNew || !isOwn;
     const unhold = site.hold();
     this.#members.add(member);
-    if (isOwn) this.#listening ??= this.#listen();
-    if (!isConfirmed) this.#checkIn(0);
+    if (isOwn) this.#listening ??= this.#checks.listen();
+    if (!isConfirmed) this.#checks.now();
     const release = (): void => {
       this.#members.delete(member);
       unhold();
@@ -92,7 +74,7 @@ class SharedLogin {
     return {
       site,
       isConfirmed,
-      check: () => this.#checkIn(0),
+      check: () => this.#checks.now(),
       send: (request) => this.#confirm([member], request),
       release,
       replace: this.#replace,
@@ -105,42 +87,18 @@ class SharedLogin {
     for (const member of this.#members) member.restart();
   };
 
-  #listen(): AbortController {
-    const listening = new AbortController();
-    const options = { signal: listening.signal };
-    const check = (): void =>
-      document.hidden ? undefined : this.#checkIn(this.#checkedAt + checkGapMillis - performance.now());
-    for (const type of windowEvents) {
-      addEventListener(type, (event) => (event as PageTransitionEvent).persisted === false || check(), options);
-    }
-    for (const type of documentEvents) document.addEventListener(type, check, options);
-    // This event reports a router's pushState.
-    (globalThis as { navigation?: EventTarget }).navigation?.addEventListener("currententrychange", check, options);
-    return listening;
-  }
-
-  /** Keeps a check that is due earlier. */
-  #checkIn(millis: number): void {
-    const at = performance.now() + Math.max(0, millis);
-    if (this.#due && this.#due.at <= at) return;
-    clearTimeout(this.#due?.timer);
-    this.#due = { at, timer: setTimeout(() => void this.#check(), Math.max(0, millis)) };
-  }
-
+  /** Rejects if the user cannot be told now. */
   async #check(): Promise<void> {
     const members = [...this.#members];
-    this.#due = undefined;
-    if (members.length === 0) return;
-    this.#checkedAt = performance.now();
-    let failure: Error | undefined;
+    const tell = (failure?: Error): void => {
+      for (const member of members) if (this.#members.has(member)) member.checked(failure);
+    };
     try {
-      if (!(await this.#confirm(members))) return;
-      this.#failures = 0;
+      if (members.length > 0 && (await this.#confirm(members))) tell();
     } catch (error) {
-      failure = error as Error;
-      this.#checkIn(retryMillis(this.#failures++, undefined));
+      tell(error as Error);
+      throw error;
     }
-    for (const member of members) if (this.#members.has(member)) member.checked(failure);
   }
 
   async #confirm(members: readonly Member[], request?: Request): Promise<boolean> {

@@ -1,10 +1,7 @@
 // The ways to log in, and how each tells whether its connection still belongs to the page's user.
 
 import { type Client, createClient } from "../client.ts";
-import { type Issued, nextOrder } from "../credential.ts";
-import { AuthenticationError, StatuswireError } from "../errors.ts";
-import type { ClientEvent } from "../events.ts";
-import { identityOf } from "../identity.ts";
+import { AuthenticationError } from "../errors.ts";
 import { RunRequests } from "../runs/requests.ts";
 import { isNotTheirs } from "../stores/access.ts";
 import { Site } from "../stores/site.ts";
@@ -79,67 +76,15 @@ async function rightsOf(client: Client, conversation: string): Promise<ReadonlyM
   }
 }
 
-export class TokenLogin implements Login {
-  readonly site: Site;
-  readonly #url: string;
-  readonly #onChange: () => void;
-  /** The token function's last result, for when no client has a token. Null if nobody was signed in. */
-  #lastResult: string | null | undefined;
-  #asking: Promise<unknown> = Promise.resolve();
-  #wasConnected = false;
-  /** Reading `site.client` for this would open a client that has been closed. */
-  #state: "connected" | "disconnected" | "closed" = "disconnected";
-
-  /** `onChange` reports a change of the user that the client finds when it renews its token or reconnects. */
-  constructor(servers: string, url: string, onChange: () => void) {
-    [this.#url, this.#onChange] = [url, onChange];
-    const token = (): Promise<string | null> => (this.#asking = this.#nextToken());
-    this.site = new Site({ servers, name, token, onEvent: (event) => this.#take(event) });
-  }
-
-  #take({ type }: ClientEvent): void {
-    if (type === "connected" || type === "disconnected" || type === "closed") this.#state = type;
-    this.#wasConnected ||= type === "connected";
-  }
-
-  async ifCurrent(_conversations: readonly string[], request: Request): Promise<void> {
-    if (!this.#wasConnected) await this.#asking.catch(() => {});
-    // Without a token, nothing is shown, and the client will ask after this moment.
-    if (this.#lastResult === undefined || (await this.#tokenOfSameUser()) !== undefined)
-      await request(this.site.client);
-  }
-
-  async #nextToken(): Promise<string | null> {
-    const token = await (this.#wasConnected ? this.#tokenOfSameUser() : fetchToken(this.#url));
-    if (token !== undefined) return (this.#lastResult = token);
-    this.#onChange();
-    return null;
-  }
-
-  /** Undefined if the route has another user, or no longer gives a token. */
-  async #tokenOfSameUser(): Promise<string | null | undefined> {
-    const order = nextOrder();
-    const token = await fetchToken(this.#url).catch((error: unknown) =>
-      error instanceof TokenUrlError && !error.isTemporary ? undefined : Promise.reject(error),
-    );
-    const accepted = this.#state === "closed" ? undefined : this.site.client.acceptedToken();
-    const known = accepted ?? this.#lastResult;
-    if (token === known) return token;
-    const isSameUser = token && known && (await this.#isSameUser(known, { token, order }));
-    return isSameUser ? token : undefined;
-  }
-
-  /** Only the server knows which claim names the user, or whose an opaque token is. In doubt, it is another user's. */
-  async #isSameUser(known: string, issued: Issued): Promise<boolean> {
-    if (this.#state === "closed") return false;
-    if (identityOf(issued.token) === identityOf(known)) return true;
-    if (this.#state !== "connected") {
-      const accessClaim = this.site.client.accessClaim(); // a removal changes it, and closes the connection
-      return identityOf(issued.token, accessClaim) === identityOf(known, accessClaim);
-    }
-    return this.site.client.offerToken(issued).then(
-      () => true,
-      (error: unknown) => (error instanceof StatuswireError && error.retryable ? Promise.reject(error) : false),
-    );
-  }
+/** `onChange` reports a change of the user, also one that the client finds when it renews its token or reconnects. */
+export function tokenLogin(servers: string, url: string, onChange: () => void): Login {
+  const isSignOut = (error: unknown): boolean => error instanceof TokenUrlError && !error.isTemporary;
+  const site = new Site({ servers, name, token: () => fetchToken(url) }, { isSignOut, retriesRefusal: true });
+  site.onOutdated(onChange);
+  return {
+    site,
+    async ifCurrent(_conversations, request) {
+      if (await site.user.isCurrent()) await request(site.client);
+    },
+  };
 }

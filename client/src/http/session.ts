@@ -286,8 +286,8 @@ export class HttpSession {
     if (isNewAccess && identityOf(token) !== identityOf(old)) {
       for (const stream of [...this.#streams.values(), ...this.#feeds.values()]) stream.reopen();
     }
-    if (ends === undefined) return {};
-    return { expires: new Date(ends).toISOString(), expires_in: left === undefined ? undefined : Math.floor(left / 1_000) };
+    if (ends === undefined) return { user_unchecked: true };
+    return { user_unchecked: true, expires: new Date(ends).toISOString(), expires_in: left === undefined ? undefined : Math.floor(left / 1_000) };
   }
 
   /** Has the server check a token, by the one request that needs no conversation. */

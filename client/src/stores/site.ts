@@ -5,6 +5,8 @@ import type { AskToken } from "../credential.ts";
 import { Frames } from "../devtools/frames.ts";
 import type { ClientOptions, WebSocketConstructor } from "../options.ts";
 import type { Lingering, Store } from "./store.ts";
+import { UserChecks } from "./user-checks.ts";
+import { TokenUser, type UserRules } from "./user.ts";
 
 /** What `createClient` takes; or a client that the application has made, and closes. */
 export type SiteOptions = ClientOptions | { readonly client: Client };
@@ -12,39 +14,61 @@ export type SiteOptions = ClientOptions | { readonly client: Client };
 /** How long the client is kept when the interface has gone: in development it comes back at once. */
 const lingerMillis = 1_000;
 
-/** What decides whose statuses arrive. A token function is a new one with each render, so it does not count. */
+/** What decides whose statuses arrive. Whether a token is the same user's is left to TokenUser. */
 function identityOf(options: SiteOptions): readonly unknown[] {
   const { client, connection, servers, token } = options as ClientOptions & { readonly client?: Client };
-  return client === undefined ? [connection, `${servers}`, typeof token === "function" || token] : [client, undefined, undefined];
+  return client === undefined ? [connection, `${servers}`, typeof token] : [client, undefined, undefined];
 }
+
+const tokenOf = (options: SiteOptions): ClientOptions["token"] => ("client" in options ? undefined : options.token);
 
 export class Site {
   /** What goes over the connections of a client that is made here. */
   readonly frames = new Frames();
   /** Subscriptions that nobody looks at any more. */
   readonly lingering: Lingering = new Map();
+  readonly user: TokenUser;
+  /** The token is now another user's, or nobody's. Nothing of this site may be shown any more. */
+  isOutdated = false;
+  readonly #listeners = new Set<() => void>();
+  #checks = new UserChecks(() => this.#check());
+  #wasDrawn = false;
   #identity: readonly unknown[] | undefined; // read late: `client` may be a getter that makes one
   #options: SiteOptions;
+  /** That of `#options` when they were given, because a framework may change them in place. */
+  #knownToken: ClientOptions["token"];
   #client: Client | undefined;
   #holders = 0;
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #stores = new Map<string, Store<unknown>>();
 
-  constructor(options: SiteOptions) {
+  constructor(options: SiteOptions, rules: UserRules = {}) {
     this.#options = options;
+    this.#knownToken = tokenOf(options);
+    this.user = new TokenUser(() => this.#token(), () => this.#outdate(), rules);
   }
 
   /** Whether these options mean the same client. If not, the interface needs another site: nothing of this one may be shown. */
   fits(options: SiteOptions): boolean {
     const identity = (this.#identity ??= identityOf(this.#options));
-    return identityOf(options).every((part, i) => part === identity[i]);
+    if (this.isOutdated || !identityOf(options).every((part, i) => part === identity[i])) return false;
+    const [known, token] = [this.#knownToken, tokenOf(options)];
+    return typeof known !== "string" || typeof token !== "string" || this.user.mayReplace(known, token);
   }
 
-  /** This site with the options, or a new one if they mean another client. */
-  next(options: SiteOptions): Site {
-    if (!this.fits(options)) return new Site(options);
-    this.update(options);
-    return this;
+  /** This site if the options fit it, and otherwise a new one. */
+  orNext(options: SiteOptions): Site {
+    if (this.fits(options)) return this;
+    const next = new Site(options);
+    next.#checks = new UserChecks(() => next.#check(), this.#checks); // or a new start could cause the next at once
+    return next;
+  }
+
+  /** The same, updated with the options. */
+  next(options: SiteOptions = this.#options): Site {
+    const next = this.orNext(options);
+    next.update(options);
+    return next;
   }
 
   /** Made when it is needed for the first time: never by an interface that is only drawn, on a server for instance. */
@@ -52,12 +76,15 @@ export class Site {
     const options = this.#options;
     this.#identity ??= identityOf(options);
     if ("client" in options) return options.client;
+    if (this.#client !== undefined) return this.#client;
     const { WebSocket = globalThis.WebSocket as WebSocketConstructor | undefined } = options;
-    this.#client ??= createClient({
+    this.#client = createClient({
       ...options,
-      ...(typeof options.token === "function" ? { token: () => this.#token() } : {}),
+      ...(typeof options.token === "function" ? { token: this.user.token } : {}),
       ...(WebSocket === undefined ? {} : { WebSocket: this.frames.watch(WebSocket) }),
     });
+    this.user.attach(this.#client);
+    if (this.isOutdated) void this.#client.close();
     return this.#client;
   }
 
@@ -76,9 +103,40 @@ export class Site {
     };
   }
 
-  /** The interface was drawn with these: the token's function may know more than the one before. */
+  /** The interface was drawn with these options, which fit. Its user may have changed since the last time. */
   update(options: SiteOptions): void {
+    const [known, token] = [this.#knownToken, tokenOf(options)];
+    const isRedrawn = token !== known || (this.#wasDrawn && options !== this.#options);
     this.#options = options;
+    this.#knownToken = token;
+    this.#wasDrawn = true;
+    if (typeof known === "string" && typeof token === "string") void this.user.replace(known, token);
+    else if (isRedrawn && typeof token === "function") this.#checks.soon();
+  }
+
+  /** Calls the listener when the site is outdated, unless the answer was called before. */
+  onOutdated(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** For a provider: `hold` and `onOutdated`. Meanwhile it checks the user after the page's events. */
+  readonly provide = (onOutdated: () => void): (() => void) => {
+    const listening = this.#checks.listen();
+    const stops = [this.hold(), this.onOutdated(onOutdated), () => listening.abort()];
+    return () => stops.forEach((stop) => stop());
+  };
+
+  async #check(): Promise<void> {
+    const canChange = typeof this.#knownToken === "function" && !this.isOutdated;
+    if (canChange && this.#holders > 0) await this.user.isCurrent();
+  }
+
+  #outdate(): void {
+    if (this.isOutdated) return;
+    this.isOutdated = true;
+    for (const listener of [...this.#listeners]) listener();
+    void this.#client?.close();
   }
 
   /** The store of this kind for the same question, for all who ask it. */

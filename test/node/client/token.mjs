@@ -40,15 +40,15 @@ describe("tokens that end", { concurrency: true }, () => {
   });
 
   test("one that is refused changes nothing until the end; then the client comes back with a good one", MAY_HANG, async (t) => {
-    const [alice, bob] = [await server.newUser("alice"), await server.newUser("bob")];
+    const alice = await server.newUser("alice");
     const c = await server.newConversation(alice.user);
     const events = new Events();
-    const next = [() => server.sign(alice.user, 12), () => bob.token];
+    const next = [() => server.sign(alice.user, 12), () => server.sign(alice.user, -600)];
     const client = await server.connect(t, { onEvent: events.add, token: () => (next.shift() ?? (() => server.sign(alice.user, 60)))() });
     const { statuses } = collect(await client.conversation(c).subscribe());
     const [{ error }] = await events.atLeast(1, "token failed");
     assert.ok(error instanceof AuthenticationError, String(error));
-    assert.equal(error.kind, "token_other_user");
+    assert.equal(error.kind, "token_expired");
     await publish(c, "engine", "meanwhile");
     await until(() => statuses.length === 1, "a status");
     // The third one is good: handed in, if there is still time for it, or with the next login.

@@ -11,7 +11,7 @@ import { launch, openPage, shows } from "../chromium.mjs";
 
 const root = fileURLToPath(new URL("../../../client/", import.meta.url));
 
-// Each application shows `describe` of its hooks, and has `use(client)` to change the client.
+// Each application shows `describe` of its hooks, and has `use(options)` to change the options of its provider.
 const sources = {
   "entry.js": `
     import { createClient } from "./dist/mod.js";
@@ -27,7 +27,7 @@ const sources = {
       timeline.state + " [" + timeline.statuses.map(({ text }) => text) + "] progress " + progress.state + " " + progress.reason?.kind +
       " feed [" + conversations.map(({ id, status }) => id + ":" + status?.text) + "]";
     window.describeRuns = ({ run, cancel }, { runs, reason }) => ((window.cancel = cancel), reason?.message ?? run?.state + " " + run?.parts.answer + " [" + runs.map(({ id }) => id) + "]");
-    window.start = (name) => ({ react, vue, svelte })[name](document.body.appendChild(document.createElement("main")), clientOf("alice"));`,
+    window.start = (name, options = { client: clientOf("alice") }) => ({ react, vue, svelte })[name](document.body.appendChild(document.createElement("main")), options);`,
   "app-react.js": `
     import { Activity, createElement as h, StrictMode } from "react";
     import { createRoot } from "react-dom/client";
@@ -44,17 +44,17 @@ const sources = {
     }
     export default (target, first) => {
       const root = createRoot(target);
-      window.use = (client = first, mode = "visible") => root.render(h(StrictMode, null, h(StatuswireProvider, { client }, h(Activity, { mode }, h(View), h(Runs)))));
-      window.subscriptions = async () => (await first.subscriptions()).subscriptions.filter(({ subject }) => subject.startsWith("status")).length;
+      window.use = (options = first, mode = "visible") => root.render(h(StrictMode, null, h(StatuswireProvider, options, h(Activity, { mode }, h(View), h(Runs)))));
+      window.subscriptions = async () => (await first.client.subscriptions()).subscriptions.filter(({ subject }) => subject.startsWith("status")).length;
       use();
     };`,
   "app-vue.js": `
     import { createApp, h, reactive } from "vue";
     import { createStatuswire, useConversations, useProgressState, useStatuses } from "./dist/vue.js";
     import { useRun, useRuns } from "./dist/vue/runs.js";
-    export default (target, client) => {
-      const options = reactive({ client });
-      window.use = (next) => void (options.client = next);
+    export default (target, first) => {
+      const options = reactive(first);
+      window.use = (next) => void Object.assign(options, next);
       const setup = () => {
         const [timeline, progress] = [useStatuses("demo"), useProgressState("demo")];
         window.retry = () => timeline.value.retry();
@@ -68,15 +68,15 @@ const sources = {
   "app-svelte.js": `
     import { mount } from "svelte";
     import View from "./view.js";
-    export default (target, client) => void mount(View, { target, props: { client } });`,
+    export default (target, first) => void mount(View, { target, props: { first } });`,
   "view.js": compile(`
     <script>
       import { writable } from "svelte/store";
       import { setStatuswire, useConversations, useProgressState, useStatuses } from "./dist/svelte.js";
       import { useRun, useRuns } from "./dist/svelte/runs.js";
-      export let client;
-      const options = writable({ client });
-      window.use = (next) => options.set({ client: next });
+      export let first;
+      const options = writable(first);
+      window.use = (next) => options.set(next);
       setStatuswire(options);
       const timeline = useStatuses("demo");
       const progress = useProgressState("demo");
@@ -105,13 +105,13 @@ before(async () => {
 });
 after(() => browser?.close());
 
-async function open(t, framework, url = "about:blank") {
+async function open(t, framework, url = "about:blank", start = (name) => window.start(name)) {
   const page = await openPage(t, browser, { url });
   await page.addScriptTag({ type: "module", content: bundle });
   await page.waitForFunction(() => window.start !== undefined);
   const publish = (...texts) => page.evaluate((all) => all.forEach((text) => server.publish("demo", "tool", text)), texts);
   await publish("a", "b");
-  await page.evaluate((name) => start(name), framework);
+  await page.evaluate(start, framework);
   const line = page.locator("p");
   await shows(line, /^live \[a,b\] progress live .* feed \[demo:b\]/);
   return { page, publish, line };
@@ -127,7 +127,7 @@ for (const framework of ["react", "vue", "svelte"]) {
     await page.evaluate(() => (server.addMember("demo", "alice"), retry()));
     await shows(line, /^live \[a,b,c\].* feed \[demo:c\]/);
 
-    await page.evaluate(() => use(clientOf("bob")));
+    await page.evaluate(() => use({ client: clientOf("bob") }));
     await shows(line, /^waiting \[\] progress waiting not_theirs feed \[\]/);
     await publish("d");
     assert.match(await line.textContent(), /\[\]/);
@@ -136,7 +136,7 @@ for (const framework of ["react", "vue", "svelte"]) {
 
     await shows(page.locator("output"), /startServer/);
     await real.putConversation("demo", "alice");
-    await page.evaluate((options) => use(createClient(options)), { servers: real.ws, token: await real.sign("alice", 3_600) });
+    await page.evaluate((options) => use({ client: createClient(options) }), { servers: real.ws, token: await real.sign("alice", 3_600) });
     const worker = await startRun(await real.service(), "demo", "r");
     await worker.append("answer", "Hello");
     await shows(page.locator("output"), /^running Hello \[r\]$/);
@@ -144,6 +144,61 @@ for (const framework of ["react", "vue", "svelte"]) {
     await worker.append("answer", " world");
     await worker.end((await worker.get()).cancel_requested ? "cancelled" : "completed");
     await shows(page.locator("output"), /^cancelled Hello world \[r\]$/);
+  });
+}
+
+/** Runs in the page. `show(token)` gives the provider a token, and `sockets` counts its connections. */
+function startWithToken(name) {
+  const { WebSocket: Socket, ...options } = server.optionsFor("alice");
+  window.sockets = 0;
+  options.WebSocket = new Proxy(Socket, { construct: (target) => (window.sockets++, new target()) });
+  window.jwt = (sub, more) => `e30.${btoa(JSON.stringify({ sub, jti: Math.random(), ...more }))}.x`;
+  window.show = (token) => use({ ...options, token });
+  window.session = { user: "alice", asked: 0 };
+  window.getToken = async () => {
+    session.asked++;
+    if (session.user === undefined) throw new Error("the route is down");
+    return session.user && jwt(session.user, session.claims);
+  };
+  start(name, { ...options, token: getToken });
+}
+
+const [ofAlice, ofBob] = [/^live \[a,b\] .* feed \[demo:b\]/, /^waiting \[\] progress waiting not_theirs feed \[\]/];
+
+for (const framework of ["react", "vue", "svelte"]) {
+  test(`${framework} starts over when its token function gives another user, and only then`, async (t) => {
+    const { page, line } = await open(t, framework, undefined, startWithToken);
+    const redraw = async (change) => {
+      const asked = await page.evaluate((fields) => (Object.assign(session, fields), show(() => getToken()), session.asked), change);
+      await page.waitForFunction((count) => session.asked > count, asked);
+    };
+    for (const change of [{}, { claims: { role: "admin" } }, { user: undefined }]) await redraw(change);
+    await shows(line, ofAlice);
+    assert.equal(await page.evaluate(() => sockets), 1);
+
+    await page.evaluate(() => (session.user = "bob")); // the check that has failed is repeated
+    await shows(line, ofBob);
+    await page.evaluate(() => ((session.user = "alice"), dispatchEvent(new Event("focus"))));
+    await shows(line, ofAlice);
+    await redraw({ user: null });
+    await shows(line, /^ended \[\] progress ended logged_out feed \[\]/);
+    await redraw({ user: "alice" });
+    await shows(line, ofAlice);
+  });
+
+  test(`${framework} keeps its connection for a renewed token string, and not for another user's`, async (t) => {
+    const { page, publish, line } = await open(t, framework, undefined, startWithToken);
+    await page.evaluate(() => show(jwt("alice")));
+    await page.waitForFunction(() => sockets === 2);
+    for (const [text, claims] of [["c", {}], ["d", { role: "admin" }]]) {
+      await shows(line, /^live /);
+      await page.evaluate((more) => show(jwt("alice", more)), claims);
+      await publish(text);
+      await shows(line, new RegExp(`^live \\[a,b,.*${text}\\]`));
+    }
+    assert.equal(await page.evaluate(() => sockets), 2);
+    await page.evaluate(() => show(jwt("bob")));
+    await shows(line, ofBob);
   });
 }
 
