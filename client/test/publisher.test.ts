@@ -286,7 +286,7 @@ test("a long error is cut at a character, within 4 kB of JSON", mayHang, async (
   ] as const) {
     const { publisher, ends } = scripted();
     assert.equal(await (await publisher.startRun("c1")).end({ error: new Error(character.repeat(5_000)) }), "failed");
-    assert.equal(ends[0]?.error, character.repeat(count));
+    assert.equal(ends[0]?.internal_error, character.repeat(count));
   }
 });
 

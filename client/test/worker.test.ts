@@ -60,7 +60,7 @@ test("the end after a cancel says what happened to the work", mayHang, async () 
       {},
       {},
       (cause) => ({ error: new Error("the rollback failed", { cause }) }),
-      { state: "cancelled", error: "the rollback failed" },
+      { state: "cancelled", error: "An error occurred.", internal_error: "the rollback failed" },
     ],
     [{}, {}, () => ({ state: "completed" }), { state: "completed" }],
     [{ stopsByThrowing: true }, {}, () => ({ result: 1 }), { state: "completed", result: 1 }],

@@ -138,6 +138,7 @@ func printRun(w io.Writer, r status.Run) error {
 	timeField("ended", r.EndedAt)
 	field("cancelled by", string(r.CancelledBy))
 	field("error", string(r.Error))
+	field("users see", string(r.UserError))
 	field("result", string(r.Result))
 	for _, id := range slices.Sorted(maps.Keys(r.Questions)) {
 		q := r.Questions[id]

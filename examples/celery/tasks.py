@@ -23,6 +23,11 @@ class NotImported(Exception):
     """A failure that no retry can change."""
 
 
+def text_for_users(error: BaseException) -> str | None:
+    """Of any other exception, users see only that the job failed."""
+    return str(error) if isinstance(error, NotImported | QuestionExpiredError) else None
+
+
 task = app.task(
     autoretry_for=(Exception,),
     dont_autoretry_for=(NotImported, QuestionExpiredError),
@@ -81,7 +86,7 @@ def prepare(job_id: str, part: int) -> None:
 @task  # type: ignore[untyped-decorator]
 def finish(job_id: str) -> None:
     """Runs after the steps, and again when the webhook reports the answer."""
-    sw.job(CONVERSATION, job_id, approve_and_commit, queue=CeleryQueue())
+    sw.job(CONVERSATION, job_id, approve_and_commit, queue=CeleryQueue(), on_error=text_for_users)
 
 
 @task  # type: ignore[untyped-decorator]

@@ -95,7 +95,7 @@ def test_users_do_not_see_an_exception_and_a_retry_starts_over(sw, c):
     with pytest.raises(KeyError), sw.chat(c, message("1", None), attempt=1) as turn:
         turn.write({"type": "start"})
         raise KeyError("internal")
-    assert sw.get_run(c, "1").error == "An error occurred."
+    assert sw.get_run(c, "1").user_error == "An error occurred."
     assert outcome(sw.chat, c, message("1", None), attempt=2) == "started"
     assert list(sw.get_run(c, "1").parts) == ["input"]
 
@@ -141,7 +141,7 @@ def test_the_decision_of_a_failed_ag_ui_turn_can_be_repeated_but_not_changed(sw,
     assert outcome(sw.ag_ui, c, request("3", 2)) == "turn_outdated"
     with pytest.raises(AgentError, match="without RUN_FINISHED"):
         sw.ag_ui(c, request("3", 1)).end()
-    assert [sw.get_run(c, id).error for id in "23"] == ["An error occurred."] * 2
+    assert [sw.get_run(c, id).user_error for id in "23"] == ["An error occurred."] * 2
 
 
 def interrupted(sw, c, schema, **options):
@@ -199,15 +199,24 @@ def test_a_stop_does_not_interrupt_the_code_after_the_last_event(server, sw, c):
     assert (saved, sw.get_run(c, "1").state) == (["thread"], "completed")
 
 
-def test_the_text_of_errors_goes_to_the_log_and_not_to_members(sw, c, caplog):
-    with sw.chat(c, message("1", None), hide_errors=True) as turn:
+def test_the_text_of_errors_goes_to_the_log_and_not_to_members(sw, alice, c, caplog):
+    with sw.chat(c, message("1", None)) as turn:
         turn.write({"type": "error", "errorText": "SECRET one"})
     with sw.ag_ui(c, {"threadId": c, "runId": "2", "messages": []}) as turn:
         turn.write({"type": "SUBAGENT_ERROR", "subagentRunId": "s", "message": "SECRET two"})
         turn.write(FINISHED)
-    runs = [sw.get_run(c, id) for id in "12"]
+    runs = [alice.get_run(c, id) for id in "12"]
     assert [run.state for run in runs] == ["failed", "completed"]
     assert ("SECRET" in repr(runs), caplog.text.count("SECRET")) == (False, 2)
+    assert "SECRET one" in sw.get_run(c, "1").error
+
+
+def test_controllers_without_messages_are_refused_before_anything_is_stored(sw, c):
+    for request in ({}, {"runId": "1", "after": None}, {"message": decision("1", None, True)["messages"][0]}):
+        for controllers in (["alice"], []):
+            with pytest.raises(BadRequestError, match="pass the page's whole request"):
+                sw.chat(c, request, controllers=controllers)
+    assert sw.list_runs(c).runs == []
 
 
 class EventType(str, enum.Enum):

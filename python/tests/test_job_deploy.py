@@ -42,7 +42,7 @@ def stored(sw, c):
         def attempt(work, **options):
             seen = []
             with pytest.raises(ZeroDivisionError):
-                sw.job(c, "j", lambda job: seen.append(job.step("Price", work, **options)) or 1 / 0)
+                sw.job(c, "j", lambda job: seen.append(job.step("Price", work, **options)) or 1 / 0, on_error=str)
             return seen[0]
 
         attempt(lambda step: result)

@@ -197,6 +197,8 @@ class Script:
     async def call(self, client, delivery):
         options = {"queue": delivery.get("queue") and Queue(delivery["queue"]), "timeout": delivery.get("timeout")}
         options["exclusive"] = delivery.get("exclusive") and "label"
+        if delivery.get("marks"):
+            options["on_error"] = lambda error: "Out of paper." if isinstance(error, ValueError) else None
         options["on_outcome"] = self.outcomes.append
         try:
             return "returns", await settled(client.job(self.c, "j", self.work(delivery["work"]), **options))

@@ -97,7 +97,7 @@ def retried(sw, c, result, id="j", **options):
         raise ValueError("boom")
 
     with pytest.raises(ValueError, match="boom"):
-        sw.job(c, id, first)
+        sw.job(c, id, first, on_error=str)
     seen = []
     sw.job(c, id, lambda job: seen.append(job.step("Price", pytest.fail, **options)))
     return seen[0]

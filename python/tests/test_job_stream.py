@@ -46,12 +46,12 @@ def streamed(request, server, sw, c):
                 yield item
 
         async with AsyncClient(server.url, server.token) as client:
-            await client.job(c, id, lambda job: job.stream(source(), **options))
+            await client.job(c, id, lambda job: job.stream(source(), **options), on_error=str)
 
     def run(id, items, **options):
         with suppress(StatuswireError):
             if request.param == "sync":
-                sw.job(c, id, lambda job: job.stream(items, **options))
+                sw.job(c, id, lambda job: job.stream(items, **options), on_error=str)
             else:
                 asyncio.run(deliver(id, items, options))
         return sw.get_run(c, id)

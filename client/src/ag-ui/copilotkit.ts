@@ -9,6 +9,7 @@ import { StatuswireError } from "../errors.ts";
 import { RunRequests } from "../runs/requests.ts";
 import type { Run, RunSummary } from "../runs/run.ts";
 import type { Publisher } from "../server/publisher.ts";
+import { fieldsOf } from "../status.ts";
 import { cancelRun } from "../turns/cancel.ts";
 import { TurnFollower } from "../turns/follower.ts";
 import { chatPart, inputOf, isTurnRefusal, newRunId, refusalOf, turnLabel } from "../turns/turn.ts";
@@ -94,6 +95,9 @@ export class StatuswireRunner {
     const { publisher, connectAs } = { ...options };
     if (typeof publisher?.startRun !== "function") bad("publisher must be the result of createPublisher");
     check("connectAs", connectAs ?? null, typeof connectAs === "function", "a function that connects as a user");
+    if (fieldsOf(options).controllers != null) {
+      bad("StatuswireRunner cannot enforce controllers: call streamAgUi with them in a route of your own");
+    }
     this.#options = options;
     this.#connections = new Connections(connectAs);
   }

@@ -6,6 +6,7 @@ import { hasCode } from "../runs/codes.ts";
 import { isRunId } from "../runs/ids.ts";
 import { canRestart } from "../runs/run.ts";
 import type { ChatRun } from "../server/chat.ts";
+import { textOf } from "../server/failure.ts";
 import type { Publisher } from "../server/publisher.ts";
 import type { RunOptions, WorkerRun } from "../server/run.ts";
 import { logError, Reading, report } from "../server/source.ts";
@@ -215,7 +216,7 @@ async function answer(
     if (last?.type !== "RUN_FINISHED") throw new Error("the agent's events ended without RUN_FINISHED");
     outcome = { approvals: interruptsOf(last).map(approvalOf) };
   } catch (thrown) {
-    if (!run.signal.aborted) outcome = { error: report(onError, thrown) };
+    if (!run.signal.aborted) outcome = { error: report(onError, thrown), internalError: textOf(thrown) };
   }
   writer.flush();
   const onFailure = (failure: unknown): void => void report(onError, failure);

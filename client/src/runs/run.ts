@@ -96,6 +96,8 @@ export interface Run extends RunSummary {
   readonly progress: Status | undefined;
   /** As the worker gave them at the end: any JSON value. A run that is queued for a retry has its last error. */
   readonly error: unknown;
+  /** Only for a back end, and only if its `error` is not meant for users: what they see instead. */
+  readonly userError?: unknown;
   readonly result: unknown;
   /** The last five failures that a retry has followed, the oldest first. Absent if there is none. */
   readonly failedAttempts?: readonly FailedAttempt[];
@@ -106,6 +108,8 @@ export interface FailedAttempt {
   readonly number: number;
   readonly state: "failed" | "timed_out";
   readonly error?: unknown;
+  /** As in the run. */
+  readonly userError?: unknown;
   readonly at: Date;
 }
 
@@ -206,7 +210,7 @@ export const readParts = (reply: unknown): Run["parts"] => mapValues(fieldsOf(fi
 export function readRun(reply: unknown): Run {
   const summary = readSummary(reply);
   const { omitted, questions, progress, error, result, up_to_seq: upTo, can_control: canControl } = fieldsOf(reply);
-  const failed = fieldsOf(reply).failed_attempts;
+  const { failed_attempts: failed, user_error: userError } = fieldsOf(reply);
   return {
     ...summary,
     parts: readParts(reply),
@@ -217,13 +221,14 @@ export function readRun(reply: unknown): Run {
       ? readStatus(`status.${summary.conversation}.progress`, Number(upTo ?? 0), progress, {}, { snapshot: true })
       : undefined,
     error,
+    ...(userError !== undefined && { userError }),
     result,
     ...(Array.isArray(failed) && { failedAttempts: failed.map(readFailedAttempt) }),
   };
 }
 
-const readFailedAttempt = (failure: Metadata): FailedAttempt =>
-  ({ ...failure, at: dateOf(failure.at) }) as FailedAttempt;
+const readFailedAttempt = ({ user_error: userError, ...failure }: Metadata): FailedAttempt =>
+  ({ ...failure, ...(userError !== undefined && { userError }), at: dateOf(failure.at) }) as FailedAttempt;
 
 /** `canControl` is the run's, if a user got it. */
 export function readQuestion(question: unknown, id: string, canControl?: unknown): Question {

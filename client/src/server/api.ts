@@ -134,8 +134,20 @@ export class Api {
     path: string,
     { body, signal, timeoutMillis = attemptMillis }: Call = {},
   ): Promise<Record<string, unknown>> {
-    const json = body === undefined ? null : jsonOf(body);
-    return this.#retry(() => this.#attempt(method, path, json, timeoutMillis, signal), signal);
+    const send = (fields: object | undefined): Promise<Reply> => {
+      const json = fields === undefined ? null : jsonOf(fields);
+      return this.#retry(() => this.#attempt(method, path, json, timeoutMillis, signal), signal);
+    };
+    try {
+      return await send(body);
+    } catch (error) {
+      // A server of release 0.9 rejects that field.
+      const { internal_error: internalError, ...rest } = fieldsOf(body);
+      if (internalError === undefined || fieldsOf(error).code !== "bad_request") throw error;
+      const reply = await send(rest);
+      console.warn("statuswire: the server has stored only the error for users, so upgrade it:", internalError);
+      return reply;
+    }
   }
 
   async #retry(send: () => Promise<Result>, signal: AbortSignal | undefined): Promise<Record<string, unknown>> {

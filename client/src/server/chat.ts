@@ -7,9 +7,10 @@ import { hasStrayApproval } from "../ai/stray.ts";
 import { bad, check } from "../checks.ts";
 import { randomId } from "../id.ts";
 import { fieldsOf } from "../status.ts";
-import { isRequested, isTurnRefusal, isUnansweredId, refusalOf } from "../turns/turn.ts";
+import { isRequested, isTurnRefusal } from "../turns/turn.ts";
 import { closeApprovals, newestApprovals } from "./approvals.ts";
 import { ChunkWriter } from "./chunks.ts";
+import { textOf } from "./failure.ts";
 import type { Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import { logError, Reading, report } from "./source.ts";
@@ -25,7 +26,7 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly runId?: string | undefined;
   /**
    * From the page's request. The last one is stored with the turn, for every member to see, unless it
-   * is a system message. Its approvals are checked against the stored answers, so pass it with `controllers`.
+   * is a system message. Its approvals are checked against the stored answers, so `controllers` needs it.
    * The user's last text is the default `title`.
    */
   readonly messages?:
@@ -39,6 +40,7 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   readonly changes?: ChatChanges | null | undefined;
   /**
    * `true`: this answer is no turn, so nothing is refused and approvals do not show as waiting.
+   * It cannot have `controllers`.
    * `false`: it is refused while a turn is open, as it is with `messages`, `after` or `attempt`.
    * Without any of these, it then runs beside that turn.
    */
@@ -48,14 +50,11 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   /** Of the deltas. Default `engine`. */
   readonly category?: string;
   /**
-   * Receives what `produce` or its stream throws, and returns the text for users.
+   * Receives what `produce` or its stream throws, or reports in an `error` chunk, and returns the text for users.
    * By default the error is logged and hidden from them.
    */
   readonly onError?: (error: unknown) => string;
-  /**
-   * Treats the text of an `error` chunk like a thrown error: it goes to `onError`, and is not stored.
-   * By default every member sees it.
-   */
+  /** `false` shows every member the text of an `error` chunk, which then does not go to `onError`. Default true. */
   readonly hideErrors?: boolean | undefined;
 }
 
@@ -93,6 +92,7 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
   if (parallel && (messages !== undefined || after !== undefined)) {
     bad("a parallel answer is no turn, so it takes neither messages nor after");
   }
+  checkControllers(options);
   if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
   const titled = { ...options, title: options.title ?? titleOf(messages) };
   const started = await start(publisher, titled);
@@ -100,6 +100,17 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
     id: started.run.id,
     finished: started.isNew ? answer(publisher, started.run, titled, produce) : Promise.resolve(),
   };
+}
+
+/** Only a turn with `messages` shows which tool calls its request approves. */
+function checkControllers({ controllers, messages, parallel }: StreamChatOptions): void {
+  if (controllers == null) return;
+  if (parallel) {
+    bad("controllers cannot guard the tools of a parallel answer: leave out parallel, and pass the request's messages");
+  }
+  if (messages == null) {
+    bad("controllers cannot guard any tool without messages: pass the messages of the page's request");
+  }
 }
 
 /** The user's last message, which the latest feed shows while the answer is under way. */
@@ -153,7 +164,6 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
   if (messages !== undefined || after !== undefined) return asTurn();
 
   try {
-    if (!parallel && run.controllers && isUnansweredId(String(runId))) throw refusalOf("turn_outdated");
     if (!parallel && runId !== undefined && isRequested(runId)) {
       const turn = await asTurn().catch((error: unknown) =>
         isTurnRefusal(error) && !takesTurns(options) ? undefined : Promise.reject(error),
@@ -173,7 +183,7 @@ async function start(publisher: Publisher, options: StreamChatOptions): Promise<
       ...run,
       metadata: { ...run.metadata, refused: error.code },
     });
-    if (refused.isNew) await refused.run.end({ error });
+    if (refused.isNew) await refused.run.end({ error: error.message });
     return { run: refused.run, isNew: false };
   }
 }
@@ -200,11 +210,12 @@ async function answer(
   options: StreamChatOptions,
   produce: Produce,
 ): Promise<void> {
-  const { category, messages, parallel, hideErrors, onError = logError } = options;
+  const { category, messages, parallel, hideErrors = true, onError = logError } = options;
   const writer = new ChunkWriter(run, category);
   const approvals = new OpenApprovals(messages?.at(-1));
   const chunks = new Reading(async () => produce(run), run.signal, isLast);
   let error: string | undefined;
+  let internalError: string | undefined;
   let messageId: unknown;
   let text = "";
   try {
@@ -221,16 +232,22 @@ async function answer(
           if (chunk.type === "text-delta") text += fieldsOf(chunk).delta ?? "";
           if (chunk.type === "text-end") text += " ";
         }
-        if (chunk.type === "error") error ??= String(fieldsOf(chunk).errorText);
+        if (chunk.type === "error") {
+          error ??= String(fieldsOf(chunk).errorText);
+          internalError ??= String(fieldsOf(given).errorText);
+        }
       }
     } finally {
       writer.flush();
     }
   } catch (thrown) {
-    if (!run.signal.aborted) error = report(onError, thrown);
+    if (!run.signal.aborted) {
+      error = report(onError, thrown);
+      internalError = textOf(thrown);
+    }
   }
   const result = typeof messageId === "string" && messageId.length <= 256 ? { message: messageId } : {};
-  const outcome = { error, result, text, approvals: parallel ? [] : approvals.all };
+  const outcome = { error, internalError, result, text, approvals: parallel ? [] : approvals.all };
   const onFailure = (failure: unknown): void => void report(onError, failure);
   await chunks.close(
     () => endTurn(publisher, run, outcome, { ...options, isAdvisory: !takesTurns(options) }, onFailure),

@@ -2,7 +2,7 @@
 
 import { checkObject } from "../checks.ts";
 import { fieldsOf } from "../status.ts";
-import { shortened } from "./text.ts";
+import { errorFieldsOf, type Failure, hiddenError, isException, textOf } from "./failure.ts";
 
 export type EndState = "completed" | "failed" | "cancelled" | "timed_out";
 
@@ -14,9 +14,12 @@ export interface Outcome {
    */
   readonly state?: Exclude<EndState, "timed_out">;
   /**
-   * Users see it. Of an Error, only the message is sent. A cancelled run keeps it too, unless it is the abort itself.
+   * Users see it, unless it is an Error: its message becomes `internalError`, and they see what the run's `onError`
+   * returns. A cancelled run keeps it too, unless it is the abort itself.
    */
   readonly error?: unknown;
+  /** What services and operators get in place of `error`. Users do not see it. */
+  readonly internalError?: unknown;
   readonly result?: unknown;
 }
 
@@ -27,9 +30,6 @@ export interface Circumstances {
   readonly noReturnAttempt?: unknown;
 }
 
-/** The server keeps no more. A much longer error would exceed the size of a request. */
-const maxErrorBytes = 4_096;
-
 export const isFinal = (state: unknown): state is EndState =>
   state === "completed" || state === "failed" || state === "cancelled" || state === "timed_out";
 
@@ -37,27 +37,32 @@ export const isFinal = (state: unknown): state is EndState =>
 export const isAbort = (error: unknown, cancel: Error | undefined): boolean =>
   fieldsOf(error).name === "AbortError" || error === cancel?.message || error === String(cancel);
 
-/** The fields of an `end` request. */
+/** The fields of an `end` request. `explain` decides what users see of an exception. */
 export function endRequestOf(
   outcome: Outcome,
+  explain: (exception: unknown) => Failure,
   { cancel, stopsByThrowing, noReturnAttempt }: Circumstances = {},
 ): object {
   checkObject("the outcome", outcome, `{ state: "failed" }`);
   let { state } = outcome;
-  const { error, result } = outcome;
-  const hasError = error !== undefined && error !== null;
+  const { result } = outcome;
+  const error = outcome.error ?? (outcome.internalError == null ? undefined : hiddenError);
+  const hasError = error !== undefined;
   const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
   const otherError = isAbort(error, cancel) ? undefined : error;
+  const fieldsFor = (given: unknown): object => {
+    if (given === undefined) return {};
+    const failure = isException(given) ? explain(given) : { error: given, internalError: undefined };
+    const internal = outcome.internalError ?? failure.internalError;
+    return errorFieldsOf(failure.error, isException(internal) ? textOf(internal) : internal);
+  };
   if (state === undefined && wasStopped && noReturnAttempt !== undefined) {
     const reason =
       `the run was cancelled, but attempt ${noReturnAttempt} had passed its point of no return ` +
       `and may have committed its work`;
-    return { state: "failed", result, error: describe(otherError ?? reason) };
+    return { state: "failed", result, ...fieldsFor(otherError ?? reason) };
   }
   if (wasStopped) state ??= "cancelled";
   else state ??= hasError ? "failed" : "completed";
-  return { state, result, error: describe(state === "cancelled" ? otherError : error) };
+  return { state, result, ...fieldsFor(state === "cancelled" ? otherError : error) };
 }
-
-export const describe = (error: unknown): unknown =>
-  shortened(error instanceof Error ? error.message : error, maxErrorBytes);

@@ -197,7 +197,7 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
     },
     withdraw: (question) => worker.withdraw(question),
     pointOfNoReturn: () => worker.pointOfNoReturn(),
-    step: (stepOptions) => startRun(api, conversation, { ...stepOptions, parent: id }),
+    step: (stepOptions) => startRun(api, conversation, { onError: options.onError, ...stepOptions, parent: id }),
     end: (outcome = {}) => worker.end(outcome),
     release: () => worker.release(),
   };
@@ -225,6 +225,7 @@ export function startRequestOf(options: RunOptions): object {
     attempt === "next" || (isSequence(attempt) && attempt >= 1),
     `an integer from 1, or "next"`,
   );
+  check("onError", options.onError, typeof options.onError === "function", "a function");
   if (resume && attempt === undefined) bad(`resume needs an attempt: add \`attempt: "next"\``);
   if (ifNewest !== undefined && exclusive === undefined) {
     bad("ifNewest needs exclusive: it compares runs with that label");

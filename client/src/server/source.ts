@@ -2,6 +2,7 @@
 
 import { pause, unlessAborted } from "../deferred.ts";
 import { fieldsOf } from "../status.ts";
+import { hiddenError, howToMark } from "./failure.ts";
 
 export type Source<T> = ReadableStream<T> | AsyncIterable<T>;
 
@@ -99,17 +100,15 @@ function iteratorOf<T>(source: Source<T>): AsyncIterator<T, unknown> {
   };
 }
 
-const hidden = "An error occurred.";
-
 export function logError(error: unknown): string {
-  console.error(error);
-  return hidden;
+  console.error(error, `\nstatuswire: ${howToMark}`);
+  return hiddenError;
 }
 
 /** Gives the error to the application, and returns the text for users. */
 export function report(onError: (error: unknown) => string, error: unknown): string {
   try {
-    return onError(error) || hidden;
+    return onError(error) || hiddenError;
   } catch (thrown) {
     return logError(thrown);
   }

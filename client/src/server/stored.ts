@@ -5,7 +5,9 @@ import { hasCode } from "../runs/codes.ts";
 import { checkAnswer, checkAttempt, type ListOptions, listQueryOf } from "../runs/requests.ts";
 import { invalidReply, readRun, readSummary, type Run, type RunSummary } from "../runs/run.ts";
 import { type Api, checkUser, conversationPath, questionPath, runPath } from "./api.ts";
+import { hiddenError } from "./failure.ts";
 import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
+import { warn } from "./warn.ts";
 
 /** A run as a back end gets it. */
 export type StoredRun = Omit<Run, "canControl">;
@@ -107,8 +109,12 @@ export const runCalls = (api: Api): RunCalls => ({
   async endRun(conversation, id, outcome = {}) {
     const path = runPath(conversation, id);
     checkAttempt(outcome.attempt);
+    const request = endRequestOf(outcome, (exception) => {
+      warn({ conversation, id }, "users do not see the text of this error: to show them one, pass a string as error");
+      return { error: hiddenError, internalError: exception };
+    });
     try {
-      return (await api.call("POST", `${path}/end`, { body: { ...endRequestOf(outcome), attempt: outcome.attempt } }))
+      return (await api.call("POST", `${path}/end`, { body: { ...request, attempt: outcome.attempt } }))
         .state as EndState;
     } catch (error) {
       const stored = hasCode(error, "run_ended") ? await getRun(api, path, false) : undefined;

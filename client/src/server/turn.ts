@@ -47,6 +47,7 @@ export interface Turn {
 
 export interface TurnOutcome {
   readonly error?: string | undefined;
+  readonly internalError?: string | undefined;
   /** What the turn leaves for users to decide. Ignored if it failed or was cancelled. */
   readonly approvals?: readonly Approval[];
   readonly result?: object;
@@ -146,7 +147,7 @@ export async function startTurn(publisher: Publisher, conversation: string, opti
 export async function endTurn(
   publisher: Publisher,
   run: WorkerRun,
-  { error, approvals = [], result, text = "" }: TurnOutcome,
+  { error, internalError, approvals = [], result, text = "" }: TurnOutcome,
   options: AskingOptions & Pick<TurnOptions, "category">,
   onError: (error: unknown) => void,
 ): Promise<void> {
@@ -161,12 +162,12 @@ export async function endTurn(
       .get({ parts: false })
       .then(() => askApprovals(publisher, run, approvals, options))
       .catch(onError);
-    if (id === undefined && options.controllers && !options.isAdvisory) error = notStored;
+    if (id === undefined && options.controllers) error = notStored;
     else asked = { approvals: approvals.map((approval) => approval.id), approval_run: id };
   }
   const all = { ...result, ...asked };
   await run
-    .end({ error, result: Object.keys(all).length > 0 ? all : undefined })
+    .end({ error, internalError, result: Object.keys(all).length > 0 ? all : undefined })
     .catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
 }
 

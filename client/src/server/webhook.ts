@@ -22,7 +22,7 @@ interface RunEvent<Type extends string, Data = unknown> {
   readonly type: Type;
   /** When the event happened. */
   readonly timestamp: Date;
-  /** Ids only: get the run for its text and answers. `state` is the run's after the event. */
+  /** Get the run for its text and answers. `state` is the run's after the event. */
   readonly data: {
     readonly conversation: string;
     readonly run: string;
@@ -34,7 +34,9 @@ interface RunEvent<Type extends string, Data = unknown> {
 
 /** Later servers may send more types: ignore those that you do not know. */
 export type WebhookEvent =
-  | RunEvent<"run.started" | "run.restarted" | "run.ended">
+  | RunEvent<"run.started" | "run.restarted">
+  // `error` is the run's whole error, which is not meant for users.
+  | RunEvent<"run.ended", { readonly error?: unknown }>
   | RunEvent<"run.asked" | "run.question_expired", { readonly question: string }>
   | RunEvent<"run.answered", { readonly question: string; readonly user: string }>
   | RunEvent<"run.cancel_requested", { readonly user: string }>;

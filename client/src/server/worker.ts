@@ -10,6 +10,7 @@ import { checkId } from "../runs/ids.ts";
 import { attemptOf, type Question, readQuestion } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import { type Api, isTemporary, questionPath, type Reply, runPath } from "./api.ts";
+import { type Failure, failureOf, hiddenError, type OnError, textOf } from "./failure.ts";
 import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "./liveness.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
 import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
@@ -30,6 +31,11 @@ export interface WorkerOptions extends BufferOptions {
    * Default false: it reports `cancelled`.
    */
   readonly stopsByThrowing?: boolean | undefined;
+  /**
+   * Receives the error that ends the run or its attempt, and returns the text for users. By default they learn only
+   * that it failed. Services and operators get the whole message. Steps inherit it.
+   */
+  readonly onError?: OnError | undefined;
 }
 
 export class Worker {
@@ -44,6 +50,7 @@ export class Worker {
   /** The token with which the start claimed its attempt. */
   readonly #claim: string | undefined;
   readonly #stopsByThrowing: boolean | undefined;
+  readonly #explain: (exception: unknown) => Failure;
   readonly #path: string;
   readonly #stopped = new AbortController(); // ends the heartbeats and the poll
   readonly #takenOver = new AbortController(); // ends the retries of statuses
@@ -68,6 +75,7 @@ export class Worker {
     this.#path = path;
     this.#claim = claim;
     this.#stopsByThrowing = options.stopsByThrowing;
+    this.#explain = (exception) => failureOf(exception, { conversation, id }, options.onError);
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
@@ -200,7 +208,7 @@ export class Worker {
     try {
       await this.outbox.flush();
       return await this.#sendEnd(
-        endRequestOf(outcome, {
+        endRequestOf(outcome, this.#explain, {
           cancel: this.#cancel,
           stopsByThrowing: this.#stopsByThrowing,
           noReturnAttempt: this.#run.no_return_attempt,
@@ -210,7 +218,11 @@ export class Worker {
       if (hasCode(failure, "run_ended") && !this.#superseded) return this.#finalState();
       if (this.#superseded) throw this.#superseded;
       // During an outage another attempt would only double the wait: the run times out.
-      if (!isTemporary(failure)) await this.#sendEnd(endRequestOf({ state: "failed", error: failure })).catch(() => {});
+      if (!isTemporary(failure)) {
+        // The server's words about a limit tell users that their message was too large, and quote nothing.
+        const error = hasCode(failure, "run_limit") ? textOf(failure) : hiddenError;
+        await this.#sendEnd(endRequestOf({ error, internalError: failure }, this.#explain)).catch(() => {});
+      }
       throw failure;
     }
   }

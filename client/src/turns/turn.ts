@@ -33,11 +33,9 @@ const unansweredPrefix = "chat-dec1ded0";
 
 /**
  * The id for a request with decisions that the page could not store.
- * It is all that a back end without `messages` learns of them.
+ * A back end of release 0.9 that has `controllers` but no `messages` refuses it.
  */
 export const newUnansweredId = (): string => unansweredPrefix + newRunId().slice(unansweredPrefix.length);
-
-export const isUnansweredId = (id: string): boolean => id.startsWith(unansweredPrefix);
 
 /** Undefined if the turn has none, or none yet. */
 export const inputOf = ({ parts }: Pick<Run, "parts">): Record<string, unknown> | undefined =>

@@ -16,7 +16,7 @@ export const createConversation = (id, settings) => publisher.putConversation(id
  * @param {import("@statuswire/client/server").StreamChatOptions} request @param {Parameters<typeof streamChat>[2]} produce
  */
 export const startAnswer = ({ chatId, runId, after, messages }, produce) =>
-  streamChat(publisher, { chatId, runId, after, messages, timeout, hideErrors: true }, produce).then(() => undefined, (error) => (isTurnRefusal(error) ? error.message : Promise.reject(error)));
+  streamChat(publisher, { chatId, runId, after, messages, timeout }, produce).then(() => undefined, (error) => (isTurnRefusal(error) ? error.message : Promise.reject(error)));
 
 /** @param {string} id @param {string} title @param {(signal: AbortSignal, report: (text: string, step: number, total: number) => Promise<unknown>) => Promise<string>} work */
 export async function startJob(id, title, work) {

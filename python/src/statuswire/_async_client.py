@@ -91,7 +91,7 @@ class AsyncClient(BaseClient):
 
     @takes(TurnOptions)
     def chat(
-        self, conversation: Id, request: object, *, hide_errors: bool = False, **options: "Unpack[TurnOptions]"
+        self, conversation: Id, request: object, *, hide_errors: bool = True, **options: "Unpack[TurnOptions]"
     ) -> Opening[AsyncTurn]:
         """See Client.chat."""
         return opening(lambda: chat(self._core, conversation, request, options, hide_errors), AsyncTurn)

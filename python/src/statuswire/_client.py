@@ -108,6 +108,8 @@ class Client(BaseClient):
             if_newest: Raises ConflictError unless this run is the newest with the label; "" means none.
             replace: Allows `Run.replace`.
             category: The category of the deltas.
+            on_error: Gets the exception that ends the work, and returns the text for users. By default they learn
+                only that it failed. Services and operators get the whole text. Steps inherit it.
             parent: The id of the run that this one is a step of.
             as_step: Makes it a step of the run whose block the call is in, if that is in the same conversation.
             queue_timeout: How long the run may stay queued after a `release`. The default is a day for a run
@@ -138,13 +140,14 @@ class Client(BaseClient):
 
     @takes(TurnOptions)
     def chat(
-        self, conversation: Id, request: object, *, hide_errors: bool = False, **options: "Unpack[TurnOptions]"
+        self, conversation: Id, request: object, *, hide_errors: bool = True, **options: "Unpack[TurnOptions]"
     ) -> Turn:
         """Starts the next turn of an AI SDK chat, and stores the user's message.
 
         `request` is the page's body, with `runId`, `after` and `messages`. The options are those of `run`.
         Raises TurnRefusedError if another turn came first, and RunDoneError if the request is a repeat.
-        With `hide_errors`, the text of an `error` chunk is logged, and members do not see it.
+        `controllers` needs `messages`. The text of an `error` chunk is logged, and goes to `on_error` as an
+        AgentError. With `hide_errors=False`, every member sees it.
         """
         return opened(chat(self._core, conversation, request, options, hide_errors), Turn)
 

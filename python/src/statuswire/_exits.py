@@ -55,7 +55,3 @@ def is_zero_exit(error: BaseException) -> bool:
     if isinstance(error, SystemExit):
         return error.code in (0, None)
     return type(error).__name__ == "Exit" and getattr(error, "exit_code", None) == 0
-
-
-def describe(error: BaseException) -> str:
-    return f"{type(error).__name__}: {error}".removesuffix(": ")

@@ -111,11 +111,19 @@ class FailedAttempt:
     state: RunState
     error: Any
     at: datetime
+    user_error: Any = None
+    """As in StoredRun."""
 
 
 def _read_failed_attempt(stored: Object) -> FailedAttempt:
     at = time_of(stored["at"])
-    return FailedAttempt(number=stored["number"], state=stored["state"], error=stored.get("error"), at=at)
+    return FailedAttempt(
+        number=stored["number"],
+        state=stored["state"],
+        error=stored.get("error"),
+        at=at,
+        user_error=stored.get("user_error"),
+    )
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -155,6 +163,8 @@ class StoredRun:
     """When the queue is expected to deliver a released job again."""
     failed_attempts: tuple[FailedAttempt, ...] = ()
     """The last five failures that a retry has followed, the oldest first. Empty in a list."""
+    user_error: Any = None
+    """Set if `error` is not meant for users: what they see instead."""
 
     @property
     def ended(self) -> bool:
@@ -179,6 +189,7 @@ def read_run(reply: Object) -> StoredRun:
         progress=reply.get("progress"),
         result=reply.get("result"),
         error=reply.get("error"),
+        user_error=reply.get("user_error"),
         cancelable=reply.get("cancelable", True),
         queued=reply.get("queued", False),
         queue_timeout=reply.get("queue_timeout"),

@@ -5,9 +5,10 @@ from functools import cache, partial
 from inspect import Parameter, signature
 from typing import Any, Literal, TypedDict, TypeVar, get_type_hints
 
-from ._arguments import Duration, Id, id_of, ids_of, timeout_of
+from ._arguments import Duration, Id, check_callback, id_of, ids_of, timeout_of
 from ._errors import BadRequestError
-from ._json import Object, fields_of, fitting, plain
+from ._failures import OnError
+from ._json import Object, fields_of, fitting, given, plain
 
 Attempt = int | Literal["next"]
 DEFAULT_CATEGORY = "engine"
@@ -19,6 +20,10 @@ class _Settings(TypedDict, total=False):
     cancelable: bool | None
     controllers: Iterable[Id] | None
     metadata: object
+
+
+class _OfWorker(TypedDict, total=False):
+    on_error: OnError | None
 
 
 class _OfJob(_Settings, total=False):
@@ -35,7 +40,7 @@ class QueueOptions(_OfJob, total=False):
     parent: Id | None
 
 
-class StepOptions(_OfJob, total=False):
+class StepOptions(_OfJob, _OfWorker, total=False):
     attempt: Attempt | None
     resume: bool
     category: str
@@ -47,7 +52,7 @@ class RunOptions(StepOptions, total=False):
     best_effort: bool
 
 
-class JobStepOptions(_Settings, total=False):
+class JobStepOptions(_Settings, _OfWorker, total=False):
     timeout: Duration | None
     queue_timeout: Duration | None
     exclusive: str | None
@@ -60,7 +65,7 @@ class JobOptions(JobStepOptions, total=False):
     if_exists: bool
 
 
-class TurnOptions(_Settings, total=False):
+class TurnOptions(_Settings, _OfWorker, total=False):
     """A chat decides the other options for its turns."""
 
     timeout: Duration
@@ -100,7 +105,7 @@ _CONVERSIONS: dict[str, Callable[[Any], object]] = {
 
 
 def settings_of(kind: type, options: Mapping[str, object]) -> Object:
-    """Returns a copy in the form of a request. Unused options are left out."""
+    """Returns a copy in the form of a request. Unused options are left out, and `on_error` stays a function."""
     defaults = _defaults_of(kind)
     if unknown := options.keys() - defaults.keys():
         raise TypeError(f"got an unexpected keyword argument {min(unknown)!r}")
@@ -110,7 +115,9 @@ def settings_of(kind: type, options: Mapping[str, object]) -> Object:
         if (value if defaults[name] is False else value is not None)
     }
     converted = {name: _CONVERSIONS[name](value) for name, value in used.items() if name in _CONVERSIONS}
-    return fields_of(plain(used | converted))
+    on_error = used.pop("on_error", None)
+    check_callback("on_error", on_error)
+    return fields_of(plain(used | converted)) | given(on_error=on_error)
 
 
 def takes(kind: type) -> Callable[[F], F]:

@@ -92,6 +92,7 @@ class Run(_BaseRun, SyncScope):
     def end(self, *, result: object = None, error: object = None) -> RunState:
         """Sends the remaining text and ends the run: failed with `error`, or completed.
 
+        Users see `error`. If it is an exception, they see only what the option `on_error` returns for it.
         It is cancelled if the work has learned of a cancel, or has an `error` after one.
         If text was lost or the result is invalid, the run fails and this raises.
         """

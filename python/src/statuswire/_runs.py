@@ -8,8 +8,9 @@ from urllib.parse import urlencode
 from ._arguments import Id, conversation_path, id_of, ids_of, run_path, segment
 from ._background import Call
 from ._conversations import expect_object, unless
-from ._exits import describe
-from ._json import Object, fitting, given
+from ._errors import log
+from ._failures import HIDDEN_ERROR, Failure, describe, error_fields, send_outcome
+from ._json import Object, given, plain
 from ._models import RunPage, RunState, StoredRun, read_run, read_run_page
 from ._session import Session
 from ._sightings import watched
@@ -76,13 +77,11 @@ def end_run(
     attempt: int | None = None,
 ) -> Call[StoredRun]:
     if isinstance(error, BaseException):
-        error = describe(error)
-    if isinstance(error, str):
-        error = fitting(error.replace(self.api.token, "[token]"), 0, 4_096)
-    body = given(
-        state=state or ("completed" if error is None else "failed"), result=result, error=error, attempt=attempt
-    )
-    return self.api.call(read_run, "POST", f"{run_path(conversation, id)}/end", body)
+        log.warning("the run %r: users do not see the text of this error: to show them one, pass a string", id)
+        error = Failure(HIDDEN_ERROR, describe(error))
+    body = given(state=state or ("completed" if error is None else "failed"), result=result, attempt=attempt)
+    send = partial(self.api.call, read_run, "POST", f"{run_path(conversation, id)}/end")
+    return send_outcome(send, plain(body | error_fields(error, self.api.token)))
 
 
 def delete_run(self: Session, conversation: Id, id: Id) -> Call[None]:

@@ -23,7 +23,8 @@ from ._errors import (
     TaskCancelledError,
     log,
 )
-from ._exits import TaskUnwinding, Unwinding, describe, is_cancel, is_clean_up, is_zero_exit, leaves_of
+from ._exits import TaskUnwinding, Unwinding, is_cancel, is_clean_up, is_zero_exit, leaves_of
+from ._failures import HIDDEN_ERROR, Failure, failure_of
 from ._interruptions import Interruptions
 from ._json import Object, plain
 from ._models import Acknowledgement, RunState
@@ -114,7 +115,7 @@ class Scope:
                 raise self._unwinding(str(error)) from None
             self._told.add(method)
 
-    def _end_call(self, result: object, error: object, is_exception: bool) -> Call[RunState]:
+    def _end_call(self, result: object, error: object) -> Call[RunState]:
         return self._core.end(result, error)
 
     def _close(self, start: Callable[[], Call[RunState]]) -> Future[RunState]:
@@ -127,16 +128,18 @@ class Scope:
 
     def _end(self, result: object, error: object) -> Future[RunState]:
         """Converts the values here, because lazy text depends on the caller's language."""
-        is_exception = isinstance(error, BaseException)
         try:
             error = self._failure_in(error) if isinstance(error, BaseException) else plain(error)
             result = plain(result)
         except BadRequestError as invalid:
-            result, error = invalid, error if isinstance(error, str | None) else repr(error)
-        return self._close(lambda: self._end_call(result, error, is_exception))
+            result, error = (
+                invalid,
+                error if isinstance(error, Failure | str | None) else Failure(HIDDEN_ERROR, repr(error)),
+            )
+        return self._close(lambda: self._end_call(result, error))
 
-    def _failure_in(self, error: BaseException) -> str | None:
-        """Returns the text of what is neither a cancel nor an exit after finished work."""
+    def _failure_in(self, error: BaseException) -> Failure | None:
+        """Returns what is neither a cancel nor an exit after finished work."""
         leaves = list(leaves_of(error))
         was_told = any(worker.stopped_by_cancel for worker in (self._core, *self._core.enclosing()))
         others = [
@@ -144,13 +147,13 @@ class Scope:
         ]
         if len(others) < len(leaves):  # also the cancel of a run around or inside this one
             self._core.stopped_by_cancel = True
-            return "; ".join(map(describe, others)) or None
+            return failure_of(others, self.id, self._core.on_error) if others else None
         if is_zero_exit(error):
             if self._core.stopped_by_cancel or not (doubt := self._interruptions.doubt_about(error)):
                 return None
             advice = "if it has finished, leave the block or call end() before the exit"
             log.warning("the work of the run %r may have been interrupted, because %s: %s", self.id, doubt, advice)
-        return "; ".join(map(describe, leaves))
+        return failure_of(leaves, self.id, self._core.on_error)
 
     def _enter(self) -> None:
         self._outer = outer = current_worker.get()

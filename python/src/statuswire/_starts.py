@@ -7,6 +7,7 @@ from ._arguments import Id, id_of, random_id, run_path
 from ._background import Call
 from ._best_effort import BestEffortWorker
 from ._errors import BadRequestError, RunCancelledError, RunDoneError, RunEndedError, RunReplacedError, log
+from ._failures import OnError
 from ._json import Object, encode
 from ._models import StoredRun, read_run
 from ._options import DEFAULT_CATEGORY
@@ -36,6 +37,7 @@ def start(session: Session, conversation: Id, settings: Object, parent: Worker |
     conversation, id = id_of("conversation", conversation), body.pop("id", random_id())
     category, as_step = body.pop("category", DEFAULT_CATEGORY), body.pop("as_step", False)
     best_effort = body.pop("best_effort", False)
+    on_error = body.pop("on_error", None)
     if "attempt" in body:
         body["worker"] = random_id()
     elif "resume" in body:
@@ -51,9 +53,10 @@ def start(session: Session, conversation: Id, settings: Object, parent: Worker |
     if parent:
         parent.check()
         parent.has_steps = True
+        on_error = on_error or parent.on_error
     if best_effort:
-        return _start_best_effort(session, conversation, id, body | {"replace": True}, category, parent)
-    return _start(session, run_path(conversation, id), body, category, parent)
+        return _start_best_effort(session, conversation, id, body | {"replace": True}, category, on_error, parent)
+    return _start(session, run_path(conversation, id), body, category, on_error, parent)
 
 
 def _is_open_in(worker: Worker, conversation: str) -> bool:
@@ -86,9 +89,12 @@ async def _put(session: Session, path: str, body: Object, parent: Worker | None)
     return reply
 
 
-async def _start(session: Session, path: str, body: Object, category: str, parent: Worker | None) -> Worker:
+async def _start(
+    session: Session, path: str, body: Object, category: str, on_error: OnError | None, parent: Worker | None
+) -> Worker:
     reply = await session.api.retry(partial(_put, session, path, body, parent))
     worker = Worker(session, read_run(reply), category)
+    worker.on_error = on_error
     worker.begin(body, reply)
     return worker
 
@@ -102,9 +108,16 @@ def unstarted_run(conversation: str, id: str, body: Object) -> StoredRun:
 
 
 async def _start_best_effort(
-    session: Session, conversation: str, id: str, body: Object, category: str, parent: Worker | None
+    session: Session,
+    conversation: str,
+    id: str,
+    body: Object,
+    category: str,
+    on_error: OnError | None,
+    parent: Worker | None,
 ) -> Worker:
     worker = BestEffortWorker(session, unstarted_run(conversation, id, body), category)
+    worker.on_error = on_error
     try:
         await worker.start(body, partial(_put, session, run_path(conversation, id), body, parent))
     except BaseException:

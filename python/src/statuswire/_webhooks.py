@@ -25,7 +25,7 @@ class Headers(Protocol):
 
 @dataclass(frozen=True, kw_only=True)
 class WebhookEvent:
-    """It has only ids: get the run for its text and answers."""
+    """Get the run for its text and answers."""
 
     id: str
     """The same in each delivery of this event."""
@@ -42,6 +42,8 @@ class WebhookEvent:
     parent: str | None = None
     """Set for a step."""
     queued: bool = False
+    error: object = None
+    """The whole error of a run that has ended. It is not meant for users."""
 
 
 def verify_webhook(*, secret: str | bytes | Iterable[str | bytes], headers: Headers, body: bytes | str) -> WebhookEvent:
@@ -74,6 +76,7 @@ def verify_webhook(*, secret: str | bytes | Iterable[str | bytes], headers: Head
             user=data.get("user"),
             parent=data.get("parent"),
             queued=data.get("queued", False),
+            error=data.get("error"),
         )
     except (LookupError, TypeError, ValueError, AttributeError):
         raise BadRequestError("the webhook is signed, but is not a Statuswire event") from None

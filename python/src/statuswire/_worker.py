@@ -8,7 +8,7 @@ import copy
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import Any
+from functools import partial
 
 from ._api import backoff
 from ._arguments import Id, id_of, run_path, seconds_of
@@ -23,7 +23,8 @@ from ._errors import (
     StatuswireError,
     log,
 )
-from ._json import Object, cut_text, encode, fitting, given
+from ._failures import HIDDEN_ERROR, Failure, OnError, error_fields, send_outcome
+from ._json import Object, cut_text, encode, given
 from ._models import Acknowledgement, RunState, StoredRun, read_run
 from ._outbox import Outbox
 from ._session import Session
@@ -31,7 +32,6 @@ from ._tails import Tails
 
 _POLL_SECONDS = 25
 _MAX_OVERFLOW = 64 << 20  # no server stores more text in a run
-_MAX_ERROR_BYTES = 4_096
 _MAX_LOG_BYTES = 1 << 20  # leaves most of the default `runs.text` to the other parts
 
 open_workers: ProcessLocal[set["Worker"]] = ProcessLocal(set)
@@ -60,6 +60,7 @@ class Worker:
         """The application has seen a cancel of this run or its parent. That counts if the cancel applies here."""
         self.committing: set[Worker] = set()
         """The workers, such as inner ones past their point of no return, that this run's cancel must wait for."""
+        self.on_error: OnError | None = None
         self.on_stop: Callable[[], None] | None = None
         """Called in the background thread when `stop_reason` is set."""
         self.before_close: set[Callable[[], None]] = set()
@@ -284,9 +285,14 @@ class Worker:
 
     async def _fail(self, error: StatuswireError) -> None:
         """Tries once: during an outage, retries would double the wait, and the run times out anyway."""
+
+        def send(fields: Object) -> Call[StoredRun]:
+            return self._api.queue(read_run, "POST", f"{self._path}/end", encode(fields | self.fence))
+
+        # The server's words about a limit tell users that their message was too large, and quote nothing.
+        failure = str(error) if error.code == "run_limit" else Failure(HIDDEN_ERROR, str(error))
         with suppress(StatuswireError):
-            body = encode(self._outcome(None, str(error)) | self.fence)
-            self.update(await self._api.queue(read_run, "POST", f"{self._path}/end", body))
+            self.update(await send_outcome(send, self._outcome(None, failure)))
 
     async def _release(self, prepare: Callable[[], Call[None]]) -> None:
         await self.outbox.flush()
@@ -307,7 +313,7 @@ class Worker:
                 self.stopped_by_cancel = await self._has_cancel_stopped_work()
             if isinstance(result, BadRequestError):  # it has no JSON form
                 raise result
-            await self.request("POST", "/end", self._outcome(result, error))
+            await send_outcome(partial(self.request, "POST", "/end"), self._outcome(result, error))
         except RunEndedError:
             self.update(await self._get(parts=False))
             if not self.run.cancel_requested and self.run.state != "cancelled":
@@ -321,18 +327,14 @@ class Worker:
         steps = self.run.children
         return bool(self.run.cancel_requested and steps and (steps.cancelled or steps.running))
 
-    def _fit_error(self, text: str) -> str:
-        return fitting(text.replace(self._api.token, "[token]"), 0, _MAX_ERROR_BYTES)
-
-    def _outcome(self, result: object, error: Any) -> Object:
-        if isinstance(error, str):
-            error = self._fit_error(error)
+    def _outcome(self, result: object, error: object) -> Object:
         stopped = self.stopped_by_cancel or (self.run.cancel_requested and error is not None)
         if stopped and not self.run.no_return_attempt:
-            return given(state="cancelled", result=result, error=error)
+            return given(state="cancelled", result=result) | error_fields(error, self._api.token)
         if stopped and error is None:
             error = f"A cancel stopped the work, but attempt {self.run.no_return_attempt} may have committed it."
-        return given(state="completed" if error is None else "failed", result=result, error=error)
+        state = "completed" if error is None else "failed"
+        return given(state=state, result=result) | error_fields(error, self._api.token)
 
     async def _heartbeat(self, interval: float) -> StoredRun:
         timeout = min(max(interval, 2), self._api.timeout)

@@ -263,7 +263,9 @@ describe("turns", { concurrency: 4 }, () => {
     await eventually(() => tabs.every(({ events }) => events.at(-1).message === "It failed."));
     const late = await room.agree(tabs, "refund|[call]");
     assert.deepEqual(late.pendingInterrupts, [interrupt]);
-    assert.doesNotMatch(await room.stored(), /internal detail/);
+    const stored = JSON.parse(await room.stored());
+    assert.deepEqual([stored[0].error, stored[0].userError], ["internal detail", "It failed."]);
+    assert.doesNotMatch(JSON.stringify(stored.map(({ parts }) => parts)), /internal detail/);
     await assert.rejects(late.runAgent(resume({ approved: false })), { code: "turn_outdated" });
     const done = late.runAgent(resume({ approved: true }));
     (await room.call(3)).emit(text("a", "done"), finished);

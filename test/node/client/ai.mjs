@@ -310,7 +310,7 @@ for (const [name, { answer, begin }] of Object.entries(backEnds)) {
     test("sends a lone error", MAY_HANG, async (t) => {
       const { chat } = await open(t, await newChat(), answer({ type: "error", errorText: "no quota" }));
       await chat.sendMessage({ text: "one" });
-      assert.deepEqual([chat.status, chat.error.message], ["error", "no quota"]);
+      assert.deepEqual([chat.status, chat.error.message], ["error", "An error occurred."]);
     });
 
     test("is resumed with its early data when the device's clock is two hours ahead", MAY_HANG, async (t) => {

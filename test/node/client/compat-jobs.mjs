@@ -46,3 +46,20 @@ test("a page follows a queued job and its step", MAY_HANG, async (t) => {
   assert.deepEqual([job.current.run.state, job.current.run.cancelledBy, step.current.run.parts], ["cancelled", "alice", { log: "Rows." }]);
   await shows("step completed,job cancelled");
 });
+
+test("a page does not see an exception, and its run still ends", MAY_HANG, async (t) => {
+  const server = await Server.start(t);
+  const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
+  const c = await server.newConversation("alice");
+  const client = await connect({ servers: server.ws, token: await server.sign("alice", 3_600), WebSocket, timeoutMillis: MAY_HANG.timeout });
+  t.after(() => client.close());
+  const error = new Error("SECRET");
+  for (const queue of [{ retry: true }, undefined]) await assert.rejects(publisher.job(c, "job", () => Promise.reject(error), { queue }), error);
+  await (await publisher.startRun(c, { id: "run" })).end({ error });
+  await publisher.queueRun(c, { id: "queued" });
+  await publisher.endRun(c, "queued", { error });
+
+  const seen = await Promise.all(["job", "run", "queued"].map((id) => runsOf(client, c).get(id)));
+  assert.deepEqual(seen.map((run) => `${run.state}: ${run.error}`), ["failed: The job failed.", "failed: An error occurred.", "failed: An error occurred."]);
+  assert.doesNotMatch(JSON.stringify([seen, await Array.fromAsync(client.conversation(c).history())]), /SECRET/);
+});

@@ -89,7 +89,7 @@ describe("runs across releases", () => {
       const long = "<é\u2028\n🙂".repeat(20_000);
       const run = await backEnd.createPublisher(service).startRun(id);
       run.part("answer").write(long);
-      assert.equal(await run.end({ error: new Error(long) }), "failed");
+      assert.equal(await run.end({ error: long }), "failed");
       const { parts, error } = await runs.get(run.id);
       assert.ok(parts.answer === long && error.startsWith(long.slice(0, 600)));
     });

@@ -42,7 +42,7 @@ async function bobCannotApprove(room, history) {
   const bob = await room.plain("bob", { messages: history });
   await submit(bob, true);
   assert.deepEqual([room.refunds, bob.chat.status], [0, "error"]);
-  if (room.stores) await isRefused(room, { messages: approving(history) });
+  await isRefused(room, { messages: approving(history) });
   return bob;
 }
 
@@ -55,40 +55,48 @@ async function answer({ runs }, part, value) {
   await runs.answer((await runs.list({ exclusive: "chat-approval" })).runs[0].id, part.approval.id, value);
 }
 
-for (const stores of [true, false]) {
-  describe(`chatTransport ${stores ? "with" : "without"} messages`, { concurrency: 3 }, () => {
-    test("64 approvals are the controller's", MAY_HANG, async (t) => {
-      const { room, alice, history } = await ask(t, { stores, count: 64 });
-      await bobCannotApprove(room, history);
-      await submit(alice, true);
-      assert.deepEqual([room.refunds, alice.chat.error], [64, undefined]);
-    });
-
-    test("more approvals than a run holds are nobody else's", MAY_HANG, async (t) => {
-      const { room, alice, history } = await ask(t, { stores, count: 65 });
-      await bobCannotApprove(room, history);
-      assert.equal(alice.chat.error?.message, stores ? "The approvals could not be stored." : undefined);
-    });
-
-    test("after a restore, only the controller approves", MAY_HANG, async (t) => {
-      const { room, history } = await ask(t, { stores, on: await Server.start(t) });
-      await restore(room.server);
-      await bobCannotApprove(room, history);
-      await submit(await room.plain("alice", { messages: history }), true);
-      assert.equal(room.refunds, 1);
-    });
-
-    test("a no stands after the runs have expired, and the controller can be asked again", MAY_HANG, async (t) => {
-      const { room, alice, history } = await ask(t, { stores, on: await Server.start(t, 'runs { max_age: "3s" }') });
-      await submit(alice, false);
-      await eventually(async () => (await room.states()).length === 0);
-      await bobCannotApprove(room, history);
-      await alice.chat.regenerate();
-      await submit(alice, true);
-      assert.equal(room.refunds, 1);
-    });
+describe("chatTransport", { concurrency: 3 }, () => {
+  test("64 approvals are the controller's", MAY_HANG, async (t) => {
+    const { room, alice, history } = await ask(t, { count: 64 });
+    await bobCannotApprove(room, history);
+    await submit(alice, true);
+    assert.deepEqual([room.refunds, alice.chat.error], [64, undefined]);
   });
-}
+
+  test("more approvals than a run holds are nobody else's", MAY_HANG, async (t) => {
+    const { room, alice, history } = await ask(t, { count: 65 });
+    await bobCannotApprove(room, history);
+    assert.equal(alice.chat.error?.message, "The approvals could not be stored.");
+  });
+
+  test("after a restore, only the controller approves", MAY_HANG, async (t) => {
+    const { room, history } = await ask(t, { on: await Server.start(t) });
+    await restore(room.server);
+    await bobCannotApprove(room, history);
+    await submit(await room.plain("alice", { messages: history }), true);
+    assert.equal(room.refunds, 1);
+  });
+
+  test("a no stands after the runs have expired, and the controller can be asked again", MAY_HANG, async (t) => {
+    const { room, alice, history } = await ask(t, { on: await Server.start(t, 'runs { max_age: "3s" }') });
+    await submit(alice, false);
+    await eventually(async () => (await room.states()).length === 0);
+    await bobCannotApprove(room, history);
+    await alice.chat.regenerate();
+    await submit(alice, true);
+    assert.equal(room.refunds, 1);
+  });
+});
+
+test("controllers that cannot be enforced are refused before anything is stored or run", MAY_HANG, async (t) => {
+  const room = await Room.create(t);
+  const unguarded = [{}, { runId: "r" }, { after: null }, { attempt: 1 }, { parallel: false }, { parallel: true }, { controllers: [] }];
+  for (const options of unguarded) {
+    const request = { chatId: room.id, controllers: [room.user("alice")], ...options };
+    await assert.rejects(streamChat(room.publisher, request, () => assert.fail("it was answered")), { kind: "bad_request", message: /pass the .*messages/ });
+  }
+  assert.deepEqual(await room.states(), []);
+});
 
 describe("a shared chat", { concurrency: true }, () => {
   test("takes 29 approvals from the controller only", MAY_HANG, async (t) => {
@@ -178,8 +186,8 @@ test("a request that names a waiting job does not become its controller", MAY_HA
   const job = await room.publisher.startRun(room.id, { id: "deploy", controllers: [room.user("alice")] });
   await job.askWithoutWaiting("Deploy?", { id: "q" });
   await job.release();
-  for (const messages of [[], undefined]) {
-    const request = { chatId: room.id, runId: "deploy", messages, attempt: 1, controllers: [room.user("bob")] };
+  for (const options of [{ messages: [], controllers: [room.user("bob")] }, {}]) {
+    const request = { chatId: room.id, runId: "deploy", attempt: 1, ...options };
     await assert.rejects(streamChat(room.publisher, request, () => assert.fail("it was answered")), isTurnRefusal);
   }
   await assert.rejects((await room.plain("bob")).runs.answer("deploy", "q", "yes"), { kind: "not_theirs", message: /only the controllers of run "deploy"/ });

@@ -234,7 +234,7 @@ describe("the job call", { concurrency: 3 }, () => {
       await job.commit(action).catch(() => {});
     }, { timeout: "1s" });
     await assert.rejects(call, { name: "AuthenticationError" });
-    assert.deepEqual([action.mock.callCount(), warningsOf(c).length], [0, 1]);
+    assert.deepEqual([action.mock.callCount(), warningsOf(c).filter((text) => !text.includes("onError")).length], [0, 1]);
   });
 
   jobTest("a long outage neither slows the jobs nor keeps the process alive", async ({ c, service, disconnect }) => {
@@ -257,7 +257,7 @@ describe("the job call", { concurrency: 3 }, () => {
     await job(({ askAndRelease }) => askAndRelease("Go?"));
     await answer();
     await assert.rejects(job(({ part }) => boom(part("answer").write("old")), { queue: { retry: { afterMillis: 60_000 } } }));
-    await shows(({ queued, error, retryAt, retries }) => queued && error === "boom" && retryAt instanceof Date && retries === undefined);
+    await shows(({ queued, error, retryAt, retries }) => queued && error === "The job failed." && retryAt instanceof Date && retries === undefined);
     await job(async ({ part }) => {
       part("answer").write("a");
       await shows(({ parts, retries, error, retryAt }) => parts.answer === "a" && retries === 1 && !error && !retryAt);

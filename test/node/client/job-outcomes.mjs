@@ -33,6 +33,7 @@ const queueOf = (kind) =>
 const matchers = {
   text: (run, text) => run.parts.answer === text,
   error: (run, error) => (error === "" ? run.error === undefined : run.error?.includes(error)),
+  user_error: (run, text) => run.userError === text,
   notice: (run, part) => run.parts[part]?.includes("[…"),
   keeps: (run, part, { flooded }) => run.parts[part].startsWith(floodLines(1, 100).join("")) && run.parts[part].endsWith(floodLines(flooded - 49, 50).join("")),
   questions: (run, count) => Object.keys(run.questions).length === count,
@@ -131,6 +132,7 @@ async function deliver(t, world, delivery) {
   const hasLogged = (text) => logOf(world.c).slice(earlierLines).join("\n").includes(text);
   await perform(delivery.before ?? []);
   const options = { queue: queueOf(delivery.queue), timeout: delivery.timeout, exclusive: delivery.exclusive && "label", signal: shutdown.signal };
+  if (delivery.marks) options.onError = (error) => (error instanceof Error ? "Out of paper." : undefined);
   options.onOutcome = (outcome) => (seen.outcome = outcome);
   const meanwhile = delivery.meanwhile && until(() => hasLogged("another worker holds"), "the wait").then(() => perform(delivery.meanwhile));
   const [{ status, value, reason }] = await Promise.allSettled([worker.job(world.c, "j", (job) => perform(delivery.work, job), options)]);

@@ -96,7 +96,8 @@ describe("jobs", { concurrency: true }, () => {
     await assert.rejects(stopped.pointOfNoReturn(), { name: "AbortError" });
     await until(() => finished.signal.aborted && job.signal.aborted, "the cancel");
     assert.deepEqual([await stopped.end({ error: new Error("the rollback failed") }), await finished.end()], ["cancelled", "completed"]);
-    assert.equal((await alice.get("stopped")).error, "the rollback failed");
+    assert.equal((await alice.get("stopped")).error, "An error occurred.");
+    assert.equal((await publisher.getRun(job.conversation, "stopped")).error, "the rollback failed");
     assert.equal((await held(job.step({ attempt: 1 }))).alreadyEnded, "cancelled");
     assert.equal(await job.end(), "cancelled");
   });

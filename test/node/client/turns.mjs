@@ -332,16 +332,27 @@ describe("a shared chat", { concurrency: 4 }, () => {
     assert.deepEqual(await room.states(), ["completed", "completed", "completed", "completed", "failed", "completed"]);
   });
 
-  test("hideErrors keeps the text of an error chunk from members", MAY_HANG, async (t) => {
+  test("only services get the text of an error chunk", MAY_HANG, async (t) => {
     const room = await Room.create(t);
     const logged = [];
     const produce = () => createUIMessageStream({ execute: () => assert.fail("SECRET"), onError: (error) => error.message });
-    const send = ({ chatId, runId, after, messages }) => streamChat(publisher, { chatId, runId, after, messages, hideErrors: true, onError: ({ message }) => void logged.push(message) }, produce);
+    const send = ({ chatId, runId, after, messages }) => streamChat(publisher, { chatId, runId, after, messages, onError: ({ message }) => void logged.push(message) }, produce);
     const [alice, bob] = [await room.shared("alice", { send }), await room.shared("bob")];
     await alice.chat.sendMessage({ text: "one" });
     await bob.shows(["one"], "error");
     assert.deepEqual([alice.chat.error.message, bob.chat.error.message, logged], ["An error occurred.", "An error occurred.", ["SECRET"]]);
-    assert.doesNotMatch(JSON.stringify(await publisher.getRun(room.id, (await bob.runs.list()).runs[0].id)), /SECRET/);
+    const [{ id }] = (await bob.runs.list()).runs;
+    assert.doesNotMatch(JSON.stringify(await bob.runs.get(id)), /SECRET/);
+    assert.equal((await publisher.getRun(room.id, id)).error, "SECRET");
+  });
+
+  test("hideErrors: false shows members the text of an error chunk", MAY_HANG, async (t) => {
+    const produce = () => ReadableStream.from([{ type: "error", errorText: "No quota." }]);
+    const send = ({ chatId, runId, after, messages }) => streamChat(publisher, { chatId, runId, after, messages, hideErrors: false }, produce);
+    const alice = await (await Room.create(t)).shared("alice", { send });
+    await alice.chat.sendMessage({ text: "one" });
+    await alice.shows(["one"], "error");
+    assert.equal(alice.chat.error.message, "No quota.");
   });
 
   test("says so if the back end does not store the messages", MAY_HANG, async (t) => {

@@ -122,7 +122,7 @@ function reserveStep({ target, stepIds, stepOwners }: Delivery, name: string | n
 }
 
 function stepOptionsOf({ target, attempt }: Delivery, name: string | number, given: StepOptions): JobOptions {
-  const { queue, signal, category, cancelable } = target.options;
+  const { queue, signal, category, cancelable, onError } = target.options;
   const job = target.options.parent ?? (attempt.run.parent as string | undefined); // the server has one level of steps
   const isInUncancelableStep = job !== undefined && cancelable === false;
   return {
@@ -130,6 +130,7 @@ function stepOptionsOf({ target, attempt }: Delivery, name: string | number, giv
     ...given,
     title: given.title ?? `${name}`,
     category: given.category ?? category,
+    onError: given.onError ?? onError,
     parent: job ?? target.id,
     queue,
     signal,

@@ -1,9 +1,8 @@
 // How a job's work ended decides what the server is told, and what the call does. Pure.
 
-import { shown } from "../../checks.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Reply } from "../api.ts";
-import { describe, isAbort } from "../outcome.ts";
+import { isAbort } from "../outcome.ts";
 import type { Dismissal } from "./attempt.ts";
 import type { JobOutcome, Retry } from "./types.ts";
 
@@ -33,6 +32,8 @@ export interface Facts {
   readonly isShutdown: boolean;
   /** It is a step whose job was dismissed. */
   readonly isOrphan: boolean;
+  /** The fields that report an error of the work. `error` is never empty, or a release would be a postponement. */
+  readonly errorFields: (error: unknown) => object;
 }
 
 /** How an attempt ends: the request that tells the server, and what the call does. */
@@ -54,7 +55,7 @@ export function decide(facts: Facts): Conclusion {
     return { route: "release", body: { retry_in: retryInOf(retry) }, verdict: exit, isBinding: true };
   }
   if (unwinding?.kind === "waiting") return { route: "release", body: {}, verdict: unwinding };
-  if (unwinding) return cancelled(exit, unwinding.error as Error);
+  if (unwinding) return cancelled(facts, unwinding.error as Error);
   if (exit.kind === "returned") {
     return { route: "end", body: { state: "completed", result: exit.result }, verdict: exit };
   }
@@ -66,15 +67,15 @@ export function decide(facts: Facts): Conclusion {
       isBinding: true,
     };
   }
-  if (cancel) return cancelled(exit, cancel);
+  if (cancel) return cancelled(facts, cancel);
   if (facts.isShutdown && facts.canPostpone) {
     return { route: "release", body: {}, verdict: { kind: "interrupted", error: exit.error } };
   }
   if (facts.isOrphan) return { route: "release", body: {}, verdict: exit };
-  const error = textOf(exit.error);
+  const failure = facts.errorFields(exit.error);
   return retry
-    ? { route: "release", body: { error, retry_in: retryInOf(retry) }, verdict: exit }
-    : { route: "end", body: { state: "failed", error }, verdict: exit };
+    ? { route: "release", body: { ...failure, retry_in: retryInOf(retry) }, verdict: exit }
+    : { route: "end", body: { state: "failed", ...failure }, verdict: exit };
 }
 
 /** The verdict after the report, which may have shown a cancel or another worker. */
@@ -109,11 +110,11 @@ export function outcomeOf(verdict: Verdict): JobOutcome | undefined {
 export const isShutdown = (signal: AbortSignal | undefined): boolean =>
   signal?.aborted === true && fieldsOf(signal.reason).name !== "TimeoutError";
 
-function cancelled(exit: Exit, cancel: Error): Conclusion {
+function cancelled({ exit, errorFields }: Facts, cancel: Error): Conclusion {
   const hasError = exit.kind === "threw" && !isAbort(exit.error, cancel) && fieldsOf(exit.error).cause !== cancel;
   return {
     route: "end",
-    body: { state: "cancelled", error: hasError ? textOf(exit.error) : undefined },
+    body: { state: "cancelled", ...(hasError && errorFields(exit.error)) },
     verdict: { kind: "cancelled", error: cancel },
   };
 }
@@ -127,10 +128,4 @@ function isPause(exit: Exit): boolean {
 function retryInOf(retry: Retry | undefined): string | undefined {
   const millis = Number(fieldsOf(retry).afterMillis);
   return millis > 0 ? `${Math.min(Math.ceil(millis), maxRetryMillis)}ms` : undefined;
-}
-
-/** Never empty, because a release without an error is a postponement. */
-function textOf(error: unknown): unknown {
-  const { message, name } = fieldsOf(error);
-  return describe([error, message, name].find((text) => typeof text === "string" && text !== "") ?? shown(error));
 }

@@ -2,6 +2,7 @@
 
 import { reasonOf, throwIfAborted, unlessAborted } from "../../deferred.ts";
 import { ClosedError } from "../../errors.ts";
+import { errorFieldsOf, failureOf, hiddenJobError } from "../failure.ts";
 import { warn } from "../warn.ts";
 import { Attempt } from "./attempt.ts";
 import {
@@ -191,6 +192,10 @@ export class Delivery {
       canPostpone: options.queue?.postpone !== undefined,
       isShutdown: isShutdown(options.signal),
       isOrphan: parent?.attempt.dismissal !== undefined,
+      errorFields: (thrown) => {
+        const { error, internalError } = failureOf(thrown, this.target, options.onError, hiddenJobError);
+        return errorFieldsOf(error, internalError);
+      },
     });
   }
 

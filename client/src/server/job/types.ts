@@ -93,7 +93,7 @@ export interface JobOptions extends Omit<
   readonly bufferLength?: number | undefined;
 }
 
-/** The default `title` is the step's name. The default `timeout` and `category` are the job's. */
+/** The default `title` is the step's name. The default `timeout`, `category` and `onError` are the job's. */
 export type StepOptions = Omit<JobOptions, "parent" | "queue" | "signal" | "onOutcome">;
 
 export interface QuestionOptions extends Omit<AskOptions, "id" | "signal"> {

@@ -4,7 +4,7 @@ from typing import Any
 
 from .._arguments import Id, id_of
 from .._background import Call
-from .._errors import AgentError, BadRequestError, log
+from .._errors import AgentError, BadRequestError
 from .._json import Object, fields_of, given, objects_in, plain
 from .._options import TurnOptions, settings_of
 from .._session import Session
@@ -16,7 +16,7 @@ from .decisions import Decision, same
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, read_record, record_of
 from .repeats import Repeats
 from .schemas import rules_of
-from .turn import HIDDEN_ERROR, Answer
+from .turn import Answer
 
 _ENTRY_FIELD = "statuswire_resume"
 
@@ -146,8 +146,7 @@ class _Events(Answer):
             case {"type": "RUN_ERROR"}:
                 raise AgentError(f"the agent reported an error: {stored.get('message')}")
             case {"type": "SUBAGENT_ERROR"}:
-                log.error("a subagent of the turn %r reported an error: %s", self.worker.run.id, stored.get("message"))
-                stored = stored | {"message": HIDDEN_ERROR}
+                stored = stored | {"message": self.hide(stored.get("message")).for_users}
             case {"type": "RUN_FINISHED", "outcome": {"type": "interrupt", "interrupts": interrupts}}:
                 self._interrupts = [_approval_of(interrupt) for interrupt in objects_in(interrupts)]
             case {"type": "RUN_FINISHED"}:

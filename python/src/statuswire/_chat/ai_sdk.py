@@ -4,7 +4,7 @@ import re
 
 from .._arguments import Id, id_of, random_id
 from .._background import Call
-from .._errors import BadRequestError, log
+from .._errors import BadRequestError
 from .._json import Object, fields_of, given, objects_in, plain
 from .._options import TurnOptions, settings_of
 from .._session import Session
@@ -13,7 +13,7 @@ from .admission import TurnRequest, start_turn
 from .approvals import Approval
 from .decisions import Decision
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, record_of
-from .turn import HIDDEN_ERROR, Answer
+from .turn import Answer
 
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
@@ -33,6 +33,8 @@ def chat(self: Session, conversation: Id, request: object, options: TurnOptions,
     title = options.get("title") or _title_of(messages)
     metadata = plain(options.get("metadata") or {}) | {"format": "ai-sdk"}
     settings = settings_of(TurnOptions, {**options, "title": title, "metadata": metadata})
+    if "controllers" in settings and "messages" not in body:  # only they show which tool calls the request approves
+        raise BadRequestError("controllers cannot guard any tool without messages: pass the page's whole request")
     turn = TurnRequest(
         conversation=id_of("conversation", conversation),
         id=id,
@@ -137,8 +139,9 @@ class _Chunks(Answer):
     def write(self, event: Object) -> None:
         chunk = {name: value for name, value in event.items() if value is not None or name in _NULLABLE}
         if self._hide_errors and chunk["type"] == "error":
-            log.error("the turn %r reported an error: %s", self.worker.run.id, chunk.get("errorText"))
-            chunk = {"type": "error", "errorText": HIDDEN_ERROR}
+            failure = self.hide(chunk.get("errorText"))
+            self.error = self.error or failure
+            chunk = {"type": "error", "errorText": failure.for_users}
         self._store(chunk)
         self._track_approvals(chunk)
         match chunk:

@@ -6,14 +6,13 @@ from contextlib import suppress
 
 from .._background import Call
 from .._errors import AgentError, BadRequestError, StatuswireError, log
+from .._failures import HIDDEN_ERROR, Failure, describe, failure_of
 from .._json import Object, fields_of
 from .._models import RunState
 from .._scope import AsyncScope, Scope, Space, SyncScope, uninterrupted
 from .._worker import Worker
 from . import approvals
 from .records import Parts, json_form
-
-HIDDEN_ERROR = "An error occurred."
 
 
 class Answer(ABC):
@@ -23,8 +22,8 @@ class Answer(ABC):
         self.worker = worker
         self.parts = Parts(worker, delta_fields)
         self.result: Object = {}
-        self.error: str | None = None
-        """A text for users that the events have reported."""
+        self.error: Failure | str | None = None
+        """What the events have reported."""
         self._controllers = controllers
         self._ending = False
 
@@ -42,9 +41,15 @@ class Answer(ABC):
     def finish(self) -> None:
         self.parts.finish()
 
-    async def end(self, error: object, is_exception: bool) -> RunState:
+    def hide(self, text: object) -> Failure:
+        """Logs an error that the events have reported, and treats it like an exception."""
+        log.error("the turn %r reported an error: %s", self.worker.run.id, text)
+        failure = failure_of([AgentError(str(text))], self.worker.run.id, self.worker.on_error)
+        return Failure(failure.for_users, str(text))
+
+    async def end(self, error: object) -> RunState:
         """Asks for the approvals before it ends the turn, so the conversation is never idle in between."""
-        error = HIDDEN_ERROR if error and is_exception else error or self.error
+        error = error or self.error
         if not self._ending:
             self._ending = True
             self.worker.committing.discard(self.worker)
@@ -56,8 +61,8 @@ class Answer(ABC):
                 is_stopped = self.worker.reason or self.worker.stopped_by_cancel
                 if error is None and not is_stopped and (pending := self.open_approvals()):
                     await self._ask(pending)
-            except StatuswireError:
-                await self.worker.end(error=HIDDEN_ERROR)
+            except StatuswireError as failure:
+                await self.worker.end(error=Failure(HIDDEN_ERROR, describe(failure)))
                 raise
         return await self.worker.end(self.result or None, error)
 
@@ -92,8 +97,8 @@ class _BaseTurn(Scope):
             )
         self._answer.write(fields)
 
-    def _end_call(self, result: object, error: object, is_exception: bool) -> Call[RunState]:
-        return self._answer.end(error, is_exception)
+    def _end_call(self, result: object, error: object) -> Call[RunState]:
+        return self._answer.end(error)
 
 
 class Turn(_BaseTurn, SyncScope):

@@ -5,6 +5,7 @@ import copy
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from .._arguments import Id, check_callback, id_of, run_path
@@ -17,6 +18,7 @@ from .._errors import (
     StatuswireError,
     log,
 )
+from .._failures import HIDDEN_JOB_ERROR, failure_of
 from .._json import Object
 from .._models import RunState
 from .._options import JobOptions, JobStepOptions, settings_of
@@ -201,6 +203,7 @@ class Attempt:
             cancel_requested=is_cancelled or bool(job and job.stopped_by_cancel),
             stopped_by_cancel=worker.stopped_by_cancel,
             is_set_aside=self.is_waiting or bool(follows_wait or (job and job.dismissal)),
+            failure_of=partial(failure_of, run=worker.run.id, on_error=worker.on_error, hidden=HIDDEN_JOB_ERROR),
         )
         self._report = after_return(self.result, facts) if self.error is None else after_error(self.error, facts)
         if self._report.fields.get("state") == "completed" and not worker.dismissal:

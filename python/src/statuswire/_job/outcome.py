@@ -3,13 +3,14 @@
 import asyncio
 import inspect
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Literal
 
 from .._arguments import timeout_of
 from .._errors import log
-from .._exits import describe, is_cancel, leaves_of
+from .._exits import is_cancel, leaves_of
+from .._failures import Failure
 from .._json import Object, given
 from .queue import JobQueue, Retry
 
@@ -43,6 +44,7 @@ class Facts:
     stopped_by_cancel: bool
     is_set_aside: bool
     """The work waits for an answer, or belongs to a job that this worker no longer holds."""
+    failure_of: Callable[[Sequence[BaseException]], Failure]
 
 
 def after_return(result: object, facts: Facts) -> Report:
@@ -65,21 +67,25 @@ def after_error(error: BaseException, facts: Facts) -> Report:
     is_pause, is_shutdown = any(isinstance(leaf, pauses) for leaf in leaves), any(map(_is_shutdown, leaves))
     retry = retry_for(error, facts.queue) if leaves else Retry()
     failures = [leaf for leaf in leaves if not isinstance(leaf, pauses) and not _is_shutdown(leaf)]
-    text = None if retry.postponed else "; ".join(map(describe, [retry.cause] if retry.cause else failures)) or None
+    causes = [retry.cause] if retry.cause else failures
+    is_reported = causes and not retry.postponed and (facts.cancel_requested or not facts.is_set_aside)
+    failure = facts.failure_of(causes) if is_reported else None
 
     if facts.cancel_requested:
-        report = Report("end", given(state="cancelled", error=text))
+        report = Report("end", given(state="cancelled", error=failure))
     elif facts.is_set_aside or not leaves:
         report = Report("release", {})
-    elif is_pause and not text:
+    elif is_pause and not failure:
         report = Report("release", {"resume": True})
     elif retry.follows or retry.postponed:
         delay = timeout_of(retry.after) if retry.after and 0 < retry.after <= _MAX_RETRY_SECONDS else None
-        report = Report("release", given(error=text, retry_in=delay))
+        report = Report("release", given(error=failure, retry_in=delay))
     elif is_shutdown and not facts.queue:
-        report = Report("release", given(error=text, keep_timeout=True))
+        report = Report("release", given(error=failure, keep_timeout=True))
     else:
-        report = Report("end", {"state": "failed", "error": text or "The worker shut down before the work finished."})
+        report = Report(
+            "end", {"state": "failed", "error": failure or "The worker shut down before the work finished."}
+        )
     is_signal = is_pause or is_queues_own(retry) or not all(isinstance(leaf, Exception) for leaf in leaves)
     return replace(report, passes_on=is_signal, is_urgent=is_shutdown)
 

@@ -24,6 +24,7 @@ from .._errors import (
     UnavailableError,
     log,
 )
+from .._failures import error_fields, send_outcome
 from .._json import Object, encode, given
 from .._models import RunState, StoredRun, read_run
 from .._questions import Questions
@@ -49,7 +50,9 @@ class JobWorker(Worker):
     ) -> None:
         self._start: Object = settings | {"job": True, "attempt": "next", "worker": random_id()}
         category = self._start.pop("category")
+        on_error = self._start.pop("on_error", parent.on_error if parent else None)
         super().__init__(session, unstarted_run(conversation, id, self._start), category)
+        self.on_error = on_error
         self.parent = parent
         self.outer = parent
         self.questions = Questions(self)
@@ -297,9 +300,7 @@ class JobWorker(Worker):
         await self.outbox.flush()
 
     async def _report(self, report: Report) -> None:
-        fields = dict(report.fields)
-        if "error" in fields:
-            fields["error"] = self._fit_error(fields["error"])
+        fields = report.fields | error_fields(report.fields.get("error"), self._api.token)
         if report.operation == "release":
             fields |= given(worker=self._start["worker"], with_parent=True if self.parent else None)
             with suppress(StatuswireError):
@@ -309,7 +310,7 @@ class JobWorker(Worker):
 
     async def _send_report(self, operation: str, fields: Object) -> None:
         try:
-            self.run = await self._send("POST", f"/{operation}", fields)
+            self.run = await send_outcome(partial(self._send, "POST", f"/{operation}"), fields)
         except BadRequestError as error:
             if self._lost:
                 raise
