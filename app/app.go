@@ -432,6 +432,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
 	if guard := a.fence.Load(); guard != nil {
 		opts.Await = guard.Wait
+		opts.MayLackDeletions = a.mayLackDeletions
 		a.awaitAccessData = guard.WaitGeneration
 	}
 	a.startLatest(live, replays[:], opts.Await)
@@ -496,6 +497,7 @@ func (a *App) startAdmin(ctx context.Context) error {
 		Keyring: a.keyring, KeyTokens: a.bearer, KeyGuard: a.keyGuard, BuiltInKeys: builtIn, KeyAvailable: a.checkKeyUsable,
 		Fleet: a.startFleet(), Presence: a.presence.List, Statuses: a.intake.Local(), Audit: a.audit,
 		Members:            clusteradmin.NewRemover(a.peers, a.engine),
+		CheckCurrent:       a.checkCurrent,
 		SyncPurges:         a.syncPurges,
 		DeleteRuns:         a.runs.Delete,
 		DiscardQueued:      a.discardQueued,

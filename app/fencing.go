@@ -9,6 +9,7 @@ import (
 	"github.com/statuswire/statuswire/internal/cluster/fence"
 	"github.com/statuswire/statuswire/internal/cluster/freshness"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/status"
 )
 
 // startFencing makes a removal of access wait for all nodes. In a cluster, it also makes this node
@@ -25,8 +26,6 @@ func (a *App) startFencing(ctx context.Context) error {
 		Views:        mirrors,
 		AwaitClients: a.awaitClients,
 		CanStore:     func() bool { return a.quorum.Err() == nil },
-
-		MayOthersCommit: a.engine.MayOthersCommit,
 	})
 	if err := a.steps.start(ctx, lease, "stop confirming the access data"); err != nil {
 		return err
@@ -78,7 +77,19 @@ func (a *App) recheckClients(since time.Time) {
 // so it is true only if the fence will repeat them.
 func (a *App) isCutOff() bool {
 	guard := a.fence.Load()
-	return guard != nil && guard.WillRecheck() && a.lease.Load().MayLackDeletions()
+	return guard != nil && guard.WillRecheck() && a.mayLackDeletions()
+}
+
+// mayLackDeletions reports whether this node must serve no stored data. It may be called once fencing has started.
+func (a *App) mayLackDeletions() bool { return a.lease.Load().MayLackDeletions() }
+
+// checkCurrent implements adminservice.Options.CheckCurrent. It waits for a reload that is under way.
+func (a *App) checkCurrent(ctx context.Context) error {
+	guard := a.fence.Load()
+	if guard != nil && (guard.Wait(ctx) != nil || a.mayLackDeletions()) {
+		return status.ErrUnavailable.Withf("this node cannot confirm that its data is current: try again, or use another node")
+	}
+	return nil
 }
 
 // accessErr returns why a cluster node cannot rely on its access data.

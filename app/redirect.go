@@ -15,16 +15,14 @@ func (a *App) startRedirects(context.Context) error {
 	}
 	storable := a.storageCheck(engine.StreamStatus)
 	a.redirector = redirect.Start(redirect.Deps{
-		Outage:                 a.readiness.Outage,
-		CanStore:               func() bool { return storable() == nil },
-		IsAnotherServing:       a.peers.IsAnotherServing,
-		MayHaveQuorumElsewhere: a.engine.MayHaveQuorumElsewhere,
-		ClosePages:             a.gateway.Redirect,
-		Services:               a.listServices,
-		Disconnect:             a.engine.DisconnectClient,
-		Logger:                 a.log,
-
-		AbortLongPolls: a.runs.AbortLongPolls,
+		Outage:           a.readiness.Outage,
+		CanStore:         func() bool { return storable() == nil },
+		IsAnotherServing: a.peers.IsAnotherServing,
+		ClosePages:       a.gateway.Redirect,
+		Services:         a.listServices,
+		Disconnect:       a.engine.DisconnectClient,
+		AbortLongPolls:   a.runs.AbortLongPolls,
+		Logger:           a.log,
 	})
 	a.steps.add("stop redirecting clients", a.redirector.Stop)
 	return nil

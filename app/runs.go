@@ -47,6 +47,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		OnRejected:     a.recordRejection,
 		Publishers:     a.keyGuard.Publishers,
 		Authorize:      a.runAccess.Authorize, Audit: a.audit.Record, Logger: a.log,
+		MayLackDeletions:   a.mayLackDeletions,
 		HasStateSubscriber: a.engine.HasStateSubscriber,
 	}
 	if deps.Reads, err = a.connect(natsconf.ComponentBroadcaster, shortQueue); err != nil {

@@ -48,9 +48,19 @@ type showRequest struct {
 	Brief bool `json:"brief"` // omit subscribers, so that no other node is queried
 }
 
+func (s *Service) checkCurrent(ctx context.Context) error {
+	if s.opts.CheckCurrent == nil {
+		return nil
+	}
+	return s.opts.CheckCurrent(ctx)
+}
+
 func (s *Service) show(ctx context.Context, r showRequest) (any, error) {
 	if _, err := status.ParseConversationID(string(r.ID)); err != nil {
 		return nil, admin.ErrInvalid.Withf("%s", err)
+	}
+	if err := s.checkCurrent(ctx); err != nil {
+		return nil, err
 	}
 	c, err := s.dir.Conversation(ctx, r.ID)
 	if err != nil {

@@ -31,6 +31,9 @@ type Options struct {
 	// SyncPurges blocks until purges of statuses and runs would survive a power failure.
 	// Optional.
 	SyncPurges func(context.Context) error
+	// CheckCurrent returns an error if another node may have deleted a conversation that this one has.
+	// Optional.
+	CheckCurrent func(context.Context) error
 	// WildcardCategories is how many categories a client's wildcard may cover. A conversation with more
 	// causes a warning. Default: no limit.
 	WildcardCategories int

@@ -33,6 +33,9 @@ func (s *Service) search(ctx context.Context, r searchRequest, limit int) ([]dir
 	if err != nil {
 		return nil, err
 	}
+	if err := s.checkCurrent(ctx); err != nil {
+		return nil, err
+	}
 	if d, ok := s.dir.(directory.Searcher); ok {
 		return d.Search(ctx, directory.Search{Owner: r.Owner, Member: r.Member, Text: text}, r.After, limit)
 	}

@@ -65,7 +65,8 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 		Ingest:      s.connect(natsconf.ComponentBroadcaster), Reads: s.client, State: s.state,
 		ConnectManager: func() (*nats.Conn, error) { return s.engine.Connect(natsconf.ComponentStreams, nats.SyncQueueLen(128)) },
 		IsLeader:       func() bool { return true }, CheckWritable: func() error { return nil },
-		CheckPurge: func(string) error { return s.deps.CheckSpace() },
+		MayLackDeletions: func() bool { return false },
+		CheckPurge:       func(string) error { return s.deps.CheckSpace() },
 		CheckSpace: func() error {
 			if s.diskFull.Load() {
 				return syscall.ENOSPC

@@ -49,6 +49,9 @@ type Deps struct {
 	OnSequence func(uint64)
 	// CheckWritable returns an error if STATUS cannot accept writes. It must not block.
 	CheckWritable func() error
+	// MayLackDeletions reports whether another node may have deleted what this one has. It must not
+	// block, and is needed only in a cluster.
+	MayLackDeletions func() bool
 	// CheckSpace returns an error while the disk counts as full. Then only conversations are deleted.
 	CheckSpace func() error
 	// CheckPurge returns an error if the disk is too full to purge or roll up the messages of RUNS that

@@ -186,6 +186,9 @@ func (s *Service) executeLocally(ctx context.Context, c call) ([]byte, *status.E
 	if statusErr != nil && statusErr.Is(status.ErrRunNotFound) && s.mayBeDeposed() { // its successor may have the run
 		statusErr = errUnavailable
 	}
+	if s.deps.Clustered && (c.has(runop.Reads) || c.Sender.Role == RoleUser) && s.deps.MayLackDeletions() {
+		data, statusErr = nil, errUnavailable
+	}
 	if statusErr == errUnavailable && o.ctx.Err() != nil && c.has(runop.Reads) && c.Request.Wait == "" {
 		statusErr = errNotOwner // the next owner can repeat it
 	}

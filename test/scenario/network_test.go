@@ -50,6 +50,11 @@ func (w *world) drop(from, to *node) {
 	w.nft(to, "add rule ip faults input ip saddr "+from.routeIP+" drop")
 }
 
+// reject makes a node's firewall reset the connections of another node. Resets themselves pass.
+func (w *world) reject(from, to *node) {
+	w.nft(to, "add rule ip faults input ip saddr "+from.routeIP+" tcp flags & rst == 0 reject with tcp reset")
+}
+
 func (w *world) repairNetwork() {
 	for _, n := range w.nodes {
 		w.nft(n, "flush chain ip faults input")

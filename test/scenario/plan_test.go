@@ -21,7 +21,7 @@ type profile struct {
 }
 
 var profiles = map[string]profile{
-	"short": {seeds: "2,9,10", faults: 3},
+	"short": {seeds: "2,5,9", faults: 3},
 	"long":  {seeds: "1-10", faults: 4, longFault: true},
 }
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/fence"
@@ -48,17 +47,12 @@ type Deps struct {
 	AwaitClients func(context.Context) error
 	// CanStore reports whether this node reaches a stream that accepts statuses. It must not block.
 	CanStore func() bool
-	// MayOthersCommit reports whether the other data nodes that are not known to be down are a majority.
-	// It may take a few seconds.
-	MayOthersCommit func(context.Context) bool
 }
 
 // Lease is safe for concurrent use.
 type Lease struct {
 	deps  Deps
 	tasks lifecycle.Group
-
-	isClusterDown atomic.Bool // this node is isolated, and no majority runs without it
 
 	pingTurn chan struct{} // held by one caller of AwaitMajority at a time; guards pingedAt
 	pingedAt time.Time     // when the last ping was sent to which a majority replied
@@ -82,7 +76,6 @@ func (l *Lease) Start(ctx context.Context) error {
 	l.deps.Peers.SetReporter(l.report)
 	_ = l.renewFromLeaders(ctx) // otherwise the node begins fenced
 	l.tasks.Every(renewInterval, l.renew)
-	l.tasks.Every(probeInterval, l.probe)
 	return nil
 }
 

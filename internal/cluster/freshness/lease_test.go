@@ -84,8 +84,6 @@ func startNodes(t *testing.T) (nodes []*node, committed *atomic.Uint64) {
 			Views:        map[string]freshness.View{bucket: n},
 			AwaitClients: n.awaitClients,
 			CanStore:     func() bool { return true },
-
-			MayOthersCommit: func(context.Context) bool { return true },
 		})
 		testkit.Must(t, n.Start(t.Context()))
 		t.Cleanup(func() { testkit.Must(t, errors.Join(n.Stop(context.Background()), p.Stop(context.Background()))) })

@@ -9,8 +9,8 @@ import (
 
 const pingTimeout = time.Second
 
-// AwaitMajority returns nil when this node has been in contact with a majority after the given time, or
-// none can be running without it. Concurrent callers share their round trips.
+// AwaitMajority returns nil when this node has been in contact with a majority after the given time.
+// Concurrent callers share their round trips.
 func (l *Lease) AwaitMajority(ctx context.Context, after time.Time) error {
 	if l.deps.Peers.Alone() || l.confirmedAt().After(after) {
 		return nil
@@ -21,7 +21,7 @@ func (l *Lease) AwaitMajority(ctx context.Context, after time.Time) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	for !l.pingedAt.After(after) && !l.confirmedAt().After(after) && !l.isClusterDown.Load() {
+	for !l.pingedAt.After(after) && !l.confirmedAt().After(after) {
 		if !l.ping(ctx) && !pause.For(ctx.Done(), retryDelay) {
 			return ctx.Err()
 		}

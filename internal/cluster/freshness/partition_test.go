@@ -15,7 +15,7 @@ import (
 )
 
 // startIsolatedNode returns the lease of a data node that reaches only an edge.
-func startIsolatedNode(t *testing.T, mayOthersCommit bool) *freshness.Lease {
+func startIsolatedNode(t *testing.T) *freshness.Lease {
 	e := enginetest.Start(t, enginetest.Options(t))
 	start := func(self peers.Node) *peers.Peers {
 		nc := enginetest.Connect(t, e, natsconf.ComponentPeers, nats.NoEcho())
@@ -35,8 +35,6 @@ func startIsolatedNode(t *testing.T, mayOthersCommit bool) *freshness.Lease {
 		Views:        map[string]freshness.View{bucket: view},
 		AwaitClients: func(context.Context) error { return nil },
 		CanStore:     func() bool { return false },
-
-		MayOthersCommit: func(context.Context) bool { return mayOthersCommit },
 	})
 	testkit.Must(t, lease.Start(t.Context()))
 	t.Cleanup(func() { testkit.Must(t, lease.Stop(context.Background())) })
@@ -55,7 +53,7 @@ func TestEveryConnectedNodeReachesAMajority(t *testing.T) {
 
 func TestNodeThatReachesOnlyAnEdgeWaitsForAMajority(t *testing.T) {
 	t.Parallel()
-	lease := startIsolatedNode(t, true)
+	lease := startIsolatedNode(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if lease.AwaitMajority(ctx, time.Now()) == nil {
@@ -63,10 +61,9 @@ func TestNodeThatReachesOnlyAnEdgeWaitsForAMajority(t *testing.T) {
 	}
 }
 
-func TestLastRunningNodeNeedsNoMajority(t *testing.T) {
+func TestNodeWithoutMajorityMayLackDeletions(t *testing.T) {
 	t.Parallel()
-	lease := startIsolatedNode(t, false)
-	ctx, cancel := context.WithTimeout(t.Context(), testkit.WaitLimit)
-	defer cancel()
-	testkit.Must(t, lease.AwaitMajority(ctx, time.Now()))
+	if !startIsolatedNode(t).MayLackDeletions() {
+		t.Error("the node trusts its stored data")
+	}
 }

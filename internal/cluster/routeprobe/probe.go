@@ -40,8 +40,6 @@ type Result struct {
 	// Problem explains why this node cannot form a route to the server, or is "" if none was
 	// found.
 	Problem string
-	// IsSilent is true if nothing at that address has refused or closed the connection either.
-	IsSilent bool
 }
 
 // Probe probes all routes concurrently and returns the results in the same order, within about
@@ -53,8 +51,6 @@ func (p Prober) Probe(ctx context.Context, routes []*url.URL) []Result {
 		wg.Go(func() { // exits within probeTimeout
 			self, err := p.probeOne(ctx, r)
 			results[i] = Result{Host: displayHost(routes, r), Self: self, DuplicateName: err == p.duplicateNameError(), Problem: describeError(err)}
-			wasClosed := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
-			results[i].IsSilent = results[i].Problem == noAnswer && !wasClosed
 		})
 	}
 	wg.Wait()
@@ -73,12 +69,6 @@ type rejection string
 
 func (r rejection) Error() string { return string(r) }
 
-// The problems of a server that may be running beyond a partition.
-const (
-	noAnswer   = "no answer"
-	noSuchHost = "no such host"
-)
-
 // describeError returns a short description that tells an operator what to check.
 func describeError(err error) string {
 	var rejected rejection
@@ -91,9 +81,9 @@ func describeError(err error) string {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "connection refused"
 	case errors.As(err, &dns) && dns.IsNotFound:
-		return noSuchHost
+		return "no such host"
 	}
-	return noAnswer
+	return "no answer"
 }
 
 func (p Prober) probeOne(ctx context.Context, route *url.URL) (self bool, err error) {

@@ -29,26 +29,3 @@ func Summarize(results []Result, isDataNode, firstStart bool) (text string, hasQ
 	}
 	return text, all-len(missing) >= needed
 }
-
-// MayHideMajority reports whether a majority of the probed nodes may be running without this one. A node
-// whose port refuses connections is not running.
-func MayHideMajority(results []Result) bool {
-	return isMajority(results, func(r Result) bool { return r.Problem == noAnswer || r.Problem == noSuchHost })
-}
-
-// MayOthersCommit reports whether a majority of the probed nodes, without this one, is not known to be
-// down. It believes a proxy or a DNS server that says so. After a partition, nodes answer before their
-// routes are back.
-func MayOthersCommit(results []Result) bool {
-	return isMajority(results, func(r Result) bool { return r.IsSilent || r.Problem == "" && !r.Self })
-}
-
-func isMajority(results []Result, matches func(Result) bool) bool {
-	count := 0
-	for _, r := range results {
-		if matches(r) {
-			count++
-		}
-	}
-	return count >= quorum.Majority(len(results))
-}

@@ -88,6 +88,9 @@ type Options struct {
 	// Await, if set, blocks until the node's access data is up to date. If it returns an error,
 	// the statuses are not delivered and are later recovered as a gap.
 	Await func(context.Context) error
+	// MayLackDeletions reports whether the replay cache may have a deleted conversation's statuses, and so
+	// must not be used. It must not block. Default: never.
+	MayLackDeletions func() bool
 	// OnDelivered, if set, is called with the number of receivers that accepted a message: once
 	// for all live receivers of its topic, and separately for each receiver that is catching
 	// up. It must return quickly and must not call the Fanout.
@@ -99,23 +102,24 @@ type Options struct {
 // DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
-		Shards:         runtime.GOMAXPROCS(0),
-		ShardQueue:     8192,
-		MaxWaiting:     1024,
-		MaxHeld:        256,
-		MaxHeldBytes:   256 << 10,
-		RepairTimeout:  2 * time.Second,
-		ReplayTimeout:  30 * time.Second,
-		RepairAttempts: 5,
-		Patience:       15 * time.Second,
-		RetryWait:      100 * time.Millisecond,
-		CheckEvery:     30 * time.Second,
-		MaxKept:        10_000,
-		Routes:         func() []uint64 { return nil },
-		TailBytes:      32 << 20,
-		MaxTail:        1024,
-		MaxTailBytes:   256 << 10,
-		Logger:         slog.New(slog.DiscardHandler),
+		Shards:           runtime.GOMAXPROCS(0),
+		ShardQueue:       8192,
+		MaxWaiting:       1024,
+		MaxHeld:          256,
+		MaxHeldBytes:     256 << 10,
+		RepairTimeout:    2 * time.Second,
+		ReplayTimeout:    30 * time.Second,
+		RepairAttempts:   5,
+		Patience:         15 * time.Second,
+		RetryWait:        100 * time.Millisecond,
+		CheckEvery:       30 * time.Second,
+		MaxKept:          10_000,
+		Routes:           func() []uint64 { return nil },
+		MayLackDeletions: func() bool { return false },
+		TailBytes:        32 << 20,
+		MaxTail:          1024,
+		MaxTailBytes:     256 << 10,
+		Logger:           slog.New(slog.DiscardHandler),
 	}
 }
 

@@ -145,7 +145,7 @@ func (s *upstreamSet) stateForCache() (recovery.StreamState, bool) {
 		return recovery.StreamState{}, false
 	}
 	state, err := s.state()
-	return state, err == nil && !s.stream.replaced.Load()
+	return state, err == nil && !s.stream.replaced.Load() && !s.opts.MayLackDeletions()
 }
 
 // disableCache stops serving from the replay cache, because deletions cannot be observed. It

@@ -38,9 +38,6 @@ type Deps struct {
 	CanStore func() bool
 	// IsAnotherServing reports whether a node in contact with this one can serve clients.
 	IsAnotherServing func() bool
-	// MayHaveQuorumElsewhere reports whether a majority may be running beyond this node's reach. It may
-	// take a few seconds.
-	MayHaveQuorumElsewhere func(context.Context) bool
 	// ClosePages closes the gateway's connections that were opened before a time, and returns their
 	// number. Unless all is set, it spares those that may not reconnect or resume.
 	ClosePages func(openedBefore time.Time, all bool) int
@@ -104,9 +101,6 @@ func (r *Redirector) check() {
 		return
 	}
 	isCertain := time.Since(r.lastAlone) >= steadyServing
-	if !isCertain && !r.deps.MayHaveQuorumElsewhere(r.tasks.Context()) {
-		return
-	}
 	if r.closingSince.IsZero() {
 		r.closingSince = time.Now()
 	}

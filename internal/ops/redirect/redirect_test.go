@@ -1,7 +1,6 @@
 package redirect_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -60,25 +59,22 @@ func TestWhoIsSentElsewhere(t *testing.T) {
 	for _, tt := range []struct {
 		name             string
 		othersServeAfter time.Duration
-		othersAreSilent  bool
 		endsAfter        time.Duration
 		pages            string
 		services         []uint64
 	}{
-		{"another node serves", 0, false, time.Hour, "all: true", []uint64{idle, requests, plain, bothAndBuffers, bothAndDrops, bothAndHasReturned}},
-		{"a majority is silent", time.Hour, true, time.Hour, "all: false", []uint64{requests, bothAndBuffers}},
-		{"a majority is down", time.Hour, false, time.Hour, "", nil},
-		{"the balancer has not noticed", 0, false, 4 * time.Second, "", nil},
-		{"others recover first", 30 * time.Second, false, 35 * time.Second, "", nil},
+		{"another node serves", 0, time.Hour, "all: true", []uint64{idle, requests, plain, bothAndBuffers, bothAndDrops, bothAndHasReturned}},
+		{"no other node is in reach", time.Hour, time.Hour, "all: false", []uint64{requests, bothAndBuffers}},
+		{"the balancer has not noticed", 0, 4 * time.Second, "", nil},
+		{"others recover first", 30 * time.Second, 35 * time.Second, "all: false", []uint64{requests, bothAndBuffers}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n := &node{start: time.Now(), endsAfter: tt.endsAfter}
 				r := redirect.Start(redirect.Deps{
-					Outage:                 n.outage,
-					CanStore:               func() bool { return n.outage() == nil },
-					IsAnotherServing:       func() bool { return time.Since(n.start) >= tt.othersServeAfter },
-					MayHaveQuorumElsewhere: func(context.Context) bool { return tt.othersAreSilent },
+					Outage:           n.outage,
+					CanStore:         func() bool { return n.outage() == nil },
+					IsAnotherServing: func() bool { return time.Since(n.start) >= tt.othersServeAfter },
 					ClosePages: func(_ time.Time, all bool) int {
 						n.mu.Lock()
 						defer n.mu.Unlock()
@@ -117,11 +113,10 @@ func TestServiceThatComesBackGetsSecondTrySoon(t *testing.T) {
 		var openedAt time.Time
 		var disconnects []time.Duration
 		r := redirect.Start(redirect.Deps{
-			Outage:                 func() error { return errors.New("no quorum") },
-			CanStore:               func() bool { return false },
-			IsAnotherServing:       func() bool { return false },
-			MayHaveQuorumElsewhere: func(context.Context) bool { return true },
-			ClosePages:             func(time.Time, bool) int { return 0 },
+			Outage:           func() error { return errors.New("no quorum") },
+			CanStore:         func() bool { return false },
+			IsAnotherServing: func() bool { return false },
+			ClosePages:       func(time.Time, bool) int { return 0 },
 			Services: func() []redirect.Service {
 				count := int64(time.Since(start) / time.Second)
 				return []redirect.Service{{ID: uint64(len(disconnects)), OpenedAt: openedAt, Published: count, Received: count}}

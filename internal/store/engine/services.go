@@ -1,12 +1,10 @@
 package engine
 
 import (
-	"context"
 	"slices"
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/statuswire/statuswire/internal/cluster/routeprobe"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
@@ -42,17 +40,4 @@ func (e *Engine) DisconnectClient(id uint64) {
 	if srv := e.running(); srv != nil {
 		_ = srv.DisconnectClientByID(id) // fails if the client is gone
 	}
-}
-
-// MayHaveQuorumElsewhere probes the data nodes, which takes up to two seconds. It reports whether a
-// majority may be running beyond this node's reach.
-func (e *Engine) MayHaveQuorumElsewhere(ctx context.Context) bool {
-	srv := e.running()
-	return srv != nil && routeprobe.MayHideMajority(e.probe(ctx, srv))
-}
-
-// MayOthersCommit probes the data nodes too, and returns the result of routeprobe.MayOthersCommit.
-func (e *Engine) MayOthersCommit(ctx context.Context) bool {
-	srv := e.running()
-	return srv != nil && routeprobe.MayOthersCommit(e.probe(ctx, srv))
 }

@@ -28,6 +28,14 @@ type standalone struct{}
 func (standalone) MayLackDeletions() bool { return false }
 func (standalone) HasLeader() bool        { return false }
 
+// checkCurrent fails if what has just been read may belong to a deleted conversation.
+func (r *Reader) checkCurrent() error {
+	if r.cluster.MayLackDeletions() {
+		return fmt.Errorf("read history: %w", ErrUnavailable)
+	}
+	return nil
+}
+
 // streamState returns the stream's state, with message counts for the matching subjects unless
 // subjects is "". It fails rather than return one that may be outdated.
 func (r *Reader) streamState(ctx context.Context, subjects string) (streamState, error) {

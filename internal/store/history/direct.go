@@ -38,10 +38,16 @@ func (r *Reader) get(ctx context.Context, req request) (page, error) {
 		hidden = nil // lastOfEach filters its own result
 	}
 	p, err := r.read(ctx, conns, req, hidden)
+	if err == nil && len(req.MultiLast) == 0 { // Snapshot and LastOf check their own results
+		err = r.checkCurrent()
+	}
+	if err != nil {
+		return page{}, err
+	}
 	if n := len(p.messages); n > 0 {
 		r.onSequence(max(p.upTo, p.messages[n-1].Sequence))
 	}
-	return p, err
+	return p, nil
 }
 
 // getOne requests a single message. found is false if there is none.

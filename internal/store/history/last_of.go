@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -17,8 +18,11 @@ func (r *Reader) LastOf(ctx context.Context, conversations []status.Conversation
 	var s Snapshot
 	var err error
 	memory.Contain(func() { s, err = r.newest(ctx, subjects, 0) })
+	if err = cmp.Or(err, r.checkCurrent()); err == nil {
+		return s.Messages, nil
+	}
 	if !errors.Is(err, ErrTooManySubjects) || len(conversations) < 2 {
-		return s.Messages, err
+		return nil, err
 	}
 	half := len(conversations) / 2
 	first, err := r.LastOf(ctx, conversations[:half])

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -109,13 +110,17 @@ func (r *Reader) Snapshot(ctx context.Context, c status.ConversationID) (Snapsho
 		return Snapshot{}, err
 	}
 	s, err := r.newest(ctx, []string{status.ConversationSubjects(c)}, 0)
+	if err = cmp.Or(err, r.checkCurrent()); err != nil {
+		return Snapshot{}, err
+	}
 	s.Epoch = epoch
-	return s, err
+	return s, nil
 }
 
 // LastSequences returns the newest sequence of each stored subject that matches one of the
 // given literals or wildcards, and the stream's last sequence at that time. It returns
-// ErrTooManySubjects if more than 1024 subjects match.
+// ErrTooManySubjects if more than 1024 subjects match. It reveals no status, so it also works on a
+// node without a majority.
 func (r *Reader) LastSequences(ctx context.Context, subjects ...string) (last map[string]uint64, upTo uint64, err error) {
 	s, err := r.newest(ctx, subjects, 0)
 	if err != nil {

@@ -20,8 +20,7 @@ const (
 
 var errPartitioned = errors.New("this node has no contact with a majority of the data nodes")
 
-// isWithMajority reports whether this node has recently been in contact with a majority, or none can be
-// running without it.
+// isWithMajority reports whether this node has recently been in contact with a majority.
 func (s *Session) isWithMajority() bool {
 	ctx, cancel := context.WithTimeout(s.ctx, contactTimeout)
 	defer cancel()

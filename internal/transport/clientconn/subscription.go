@@ -124,9 +124,9 @@ func (sub *Subscription) Ready(ctx context.Context) error {
 // User implements fanout.Pacer.
 func (sub *Subscription) User() status.UserID { return sub.session.Grant().User }
 
-// Ended implements fanout.Receiver. The client may subscribe again and resume. A resumable
-// client is disconnected instead of getting an -ERR, so that it resubscribes automatically when
-// it reconnects.
+// Ended implements fanout.Receiver. The client may subscribe again and resume. A client that is
+// resumable or begins with the history is disconnected instead of getting an -ERR, so that it
+// resubscribes automatically when it reconnects.
 func (sub *Subscription) Ended(up *fanout.Subscription, reason string) {
 	s := sub.session
 	s.mu.Lock()
@@ -135,7 +135,7 @@ func (sub *Subscription) Ended(up *fanout.Subscription, reason string) {
 		s.unregisterLocked(sub)
 		s.retainCheckpointLocked(sub)
 	}
-	canResume := sub.hasPosition && up.Unread()
+	canResume := (sub.hasPosition || s.HasHistory()) && up.Unread()
 	s.mu.Unlock()
 	s.out.End(&sub.tally)
 	if canResume {

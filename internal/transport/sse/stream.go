@@ -49,7 +49,8 @@ type Stream struct {
 	framing  framing
 
 	isEventSource    bool
-	heartbeatIsEvent bool // set by Source.open
+	resumesAt        string // the request's Last-Event-ID
+	heartbeatIsEvent bool   // set by Source.open
 }
 
 // Source produces the events of a stream. Its methods run on the stream's goroutine.
@@ -78,6 +79,7 @@ func (e *Endpoint) Serve(r *httpapi.Request, remote netip.AddrPort, slot clientc
 	_ = conn.SetDeadline(time.Time{})
 	s := &Stream{endpoint: e, token: token, header: r.Writer.Header().Clone(), source: source, framing: chunked}
 	s.isEventSource = r.Header.Get("Accept") == "text/event-stream"
+	s.resumesAt = r.Header.Get(lastEventID)
 	if !r.ProtoAtLeast(1, 1) {
 		s.framing = untilClose
 	}
@@ -101,7 +103,7 @@ func (s *Stream) Run() *clienterr.CloseReason {
 	if err != nil {
 		return new(clientconn.ClosingFor(err))
 	}
-	if !s.isEventSource || s.heartbeatIsEvent { // without the manual's code, EventSource stops at a proxy's error
+	if !s.stopsAtHTTPError() { // such as a proxy's
 		s.SetReconnects()
 	}
 	return new(s.source.serve(s))
@@ -110,30 +112,34 @@ func (s *Stream) Run() *clienterr.CloseReason {
 // begin starts the response with first, followed by the events that are already queued. It fails
 // if the stream has ended meanwhile.
 func (s *Stream) begin(first []byte) error {
-	h := s.header.Clone()
-	httpapi.SetStreamHeaders(h, "text/event-stream; charset=utf-8")
-	if s.framing == chunked {
-		h.Set("Transfer-Encoding", "chunked")
-	}
-	if !s.Outbox().Begin(httpapi.RawResponse(http.StatusOK, h, s.framing.frame(first, 0))) {
+	if !s.Outbox().Begin(s.response(s.framing.frame(first, 0))) {
 		return clienterr.End(clienterr.CloseNormal())
 	}
 	return nil
 }
 
-// refuse returns the error that ends a stream whose subscription is refused. EventSource stops at any HTTP error,
-// so it gets a transient one as an event. With heartbeat=true, the manual's code opens a new stream.
+// refuse returns the error that ends a stream whose subscription is refused.
 func (s *Stream) refuse(subject string, r clienterr.Refusal) error {
 	s.RecordRefusal(subject, r)
-	if r.IsTransient() && s.isEventSource && !s.heartbeatIsEvent {
-		_ = s.begin(append(appendRetry(nil, reconnectAfter()), '\n')) // fails only if the stream has ended
-	}
 	return clienterr.End(clienterr.CloseRefused(r))
+}
+
+// stopsAtHTTPError is true for an EventSource without the manual's code, which opens a new stream.
+func (s *Stream) stopsAtHTTPError() bool { return s.isEventSource && !s.heartbeatIsEvent }
+
+// response returns the head of a successful response, followed by the start of its body.
+func (s *Stream) response(body []byte) []byte {
+	h := s.header.Clone()
+	httpapi.SetStreamHeaders(h, "text/event-stream; charset=utf-8")
+	if s.framing == chunked {
+		h.Set("Transfer-Encoding", "chunked")
+	}
+	return httpapi.RawResponse(http.StatusOK, h, body)
 }
 
 // EncodeClose implements clientconn.Transport. It returns a whole error response if none has begun, and
 // otherwise an error event with a delay. EventSource reconnects after that delay, and then gets a
-// permanent error as an HTTP status.
+// permanent error as an HTTP status. It stops at any such status, so it gets an outage as an event.
 func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {
 	switch started := s.Outbox().Seal(); {
 	case started && closing.HTTPError == nil:
@@ -141,13 +147,21 @@ func (s *Stream) EncodeClose(closing clienterr.CloseReason) []byte {
 	case closing.HTTPError == nil:
 		return nil
 	case started:
-		delay := reconnectAfter() + time.Duration(closing.RetryAfter)*time.Second
-		return s.framing.end(appendEvent(appendRetry(nil, delay), "error", strictjson.OneLine(clienterr.JSON(closing.HTTPError, closing.RetryAfter))))
+		return s.framing.end(appendError(nil, closing))
+	case s.stopsAtHTTPError() && closing.HTTPError.Code == http.StatusServiceUnavailable:
+		position := []byte("id: " + s.resumesAt + "\n") // by the standard, a new stream's event without an id clears it
+		return s.response(s.framing.end(appendError(position, closing)))
 	}
 	h := s.header.Clone()
 	body := append((&httpapi.Error{Err: closing.HTTPError, RetryAfter: closing.RetryAfter}).Encode(h), '\n')
 	h.Set("Content-Length", strconv.Itoa(len(body)))
 	return httpapi.RawResponse(closing.HTTPError.Code, h, body)
+}
+
+// appendError appends the event that ends a stream, with the delay before the client reconnects.
+func appendError(b []byte, closing clienterr.CloseReason) []byte {
+	delay := reconnectAfter() + time.Duration(closing.RetryAfter)*time.Second
+	return appendEvent(appendRetry(b, delay), "error", strictjson.OneLine(clienterr.JSON(closing.HTTPError, closing.RetryAfter)))
 }
 
 // SubscriptionEnded implements clientconn.Transport. It closes the stream.
