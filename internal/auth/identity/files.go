@@ -132,8 +132,11 @@ func (is *issuer) watch(ctx context.Context) {
 // reloadIfChanged reloads the keys if the file has changed.
 func (f *fileSource) reloadIfChanged(is *issuer) {
 	var all []*jwk.Key
-	var err error
-	switch f.file.Poll(func() { all, err = f.read() }) {
+	change, err := f.file.Poll(func() (err error) {
+		all, err = f.read()
+		return err
+	})
+	switch change {
 	case safefile.Unchanged:
 		return
 	case safefile.Missing:

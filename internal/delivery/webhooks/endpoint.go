@@ -64,8 +64,11 @@ func (e *endpoint) reload() {
 		return
 	}
 	var creds *credentials
-	var err error
-	switch found := e.files.Poll(func() { creds, err = e.receiver.readCredentials() }); {
+	found, err := e.files.Poll(func() (err error) {
+		creds, err = e.receiver.readCredentials()
+		return err
+	})
+	switch {
 	case found == safefile.Unchanged:
 	case found == safefile.Missing:
 		e.log.Error("the secret or CA file of a webhook receiver is missing; keeping its last contents until restart")

@@ -74,13 +74,16 @@ func (s *Store) Stop() { s.tasks.Stop() }
 // does not use Start calls it every safefile.PollInterval, from one goroutine.
 func (s *Store) Poll() {
 	var pair *Pair
-	var err error
-	read := func() { pair, err = s.read(s.files) }
-	switch s.watch.Poll(read) {
+	read := func() (err error) {
+		pair, err = s.read(s.files)
+		return err
+	}
+	change, err := s.watch.Poll(read)
+	switch change {
 	case safefile.Unchanged:
 		return
 	case safefile.Missing:
-		read() // to get an error that names the missing file
+		err = read() // it names the missing file
 	}
 	if err == nil && s.beforeUse != nil {
 		err = s.beforeUse(pair)

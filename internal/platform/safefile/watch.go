@@ -22,6 +22,7 @@ type Change int
 const (
 	Unchanged Change = iota
 	Reloaded         // the files changed and were read
+	Failed           // the files changed and could not be read, or now fail for another reason
 	Missing          // one of the files no longer exists
 )
 
@@ -35,6 +36,7 @@ const (
 type Watcher struct {
 	paths       []string
 	loaded      []fs.FileInfo // state at the last load, successful or not; nil if missing
+	failure     error         // of the last load
 	seen        []fs.FileInfo // state at the last poll
 	stablePolls int           // polls since the state last changed
 }
@@ -51,32 +53,45 @@ func NewWatcher(paths ...string) *Watcher {
 // Poll calls read if the files have changed since the last load and have been stable for two
 // polls, because a partly written secret can look valid. If they change during read, Poll
 // returns Unchanged and the caller must discard what it read.
-func (w *Watcher) Poll(read func()) Change {
+//
+// After an error it calls read in every poll, because the remedy need not change the files: it can be
+// another owner, a directory's mode or a free descriptor. The same error is reported only once.
+func (w *Watcher) Poll(read func() error) (Change, error) {
 	current := w.stat()
+	isLoaded := sameFiles(current, w.loaded)
 	switch {
 	case !sameFiles(current, w.seen):
 		w.seen = current
 		w.stablePolls = 0
-		return Unchanged
-	case sameFiles(current, w.loaded):
-		return Unchanged
+		return Unchanged, nil
+	case isLoaded && w.failure == nil:
+		return Unchanged, nil
 	}
 	w.stablePolls++
 	if slices.Contains(current, nil) {
 		if w.stablePolls < missingPolls {
-			return Unchanged
+			return Unchanged, nil
 		}
 		w.loaded = current
-		return Missing
+		w.failure = nil
+		return Missing, nil
 	}
-	read()
+	err := read()
 	if after := w.stat(); !sameFiles(after, current) {
 		w.seen = after
 		w.stablePolls = 0
-		return Unchanged
+		return Unchanged, nil
 	}
+	previous := w.failure
 	w.loaded = current
-	return Reloaded
+	w.failure = err
+	switch {
+	case err == nil:
+		return Reloaded, nil
+	case isLoaded && err.Error() == previous.Error():
+		return Unchanged, nil
+	}
+	return Failed, err
 }
 
 // stat returns each path's file info, or nil for a missing file.

@@ -14,6 +14,7 @@ type fixture struct {
 	dir   string
 	files *safefile.Watcher
 	reads int
+	err   error // of each read
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -38,11 +39,16 @@ func (f *fixture) remove(name string) {
 	}
 }
 
+func (f *fixture) read() error {
+	f.reads++
+	return f.err
+}
+
 // want polls once for each expected result.
 func (f *fixture) want(changes ...safefile.Change) {
 	f.t.Helper()
 	for i, want := range changes {
-		if got := f.files.Poll(func() { f.reads++ }); got != want {
+		if got, err := f.files.Poll(f.read); got != want || (err != nil) != (want == safefile.Failed) {
 			f.t.Fatalf("look %d: %v, want %v", i, got, want)
 		}
 	}
@@ -64,7 +70,11 @@ func TestPollRetriesAfterChangeDuringRead(t *testing.T) {
 	f := newFixture(t)
 	f.write("a", "22")
 	f.want(safefile.Unchanged)
-	if got := f.files.Poll(func() { f.write("a", "333") }); got != safefile.Unchanged {
+	rewrite := func() error {
+		f.write("a", "333")
+		return nil
+	}
+	if got, _ := f.files.Poll(rewrite); got != safefile.Unchanged {
 		t.Errorf("file changed during the read: got %v", got)
 	}
 	f.want(safefile.Reloaded, safefile.Unchanged)
@@ -83,4 +93,19 @@ func TestPollReportsMissingAndRestoredFile(t *testing.T) {
 	f.want(safefile.Missing, safefile.Unchanged)
 	f.write("a", "1")
 	f.want(safefile.Unchanged, safefile.Reloaded)
+}
+
+func TestPollReadsAgainAfterAnError(t *testing.T) {
+	f := newFixture(t)
+	f.write("a", "22")
+	f.err = os.ErrPermission
+	f.want(safefile.Unchanged, safefile.Failed, safefile.Unchanged, safefile.Unchanged)
+	f.err = os.ErrInvalid
+	f.want(safefile.Failed, safefile.Unchanged)
+	f.err = nil
+	f.want(safefile.Reloaded)
+	reads := f.reads
+	if f.want(safefile.Unchanged); f.reads != reads {
+		t.Error("a loaded file is read again")
+	}
 }

@@ -42,8 +42,10 @@ func (o Options) watchedFiles() *safefile.Watcher {
 func (s *Source) reloadLoop() {
 	for pause.For(s.tasks.Done(), safefile.PollInterval) {
 		var creds credentials
-		var err error
-		found := s.files.Poll(func() { creds, err = s.opts.readCredentials() })
+		found, err := s.files.Poll(func() (err error) {
+			creds, err = s.opts.readCredentials()
+			return err
+		})
 		switch {
 		case found == safefile.Unchanged:
 		case found == safefile.Missing:

@@ -80,8 +80,10 @@ func (s *urlSetting) beforeConnect(_ context.Context, c *pgx.ConnConfig) error {
 func (s *Source) reloadLoop(a *urlSetting) {
 	for pause.For(s.tasks.Done(), safefile.PollInterval) {
 		var t target
-		var err error
-		found := a.file.Poll(func() { t, err = a.read("") })
+		found, err := a.file.Poll(func() (err error) {
+			t, err = a.read("")
+			return err
+		})
 		switch {
 		case found == safefile.Unchanged:
 		case found == safefile.Missing:
