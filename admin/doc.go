@@ -74,7 +74,7 @@
 //	                           "conversations","public","bearer","created","built_in"}],"more"}
 //	admin.key.end              {"name"} → {"key"}
 //	                           Revokes the key and closes its connections on all nodes.
-//	admin.user.block           {"user","reason"} → {"revocation"}
+//	admin.user.block           {"user","reason","message"} → {"revocation"}
 //	                           Closes the user's connections and rejects logins on all nodes.
 //	admin.user.show            {"user"} → {"user","block","tokens_revoked_before"}
 //	admin.user.unblock         {"user"} → {"was"}
@@ -82,7 +82,7 @@
 //	admin.token.restore        {"user"} or {"jti"} → {"was"}
 //	admin.user.list, admin.token.list
 //	                           {"after","limit"} → {"revocations":[{"user","jti","before",
-//	                           "reason","by","created","until"}],"more"}
+//	                           "reason","message","by","created","until"}],"more"}
 //	                           "after" is the last entry of the previous page.
 //	admin.why                  {"user","subject","queue","action"} or {"token"} →
 //	                           {"user","subject","queue","action","steps":[{"step","found",

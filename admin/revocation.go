@@ -7,8 +7,9 @@ import (
 
 // BlockRequest blocks or unblocks a user.
 type BlockRequest struct {
-	User   status.UserID `json:"user"`
-	Reason string        `json:"reason,omitempty"` // sent to the user's clients; unused for unblock
+	User    status.UserID `json:"user"`
+	Reason  string        `json:"reason,omitempty"`  // for operators and the audit log; unused for unblock
+	Message string        `json:"message,omitempty"` // sent to the user's clients; unused for unblock
 }
 
 // RevocationResponse is the reply of user.block and token.revoke.

@@ -60,5 +60,5 @@ func (a *App) blockedDenial(user status.UserID) *session.Denial {
 	if !blocked {
 		return nil
 	}
-	return &session.Denial{Reason: clienterr.ReasonBlocked(e.Reason), Final: true, User: user}
+	return &session.Denial{Reason: clienterr.ReasonBlocked(e.Message), Final: true, User: user}
 }

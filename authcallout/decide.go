@@ -99,7 +99,7 @@ func (s *Service) checkRevocation(ctx context.Context, id identity.Identity) err
 		if s.deps.IsCutOff != nil && s.deps.IsCutOff() {
 			return fmt.Errorf("%w: this node cannot tell whether the user is still blocked", errVerifier)
 		}
-		return &blockedError{user: id.User, reason: e.Reason}
+		return &blockedError{user: id.User, message: e.Message}
 	}
 	if reason := revocation.Reason(s.deps.Revocations, id.User, id.TokenID, id.Issued); reason != "" {
 		return &revokedError{user: id.User, reason: reason}

@@ -46,7 +46,7 @@ func denialOf(err error) (session.Denial, Cause) {
 
 	case errors.As(err, &blocked):
 		// The operator wrote the reason for the user, so it is safe to reveal.
-		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.reason), Final: true, User: blocked.user}, CauseRevoked
+		return session.Denial{Reason: clienterr.ReasonBlocked(blocked.message), Final: true, User: blocked.user}, CauseRevoked
 
 	case errors.As(err, &revoked):
 		// Does not reveal why the token was revoked.
@@ -99,10 +99,10 @@ func (e *accessDeniedError) Error() string {
 }
 func (e *accessDeniedError) Unwrap() error { return errAccessDenied }
 
-// blockedError reports a blocked user, with the operator's reason.
+// blockedError reports a blocked user, with the operator's message to that user.
 type blockedError struct {
-	user   status.UserID
-	reason string
+	user    status.UserID
+	message string
 }
 
 func (e *blockedError) Error() string { return "the user is blocked" }

@@ -9,10 +9,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Block blocks the user on all nodes. The user's connections are closed with the reason, and
-// logins are rejected until Unblock.
-func (c *Client) Block(ctx context.Context, user status.UserID, reason string) (revocation.Entry, error) {
-	reply, err := adminrpc.Request[admin.RevocationResponse](ctx, c.caller(), "user.block", admin.BlockRequest{User: user, Reason: reason})
+// Block blocks the user on all nodes. The user's connections are closed with the request's message,
+// and logins are rejected until Unblock.
+func (c *Client) Block(ctx context.Context, r admin.BlockRequest) (revocation.Entry, error) {
+	reply, err := adminrpc.Request[admin.RevocationResponse](ctx, c.caller(), "user.block", r)
 	return reply.Revocation, err
 }
 

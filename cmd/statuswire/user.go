@@ -21,18 +21,22 @@ type userCommand struct {
 
 type userBlockCommand struct {
 	adminFlags
-	ID     userID `arg:"" help:"User id."`
-	Reason string `placeholder:"TEXT" help:"Reason to send to the user's clients."`
+	ID      userID `arg:"" help:"User id."`
+	Reason  string `placeholder:"TEXT" help:"Reason for operators and the audit log. The user does not see it."`
+	Message string `placeholder:"TEXT" help:"Message to send to the user's clients."`
 }
 
 // Run blocks the user.
 func (c *userBlockCommand) Run(ctx context.Context, std streams) error {
-	c.Reason = c.secrets(std).Text(c.Reason)
-	if len(c.Reason) > revocation.MaxReasonBytes {
-		return &usageError{fmt.Sprintf("--reason has %d bytes: the maximum is %d", len(c.Reason), revocation.MaxReasonBytes)}
+	secrets := c.secrets(std)
+	request := admin.BlockRequest{User: status.UserID(c.ID), Reason: secrets.Text(c.Reason), Message: secrets.Text(c.Message)}
+	for flag, text := range map[string]string{"--reason": request.Reason, "--message": request.Message} {
+		if len(text) > revocation.MaxReasonBytes {
+			return &usageError{fmt.Sprintf("%s has %d bytes: the maximum is %d", flag, len(text), revocation.MaxReasonBytes)}
+		}
 	}
 	return c.withClient(func(client *adminclient.Client) error {
-		e, err := client.Block(ctx, status.UserID(c.ID), c.Reason)
+		e, err := client.Block(ctx, request)
 		if err != nil {
 			return err
 		}
@@ -73,8 +77,8 @@ type userListCommand struct{ adminFlags }
 // Run lists the blocked users.
 func (c *userListCommand) Run(ctx context.Context, std streams) error {
 	return printList(ctx, c.adminFlags, std.out, (*adminclient.Client).BlockedUsers, func(list []revocation.Entry) error {
-		return printRows(std.out, list, "no users are blocked", "USER\tSINCE\tBY\tREASON", func(e revocation.Entry) string {
-			return fmt.Sprintf("%s\t%s\t%s\t%s", quoteIfNeeded(e.User), e.Created.Format(time.RFC3339), e.By, orDash(e.Reason))
+		return printRows(std.out, list, "no users are blocked", "USER\tSINCE\tBY\tREASON\tMESSAGE", func(e revocation.Entry) string {
+			return fmt.Sprintf("%s\t%s\t%s\t%s\t%s", quoteIfNeeded(e.User), e.Created.Format(time.RFC3339), e.By, orDash(e.Reason), orDash(e.Message))
 		})
 	})
 }

@@ -26,11 +26,15 @@ type Revocations interface {
 }
 
 func (s *Service) blockUser(ctx context.Context, r admin.BlockRequest) (any, error) {
-	e, err := s.opts.Revocations.Take(ctx, revocation.Entry{User: r.User, Reason: r.Reason, By: actorOf(ctx)})
+	e, err := s.opts.Revocations.Take(ctx, revocation.Entry{User: r.User, Reason: r.Reason, Message: r.Message, By: actorOf(ctx)})
 	if err != nil {
 		return nil, err
 	}
-	s.recordChange(ctx, audit.KindUserBlocked, "", e.User, cmp.Or(e.Reason, "no reason given"))
+	detail := cmp.Or(e.Reason, "no reason given")
+	if e.Message != "" {
+		detail += "; message to the user: " + e.Message
+	}
+	s.recordChange(ctx, audit.KindUserBlocked, "", e.User, detail)
 	return admin.RevocationResponse{Revocation: e}, nil
 }
 

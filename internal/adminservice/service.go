@@ -145,9 +145,9 @@ func (s *Service) endpoints() []endpoint {
 		}
 	}
 	if s.opts.Revocations != nil {
-		const one, some = `{"revocation":{"user","jti","before","reason","by","created","until"}}`, `{"revocations":[],"more"}`
+		const one, some = `{"revocation":{"user","jti","before","reason","message","by","created","until"}}`, `{"revocations":[],"more"}`
 		list = append(list,
-			endpoint{"user", "block", withRequest(s.blockUser), `{"user","reason"}`, one},
+			endpoint{"user", "block", withRequest(s.blockUser), `{"user","reason","message"}`, one},
 			endpoint{"user", "unblock", withRequest(s.unblockUser), `{"user"}`, `{"was"}`},
 			endpoint{"user", "list", withRequest(s.listBlocked), `{"after","limit"}`, some},
 			endpoint{"token", "revoke", withRequest(s.revokeToken), `{"user","jti","before","until"}`, one},

@@ -38,3 +38,6 @@
 
 - step: Test runs with startServer from @statuswire/client/testing/node, and its publisher.
   npm: [import ./testing TestRun, import ./testing TestRunOptions]
+
+- step: Pass an admin.BlockRequest, with the text for the user in Message.
+  go: [admin/adminclient.Client.Block]

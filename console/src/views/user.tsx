@@ -87,7 +87,7 @@ function Actions({ user, blocked, onDone }: { user: string; blocked: boolean; on
     return `Revoked the tokens of ${user}.`;
   };
   const block = async (value: Values): Promise<string> => {
-    await api.send("PUT", path`/users/${user}/block`, { reason: value("reason") });
+    await api.send("PUT", path`/users/${user}/block`, { reason: value("reason"), message: value("message") });
     return `Blocked ${user}.`;
   };
   return (
@@ -102,7 +102,8 @@ function Actions({ user, blocked, onDone }: { user: string; blocked: boolean; on
       {blocked ? <Unblock user={user} onDone={onDone} /> : (
         <ActionButton label="Block" title={`Block ${user}?`} look="danger" perform={block} onDone={onDone}>
           <p>The user’s sessions are closed, and no token works until you unblock the user.</p>
-          <Field name="reason" label="Reason" hint="Optional. The audit log records it." />
+          <Field name="reason" label="Reason" hint="Optional. The audit log records it, and the user does not see it." />
+          <Field name="message" label="Message to the user" hint="Optional. The user’s clients receive it." />
         </ActionButton>
       )}
     </>

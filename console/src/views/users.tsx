@@ -63,6 +63,7 @@ function Blocked(): VNode {
             columns={[
               { name: "User", render: ({ user = "" }) => <strong><UserLink user={user} /></strong> },
               { name: "Reason", render: ({ reason }) => reason && <bdi>{reason}</bdi> },
+              { name: "Message to the user", render: ({ message }) => message && <bdi>{message}</bdi> },
               { name: "By", render: ({ by }) => by },
               { name: "Since", kind: "short", render: ({ created }) => <Time at={created} /> },
               may.operate && { name: "Actions", kind: "actions", render: ({ user = "" }) => <Unblock user={user} small onDone={list.reload} /> },

@@ -14,7 +14,7 @@ import (
 
 // Maximum lengths of an entry's strings, in bytes.
 const (
-	MaxReasonBytes  = 123 // the same as for a kick
+	MaxReasonBytes  = 123 // of a reason or a message; the same as for a kick
 	MaxTokenIDBytes = 256
 )
 
@@ -26,9 +26,10 @@ type Entry struct {
 	// Before is the cutoff for the iat claim of the user's revoked tokens. Tokens without iat
 	// are revoked too. If it is zero, the user is blocked regardless of the token.
 	Before  time.Time `json:"before,omitzero"`
-	Reason  string    `json:"reason,omitempty"` // shown to a blocked user
-	By      string    `json:"by"`               // name of the key that made the entry
-	Created time.Time `json:"created"`          // set by the List
+	Reason  string    `json:"reason,omitempty"`  // of a block, for operators only
+	Message string    `json:"message,omitempty"` // shown to a blocked user
+	By      string    `json:"by"`                // name of the key that made the entry
+	Created time.Time `json:"created"`           // set by the List
 	// Until is when the revoked tokens expire. It is zero for a block, which lasts until it is
 	// removed.
 	Until time.Time `json:"until,omitzero"`
@@ -73,10 +74,12 @@ func (e Entry) Validate() error {
 	switch {
 	case len(e.TokenID) > MaxTokenIDBytes:
 		return fmt.Errorf("%w: the token's id has %d bytes, at most %d are allowed: revoke the tokens of its user", ErrInvalid, len(e.TokenID), MaxTokenIDBytes)
-	case len(e.Reason) > MaxReasonBytes || strings.ContainsFunc(e.Reason, unicode.IsControl):
+	case !isShortLine(e.Reason):
 		return fmt.Errorf("%w: the reason has %d bytes: use one line of at most %d", ErrInvalid, len(e.Reason), MaxReasonBytes)
-	case e.Reason != "" && !e.Blocks():
-		return fmt.Errorf("%w: a reason applies only to blocking a user", ErrInvalid)
+	case !isShortLine(e.Message):
+		return fmt.Errorf("%w: the message has %d bytes: use one line of at most %d", ErrInvalid, len(e.Message), MaxReasonBytes)
+	case e.Reason+e.Message != "" && !e.Blocks():
+		return fmt.Errorf("%w: a reason or a message applies only to blocking a user", ErrInvalid)
 	}
 	if e.User != "" {
 		if _, err := status.ParseUserID(string(e.User)); err != nil {
@@ -84,6 +87,11 @@ func (e Entry) Validate() error {
 		}
 	}
 	return nil
+}
+
+// isShortLine reports whether a text fits into a protocol line and a close frame.
+func isShortLine(text string) bool {
+	return len(text) <= MaxReasonBytes && !strings.ContainsFunc(text, unicode.IsControl)
 }
 
 // validateStored checks that it is clear what the entry revokes, and for how long. The
@@ -109,7 +117,7 @@ func (e Entry) validateStored() error {
 func (e Entry) equal(f Entry) bool {
 	sameTarget := e.User == f.User && e.TokenID == f.TokenID
 	sameTimes := e.Before.Equal(f.Before) && e.Until.Equal(f.Until)
-	return sameTarget && sameTimes && e.Reason == f.Reason && e.By == f.By
+	return sameTarget && sameTimes && e.Reason == f.Reason && e.Message == f.Message && e.By == f.By
 }
 
 // normalized returns the entry in its stored form, with times rounded up to whole milliseconds.
@@ -124,12 +132,23 @@ func (e Entry) normalized() Entry {
 	return e
 }
 
+// record is the stored form of an Entry. A node of release 0.9 sends the field "reason" to the blocked
+// user, so a new record has the message there too, and the reason in Note.
+type record struct {
+	Entry
+	Note string `json:"note,omitempty"`
+}
+
 // decode parses a stored value, which any release may have written. The error never quotes the
 // value.
 func decode(key string, data []byte) (Entry, error) {
-	e, err := strictjson.DecodeRecord[Entry](data)
+	stored, err := strictjson.DecodeRecord[record](data)
 	if err != nil {
 		return Entry{}, fmt.Errorf("value of %d bytes is not a revocation in JSON", len(data))
+	}
+	e := stored.Entry
+	if stored.Note != "" || e.Message != "" { // otherwise the reason is that of an earlier release
+		e.Reason = stored.Note
 	}
 	if e.validateStored() != nil {
 		return Entry{}, errors.New("value is not a valid revocation")
@@ -137,11 +156,16 @@ func decode(key string, data []byte) (Entry, error) {
 	if e.key() != key {
 		return Entry{}, errors.New("value does not match its key")
 	}
-	// The reason goes into a protocol line and a close frame.
-	if len(e.Reason) > MaxReasonBytes || strings.ContainsFunc(e.Reason, unicode.IsControl) {
-		e.Reason = ""
+	for _, text := range []*string{&e.Reason, &e.Message} {
+		if !isShortLine(*text) {
+			*text = ""
+		}
 	}
 	return e.normalized(), nil
 }
 
-func encode(e Entry) ([]byte, error) { return json.Marshal(e) }
+func encode(e Entry) ([]byte, error) {
+	stored := record{Entry: e, Note: e.Reason}
+	stored.Reason = e.Message
+	return json.Marshal(stored)
+}

@@ -131,7 +131,7 @@ func (l *List) OnChange(f func(user status.UserID)) {
 	})
 }
 
-// Blocked reports whether the user is blocked, and returns the entry with the reason.
+// Blocked reports whether the user is blocked, and returns the entry.
 func (l *List) Blocked(user status.UserID) (Entry, bool) { return l.lookup(Entry{User: user}) }
 
 // Revoked reports whether the user's token is revoked, regardless of whether the user is

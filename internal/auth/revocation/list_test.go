@@ -1,6 +1,7 @@
 package revocation_test
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -220,11 +221,36 @@ func TestEntriesFromOtherVersionsLoad(t *testing.T) {
 		}
 	}
 	l := startList(t, e, nil)
-	if users := l.Users(revocation.Entry{}, 10); len(users) != 2 || users[0].Reason != "spam" || users[1].Reason != "" {
+	if users := l.Users(revocation.Entry{}, 10); len(users) != 2 || users[0].Reason != "spam" || users[0].Message != "" || users[1].Reason != "" {
 		t.Errorf("blocked users: %+v", users)
 	}
 	if l.Revoked("bob", "", time.Now()) || !l.Revoked("bob", "", time.Unix(1, 0)) {
 		t.Error("only the tokens issued before the stored time must be revoked")
+	}
+}
+
+// Such a node sends the stored field "reason" to the blocked user.
+func TestNodeOfLastReleaseGetsNoReason(t *testing.T) {
+	t.Parallel()
+	e := startEngine(t, t.TempDir())
+	l := startList(t, e, nil)
+	js, err := jetstream.New(connect(t, e), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	bucket, err := js.KeyValue(t.Context(), "revocations")
+	testkit.Must(t, err)
+	for _, block := range []revocation.Entry{{User: "a", Reason: "spam"}, {User: "b", Message: "ask us"}, {User: "c", Reason: "spam", Message: "ask us"}} {
+		mustRevoke(t, l, block)
+		if got, _ := l.Blocked(block.User); got.Reason != block.Reason || got.Message != block.Message {
+			t.Errorf("got %+v, want %+v", got, block)
+		}
+		watcher, err := bucket.Watch(t.Context(), "block."+string(block.User))
+		testkit.Must(t, err)
+		var stored struct{ Reason string }
+		testkit.Must(t, json.Unmarshal((<-watcher.Updates()).Value(), &stored))
+		testkit.Must(t, watcher.Stop())
+		if stored.Reason != block.Message {
+			t.Errorf("%s would be told %q", block.User, stored.Reason)
+		}
 	}
 }
 

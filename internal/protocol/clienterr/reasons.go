@@ -17,8 +17,8 @@ const ReasonRevokedWithoutTime = ReasonRevoked + " with the claim iat, because a
 // reasonBlocked is the message for any token of a blocked user.
 const reasonBlocked = "user blocked: contact the operator of this service"
 
-// ReasonBlocked returns the message for a blocked user, with the operator's note if there is
-// one.
+// ReasonBlocked returns the message for a blocked user, with the operator's text for that
+// user, if there is one.
 func ReasonBlocked(note string) string {
 	if note == "" {
 		return reasonBlocked

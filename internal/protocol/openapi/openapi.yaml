@@ -1169,7 +1169,14 @@ paths:
       summary: Close a user's connections and reject further logins
       x-roles: [operator]
       parameters: [*inUser]
-      requestBody: {content: {application/json: {schema: {type: object, properties: {reason: *reason}}}}}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                reason: {<<: *reason, description: For operators and the audit log.}
+                message: {<<: *reason, description: Shown to the user.}
       responses:
         <<: *errors
         "200": {description: Success., content: {application/json: {schema: {$ref: "#/components/schemas/RevocationReply"}}}}
@@ -2002,7 +2009,7 @@ components:
       type: object
       description: A blocked user, a user's revoked tokens (`before`) or one revoked token (`jti`).
       required: [by, created]
-      properties: {user: *userID, jti: *string, before: *time, reason: *string, by: *string, created: *time, until: *time}
+      properties: {user: *userID, jti: *string, before: *time, reason: *string, message: *string, by: *string, created: *time, until: *time}
     User:
       type: object
       required: [user]

@@ -96,7 +96,7 @@ func (a *Checker) confirmAccessCaches(ctx context.Context, c status.Conversation
 func (a *Checker) authorizeUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
 	admitted, err := a.hasAccessNow(credential.With(ctx, sender.Claim), c, sender.User) // do this first, because it may block
 	if e, blocked := a.Revocations.Blocked(sender.User); blocked {
-		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonBlocked(e.Reason))
+		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonBlocked(e.Message))
 	}
 	if t := sender.Token; t != nil && !a.ExternalCallout {
 		if reason := revocation.Reason(a.Revocations, sender.User, t.ID, t.Issued); reason != "" {

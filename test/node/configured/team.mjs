@@ -117,7 +117,7 @@ for (const client of [...clients.map(unmodified), ours]) {
       const token = await lasting(user);
       const browser = await client.open(t, () => token);
       await reaches(all[0], await browser.follow(all[0]));
-      await statuswire("user", "block", user, "--reason", "ask Bob");
+      await statuswire("user", "block", user, "--message", "ask Bob");
       assert.match((await browser.closed).message, /user blocked.*ask Bob/);
     });
 

@@ -731,8 +731,10 @@ test("an open conversation is not stale after it is created, fails or is replace
 
 test("an operator blocks, unblocks and revokes", async () => {
   await visit("users?user=a%2Fb", "Not connected");
-  await act("Block", { Reason: "abuse" });
+  await act("Block", { Reason: "abuse", "Message to the user": "ask support" });
   await sees("Blocked by on-call");
+  const { block } = await operate("GET", "/users/a%2Fb");
+  assert.deepEqual([block.reason, block.message], ["abuse", "ask support"]);
   await act("Unblock a/b", {}, "Unblock");
   await button("Block").waitFor();
   await act("Revoke tokens");
