@@ -34,6 +34,9 @@ func (a *App) createCallout(context.Context) error {
 	opts := a.opts.Callout
 	opts.Logger = a.log
 	opts.OnVerdict = a.onDecision
+	if a.tokenDirectory != nil { // a user's tokens differ in what they may read
+		opts.NativeInboxPerToken = true
+	}
 	deps := authcallout.Deps{
 		ServerID:    a.engine.ServerID,
 		Issuer:      a.keys.Issuer,

@@ -83,7 +83,5 @@ func (o Options) warnings() (all []error) {
 	all = append(all, tracingWarnings()...)
 	all = append(all, o.Directory.Warnings()...)
 	all = append(all, o.categoryWarnings()...)
-	all = append(all, o.followingLimitWarnings()...)
-	all = append(all, o.nativeWarnings()...)
-	return append(all, o.Token.Warnings()...)
+	return append(all, o.followingLimitWarnings()...)
 }

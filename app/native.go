@@ -2,9 +2,7 @@ package app
 
 import (
 	"context"
-	"errors"
 
-	"github.com/statuswire/statuswire/internal/auth/directory/external"
 	"github.com/statuswire/statuswire/internal/auth/identity"
 	"github.com/statuswire/statuswire/internal/auth/nativeconn"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -40,12 +38,4 @@ func (a *App) identifyNative(ctx context.Context, token string) (status.UserID, 
 func (a *App) claimOf(ctx context.Context, token string) credential.Conversations {
 	id, _ := a.verifier.Verify(identity.WithoutKeyFetchWait(ctx), token)
 	return id.Conversations
-}
-
-func (o Options) nativeWarnings() []error {
-	if !o.Callout.NativeWebSocket || o.Callout.NativeInboxPerToken || o.Directory.Kind != external.Token {
-		return nil
-	}
-	return []error{errors.New("on the native WebSocket listener, all tokens of a user share one inbox, so a token with few conversations " +
-		"can read the history that another token requests: set native_inbox: token, and change the clients' inbox prefix")}
 }

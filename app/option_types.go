@@ -16,7 +16,7 @@ type (
 	TokenOptions = identity.Options
 	// Issuer is a source of users' tokens. It needs Algorithms, and keys in Secret, SecretFiles,
 	// PublicKeyFile or JWKS. Name and Audience are the required iss and aud claims, and UserClaim
-	// replaces sub.
+	// replaces sub. With JWKS, it needs Audience or NoAudience.
 	Issuer = identity.Issuer
 	// Algorithm is a token's signature algorithm, such as "HS256" or "RS256".
 	Algorithm = jwk.Algorithm

@@ -27,7 +27,7 @@ func TestWorkersDoNotWaitForIssuerKeys(t *testing.T) {
 	}))
 	defer issuer.Close()
 	defer close(end)
-	v, err := identity.New(identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: identity.JWKS{URL: issuer.URL}}}})
+	v, err := identity.New(identity.Options{Issuers: []identity.Issuer{{Name: "id", NoAudience: true, Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: identity.JWKS{URL: issuer.URL}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

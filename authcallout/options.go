@@ -49,7 +49,7 @@ type Options struct {
 	NativeWebSocket bool
 	// NativeInboxPerToken gives each token its own inbox prefix on that listener:
 	// _INBOX_user.<user>.<SHA-256 of the token in hex>. By default a user's tokens share
-	// _INBOX_user.<user>, so each can read the replies to the others.
+	// _INBOX_user.<user>, except in a server whose tokens give access.
 	NativeInboxPerToken bool
 	// OnVerdict, if set, is called with each authorization decision, for audit and metrics. It
 	// runs on a worker goroutine and must not block.

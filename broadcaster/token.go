@@ -20,7 +20,7 @@ const minTokenSecretBytes = 32
 type TokenOptions struct {
 	// ExpiresIn is how long the token is valid, at least a second. Default 1 hour.
 	ExpiresIn time.Duration
-	// Issuer and Audience are needed if the server is configured to check them.
+	// Issuer and Audience must match the server's settings. Leave Audience empty if they name none.
 	Issuer, Audience string
 	// Conversations returns the claim "conversations" for a user: the ids, or prefixes that end
 	// with "*", that the token gives access to if the server has directory { kind: token }. For a

@@ -19,6 +19,7 @@ func issuerSettings() []setting {
 	return []setting{
 		{block + "issuer", text(func(o *o) *string { return &o.Token.Issuers[0].Name })},
 		{block + "audience", audience(block+"audience", func(o *o) *identity.Issuer { return &o.Token.Issuers[0] })},
+		{block + "no_audience", boolean(func(o *o) *bool { return &o.Token.Issuers[0].NoAudience })},
 		{block + "audience_claim", text(func(o *o) *string { return &o.Token.Issuers[0].AudienceClaim })},
 		{block + "algorithms", list(block+"algorithms", string(jwk.RS256),
 			func(s string) (jwk.Algorithm, error) { return jwk.Algorithm(s), nil },
@@ -39,7 +40,7 @@ func issuerSettings() []setting {
 	}
 }
 
-// audience accepts a string or a list. An empty string disables the audience check. An empty
+// audience accepts a string or a list. An empty string is the default. An empty
 // list is an error, because it suggests that no audience is accepted.
 func audience(key string, of func(*app.Options) *identity.Issuer) kind {
 	several := list(key, "statuswire", func(s string) (string, error) {

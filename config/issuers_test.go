@@ -39,7 +39,7 @@ func TestParseIssuers(t *testing.T) {
     { issuer: "https://id.example.com", audience: "statuswire", algorithms: ["RS256"], jwks_url: "https://id.example.com/.well-known/jwks.json", user_claim: "sub" }
     { issuer: "app", algorithms: ["ES256"], public_key_file: "app.pem" }
     { issuer: "legacy", algorithms: ["HS256"], secret_files: ["new.secret", "old.secret"] }
-    { issuer: local, algorithms: RS256, jwks_url: "http://127.0.0.1:9/keys", jwks_refresh: "1m", jwks_cooldown: "1s", jwks_max_stale: "1h", user_claim: id, user_claim_numbers: true }
+    { issuer: local, audience: web, algorithms: RS256, jwks_url: "http://127.0.0.1:9/keys", jwks_refresh: "1m", jwks_cooldown: "1s", jwks_max_stale: "1h", user_claim: id, user_claim_numbers: true }
   ]
   leeway: "5s"
 }`)
@@ -51,7 +51,7 @@ func TestParseIssuers(t *testing.T) {
 		{Name: "app", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: filepath.Join(dir, "app.pem")},
 		{Name: "legacy", Algorithms: []jwk.Algorithm{jwk.HS256}, SecretFiles: []string{filepath.Join(dir, "new.secret"), filepath.Join(dir, "old.secret")}},
 		{
-			Name: "local", Algorithms: []jwk.Algorithm{jwk.RS256}, UserClaim: "id", UserClaimNumbers: true,
+			Name: "local", Audience: "web", Algorithms: []jwk.Algorithm{jwk.RS256}, UserClaim: "id", UserClaimNumbers: true,
 			JWKS: identity.JWKS{URL: "http://127.0.0.1:9/keys", Refresh: time.Minute, Cooldown: time.Second, MaxStale: time.Hour},
 		},
 	}
@@ -86,7 +86,7 @@ func TestIssuerErrorsIncludeLineNumber(t *testing.T) {
 		{`issuers: [{ issuer: "a", algorithms: [RS256], jwks_url: "https://me:secret@id.example.com/keys" }]`, "1", "a user or a password"},
 		{`issuers: [{ issuer: "a", algorithms: [RS256], jwks_url: "id.example.com" }]`, "1", "is not a URL"},
 		{"issuers: [{ issuer: a, algorithms: [RS256], jwks_url: \"https://id.example.com\"\njwks_cooldown: 0 }]", "2", "it must be 1s to 1h"},
-		{"issuers: [{ issuer: a, algorithms: [RS256], jwks_url: \"https://id.example.com\"\nca_file: nowhere.pem }]", "2", "no such file"},
+		{"issuers: [{ issuer: a, audience: a, algorithms: [RS256], jwks_url: \"https://id.example.com\"\nca_file: nowhere.pem }]", "2", "no such file"},
 		{`issuers: [{ issuer: "a", algorithms: [ES256], public_key_file: app.pem, ca_file: app.pem }]`, "1", "no jwks_url"},
 		{`issuers: [{ issuer: "a", algorithms: [HS256], secret_files: [new.secret], user_claim: exp }]`, "1", "user_claim"},
 		{"issuers: [{ issuer: a, algorithms: [HS256]\nsecret_files: [new.secret,\nnowhere.secret] }]", "2", "no such file"},
@@ -112,10 +112,12 @@ func TestIssuerErrorsIncludeLineNumber(t *testing.T) {
 
 func TestSettingsForCommonProviders(t *testing.T) {
 	for block, want := range map[string]string{
-		`issuer: "https://id.example.com", discovery: true, audience: [web, mobile], audience_claim: client_id`: "",
-		`issuer: "http://keycloak:8080/realms/a", discovery: true, plain_http: true`:                            "",
-		`issuer: a, algorithms: [PS512, ES512], jwks_url: "http://keycloak/certs", plain_http: true`:            "",
-		`issuer: "http://keycloak:8080/realms/a", discovery: true`:                                              "plain_http: true",
+		`issuer: "https://id.example.com", discovery: true, audience: [web, mobile], audience_claim: client_id`:   "",
+		`issuer: "http://keycloak:8080/realms/a", discovery: true, plain_http: true, no_audience: true`:           "",
+		`issuer: a, algorithms: [PS512, ES512], jwks_url: "http://keycloak/certs", plain_http: true, audience: a`: "",
+		`issuer: "http://keycloak:8080/realms/a", discovery: true`:                                                "plain_http: true",
+		`issuer: "https://id.example.com", discovery: true`:                                                       "no_audience: true if they have none",
+		`issuer: "https://id.example.com", discovery: true, audience: a, no_audience: true`:                       "remove one",
 		`issuer: a, discovery: true`: "the issuer is not a URL",
 		`issuer: "https://id.example.com/.well-known/openid-configuration", discovery: true`:  "must be the claim iss",
 		`issuer: "https://id.example.com", discovery: true, jwks_url: "https://example.com"`:  "remove one",

@@ -19,20 +19,20 @@ import (
 
 func TestRevokedTokenWithoutIssueTimeIsToldTheCause(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t, "--config", writeConfig(t, accessInToken))
+	s := startStatuswire(t)
 	s.run(t, "token", "revoke", "--user", "alice")
 	s.run(t, "token", "revoke", "--jti", "leaked")
 	for _, tt := range []struct {
 		claims jwt.MapClaims
 		want   string
 	}{
-		{jwt.MapClaims{"sub": "alice"}, "with the claim iat"},
+		{jwt.MapClaims{"sub": "alice", "iat": nil}, "with the claim iat"},
 		{jwt.MapClaims{"sub": "alice", "iat": 1_000_000}, `get a fresh one"`},
 		{jwt.MapClaims{"sub": "bob", "jti": "leaked"}, `get a fresh one"`},
 	} {
 		s.wantReply(t, signedToken(t, s, tt.claims), "GET /v1/conversations/c1", "", http.StatusUnauthorized, "token_revoked", tt.want)
 	}
-	_, err := nats.Connect(s.WS, nats.Token(claimToken(t, s, "c1")), nats.Timeout(testkit.WaitLimit))
+	_, err := nats.Connect(s.WS, nats.Token(signedToken(t, s, jwt.MapClaims{"sub": "alice", "iat": nil})), nats.Timeout(testkit.WaitLimit))
 	wantContains(t, "the login", fmt.Sprint(err), "with the claim iat")
 }
 
@@ -113,14 +113,7 @@ func TestHowManyIDsFitInAToken(t *testing.T) {
 
 func TestNativeInboxKeepsTokensApart(t *testing.T) {
 	t.Parallel()
-	const warning = "set native_inbox: token"
-	shared, _ := startNative(t, accessInToken)
-	wantContains(t, "the log", shared.logWithBanner(t), warning)
-
-	s, address := startNative(t, accessInToken+"native_inbox: token\n")
-	if strings.Contains(s.logWithBanner(t), warning) {
-		t.Error("the server warns although the inboxes are separate")
-	}
+	s, address := startNative(t, accessInToken)
 	publishTexts(t, s, "status.secret.info", "private")
 	inboxOf := func(token string) string { return fmt.Sprintf("alice.%x", sha256.Sum256([]byte(token))) }
 	wide, narrow := claimToken(t, s, "open", "secret"), claimToken(t, s, "open")
@@ -131,6 +124,7 @@ func TestNativeInboxKeepsTokensApart(t *testing.T) {
 		testkit.Must(t, other.FlushTimeout(testkit.WaitLimit))
 		wantContains(t, "the error", fmt.Sprint(other.LastError()), "Permissions Violation", subject)
 	}
+	testkit.Eventually(t, "the log names the right prefix", func() bool { return strings.Contains(s.Log(), "SHA-256 of the token") })
 	reply, err := connectNative(t, address, inboxOf(wide), wide).Request("edge.secret.history", nil, testkit.WaitLimit)
 	testkit.Must(t, err)
 	wantContains(t, "the history", string(reply.Data), "private")
@@ -206,4 +200,16 @@ func TestChangeOfKindKeepsLinksAndData(t *testing.T) {
 	s.run(t, "conversation", "delete", "second")
 	s.run(t, "conversation", "create", "second", "--owner", "bob")
 	s.wantReply(t, second.token, "GET /v1/conversations/second/history", "", http.StatusNotFound)
+}
+
+func TestTokenThatGivesAccessNeedsIssuedAt(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t, "--config", writeConfig(t, accessInToken))
+	const request = "GET /v1/conversations/c1"
+	claims := jwt.MapClaims{"sub": "alice", "conversations": []string{"c1"}, "iat": nil}
+	s.wantReply(t, signedToken(t, s, claims), request, "", http.StatusUnauthorized, "token_bad_claim", "iat is missing")
+	claims["iat"] = 0
+	s.wantReply(t, signedToken(t, s, claims), request, "", http.StatusUnauthorized, "iat is missing")
+	claims["iat"] = time.Now().Unix()
+	s.wantReply(t, signedToken(t, s, claims), request, "", http.StatusOK)
 }

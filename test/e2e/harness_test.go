@@ -322,6 +322,9 @@ func signedToken(t *testing.T, s *statuswire, claims jwt.MapClaims) string {
 		t.Fatal(err)
 	}
 	claims["exp"] = time.Now().Add(time.Hour).Unix()
+	if _, isSet := claims["iat"]; !isSet { // nil leaves it out
+		claims["iat"] = time.Now().Unix()
+	}
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(strings.TrimSpace(string(secret))))
 	if err != nil {
 		t.Fatal(err)

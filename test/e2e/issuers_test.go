@@ -206,7 +206,7 @@ func TestLoginsRecoverAfterJWKSOutage(t *testing.T) {
 	a := newTokenIssuerApp(t, fmt.Sprintf(`
 token {
   issuers: [
-    { issuer: "ES256", algorithms: ["ES256"], jwks_url: "%s/keys", ca_file: "ca.pem", jwks_cooldown: "1s" }
+    { issuer: "ES256", no_audience: true, algorithms: ["ES256"], jwks_url: "%s/keys", ca_file: "ca.pem", jwks_cooldown: "1s" }
   ]
 }
 `, issuer.URL))

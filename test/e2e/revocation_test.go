@@ -78,7 +78,7 @@ func TestBlockedUserIsRejectedUntilUnblocked(t *testing.T) {
 	alice, bob := s.run(t, "token", "--user", "alice"), s.run(t, "token", "--user", "bob")
 	first, second, other := connectAndSubscribe(t, s, alice), connectAndSubscribe(t, s, signedToken(t, s, jwt.MapClaims{"sub": "alice"})), connectAndSubscribe(t, s, bob)
 
-	wantContains(t, "block", s.run(t, "user", "block", "alice", "--reason", "the invoice isn't paid"), "blocked alice")
+	wantContains(t, "block", s.run(t, "user", "block", "alice", "--reason", "suspected of fraud", "--message", "the invoice isn't paid"), "blocked alice")
 	const message = "user blocked: contact the operator of this service (the invoice isn`t paid)"
 	first.wantClosed(t, "alice", message)
 	second.wantClosed(t, "alice's other connection", message)
@@ -94,6 +94,11 @@ func TestBlockedUserIsRejectedUntilUnblocked(t *testing.T) {
 	s.Stop() // the block must survive a restart
 	again := startStatuswireIn(t, s.DataDir)
 	wantLoginRejected(t, again, alice, message)
+	wantContains(t, "the list", again.run(t, "user", "list"), "suspected of fraud", "the invoice isn't paid")
+	again.run(t, "user", "block", "bob", "--reason", "suspected of fraud")
+	if code, body := again.get(t, "/v1/conversations/taken/history", bob); code != 401 || strings.Contains(body, "fraud") {
+		t.Errorf("the blocked user got %d %s", code, body)
+	}
 	wantContains(t, "unblock", again.run(t, "user", "unblock", "alice"), "unblocked alice")
 	wantContains(t, "unblock again", again.run(t, "user", "unblock", "alice"), "alice was not blocked")
 	connectAndSubscribe(t, again, alice).wantConnected(t, "alice")
@@ -119,7 +124,7 @@ func TestRevocationAffectsOnlySelectedTokens(t *testing.T) {
 	hourAgo := time.Now().Add(-time.Hour).Unix()
 	stolen := signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "stolen", "iat": hourAgo})
 	old := signedToken(t, s, jwt.MapClaims{"sub": "alice", "jti": "old", "iat": hourAgo})
-	withoutIAT := signedToken(t, s, jwt.MapClaims{"sub": "alice"})
+	withoutIAT := signedToken(t, s, jwt.MapClaims{"sub": "alice", "iat": nil})
 	bobs := signedToken(t, s, jwt.MapClaims{"sub": "bob", "iat": hourAgo})
 	thief, tab, noIATClient, bob := connectAndSubscribe(t, s, stolen), connectAndSubscribe(t, s, old), connectAndSubscribe(t, s, withoutIAT), connectAndSubscribe(t, s, bobs)
 

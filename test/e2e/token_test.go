@@ -80,3 +80,14 @@ func TestRejectedTokensGetReasonAndAreNotLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestTokenForAnotherAudienceIsRefused(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t)
+	s.run(t, "conversation", "create", "c1", "--owner", "alice")
+	const request = "GET /v1/conversations/c1"
+	s.wantReply(t, signedToken(t, s, jwt.MapClaims{"sub": "alice", "aud": "another-site"}), request, "", 401, "token_audience")
+	for _, none := range []any{nil, "", []string{}} {
+		s.wantReply(t, signedToken(t, s, jwt.MapClaims{"sub": "alice", "aud": none}), request, "", 200)
+	}
+}

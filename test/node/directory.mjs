@@ -58,7 +58,7 @@ export class Conversations {
     if (!accessInToken) return {};
     const ids = [...this.#usersByConversation].filter(([, users]) => users.has(user)).map(([id]) => id);
     const prefix = this.#prefixByUser.get(user);
-    return { conversations: prefix === undefined ? ids : [`${prefix}*`, ...ids] };
+    return { iat: Math.floor(Date.now() / 1000), conversations: prefix === undefined ? ids : [`${prefix}*`, ...ids] };
   }
 
   /** Takes the flags of `conversation create`. With access in the token, any but --member is an error. */

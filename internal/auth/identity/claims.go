@@ -24,7 +24,7 @@ type claims struct {
 
 // claimRules are the requirements on a token's claims, independent of its signature.
 type claimRules struct {
-	audiences        []string      // the token must name one; if empty, not checked
+	audiences        []string      // the token must name one; if empty, it must name none
 	audienceClaim    string        // the claim that holds the audience
 	leeway           time.Duration // tolerance after exp
 	maxClockAhead    time.Duration // tolerance before nbf and iat
@@ -36,15 +36,16 @@ type claimRules struct {
 // names returns the claims that the rules read.
 func (r claimRules) names() []string {
 	names := []string{"iss", "exp", "nbf", "iat", "jti", r.audienceClaim, r.userClaim}
-	if path := r.conversations.path; len(path) > 0 {
-		names = append(names, path[0])
+	if r.conversations.isRead() {
+		names = append(names, r.conversations.path[0])
 	}
 	return names
 }
 
 // identify validates the claims of a token with a valid signature and returns its identity. The
-// exp and user claims are required. Other registered claims are enforced if present and must
-// have the right type. All remaining claims are ignored. With an error, only the user is set.
+// exp and user claims are required, and so is iat if tokens give access. Other registered
+// claims are enforced if present and must have the right type. All remaining claims are ignored.
+// With an error, only the user is set.
 func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (Identity, *TokenError) {
 	c, err := r.readClaims(fields)
 	if err == nil {
@@ -70,8 +71,12 @@ func (r claimRules) check(c claims, now time.Time) *TokenError {
 		return ErrNotYetValid
 	case len(r.audiences) > 0 && !slices.ContainsFunc(c.audience, func(a string) bool { return slices.Contains(r.audiences, a) }):
 		return ErrWrongAudience
+	case len(r.audiences) == 0 && slices.ContainsFunc(c.audience, func(a string) bool { return a != "" }):
+		return ErrUnexpectedAudience
 	case c.user == "":
 		return ErrMissingUser
+	case r.conversations.isRead() && c.issued.Unix() <= 0: // a zero value was not set either
+		return ErrMissingIssuedAt
 	}
 	return nil
 }

@@ -17,8 +17,10 @@ type conversationsRule struct {
 	allowAll bool
 }
 
+func (r conversationsRule) isRead() bool { return len(r.path) > 0 }
+
 // ReadConversations makes Verify fill Identity.Conversations from the list at a path, and reject a token in
-// which that list is invalid. allowAll accepts the entry "*". Call it before the first Verify.
+// which that list is invalid or iat is missing. allowAll accepts the entry "*". Call it before the first Verify.
 func (v *Verifier) ReadConversations(path []string, allowAll bool) {
 	for _, is := range v.issuers {
 		is.rules.conversations = conversationsRule{path, allowAll}
@@ -28,7 +30,7 @@ func (v *Verifier) ReadConversations(path []string, allowAll bool) {
 
 // find returns the value at the path, or nil if it is absent.
 func (r conversationsRule) find(fields map[string]json.RawMessage) (raw json.RawMessage, err error) {
-	if len(r.path) == 0 {
+	if !r.isRead() {
 		return nil, nil
 	}
 	raw = fields[r.path[0]]

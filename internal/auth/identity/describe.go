@@ -45,7 +45,7 @@ func (v *Verifier) Describe(token string, now time.Time) []Finding {
 func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Time) []Finding {
 	r := is.rules
 	issuer := "any issuer is accepted"
-	audience := "any audience is accepted"
+	audience := "the settings name no audience, so a token must name none"
 	if is.name != "" {
 		issuer = "it is a configured issuer"
 	}
@@ -61,7 +61,7 @@ func (is *issuer) describe(t jws, claims map[string]json.RawMessage, now time.Ti
 		{"audience", fmt.Sprintf("%s is %s; %s", r.audienceClaim, formatClaim(claims[r.audienceClaim]), audience)},
 		{"user", fmt.Sprintf("%s is %s", r.userClaim, formatClaim(claims[r.userClaim]))},
 	}
-	if len(r.conversations.path) > 0 {
+	if r.conversations.isRead() {
 		findings = append(findings, r.conversations.describe(claims))
 	}
 	return findings

@@ -44,10 +44,13 @@ var (
 	ErrUserNotString  = &TokenError{Signed: true, Reason: `token names an unusable user: its claim must be a string, "42" instead of 42; integers are accepted only if the server is configured for them`}
 	ErrBadUser        = &TokenError{Signed: true, Reason: "token names an unusable user: its claim must be 1 to 256 bytes of UTF-8 without control characters"}
 	ErrWrongAudience  = &TokenError{Signed: true, Reason: "token has the wrong audience: check the claim aud and the server's configuration"}
+
+	ErrUnexpectedAudience = &TokenError{Signed: true, Reason: "token has the wrong audience: it has the claim aud, so set the server's audience to that value"}
 )
 
-// Errors for the claim that lists a token's conversations.
+// Errors for tokens that list their conversations.
 var (
+	ErrMissingIssuedAt      = &TokenError{Signed: true, Reason: "token has a bad claim: iat is missing; set it to the time of signing, so that access can be revoked"}
 	ErrConversationsNotList = &TokenError{Signed: true, Reason: `token has a bad claim: its conversations must be a list of strings, such as ["c1", "alice-*"]`}
 	ErrBadConversation      = &TokenError{Signed: true, Reason: "token has a bad claim: each of its conversations must be a valid id, or the start of one followed by *"}
 	ErrTooManyConversations = &TokenError{Signed: true, Reason: "token has a bad claim: it lists more than 1000 conversations; use a prefix"}

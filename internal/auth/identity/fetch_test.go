@@ -27,7 +27,7 @@ func startJWKSServer(t testing.TB, handler http.HandlerFunc) (*httptest.Server, 
 	t.Cleanup(server.Close)
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	return server, identity.Issuer{
-		Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256},
+		Name: "id", NoAudience: true, Algorithms: []jwk.Algorithm{jwk.ES256},
 		JWKS: identity.JWKS{URL: server.URL + "/private-path", CAFile: writeTempFile(t, "ca.pem", ca)},
 	}
 }

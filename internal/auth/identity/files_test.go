@@ -211,7 +211,7 @@ func TestDeletedKeyFileDropsKeysWhenJWKSRemains(t *testing.T) {
 		p, a, b := &provider{}, jwktest.New(t, jwk.ES256, "a"), jwktest.New(t, jwk.ES256, "b")
 		p.publish(t, b)
 		path := writeTempFile(t, "pem", a.PEM(t))
-		v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: path, JWKS: testJWKS}}})
+		v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", NoAudience: true, Algorithms: []jwk.Algorithm{jwk.ES256}, PublicKeyFile: path, JWKS: testJWKS}}})
 		v.SetFetch(p.read)
 		v.Start()
 		defer func() { _ = v.Stop(context.Background()) }()

@@ -11,7 +11,6 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/jwk"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/options"
-	"github.com/statuswire/statuswire/internal/platform/redact"
 )
 
 // Limits and defaults.
@@ -54,11 +53,15 @@ type Issuer struct {
 	// Name is the required iss claim. If empty, any iss or none is accepted, and there must be
 	// no other issuer.
 	Name string
-	// Audience must be listed in the aud claim. If empty, it is not checked.
+	// Audience must be listed in the aud claim. If there is none, a token must name none either
+	// (RFC 7519 section 4.1.3).
 	Audience string
 	// Audiences lists additional accepted audiences. A token must name Audience or one of
 	// these.
 	Audiences []string
+	// NoAudience states that the issuer's tokens name no audience. An issuer with a JWKS needs it or an
+	// audience, because a provider usually signs for several applications.
+	NoAudience bool
 	// AudienceClaim is the claim that names the audience. Default "aud".
 	AudienceClaim string
 	// Algorithms lists the allowed signature algorithms; a token's header can only choose among
@@ -145,20 +148,6 @@ func (o Options) OrSharedSecret(secret []byte) Options {
 	return o
 }
 
-// Warnings reports settings that probably accept more tokens than intended.
-func (o Options) Warnings() (all []error) {
-	for _, is := range o.Issuers {
-		if is.JWKS.IsSet() && len(is.audiences()) == 0 {
-			setting := "a jwks_url"
-			if is.JWKS.Discovery {
-				setting = "discovery"
-			}
-			all = append(all, fmt.Errorf("token issuer %q has %s and no audience: a token that it made for any other application is accepted too", redact.Credentials(is.Name), setting))
-		}
-	}
-	return all
-}
-
 func (is Issuer) hasKeys() bool {
 	return len(is.Secret) > 0 || len(is.SecretFiles) > 0 || is.PublicKeyFile != "" || is.JWKS.IsSet()
 }
@@ -214,6 +203,9 @@ func (is Issuer) Validate() error {
 	if is.AudienceClaim != "" && len(is.audiences()) == 0 {
 		return fmt.Errorf("issuer %q has an audience_claim and no audience: set the audience that the claim must name", is.Name)
 	}
+	if is.NoAudience && len(is.audiences()) > 0 {
+		return fmt.Errorf("issuer %q has an audience and no_audience: remove one of them", is.Name)
+	}
 	is = is.withDefaults()
 	symmetric := len(is.Secret) > 0 || len(is.SecretFiles) > 0
 	public := is.PublicKeyFile != "" || is.JWKS.IsSet()
@@ -262,6 +254,10 @@ func (is Issuer) Validate() error {
 	}
 	if err != nil {
 		return fmt.Errorf("issuer %q: %w", is.Name, err)
+	}
+	if len(is.audiences()) == 0 && !is.NoAudience {
+		return fmt.Errorf("issuer %q has no audience, so a token for another application could log in: "+
+			"set audience to the aud claim of your tokens, or no_audience: true if they have none", is.Name)
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 
 func newVerifierOf(t *testing.T, is identity.Issuer) *identity.Verifier {
 	t.Helper()
+	is.NoAudience = is.Audience == "" && is.Audiences == nil
 	v, err := identity.New(identity.Options{Issuers: []identity.Issuer{is}})
 	if err != nil {
 		t.Fatal(err)
@@ -141,7 +142,7 @@ func TestInvalidDiscoveryDocumentErrors(t *testing.T) {
 		`{"issuer":"URL/realm","jwks_uri":"URL/gone"}`: "404",
 		`<html>`: "not a single JSON object",
 	} {
-		is := identity.Issuer{Name: mockProvider(t, document, nil) + "/realm", JWKS: identity.JWKS{Discovery: true}}
+		is := identity.Issuer{Name: mockProvider(t, document, nil) + "/realm", NoAudience: true, JWKS: identity.JWKS{Discovery: true}}
 		if _, _, err := identity.Fetch(t.Context(), is); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", document, err, want)
 		}

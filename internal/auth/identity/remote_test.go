@@ -66,7 +66,7 @@ var testJWKS = identity.JWKS{URL: "https://id.example.com/keys", Refresh: 15 * t
 // startRemoteVerifier starts a verifier that fetches its keys from the provider.
 func startRemoteVerifier(t testing.TB, p *provider) *identity.Verifier {
 	t.Helper()
-	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256, jwk.RS256}, JWKS: testJWKS}}})
+	v := newVerifier(t, identity.Options{Issuers: []identity.Issuer{{Name: "id", NoAudience: true, Algorithms: []jwk.Algorithm{jwk.ES256, jwk.RS256}, JWKS: testJWKS}}})
 	v.SetFetch(p.read)
 	v.Start()
 	t.Cleanup(func() { _ = v.Stop(context.Background()) })
@@ -319,7 +319,7 @@ func TestKeySetStateChangesAreLoggedOnce(t *testing.T) {
 		p, s := &provider{}, jwktest.New(t, jwk.ES256, "a")
 		p.publish(t, s)
 		var log logtest.Log
-		o := identity.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Issuers: []identity.Issuer{{Name: "id", Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: testJWKS}}}
+		o := identity.Options{Logger: slog.New(slog.NewTextHandler(&log, nil)), Issuers: []identity.Issuer{{Name: "id", NoAudience: true, Algorithms: []jwk.Algorithm{jwk.ES256}, JWKS: testJWKS}}}
 		o.Issuers[0].JWKS.URL = "https://id.example.com/private-path?key=private-query"
 		v := newVerifier(t, o)
 		v.SetFetch(p.read)

@@ -150,6 +150,7 @@ func TestVerifyReturnsSpecificErrors(t *testing.T) {
 		{"another issuer", verifierRules{Issuer: "app"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iss": "evil"}), identity.ErrUnknownIssuer},
 		{"no issuer", verifierRules{Issuer: "app"}, sign(t, hs, secret, good), identity.ErrUnknownIssuer},
 		{"another audience", verifierRules{Audience: "us"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "aud": "them"}), identity.ErrWrongAudience},
+		{"an audience that the settings do not name", verifierRules{}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "aud": []string{"them"}}), identity.ErrUnexpectedAudience},
 		{"no audience", verifierRules{Audience: "us"}, sign(t, hs, secret, good), identity.ErrWrongAudience},
 		{"right issuer, no audience", verifierRules{Issuer: "app", Audience: "us"}, sign(t, hs, secret, jwt.MapClaims{"sub": user, "exp": later, "iss": "app"}), identity.ErrWrongAudience},
 	}
@@ -214,7 +215,7 @@ var allTokenErrors = []*identity.TokenError{
 	identity.ErrBadClaims, identity.ErrDuplicateClaim, identity.ErrBadExpiry, identity.ErrBadNotBefore, identity.ErrBadIssuedAt,
 	identity.ErrBadIssuer, identity.ErrBadAudience, identity.ErrBadID, identity.ErrWrongType,
 	identity.ErrExpired, identity.ErrNotYetValid, identity.ErrMissingExpiry,
-	identity.ErrMissingUser, identity.ErrUserNotString, identity.ErrBadUser, identity.ErrWrongAudience,
+	identity.ErrMissingUser, identity.ErrUserNotString, identity.ErrBadUser, identity.ErrWrongAudience, identity.ErrUnexpectedAudience,
 }
 
 func TestTokenErrorSignedFlag(t *testing.T) {

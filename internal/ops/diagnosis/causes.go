@@ -35,7 +35,7 @@ var fixes = map[clienterr.Code]string{
 	"no_token":           "Check that the page gets a token from your application, and passes it to the client.",
 	"token_malformed":    "Check that your token route returns the token, and not an error page or a login page.",
 	"token_signature":    "Sign tokens with the secret or key that the server's token settings name. Check one with `statuswire why --token`.",
-	"token_audience":     "Set the claim aud to the audience in the server's token settings.",
+	"token_audience":     "Make the claim aud and the audience in the server's token settings equal.",
 	"token_expired":      "Give the client a function or a URL that returns a new token each time, and check the signer's clock.",
 	"token_revoked":      "Give the client a new token. It must have the claim iat.",
 	"user_blocked":       "Unblock the user with `statuswire user unblock`.",

@@ -151,6 +151,7 @@ const kindConnection = "NATS server connection"
 //   - The two lines of a denied login are routine and already audited, so they are lowered to
 //     Debug.
 //   - The error that retryLogin provokes is replaced with its meaning.
+//   - A denied inbox on the native WebSocket listener gets the remedy, which the client is not told.
 //   - Other errors caused by a single client are capped at Warn.
 //   - A connection that is closed as a slow consumer has lost messages, so that is raised to Warn.
 //   - The input quoted by a parser error is removed, because it may contain a token.
@@ -158,6 +159,9 @@ func sanitizeLine(level slog.Level, text string) (slog.Level, string) {
 	text, _, _ = strings.Cut(text, ": proto=")
 	if client, _, isRetried := strings.Cut(text, retriedLoginLine); isRetried {
 		return slog.LevelInfo, client + " - cannot decide the login at the moment; the client should try again"
+	}
+	if strings.Contains(text, " - wid:") && strings.Contains(text, `Subscription Violation - Subject "_INBOX`) {
+		text += ": the inbox prefix must be _INBOX_user.<user>, or _INBOX_user.<user>.<SHA-256 of the token> if tokens give access"
 	}
 	isClient := strings.Contains(text, " - cid:")
 	switch {

@@ -339,7 +339,7 @@ describe("while the provider's new key cannot be fetched", { concurrency: true }
   const encode = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
 
   function signWith(kid, { user, rooms }) {
-    const claims = { iss: "provider", aud: "status", sub: user, exp: Math.floor(Date.now() / 1_000) + 600, rooms };
+    const claims = { iss: "provider", aud: "status", sub: user, iat: Math.floor(Date.now() / 1_000), exp: Math.floor(Date.now() / 1_000) + 600, rooms };
     const head = `${encode({ alg: "ES256", typ: "JWT", kid })}.${encode(claims)}`;
     return `${head}.${signBytes("sha256", Buffer.from(head), { key: privateKey, dsaEncoding: "ieee-p1363" }).toString("base64url")}`;
   }
