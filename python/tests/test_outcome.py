@@ -386,4 +386,4 @@ def test_a_chat_turn_is_completed_only_if_nothing_was_left(sw, c, cancel):
     with pytest.raises(KeyError), sw.chat(c, {"runId": "broken"}) as turn:
         cancel(turn)
         raise KeyError("internal")
-    assert (turn.state, sw.get_run(c, "broken").error) == ("cancelled", "An error occurred.")
+    assert (turn.state, sw.get_run(c, "broken").user_error) == ("cancelled", "An error occurred.")

@@ -36,7 +36,9 @@ def test_the_block_decides_the_end(sw, c):
     failed = sw.get_run(c, page.runs[0].id)
     with sw.run(c, id=failed.id, attempt=2) as run:
         assert run.get().failed_attempts == (
-            statuswire.FailedAttempt(number=1, state="failed", error=failed.error, at=failed.ended_at),
+            statuswire.FailedAttempt(
+                number=1, state="failed", error=failed.error, at=failed.ended_at, user_error="An error occurred."
+            ),
         )
 
 

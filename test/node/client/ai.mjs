@@ -85,7 +85,7 @@ function onRuns(first = () => [], options = {}) {
   return { answers, send };
 }
 
-const answering = (...chunks) => ({ chatId, runId }) => streamChat(publisher, { chatId, runId, timeoutMillis: 600_000 }, () => ReadableStream.from(chunks));
+const answering = (...chunks) => ({ chatId, runId }) => streamChat(publisher, { chatId, runId, timeoutMillis: 600_000, hideErrors: false }, () => ReadableStream.from(chunks));
 
 /** As a back end without runs does. A batch is stored at once, however slow the machine is. */
 async function asStatuses(id, ...chunks) {
@@ -310,7 +310,7 @@ for (const [name, { answer, begin }] of Object.entries(backEnds)) {
     test("sends a lone error", MAY_HANG, async (t) => {
       const { chat } = await open(t, await newChat(), answer({ type: "error", errorText: "no quota" }));
       await chat.sendMessage({ text: "one" });
-      assert.deepEqual([chat.status, chat.error.message], ["error", "An error occurred."]);
+      assert.deepEqual([chat.status, chat.error.message], ["error", "no quota"]);
     });
 
     test("is resumed with its early data when the device's clock is two hours ahead", MAY_HANG, async (t) => {

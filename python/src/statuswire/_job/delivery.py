@@ -3,9 +3,8 @@
 import asyncio
 import copy
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 from .._arguments import Id, check_callback, id_of, run_path
@@ -18,7 +17,7 @@ from .._errors import (
     StatuswireError,
     log,
 )
-from .._failures import HIDDEN_JOB_ERROR, failure_of
+from .._failures import HIDDEN_JOB_ERROR, Failure, failure_of
 from .._json import Object
 from .._models import RunState
 from .._options import JobOptions, JobStepOptions, settings_of
@@ -203,7 +202,7 @@ class Attempt:
             cancel_requested=is_cancelled or bool(job and job.stopped_by_cancel),
             stopped_by_cancel=worker.stopped_by_cancel,
             is_set_aside=self.is_waiting or bool(follows_wait or (job and job.dismissal)),
-            failure_of=partial(failure_of, run=worker.run.id, on_error=worker.on_error, hidden=HIDDEN_JOB_ERROR),
+            failure_of=self._failure_of,
         )
         self._report = after_return(self.result, facts) if self.error is None else after_error(self.error, facts)
         if self._report.fields.get("state") == "completed" and not worker.dismissal:
@@ -211,6 +210,12 @@ class Attempt:
             if worker.reason:
                 log.warning(_RETURNED_AFTER_STOP, worker.run.id)
         return worker.report(self._report)
+
+    def _failure_of(self, errors: Sequence[BaseException]) -> Failure | None:
+        """A worker that was dismissed, as for a completed step, reports nothing."""
+        if self.worker.dismissal:
+            return None
+        return failure_of(errors, self._delivery.id, self.worker.on_error, HIDDEN_JOB_ERROR)
 
     def conclude(self) -> float | None:
         """Raises the call's exception, or sets `result`, or returns how long to wait before another attempt."""

@@ -44,7 +44,7 @@ class Facts:
     stopped_by_cancel: bool
     is_set_aside: bool
     """The work waits for an answer, or belongs to a job that this worker no longer holds."""
-    failure_of: Callable[[Sequence[BaseException]], Failure]
+    failure_of: Callable[[Sequence[BaseException]], Failure | None]
 
 
 def after_return(result: object, facts: Facts) -> Report:
