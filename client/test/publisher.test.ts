@@ -12,7 +12,15 @@ const token = "sw_secret-token";
 const url = "https://status.test/prefix/";
 const mayHang = { timeout: 120_000 };
 
-type Body = { id: string; text: string; append?: string; replace?: true; state?: string; error?: string };
+type Body = {
+  id: string;
+  text: string;
+  append?: string;
+  replace?: true;
+  state?: string;
+  internal_error?: string;
+  error?: string;
+};
 const refusal = (code: number, errCode: number, description: string): Response =>
   Response.json({ error: { code, err_code: errCode, description } }, { status: code });
 
