@@ -130,7 +130,7 @@ func TestRunLibrary(t *testing.T) {
 			t.Errorf("%+v, %v", answer, err)
 		}
 		testkit.Must(t, run.End(t.Context(), nil, errors.New("no luck")))
-		if got := read(t, "ask"); string(got.Error) != `"no luck"` || got.Parts["a"] != "once" {
+		if got := read(t, "ask"); string(got.Error) != `"An error occurred."` || got.Parts["a"] != "once" {
 			t.Errorf("%+v", got)
 		}
 	})

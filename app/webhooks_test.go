@@ -47,7 +47,7 @@ func TestEveryRunEventIsWebhook(t *testing.T) {
 	s.service.want(t, "PUT "+run+"/questions/q2", `{"text":"private","timeout":"100ms","attempt":2}`, 200, "")
 	s.service.want(t, "GET "+run+"?wait=60s&rev=6", "", 200, `"expired"`)
 	s.bob.want(t, "POST "+run+"/cancel", "", 200, "")
-	s.service.want(t, "POST "+run+"/end", `{"state":"cancelled","error":"private","attempt":2}`, 200, "")
+	s.service.want(t, "POST "+run+"/end", `{"state":"cancelled","error":"stopped","attempt":2}`, 200, "")
 
 	var got, want []string
 	for _, e := range [][2]string{
@@ -58,7 +58,7 @@ func TestEveryRunEventIsWebhook(t *testing.T) {
 		{"run.asked", `"attempt":2,"rev":6,"state":"waiting","question":"q2"`},
 		{"run.question_expired", `"attempt":2,"rev":7,"state":"running","question":"q2"`},
 		{"run.cancel_requested", `"attempt":2,"rev":8,"state":"running","user":"bob"`},
-		{"run.ended", `"attempt":2,"rev":9,"state":"cancelled"`},
+		{"run.ended", `"attempt":2,"rev":9,"state":"cancelled","error":"stopped"`},
 	} {
 		want = append(want, fmt.Sprintf(`%s {"conversation":"c","run":"jobs/deploy.0",%s}`+"\n", e[0], e[1]))
 	}

@@ -24,7 +24,7 @@ var storedRecords = map[string][]string{
 	"run watermark":    {"internal/runs/journal.watermark"},
 	"conversation":     {"internal/auth/directory.Conversation"},
 	"key":              {"internal/auth/keyring.Key"},
-	"revocation":       {"internal/auth/revocation.record", "internal/auth/revocation.Entry"},
+	"revocation":       {"internal/auth/revocation.Entry"},
 	"link":             {"internal/auth/revocation.stored"},
 	"checkpoint":       {"internal/delivery/checkpoint.wireRecord"},
 	"backup manifest":  {"internal/ops/backup.Manifest"},

@@ -132,23 +132,18 @@ func (e Entry) normalized() Entry {
 	return e
 }
 
-// record is the stored form of an Entry. A node of release 0.9 sends the field "reason" to the blocked
-// user, so a new record has the message there too, and the reason in Note.
-type record struct {
-	Entry
-	Note string `json:"note,omitempty"`
-}
-
 // decode parses a stored value, which any release may have written. The error never quotes the
 // value.
 func decode(key string, data []byte) (Entry, error) {
-	stored, err := strictjson.DecodeRecord[record](data)
+	record, err := strictjson.DecodeRecord[stored](data)
 	if err != nil {
 		return Entry{}, fmt.Errorf("value of %d bytes is not a revocation in JSON", len(data))
 	}
-	e := stored.Entry
-	if stored.Note != "" || e.Message != "" { // otherwise the reason is that of an earlier release
-		e.Reason = stored.Note
+	e := record.Entry
+	if e.Reason == e.Message { // see stored.Note
+		e.Reason = record.Note
+	} else { // an earlier release has written it, and has kept the fields that it does not know
+		e.Message = ""
 	}
 	if e.validateStored() != nil {
 		return Entry{}, errors.New("value is not a valid revocation")
@@ -165,7 +160,10 @@ func decode(key string, data []byte) (Entry, error) {
 }
 
 func encode(e Entry) ([]byte, error) {
-	stored := record{Entry: e, Note: e.Reason}
-	stored.Reason = e.Message
-	return json.Marshal(stored)
+	note := e.Reason
+	e.Reason = e.Message
+	return json.Marshal(struct {
+		Entry
+		Note string `json:"note,omitempty"`
+	}{e, note})
 }

@@ -238,7 +238,12 @@ func TestNodeOfLastReleaseGetsNoReason(t *testing.T) {
 	testkit.Must(t, err)
 	bucket, err := js.KeyValue(t.Context(), "revocations")
 	testkit.Must(t, err)
-	for _, block := range []revocation.Entry{{User: "a", Reason: "spam"}, {User: "b", Message: "ask us"}, {User: "c", Reason: "spam", Message: "ask us"}} {
+	for _, block := range []revocation.Entry{
+		{User: "a", Reason: "spam"},
+		{User: "a", Reason: "fraud", Message: "ask us"},
+		{User: "a", Message: "call us"},
+		{User: "a"},
+	} {
 		mustRevoke(t, l, block)
 		if got, _ := l.Blocked(block.User); got.Reason != block.Reason || got.Message != block.Message {
 			t.Errorf("got %+v, want %+v", got, block)

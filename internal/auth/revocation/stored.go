@@ -14,6 +14,9 @@ import (
 // stored is a value of the bucket: the record of a link, or else a revocation.
 type stored struct {
 	Entry
+	// Note has a block's reason, only in JSON. A node of release 0.9 sends the field "reason" to the
+	// blocked user, so that field has the message.
+	Note string `json:"note,omitempty"`
 	Link *Link `json:"link"`
 }
 
