@@ -17,7 +17,7 @@ type stored struct {
 	// Note has a block's reason, only in JSON. A node of release 0.9 sends the field "reason" to the
 	// blocked user, so that field has the message.
 	Note string `json:"note,omitempty"`
-	Link *Link `json:"link"`
+	Link *Link  `json:"link"`
 }
 
 func (s stored) key() string {
