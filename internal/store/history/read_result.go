@@ -77,11 +77,33 @@ func (read *readResult) trimAtGap(oldest, dropped uint64) {
 	for _, p := range read.chunks {
 		if at := p.firstGap(oldest, dropped); at > 0 && at <= read.upTo {
 			n, _ := slices.BinarySearchFunc(read.messages, at, bySequence)
-			read.messages = read.messages[:n]
-			read.upTo = at - 1
-			read.passEnded = false
-			read.reachedTarget = false
+			read.trim(n, at-1)
 			return
 		}
 	}
+}
+
+// trimAfter leaves the selected messages beyond the limit to the next batch.
+func (read *readResult) trimAfter(limit int, selects func(Message) bool) {
+	if len(read.messages) <= limit {
+		return
+	}
+	count := 0
+	for i, m := range read.messages {
+		if selects(m) {
+			count++
+		}
+		if count > limit {
+			read.trim(i, m.Sequence-1)
+			return
+		}
+	}
+}
+
+// trim keeps the first n messages, which are all up to the sequence.
+func (read *readResult) trim(n int, upTo uint64) {
+	read.messages = read.messages[:n]
+	read.upTo = upTo
+	read.passEnded = false
+	read.reachedTarget = false
 }

@@ -77,6 +77,7 @@ type Replay struct {
 	hasOlder bool
 
 	batchSize  int   // limit for the next batch
+	skipped    int   // messages that the filter has excluded, up to MaxBatch
 	pass       *pass // nil between passes
 	emptyReads int   // consecutive empty reads although messages were expected
 }
@@ -154,10 +155,11 @@ func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
 			return b, nil
 		}
 	}
-	read, state, err := p.read(ctx, limit)
+	read, state, err := p.read(ctx, min(limit, MaxBatch)+p.skipped) // or a small limit makes a long scan crawl
 	if err != nil {
 		return Batch{}, err
 	}
+	read.trimAfter(limit, p.selects)
 	truncated, err := p.detectTruncation(ctx, &read, state)
 	if err != nil {
 		return Batch{}, err
@@ -170,6 +172,7 @@ func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
 			b.Messages = append(b.Messages, m)
 		}
 	}
+	p.skipped = min(p.skipped+len(read.messages)-len(b.Messages), MaxBatch)
 	p.after = max(p.after, read.upTo)
 	b.UpTo = p.after
 	p.pass.next = p.after + 1
