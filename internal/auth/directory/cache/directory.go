@@ -151,7 +151,7 @@ func (d *Directory) Remembers(id status.ConversationID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	m, known := d.replies.get(q)
-	return known && (d.isFresh(m) || d.canServeStale(q, m) && !m.mustTryRefresh())
+	return known && (d.isFresh(m) || d.canServeStale(q, m))
 }
 
 // Exists invalidates the conversation's entries and asks the source whether it exists. The
@@ -191,7 +191,7 @@ func (d *Directory) lookupWith(ctx context.Context, q directory.Query, acceptSta
 		return directory.Reply{}, unavailable(errors.New("it is not running"))
 	}
 	if serveStale {
-		return d.staleOrRefreshed(ctx, q, m, f), nil
+		return m.reply, nil
 	}
 	select {
 	case <-f.done:
@@ -222,6 +222,12 @@ func (d *Directory) isFresh(m entry) bool {
 		return age < min(m.reply.TTL, d.opts.Positive)
 	}
 	return age < d.opts.Positive
+}
+
+// canServeStale reports whether an expired existence entry may be served while it is refreshed,
+// so that publishing does not block.
+func (d *Directory) canServeStale(q directory.Query, m entry) bool {
+	return q.User == "" && m.reply.OK && time.Since(m.requestedAt) < d.opts.Known
 }
 
 // canServeOnError reports whether a positive entry for q is younger than Options.LastGood and
@@ -264,8 +270,6 @@ func (d *Directory) runFlight(q directory.Query, f *flight) {
 	delete(d.flights, q)
 	if f.err == nil {
 		d.replies.put(q, entry{reply: f.reply, requestedAt: f.began})
-	} else {
-		d.replies.noteFailure(q)
 	}
 }
 

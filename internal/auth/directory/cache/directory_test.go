@@ -182,26 +182,7 @@ func TestLookupDoesNotJoinExpiredRequest(t *testing.T) {
 	})
 }
 
-func TestUnreportedChangeOfConversationShowsAfterTenSeconds(t *testing.T) {
-	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
-		s.put(c1, directory.Reply{OK: true, Categories: []status.Category{"render"}})
-		if all, err := d.Categories(t.Context(), "c1"); !slices.Contains(all, "render") {
-			t.Fatalf("got %v, %v", all, err)
-		}
-		s.put(c1, directory.Reply{OK: true})
-		time.Sleep(10 * time.Second)
-		if all, err := d.Categories(t.Context(), "c1"); !slices.Equal(all, status.DefaultCategories()) {
-			t.Errorf("after the category's removal: %v, %v", all, err)
-		}
-		s.put(c1, directory.Reply{})
-		time.Sleep(10 * time.Second)
-		if _, err := d.Categories(t.Context(), "c1"); !errors.Is(err, directory.ErrNotFound) {
-			t.Errorf("after the deletion: %v", err)
-		}
-	})
-}
-
-func TestPublishingWaitsOnceForHangingSource(t *testing.T) {
+func TestPublishingDoesNotWaitForHangingSource(t *testing.T) {
 	withCache(t, cache.Options{}, func(t *testing.T, s *fakeSource, d *cache.Directory) {
 		if _, err := d.Categories(t.Context(), "c1"); err != nil {
 			t.Fatal(err)
@@ -210,12 +191,15 @@ func TestPublishingWaitsOnceForHangingSource(t *testing.T) {
 		time.Sleep(time.Minute)
 		begin := time.Now()
 		for range 30 {
+			if !d.Remembers("c1") {
+				t.Fatal("a status would wait for a lookup")
+			}
 			if _, err := d.Categories(t.Context(), "c1"); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
 		}
-		if waited := time.Since(begin) - 30*time.Second; waited != 500*time.Millisecond {
+		if waited := time.Since(begin) - 30*time.Second; waited != 0 {
 			t.Errorf("waited for %v", waited)
 		}
 	})

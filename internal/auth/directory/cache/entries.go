@@ -16,8 +16,7 @@ type replyCache struct {
 type entry struct {
 	reply       directory.Reply
 	requestedAt time.Time
-	failedAt    time.Time // when a refresh last failed, or was too slow
-	stale       bool      // change notifications may have been missed since
+	stale       bool // change notifications may have been missed since
 }
 
 func newReplyCache(o Options) replyCache {
@@ -40,14 +39,6 @@ func (r replyCache) put(q directory.Query, m entry) {
 	}
 	from.drop(q)
 	to.put(q, m)
-}
-
-// noteFailure records a failed refresh of a positive entry, if there is one.
-func (r replyCache) noteFailure(q directory.Query) {
-	if m, ok := r.positive.entries[q]; ok {
-		m.failedAt = time.Now()
-		r.positive.entries[q] = m
-	}
 }
 
 // invalidate drops the entries affected by the change. If the change affects everything,
