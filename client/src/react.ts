@@ -20,14 +20,19 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
  * of these options, when a hook needs it, and closed when the provider has gone. With another
  * `client`, `connection` or `servers`, or when `token` gives another user, the hooks start over.
  */
-export function StatuswireProvider({ children, ...options }: SiteOptions & { readonly children?: ReactNode }): ReactElement {
+export function StatuswireProvider(props: SiteOptions & { readonly children?: ReactNode }): ReactElement {
+  // A render that the provider itself causes must not look as if the application had passed its function again.
+  const options = useMemo(() => {
+    const { children: _children, ...rest } = props;
+    return rest;
+  }, [props]);
   const [kept, keep] = useState(() => new Site(options));
   // During the render, so that no child shows the previous user's statuses.
   const site = kept.orNext(options);
   if (site !== kept) keep(site);
   useEffect(() => site.update(options));
   useSyncExternalStore(site.provide, () => site.isOutdated, () => false);
-  return createElement(Context.Provider, { value: site }, children);
+  return createElement(Context.Provider, { value: site }, props.children);
 }
 
 /** The newest statuses of a conversation: bounded, filtered, held still. */

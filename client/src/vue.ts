@@ -22,10 +22,11 @@ export type { Connection, Conversations, HistoryPages, Latest, Members, Pages, P
 export const createStatuswire = (options: MaybeRefOrGetter<SiteOptions>): Plugin => ({
   install(app: App) {
     const site = shallowRef(new Site(toValue(options)));
-    site.value.update(toValue(options));
+    const mayChange = isRef(options) || isReactive(options) || typeof options === "function";
+    // A second reading shows whether the options keep their token function.
+    site.value.update(mayChange ? { ...toValue(options) } : toValue(options));
     const startOver = (): void => void (site.value = site.value.next());
     app.provide(key, site);
-    const mayChange = isRef(options) || isReactive(options) || typeof options === "function";
     if (mayChange) app.onUnmount(watch(() => ({ ...toValue(options) }), (now) => (site.value = site.value.next(now))));
     app.onUnmount(watch(site, (now, _, onCleanup) => onCleanup(now.provide(startOver)), { immediate: true }));
   },

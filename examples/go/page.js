@@ -7,8 +7,15 @@ async function get(path) {
   return response.json();
 }
 
+async function token() {
+  const response = await fetch("statuswire");
+  if (response.status === 401 || response.status === 403) return null; // signed out
+  if (!response.ok) throw new Error(`there is no token: ${response.status}`);
+  return (await response.json()).token;
+}
+
 const { servers } = await get("statuswire");
-const client = createClient({ servers, token: async () => (await get("statuswire")).token });
+const client = createClient({ servers, token });
 
 for (const { id, title } of await get("conversations")) {
   const section = document.querySelector("template").content.cloneNode(true).firstElementChild;

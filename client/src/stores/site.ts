@@ -5,6 +5,7 @@ import type { AskToken } from "../credential.ts";
 import { Frames } from "../devtools/frames.ts";
 import type { ClientOptions, WebSocketConstructor } from "../options.ts";
 import type { Lingering, Store } from "./store.ts";
+import { TokenFunctions } from "./token-functions.ts";
 import { UserChecks } from "./user-checks.ts";
 import { TokenUser, type UserRules } from "./user.ts";
 
@@ -31,7 +32,8 @@ export class Site {
   /** The token is now another user's, or nobody's. Nothing of this site may be shown any more. */
   isOutdated = false;
   readonly #listeners = new Set<() => void>();
-  #checks = new UserChecks(() => this.#check());
+  readonly #checks: UserChecks;
+  readonly #functions: TokenFunctions;
   #wasDrawn = false;
   #identity: readonly unknown[] | undefined; // read late: `client` may be a getter that makes one
   #options: SiteOptions;
@@ -42,10 +44,13 @@ export class Site {
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #stores = new Map<string, Store<unknown>>();
 
-  constructor(options: SiteOptions, rules: UserRules = {}) {
+  constructor(options: SiteOptions, rules: UserRules = {}, previous?: Site) {
     this.#options = options;
     this.#knownToken = tokenOf(options);
-    this.user = new TokenUser(() => this.#token(), () => this.#outdate(), rules);
+    // The gap between checks carries over, or a new start could cause the next at once.
+    this.#checks = new UserChecks(() => this.#check(), previous && previous.#checks);
+    this.#functions = previous ? previous.#functions : new TokenFunctions(this.#knownToken);
+    this.user = new TokenUser(() => this.#token(), () => this.#outdate(), rules, this.#functions);
   }
 
   /** Whether these options mean the same client. If not, the interface needs another site: nothing of this one may be shown. */
@@ -53,15 +58,13 @@ export class Site {
     const identity = (this.#identity ??= identityOf(this.#options));
     if (this.isOutdated || !identityOf(options).every((part, i) => part === identity[i])) return false;
     const [known, token] = [this.#knownToken, tokenOf(options)];
+    if (typeof token === "function" && token !== known) return !(this.#functions.changeWithUser && this.user.hasToken);
     return typeof known !== "string" || typeof token !== "string" || this.user.mayReplace(known, token);
   }
 
   /** This site if the options fit it, and otherwise a new one. */
   orNext(options: SiteOptions): Site {
-    if (this.fits(options)) return this;
-    const next = new Site(options);
-    next.#checks = new UserChecks(() => next.#check(), this.#checks); // or a new start could cause the next at once
-    return next;
+    return this.fits(options) ? this : new Site(options, {}, this);
   }
 
   /** The same, updated with the options. */
@@ -103,10 +106,14 @@ export class Site {
     };
   }
 
-  /** The interface was drawn with these options, which fit. Its user may have changed since the last time. */
+  /**
+   * The interface was drawn with these options, which fit. Its user may have changed since the last time.
+   * They are the same object unless the application has passed them anew.
+   */
   update(options: SiteOptions): void {
     const [known, token] = [this.#knownToken, tokenOf(options)];
     const isRedrawn = token !== known || (this.#wasDrawn && options !== this.#options);
+    if (typeof token === "function") this.#functions.given(token, options !== this.#options);
     this.#options = options;
     this.#knownToken = token;
     this.#wasDrawn = true;

@@ -3,9 +3,14 @@
 
 import type { Client } from "../client.ts";
 import { type AskToken, type Issued, nextOrder } from "../credential.ts";
+import { within } from "../deferred.ts";
 import { StatuswireError } from "../errors.ts";
 import { identityOf } from "../identity.ts";
 import { claimsOf } from "../token.ts";
+import { hasOtherSubject, type TokenFunctions } from "./token-functions.ts";
+
+/** A function that has replaced another has failed if it takes longer to show its user. */
+const replacementMillis = 10_000;
 
 export interface UserRules {
   /** Whether this error of the token function means that nobody is signed in. By default it means an outage. */
@@ -18,16 +23,23 @@ export class TokenUser {
   readonly #ask: AskToken;
   readonly #onChange: () => void;
   readonly #rules: UserRules;
+  readonly #functions: TokenFunctions;
   #client: Client | undefined;
   /** The token function's last result, for when no client has a token. Null if nobody was signed in. */
   #lastResult: string | null | undefined;
   #asking: Promise<unknown> = Promise.resolve();
   #wasConnected = false;
 
-  constructor(ask: AskToken, onChange: () => void, rules: UserRules) {
+  constructor(ask: AskToken, onChange: () => void, rules: UserRules, functions: TokenFunctions) {
     this.#ask = ask;
     this.#onChange = onChange;
     this.#rules = rules;
+    this.#functions = functions;
+  }
+
+  /** Whether the function has given the client a token, with which it may show something. */
+  get hasToken(): boolean {
+    return typeof this.#lastResult === "string";
   }
 
   /** Call it with each client that gets its tokens from here. */
@@ -70,8 +82,15 @@ export class TokenUser {
   }
 
   async #nextToken(): Promise<string | null> {
-    const token = await (this.#wasConnected ? this.#tokenOfSameUser() : this.#askApplication());
+    const token = await (this.#wasConnected ? this.#tokenOfSameUser() : this.#tokenOfAnyUser());
     return token === undefined ? null : (this.#lastResult = token);
+  }
+
+  async #tokenOfAnyUser(): Promise<string | null> {
+    const order = nextOrder();
+    const token = await this.#askApplication();
+    this.#functions.returned(token, order);
+    return token;
   }
 
   async #askApplication(): Promise<string | null> {
@@ -83,12 +102,23 @@ export class TokenUser {
   /** Reports a change and returns undefined if the function has another user, or no longer gives a token. */
   async #tokenOfSameUser(): Promise<string | null | undefined> {
     const order = nextOrder();
+    const checking = this.#checkedToken(order);
+    // An outage keeps the data only if the function that fails is known to be this user's.
+    const token = await (this.#functions.isUserUnknown
+      ? within(checking, replacementMillis).catch(() => undefined)
+      : checking);
+    if (token === undefined) this.#onChange();
+    else this.#functions.returned(token, order);
+    return token;
+  }
+
+  /** Undefined unless the function's result is the known user's. */
+  async #checkedToken(order: number): Promise<string | null | undefined> {
     const token = await this.#askApplication().catch((error: unknown) =>
       this.#rules.isSignOut?.(error) ? undefined : Promise.reject(error),
     );
     const known = (this.#isClosed ? undefined : this.#client?.acceptedToken()) ?? this.#lastResult;
     if (token === known || (token && known && (await this.#isSameUser(known, { token, order })))) return token;
-    this.#onChange();
     return undefined;
   }
 
@@ -105,7 +135,3 @@ export class TokenUser {
     );
   }
 }
-
-/** Such a token is another user's at once, even while the server is slow to say so. */
-const hasOtherSubject = (known: string, token: string): boolean =>
-  JSON.stringify(claimsOf(known)?.sub) !== JSON.stringify(claimsOf(token)?.sub);

@@ -5,7 +5,12 @@ import { useRun, useRuns } from "@statuswire/client/react/runs";
 import type { ReactNode } from "react";
 import { api, type Message } from "./api.ts";
 
-const token = async () => (await api("GET", "token")).text();
+async function token() {
+  const response = await fetch("/api/token");
+  if (response.status === 401 || response.status === 403) return null; // signed out
+  if (!response.ok) throw new Error(`there is no token: ${response.status}`);
+  return response.text();
+}
 
 export const Live = ({ servers, children }: { servers: string; children: ReactNode }) => <StatuswireProvider servers={servers} token={token}>{children}</StatuswireProvider>;
 

@@ -172,10 +172,16 @@ for (const framework of ["react", "vue", "svelte"]) {
       const asked = await page.evaluate((fields) => (Object.assign(session, fields), show(() => getToken()), session.asked), change);
       await page.waitForFunction((count) => session.asked > count, asked);
     };
-    for (const change of [{}, { claims: { role: "admin" } }, { user: undefined }]) await redraw(change);
-    await shows(line, ofAlice);
-    assert.equal(await page.evaluate(() => sockets), 1);
+    for (const change of [{}, {}, { claims: { role: "admin" } }]) {
+      await redraw(change);
+      await shows(line, ofAlice);
+    }
+    // Only in React can a render make a function. The others take the first replacement for a change of user.
+    assert.equal(await page.evaluate(() => sockets), framework === "react" ? 1 : 2);
 
+    const asked = await page.evaluate(() => ((session.user = undefined), dispatchEvent(new Event("focus")), session.asked));
+    await page.waitForFunction((count) => session.asked > count + 1, asked);
+    assert.match(await line.textContent(), ofAlice); // an outage of the same function
     await page.evaluate(() => (session.user = "bob")); // the check that has failed is repeated
     await shows(line, ofBob);
     await page.evaluate(() => ((session.user = "alice"), dispatchEvent(new Event("focus"))));
@@ -184,6 +190,32 @@ for (const framework of ["react", "vue", "svelte"]) {
     await shows(line, /^ended \[\] progress ended logged_out feed \[\]/);
     await redraw({ user: "alice" });
     await shows(line, ofAlice);
+  });
+
+  test(`${framework} drops the previous user's statuses when a new token function fails`, async (t) => {
+    const { page, line } = await open(t, framework, undefined, startWithToken);
+    await page.evaluate(() => ((session.user = undefined), show(() => getToken())));
+    await shows(line, /^\D+ \[\] .* feed \[\]/);
+    await page.evaluate(() => (session.user = "alice"));
+    await shows(line, ofAlice);
+  });
+
+  test(`${framework} shows nothing while the successor of a kept token function is pending`, async (t) => {
+    const { page, line } = await open(t, framework, undefined, startWithToken);
+    const shown = await page.evaluate(async () => {
+      const drawn = async () => void (await new Promise(requestAnimationFrame), await new Promise(requestAnimationFrame));
+      show(getToken);
+      await drawn();
+      window.reply = Promise.withResolvers();
+      const asked = Promise.withResolvers();
+      show(() => (asked.resolve(), reply.promise));
+      await asked.promise;
+      await drawn();
+      return document.querySelector("p").textContent;
+    });
+    assert.match(shown, /^\D+ \[\] .* feed \[\]/);
+    await page.evaluate(() => reply.resolve(jwt("bob")));
+    await shows(line, ofBob);
   });
 
   test(`${framework} keeps its connection for a renewed token string, and not for another user's`, async (t) => {
