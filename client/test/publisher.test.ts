@@ -6,6 +6,7 @@ import { setImmediate as settle } from "node:timers/promises";
 import { inspect } from "node:util";
 import * as fc from "fast-check";
 import { type Chunk, ChunkDecoder, ChunkEncoder } from "../src/ai/format.ts";
+import { storedFormOf } from "../src/server/job/result.ts";
 import { createPublisher, type Publisher, StatuswireError } from "../src/server.ts";
 
 const token = "sw_secret-token";
@@ -428,4 +429,25 @@ test("a string in place of the options or the outcome is refused, and completes 
     ends.map((end) => end.state),
     ["failed"],
   );
+});
+
+test("users see a deliberate error and a result, but no Error inside them", mayHang, async () => {
+  const caught = Object.assign(new Error("SECRET text"), { config: "SECRET", toJSON: () => ({ config: "SECRET" }) });
+  const { publisher, ends } = scripted();
+  const run = await publisher.startRun("c1", { onError: () => "No paper." });
+  await run.end({ error: { code: 7, causes: [caught] }, result: { reason: caught } });
+  assert.deepEqual(ends, [
+    {
+      state: "failed",
+      result: { reason: "An error occurred." },
+      error: { code: 7, causes: ["No paper."] },
+      internal_error: `{"code":7,"causes":["SECRET text"]}`,
+    },
+  ]);
+});
+
+test("users see no Error inside a job's result", async () => {
+  const settled = await Promise.allSettled([Promise.reject(Object.assign(new Error("down"), { url: "SECRET" }))]);
+  const { result } = storedFormOf(settled, { isStep: false, warn() {} });
+  assert.deepEqual(result, [{ status: "rejected", reason: "An error occurred." }]);
 });

@@ -97,6 +97,14 @@ test("a cancel that wins against the point of no return is an ordinary cancel", 
   assert.equal(await run.end({ error: run.signal.reason }), "cancelled");
 });
 
+test("the abort is no error of a cancelled run, also as its internal error", mayHang, async () => {
+  const { start, sent } = scripted({ PATCH: () => refusal(409, 20315) });
+  const run = await start();
+  await assert.rejects(run.pointOfNoReturn());
+  await run.end({ internalError: run.signal.reason });
+  assert.deepEqual(sent.at(-1)?.[1], { state: "cancelled" });
+});
+
 test("only the worker that holds an attempt queues the run again", mayHang, async () => {
   const holder = scripted({ "POST /release": proxyRefusal });
   const held = await holder.start({ attempt: 1 });

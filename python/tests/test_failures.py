@@ -1,6 +1,10 @@
 """What users see of an exception in the lower calls. job_outcomes.json has the job call."""
 
+from dataclasses import dataclass
+
 import pytest
+
+from statuswire import BadRequestError
 
 SECRET = ValueError("SECRET")
 
@@ -51,3 +55,15 @@ def test_end_run_shows_a_string_but_no_exception(sw, alice, c, error, shown):
     sw.queue_run(c, id="r")
     sw.end_run(c, "r", error=error)
     assert alice.get_run(c, "r").error == shown
+
+
+@dataclass
+class QueryError(Exception):
+    url: str
+
+
+@pytest.mark.parametrize("inner", [SECRET, QueryError("SECRET")])
+def test_users_do_not_see_an_exception_inside_an_error(sw, alice, c, inner):
+    with pytest.raises(BadRequestError, match="has no JSON form"):
+        sw.run(c, id="r").end(error={"cause": inner})
+    assert alice.get_run(c, "r").error == "An error occurred."

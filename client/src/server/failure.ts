@@ -26,6 +26,30 @@ export interface Failure {
 export const isException = (error: unknown): boolean =>
   error instanceof Error || Object.prototype.toString.call(error) === "[object Error]";
 
+/** The value as JSON, with a text in place of each Error inside it. Undefined if it has none, or no JSON form. */
+export function jsonWithoutExceptions(value: unknown, textFor: (exception: unknown) => string): string | undefined {
+  let hasException = false;
+  function replace(this: Record<string, unknown>, key: string, converted: unknown): unknown {
+    // An Error's own `toJSON` has already been applied to `converted`.
+    const exception = [this[key], converted].find(isException);
+    if (exception === undefined) return converted;
+    hasException = true;
+    return textFor(exception);
+  }
+  try {
+    const json = JSON.stringify(value, replace);
+    return hasException ? json : undefined;
+  } catch {
+    return undefined; // the request reports it
+  }
+}
+
+/** A result as users get it. The fields of an Error inside it, as from `Promise.allSettled`, can quote a secret. */
+export function resultForUsers(result: unknown): unknown {
+  const json = jsonWithoutExceptions(result, () => hiddenError);
+  return json === undefined ? result : JSON.parse(json);
+}
+
 /** Never throws, because the run must still end. */
 export function failureOf(
   thrown: unknown,

@@ -2,7 +2,15 @@
 
 import { checkObject } from "../checks.ts";
 import { fieldsOf } from "../status.ts";
-import { errorFieldsOf, type Failure, hiddenError, isException, textOf } from "./failure.ts";
+import {
+  errorFieldsOf,
+  type Failure,
+  hiddenError,
+  isException,
+  jsonWithoutExceptions,
+  resultForUsers,
+  textOf,
+} from "./failure.ts";
 
 export type EndState = "completed" | "failed" | "cancelled" | "timed_out";
 
@@ -15,7 +23,8 @@ export interface Outcome {
   readonly state?: Exclude<EndState, "timed_out">;
   /**
    * Users see it, unless it is an Error: its message becomes `internalError`, and they see what the run's `onError`
-   * returns. A cancelled run keeps it too, unless it is the abort itself.
+   * returns. That text also replaces an Error inside it. A cancelled run keeps it too, unless it is the abort itself.
+   * Pass a caught value as `internalError`, because it may be no Error.
    */
   readonly error?: unknown;
   /** What services and operators get in place of `error`. Users do not see it. */
@@ -37,6 +46,16 @@ export const isFinal = (state: unknown): state is EndState =>
 export const isAbort = (error: unknown, cancel: Error | undefined): boolean =>
   fieldsOf(error).name === "AbortError" || error === cancel?.message || error === String(cancel);
 
+/** An error that the worker has set for users. They see all of it but the exceptions inside it. */
+function deliberate(
+  error: unknown,
+  explain: (exception: unknown) => Failure,
+): { readonly error: unknown; readonly internalError?: unknown } {
+  const json = jsonWithoutExceptions(error, (exception) => explain(exception).error);
+  if (json === undefined) return { error };
+  return { error: JSON.parse(json), internalError: jsonWithoutExceptions(error, textOf) };
+}
+
 /** The fields of an `end` request. `explain` decides what users see of an exception. */
 export function endRequestOf(
   outcome: Outcome,
@@ -45,14 +64,14 @@ export function endRequestOf(
 ): object {
   checkObject("the outcome", outcome, `{ state: "failed" }`);
   let { state } = outcome;
-  const { result } = outcome;
+  const result = resultForUsers(outcome.result);
   const error = outcome.error ?? (outcome.internalError == null ? undefined : hiddenError);
   const hasError = error !== undefined;
   const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
-  const otherError = isAbort(error, cancel) ? undefined : error;
+  const otherError = isAbort(outcome.error ?? outcome.internalError, cancel) ? undefined : error;
   const fieldsFor = (given: unknown): object => {
     if (given === undefined) return {};
-    const failure = isException(given) ? explain(given) : { error: given, internalError: undefined };
+    const failure = isException(given) ? explain(given) : deliberate(given, explain);
     const internal = outcome.internalError ?? failure.internalError;
     return errorFieldsOf(failure.error, isException(internal) ? textOf(internal) : internal);
   };

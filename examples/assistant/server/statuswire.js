@@ -23,6 +23,6 @@ export async function startJob(id, title, work) {
   const run = await publisher.startRun(id, { title, timeout, exclusive: "job" });
   work(run.signal, (text, step, total) => run.publish({ category: "progress", text, metadata: { step, total_steps: total } }))
     .then((text) => run.publish({ category: "info", text }))
-    .then(() => run.end(), (error) => run.end({ error }))
+    .then(() => run.end(), (error) => run.end({ internalError: error }))
     .catch(console.error);
 }

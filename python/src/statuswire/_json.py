@@ -32,6 +32,8 @@ def plain(value: Any, depth: int = 0) -> Any:
     """Returns a copy that has only JSON's types. NaN and infinity become None, as in JavaScript."""
     if depth > _MAX_DEPTH:
         raise BadRequestError("a value contains itself, or is nested too deeply for JSON", code="too_deep")
+    if isinstance(value, BaseException):  # also one that is a dataclass: its fields can quote a secret
+        raise BadRequestError(f"a value of type {type(value).__name__} has no JSON form: convert it", code="not_json")
     if isinstance(value, Enum):
         return plain(value.value, depth + 1)
     if value is None or isinstance(value, str | int):

@@ -3,6 +3,7 @@
 import { bad } from "../../checks.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Reply } from "../api.ts";
+import { resultForUsers } from "../failure.ts";
 import { utf8 } from "../hmac.ts";
 import { fromTyped, isPlain, toTyped } from "./typed.ts";
 import type { ResultCodec } from "./types.ts";
@@ -28,7 +29,7 @@ export interface ResultOwner extends Pick<ResultCodec<unknown>, "decode"> {
 /** Returns the fields of the end. They are copies, because the caller may change the value while the report waits. */
 export function storedFormOf(value: unknown, { isStep, decode, warn }: ResultOwner): Reply {
   if (value === undefined) return {};
-  const json = tried(() => copyOf(value, maxResultBytes));
+  const json = tried(() => jsonFormOf(value));
   const typed = decode ? {} : tried(() => typedFormOf(value));
   if ("error" in json && typed.value === undefined) warn(notStored, json.error);
   else if ("error" in json && !isStep) warn("pages do not get the result", json.error);
@@ -51,6 +52,12 @@ export function restoredResultOf(run: Reply, { isStep, decode, warn }: ResultOwn
     );
   }
   return decode ? decode(run.result ?? null) : run.result;
+}
+
+function jsonFormOf(value: unknown): unknown {
+  const copy = copyOf(value, maxResultBytes);
+  const forUsers = resultForUsers(value);
+  return forUsers === value ? copy : copyOf(forUsers, maxResultBytes);
 }
 
 /** Undefined if the JSON is enough. The server does not store a result of null. */
