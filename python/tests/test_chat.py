@@ -211,6 +211,24 @@ def test_the_text_of_errors_goes_to_the_log_and_not_to_members(sw, alice, c, cap
     assert "SECRET one" in sw.get_run(c, "1").error
 
 
+def test_the_error_of_a_tool_goes_to_the_log_and_not_to_members(sw, alice, c, caplog):
+    with sw.chat(c, message("1", None)) as turn:
+        turn.write({"type": "tool-input-error", "toolCallId": "1", "toolName": "db", "errorText": "SECRET one"})
+        turn.write({"type": "tool-output-error", "toolCallId": "1", "errorText": "SECRET two"})
+    failed = {"id": "t", "role": "tool", "toolCallId": "1", "content": "SECRET three", "error": "SECRET three"}
+    in_state = {"type": "tool", "status": "error", "content": "SECRET three"}
+    with sw.ag_ui(c, {"threadId": c, "runId": "2", "messages": []}) as turn:
+        turn.write({"type": "MESSAGES_SNAPSHOT", "messages": [failed]})
+        turn.write({"type": "STATE_SNAPSHOT", "snapshot": {"messages": [in_state]}})
+        turn.write(FINISHED)
+    runs = [alice.get_run(c, id) for id in "12"]
+    assert [(run.state, run.parts["chat"].count("An error occurred.")) for run in runs] == [
+        ("completed", 2),
+        ("completed", 3),
+    ]
+    assert ("SECRET" in repr(runs), caplog.text.count("SECRET")) == (False, 3)
+
+
 def test_controllers_without_messages_are_refused_before_anything_is_stored(sw, c):
     for request in ({}, {"runId": "1", "after": None}, {"message": decision("1", None, True)["messages"][0]}):
         for controllers in (["alice"], []):

@@ -35,6 +35,7 @@ import {
 import { Repeats } from "./repeats.ts";
 import { rulesOf } from "./schema.ts";
 import { type AgUiEvents, sourceOf } from "./sources.ts";
+import { ToolErrors } from "./tool-errors.ts";
 import { EventWriter } from "./writer.ts";
 
 export { isTurnRefusal } from "../turns/turn.ts";
@@ -197,6 +198,7 @@ async function answer(
 ): Promise<void> {
   const { onError = logError } = options;
   const events = new Reading(async (closing) => sourceOf(await produce(run), closing), run.signal, isLast);
+  const toolErrors = new ToolErrors(options.input.messages, (error) => report(onError, error));
   let outcome: TurnOutcome = {};
   let text = "";
   try {
@@ -209,7 +211,7 @@ async function answer(
         bad("the agent reported an interrupt without an id");
       }
       last = event.type === "SUBAGENT_ERROR" ? { ...event, message: report(onError, errorIn(event)) } : event;
-      writer.write(last);
+      writer.write(toolErrors.hide(last));
       if (text.length < 4 * previewLength && event.type.startsWith("TEXT_MESSAGE_")) text += event.delta ?? " ";
       if (event.type === "RUN_FINISHED") break;
     }

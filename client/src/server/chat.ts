@@ -9,6 +9,7 @@ import { randomId } from "../id.ts";
 import { fieldsOf } from "../status.ts";
 import { isRequested, isTurnRefusal } from "../turns/turn.ts";
 import { closeApprovals, newestApprovals } from "./approvals.ts";
+import { ChatErrors } from "./chat-errors.ts";
 import { ChunkWriter } from "./chunks.ts";
 import { textOf } from "./failure.ts";
 import type { Publisher } from "./publisher.ts";
@@ -50,11 +51,11 @@ export interface StreamChatOptions extends Omit<RunOptions, "id" | "exclusive" |
   /** Of the deltas. Default `engine`. */
   readonly category?: string;
   /**
-   * Receives what `produce` or its stream throws, or reports in an `error` chunk, and returns the text for users.
-   * By default the error is logged and hidden from them.
+   * Receives what `produce` or its stream throws, or reports as its own or a tool's error, and returns the text for
+   * users. By default the error is logged and hidden from them.
    */
   readonly onError?: (error: unknown) => string;
-  /** `false` shows every member the text of an `error` chunk, which then does not go to `onError`. Default true. */
+  /** `false` shows every member the `errorText` of a chunk, which then does not go to `onError`. Default true. */
   readonly hideErrors?: boolean | undefined;
 }
 
@@ -67,7 +68,15 @@ export interface ChatRun {
   readonly finished: Promise<void>;
 }
 
-type Produce = (run: WorkerRun) => ChatChunks | PromiseLike<ChatChunks>;
+interface StreamOptions {
+  /**
+   * Pass it to `toUIMessageStream` or `createUIMessageStream`. It gives the error itself to `streamChat`, and
+   * returns the text for users, so the messages that you save have only that text.
+   */
+  readonly onError: (error: unknown) => string;
+}
+
+type Produce = (run: WorkerRun, stream: StreamOptions) => ChatChunks | PromiseLike<ChatChunks>;
 
 /** Without any of these options, every request is answered, even beside an open turn. */
 const takesTurns = ({ messages, after, attempt, parallel }: StreamChatOptions): boolean =>
@@ -213,7 +222,8 @@ async function answer(
   const { category, messages, parallel, hideErrors = true, onError = logError } = options;
   const writer = new ChunkWriter(run, category);
   const approvals = new OpenApprovals(messages?.at(-1));
-  const chunks = new Reading(async () => produce(run), run.signal, isLast);
+  const errors = new ChatErrors(onError, hideErrors);
+  const chunks = new Reading(async () => produce(run, { onError: errors.explain }), run.signal, isLast);
   let error: string | undefined;
   let internalError: string | undefined;
   let messageId: unknown;
@@ -221,10 +231,7 @@ async function answer(
   try {
     try {
       for await (const given of chunks) {
-        const chunk =
-          hideErrors && given.type === "error"
-            ? { type: "error", errorText: report(onError, new Error(String(fieldsOf(given).errorText))) }
-            : given;
+        const { chunk, whole } = errors.take(given);
         writer.write(chunk);
         approvals.take(chunk);
         if (chunk.type === "start") messageId ??= fieldsOf(chunk).messageId;
@@ -234,7 +241,7 @@ async function answer(
         }
         if (chunk.type === "error") {
           error ??= String(fieldsOf(chunk).errorText);
-          internalError ??= String(fieldsOf(given).errorText);
+          internalError ??= whole;
         }
       }
     } finally {

@@ -37,7 +37,7 @@ app.post("/api/cases/:id/messages", async (request, response) => {
     await createConversation(id, { owner: user, members: team.filter((name) => name !== user), title });
     saveCase(id, loadCase(id) ?? []);
   }
-  const refusal = await startAnswer({ chatId: id, runId, after, messages }, ({ signal }) => answer(messages, signal, (all) => saveCase(id, all)));
+  const refusal = await startAnswer({ chatId: id, runId, after, messages }, ({ signal }, { onError }) => answer(messages, signal, onError, (all) => saveCase(id, all)));
   return refusal ? response.status(409).send(refusal) : response.status(202).end();
 });
 

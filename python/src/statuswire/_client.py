@@ -146,7 +146,7 @@ class Client(BaseClient):
 
         `request` is the page's body, with `runId`, `after` and `messages`. The options are those of `run`.
         Raises TurnRefusedError if another turn came first, and RunDoneError if the request is a repeat.
-        `controllers` needs `messages`. The text of an `error` chunk is logged, and goes to `on_error` as an
+        `controllers` needs `messages`. The `errorText` of a chunk is logged, and goes to `on_error` as an
         AgentError. With `hide_errors=False`, every member sees it.
         """
         return opened(chat(self._core, conversation, request, options, hide_errors), Turn)

@@ -422,6 +422,16 @@ describe("turns", { concurrency: 4 }, () => {
     assert.doesNotMatch(await room.stored(), /SECRET/);
   });
 
+  test("a tool's error goes to the application once, and not to members", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const tab = await room.connected("alice");
+    const messages = { type: "MESSAGES_SNAPSHOT", messages: [{ id: "t", role: "tool", toolCallId: "1", content: "SECRET", error: "SECRET" }] };
+    const state = { type: "STATE_SNAPSHOT", snapshot: { messages: [{ type: "tool", status: "error", content: "SECRET" }] } };
+    await room.turn(tab, "go", messages, state, finished);
+    assert.deepEqual([tab.messages.at(-1).error, room.errors.map(({ message }) => message)], ["It failed.", ["SECRET"]]);
+    assert.doesNotMatch(await room.stored(), /SECRET/);
+  });
+
   test("prompts and raw events are never stored", MAY_HANG, async (t) => {
     const room = await Room.create(t);
     const prompts = [{ id: "s", role: "system", content: "SECRET" }, { id: "d", role: "developer", content: "SECRET" }];

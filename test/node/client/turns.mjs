@@ -8,7 +8,8 @@ import { MAY_HANG } from "../until.mjs";
 import { sdkVersion } from "./peers.mjs";
 import { asked, denied, eventually, holdEnds, lineOf, plain, project, publisher, refunded, Room, service } from "./room.mjs";
 
-const { createUIMessageStream, lastAssistantMessageIsCompleteWithToolCalls, simulateReadableStream } = await project.load("ai");
+const { createUIMessageStream, jsonSchema, lastAssistantMessageIsCompleteWithToolCalls, simulateReadableStream, streamText, tool } = await project.load("ai");
+const { MockLanguageModelV3 } = await project.load("ai/test");
 const { httpFallback } = await project.load("@statuswire/client/http");
 const { createPublisher, isTurnRefusal, streamChat } = await project.load("@statuswire/client/server");
 
@@ -344,6 +345,40 @@ describe("a shared chat", { concurrency: 4 }, () => {
     const [{ id }] = (await bob.runs.list()).runs;
     assert.doesNotMatch(JSON.stringify(await bob.runs.get(id)), /SECRET/);
     assert.equal((await publisher.getRun(room.id, id)).error, "SECRET");
+  });
+
+  test("only the application gets the text of a tool's error", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const logged = [];
+    const chunks = [
+      { type: "tool-input-error", toolCallId: "1", toolName: "db", input: {}, errorText: "SECRET input" },
+      { type: "tool-output-error", toolCallId: "1", errorText: "SECRET output" },
+    ];
+    const options = { chatId: room.id, runId: "r", messages: [], onError: ({ message }) => void logged.push(message) };
+    await (await streamChat(publisher, options, () => ReadableStream.from(chunks))).finished;
+    const run = await (await room.plain()).runs.get("r");
+    assert.doesNotMatch(JSON.stringify(run), /SECRET/);
+    assert.match(run.parts.chat, /"toolName":"db".*An error occurred/);
+    assert.deepEqual([run.state, logged], ["completed", ["SECRET input", "SECRET output"]]);
+  });
+
+  test("with its onError in the SDK, services get the model's error, and saved messages only texts for users", MAY_HANG, async (t) => {
+    const room = await Room.create(t);
+    const [ofTool, ofModel] = [new RangeError("SECRET tool"), new Error("SECRET model")];
+    const steps = [[{ type: "tool-call", toolCallId: "1", toolName: "db", input: "{}" }, { type: "finish", finishReason: { unified: "tool-calls" }, usage: { inputTokens: {}, outputTokens: {} } }], [{ type: "error", error: ofModel }]];
+    const model = new MockLanguageModelV3({ doStream: async () => ({ stream: ReadableStream.from(steps.shift()) }) });
+    const tools = { db: tool({ inputSchema: jsonSchema({ type: "object" }), execute: () => Promise.reject(ofTool) }) };
+    const [logged, saved] = [[], []];
+    const options = { chatId: room.id, runId: "r", messages: [], onError: (error) => (logged.push(error), error instanceof RangeError ? "No such row." : "") };
+    const turn = await streamChat(publisher, options, (_, { onError }) =>
+      streamText({ model, prompt: "go", tools, stopWhen: () => steps.length === 0, onError() {} }).toUIMessageStream({ onError, onFinish: ({ messages }) => saved.push(messages) }));
+    await turn.finished;
+    for (const seen of [saved, await (await room.plain()).runs.get("r")]) {
+      assert.match(JSON.stringify(seen), /No such row/);
+      assert.doesNotMatch(JSON.stringify(seen), /SECRET/);
+    }
+    const { error, userError } = await publisher.getRun(room.id, "r");
+    assert.deepEqual([error, userError, logged], ["SECRET model", "An error occurred.", [ofTool, ofModel]]);
   });
 
   test("hideErrors: false shows members the text of an error chunk", MAY_HANG, async (t) => {

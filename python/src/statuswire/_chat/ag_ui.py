@@ -16,6 +16,7 @@ from .decisions import Decision, same
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, read_record, record_of
 from .repeats import Repeats
 from .schemas import rules_of
+from .tool_errors import ToolErrors
 from .turn import Answer
 
 _ENTRY_FIELD = "statuswire_resume"
@@ -48,7 +49,7 @@ def ag_ui(self: Session, conversation: Id, request: object, options: TurnOptions
 
     async def start() -> Answer:
         await _accept_repeated_decisions(self, turn)
-        return _Events(await start_turn(self, turn), turn.controllers, events, repeats)
+        return _Events(await start_turn(self, turn), turn.controllers, events, repeats, input["messages"])
 
     return start()
 
@@ -130,10 +131,13 @@ def _approval_of(interrupt: Object) -> Approval:
 
 
 class _Events(Answer):
-    def __init__(self, worker: Worker, controllers: list[str] | None, events: EventFilter, repeats: Repeats) -> None:
+    def __init__(
+        self, worker: Worker, controllers: list[str] | None, events: EventFilter, repeats: Repeats, messages: object
+    ) -> None:
         super().__init__(worker, controllers, DELTA_FIELDS)
         self._filter = events
         self._repeats = repeats
+        self._tool_errors = ToolErrors(messages, lambda text: self.hide(text).for_users)
         self._budget = APPENDED_BUDGET
         self._snapshots: dict[str, str] = {}  # the part, by subject
         self._version = 0
@@ -151,6 +155,7 @@ class _Events(Answer):
                 self._interrupts = [_approval_of(interrupt) for interrupt in objects_in(interrupts)]
             case {"type": "RUN_FINISHED"}:
                 self._interrupts = []
+        stored = self._tool_errors.hide(stored)
         self.parts.append(self._reference(stored) or self._repeats.event(stored))
         if self._interrupts is not None:
             self.let_stream_end()

@@ -17,6 +17,7 @@ from .turn import Answer
 
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
 _BOUNDARIES = ("finish", "abort", "error", "reset-step")  # after these, a snapshot would come too late
+_TOOL_ERRORS = ("tool-input-error", "tool-output-error")
 _NULLABLE = ("data", "input", "output")
 _CUT_ID = re.compile("chat-ed17ed00(?!.{8}ed17)")  # names removed messages, and no edit: docs/reference/chat-format.md
 
@@ -142,6 +143,8 @@ class _Chunks(Answer):
             failure = self.hide(chunk.get("errorText"))
             self.error = self.error or failure
             chunk = {"type": "error", "errorText": failure.for_users}
+        elif self._hide_errors and chunk["type"] in _TOOL_ERRORS:
+            chunk["errorText"] = self.hide(chunk.get("errorText")).for_users
         self._store(chunk)
         self._track_approvals(chunk)
         match chunk:
