@@ -118,7 +118,7 @@ export class Site {
     this.#knownToken = token;
     this.#wasDrawn = true;
     if (typeof known === "string" && typeof token === "string") void this.user.replace(known, token);
-    else if (isRedrawn && typeof token === "function") this.#checks.soon();
+    else if (isRedrawn && typeof token === "function") this.#checks.afterRender();
   }
 
   /** Calls the listener when the site is outdated, unless the answer was called before. */

@@ -17,12 +17,18 @@ const documentEvents = [
 ];
 /** A page that polls with htmx has such events all the time, and a provider may render all the time. */
 const gapMillis = 1_000;
+/** A render during a check, or this soon after it, may be caused by the token function, which can set state. */
+const echoMillis = 100;
+/** The gap doubles up to this with each check in a row that has such a render. */
+const maxEchoGapMillis = 300_000;
 
 export class UserChecks {
   readonly #check: () => Promise<unknown>;
   #due: { readonly at: number; readonly timer: ReturnType<typeof setTimeout> } | undefined;
   #checkedAt: number;
   #failures = 0;
+  #echoesUntil = -Infinity;
+  #echoGapMillis = gapMillis;
 
   /** A check that rejects is repeated. */
   constructor(check: () => Promise<unknown>, previous?: UserChecks) {
@@ -37,6 +43,17 @@ export class UserChecks {
   /** Leaves a gap after the last check. */
   soon(): void {
     this.#checkIn(this.#checkedAt + gapMillis - performance.now());
+  }
+
+  /** Like `soon`, but a token function that causes renders is not called without end. */
+  afterRender(): void {
+    if (performance.now() >= this.#echoesUntil) {
+      this.#echoGapMillis = gapMillis;
+      this.soon();
+    } else if (this.#due === undefined) {
+      this.#checkIn(this.#echoGapMillis);
+      this.#echoGapMillis = Math.min(2 * this.#echoGapMillis, maxEchoGapMillis);
+    }
   }
 
   /** Checks after the page's events, until the result is aborted. */
@@ -65,11 +82,13 @@ export class UserChecks {
   async #run(): Promise<void> {
     this.#due = undefined;
     this.#checkedAt = performance.now();
+    this.#echoesUntil = Infinity;
     try {
       await this.#check();
       this.#failures = 0;
     } catch {
       this.#checkIn(retryMillis(this.#failures++, undefined));
     }
+    this.#echoesUntil = performance.now() + echoMillis;
   }
 }

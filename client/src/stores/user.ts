@@ -6,7 +6,6 @@ import { type AskToken, type Issued, nextOrder } from "../credential.ts";
 import { within } from "../deferred.ts";
 import { StatuswireError } from "../errors.ts";
 import { identityOf } from "../identity.ts";
-import { claimsOf } from "../token.ts";
 import { hasOtherSubject, type TokenFunctions } from "./token-functions.ts";
 
 /** A function that has replaced another has failed if it takes longer to show its user. */
@@ -58,23 +57,18 @@ export class TokenUser {
     return this.#lastResult === undefined || (await this.#tokenOfSameUser()) !== undefined;
   }
 
-  /** Whether a string may replace the client's token without a new start. `replace` then makes sure. */
+  /** Whether a string may replace the client's token without a new start. Other claims may mean other access. */
   mayReplace(known: string, token: string): boolean {
-    if (token === known) return true;
-    if (this.#isClosed || hasOtherSubject(known, token)) return false;
-    const isReadable = claimsOf(known) !== undefined && claimsOf(token) !== undefined;
-    return identityOf(token) === identityOf(known) || (isReadable && this.#client?.state === "connected");
+    return token === known || (!this.#isClosed && identityOf(token) === identityOf(known));
   }
 
-  /** Gives the client another string as its token. */
+  /** Gives the client a renewed string as its token. */
   async replace(known: string, token: string): Promise<void> {
     const client = this.#client;
     if (client === undefined || token === known) return;
-    const issued = { token, order: nextOrder() };
     client.replaceToken(token);
     // If this fails, the next connection has the token.
-    if (identityOf(token) === identityOf(known)) await client.offerToken(issued).catch(() => {});
-    else if (!(await this.#isSameUser(known, issued).catch(() => false))) this.#onChange();
+    await client.offerToken({ token, order: nextOrder() }).catch(() => {});
   }
 
   get #isClosed(): boolean {

@@ -162,8 +162,8 @@ export class Server {
   async sign(user, seconds, claims = {}, secret = undefined) {
     secret ??= (await readFile(join(this.#data, "keys", "token.secret"), "utf8")).trim();
     const part = (value) => Buffer.from(JSON.stringify(value)).toString("base64url");
-    const exp = Math.floor(Date.now() / 1000) + seconds;
-    const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ sub: user, exp, jti: unique(), ...this.conversations.claimsOf(user), ...claims })}`;
+    const iat = Math.floor(Date.now() / 1000);
+    const head = `${part({ alg: "HS256", typ: "JWT" })}.${part({ sub: user, iat, exp: iat + seconds, jti: unique(), ...this.conversations.claimsOf(user), ...claims })}`;
     return `${head}.${createHmac("sha256", secret).update(head).digest("base64url")}`;
   }
 

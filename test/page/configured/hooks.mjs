@@ -222,13 +222,14 @@ for (const framework of ["react", "vue", "svelte"]) {
     const { page, publish, line } = await open(t, framework, undefined, startWithToken);
     await page.evaluate(() => show(jwt("alice")));
     await page.waitForFunction(() => sockets === 2);
-    for (const [text, claims] of [["c", {}], ["d", { role: "admin" }]]) {
+    // Other claims may give other access, so the hooks start over.
+    for (const [text, claims, connections] of [["c", {}, 2], ["d", { role: "admin" }, 3]]) {
       await shows(line, /^live /);
       await page.evaluate((more) => show(jwt("alice", more)), claims);
       await publish(text);
       await shows(line, new RegExp(`^live \\[a,b,.*${text}\\]`));
+      assert.equal(await page.evaluate(() => sockets), connections);
     }
-    assert.equal(await page.evaluate(() => sockets), 2);
     await page.evaluate(() => show(jwt("bob")));
     await shows(line, ofBob);
   });
