@@ -71,3 +71,10 @@ func (f *Fanout) SimulateStall() {
 	c.readAt = c.readAt.Add(-2 * c.maxPause)
 	f.set.stateChanged()
 }
+
+// IsPurging reports whether a deletion has suspended the caching of some topic.
+func (f *Fanout) IsPurging() bool {
+	f.set.mu.Lock()
+	defer f.set.mu.Unlock()
+	return len(f.set.purged) > 0
+}

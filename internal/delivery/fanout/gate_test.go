@@ -2,17 +2,25 @@ package fanout_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 // gatedCollector is a collector behind a gate that the test opens and closes.
 type gatedCollector struct {
 	*collector
+	awaitedAt atomic.Pointer[time.Time] // when Await last found the gate closed
 
 	gateMu sync.Mutex    // guards opened
 	opened chan struct{} // nil while the gate is open
@@ -32,6 +40,7 @@ func (c *gatedCollector) Pass() bool { return c.closure() == nil }
 
 func (c *gatedCollector) Await(ctx context.Context) error {
 	if opened := c.closure(); opened != nil {
+		c.awaitedAt.Store(new(time.Now()))
 		select {
 		case <-opened:
 		case <-ctx.Done():
@@ -152,5 +161,99 @@ func TestQueueMemberBehindClosedGateKeepsNewestStatuses(t *testing.T) {
 	gated.openGate()
 	if got := gated.waitFor(t, 2); !slices.Equal(got, []uint64{2, 3}) {
 		t.Errorf("got %v", got)
+	}
+}
+
+// deleteStatus deletes the only status of c1 in the category tool.
+func (r *fixture) deleteStatus(seq uint64) {
+	r.t.Helper()
+	reply, err := r.admin.Request("$JS.API.STREAM.PURGE.STATUS", fmt.Appendf(nil, `{"filter":"status.c1.tool","seq":%d}`, seq+1), testkit.WaitLimit)
+	testkit.Must(r.t, err)
+	if !strings.Contains(string(reply.Data), `"purged":1`) {
+		r.t.Fatalf("got %s", reply.Data)
+	}
+	testkit.Eventually(r.t, "the fan-out has heard of the deletion", r.fanout.IsPurging)
+}
+
+func TestStatusDeletedBehindGateIsNotDelivered(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"", "workers"} {
+		for _, wait := range []string{"short", "long"} {
+			t.Run(wait+" wait "+queue, func(t *testing.T) {
+				r := newFixture(t, fanout.Options{Shards: 1})
+				gated := newGatedCollector()
+				r.subscribe("status.c1.*", queue, gated)
+				other := newCollector()
+				r.subscribe("status.c1.*", "", other)
+				gated.closeGate()
+				for _, category := range []string{"engine", "tool", "engine"} {
+					r.store("c1", category, "hi")
+				}
+				other.wantUpTo(t, 3)
+				r.deleteStatus(2)
+				if wait == "long" {
+					testkit.Eventually(t, "the deletion is over", func() bool { r.fanout.CheckEpoch(); return !r.fanout.IsPurging() })
+					gated.waitedFor(t, time.Second/2)
+				}
+				gated.openGate()
+				if got := gated.waitFor(t, 2); !slices.Equal(got, []uint64{1, 3}) {
+					t.Errorf("got %v", got)
+				}
+			})
+		}
+	}
+}
+
+// waitedFor returns when something has waited at the gate for d.
+func (c *gatedCollector) waitedFor(t *testing.T, d time.Duration) {
+	t.Helper()
+	testkit.Eventually(t, "the gate is awaited", func() bool {
+		since := c.awaitedAt.Load()
+		return since != nil && time.Since(*since) >= d
+	})
+}
+
+func TestFailedReadAfterGateEndsNoSubscription(t *testing.T) {
+	t.Parallel()
+	for _, queue := range []string{"", "workers"} {
+		r := newFixture(t, fanout.Options{TailBytes: -1, RepairAttempts: 1, Patience: time.Nanosecond, RetryWait: time.Millisecond})
+		gated := newGatedCollector()
+		r.subscribe("status.c1.*", queue, gated)
+		gated.closeGate()
+		r.store("c1", "engine", "hi")
+		gated.waitedFor(t, time.Second/2)
+		r.stream.setReadErr(errStreamDown)
+		before := r.stream.readCount()
+		gated.openGate()
+		testkit.Eventually(t, "the read is repeated", func() bool { return r.stream.readCount() > before+5 })
+		r.stream.setReadErr(nil)
+		gated.wantUpTo(t, 1)
+	}
+}
+
+func TestOnlyExpiryBehindGateIsReportedAsGap(t *testing.T) {
+	t.Parallel()
+	for event, wantGap := range map[string]bool{"deleted": false, "updated": true} {
+		r := newFixture(t, fanout.Options{})
+		gated, other := newGatedCollector(), newCollector()
+		r.subscribe("status.c1.*", "", gated)
+		r.subscribe("status.c1.*", "", other)
+		gated.closeGate()
+		for _, m := range []*nats.Msg{
+			{Data: []byte(`{"text":"secret","run":"r"}`)},
+			{Data: fmt.Appendf(nil, `{"text":"hi","run":"r","metadata":{"run_event":%q}}`, event), Header: nats.Header{status.HeaderRun: {status.RunHeaderEvent}}},
+		} {
+			m.Subject = "ingest.c1.engine"
+			_, err := r.ingest.RequestMsg(m, testkit.WaitLimit)
+			testkit.Must(t, err)
+		}
+		other.wantUpTo(t, 2)
+		r.purgeBelow(2)
+		gated.waitedFor(t, time.Second/2)
+		gated.openGate()
+		got := gated.waitFor(t, 1)
+		if hasGap := len(gated.truncations()) > 0; got[0] != 2 || hasGap != wantGap {
+			t.Errorf("after the event %s, got %v, with a gap: %t", event, got, hasGap)
+		}
 	}
 }

@@ -1,15 +1,19 @@
 package fanout
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/statuswire/statuswire/status"
+)
 
 // suspendCaches clears the replay caches of the topics that overlap filter, or of all topics if
 // filter is empty. Caching stays off until the deletion has completed, because statuses stored
-// before it may still be in flight.
+// before it may still be in flight. A topic without a cache is marked too, for the statuses behind its gates.
 func (s *upstreamSet) suspendCaches(filter string) {
 	s.mu.Lock()
 	var affected []*upstream
 	for _, f := range s.upstreams {
-		if f.HasCache() && (filter == "" || subjectsOverlap(filter, f.key.subject)) {
+		if status.CarriesStatuses(f.key.subject) && (filter == "" || subjectsOverlap(filter, f.key.subject)) {
 			s.purged[f] = false
 			affected = append(affected, f)
 		}

@@ -1,7 +1,6 @@
 package latest
 
 import (
-	"bytes"
 	"fmt"
 	"strconv"
 	"sync"
@@ -76,7 +75,7 @@ func (u *update) isPlain() bool { return !u.partial && !u.isEvent }
 
 // reportsDeletion reports whether the status says that a run's statuses were deleted.
 func (u *update) reportsDeletion() bool {
-	return u.isEvent && bytes.Contains(u.data, []byte(`"metadata":{"run_event":"`+state.EventDeleted+`"`)) // the server wrote it
+	return u.isEvent && state.ReportsDeletion(u.data)
 }
 
 // preview returns the beginning of the status's text, or "" if it is not readable.

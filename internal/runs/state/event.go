@@ -1,6 +1,7 @@
 package state
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"time"
@@ -231,4 +232,9 @@ func (e Event) statusText() string {
 		return "Run timed out"
 	}
 	return "Run " + string(e.State)
+}
+
+// ReportsDeletion reports whether the JSON of an event's status says that its run was deleted.
+func ReportsDeletion(data []byte) bool {
+	return bytes.Contains(data, []byte(`"metadata":{"run_event":"`+EventDeleted+`"`)) // the server wrote it
 }

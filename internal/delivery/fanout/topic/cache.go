@@ -58,7 +58,7 @@ func (t *Topic) startCacheLocked(b InitialState) {
 func (t *Topic) SuspendCache() {
 	t.order.Lock()
 	defer t.order.Unlock()
-	t.cache.Close()
+	t.CloseCache()
 }
 
 // ResumeCache enables caching for statuses after last, the stream's last sequence, if allowed
@@ -66,7 +66,7 @@ func (t *Topic) SuspendCache() {
 func (t *Topic) ResumeCache(last uint64, allowed func() bool) {
 	t.order.Lock()
 	defer t.order.Unlock()
-	if allowed() {
+	if allowed() && t.cache != nil {
 		t.cache.Reset(max(last, t.tracker.Newest()), nil)
 	}
 }

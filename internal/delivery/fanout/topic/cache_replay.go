@@ -1,6 +1,8 @@
 package topic
 
 import (
+	"errors"
+
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
@@ -72,7 +74,10 @@ func (c *catchUp) replayFromCache() (done bool) {
 		if !known || !c.isCached(state) {
 			break
 		}
-		if err := c.waitReady(); err != nil {
+		switch err := c.waitReady(); {
+		case errors.Is(err, errOutdated): // and so is state
+			continue
+		case err != nil:
 			return c.stopOnError(err)
 		}
 		c.topic.order.Lock()

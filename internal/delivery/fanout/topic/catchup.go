@@ -5,6 +5,7 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
@@ -15,7 +16,7 @@ import (
 //
 //	reading ──▶ buffering ──▶ following ──▶ (live)
 //	   ▲            │
-//	   └────────────┘ buffer overflow
+//	   └────────────┘ buffer overflow, or a long wait for the gate
 //
 // A goroutine reads the stream and delivers the missed statuses. In the reading phase, live
 // statuses are discarded, because the replay will reach them in the stream. In the buffering
@@ -36,6 +37,7 @@ type catchUp struct {
 	ended         atomic.Bool // stops further deliveries
 	rewind        recovery.Rewind
 	start         streampos.Position // constant once the rewind is done
+	pausedAt      time.Time          // when a gate stopped the subscription; zero if c began it
 
 	position atomic.Pointer[streampos.Position] // the receiver's published position
 
@@ -49,6 +51,7 @@ type catchUp struct {
 	buffered      []*Message
 	bufferedBytes int
 	truncated     uint64 // if not 0, the first retained sequence, still to be reported
+	firstOwed     uint64 // if not 0, the receiver needs no status before it, so losing those is no gap
 	deletedUpTo   uint64 // the receiver was told that the statuses up to here are deleted
 }
 
@@ -147,12 +150,16 @@ func (c *catchUp) bufferLocked(m *Message) {
 	shared := c.topic.shared
 	c.bufferedBytes += len(m.Data)
 	if len(c.buffered) == shared.MaxHeld || c.bufferedBytes > shared.MaxHeldBytes {
-		c.phase = reading
-		c.buffered = nil
-		c.bufferedBytes = 0
+		c.discardBufferLocked()
 		return
 	}
 	c.buffered = append(c.buffered, m.privateCopy())
+}
+
+func (c *catchUp) discardBufferLocked() {
+	c.phase = reading
+	c.buffered = nil
+	c.bufferedBytes = 0
 }
 
 // followLocked delivers m unless the receiver already has it, and goes live if possible.

@@ -2,13 +2,32 @@ package topic
 
 import (
 	"context"
+	"errors"
+	"slices"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
 )
 
 // A receiver's access may have to be confirmed before it gets a message. If its gate is closed, a catchUp takes
 // its place until the gate opens. That buffers the first statuses, and reads the rest from the stream, so a
 // wait of any length loses none.
+//
+// Statuses can be deleted or undone while they wait. So copies in memory are delivered only after a short
+// wait with no sign of a deletion. Otherwise the statuses are read again.
+
+// maxTrustedWait is shorter than the second for which Upstream.MayCache remembers a deletion.
+const maxTrustedWait = 500 * time.Millisecond
+
+// errOutdated means that the statuses that were in memory before a wait must be read again.
+var errOutdated = errors.New("statuses may have been deleted during the wait")
+
+// trustsCopies reports whether statuses that have waited for a gate since the given time may be delivered.
+func (t *Topic) trustsCopies(since time.Time) bool {
+	return time.Since(since) < maxTrustedWait && t.upstream.MayCache()
+}
 
 // Gate tells whether a receiver's access is confirmed.
 type Gate interface {
@@ -111,6 +130,7 @@ func (c *catchUp) pauseLocked(m *Message) {
 func newPausedCatchUp(s *Subscription, pos streampos.Position) *catchUp {
 	c := newCatchUp(s, pos)
 	c.phase = buffering
+	c.pausedAt = time.Now()
 	return c
 }
 
@@ -134,22 +154,68 @@ func (c *catchUp) takeOver(first ...*Message) {
 	}
 }
 
-// resume waits for the gate, and then delivers the buffer. If that has overflowed, it replays.
+// resume waits for the gate, and then delivers the buffer. If that has overflowed or is outdated, it replays.
 func (c *catchUp) resume() {
 	defer c.cancel()
-	done, err := c.finish()
-	switch {
-	case err != nil:
-		c.stopOnError(err)
-	case !done:
+	if c.sub.gate.Await(c.ctx) != nil {
+		return
+	}
+	if !c.topic.trustsCopies(c.pausedAt) {
+		c.discardOutdatedBuffer()
+	}
+	if done, err := c.finish(); !done && !c.stopOnError(err) {
 		c.run()
 	}
 }
 
-// awaitGate returns nil when the subscription has no gate, or an open one.
+// discardOutdatedBuffer keeps only the evidence against a gap. To a replay, the deletion of the stream's oldest
+// statuses looks like their expiry.
+func (c *catchUp) discardOutdatedBuffer() {
+	stream, known := c.topic.shared.State()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	mayOverflowSubject := stream.PerSubject > 0 && len(c.buffered) > int(stream.PerSubject) // a page names only its earliest gap
+	if known && !mayOverflowSubject {
+		c.firstOwed = firstUndeleted(c.buffered)
+	}
+	c.discardBufferLocked()
+}
+
+// firstUndeleted returns the lowest sequence in ms, without the statuses of runs that a later one reports as
+// deleted. It returns 0 if ms is empty.
+func firstUndeleted(ms []*Message) (first uint64) {
+	deleted := map[string]bool{}
+	for _, m := range slices.Backward(ms) {
+		run := status.RunFieldsOf(m.Data).Run
+		if !deleted[run] && (first == 0 || m.Sequence < first) {
+			first = m.Sequence
+		}
+		if m.Header.Get(status.HeaderRun) == status.RunHeaderEvent && state.ReportsDeletion(m.Data) {
+			deleted[run] = true
+		}
+	}
+	return first
+}
+
+// wasLive reports whether c stands in for a live subscription. Its client has asked for no replay and may
+// be unable to resume, so failed reads are repeated for as long as it stays.
+func (c *catchUp) wasLive() bool { return !c.pausedAt.IsZero() }
+
+// awaitGate returns nil when the subscription has no gate, or an open one. With errOutdated, the gate is
+// open too, but the buffer is discarded, and the caller must discard what it has read.
 func (c *catchUp) awaitGate() error {
-	if c.sub.gate == nil {
+	if c.sub.mayPass() {
 		return nil
 	}
-	return c.sub.gate.Await(c.ctx)
+	since := time.Now()
+	if err := c.sub.gate.Await(c.ctx); err != nil {
+		return err
+	}
+	if c.topic.trustsCopies(since) {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.discardBufferLocked()
+	return errOutdated
 }

@@ -1,9 +1,15 @@
 package topic
 
 import (
+	"bytes"
 	"context"
+	"maps"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // gateBuffer replaces gateStage for presence and queue groups, which cannot be replayed. While the gate is
@@ -14,7 +20,8 @@ type gateBuffer struct {
 	stop context.CancelFunc // called when the subscription ends
 
 	mu        sync.Mutex // guards the fields below; held during delivery
-	held      []*Message // not empty while release is running
+	isWaiting bool       // release is running
+	held      []*Message
 	heldBytes int
 }
 
@@ -24,7 +31,7 @@ func newGateBuffer(s *Subscription) *gateBuffer {
 	return b
 }
 
-func (b *gateBuffer) isOpenLocked() bool { return len(b.held) == 0 && b.sub.gate.Pass() }
+func (b *gateBuffer) isOpenLocked() bool { return !b.isWaiting && b.sub.gate.Pass() }
 
 // Offer implements QueueReceiver. A member that would have to wait leaves the message to another one.
 func (b *gateBuffer) Offer(m *Message, s *Subscription) bool {
@@ -42,8 +49,10 @@ func (b *gateBuffer) Deliver(m *Message, s *Subscription) {
 		return
 	}
 	shared := s.topic.shared
-	if len(b.held) == 0 {
-		shared.Go(b.release)
+	if !b.isWaiting {
+		b.isWaiting = true
+		since := time.Now()
+		shared.Go(func() { b.release(since) })
 	}
 	b.held = append(b.held, m.privateCopy())
 	b.heldBytes += len(m.Data)
@@ -54,10 +63,77 @@ func (b *gateBuffer) Deliver(m *Message, s *Subscription) {
 }
 
 // release delivers the held messages when the gate opens, unless the subscription ends first.
-func (b *gateBuffer) release() {
-	if b.sub.gate.Await(b.ctx) != nil {
-		return
+func (b *gateBuffer) release(since time.Time) {
+	t := b.sub.topic
+	for attempt := 1; b.ctx.Err() == nil && b.sub.gate.Await(b.ctx) == nil; attempt++ {
+		if t.trustsCopies(since) || b.dropDeleted() == nil && b.sub.gate.Pass() {
+			b.deliverHeld()
+			return
+		}
+		t.shared.Backoff(b.ctx.Done(), attempt)
 	}
+}
+
+// dropDeleted removes the held statuses that the stream no longer has.
+func (b *gateBuffer) dropDeleted() error {
+	missing := map[uint64]*Message{}
+	b.mu.Lock()
+	for _, m := range b.held {
+		if m.Sequence > 0 {
+			missing[m.Sequence] = m
+		}
+	}
+	b.mu.Unlock()
+	if len(missing) == 0 {
+		return nil
+	}
+	if err := b.removeStored(missing); err != nil {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.held = slices.DeleteFunc(b.held, func(m *Message) bool {
+		isDeleted := missing[m.Sequence] == m
+		if isDeleted {
+			b.heldBytes -= len(m.Data)
+		}
+		return isDeleted
+	})
+	return nil
+}
+
+// removeStored removes from statuses, which are keyed by sequence, those that the stream has.
+func (b *gateBuffer) removeStored(statuses map[uint64]*Message) error {
+	t := b.sub.topic
+	ctx, cancel := context.WithTimeout(b.ctx, t.shared.ReplayTimeout)
+	defer cancel()
+	state, err := t.shared.Reader.State(ctx)
+	if err != nil {
+		return err
+	}
+	sequences := slices.Sorted(maps.Keys(statuses))
+	after := sequences[0] - 1
+	last := min(sequences[len(sequences)-1], state.Last)
+	replay := t.shared.Reader.RecoverGap(t.subject, streampos.Position{Epoch: state.Epoch, After: after})
+	for after < last {
+		page, err := replay.Next(ctx)
+		if err != nil {
+			return err
+		}
+		for _, st := range page.Statuses {
+			if m := statuses[st.Sequence]; m != nil && bytes.Equal(m.Data, st.Data) { // a new stream reuses sequences
+				delete(statuses, st.Sequence)
+			}
+		}
+		after = page.UpTo
+		if page.Done && after < last {
+			return recovery.ErrReplicaBehind
+		}
+	}
+	return nil
+}
+
+func (b *gateBuffer) deliverHeld() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, m := range b.held {
@@ -65,6 +141,7 @@ func (b *gateBuffer) release() {
 			b.sub.filterOrReceiver().Deliver(m, b.sub)
 		}
 	}
+	b.isWaiting = false
 	b.held = nil
 	b.heldBytes = 0
 }

@@ -43,6 +43,10 @@ func (c *catchUp) run() {
 			continue
 		}
 		replay = nil
+		if errors.Is(err, errOutdated) {
+			failures = 0
+			continue
+		}
 		failures++
 		if failures == 1 {
 			failingSince = time.Now()
@@ -53,7 +57,7 @@ func (c *catchUp) run() {
 		case errors.Is(err, recovery.ErrAheadOfStream) && failures >= shared.RepairAttempts:
 			c.restart()
 			failures = 0
-		case shared.ShouldGiveUp(failingSince, failures):
+		case !c.wasLive() && shared.ShouldGiveUp(failingSince, failures):
 			c.fail(err)
 			return
 		default:
@@ -115,8 +119,11 @@ func (c *catchUp) inReadSlot(read func(context.Context) error) error {
 // deliverPage delivers a page in batches, paced by the receiver.
 func (c *catchUp) deliverPage(page recovery.Page) error {
 	c.mu.Lock()
+	if page.Epoch != c.epoch {
+		c.firstOwed = 0
+	}
 	c.epoch = page.Epoch
-	if page.Truncated != 0 {
+	if page.Truncated > c.firstOwed {
 		c.truncated = page.Truncated
 	}
 	c.mu.Unlock()

@@ -33,6 +33,9 @@ func (c *catchUp) rewindPosition() bool {
 			return c.deliverFound(search)
 		case c.stopOnError(err):
 			return false
+		case errors.Is(err, errOutdated):
+			failures = 0
+			continue
 		case errors.Is(err, recovery.ErrAheadOfStream): // the replay reports the reset, and sends everything
 			return true
 		case shared.ShouldGiveUp(failingSince, failures):
