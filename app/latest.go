@@ -35,6 +35,7 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 		deps.Directory = externalLister{a.externalDirectory, a.opts.Directory.Kind}
 		deps.Key = directory.SpellingKey
 		deps.ConfirmedUntil = directory.ConfirmedUntil
+		deps.Cutoff = a.directoryBucket.Cutoff
 	}
 	a.latest = latest.New(deps)
 	reader.UseSeenSequence(a.latest.Heard)

@@ -21,4 +21,5 @@ func (a *App) serveRestores() {
 func (a *App) forgetStatuses() {
 	a.fanout.Forget("") // also if the stream has no leader yet, and so no state to check
 	a.fanout.CheckEpoch()
+	a.latest.Restored()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/session"
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/limit"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
@@ -120,7 +121,7 @@ func New(deps Deps, opts Options) *Access {
 		credentials:  map[credentialKey]*Credential{},
 		idle:         newIdleGrants(opts.Idle),
 	}
-	a.confirmations.slots = make(chan struct{}, opts.MaxConfirmations)
+	a.confirmations.slots = fairqueue.NewShares[status.ConversationID](opts.MaxConfirmations)
 	a.confirmations.warning.Interval = time.Minute
 	a.reviews = newReviews(a)
 	a.revocations = newRevocationChecker(a)

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/statuswire/statuswire/internal/observability/metrics"
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/status"
 )
@@ -17,7 +18,7 @@ import (
 
 // confirmations limits the checks of open subscriptions, so that they leave room for logins.
 type confirmations struct {
-	slots   chan struct{}
+	slots   fairqueue.Shares[status.ConversationID]
 	running singleflight.Group // by user and conversation, so that one pair takes one slot
 	warning rate.Sometimes
 }
@@ -64,12 +65,10 @@ func (c *Credential) Confirm(ctx context.Context, id status.ConversationID, user
 // confirm waits for a slot and asks the directory, which applies its own timeout.
 func (a *Access) confirm(id status.ConversationID, user status.UserID) (confirmation, error) {
 	ctx := a.tasks.Context()
-	select {
-	case a.confirmations.slots <- struct{}{}:
-		defer func() { <-a.confirmations.slots }()
-	case <-ctx.Done():
-		return confirmation{}, ctx.Err()
+	if err := a.confirmations.slots.Acquire(ctx, id); err != nil {
+		return confirmation{}, err
 	}
+	defer a.confirmations.slots.Release(id)
 	began := time.Now()
 	admitted, err := a.deps.Directory.Admits(ctx, id, user)
 	if err != nil && ctx.Err() == nil {

@@ -6,8 +6,8 @@
 //
 // While any feed is open, the node has one subscription to all statuses (upstream.go). The Hub
 // passes each status to the feeds that contain its conversation. A feed conflates them
-// (feed.go), and its goroutine keeps the set of conversations current (refresh.go). A status is
-// kept in memory only until it is sent.
+// (feed.go), and its goroutine keeps the set of conversations current (refresh.go, check.go).
+// A status is kept in memory only until it is sent.
 //
 // Each entry also has a title, a preview and the open runs, which the Hub fetches from the owner
 // of the runs after a run's event or delta, and on Hub.RunsChanged (summary.go). A user with more

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -52,6 +53,7 @@ type Feed struct {
 	watched  map[status.ConversationID]bool // see watch; used only by the feed's goroutine
 	named    []status.ConversationID        // the ids in the claim at the last listing; likewise
 	prefixes []string                       // see watchPrefixes; likewise
+	checks   sync.WaitGroup                 // see check
 
 	mu          sync.Mutex // guards the fields below and those of the entries
 	entries     map[status.ConversationID]*entry
@@ -72,15 +74,19 @@ type entry struct {
 	id   status.ConversationID
 	key  string // see Deps.Key
 
-	queue          []*update // unsent; all but the last are immediate
-	sequence       uint64    // sequence of the newest status that was queued
-	nextSendAt     time.Time // when the next ordinary status may be sent
-	confirmedUntil time.Time // see Deps.ConfirmedUntil; zero without it
-	changes        uint32    // counts check requests, to detect an outdated result
-	unchecked      bool      // access needs to be checked
-	held           bool      // nothing is sent until access is confirmed
-	loaded         bool      // the last stored status was read
-	announced      bool      // an event has been sent for the conversation
+	queue          []*update     // unsent; all but the last are immediate
+	sequence       uint64        // sequence of the newest status that was queued
+	nextSendAt     time.Time     // when the next ordinary status may be sent
+	confirmedUntil time.Time     // see Deps.ConfirmedUntil; zero without it
+	deletion       cutoff.Cutoff // the conversation's cutoff at the last check
+	retryAt        time.Time     // when a failed check may be repeated
+	retryDelay     time.Duration // zero unless the last check failed
+	changes        uint32        // counts check requests, to detect an outdated result
+	unchecked      bool          // access needs to be checked
+	checking       bool          // a check is running, or waits for its turn
+	held           bool          // nothing is sent until access is confirmed
+	loaded         bool          // the last stored status was read
+	announced      bool          // an event has been sent for the conversation
 	removed        bool
 	details
 }
@@ -147,6 +153,7 @@ func (f *Feed) hold(e *entry) {
 func (e *entry) requestCheck(hold bool) {
 	e.changes++
 	e.unchecked = true
+	e.retryAt = time.Time{}
 	e.held = e.held || hold
 	e.outdated = true // the title or the grant may have changed
 }
@@ -178,6 +185,21 @@ func (f *Feed) reset() {
 func (f *Feed) reload(e *entry) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.reloadLocked(e)
+}
+
+// reloadHeld reloads the entries whose statuses wait for a check.
+func (f *Feed) reloadHeld() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, e := range f.entries {
+		if e.held && len(e.queue) > 0 {
+			f.reloadLocked(e)
+		}
+	}
+}
+
+func (f *Feed) reloadLocked(e *entry) {
 	f.resets++
 	e.unload()
 	e.outdated = true

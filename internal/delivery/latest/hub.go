@@ -11,10 +11,13 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/time/rate"
 
+	"github.com/statuswire/statuswire/internal/platform/fairqueue"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/runs/catalog"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
@@ -52,6 +55,8 @@ type Deps struct {
 	// ConfirmedUntil is set for an external directory, which need not report its changes. It returns until
 	// when a successful access check that began at the given time is valid.
 	ConfirmedUntil func(began time.Time) time.Time
+	// Cutoff is set for an external directory, which may report neither a deletion nor the reuse of the id.
+	Cutoff cutoff.Lookup
 	// Recent returns all conversations of a user from memory, the most recently changed first, and
 	// the times of those changes. It replaces Directory.OfUser, and is nil for an external directory.
 	Recent func(status.UserID) ([]status.ConversationID, []time.Time)
@@ -79,11 +84,13 @@ const maxDirectoryCalls = 4
 // Hub holds the feeds of a node. It is idle while there are none. It is safe for concurrent
 // use.
 type Hub struct {
-	deps          Deps
-	lists, checks *semaphore.Weighted
-	lastSequence  atomic.Uint64
-	summaries     summaries
-	stored        storedIndex
+	deps         Deps
+	lists        *semaphore.Weighted
+	checks       fairqueue.Shares[status.ConversationID]
+	checkWarning rate.Sometimes
+	lastSequence atomic.Uint64
+	summaries    summaries
+	stored       storedIndex
 
 	upstreamLock *semaphore.Weighted // guards upstream and upstreamRefs; held during stream requests
 	upstream     *upstream
@@ -106,8 +113,9 @@ func New(deps Deps) *Hub {
 	}
 	return &Hub{
 		deps: deps, upstreamLock: semaphore.NewWeighted(1),
-		lists: semaphore.NewWeighted(maxDirectoryCalls), checks: semaphore.NewWeighted(maxDirectoryCalls),
-		feeds: index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
+		lists: semaphore.NewWeighted(maxDirectoryCalls), checks: fairqueue.NewShares[status.ConversationID](maxDirectoryCalls),
+		checkWarning: rate.Sometimes{Interval: maxRetryDelay},
+		feeds:        index[string, *Feed]{}, entries: index[status.ConversationID, *entry]{}, byKey: index[string, *entry]{},
 		ranking: index[status.ConversationID, *Feed]{}, prefixes: index[string, *Feed]{},
 		summaries: summaries{wake: make(chan struct{}, 1)},
 	}
@@ -254,6 +262,21 @@ func (h *Hub) reset() {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	h.eachFeedLocked((*Feed).reset)
+}
+
+// Restored drops the statuses that wait for a check, because a restore may have undone them. The feeds read
+// the others again when the next check of the stream shows the restore.
+func (h *Hub) Restored() {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	h.eachFeedLocked((*Feed).reloadHeld)
+}
+
+func (h *Hub) cutoffOf(c status.ConversationID) cutoff.Cutoff {
+	if h.deps.Cutoff == nil {
+		return cutoff.Cutoff{}
+	}
+	return h.deps.Cutoff(c)
 }
 
 func (h *Hub) key(id string) string {

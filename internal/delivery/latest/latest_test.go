@@ -19,6 +19,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/delivery/latest"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -31,13 +32,15 @@ type fixture struct {
 	nc  *nats.Conn
 	hub *latest.Hub
 
-	mu      sync.Mutex
-	epoch   string
-	stored  []history.Message
-	listed  []status.ConversationID
-	denied  map[status.ConversationID]bool
-	failing bool
-	checks  int
+	mu       sync.Mutex
+	epoch    string
+	stored   []history.Message
+	listed   []status.ConversationID
+	denied   map[status.ConversationID]bool
+	failing  bool
+	checks   int
+	slow     status.ConversationID // its checks hang
+	deletion cutoff.Cutoff
 }
 
 func newFixture(t testing.TB, listed ...status.ConversationID) *fixture {
@@ -75,13 +78,19 @@ func (w *fixture) OfUser(_ context.Context, u status.UserID, limit int) (ids []s
 }
 
 func (w *fixture) Admits(_ context.Context, c status.ConversationID, _ status.UserID) (ok bool, err error) {
+	isSlow := false
 	w.withLock(func() {
+		isSlow = c == w.slow
 		w.checks++
 		ok = !w.denied[c]
 		if w.failing {
 			err = errors.New("the directory is down")
 		}
 	})
+	if isSlow {
+		<-w.t.Context().Done()
+		return false, context.Canceled
+	}
 	return ok, err
 }
 
@@ -239,6 +248,62 @@ func TestDirectoryChangePausesStatusesUntilChecked(t *testing.T) {
 			}
 			c.expect("removed a1")
 		})
+	}
+}
+
+// useGates replaces the hub with one whose directory need not report its changes.
+func (w *fixture) useGates() {
+	w.hub = latest.New(latest.Deps{
+		Conn: w.nc, Stream: w, Directory: w, Logger: slog.New(slog.DiscardHandler),
+		ConfirmedUntil: func(began time.Time) time.Time { return began.Add(time.Hour) },
+		Cutoff: func(status.ConversationID) (limit cutoff.Cutoff) {
+			w.withLock(func() { limit = w.deletion })
+			return limit
+		},
+	})
+}
+
+func TestPausedStatusIsNotSentAfterItsDeletion(t *testing.T) {
+	t.Parallel()
+	for name, report := range map[string]func(*fixture){
+		"conversation": func(w *fixture) { w.withLock(func() { w.deletion.Statuses = 1 }) },
+		"restore":      func(w *fixture) { w.hub.Restored() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newFixture(t, "a1")
+			w.useGates()
+			c := w.open("a", 10)
+			c.expect("empty a1", "ready")
+			w.withLock(func() { w.failing = true })
+			w.hub.Changed("a1", "")
+			w.publish("a1.error", "deleted")
+			w.waitDispatched()
+			w.withLock(func() { w.stored[0].Subject = "status.other.info" })
+			report(w)
+			w.withLock(func() { w.failing = false })
+			c.expect("empty a1")
+		})
+	}
+}
+
+func TestSlowCheckDelaysOnlyItsOwnConversationInFeeds(t *testing.T) {
+	t.Parallel()
+	w := newFixture(t, "a1", "a2")
+	w.useGates()
+	var clients []*client
+	for range 6 {
+		c := w.open("a", 10)
+		c.expect("empty a1", "empty a2", "ready")
+		clients = append(clients, c)
+	}
+	w.withLock(func() { w.slow, w.checks = "a1", 0 })
+	w.hub.Changed("a1", "")
+	testkit.Eventually(t, "checks hang", func() (ok bool) { w.withLock(func() { ok = w.checks > 1 }); return ok })
+	w.hub.Changed("a2", "")
+	w.publish("a2.info", "hi")
+	for _, c := range clients {
+		c.expect("status a2 hi")
 	}
 }
 

@@ -1,16 +1,12 @@
 package latest
 
 import (
-	"context"
 	"errors"
 	"maps"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -51,6 +47,7 @@ func (f *Feed) run(opened chan<- error) {
 
 func (f *Feed) clear() {
 	f.cancel()
+	f.checks.Wait()
 	f.mu.Lock()
 	entries := slices.Collect(maps.Values(f.entries))
 	if f.timer != nil {
@@ -69,9 +66,10 @@ func (f *Feed) refresh() {
 	listedAt := time.Now()
 	retry := pause.Backoff{First: minRetryDelay, Max: maxRetryDelay}
 	for f.ctx.Err() == nil {
-		err := f.check()
+		f.check()
+		var err error
 		if f.timeUntilList(listedAt) <= 0 {
-			err = errors.Join(err, f.list())
+			err = f.list()
 			listedAt = time.Now()
 		}
 		more, loadErr := f.load()
@@ -171,6 +169,7 @@ func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (a
 	for _, id := range slices.Sorted(maps.Keys(wanted)) { // their summaries are requested in this order
 		if f.entries[id] == nil {
 			e := &entry{feed: f, id: id, key: f.hub.key(string(id)), unchecked: true, held: true}
+			e.deletion = f.hub.cutoffOf(id)
 			e.summarized = f.hub.deps.Summaries == nil || f.hub.summaries.failing.Load()
 			f.entries[id] = e
 			f.unannounced++
@@ -185,82 +184,6 @@ func (f *Feed) replace(wanted map[status.ConversationID]bool, truncated bool) (a
 		f.signal()
 	}
 	return added, removed
-}
-
-// check checks access for the unchecked entries, starting with those that have a status to
-// send.
-func (f *Feed) check() error {
-	var urgent, rest []*entry
-	f.mu.Lock()
-	for _, e := range f.entries {
-		switch {
-		case e.unchecked && len(e.queue) > 0:
-			urgent = append(urgent, e)
-		case e.unchecked:
-			rest = append(rest, e)
-		}
-	}
-	f.mu.Unlock()
-
-	var wg sync.WaitGroup
-	var failed atomic.Pointer[error]
-	for _, e := range append(urgent, rest...) {
-		if failed.Load() != nil || f.hub.checks.Acquire(f.ctx, 1) != nil {
-			break
-		}
-		wg.Go(func() {
-			defer f.hub.checks.Release(1)
-			if err := f.checkOne(e); err != nil {
-				failed.Store(&err)
-			}
-		})
-	}
-	wg.Wait()
-	if err := failed.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
-
-func (f *Feed) checkOne(e *entry) error {
-	f.mu.Lock()
-	changes := e.changes
-	f.mu.Unlock()
-	ctx, cancel := context.WithTimeout(f.ctx, history.DefaultTimeout)
-	defer cancel()
-	began := time.Now()
-	admitted, err := f.admits(ctx, e.id)
-	if err != nil {
-		return err
-	}
-	if !admitted || !f.admittedByCache(e.id) {
-		f.mu.Lock()
-		f.removeLocked(e)
-		if e.announced && f.truncated {
-			f.relist = true // another conversation can take its slot
-		}
-		f.mu.Unlock()
-		f.hub.unlink(e)
-		return nil
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if e.changes == changes {
-		e.unchecked = false
-		e.held = false
-		if until := f.hub.deps.ConfirmedUntil; until != nil {
-			e.confirmedUntil = until(began)
-		}
-		f.sendLocked(e)
-	}
-	return nil
-}
-
-func (f *Feed) admits(ctx context.Context, c status.ConversationID) (bool, error) {
-	if f.hub.usesClaims() {
-		return f.admittedByCache(c), nil
-	}
-	return f.hub.deps.Directory.Admits(ctx, c, f.req.User)
 }
 
 // load reads the last stored statuses of some entries, and reports whether more remain.
@@ -308,7 +231,10 @@ func (f *Feed) load() (more bool, err error) {
 		return true, nil
 	}
 	for _, id := range batch {
-		e := f.entries[id] // only this goroutine and its checks remove entries
+		e := f.entries[id]
+		if e == nil { // a check has removed it
+			continue
+		}
 		e.loaded = true
 		if slices.Contains(empty, id) {
 			f.dropLocked(e, readAt)

@@ -3,7 +3,9 @@ package directorytest
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,15 +66,21 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 	})
 	t.Run("slow query does not block others", func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{})
+		const users = 70 // more than any source has connections
 		r.backend.Put(Slow)
-		r.backend.Grant(Slow, "alice")
+		for i := range users {
+			r.backend.Grant(Slow, status.UserID(fmt.Sprint("user", i)))
+		}
 		release := sync.OnceFunc(r.backend.HoldSlow())
 		defer release()
-		slow := make(chan error, 1)
-		go func() {
-			_, err := r.Admits(context.Background(), Slow, "alice")
-			slow <- err
-		}()
+		slow := make(chan error, users)
+		for i := range users {
+			go func() {
+				_, err := r.Admits(context.Background(), Slow, status.UserID(fmt.Sprint("user", i)))
+				slow <- err
+			}()
+		}
+		testkit.Eventually(t, "the slow queries have begun", func() bool { return r.source.slowLookups.Load() == users })
 		for _, u := range []status.UserID{"u1", "u2", "u3", "u4", "u5"} {
 			r.wantAdmits("c1", u, false)
 		}
@@ -83,7 +91,9 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 		default:
 		}
 		release()
-		testkit.Must(t, <-slow)
+		for range users {
+			testkit.Must(t, <-slow)
+		}
 	})
 	t.Run("outage denies new access and loses no changes", func(t *testing.T) {
 		r := startFilled(t, open(t), cache.Options{Positive: time.Second})
@@ -161,7 +171,22 @@ func RunExternal(t *testing.T, mode NotifyMode, open func(t *testing.T) Backend)
 type fixture struct {
 	readerChecker
 	backend Backend
+	source  *countingSource
 	changes chan directory.Change
+}
+
+// countingSource counts the lookups of Slow.
+type countingSource struct {
+	Source
+	slowLookups atomic.Int64
+}
+
+// Lookup implements cache.Source.
+func (s *countingSource) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	if q.Conversation == Slow {
+		s.slowLookups.Add(1)
+	}
+	return s.Source.Lookup(ctx, q)
 }
 
 // startFilled fills the backend, starts a fixture, and waits until notifications work.
@@ -178,10 +203,10 @@ func startFixture(t *testing.T, backend Backend, opts cache.Options) *fixture {
 	opts.Positive = cmp.Or(opts.Positive, time.Hour)
 	opts.Negative = time.Hour
 	opts.Timeout = 20 * time.Second
-	source := backend.Source(t)
+	source := &countingSource{Source: backend.Source(t)}
 	d, err := cache.New(source, opts)
 	testkit.Must(t, err)
-	r := &fixture{readerChecker: readerChecker{d, t}, backend: backend, changes: make(chan directory.Change, 10_000)}
+	r := &fixture{readerChecker: readerChecker{d, t}, backend: backend, source: source, changes: make(chan directory.Change, 10_000)}
 	d.OnChange(func(c directory.Change) { r.changes <- c })
 	testkit.Must(t, source.Start(t.Context(), d))
 	t.Cleanup(func() {

@@ -61,20 +61,14 @@ func (s *Session) confirmAccess(ctx context.Context, c status.ConversationID) (b
 
 // recheckSubscriptions ends the subscriptions that have lost access, even if nothing arrives for them.
 func (s *Session) recheckSubscriptions() {
-	if s.isRechecking.Swap(true) {
-		return
-	}
 	s.mu.Lock()
 	conversations := slices.Collect(maps.Keys(s.subsByConversation))
 	s.mu.Unlock()
-	s.hub.running.Go(func() { // exits after the checks, or with the session
-		defer s.isRechecking.Store(false)
-		for _, c := range conversations {
-			if s.needsGate(c) {
-				s.confirmAccess(s.ctx, c)
-			}
+	for _, c := range conversations {
+		if s.needsGate(c) {
+			s.hub.running.Go(func() { s.confirmAccess(s.ctx, c) }) // exits after the check, or with the session
 		}
-	})
+	}
 }
 
 // isWithheld reports whether the subscription's statuses wait for a check.

@@ -34,6 +34,7 @@ type externalFixture struct {
 	cache *cache.Directory
 
 	queries, running, mostRunning atomic.Int64
+	isSlow                        atomic.Bool // lookups of the conversation "slow" hang
 	isDown                        atomic.Bool
 	latency                       atomic.Int64
 }
@@ -45,6 +46,10 @@ func (r *externalFixture) Lookup(ctx context.Context, q directory.Query) (direct
 	defer r.running.Add(-1)
 	r.set(func() { r.mostRunning.Store(max(r.mostRunning.Load(), running)) })
 	admitted, _ := r.Admits(ctx, q.Conversation, q.User)
+	if q.Conversation == "slow" && r.isSlow.Load() {
+		<-ctx.Done()
+		return directory.Reply{}, ctx.Err()
+	}
 	time.Sleep(time.Duration(r.latency.Load()))
 	if r.isDown.Load() {
 		return directory.Reply{}, net.ErrClosed
@@ -258,6 +263,30 @@ func TestOutageOrSlowDirectoryOnlyDelaysStatuses(t *testing.T) {
 		r.latency.Store(int64(20 * time.Second))
 		if !p.mayReceiveWithin(time.Minute) || !p.isSubscribed() || p.IsClosing() {
 			t.Error("the page does not work again")
+		}
+	})
+}
+
+func TestSlowQueryDelaysOnlyItsOwnConversation(t *testing.T) {
+	t.Parallel()
+	withExternalDirectory(t, func(t *testing.T, r *externalFixture) {
+		var slow []page
+		for i := range 10 * maxConfirmations {
+			slow = append(slow, r.openPage(fmt.Sprint("user", i), "slow"))
+		}
+		p := r.openPage("alice", "c1")
+		r.isSlow.Store(true)
+		time.Sleep(10 * time.Second)
+		var waiting sync.WaitGroup
+		defer waiting.Wait()
+		for _, other := range slow {
+			waiting.Go(func() { other.mayReceiveWithin(2 * time.Minute) })
+		}
+		for range 100 {
+			time.Sleep(time.Second)
+			if !p.mayReceiveWithin(time.Millisecond) {
+				t.Fatal("a status waits for the checks of another conversation")
+			}
 		}
 	})
 }

@@ -45,8 +45,6 @@ type Session struct {
 	settling   atomic.Int32 // calls of endAfterSettle
 	reconnects atomic.Bool  // see SetReconnects
 
-	isRechecking atomic.Bool // see recheckSubscriptions
-
 	mu                 sync.Mutex // guards the fields below
 	credential         *access.Credential
 	grant              *session.Grant

@@ -3,12 +3,14 @@ package httpsource
 import (
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/status"
 )
 
 // errDown is returned immediately by lookups while the backend is down.
@@ -21,23 +23,30 @@ const (
 	maxProbeInterval = time.Second
 )
 
-// backendHealth tracks the state of the backend. A failed lookup starts a probe, which repeats
-// a query that succeeded before. Otherwise a user who found a query that breaks the backend
-// could lock everyone out.
+// While the backend is down, each trialInterval lets one lookup pass for each of maxTrials conversations.
+const (
+	trialInterval = time.Second
+	maxTrials     = 10
+)
+
+// backendHealth tracks the state of the backend. A failed lookup starts a probe, which does not repeat
+// that lookup. Otherwise one conversation on which the backend fails could lock everyone out. The backend
+// may fail on the probe's ids too, so some lookups pass as trials while it is down.
 //
 //	   lookup fails       repeated failures
-//	up ──────────▶ probing ──────────────▶ down: probes only
+//	up ──────────▶ probing ──────────────▶ down: probes and trials only
 //	▲                 │ success             │ success
 //	└─────────────────┴─────────────────────┘
 type backendHealth struct {
 	mu          sync.Mutex // guards the fields below
 	failures    int        // consecutive
 	probing     bool
+	needsProbe  bool // a probe was requested since the last one began
 	isNotFound  bool // the last probe got status 404
 	stats       Stats
-	lastSuccess directory.Query // last query that succeeded
-	fallback    directory.Query // last failed or rejected query; probed if lastSuccess fails
-	lastFailure directory.Query // query that failed since the last probe began, if any
+	lastSuccess directory.Query         // last lookup that succeeded
+	trials      []status.ConversationID // since trialsBegan
+	trialsBegan time.Time
 }
 
 // markStarting makes the backend count as down if the first probe fails.
@@ -47,23 +56,38 @@ func (b *backendHealth) markStarting() {
 	b.failures = downThreshold
 }
 
-// isDown reports whether lookups should fail at once. If the backend is down, it keeps q as the fallback
-// probe query. Status 404 stops no lookups, because it may only mean that every probed id is unknown.
-func (b *backendHealth) isDown(q directory.Query) bool {
+// allows reports whether a lookup may be sent. Status 404 stops no lookups, because it may only mean that
+// every probed id is unknown.
+func (b *backendHealth) allows(c status.ConversationID) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.stats.Down {
-		b.fallback = q
+	if !b.stats.Down || b.isNotFound {
+		return true
 	}
-	return b.stats.Down && !b.isNotFound
+	if time.Since(b.trialsBegan) >= trialInterval {
+		b.trials = nil
+		b.trialsBegan = time.Now()
+	}
+	if len(b.trials) == maxTrials || slices.Contains(b.trials, c) {
+		return false
+	}
+	b.trials = append(b.trials, c)
+	return true
 }
 
-func (b *backendHealth) recordSuccess(q directory.Query) {
+func (b *backendHealth) recordSuccess(q directory.Query) (wasDown bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failures = 0
 	b.lastSuccess = q
 	b.stats.Answered++
+	return b.markUpLocked()
+}
+
+func (b *backendHealth) markUpLocked() (wasDown bool) {
+	wasDown = b.stats.Down
+	b.stats.Down = false
+	b.failures = 0
+	return wasDown
 }
 
 func (b *backendHealth) recordFailure() {
@@ -74,11 +98,14 @@ func (b *backendHealth) recordFailure() {
 }
 
 // recordProbeFailure counts a failed probe and reports whether the backend has just become
-// down.
-func (b *backendHealth) recordProbeFailure(err error) bool {
+// down. answered is Stats.Answered from before the probe.
+func (b *backendHealth) recordProbeFailure(err error, answered uint64) bool {
 	reply, _ := errors.AsType[*statusError](err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.stats.Answered != answered { // the backend has answered a lookup meanwhile
+		return false
+	}
 	b.isNotFound = reply != nil && reply.code == http.StatusNotFound
 	b.failures++
 	if b.stats.Down || b.failures < downThreshold {
@@ -88,23 +115,18 @@ func (b *backendHealth) recordProbeFailure(err error) bool {
 	return true
 }
 
-// recordProbeSuccess ends probing. It returns whether the backend was down, and any query that
-// failed while the probe was in flight.
-func (b *backendHealth) recordProbeSuccess() (wasDown bool, lastFailure directory.Query) {
+// recordProbeSuccess ends probing. needsProbe is true if a lookup failed while the probe was in flight.
+func (b *backendHealth) recordProbeSuccess() (wasDown, needsProbe bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	wasDown = b.stats.Down
-	lastFailure = b.lastFailure
-	b.stats.Down = false
 	b.probing = false
-	b.failures = 0
-	return wasDown, lastFailure
+	return b.markUpLocked(), b.needsProbe
 }
 
 // Stats describes the backend's responses since New.
 type Stats struct {
 	Answered, Failed uint64 // lookups, excluding probes and listings
-	Down             bool   // currently down; only probes are sent
+	Down             bool   // currently down; only probes and trials are sent
 }
 
 // Stats returns the current counts.
@@ -118,18 +140,16 @@ func (s *Source) Stats() Stats {
 // no lookups.
 func (s *Source) healthCheckLoop() {
 	for more := true; more; more = pause.For(s.tasks.Done(), s.opts.Alive) {
-		s.startProbing(directory.Query{Conversation: probeConversation})
+		s.startProbing()
 	}
 }
 
-// startProbing starts probing the backend unless that is already in progress. q is the fallback
-// if the last successful query now fails.
-func (s *Source) startProbing(q directory.Query) {
+// startProbing starts probing the backend unless that is already in progress.
+func (s *Source) startProbing() {
 	b := &s.health
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.fallback = q
-	b.lastFailure = q
+	b.needsProbe = true
 	if !b.probing {
 		b.probing = s.tasks.Go(s.probeUntilHealthy) // exits on success, or on Stop
 	}
@@ -139,44 +159,44 @@ func (s *Source) startProbing(q directory.Query) {
 func (s *Source) probeUntilHealthy() {
 	backoff := pause.Backoff{First: s.opts.Retry, Max: maxProbeInterval}
 	for {
+		answered := s.Stats().Answered
 		err := s.probe()
 		if err == nil {
 			break
 		}
-		if s.health.recordProbeFailure(err) {
+		if s.health.recordProbeFailure(err, answered) {
 			s.opts.Logger.Warn("directory backend is not responding; no new access is granted until it recovers", "host", httpclient.Host(s.opts.URL), "error", err)
 		}
 		if !backoff.Wait(s.tasks.Done()) {
 			return
 		}
 	}
-	wasDown, lastFailure := s.health.recordProbeSuccess()
+	wasDown, needsProbe := s.health.recordProbeSuccess()
 	if wasDown {
-		s.opts.Logger.Info("directory backend recovered", "host", httpclient.Host(s.opts.URL))
+		s.logRecovery()
 	}
-	if lastFailure.Conversation != "" {
-		s.startProbing(lastFailure)
+	if needsProbe {
+		s.startProbing()
 	}
 }
 
-// probe repeats the last successful query and, if that fails, tries the fallback. Either one
+func (s *Source) logRecovery() {
+	s.opts.Logger.Info("directory backend recovered", "host", httpclient.Host(s.opts.URL))
+}
+
+// probe repeats the last successful lookup and, if that fails, asks for probeConversation. Either one
 // might be a query on which an otherwise healthy backend fails.
-func (s *Source) probe() (err error) {
+func (s *Source) probe() error {
 	b := &s.health
 	b.mu.Lock()
-	b.lastFailure = directory.Query{}
-	queries := []directory.Query{b.lastSuccess, b.fallback}
+	b.needsProbe = false
+	q := b.lastSuccess
 	b.mu.Unlock()
-	for _, q := range queries {
-		if q.Conversation == "" {
-			continue // not set yet
-		}
-		if _, err = s.query(s.tasks.Context(), q); err == nil {
-			b.mu.Lock()
-			b.lastSuccess = q
-			b.mu.Unlock()
+	if q.Conversation != "" {
+		if _, err := s.query(s.tasks.Context(), q); err == nil {
 			return nil
 		}
 	}
+	_, err := s.query(s.tasks.Context(), directory.Query{Conversation: probeConversation})
 	return err
 }

@@ -1,15 +1,19 @@
 package httpsource_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 func respond500(w http.ResponseWriter, _ *http.Request) {
@@ -28,13 +32,13 @@ func TestDownBackendFailsFastAndRecovers(t *testing.T) {
 		testkit.Eventually(t, "the backend is marked down", func() bool { _, _ = s.Lookup(t.Context(), bobC1); return s.Stats().Down })
 		before := 0
 		b.set(func() { before = strings.Count(strings.Join(b.requests, " "), "carol") })
-		for range 1000 {
-			if a, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: "carol"}); err == nil || a.OK {
+		for i := range 1000 {
+			if a, err := s.Lookup(t.Context(), directory.Query{Conversation: status.ConversationID(fmt.Sprint("c", i)), User: "carol"}); err == nil || a.OK {
 				t.Fatalf("got %+v, %v", a, err)
 			}
 		}
 		b.set(func() {
-			if n := strings.Count(strings.Join(b.requests, " "), "carol") - before; n > 100 { // allow for probes
+			if n := strings.Count(strings.Join(b.requests, " "), "carol") - before; n > 100 { // allow for trials
 				t.Errorf("%d of 1000 lookups reached the backend", n)
 			}
 		})
@@ -80,6 +84,40 @@ func TestFailingQueryDoesNotMarkBackendDown(t *testing.T) {
 	}
 }
 
+// The last lookup that succeeded is of the conversation that now fails.
+func TestFailingConversationStopsNoOther(t *testing.T) {
+	t.Parallel()
+	for name, failing := range map[string]string{"one": "big", "unknown ids too": "big|statuswire_check"} {
+		t.Run(name, func(t *testing.T) {
+			b := newFakeBackend(t)
+			s, _ := b.startSource()
+			big := directory.Query{Conversation: "big", User: "bob"}
+			_, err := s.Lookup(t.Context(), big)
+			testkit.Must(t, err)
+			fails := regexp.MustCompile(failing)
+			var probes atomic.Int64
+			b.setHandler(func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				if strings.Contains(string(body), "bob") {
+					probes.Add(1)
+				}
+				if fails.Match(body) {
+					respond500(w, r)
+					return
+				}
+				_, _ = io.WriteString(w, `{"allowed":true}`)
+			})
+			testkit.Eventually(t, "lookups and probes have failed", func() bool {
+				_, _ = s.Lookup(t.Context(), directory.Query{Conversation: "big", User: "carol"})
+				return probes.Load() > 5
+			})
+			if a, err := s.Lookup(t.Context(), aliceC1); err != nil || !a.OK || s.Stats().Down {
+				t.Errorf("got %+v, %v, with %+v", a, err, s.Stats())
+			}
+		})
+	}
+}
+
 // After a start, no query is known to succeed, and those for unknown ids may outnumber the others.
 func TestUnknownIDsDoNotKeepBackendDown(t *testing.T) {
 	t.Parallel()
@@ -104,7 +142,7 @@ func TestUnknownIDsDoNotKeepBackendDown(t *testing.T) {
 }
 
 // The last successful query may itself start to fail.
-func TestProbeFallsBackToLatestQuery(t *testing.T) {
+func TestTrialEndsOutageThatProbesCannot(t *testing.T) {
 	t.Parallel()
 	b := newFakeBackend(t)
 	s, _ := b.startSource()

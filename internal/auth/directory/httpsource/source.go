@@ -21,7 +21,7 @@ import (
 type Source struct {
 	opts   Options
 	creds  atomic.Pointer[credentials]
-	slots  chan struct{}     // semaphore for requests in flight
+	slots  *directory.Slots  // for requests in flight
 	files  *safefile.Watcher // used only by reloadLoop
 	health backendHealth
 	inbox  webhook.Verifier
@@ -43,13 +43,12 @@ func New(opts Options) (*Source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("directory by HTTP: %w", err)
 	}
-	s := &Source{opts: opts, files: files, slots: make(chan struct{}, opts.Connections)}
+	s := &Source{opts: opts, files: files, slots: directory.NewSlots(opts.Connections)}
 	s.setCredentials(creds)
 	return s, nil
 }
 
-// probeConversation is the conversation id used by checks and probes when there is no real
-// query to repeat. It need not exist.
+// probeConversation is the conversation id used by checks and probes. It need not exist.
 const probeConversation status.ConversationID = "statuswire_check"
 
 // Check sends the backend a correctly signed request, which must succeed, and a wrongly signed
@@ -91,32 +90,30 @@ func (s *Source) Stop(context.Context) error {
 
 // Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
-	if s.health.isDown(q) {
+	if !s.health.allows(q.Conversation) {
 		return directory.Reply{}, errDown
 	}
-	release, err := s.acquireSlot(ctx)
+	return s.slots.Lookup(ctx, q, s.lookup)
+}
+
+func (s *Source) lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	reply, err := s.query(ctx, q)
 	if err != nil {
-		return directory.Reply{}, err
-	}
-	defer release()
-	a, err := s.query(ctx, q)
-	if err == nil {
-		s.health.recordSuccess(q)
-	} else {
 		s.health.recordFailure()
-		s.startProbing(q)
+		s.startProbing()
+	} else if wasDown := s.health.recordSuccess(q); wasDown {
+		s.logRecovery()
 	}
-	return a, err
+	return reply, err
 }
 
 // OfUser implements cache.Source. Its result does not affect the backend's health state,
 // because listing is optional.
 func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]status.ConversationID, error) {
-	release, err := s.acquireSlot(ctx)
-	if err != nil {
+	if err := s.slots.Acquire(ctx, ""); err != nil {
 		return nil, err
 	}
-	defer release()
+	defer s.slots.Release("")
 	data, err := s.post(ctx, wire.EncodeListRequest(user, limit), s.creds.Load().secrets)
 	if statusErr, ok := errors.AsType[*statusError](err); ok && statusErr.code == http.StatusNotImplemented {
 		return nil, fmt.Errorf("%w: the backend does not list a user's conversations", directory.ErrExternal)
@@ -125,16 +122,6 @@ func (s *Source) OfUser(ctx context.Context, user status.UserID, limit int) ([]s
 		return nil, err
 	}
 	return wire.ParseConversations(data, limit)
-}
-
-// acquireSlot waits for a free request slot and returns a function that releases it.
-func (s *Source) acquireSlot(ctx context.Context) (release func(), err error) {
-	select {
-	case s.slots <- struct{}{}:
-		return func() { <-s.slots }, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("%d requests are already in flight: %w", s.opts.Connections, ctx.Err())
-	}
 }
 
 func (s *Source) query(ctx context.Context, q directory.Query) (directory.Reply, error) {

@@ -160,7 +160,7 @@ func TestConnectionsLimitsConcurrentRequests(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 50 {
 		wg.Go(func() {
-			if _, err := s.Lookup(t.Context(), directory.Query{Conversation: "c1", User: status.UserID(fmt.Sprint("u", i))}); err != nil {
+			if _, err := s.Lookup(t.Context(), directory.Query{Conversation: status.ConversationID(fmt.Sprint("c", i)), User: "alice"}); err != nil {
 				t.Error(err)
 			}
 		})
@@ -171,8 +171,8 @@ func TestConnectionsLimitsConcurrentRequests(t *testing.T) {
 	}
 	block := make(chan struct{})
 	b.setHandler(func(http.ResponseWriter, *http.Request) { <-block })
-	for range 3 {
-		wg.Go(func() { _, _ = s.Lookup(t.Context(), aliceC1) })
+	for _, c := range []status.ConversationID{"c2", "c3", "c4"} {
+		wg.Go(func() { _, _ = s.Lookup(t.Context(), directory.Query{Conversation: c}) })
 	}
 	testkit.Eventually(t, "three wait", func() bool { return b.lookupCount() == 53 })
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)

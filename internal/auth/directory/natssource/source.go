@@ -28,9 +28,13 @@ const (
 // Retrying hides a brief service restart from clients.
 const noRespondersRetryDelay = 100 * time.Millisecond
 
+// maxLookups limits the lookups in flight.
+const maxLookups = 64
+
 // Source queries a service over NATS. It is safe for concurrent use.
 type Source struct {
-	opts Options
+	opts  Options
+	slots *directory.Slots
 
 	tasks lifecycle.Group
 }
@@ -40,7 +44,7 @@ func New(opts Options) (*Source, error) {
 	if err := opts.Validate(); err != nil {
 		return nil, fmt.Errorf("directory over NATS: %w", err)
 	}
-	return &Source{opts: options.Fill(opts, DefaultOptions())}, nil
+	return &Source{opts: options.Fill(opts, DefaultOptions()), slots: directory.NewSlots(maxLookups)}, nil
 }
 
 // Check sends the service a test lookup. The error wraps directory.ErrUnavailable.
@@ -78,6 +82,10 @@ func (s *Source) Stop(context.Context) error {
 
 // Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	return s.slots.Lookup(ctx, q, s.lookup)
+}
+
+func (s *Source) lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.opts.Timeout)
 	defer cancel()
 	for {

@@ -19,8 +19,9 @@ import (
 
 // Source queries the database. Safe for concurrent use.
 type Source struct {
-	opts Options
-	pool *pgxpool.Pool
+	opts  Options
+	pool  *pgxpool.Pool
+	slots *directory.Slots // shares the pool among conversations
 	// These are identical unless Options.ListenURLFile is set.
 	queries, notifications *urlSetting
 
@@ -43,6 +44,7 @@ func New(opts Options) (_ *Source, err error) {
 	if err := opts.Validate(); err != nil {
 		return nil, err
 	}
+	s.slots = directory.NewSlots(s.opts.Connections)
 	all := opts.urlSettings()
 	for _, a := range all {
 		if a.path != "" {
@@ -110,6 +112,10 @@ func (s *Source) Ping(ctx context.Context) error { return s.run(ctx) }
 
 // Lookup implements cache.Source.
 func (s *Source) Lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	return s.slots.Lookup(ctx, q, s.lookup)
+}
+
+func (s *Source) lookup(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	if q.User != "" {
 		ok, err := s.decide(ctx, s.opts.Access, string(q.User), string(q.Conversation))
 		return directory.Reply{OK: ok}, err
