@@ -546,6 +546,8 @@ func (a *App) startGateway(ctx context.Context) error {
 
 		AccessClaim:      a.accessClaim(),
 		MaxConfirmations: a.opts.Directory.MaxConfirmations(),
+		SlowConfirmation: a.opts.Directory.SlowConfirmation(),
+		HasLastGood:      a.hasLastGood,
 	}, opts)
 	if err != nil {
 		return err

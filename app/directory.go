@@ -138,3 +138,8 @@ func (a *App) accessChanged(c directory.Change) {
 		w.DirectoryChanged(c)
 	}
 }
+
+// hasLastGood implements gateway.Deps.HasLastGood, which is called only with an external directory.
+func (a *App) hasLastGood(c status.ConversationID, u status.UserID) bool {
+	return a.externalDirectory.HasLastGood(c, u)
+}

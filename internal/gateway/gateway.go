@@ -43,6 +43,9 @@ type Deps struct {
 	// MaxConfirmations is set if the directory may change without reporting it. It limits the concurrent
 	// checks of open subscriptions.
 	MaxConfirmations int
+	// SlowConfirmation and HasLastGood apply to those checks; see package access.
+	SlowConfirmation time.Duration
+	HasLastGood      func(status.ConversationID, status.UserID) bool
 	// AccessClaim is set if tokens list the conversations, and names the top-level claim that has
 	// the list. Clients are told, so that they get a new token when a conversation is refused.
 	AccessClaim string
@@ -135,8 +138,10 @@ func New(deps Deps, opts Options) (*Gateway, error) {
 	})
 	accessOptions := g.opts.accessOptions()
 	accessOptions.MaxConfirmations = deps.MaxConfirmations
+	accessOptions.SlowConfirmation = deps.SlowConfirmation
 	g.access = access.New(access.Deps{
 		Authorizer: deps.Verdicts, Dialer: deps.Links, Directory: deps.Directory, Screener: deps.Screen, Blocked: deps.Blocked,
+		HasLastGood: deps.HasLastGood,
 	}, accessOptions)
 	g.relay = relay.New(deps.Requests, deps.Node, g.opts.RequestTimeout, g.opts.Logger)
 	g.relay.UseLocal(deps.Edge)

@@ -68,6 +68,9 @@ type Deps struct {
 	// Blocked returns the denial for a blocked user, or nil. It applies whichever callout
 	// accepted the token, and must not do I/O. If Blocked is nil, no user is blocked.
 	Blocked func(status.UserID) *session.Denial
+	// HasLastGood reports whether the user keeps access while the directory does not reply. It must not do
+	// I/O, and may be nil.
+	HasLastGood func(status.ConversationID, status.UserID) bool
 }
 
 // Options configures an Access. All fields are required.
@@ -79,6 +82,7 @@ type Options struct {
 	MaxConcurrentDecisions int           // maximum decisions in flight
 	GrantChanges           limit.Rule    // decisions that a user may cause per minute
 	MaxConfirmations       int           // concurrent checks of open subscriptions; 0 if the directory reports every change
+	SlowConfirmation       time.Duration // checks that take longer are followed by a pause
 	Idle                   IdleOptions   // limits on cached grants without clients
 	Logger                 *slog.Logger
 }

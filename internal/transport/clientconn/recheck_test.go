@@ -37,6 +37,7 @@ type externalFixture struct {
 	isSlow                        atomic.Bool // lookups of the conversation "slow" hang
 	isDown                        atomic.Bool
 	latency                       atomic.Int64
+	responder                     chan struct{} // if set, it handles one request at a time
 }
 
 // Lookup implements cache.Source.
@@ -50,11 +51,31 @@ func (r *externalFixture) Lookup(ctx context.Context, q directory.Query) (direct
 		<-ctx.Done()
 		return directory.Reply{}, ctx.Err()
 	}
+	if r.responder != nil {
+		return r.askResponder(admitted)
+	}
 	time.Sleep(time.Duration(r.latency.Load()))
 	if r.isDown.Load() {
 		return directory.Reply{}, net.ErrClosed
 	}
 	return directory.Reply{OK: admitted || q.User == ""}, nil
+}
+
+// askResponder gives up after a second, but the responder still works on the request.
+func (r *externalFixture) askResponder(admitted bool) (directory.Reply, error) {
+	done := make(chan struct{})
+	go func() {
+		r.responder <- struct{}{}
+		time.Sleep(time.Duration(r.latency.Load()))
+		<-r.responder
+		close(done)
+	}()
+	select {
+	case <-done:
+		return directory.Reply{OK: admitted}, nil
+	case <-time.After(time.Second):
+		return directory.Reply{}, context.DeadlineExceeded
+	}
 }
 
 // OfUser implements cache.Source.
@@ -64,16 +85,22 @@ func (*externalFixture) OfUser(context.Context, status.UserID, int) ([]status.Co
 
 func withExternalDirectory(t *testing.T, test func(*testing.T, *externalFixture)) {
 	t.Helper()
+	withLastGood(t, 0, test)
+}
+
+func withLastGood(t *testing.T, lastGood time.Duration, test func(*testing.T, *externalFixture)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := &externalFixture{fixture: &fixture{t: t, members: map[string]bool{}}}
 		logger := slog.New(slog.DiscardHandler)
 		var err error
-		r.cache, err = cache.New(r, cache.Options{Timeout: time.Minute})
+		r.cache, err = cache.New(r, cache.Options{Timeout: time.Minute, LastGood: lastGood})
 		testkit.Must(t, err)
 		defer r.cache.Stop(t.Context())
-		r.access = access.New(access.Deps{Authorizer: r.fixture, Directory: r.cache}, access.Options{
+		r.access = access.New(access.Deps{Authorizer: r.fixture, Directory: r.cache, HasLastGood: r.cache.HasLastGood}, access.Options{
 			MaxTokenBytes: 100, DecisionTimeout: time.Minute, LoginTimeout: time.Minute, MaxConcurrentDecisions: 4,
-			MaxConfirmations: maxConfirmations, GrantChanges: limit.Rule{Value: 1000}, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
+			MaxConfirmations: maxConfirmations, SlowConfirmation: time.Second / 4,
+			GrantChanges: limit.Rule{Value: 1000}, Idle: access.IdleOptions{}.WithDefaults(), Logger: logger,
 		})
 		r.cache.OnChange(func(c directory.Change) { r.access.Changed(c.Conversation) })
 		r.access.Start()
@@ -286,6 +313,52 @@ func TestSlowQueryDelaysOnlyItsOwnConversation(t *testing.T) {
 			time.Sleep(time.Second)
 			if !p.mayReceiveWithin(time.Millisecond) {
 				t.Fatal("a status waits for the checks of another conversation")
+			}
+		}
+	})
+}
+
+// All checks that may run at once would together take longer than the timeout.
+func TestResponderWithAQueueIsNotOverwhelmed(t *testing.T) {
+	t.Parallel()
+	withExternalDirectory(t, func(t *testing.T, r *externalFixture) {
+		var pages []page
+		for i := range 30 {
+			pages = append(pages, r.openPage(fmt.Sprint("user", i), fmt.Sprint("c", i)))
+		}
+		r.latency.Store(int64(160 * time.Millisecond))
+		r.responder = make(chan struct{}, 1)
+		time.Sleep(10 * time.Second)
+		var receiving sync.WaitGroup
+		for _, p := range pages {
+			receiving.Go(func() {
+				for range 60 {
+					if !p.mayReceiveWithin(15 * time.Second) {
+						t.Error("a status is not delivered")
+						return
+					}
+					time.Sleep(time.Second)
+				}
+			})
+		}
+		receiving.Wait()
+		r.latency.Store(0)
+		time.Sleep(time.Second) // the responder empties its queue
+	})
+}
+
+func TestLastGoodKeepsPagesLiveWhileTheDirectoryHangs(t *testing.T) {
+	t.Parallel()
+	withLastGood(t, time.Hour, func(t *testing.T, r *externalFixture) {
+		var pages []page
+		for i := range 10 * maxConfirmations {
+			pages = append(pages, r.openPage(fmt.Sprint("user", i), "slow"))
+		}
+		r.isSlow.Store(true)
+		time.Sleep(10 * time.Second)
+		for _, p := range pages {
+			if !p.mayReceiveWithin(time.Second) {
+				t.Fatal("a status waits for a slot")
 			}
 		}
 	})

@@ -230,6 +230,11 @@ func (d *Directory) canServeStale(q directory.Query, m entry) bool {
 	return q.User == "" && m.reply.OK && time.Since(m.requestedAt) < d.opts.Known
 }
 
+// HasLastGood reports whether Admits would return true if the source failed.
+func (d *Directory) HasLastGood(id status.ConversationID, user status.UserID) bool {
+	return d.canServeOnError(directory.Query{Conversation: id, User: user})
+}
+
 // canServeOnError reports whether a positive entry for q is younger than Options.LastGood and
 // has not been invalidated by a specific change.
 func (d *Directory) canServeOnError(q directory.Query) bool {

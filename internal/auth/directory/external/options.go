@@ -84,17 +84,22 @@ func (o Options) MaxConfirmations() int {
 	return 0
 }
 
+// SlowConfirmation returns the duration of a check from which the directory counts as overloaded.
+func (o Options) SlowConfirmation() time.Duration { return o.timeout() / 4 }
+
 // lookupTimeout is an upper bound for one lookup, which is up to two queries, or one request
 // plus its wait for a slot. The sources also apply their own timeouts.
-func (o Options) lookupTimeout() time.Duration {
-	timeout := cmp.Or(o.Postgres.Timeout, postgres.DefaultOptions().Timeout)
+func (o Options) lookupTimeout() time.Duration { return 2*o.timeout() + time.Second }
+
+// timeout returns the limit of one query or request.
+func (o Options) timeout() time.Duration {
 	switch o.Kind {
 	case HTTP:
-		timeout = cmp.Or(o.HTTP.Timeout, httpsource.DefaultOptions().Timeout)
+		return cmp.Or(o.HTTP.Timeout, httpsource.DefaultOptions().Timeout)
 	case NATS:
-		timeout = cmp.Or(o.NATS.Timeout, natssource.DefaultOptions().Timeout)
+		return cmp.Or(o.NATS.Timeout, natssource.DefaultOptions().Timeout)
 	}
-	return 2*timeout + time.Second
+	return cmp.Or(o.Postgres.Timeout, postgres.DefaultOptions().Timeout)
 }
 
 // newSource creates the source for the configured kind.
