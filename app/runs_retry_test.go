@@ -122,7 +122,8 @@ func TestRunLibraryRetries(t *testing.T) {
 			}
 		}
 		testkit.Must(t, run.End(t.Context(), nil, errors.New(strings.Repeat("trace\n", 500_000))))
-		s.alice.want(t, "GET /c/runs/turn", "", 200, `"error":"trace\n`)
+		s.service.want(t, "GET /c/runs/turn", "", 200, `"error":"trace\n`)
+		s.alice.want(t, "GET /c/runs/turn", "", 200, `"error":"An error occurred."`)
 		refused(t, "second", broadcaster.RunOptions{Exclusive: "chat", IfNewest: new("")}, status.ErrRunNotNewest)
 	})
 }

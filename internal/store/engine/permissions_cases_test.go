@@ -259,7 +259,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		subscribe: []permissionCase{{"presence.node.*", "presence.node.snapshot"}},
 	},
 	"AUDIT_KEY": {
-		publish:   []permissionCase{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}},
+		publish:   []permissionCase{{"audit.*", "audit.denied"}, {"audit.admin.*", "audit.admin.kicked"}, {"$JS.API.DIRECT.GET.AUDIT_ADMIN", "$JS.API.DIRECT.GET.AUDIT_ADMIN"}},
 		subscribe: []permissionCase{{"_INBOX_audit.>", "_INBOX_audit.abc.1"}},
 	},
 	"MARKS_KEY": {

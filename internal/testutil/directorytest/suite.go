@@ -301,6 +301,12 @@ func Run(t *testing.T, open func(t *testing.T) Directory) {
 		start(t, e)
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c1", Owner: "alice"}))
 		testkit.Must(t, d.Create(t.Context(), directory.Conversation{ID: "c2", Owner: "alice"}))
+		// The bucket keeps one revision of a key, so a watch that lags sees two changes as one.
+		testkit.Eventually(t, "both creations are reported", func() bool {
+			mu.Lock()
+			defer mu.Unlock()
+			return len(reported) == 2
+		})
 		_, err := d.AddMember(t.Context(), "c1", "bob")
 		testkit.Must(t, err)
 		_, err = d.AddMember(t.Context(), "c1", "bob")
