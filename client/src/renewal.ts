@@ -65,7 +65,10 @@ export class Renewal implements Attached {
   /** Resolves when the next round may begin. */
   #gap: Promise<void> = Promise.resolve();
   /** Of the last connection. */
-  accessClaim: string | undefined;
+  get accessClaim(): string | undefined {
+    return this.#lastWire?.accessClaim; // over HTTP, it is learned after the connection has opened
+  }
+  #lastWire: Wire | undefined;
 
   constructor(credential: Credential, requests: Requests, events: Listeners<ClientEvent>, link: Link) {
     this.#credential = credential;
@@ -75,7 +78,7 @@ export class Renewal implements Attached {
   }
 
   connected(wire: Wire): void {
-    this.accessClaim = wire.accessClaim;
+    this.#lastWire = wire;
     const issued = this.#credential.current;
     if (!issued) return; // there will be no other
     const ends = expiryOf(issued.token);

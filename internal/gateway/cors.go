@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"net/http"
+	"net/url"
 
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
@@ -20,14 +21,18 @@ func (p pageOrigin) setCORSHeaders(h http.Header) {
 	}
 }
 
-// tokenAccessHeader is what token_access is in INFO.
-const tokenAccessHeader = "Status-Token-Access"
+// These headers are what token_access and access_claim are in INFO. The claim's name is percent-encoded.
+const (
+	tokenAccessHeader = "Status-Token-Access"
+	accessClaimHeader = "Status-Access-Claim"
+)
 
 // announceTokenAccess tells the client if tokens list the conversations.
 func (g *Gateway) announceTokenAccess(h http.Header) {
 	if g.deps.AccessClaim != "" {
 		h.Set(tokenAccessHeader, "true")
-		h.Add("Access-Control-Expose-Headers", tokenAccessHeader)
+		h.Set(accessClaimHeader, url.PathEscape(g.deps.AccessClaim))
+		h.Add("Access-Control-Expose-Headers", tokenAccessHeader+", "+accessClaimHeader)
 	}
 }
 

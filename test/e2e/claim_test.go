@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
@@ -175,7 +176,7 @@ func TestNativeListenerWithAccessInToken(t *testing.T) {
 	s, address := startNative(t, accessInToken)
 	s.wantReply(t, builtInToken(t, s, "service"), "PUT /v1/conversations/c1/runs/r1", `{}`, 200)
 	token := claimToken(t, s, "c1")
-	nc := connectNative(t, address, "alice", token)
+	nc := connectNative(t, address, fmt.Sprintf("alice.%x", sha256.Sum256([]byte(token))), token)
 	for _, tt := range []struct{ token, want string }{{claimToken(t, s, "c2"), "not found or not yours"}, {token, "cancel_requested"}} {
 		request := &nats.Msg{Subject: "edge.c1.run", Header: nats.Header{"Authorization": {"Bearer " + tt.token}}, Data: []byte(`{"op":"cancel","run":"r1"}`)}
 		reply, err := nc.RequestMsg(request, testkit.WaitLimit)

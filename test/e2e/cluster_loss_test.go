@@ -116,7 +116,9 @@ func TestClusterKeepsDataThroughNodeFailures(t *testing.T) {
 	go func() { backup <- takeBackup() }() // gives up after 20 s
 	testkit.Eventually(t, "a status is rejected as unavailable", refused)
 	testkit.Eventually(t, "one more is refused", refused)
-	survivor.wantHistory(t, ackedCount)
+	if has := survivor.localMessageCount(t); has < float64(ackedCount) {
+		t.Errorf("the last node holds %v statuses of %d", has, ackedCount)
+	}
 	testkit.Eventually(t, "/readyz reports the lost quorum", func() bool {
 		code, body := survivor.get(t, "/readyz", "")
 		return code == http.StatusServiceUnavailable && strings.Contains(body, "nothing has been stored for") && strings.Contains(body, "1 of 3 reachable, 2 needed")

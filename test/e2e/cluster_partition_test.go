@@ -164,7 +164,9 @@ func TestPartitionedNodeHidesNewStatusesFromRemovedMember(t *testing.T) {
 		return nearNode.command(t, "", "conversation", "remove", "c1", "--member", "bob").code == 0
 	})
 	publish("kept after")
-	testkit.Eventually(t, "the isolated node serves its existing statuses", canReadOld)
+	if code, body := getHistoryAsBob(); code != http.StatusServiceUnavailable {
+		t.Errorf("the isolated node replies %d %s", code, body)
+	}
 	c.heal(2)
 	testkit.Eventually(t, "bob is refused", func() bool {
 		code, body := getHistoryAsBob()

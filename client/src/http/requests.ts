@@ -26,6 +26,8 @@ export class HttpRequests {
   hasLoggedIn = false;
   /** The server has said that tokens give access. */
   hasTokenAccess = false;
+  /** The claim that lists the conversations, if the server has named it. */
+  accessClaim: string | undefined;
 
   /** `learned` is called when `hasLoggedIn` or `hasTokenAccess` changes. */
   constructor(address: string, ending: AbortSignal, learned: () => void) {
@@ -51,6 +53,7 @@ export class HttpRequests {
     if (hasLoggedIn === this.hasLoggedIn && hasTokenAccess === this.hasTokenAccess) return;
     this.hasLoggedIn = hasLoggedIn;
     this.hasTokenAccess = hasTokenAccess;
+    this.accessClaim ??= decodeURIComponent(headers.get("Status-Access-Claim") ?? "") || undefined;
     this.#learned();
   }
 

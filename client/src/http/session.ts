@@ -62,8 +62,8 @@ export class HttpSession {
 
   /** Only the first INFO makes the client log in. `login_pending` is no field of the server. */
   greet(): void {
-    const { hasLoggedIn, hasTokenAccess } = this.#requests;
-    this.#deliver(info("", { login_pending: !hasLoggedIn, token_access: hasTokenAccess }));
+    const { hasLoggedIn, hasTokenAccess, accessClaim } = this.#requests;
+    this.#deliver(info("", { login_pending: !hasLoggedIn, token_access: hasTokenAccess, access_claim: accessClaim }));
   }
 
   receive(text: string): void {

@@ -8,7 +8,7 @@ const encoder = typeof TextEncoder === "undefined" ? undefined : new TextEncoder
 export const pong = bytesOf(`PONG${end}`);
 export const ok = bytesOf(`+OK${end}`);
 
-export const info = (version: string, features: Readonly<Record<string, boolean | undefined>>): Uint8Array =>
+export const info = (version: string, features: Readonly<Record<string, boolean | string | undefined>>): Uint8Array =>
   bytesOf(`INFO ${JSON.stringify({ server_id: "statuswire", server_name: "statuswire", version, proto: 1, headers: true, max_payload: 65_536, auth_required: true, ...features })}${end}`);
 
 /** An apostrophe would end the text. */

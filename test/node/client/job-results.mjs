@@ -31,7 +31,7 @@ async function retried({ worker, c }, id, result, options) {
   const first = worker.job(c, id, async ({ step }) => {
     assert.equal(await step("Price", () => result, options), result);
     throw new Error("boom");
-  });
+  }, { onError: () => "Try again." });
   await assert.rejects(first, /boom/);
   let seen;
   await worker.job(c, id, async ({ step }) => void (seen = await step("Price", assert.fail, options)));

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { AuthenticationError } from "../../../client/dist/mod.js";
 import { collect, Events, Server } from "./statuswire.mjs";
+import { accessInToken } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 
 // A renewal comes at a random time between two thirds and five sixths of a token's life. With
@@ -102,8 +103,9 @@ describe("tokens that end, by a wrong clock", () => {
       const right = Date.now;
       t.after(() => (Date.now = right));
       Date.now = () => right() + wrongSeconds * 1_000;
+      const issuedAt = () => (accessInToken ? Math.floor(right() / 1_000) : undefined);
       const began = performance.now();
-      await server.connect(t, { onEvent: events.add, token: () => server.sign(user, 10 - wrongSeconds) });
+      await server.connect(t, { onEvent: events.add, token: () => server.sign(user, 10 - wrongSeconds, { iat: issuedAt() }) });
       await events.atLeast(2, "token");
       assert.ok(performance.now() - began > 4_000, "two were handed in at once");
       assert.deepEqual(events.list.map(({ type }) => type), ["connected", "token", "token"]);
