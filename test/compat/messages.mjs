@@ -44,10 +44,10 @@ function reworded({ line, reason, json, ...rest }) {
 }
 
 const current = await clientIn(root);
-for (const { name, before, now } of pairs) {
+for (const { name, before, now, isNew } of pairs) {
   const error = current(reworded(now));
   assert.ok(error.code, `${name} has no code`);
   const expected = summary(released(before));
   assert.deepEqual([name, summary(error)], [name, expected], `${name}, by its code`);
-  assert.deepEqual([name, summary(current(before))], [name, expected], `${name}, from the release`);
+  if (!isNew) assert.deepEqual([name, summary(current(before))], [name, expected], `${name}, from the release`);
 }

@@ -32,6 +32,7 @@ type messagePair struct {
 	Name   string      `json:"name"`
 	Before wireMessage `json:"before"`
 	Now    wireMessage `json:"now"`
+	IsNew  bool        `json:"isNew"` // the release never sent Before
 }
 
 // messagePairs pairs each sample with its recording. A message that the release did not have is
@@ -41,7 +42,8 @@ func messagePairs(t *testing.T) (pairs []messagePair) {
 	var recorded map[string]wireMessage
 	testkit.Must(t, json.Unmarshal([]byte(readFile(t, recording)), &recorded))
 	for _, name := range slices.Sorted(maps.Keys(samples)) {
-		pairs = append(pairs, messagePair{name, cmp.Or(recorded[name], samples[name].plain), samples[name].sent})
+		_, isRecorded := recorded[name]
+		pairs = append(pairs, messagePair{name, cmp.Or(recorded[name], samples[name].plain), samples[name].sent, !isRecorded})
 	}
 	return pairs
 }
