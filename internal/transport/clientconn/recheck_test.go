@@ -37,7 +37,8 @@ type externalFixture struct {
 	isSlow                        atomic.Bool // lookups of the conversation "slow" hang
 	isDown                        atomic.Bool
 	latency                       atomic.Int64
-	responder                     chan struct{} // if set, it handles one request at a time
+	isSerial                      atomic.Bool // a responder handles one request at a time
+	responder                     chan struct{}
 }
 
 // Lookup implements cache.Source.
@@ -51,7 +52,7 @@ func (r *externalFixture) Lookup(ctx context.Context, q directory.Query) (direct
 		<-ctx.Done()
 		return directory.Reply{}, ctx.Err()
 	}
-	if r.responder != nil {
+	if r.isSerial.Load() {
 		return r.askResponder(admitted)
 	}
 	time.Sleep(time.Duration(r.latency.Load()))
@@ -91,7 +92,7 @@ func withExternalDirectory(t *testing.T, test func(*testing.T, *externalFixture)
 func withLastGood(t *testing.T, lastGood time.Duration, test func(*testing.T, *externalFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := &externalFixture{fixture: &fixture{t: t, members: map[string]bool{}}}
+		r := &externalFixture{fixture: &fixture{t: t, members: map[string]bool{}}, responder: make(chan struct{}, 1)}
 		logger := slog.New(slog.DiscardHandler)
 		var err error
 		r.cache, err = cache.New(r, cache.Options{Timeout: time.Minute, LastGood: lastGood})
@@ -327,7 +328,7 @@ func TestResponderWithAQueueIsNotOverwhelmed(t *testing.T) {
 			pages = append(pages, r.openPage(fmt.Sprint("user", i), fmt.Sprint("c", i)))
 		}
 		r.latency.Store(int64(160 * time.Millisecond))
-		r.responder = make(chan struct{}, 1)
+		r.isSerial.Store(true)
 		time.Sleep(10 * time.Second)
 		var receiving sync.WaitGroup
 		for _, p := range pages {
