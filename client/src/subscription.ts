@@ -288,9 +288,11 @@ export class StatusSubscription implements Participant, Listener, Changing {
     const upTo = deletedHeader(headers);
     if (upTo) return this.#handle({ type: "deleted", upTo });
     const sequence = sequenceHeader(headers, "Nats-Sequence");
+    const truncated = truncatedHeader(headers);
+    // A link to a run gets a notice in place of the skipped status that followed the gap.
+    if (truncated && !sequence) return this.#handover.truncated({ conversation: this.conversation, firstSequence: truncated, reason: "retention" });
     const value = readStatus(subject, sequence, parseJson(message.string()), ownHeaders(headers));
     const last = sequenceHeader(headers, "Nats-Last-Sequence");
-    const truncated = truncatedHeader(headers);
     this.#handle({ type: "live", live: { category: value.category, sequence, value, last, truncated } });
   }
 

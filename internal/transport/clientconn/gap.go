@@ -1,6 +1,8 @@
 package clientconn
 
 import (
+	"strconv"
+
 	"github.com/statuswire/statuswire/internal/delivery/fanout"
 	"github.com/statuswire/statuswire/status"
 )
@@ -31,6 +33,16 @@ func (sub *Subscription) AttachGap(m *fanout.Message) *fanout.Message {
 		return m
 	}
 	return withHeader(m, status.HeaderTruncated, *gap)
+}
+
+// TakeGap returns the first sequence of the saved gap header, for a caller that reports the gap itself.
+func (sub *Subscription) TakeGap() (first uint64, ok bool) {
+	gap := sub.gap.Swap(nil)
+	if gap == nil {
+		return 0, false
+	}
+	first, _ = strconv.ParseUint(*gap, 10, 64) // the fan-out has written it
+	return first, true
 }
 
 // withHeader returns a copy of m with one more header. It is never dropped for its priority.

@@ -64,6 +64,20 @@ func (r historyReceiver) DeliverBatch(batch *fanout.Batch, up *fanout.Subscripti
 }
 
 // Gap implements fanout.GapReceiver.
-func (r historyReceiver) Gap(first uint64) {
+func (r historyReceiver) Gap(first uint64) { r.sendGapNotice(first) }
+
+// Skip implements fanout.FilteredReceiver. A link to a run is told of a gap at once, because that run may
+// have no later status to carry the header.
+func (r *receiver) Skip(m *fanout.Message) {
+	r.Subscription.Skip(m)
+	if r.Scope() == nil {
+		return
+	}
+	if first, hasGap := r.TakeGap(); hasGap {
+		r.sendGapNotice(first)
+	}
+}
+
+func (r *receiver) sendGapNotice(first uint64) {
 	r.sendNotice(status.HeaderTruncated, first, `{"text":"Some statuses may be missing.","first_seq":%d}`)
 }
