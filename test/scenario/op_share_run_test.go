@@ -54,6 +54,12 @@ func (a *actor) shareRun(c *conversation) {
 		isShown.Store(true)
 	}()
 	err = jobs.Job(ctx, id, run, func(ctx context.Context, _ *broadcaster.Job) (any, error) {
+		// During a fault the work begins before its run is stored, and a step needs its parent.
+		for _, err := jobs.GetRun(ctx, id, run); err != nil; _, err = jobs.GetRun(ctx, id, run) {
+			if !sleep(ctx, time.Second) {
+				return nil, err
+			}
+		}
 		return nil, jobs.Job(ctx, id, step, a.streamAnswer(c, shared.step, &isShown), broadcaster.JobOptions{Parent: run})
 	})
 	others.Wait()
