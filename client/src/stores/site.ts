@@ -108,7 +108,7 @@ export class Site {
 
   /**
    * The interface was drawn with these options, which fit. Its user may have changed since the last time.
-   * They are the same object unless the application has passed them anew.
+   * They are the same object unless the application has passed them again.
    */
   update(options: SiteOptions): void {
     const [known, token] = [this.#knownToken, tokenOf(options)];
