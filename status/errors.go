@@ -190,6 +190,7 @@ func Errors() []ErrorInfo {
 		{"not_approver", ErrNotApprover, "leave the answer to one of the question's `approvers`"},
 		{"bad_parent", ErrBadParent, "name a parent that is not a step, and keep it for all starts of the step"},
 		{"run_open", ErrRunOpen, "end the run and its steps before you delete it"},
+		{"run_deleted", ErrRunDeleted, "stop the work, and do not retry it; to use the id again, queue the run first"},
 		{"run_held", ErrRunHeld, "postpone this delivery of the job by `retry_after` seconds"},
 	}
 }

@@ -24,6 +24,10 @@ const (
 	HeaderID       = "Status-Id"
 )
 
+// HeaderAge says how many milliseconds ago the work began that a status or a run request belongs to. The
+// server rejects what began before a deletion, and does not store the header.
+const HeaderAge = "Statuswire-Age"
+
 // HeaderTruncated is set on the first status after a gap caused by retention, and on the final
 // message of a history reply. Its value is the first stream sequence still available.
 const HeaderTruncated = "Status-Truncated"

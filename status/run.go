@@ -83,6 +83,7 @@ var (
 	ErrBadParent          = &Error{400, 20317, "run cannot be a step of this parent"}
 	ErrRunOpen            = &Error{409, 20318, "run or one of its steps is open"}
 	ErrRunHeld            = &Error{409, 20319, "another worker holds the run"}
+	ErrRunDeleted         = &Error{409, 20320, "run was deleted"}
 )
 
 // Attempt is the number of an attempt of a run, from 1. Zero means that none is given.
