@@ -463,6 +463,8 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.OnRejected = a.recordRejection
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()
+	opts.DeletedUntil = a.directoryBucket.DeletedUntil
+	opts.StaysDeleted = a.staysDeleted
 	opts.StalledAt = a.stalledAt
 	opts.RecoveredAt = a.recoveredAt
 	opts.DirectoryWait = directoryWait

@@ -65,6 +65,11 @@ func (a *App) confirmedDeletions(ctx context.Context) (map[status.ConversationID
 	return deletions, nil
 }
 
+// staysDeleted implements intake.Options.StaysDeleted. An external directory may lack an id by mistake.
+func (a *App) staysDeleted(id status.ConversationID) bool {
+	return a.conversations != nil && a.conversations.Generation(id) != ""
+}
+
 // connectForCutoffs connects in advance, so that a deletion also works at the limit of connections.
 func (a *App) connectForCutoffs() (err error) {
 	if a.cutoffConns.Statuses, err = a.connect(natsconf.ComponentEdge); err != nil {

@@ -91,7 +91,7 @@ func (b *natsBatches) start(keyName string, m *nats.Msg) *status.Error {
 	arrivedAt := time.Now()
 	started := b.tasks.Go(func() {
 		defer b.memory.Release(size)
-		b.app.publishAPI.PublishBatch(from, m.Data, arrivedAt, func(reply []byte) { _ = b.nc.Publish(m.Reply, reply) })
+		b.app.publishAPI.PublishBatch(from, m.Data, m.Header.Get(status.HeaderAge), arrivedAt, func(reply []byte) { _ = b.nc.Publish(m.Reply, reply) })
 	})
 	if !started {
 		return status.ErrUnavailable.Withf("the server is shutting down: publish again with the same ids")

@@ -15,12 +15,13 @@ import (
 func (a *App) newRunsAPI(users http.Handler) *runsapi.API {
 	return runsapi.New(runsapi.Deps{
 		Auth: a.bearer, Permits: a.publishPermissions(), Users: users, Rejections: &a.rejections,
-		Do: func(ctx context.Context, c status.ConversationID, body []byte, arrivedAt time.Time) ([]byte, *status.Error) {
-			if refusal := a.intake.AdmitRunRequest(ctx, c, arrivedAt); refusal != nil {
+		Do: func(ctx context.Context, c status.ConversationID, body []byte, arrivedAt, began time.Time) ([]byte, *status.Error) {
+			if refusal := a.intake.AdmitRunRequest(ctx, c, body, arrivedAt, began); refusal != nil {
 				return nil, refusal
 			}
 			key := credential.From[credential.Key](ctx)
-			return a.runs.Do(ctx, c, runs.Sender{Role: runs.RoleService, Key: key, Reader: key.Name, ActsForUsers: a.runAccess.ActsForUsers(key)}, body)
+			sender := runs.Sender{Role: runs.RoleService, Key: key, Reader: key.Name, Began: began, ActsForUsers: a.runAccess.ActsForUsers(key)}
+			return a.runs.Do(ctx, c, sender, body)
 		},
 	})
 }

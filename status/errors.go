@@ -189,9 +189,8 @@ func Errors() []ErrorInfo {
 		{"run_cancelled", ErrRunCancelRequested, "do not commit the work, and end the run as `cancelled`"},
 		{"not_approver", ErrNotApprover, "leave the answer to one of the question's `approvers`"},
 		{"bad_parent", ErrBadParent, "name a parent that is not a step, and keep it for all starts of the step"},
-		{"run_open", ErrRunOpen, "end the run and its steps before you delete it"},
-		{"run_deleted", ErrRunDeleted, "stop the work, and do not retry it; to use the id again, queue the run first"},
 		{"run_held", ErrRunHeld, "postpone this delivery of the job by `retry_after` seconds"},
+		{"run_deleted", ErrRunDeleted, "stop the work, and do not retry it; to use the id again, queue the run first"},
 	}
 }
 

@@ -81,7 +81,6 @@ var (
 	ErrRunCancelRequested = &Error{409, 20315, "run was cancelled first"}
 	ErrNotApprover        = &Error{403, 20316, "user is not an approver of the question"}
 	ErrBadParent          = &Error{400, 20317, "run cannot be a step of this parent"}
-	ErrRunOpen            = &Error{409, 20318, "run or one of its steps is open"}
 	ErrRunHeld            = &Error{409, 20319, "another worker holds the run"}
 	ErrRunDeleted         = &Error{409, 20320, "run was deleted"}
 )

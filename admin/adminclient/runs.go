@@ -66,8 +66,7 @@ func (c *Client) EndRun(ctx context.Context, id status.ConversationID, run strin
 	return adminrpc.Request[status.Run](ctx, c.caller(), "run.end", map[string]any{"id": id, "run": run, "state": state, "reason": reason})
 }
 
-// DeleteRun deletes an ended run with its steps and their statuses, and returns the number of
-// steps. The error is status.ErrRunOpen if the run or one of its steps is open.
+// DeleteRun stops and deletes a run with its steps and their statuses, and returns the number of steps.
 func (c *Client) DeleteRun(ctx context.Context, id status.ConversationID, run string) (steps int, err error) {
 	var reply struct {
 		Steps int `json:"deleted_steps"`

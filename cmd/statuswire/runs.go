@@ -20,7 +20,7 @@ type runsCommand struct {
 	List   runListCommand   `cmd:"" help:"List runs, newest first."`
 	Show   runShowCommand   `cmd:"" help:"Show a run with its questions and text."`
 	End    runEndCommand    `cmd:"" help:"End any run, by default as cancelled. To complete a queued run, see 'end'."`
-	Delete runDeleteCommand `cmd:"" help:"Delete an ended run with its steps and statuses."`
+	Delete runDeleteCommand `cmd:"" help:"Stop and delete a run with its steps and statuses."`
 }
 
 type runListCommand struct {

@@ -82,7 +82,7 @@ type Options struct {
 	// EndRun executes a status.RunRequest that ends a run, whatever its attempt. If nil, run.end
 	// is disabled.
 	EndRun func(ctx context.Context, id status.ConversationID, request []byte) ([]byte, error)
-	// DeleteRun deletes an ended run, and returns the reply. If nil, run.delete is disabled.
+	// DeleteRun deletes a run, and returns the reply. If nil, run.delete is disabled.
 	DeleteRun func(ctx context.Context, id status.ConversationID, run string) ([]byte, error)
 	// Statuses validates and stores statuses published by operators. If nil, status.publish is
 	// disabled.

@@ -112,7 +112,7 @@ type deleteRunRequest struct {
 	Run string                `json:"run"`
 }
 
-// deleteRun deletes an ended run with its steps and statuses.
+// deleteRun deletes a run with its steps and statuses.
 func (s *Service) deleteRun(ctx context.Context, r deleteRunRequest) (any, error) {
 	if err := cmp.Or(s.checkExists(ctx, r.ID), kvcache.CheckPermit(ctx)); err != nil {
 		return nil, err

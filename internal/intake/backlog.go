@@ -124,7 +124,7 @@ func (in *receiver) releaseLocked(e *flow.Entry[heldStatus]) {
 	held := &e.Value
 	defer held.delay.end()
 	if s.wasStalledSince(e.Arrived) && s.wasDeleted(held) {
-		s.reject(held.published(), ingest.Deleted(held.Conversation))
+		s.reject(held.published(), ingest.Deleted(held.Conversation, held.published().Data))
 		return
 	}
 	in.enqueueLocked(held.published(), held.check)

@@ -2,11 +2,13 @@ package intake
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/intake/admission"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,16 +50,48 @@ func (in *receiver) discardBacklog(c status.ConversationID, arrivedBy time.Time)
 	}
 	in.backlogChanged()
 	in.mu.Unlock()
-	refusal := ingest.Deleted(c)
 	for _, e := range waiting {
 		e.Value.delay.end()
-		in.service.reject(e.Value.published(), refusal)
+		p := e.Value.published()
+		in.service.reject(p, ingest.Deleted(c, p.Data))
 	}
 }
 
 // wasDeleted reports whether this node has learned of a deletion since the message began to wait.
 func (s *Service) wasDeleted(held *heldStatus) bool {
 	return s.deps.Directory.Generation(held.Conversation) != held.generation
+}
+
+// isDeleted reports whether work belongs to a deleted conversation. unknown is the result of checkCategory.
+func (s *Service) isDeleted(c status.ConversationID, began time.Time, unknown *status.Error) bool {
+	if !began.IsZero() && began.Before(s.opts.DeletedUntil(c)) {
+		return true
+	}
+	return unknown != nil && unknown.Is(status.ErrUnknownConversation) && s.opts.StaysDeleted(c)
+}
+
+// checkRunRequest returns an error unless the conversation of a run request exists, and is the one in which
+// its work began.
+func (s *Service) checkRunRequest(lookup lookupFunc, c status.ConversationID, body []byte, began time.Time) *status.Error {
+	unknown := s.checkCategory(lookup, c, status.RunRequests)
+	if s.deps.Directory.Generation(c) == "" {
+		return unknown
+	}
+	isTooOld := s.isDeleted(c, began, nil)
+	if !isTooOld && (unknown == nil || !unknown.Is(status.ErrUnknownConversation)) {
+		return unknown
+	}
+	var request status.RunRequest
+	_ = json.Unmarshal(body, &request) // Deps.Runs reports a bad request
+	switch {
+	case isTooOld && runop.IsWork(request):
+		return runop.DeletedError(request.Run)
+	case unknown == nil, !runop.ContinuesWork(request):
+		return unknown
+	case s.isDeleted(c, began, unknown):
+		return runop.DeletedError(request.Run)
+	}
+	return nil // an external directory may be wrong, so the run's tombstone decides
 }
 
 // Deletions returns when each id was last deleted or reused, including every deletion that any node

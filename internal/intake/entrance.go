@@ -38,15 +38,10 @@ type Entrance struct {
 
 	receiver atomic.Pointer[receiver] // set under mu, once it has the kept statuses
 
-	mu        sync.Mutex // guards the fields below
-	kept      []keptStatus
+	mu        sync.Mutex   // guards the fields below
+	kept      []heldStatus // only the subject is set in their targets
 	keptBytes int
 	dropped   uint64
-}
-
-type keptStatus struct {
-	heldStatus // only its subject is set in its target
-	arrivedAt  time.Time
 }
 
 // OpenEntrance subscribes on nc, which needs the same permissions as for New. The caller flushes
@@ -113,8 +108,8 @@ func (e *Entrance) receiveEarly(m *inproc.Msg) bool {
 
 func (e *Entrance) keepLocked(m *inproc.Msg) {
 	target := &ingest.Target{Subject: string(m.Subject)}
-	held, _ := hold(&ingest.Published{Target: target, Reply: m.Reply, Header: m.Header, Data: m.Data}, nil)
-	e.kept = append(e.kept, keptStatus{heldStatus: held, arrivedAt: time.Now()})
+	held, _ := hold(&ingest.Published{Target: target, Reply: m.Reply, Header: m.Header, Data: m.Data, ArrivedAt: time.Now()}, nil)
+	e.kept = append(e.kept, held)
 	e.keptBytes += len(m.Subject) + len(m.Reply) + len(m.Header) + len(m.Data) + waitingOverhead
 }
 
@@ -133,7 +128,7 @@ func (e *Entrance) handOver(in *receiver) {
 		p := e.kept[i].published()
 		m := &inproc.Msg{Subject: []byte(p.Subject), Reply: p.Reply, Header: p.Header, Data: p.Data}
 		in.receive(m, e.kept[i].arrivedAt)
-		e.kept[i] = keptStatus{} // the receiver has its own copy
+		e.kept[i] = heldStatus{} // the receiver has its own copy
 	}
 	close(in.handedOver)
 	if len(e.kept) > 0 {

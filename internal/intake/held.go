@@ -2,6 +2,7 @@ package intake
 
 import (
 	"slices"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
@@ -15,6 +16,7 @@ type heldStatus struct {
 	replyEnd, headerEnd int32
 	check               senderCheck // nil until it has waited for longer than a worker takes
 	delay               delay
+	arrivedAt           time.Time
 	generation          string // of its conversation, when it entered the backlog or was parked
 }
 
@@ -27,6 +29,7 @@ func hold(p *ingest.Published, buffer []byte) (_ heldStatus, extended []byte) {
 	buffer = append(buffer, p.Data...)
 	return heldStatus{
 		Target:    p.Target,
+		arrivedAt: p.ArrivedAt,
 		bytes:     slices.Clip(buffer[start:]),
 		replyEnd:  int32(len(p.Reply)),
 		headerEnd: int32(len(p.Reply) + len(p.Header)),
@@ -42,10 +45,11 @@ func (h heldStatus) clone() heldStatus {
 // published lends the bytes out.
 func (h *heldStatus) published() *ingest.Published {
 	return &ingest.Published{
-		Target: h.Target,
-		Reply:  h.bytes[:h.replyEnd:h.replyEnd],
-		Header: h.bytes[h.replyEnd:h.headerEnd:h.headerEnd],
-		Data:   h.bytes[h.headerEnd:],
+		Target:    h.Target,
+		ArrivedAt: h.arrivedAt,
+		Reply:     h.bytes[:h.replyEnd:h.replyEnd],
+		Header:    h.bytes[h.replyEnd:h.headerEnd:h.headerEnd],
+		Data:      h.bytes[h.headerEnd:],
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/span"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Options configures a Service. A zero field selects its default.
@@ -56,6 +57,12 @@ type Options struct {
 	// RecoveredAt returns when StalledAt last became zero. It must change first, and must not block.
 	// Default: always the zero time.
 	RecoveredAt func() time.Time
+	// DeletedUntil returns the time up to which an id belonged to conversations that were deleted. It must not
+	// block. Default: always the zero time.
+	DeletedUntil func(status.ConversationID) time.Time
+	// StaysDeleted reports whether an id that the directory lacks is certainly that of a deleted
+	// conversation. It must not block. Default: always false.
+	StaysDeleted func(status.ConversationID) bool
 	// DirectoryWait is how long a status without a reply subject waits for a directory that fails.
 	// Default: it is rejected at the first failure.
 	DirectoryWait time.Duration
@@ -86,6 +93,8 @@ func DefaultOptions() Options {
 		Outage:          func() error { return nil },
 		StalledAt:       func() time.Time { return time.Time{} },
 		RecoveredAt:     func() time.Time { return time.Time{} },
+		DeletedUntil:    func(status.ConversationID) time.Time { return time.Time{} },
+		StaysDeleted:    func(status.ConversationID) bool { return false },
 		AwaitStored:     func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),

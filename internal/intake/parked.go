@@ -181,7 +181,7 @@ func (w *worker) unpark(m parkedSubmission, result lookupResult) {
 	case refusal != nil:
 		w.service.rejectHeld(p, refusal)
 	case w.service.wasDeleted(&m.heldStatus):
-		w.service.reject(p, ingest.Deleted(p.Conversation))
+		w.service.reject(p, ingest.Deleted(p.Conversation, p.Data))
 	case isRunRequest(p.Target):
 		w.requestRun(m.heldStatus, lookup)
 	default:

@@ -42,7 +42,10 @@ func (in *receiver) receive(m *inproc.Msg, keptSince time.Time) {
 		return
 	}
 	s := in.service
-	p := &ingest.Published{Target: in.resolveTarget(m.Subject), Reply: m.Reply, Header: m.Header, Data: m.Data}
+	p := &ingest.Published{Target: in.resolveTarget(m.Subject), Reply: m.Reply, Header: m.Header, Data: m.Data, ArrivedAt: keptSince}
+	if len(p.Header) > 0 && keptSince.IsZero() { // only an age needs the time
+		p.ArrivedAt = time.Now()
+	}
 	in.batch++
 	if m.Backlog {
 		s.opts.OnBacklog()

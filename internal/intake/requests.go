@@ -8,17 +8,18 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/status"
 )
 
 // AdmitRunRequest checks the conversation of a run request that did not arrive over NATS. It
-// works between Start and Stop.
-func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID, arrivedAt time.Time) *status.Error {
+// works between Start and Stop. began is zero if the request has no age.
+func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID, body []byte, arrivedAt, began time.Time) *status.Error {
 	if refusal := s.checkStall(arrivedAt); refusal != nil {
 		return refusal
 	}
-	refusal := s.checkCategory(localIntake{s}.newLookupFunc(ctx), c, status.RunRequests)
+	refusal := s.checkRunRequest(localIntake{s}.newLookupFunc(ctx), c, body, began)
 	return cmp.Or(refusal, s.checkStall(arrivedAt)) // the lookup may have outlasted a stall
 }
 
@@ -28,10 +29,14 @@ func (s *Service) handleRunRequest(request heldStatus, lookup lookupFunc) *statu
 	if refusal := s.checkSubjects(p); refusal != nil {
 		return refusal
 	}
-	if refusal := s.checkCategory(lookup, p.Conversation, status.RunRequests); refusal != nil {
+	m := &nats.Msg{Subject: p.Subject, Reply: string(p.Reply), Header: headerMap(p), Data: p.Data}
+	began, refusal := ingest.Began(m.Header.Get(status.HeaderAge), p.ArrivedAt)
+	if refusal = cmp.Or(refusal, s.checkRunRequest(lookup, p.Conversation, p.Data, began)); refusal != nil {
 		return refusal
 	}
-	m := &nats.Msg{Subject: p.Subject, Reply: string(p.Reply), Header: headerMap(p), Data: p.Data}
+	if !began.IsZero() {
+		m.Header.Set(status.HeaderAge, ingest.Age(began)) // it may have waited
+	}
 	if canReply(p) {
 		s.runRequests.Store(m, nil)
 	}

@@ -29,8 +29,10 @@ func TestRequestThatWaitedForRecoveryMustBeRetried(t *testing.T) {
 	arrivedAt := time.Now().Add(-time.Second)
 	stall.happen()
 	for name, check := range map[string]func(time.Time) *status.Error{
-		"publish":     h.intake.Local().CheckStall,
-		"run request": func(at time.Time) *status.Error { return h.intake.AdmitRunRequest(t.Context(), "c1", at) },
+		"publish": h.intake.Local().CheckStall,
+		"run request": func(at time.Time) *status.Error {
+			return h.intake.AdmitRunRequest(t.Context(), "c1", nil, at, time.Time{})
+		},
 	} {
 		if refusal := check(arrivedAt); refusal == nil || !refusal.Is(status.ErrUnavailable) {
 			t.Errorf("%s: got %v", name, refusal)
@@ -48,7 +50,7 @@ func TestRunRequestWhoseLookupOutlastsStallMustBeRetried(t *testing.T) {
 	h.dir.mu.Lock()
 	h.dir.beforeLookup = func(context.Context, status.ConversationID) { stall.happen() }
 	h.dir.mu.Unlock()
-	refusal := h.intake.AdmitRunRequest(t.Context(), "c1", time.Now().Add(-time.Second))
+	refusal := h.intake.AdmitRunRequest(t.Context(), "c1", nil, time.Now().Add(-time.Second), time.Time{})
 	if refusal == nil || !refusal.Is(status.ErrUnavailable) {
 		t.Errorf("got %v", refusal)
 	}
@@ -90,9 +92,12 @@ func TestBacklogSurvivesStallOrReuseAlone(t *testing.T) {
 
 func TestParkedMessagesSkipReusedID(t *testing.T) {
 	t.Parallel()
-	for subject, body := range map[string]string{
-		"status.c1.engine": `{"text":"for the former owner"}`,
-		"status.c1._run":   `{"op":"start","run":"r1"}`,
+	for subject, test := range map[string]struct {
+		body string
+		want *status.Error
+	}{
+		"status.c1.engine": {`{"text":"for the former owner"}`, status.ErrUnknownConversation},
+		"status.c1._run":   {`{"op":"start","run":"r1"}`, status.ErrRunDeleted},
 	} {
 		runs := intaketest.NoRuns{}
 		h := newFixtureWithDeps(t, intake.Deps{Runs: runs}, intake.Options{})
@@ -103,8 +108,8 @@ func TestParkedMessagesSkipReusedID(t *testing.T) {
 		service := h.service(t)
 		replies, err := service.SubscribeSync(service.NewInbox())
 		testkit.Must(t, err)
-		testkit.Must(t, service.PublishRequest(subject, replies.Subject, []byte(body)))
-		wantRefusal(t, replies, status.ErrUnknownConversation)
+		testkit.Must(t, service.PublishRequest(subject, replies.Subject, []byte(test.body)))
+		wantRefusal(t, replies, test.want)
 		wantReply(t, service, "status.c1.engine", `"stream":"STATUS"`)
 	}
 }

@@ -50,6 +50,9 @@ func (s *Service) normalize(valid *ingest.Status, p *ingest.Published, header na
 	if refusal := valid.SetHeader(header, p.DefaultID, s.idScope(p.Conversation, p.Category)); refusal != nil {
 		return refusal
 	}
+	if s.isDeleted(p.Conversation, valid.Began, unknown) {
+		return ingest.Deleted(p.Conversation, p.Data)
+	}
 	return unknown
 }
 

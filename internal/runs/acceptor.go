@@ -119,12 +119,12 @@ func (a *acceptor) checkTargetLocked(valid *ingest.Status, entry *catalog.Entry,
 		}
 	}
 	switch {
+	case a.table.isDeletedLocked(valid.Conversation, valid.Run.Run, entry, valid.Began):
+		return runop.DeletedError(valid.Run.Run)
 	case entry == nil:
 		return errNoRun
 	case !entry.HasStarted() || a.ctx.Err() != nil:
 		return errUnavailable
-	case entry.Tombstone:
-		return deletedError(entry.ID)
 	case run == nil:
 		return state.EndedError(entry.ID)
 	}

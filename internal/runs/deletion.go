@@ -9,7 +9,7 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Delete removes the runs of a deleted conversation, unless another has its id by now.
+// Delete stops and removes the runs of a deleted conversation, unless another has its id by now.
 func (s *Service) Delete(ctx context.Context, c status.ConversationID) error {
 	if _, statusErr := s.do(ctx, call{Conversation: c, Sender: Sender{Role: roleAdmin}}); statusErr != nil {
 		return statusErr
@@ -54,6 +54,9 @@ func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationI
 		if reused, err := s.deps.isReused(ctx, c); err != nil || reused {
 			return false, err
 		}
+	}
+	if err := s.leaveTombstones(all); err != nil {
+		return inJournal, err
 	}
 	if err := s.forget(all, s.writer.removeLocked); err != nil {
 		return inJournal, err

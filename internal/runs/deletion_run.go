@@ -21,7 +21,7 @@ type deletedRun struct {
 	Steps        int                   `json:"deleted_steps"`
 }
 
-// DeleteRun removes an ended run with its steps and their statuses. After an error with a code of
+// DeleteRun stops and removes a run with its steps and their statuses. After an error with a code of
 // 500 or more, some statuses may be gone, and a retry deletes the rest.
 func (s *Service) DeleteRun(ctx context.Context, c status.ConversationID, run string) ([]byte, *status.Error) {
 	if !status.ValidRunID(run) {
@@ -41,14 +41,17 @@ func (s *sweeper) deleteRun(ctx context.Context, c status.ConversationID, id str
 		return deletedRun{}, err
 	}
 	defer s.unfreeze(entries)
-	records, err := s.deletionEvents(ctx, entries)
+	if err := stepsFirst(entries, s.endForDeletion); err != nil {
+		return deletedRun{}, err
+	}
+	records, spans, err := s.deletionEvents(ctx, entries)
 	if err != nil {
 		return deletedRun{}, err
 	}
 	if err := s.endLinks(ctx, c, entries); err != nil {
 		return deletedRun{}, err
 	}
-	if err := s.deleteStatuses(ctx, c, entries); err != nil {
+	if err := s.deleteStatuses(ctx, c, entries, spans); err != nil {
 		s.deps.Logger.Warn("failed to delete the statuses of a run", "conversation", string(c), "error", err)
 		return deletedRun{}, err
 	}
@@ -123,22 +126,23 @@ func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
 	return s.deleteWithSteps(lock, e)
 }
 
-// freeze returns the steps of an ended run, followed by the run, and keeps them from changing.
+// freeze returns the steps of a run, followed by the run. It stops their workers, and keeps them from restarting.
 func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, error) {
 	_, unlock := s.table.deletions.lockForDeletion(c)
 	defer unlock()
+	entries, err := s.markDeleting(c, id)
+	if err != nil {
+		return nil, err
+	}
+	return entries, s.leaveTombstones(entries) // a failure ends the term
+}
+
+func (s *sweeper) markDeleting(c status.ConversationID, id string) ([]*catalog.Entry, error) {
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	e := s.table.catalog.Lookup(c, id)
-	switch {
-	case e == nil || e.Tombstone:
+	if e == nil || e.Tombstone {
 		return nil, state.NotFoundError(id)
-	case !e.State.Ended():
-		return nil, status.ErrRunOpen.Withf("run %q is open: end it before you delete it", id)
-	case e.HasOpenSteps():
-		return nil, status.ErrRunOpen.Withf("run %q has open steps: end them before you delete it", id)
-	case s.table.awaitsStepsLocked(e): // its last event is about to be published
-		return nil, errUnavailable
 	}
 	entries := append(slices.Clone(e.Steps()), e)
 	if slices.ContainsFunc(entries, func(e *catalog.Entry) bool { return e.Deleting }) {
@@ -150,6 +154,26 @@ func (s *sweeper) freeze(c status.ConversationID, id string) ([]*catalog.Entry, 
 	return entries, nil
 }
 
+// endForDeletion returns when a run has published its last status.
+func (s *sweeper) endForDeletion(e *catalog.Entry) error {
+	s.table.mu.Lock()
+	r := s.table.loaded[e]
+	s.table.mu.Unlock()
+	if r == nil {
+		return nil
+	}
+	r.writeMu.Lock()
+	defer r.writeMu.Unlock()
+	if err := s.writer.failIfInterrupted(r); err != nil {
+		return err
+	}
+	rec, err := s.writer.followUp(r, r.rec) // a cancelled run may have waited for its steps
+	if err != nil || rec.State.Ended() {
+		return err
+	}
+	return s.writer.commit(r, rec.Deleted(time.Now()), nil)
+}
+
 func (s *sweeper) unfreeze(entries []*catalog.Entry) {
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
@@ -158,16 +182,15 @@ func (s *sweeper) unfreeze(entries []*catalog.Entry) {
 	}
 }
 
-func deletedError(id string) *status.Error { return status.ErrRunEnded.Withf("run %q was deleted", id) }
-
 func deletingError(id string) *status.Error {
 	return status.ErrUnavailable.Withf("run %q is being deleted: retry", id)
 }
 
-// deletionEvents returns a record for each run, whose pending event reports the deletion. It waits
-// for the status that reports the run's end, which must be deleted too.
-func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) (map[*catalog.Entry]*state.Record, error) {
+// deletionEvents returns a record for each run, whose pending event reports the deletion, and where the runs'
+// statuses are. It waits for the status that reports a run's end, which must be deleted too.
+func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) (map[*catalog.Entry]*state.Record, state.Spans, error) {
 	records := map[*catalog.Entry]*state.Record{}
+	var spans state.Spans
 	err := journal.InParallel(entries, func(e *catalog.Entry) error {
 		r, err := s.table.load(ctx, e)
 		if err != nil {
@@ -178,17 +201,25 @@ func (s *sweeper) deletionEvents(ctx context.Context, entries []*catalog.Entry) 
 		s.table.mu.Lock()
 		defer s.table.mu.Unlock()
 		records[e] = new(r.rec.Removed(time.Now()))
+		if r.rec.LostWrites(s.stream.WritesLostAt) != "" {
+			spans = state.Everywhere()
+		}
+		if !e.Tombstone {
+			for _, span := range r.spans {
+				spans.Add(span[0], span[1])
+			}
+		}
 		return nil
 	})
-	return records, err
+	return records, spans, err
 }
 
-func (s *sweeper) deleteStatuses(ctx context.Context, conversation status.ConversationID, entries []*catalog.Entry) error {
+func (s *sweeper) deleteStatuses(ctx context.Context, conversation status.ConversationID, entries []*catalog.Entry, spans state.Spans) error {
 	ids := map[string]bool{}
 	for _, e := range entries {
 		ids[e.ID] = true
 	}
-	found, full, err := s.store.FindStatuses(ctx, conversation, ids)
+	found, full, err := s.store.FindStatuses(ctx, conversation, ids, spans)
 	if err != nil {
 		return err
 	}

@@ -36,15 +36,15 @@ func TestLateStatusDoesNotBringDeletedTextBack(t *testing.T) {
 	for _, between := range []func(){func() {}, s.restart, func() { s.Elapse(time.Hour) }} {
 		between()
 		for _, run := range []string{"job", "step"} {
-			s.do("", status.ErrRunNotFound, `{"op":"start","run":%q,"attempt":2,"if_exists":true}`, run)
-			s.append(status.ErrRunEnded, run, "log", "1", "secret")
-			s.check("a status", s.publish("tool", `{"run":"`+run+`","text":"secret"}`), status.ErrRunEnded)
+			s.do("", status.ErrRunDeleted, `{"op":"start","run":%q,"attempt":2,"if_exists":true}`, run)
+			s.append(status.ErrRunDeleted, run, "log", "1", "secret")
+			s.check("a status", s.publish("tool", `{"run":"`+run+`","text":"secret"}`), status.ErrRunDeleted)
 			s.do("", status.ErrRunNotFound, `{"op":"get","run":%q,"parts":false}`, run)
-			s.do("", status.ErrRunNotFound, `{"op":"end","run":%q,"state":"failed"}`, run)
+			s.do("", status.ErrRunDeleted, `{"op":"end","run":%q,"state":"failed"}`, run)
 			s.do("alice", status.ErrRunNotFound, `{"op":"cancel","run":%q}`, run)
 			s.delete(run, status.ErrRunNotFound)
 		}
-		s.do("", status.ErrRunNotFound, `{"op":"start","run":"step","parent":"job"}`)
+		s.do("", status.ErrRunDeleted, `{"op":"start","run":"step","parent":"job"}`)
 		if list, _ := s.try("", `{"op":"list"}`); string(list) != `{"runs":[]}` {
 			t.Errorf("the list is %s", list)
 		}
@@ -53,7 +53,7 @@ func TestLateStatusDoesNotBringDeletedTextBack(t *testing.T) {
 		t.Errorf("the new run is %+v", got)
 	}
 	s.append(nil, "job", "log", "1", "new")
-	s.append(status.ErrRunEnded, "step", "log", "2", "secret")
+	s.append(status.ErrRunDeleted, "step", "log", "2", "secret")
 	s.restart()
 	s.wantText("job", "log", "new")
 	s.awaitExpiry("step")
@@ -83,7 +83,7 @@ func TestDeletedStepStillCounts(t *testing.T) {
 	if reply := s.delete("job", nil); reply != `{"id":"job","conversation":"c","deleted_steps":1}` {
 		t.Errorf("the reply is %s", reply)
 	}
-	s.append(status.ErrRunEnded, "b", "log", "1", "late")
+	s.append(status.ErrRunDeleted, "b", "log", "1", "late")
 }
 
 func TestStatusThatOutlivedItsDeletionIsDeletedAtStart(t *testing.T) {

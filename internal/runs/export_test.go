@@ -217,3 +217,11 @@ const MaintenanceSlots = maintenanceSlotsPerKey
 
 // QueueLimit returns the limit on queued runs that is in effect.
 func (s *Service) QueueLimit() int { return s.opts.Queued }
+
+// SweepAt deletes what has expired by a time, unless a sweep is in progress.
+func (s *Service) SweepAt(now time.Time) {
+	o := s.owner.Load()
+	o.table.mu.Lock()
+	defer o.table.mu.Unlock()
+	o.sweeper.startSweepLocked(now)
+}

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -98,6 +99,18 @@ func (o *owner) execute(ctx context.Context, call call) (any, error) {
 	case call.Request.Op == opDelete:
 		return o.sweeper.deleteRun(ctx, call.Conversation, call.Request.Run)
 	}
+	if err := o.table.checkDeleted(call); err != nil {
+		return nil, err
+	}
+	reply, err := o.executeOnRun(ctx, call)
+	if err != nil || call.Request.Wait != "" { // the run may have been deleted meanwhile
+		err = cmp.Or(o.table.checkDeleted(call), err)
+	}
+	return reply, err
+}
+
+// executeOnRun executes a request for a run that must exist.
+func (o *owner) executeOnRun(ctx context.Context, call call) (any, error) {
 	r, err := o.table.find(ctx, call)
 	switch {
 	case err != nil:
@@ -151,6 +164,7 @@ func (o *owner) tick() {
 		o.batcher.startRolloverLocked(now)
 		o.marker.startMoveLocked(now)
 	}
+	o.strays.startTrim(o.ctx, o.store)
 	o.writer.checkTimeoutsLocked()
 	o.table.startSilenceCheckLocked(now)
 	o.table.archiveLocked(now)

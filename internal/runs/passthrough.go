@@ -15,9 +15,10 @@ import (
 // passthrough stores statuses that belong to no run, and passes on their acknowledgements, which must
 // not depend on a term.
 type passthrough struct {
-	nc    *nats.Conn
-	store *journal.Store
-	inbox replysubject.Inbox // for the acknowledgements
+	nc     *nats.Conn
+	store  *journal.Store
+	strays *strays
+	inbox  replysubject.Inbox // for the acknowledgements
 }
 
 // storeOutside stores a status outside any run.
@@ -50,6 +51,9 @@ func (p *passthrough) handleAck(m *inproc.Msg) {
 func (p *passthrough) storeWithoutRun(valid *ingest.Status) ingest.Verdict {
 	if statusErr := checkOrdinary(valid.Run); statusErr != nil {
 		return ingest.Rejected(statusErr)
+	}
+	if valid.Run.Run != "" {
+		p.strays.note(journal.Key{Conversation: valid.Conversation, Run: valid.Run.Run})
 	}
 	isDelta := valid.Run.Run != "" && valid.Run.Raw("append") != nil
 	publisher := string(valid.Reply)

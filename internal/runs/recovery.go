@@ -9,6 +9,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -39,6 +40,10 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 	rc.table.lastSeq = rc.stream.LastSeq
 	rc.table.watermark, err = rc.store.LoadWatermark(rc.ctx, rc.stream) // before the records, which it describes
 	if err != nil {
+		return 0, err
+	}
+	rc.strays.assumeUpTo(rc.stream.LastSeq)
+	if err := rc.store.Tombstones(rc.ctx, rc.addDeletion); err != nil {
 		return 0, err
 	}
 	unfinished, err := rc.loadRecords()
@@ -107,6 +112,12 @@ func (rc *recovery) confirmSoleOwner(runs []*run, journaled map[*run][]journal.E
 		return errOtherOwner
 	}
 	return nil
+}
+
+func (rc *recovery) addDeletion(d *state.Deletion) {
+	rc.table.mu.Lock()
+	defer rc.table.mu.Unlock()
+	rc.table.catalog.AddDeletion(d)
 }
 
 // loadRecords fills the catalog. It returns the runs that are open or have a pending event.

@@ -40,6 +40,7 @@ func (rc *recovery) catchUp(runs []*run, journaled map[*run][]journal.Entry, las
 	replays := make([]*replay, len(runs))
 	for i, r := range runs {
 		p := &replay{run: r, next: r.rec, after: min(r.seq, last)}
+		r.spans.Add(r.rec.Seq+1, last)
 		acknowledged := rc.applyJournal(r, journaled[r])
 		p.missing = acknowledged - r.text.Length
 		if p.missing <= 0 { // otherwise chunks were lost, whose text STATUS may still have

@@ -3,6 +3,7 @@ package runs
 import (
 	"encoding/binary"
 	"iter"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -37,6 +38,9 @@ func (b *remoteBatch) add(valid *ingest.Status) error {
 		b.header = natsproto.AppendField(b.header, headerSubject, valid.Key)
 	}
 	b.header = natsproto.AppendField(b.header, headerReply, valid.Reply)
+	if !valid.Began.IsZero() {
+		b.header = natsproto.AppendField(b.header, status.HeaderAge, ingest.Age(valid.Began))
+	}
 	b.header = append(b.header, valid.Header...)
 	if valid.Header.Value(status.HeaderMsgID) == nil {
 		b.header = natsproto.AppendField(b.header, status.HeaderMsgID, generateID(valid))
@@ -74,6 +78,8 @@ func setForwarded(valid *ingest.Status, header natsproto.Header, data []byte) bo
 		switch string(name) {
 		case headerReply:
 			valid.Reply = value
+		case status.HeaderAge:
+			valid.Began, _ = ingest.Began(string(value), time.Now())
 		case headerSubject:
 			subjects++
 			if subjects > 1 {

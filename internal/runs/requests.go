@@ -5,12 +5,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -71,6 +73,7 @@ func (s *Service) Request(c status.ConversationID, body []byte, reply func([]byt
 func (s *Service) RequestMsg(c status.ConversationID, m *nats.Msg, reply func([]byte)) {
 	body := bytes.Clone(m.Data)
 	sender := Sender{Role: RoleService, Reader: s.deps.ReaderOf(m)}
+	sender.Began, _ = ingest.Began(m.Header.Get(status.HeaderAge), time.Now()) // the intake has checked it
 	if s.deps.Publishers != nil {
 		sender.PossibleKeys = s.deps.Publishers(c, status.RunRequests)
 	}

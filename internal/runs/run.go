@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -29,6 +30,7 @@ type run struct {
 	recordBytes           int
 	seq                   uint64 // last sequence in STATUS
 	recordedSeq           uint64 // seq as in the stored record
+	spans                 state.Spans
 	timer                 state.Timer
 	check                 plannedCheck
 	lastHeartbeat         time.Time     // zero if there was none in this term
@@ -64,11 +66,15 @@ func newRun(e *catalog.Entry, rec state.Record) *run {
 		rec:          rec,
 		seq:          rec.Seq,
 		recordedSeq:  rec.Seq,
+		spans:        slices.Clone(rec.Spans),
 		scope:        scopeOf(&rec),
 		parentMark:   runscope.Mark(rec.Parent),
 		missing:      maps.Clone(rec.Missing),
 		savedMissing: rec.Missing,
 		content:      content{text: text.New(rec.Progress), generation: rec.Generation},
+	}
+	if r.spans == nil {
+		r.spans = state.Everywhere()
 	}
 	r.timer.SetTimeout(&rec)
 	return r
@@ -122,6 +128,7 @@ func (r *run) interruptLocked(reason string) { r.interruption = cmp.Or(r.interru
 // appendLocked applies a status that STATUS has stored.
 func (r *run) appendLocked(d *text.Delta, seq uint64) {
 	r.seq = max(r.seq, seq)
+	r.spans.Add(seq, seq)
 	r.text.Append(d, seq, r.seq)
 }
 

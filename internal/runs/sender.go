@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -38,6 +39,8 @@ type Sender struct {
 	Categories []status.Category `json:"categories,omitempty"`
 	// OnlyRun limits the user of a read-only link to this run and its steps. Empty means all.
 	OnlyRun string `json:"only_run,omitempty"`
+	// Began is when a service's work began, if its request has status.HeaderAge.
+	Began time.Time `json:"began,omitzero"`
 	// ActsForUsers allows a service with a Key to cancel and answer for a user. Such a request
 	// continues with RoleUser, and keeps its Key.
 	ActsForUsers bool `json:"-"`

@@ -52,6 +52,7 @@ type Service struct {
 	forwardedReads   *semaphore.Weighted // see maxForwardedReads
 	routes           routes
 	losses           lossQueue
+	strays           strays
 	passthrough      passthrough
 
 	mu          sync.Mutex // guards the fields below
@@ -87,7 +88,7 @@ func (s *Service) Start(ctx context.Context) error {
 	if _, err := s.deps.State.Subscribe(electedSubject, s.handleElected); err != nil {
 		return err
 	}
-	s.passthrough = passthrough{nc: s.deps.Ingest, store: s.store, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
+	s.passthrough = passthrough{nc: s.deps.Ingest, store: s.store, strays: &s.strays, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
 	if _, err := inproc.Subscribe(s.deps.Ingest, s.passthrough.inbox.All(), "", inproc.Handler{Message: s.passthrough.handleAck}); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package runs
 
 import (
 	"maps"
+	"slices"
 
 	"golang.org/x/sync/semaphore"
 
@@ -69,6 +70,7 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 		rec.Preview = new(run.text.Preview(rec.Title))
 	}
 	rec.Ends = run.ends()
+	rec.Spans = slices.Clone(run.spans)
 	rec.Missing = nil
 	if rec.CurrentAttempt() == run.rec.CurrentAttempt() {
 		rec.Missing = maps.Clone(run.pruneMissingLocked())

@@ -71,7 +71,7 @@ func (b *batch) Flush() {
 	b.remote.flush()
 }
 
-// submitWithoutOwner accepts a status unless it may belong to a started run. The lookup delays
+// submitWithoutOwner accepts a status unless it may belong to a started or deleted run. The lookup delays
 // later statuses, so lookups are suspended briefly after one fails.
 func (s *Service) submitWithoutOwner(valid *ingest.Status) ingest.Verdict {
 	if !valid.NamesRun() {
@@ -90,7 +90,11 @@ func (s *Service) submitWithoutOwner(valid *ingest.Status) ingest.Verdict {
 	ctx, cancel := context.WithTimeout(s.tasks.Context(), lookupTimeout)
 	defer cancel()
 	stored, err := s.store.Record(ctx, journal.Key{Conversation: valid.Conversation, Run: run})
-	if err == nil && stored.Seq == 0 {
+	mayBeKnown := stored.Seq != 0
+	if err == nil && !mayBeKnown {
+		mayBeKnown, err = s.store.HasTombstones(ctx, valid.Conversation)
+	}
+	if err == nil && !mayBeKnown {
 		return s.passthrough.storeWithoutRun(valid)
 	}
 	if err != nil {

@@ -35,10 +35,11 @@ func (s *sweeper) startSweepLocked(now time.Time) {
 		return
 	}
 	due, evicting := s.table.catalog.TakeDue(now)
-	if due == nil {
+	deletions := s.table.catalog.TakeExpiredDeletions(now)
+	if due == nil && deletions == nil {
 		return
 	}
-	if evicting && now.Sub(s.evictionLoggedAt) > logInterval {
+	if due != nil && evicting && now.Sub(s.evictionLoggedAt) > logInterval {
 		s.evictionLoggedAt = now
 		go s.deps.Logger.Warn("run storage is nearly full; deleting ended runs before they expire: raise runs.storage to keep them",
 			"conversation", string(due[0].Conversation), "bytes", s.table.catalog.Bytes(), "limit", s.table.catalog.Limit())
@@ -47,6 +48,12 @@ func (s *sweeper) startSweepLocked(now time.Time) {
 	go func() { // exits when the term ends, at the latest
 		for _, e := range due {
 			if err := s.sweep(e, evicting); err != nil {
+				s.fail(err)
+				return
+			}
+		}
+		for _, d := range deletions {
+			if err := s.store.PurgeTombstones(s.ctx, d); err != nil {
 				s.fail(err)
 				return
 			}
@@ -93,6 +100,11 @@ func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
 func (s *sweeper) deleteWithSteps(lock *deletionLock, e *catalog.Entry) error {
 	s.table.mu.Lock()
 	entries := append(slices.Clone(e.Steps()), e)
+	for _, e := range entries {
+		if s.table.catalog.MayHaveStatuses(e, time.Now()) {
+			s.strays.note(journal.Key{Conversation: e.Conversation, Run: e.ID})
+		}
+	}
 	s.table.mu.Unlock()
 	if err := s.forget(entries, s.writer.removeLocked); err != nil {
 		return err

@@ -21,6 +21,7 @@ type term struct {
 	store     *journal.Store
 	counts    *counts
 	losses    *lossQueue
+	strays    *strays
 	startedAt time.Time
 
 	ctx      context.Context // canceled when the term ends
@@ -31,7 +32,7 @@ type term struct {
 }
 
 func newTerm(s *Service) *term {
-	t := &term{deps: &s.deps, opts: s.opts, store: s.store, counts: &s.counts, losses: &s.losses, startedAt: s.startedAt}
+	t := &term{deps: &s.deps, opts: s.opts, store: s.store, counts: &s.counts, losses: &s.losses, strays: &s.strays, startedAt: s.startedAt}
 	t.ctx, t.resign = context.WithCancel(s.tasks.Context())
 	return t
 }

@@ -168,5 +168,5 @@ func TestWatermarkIsNotRestoredAndGoesWithLastRun(t *testing.T) {
 		t.Error("there is no watermark")
 	}
 	testkit.Must(t, s.Delete(t.Context(), s.c))
-	testkit.Eventually(t, "RUNS is empty", func() bool { return s.countRunsMessages() == 0 })
+	testkit.Eventually(t, "the watermark is gone", func() bool { return s.count(watermarkSubject) == 0 })
 }

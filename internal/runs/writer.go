@@ -198,7 +198,7 @@ func (w *writer) prepare(run *run, next *state.Record, req status.RunRequest) er
 // removeLocked drops a run from memory. The caller must flush the pipeline afterwards.
 func (w *writer) removeLocked(e *catalog.Entry) {
 	if r := w.table.loaded[e]; r != nil {
-		w.pipeline.abandonLocked(r, deletedError(e.ID))
+		w.pipeline.abandonLocked(r, runop.DeletedError(e.ID))
 		r.wakeReadersLocked()
 		delete(w.table.open, r)
 		delete(w.table.unconfirmed, r)

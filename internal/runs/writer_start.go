@@ -18,7 +18,12 @@ func (w *writer) start(ctx context.Context, call call) (status.Run, error) {
 	unlock := w.table.deletions.lockForStart(journal.Key{Conversation: call.Conversation, Run: call.Request.Run})
 	defer unlock()
 	w.table.mu.Lock()
-	if e := w.table.catalog.Lookup(call.Conversation, call.Request.Run); e != nil && !e.Tombstone {
+	e := w.table.catalog.Lookup(call.Conversation, call.Request.Run)
+	if err := w.table.checkStartLocked(call, e); err != nil {
+		w.table.mu.Unlock()
+		return status.Run{}, err
+	}
+	if e != nil && !e.Tombstone {
 		w.table.mu.Unlock()
 		return w.startAgain(ctx, e, call)
 	}
@@ -75,6 +80,7 @@ func (w *writer) addLocked(call call) (*run, state.Outcome, error) {
 	unstarted.Pending = nil
 	unstarted.Seq = w.table.lastSeq
 	r := newRun(catalog.NewEntry(&unstarted, 0), unstarted)
+	r.spans = w.strays.spansOf(r.key())
 	r.writeMu.Lock() // cannot block, so the lock order does not matter
 	w.table.catalog.Add(r.Entry)
 	w.table.keepLocked(r)

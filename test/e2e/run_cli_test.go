@@ -52,9 +52,6 @@ func TestRunCommandsShowAndDeleteSteps(t *testing.T) {
 	wantContains(t, "run show", s.run(t, "run", "show", "c1", "job"), "state           queued", "0 running, 1 waiting")
 	wantContains(t, "run show", s.run(t, "run", "show", "c1", "rows"), "parent          job", `approvers       ["bob"]`)
 
-	wantContains(t, "run delete", s.command(t, "", "run", "delete", "c1", "job").err, "20318")
-	s.run(t, "run", "end", "c1", "rows")
-	s.run(t, "run", "end", "c1", "job")
 	wantContains(t, "run delete", s.run(t, "run", "delete", "c1", "job"), "deleted run job (steps: 1)")
 	wantContains(t, "run list", s.run(t, "run", "list"), "no runs")
 	tail := s.run(t, "tail", "c1", "--no-follow")

@@ -22,7 +22,7 @@ func (w *writer) admit(ctx context.Context, messages []*message) []*message {
 	for _, m := range messages {
 		switch {
 		case w.isDeleted(m):
-			w.reject(m, ingest.Deleted(m.conversation))
+			w.reject(m, ingest.Deleted(m.conversation, nil))
 		case w.failing[m.conversation]:
 			m.isDeferred = true
 		default:

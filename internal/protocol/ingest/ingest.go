@@ -6,6 +6,7 @@ package ingest
 
 import (
 	"context"
+	"encoding/json"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -93,7 +94,12 @@ type Rejection struct {
 	Err    *status.Error
 }
 
-// Deleted returns the error for a status whose conversation was deleted while it was on its way.
-func Deleted(c status.ConversationID) *status.Error {
+// Deleted returns the error for a status or a run request whose conversation was deleted after its work began.
+func Deleted(c status.ConversationID, payload []byte) *status.Error {
+	if json.Valid(payload) {
+		if run := status.RunFieldsOf(payload).Run; run != "" {
+			return runop.DeletedError(run)
+		}
+	}
 	return status.ErrUnknownConversation.Withf("unknown conversation %q: it was deleted", c)
 }

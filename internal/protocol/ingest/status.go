@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -32,6 +33,8 @@ type Published struct {
 	Data   []byte
 	// DefaultID is the deduplication id if neither Data nor Header has one. It may be empty.
 	DefaultID string
+	// ArrivedAt is the time to which a status.HeaderAge refers. Zero means now.
+	ArrivedAt time.Time
 }
 
 // Status is a validated status, as the stream stores it. It shares the bytes of its Published, and
@@ -47,6 +50,10 @@ type Status struct {
 	Impersonates []string // the runs whose events a subscriber could mistake it for
 	Key          string   // the name of its publisher's key; empty if that is not known
 
+	// Began is when its work began, or zero if it has no status.HeaderAge.
+	Began time.Time
+
+	arrivedAt  time.Time
 	normalizer status.Normalizer
 	published  []status.HeaderField
 }
@@ -71,6 +78,7 @@ func (s *Status) SetPayload(p *Published, now time.Time) *status.Error {
 	data, err := s.normalizer.Payload(p.Data, p.Category, now)
 	s.set(p.Conversation, p.Category, data, s.normalizer.RunFields())
 	s.Reply = p.Reply
+	s.arrivedAt = cmp.Or(p.ArrivedAt, now)
 	return wireError(err)
 }
 
@@ -88,6 +96,7 @@ func (s *Status) set(c status.ConversationID, cat status.Category, data []byte, 
 	s.Run = run
 	s.Impersonates = run.Impersonates(cat)
 	s.Key = ""
+	s.Began = time.Time{}
 }
 
 // SetHeader follows SetPayload. It validates the publisher's headers, and adds those that repeat
@@ -95,7 +104,14 @@ func (s *Status) set(c status.ConversationID, cat status.Category, data []byte, 
 func (s *Status) SetHeader(published natsproto.Header, defaultID string, idScope status.Category) *status.Error {
 	s.published = s.published[:0]
 	for name, value := range published.All() {
-		s.published = append(s.published, status.HeaderField{Name: name, Value: value})
+		if string(name) != status.HeaderAge {
+			s.published = append(s.published, status.HeaderField{Name: name, Value: value})
+			continue
+		}
+		var refusal *status.Error
+		if s.Began, refusal = Began(textenc.BorrowString(value), s.arrivedAt); refusal != nil {
+			return refusal
+		}
 	}
 	stored, err := s.normalizer.Header(s.published, s.Conversation, idScope)
 	if err == nil && defaultID != "" && !hasMsgID(stored) && !hasMsgID(s.published) {

@@ -389,13 +389,12 @@ paths:
     delete:
       <<: *asBackEnd
       operationId: deleteOwnRun
-      summary: Delete an ended run with its steps and statuses
+      summary: Stop and delete a run with its steps and statuses
       parameters: [*inConversation, *inRun]
       responses:
         <<: *errors
         "200": *deletedRun
         "404": *notFound
-        "409": *conflict
     get:
       operationId: getRun
       summary: Get a run with its whole text
@@ -899,14 +898,13 @@ paths:
     delete:
       <<: *asAdmin
       operationId: deleteRun
-      summary: Delete an ended run with its steps and statuses
+      summary: Stop and delete a run with its steps and statuses
       x-roles: [operator, manager]
       parameters: [*inID, *inRun]
       responses:
         <<: *errors
         "200": *deletedRun
         "404": *notFound
-        "409": *conflict
 
   /v1/admin/conversations/{id}/runs/{run}/end:
     post:

@@ -50,6 +50,7 @@ type Catalog struct {
 	recent        []*Entry            // ended runs that are not archived yet
 	inRetryWindow []*Entry            // runs that ended within retryWindow
 	failed        map[*Entry]struct{} // runs that failed or timed out
+	tombstones    tombstones
 	lastStart     int64
 	usage
 	limit int64
@@ -65,6 +66,7 @@ func New(o Options) *Catalog {
 		opts:          o,
 		conversations: map[status.ConversationID]*conversation{},
 		failed:        map[*Entry]struct{}{},
+		tombstones:    tombstones{of: map[status.ConversationID]map[uint64]*state.Deletion{}},
 		limit:         o.StorageBytes,
 	}
 }
@@ -86,7 +88,7 @@ func (x *Catalog) Add(e *Entry) {
 	}
 	in.runs[e.ID] = e
 	in.order = append(in.order, e)
-	x.lastStart = e.Started
+	x.lastStart = max(x.lastStart, e.Started)
 	e.attach(in.runs[e.parentID])
 	in.count(e, 1)
 	in.trackApproval(e)

@@ -88,3 +88,8 @@ func (x *Catalog) takeExpired(now time.Time) (due []*Entry) {
 	}
 	return due
 }
+
+// MayHaveStatuses reports whether STATUS may still have statuses of an ended run.
+func (x *Catalog) MayHaveStatuses(e *Entry, now time.Time) bool {
+	return !e.Tombstone && (x.StatusMaxAge == 0 || e.age(now) <= x.StatusMaxAge)
+}

@@ -23,31 +23,46 @@ const (
 	errCodeDeleteFailed     jetstream.ErrorCode = 10057
 )
 
-// FindStatuses returns the sequences of a conversation's statuses that name one of the runs, and a
-// mark for each full subject that has one of them.
+// FindStatuses returns the sequences of a conversation's statuses, within the spans, that name one of the
+// runs, and a mark for each full subject that has one of them.
 func (s *Store) FindStatuses(
-	ctx context.Context, c status.ConversationID, runs map[string]bool,
+	ctx context.Context, c status.ConversationID, runs map[string]bool, spans state.Spans,
 ) (found []uint64, full map[string]history.TruncationMark, err error) {
+	subjects := map[string]bool{}
+	for _, span := range spans {
+		err = scanSpan(ctx, s.reads, streamStatus, status.ConversationSubjects(c), span, func(m directget.Message) bool {
+			if runs[status.RunFieldsOf(m.Data).Run] {
+				found = append(found, m.Sequence)
+				subjects[m.Subject] = true
+			}
+			return true
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	full, err = s.marksOfFull(ctx, c, subjects)
+	return found, full, err
+}
+
+// marksOfFull returns a mark for each of the subjects that is at its limit.
+func (s *Store) marksOfFull(ctx context.Context, c status.ConversationID, subjects map[string]bool) (map[string]history.TruncationMark, error) {
 	info, err := s.subjectCounts(ctx, c)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	oldest := map[string]history.TruncationMark{}
-	full = map[string]history.TruncationMark{}
-	err = scanMessages(ctx, s.reads, streamStatus, status.ConversationSubjects(c), 0, func(m directget.Message) bool {
-		if _, seen := oldest[m.Subject]; !seen {
-			oldest[m.Subject] = history.TruncationMark{Oldest: m.Sequence, Time: m.Time}
+	full := map[string]history.TruncationMark{}
+	for subject := range subjects {
+		if !isFull(info, subject) {
+			continue
 		}
-		if !runs[status.RunFieldsOf(m.Data).Run] {
-			return true
+		oldest, err := fetch(ctx, s.reads, streamStatus, query{Seq: 1, Next: subject})
+		if err != nil {
+			return nil, err
 		}
-		found = append(found, m.Sequence)
-		if isFull(info, m.Subject) {
-			full[m.Subject] = oldest[m.Subject]
-		}
-		return true
-	})
-	return found, full, err
+		full[subject] = history.TruncationMark{Oldest: oldest.Seq, Time: oldest.Time}
+	}
+	return full, nil
 }
 
 // FindLeftovers returns the sequences, up to last, of a conversation's statuses that name one of the

@@ -1,11 +1,14 @@
 package journal
 
 import (
+	"cmp"
 	"context"
+	"math"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
@@ -33,11 +36,21 @@ func scan(ctx context.Context, nc *nats.Conn, stream, filter string, after uint6
 	return scanMessages(ctx, nc, stream, filter, after, func(m directget.Message) bool { return f(m.Sequence, m.Header, m.Data) })
 }
 
-// scanMessages is scan with whole messages. Any replica may serve a batch, and one that lags
-// returns too few, so only the leader can end the scan.
+// scanMessages is scan with whole messages.
 func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, after uint64, f func(directget.Message) bool) error {
+	return scanSpan(ctx, nc, stream, filter, state.Span{after + 1, math.MaxInt64}, f)
+}
+
+// scanSpan visits the messages within a span. Any replica may serve a batch, and one that lags
+// returns too few, so only the leader can end the scan.
+func scanSpan(ctx context.Context, nc *nats.Conn, stream, filter string, span state.Span, f func(directget.Message) bool) error {
+	next, last := span[0], span[1]
+	visit := func(m directget.Message) (goesOn bool) {
+		next = m.Sequence + 1
+		return m.Sequence <= last && f(m) && m.Sequence < last
+	}
 	for {
-		m, err := fetch(ctx, nc, stream, query{Seq: after + 1, Next: filter})
+		m, err := fetch(ctx, nc, stream, query{Seq: next, Next: filter})
 		if err != nil || m.Seq == 0 {
 			return err
 		}
@@ -45,15 +58,13 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 		if !ok {
 			return nats.ErrBadHeaderMsg
 		}
-		after = m.Seq
-		if !f(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data, Time: m.Time}) {
+		if !visit(directget.Message{Subject: m.Subject, Sequence: m.Seq, Header: header, Data: m.Data, Time: m.Time}) {
 			return nil
 		}
 		for more := true; more; {
-			all, end := fetchBatch(ctx, nc, stream, directget.Request{Seq: after + 1, NextFor: filter})
+			all, end := fetchBatch(ctx, nc, stream, directget.Request{Seq: next, NextFor: filter, Batch: int(min(last-next+1, scanBatch))})
 			for _, m := range all {
-				after = m.Sequence
-				if !f(m) {
+				if !visit(m) {
 					return nil
 				}
 			}
@@ -66,7 +77,7 @@ func scanMessages(ctx context.Context, nc *nats.Conn, stream, filter string, aft
 func fetchBatch(ctx context.Context, nc *nats.Conn, stream string, req directget.Request) (all []directget.Message, end directget.End) {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	req.Batch = scanBatch
+	req.Batch = cmp.Or(req.Batch, scanBatch)
 	req.MaxBytes = scanBytes
 	if req.NextFor == ">" || req.NextFor == subjectsOf("*", kindState) {
 		req.MaxBytes = wideScanBytes

@@ -3,6 +3,7 @@
 //
 //	run.<c>.<run>.state                a state.Record, replaced by compare-and-set
 //	run.<c>.<run>.text[-<generation>]  the run's text.Chunk messages
+//	run.~deleted.<c>.<time>            a state.Deletion
 //	run.~.~.journal                    recent deltas of all runs, until their chunks have them
 //	run.~.~.watermark                  the sequence of STATUS up to which the records are complete
 //	run.~.~.bookmark                   the position in an external stream

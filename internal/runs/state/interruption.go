@@ -35,7 +35,7 @@ func (r Record) Interrupt(reason string, now time.Time) Record {
 // Deleted returns the record of an open run that is deleted now, with its end pending. The run
 // fails, because nothing shows that its work has stopped.
 func (r Record) Deleted(now time.Time) Record {
-	return r.After(Event{Kind: EventEnded, State: status.RunFailed, Error: []byte(`"the conversation was deleted"`)}, now)
+	return r.After(Event{Kind: EventEnded, State: status.RunFailed, Error: []byte(`"the run was deleted"`)}, now)
 }
 
 // Removed returns the record of an ended run that is deleted now, with the event that says so.
@@ -43,9 +43,8 @@ func (r Record) Removed(now time.Time) Record {
 	return r.After(Event{Kind: EventDeleted, Rev: r.Rev + reloadRevGap}, now)
 }
 
-// AsTombstone returns the record that replaces an ended run which is deleted now. Without it, a late
-// status of the run would be stored as an ordinary one, and bring deleted text back. keepsParent lets
-// a step go on counting in its job.
+// AsTombstone returns the record that replaces an ended run which is deleted now. It tells later owners
+// which statuses must not return after a crash. keepsParent lets a step go on counting in its job.
 func (r Record) AsTombstone(keepsParent bool, now time.Time) Record {
 	run := status.Run{
 		ID:           r.ID,

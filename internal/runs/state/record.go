@@ -51,6 +51,8 @@ type Record struct {
 	// Digests identifies the whole text of each question whose text is cut. Release 0.4 stored
 	// none.
 	Digests map[string]string `json:"digests,omitempty"`
+	// Spans says where STATUS has the run's statuses, at least up to Seq. It is nil if that is not known.
+	Spans Spans `json:"spans,omitempty"`
 	// Missing is the run's text.Missing when the record was stored.
 	Missing map[uint64]int `json:"missing,omitempty"`
 	// KeepFor is the setting runs.max_age at the end of the run.

@@ -16,7 +16,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// resultAlone is for a status that would keep its batch's reply waiting. It is no rejection.
+// resultAlone is for a status that would keep its batch's reply waiting, or that needs an age of its own. It
+// is no rejection.
 var resultAlone = func() string {
 	reply := status.ErrUnavailable.Withf("the conversation has to be looked up: publish this status alone").Response()
 	return strings.TrimSuffix(string(reply), "}") + `,"alone":true}`
@@ -47,8 +48,9 @@ func (a *API) publishBatch(ctx context.Context, r *httpapi.Request, id bearer.Id
 	return r.ReplyRaw(http.StatusOK, b.publish(items))
 }
 
-// PublishBatch serves a batch that has arrived over NATS. reply must not retain its argument.
-func (a *API) PublishBatch(from Publisher, body []byte, arrivedAt time.Time, reply func([]byte)) {
+// PublishBatch serves a batch that has arrived over NATS, with the value of its status.HeaderAge. reply must
+// not retain its argument.
+func (a *API) PublishBatch(from Publisher, body []byte, age string, arrivedAt time.Time, reply func([]byte)) {
 	b := spareBatches.Get().(*batch)
 	defer b.release()
 	items, refusal := b.check.parseWhole(body)
@@ -59,6 +61,7 @@ func (a *API) PublishBatch(from Publisher, body []byte, arrivedAt time.Time, rep
 		return
 	}
 	b.sender = &sender{Publisher: from, api: a, ctx: a.running, transport: failures.NATS, arrivedAt: arrivedAt}
+	b.setHeader(nil, age)
 	reply(b.publish(items))
 }
 
@@ -167,7 +170,8 @@ type batchAuthorizer struct {
 }
 
 func (a batchAuthorizer) AuthorizeItem(index int) *status.Error {
-	return a.entries[index].checkGeneration()
+	e := a.entries[index]
+	return e.checkGeneration(e.item.payload)
 }
 
 func (b *batch) reply(entries []*batchEntry) []byte {
@@ -178,7 +182,7 @@ func (b *batch) reply(entries []*batchEntry) []byte {
 			out = append(out, ',')
 		}
 		switch {
-		case e.isAlone:
+		case e.isAlone, len(entries) > 1 && e.mayBeYounger():
 			out = append(out, resultAlone...)
 		case e.refusal != nil:
 			out = append(out, e.reportRefusal()...)
@@ -188,6 +192,15 @@ func (b *batch) reply(entries []*batchEntry) []byte {
 	}
 	b.out = append(out, "]}"...)
 	return b.out
+}
+
+// mayBeYounger reports whether the entry may have been rejected only because the age of a batch is that of its
+// oldest item.
+func (e *batchEntry) mayBeYounger() bool {
+	if !e.hasAge || e.refusal == nil {
+		return false
+	}
+	return e.refusal.Is(status.ErrRunDeleted) || (e.refusal.Is(status.ErrUnknownConversation) && e.generation != "")
 }
 
 // reportRefusal records the entry's error, and returns it as its transport would for a single status.

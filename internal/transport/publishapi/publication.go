@@ -157,7 +157,7 @@ func (p *publication) permit(payload []byte) (status.Category, *status.Error) {
 // check validates a permitted status.
 func (p *publication) check(category status.Category, payload []byte, defaultID string) (*ingest.Status, *status.Error) {
 	p.target = ingest.Target{Conversation: p.conversation, Category: category}
-	valid, refusal := p.api.sink.Validate(p.ctx, ingest.Published{Target: &p.target, Header: p.header, Data: payload, DefaultID: defaultID})
+	valid, refusal := p.api.sink.Validate(p.ctx, ingest.Published{Target: &p.target, Header: p.header, Data: payload, DefaultID: defaultID, ArrivedAt: p.arrivedAt})
 	if refusal != nil {
 		return nil, refusal
 	}
@@ -172,14 +172,10 @@ func (p *publication) check(category status.Category, payload []byte, defaultID 
 	return valid, p.lookupErr
 }
 
-func (p *publication) authorize() *status.Error {
-	return cmp.Or(p.AuthorizeSender(), p.checkGeneration())
-}
-
 // checkGeneration returns an error if the conversation was deleted since the request began.
-func (p *publication) checkGeneration() *status.Error {
+func (p *publication) checkGeneration(payload []byte) *status.Error {
 	if p.api.opts.Generation(p.conversation) != p.generation {
-		return ingest.Deleted(p.conversation)
+		return ingest.Deleted(p.conversation, payload)
 	}
 	return nil
 }
@@ -208,7 +204,8 @@ func (p *publication) flush() *failure {
 			size += len(pending[n].Data)
 		}
 		p.setProgressHeaders(pending[:n])
-		for i, outcome := range p.api.sink.StoreInOrder(pending[:n], p.authorize) {
+		authorize := func() *status.Error { return cmp.Or(p.AuthorizeSender(), p.checkGeneration(pending[0].Data)) }
+		for i, outcome := range p.api.sink.StoreInOrder(pending[:n], authorize) {
 			if outcome.Err != nil {
 				return &failure{outcome.Err, positions[i]}
 			}

@@ -29,6 +29,7 @@ type sender struct {
 	ctx       context.Context // ends on shutdown, and over HTTP on revocation
 	transport string          // as in failures.Kind
 	header    []byte          // a header block that is added to every status
+	hasAge    bool
 	epoch     string
 	arrivedAt time.Time
 }
@@ -39,14 +40,26 @@ func (a *API) httpSender(ctx context.Context, r *httpapi.Request, id bearer.Iden
 		Check:     func(ctx context.Context) error { return a.auth.Check(ctx, id) },
 		Forbidden: func(reason string) { a.auth.Forbid(r.Request, id, reason) },
 	}}
+	var header natsproto.Header
 	if parent := r.Header.Get("Traceparent"); parent != "" {
-		header := natsproto.AppendField(nil, "traceparent", parent)
+		header = natsproto.AppendField(header, "traceparent", parent)
 		if state := r.Header.Values("Tracestate"); len(state) > 0 {
 			header = natsproto.AppendField(header, "tracestate", strings.Join(state, ","))
 		}
+	}
+	s.setHeader(header, r.Header.Get(status.HeaderAge))
+	return s
+}
+
+// setHeader sets what is added to every status. Both arguments may be empty.
+func (s *sender) setHeader(header natsproto.Header, age string) {
+	s.hasAge = age != ""
+	if s.hasAge {
+		header = natsproto.AppendField(header, status.HeaderAge, age)
+	}
+	if len(header) > 0 {
 		s.header = header.AppendBlock(nil)
 	}
-	return s
 }
 
 // readEpoch precedes storing. A sequence paired with an outdated epoch is rejected later, which loses

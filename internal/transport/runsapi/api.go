@@ -18,6 +18,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/failures"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/httpapi"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/transport/httpconn"
 	"github.com/statuswire/statuswire/status"
@@ -31,8 +32,8 @@ type Deps struct {
 	// Permits reports whether nats.conf lets keys of this kind publish to a subject.
 	Permits func(keyring.Key, status.ConversationID, status.Category) bool
 	// Do executes a service's status.RunRequest, if the conversation exists. arrivedAt is that of the
-	// HTTP request.
-	Do func(ctx context.Context, c status.ConversationID, body []byte, arrivedAt time.Time) ([]byte, *status.Error)
+	// HTTP request, and began is zero unless it has status.HeaderAge.
+	Do func(ctx context.Context, c status.ConversationID, body []byte, arrivedAt, began time.Time) ([]byte, *status.Error)
 	// Users serves the requests of users, and CORS preflights.
 	Users http.Handler
 	// Rejections records the failed requests of services, other than reads.
@@ -141,8 +142,12 @@ func (a *API) execute(r *httpapi.Request, w io.Writer, id bearer.Identity, req R
 	if err := a.deps.Auth.Check(ctx, id); err != nil { // the key may have been revoked while the body was read
 		return nil, err
 	}
+	began, refusal := ingest.Began(r.Header.Get(status.HeaderAge), r.ArrivedAt)
+	if refusal != nil {
+		return nil, httpapi.FromNATS(refusal)
+	}
 	return req.Execute(w, func(body []byte) ([]byte, error) {
-		reply, failure := a.deps.Do(ctx, req.Conversation, body, r.ArrivedAt)
+		reply, failure := a.deps.Do(ctx, req.Conversation, body, r.ArrivedAt, began)
 		switch {
 		case ctx.Err() != nil && (req.longPoll || failure != nil):
 			return nil, context.Cause(ctx)
