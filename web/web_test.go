@@ -197,7 +197,7 @@ func TestBuiltMatchesEmbeddedPage(t *testing.T) {
 }
 
 func TestScriptIsSmallAndOpenToOtherOrigins(t *testing.T) {
-	const maxGzippedBytes = 53 << 10
+	const maxGzippedBytes = 55 << 10
 	res := get(t, web.Handler(), http.MethodGet, "/statuswire.js", http.Header{"Accept-Encoding": {"gzip"}})
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK || len(body) > maxGzippedBytes {

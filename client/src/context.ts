@@ -21,6 +21,8 @@ export interface Context {
   readonly requests: Requests;
   readonly events: Listeners<ClientEvent>;
   readonly participants: Set<Participant>;
+  /** The application has a function that returns tokens. */
+  readonly canRenew: boolean;
 }
 
 /**

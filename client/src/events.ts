@@ -23,7 +23,7 @@ export interface Truncation {
   readonly reason: TruncationReason;
 }
 
-/** A conversation was deleted. Only a server whose tokens give access to conversations reports that. */
+/** A conversation was deleted. */
 export interface Deletion {
   readonly conversation: string;
   /** Its statuses up to this sequence are gone, and so are its runs. Later statuses are new. */

@@ -70,8 +70,8 @@ export interface Runs {
     options?: { readonly attempt?: number | undefined },
   ): Promise<void>;
   /**
-   * Follows a run, without a gap or a duplicate. The stored text is downloaded once. After an end as
-   * `failed` or `timed_out`, `closed` resolves, but a restart is still followed until you stop it.
+   * Follows a run, without a gap or a duplicate. The stored text is downloaded once. After an end,
+   * `closed` resolves, but a restart, a deletion or lost access is still reported until you stop it.
    */
   follow(id: string | number, options?: LiveOptions<RunView> & RunCallbacks): Live<RunView>;
   /** Keeps a list of the newest runs up to date. */
@@ -101,10 +101,12 @@ export function runsOf(client: Client, conversation: string): Runs {
           const onChange = (): void => {
             const { run } = follower.view;
             if (run) attempts.set(run.id, run.attempt);
-            if (follower.isDormant && !options.signal && !options.onReset) limitDormant(client, follower);
+            const isKept = options.signal || (options.onReset && !follower.isFinal);
+            if (follower.isDormant && !isKept) limitDormant(client, follower);
             changed();
           };
           const follower: RunFollower = new RunFollower(host, conversation, id, onChange, options);
+          follower.outlivesEnd = Boolean(options.onChange ?? options.onReset); // the page can be told of a loss
           return follower;
         },
         options,
@@ -115,13 +117,15 @@ export function runsOf(client: Client, conversation: string): Runs {
   };
 }
 
-const maxDormant = 10;
+const maxAwaitingRetry = 10;
+const maxFinal = 100;
 const dormant = new WeakMap<Client, RunFollower[]>();
 
-/** Applications need not stop a follower after its end, so those of failed runs must not pile up. */
+/** Applications need not stop a follower after its end, so those must not pile up. */
 function limitDormant(client: Client, follower: RunFollower): void {
   const all = [...(dormant.get(client) ?? []).filter((other) => other.isDormant && other !== follower), follower];
-  if (all.length > maxDormant) all.shift()?.stop();
+  const alike = all.filter(({ isFinal }) => isFinal === follower.isFinal);
+  if (alike.length > (follower.isFinal ? maxFinal : maxAwaitingRetry)) alike[0]?.stop();
   dormant.set(client, all);
 }
 

@@ -6,7 +6,7 @@ import { Change, type Changing, subjectsOf } from "./change.ts";
 import { againOf, type Context, type Participant, retryMillis } from "./context.ts";
 import { check, checkCallbacks, checkCategories, checkPlace, checkSignal } from "./checks.ts";
 import { type Deferred, deferred, leavingQuietly, reasonOf, throwIfAborted } from "./deferred.ts";
-import { ClosedError, type StatuswireError } from "./errors.ts";
+import { AccessError, ClosedError, type StatuswireError } from "./errors.ts";
 import { callSafely, type Deletion, type Truncation } from "./events.ts";
 import type { Listener } from "./feeds.ts";
 import { Handover } from "./handover.ts";
@@ -38,7 +38,7 @@ export interface SubscribeOptions<M = Metadata> extends ThrottleOptions {
   readonly onTruncated?: (truncation: Truncation) => void;
   /**
    * Called when the conversation was deleted, before the statuses that are published afterwards: drop the
-   * earlier ones. The subscription goes on. With a directory, it ends instead.
+   * earlier ones. With access in the token, the subscription goes on if a new token lists the id. Otherwise it ends.
    */
   readonly onDeleted?: (deletion: Deletion) => void;
   /**
@@ -86,6 +86,8 @@ export interface Subscription<M = Metadata> extends AsyncIterable<Status<M>>, As
 
 const defaultQueue = 1_000;
 const leastQueue = 100;
+/** After a deletion. The first new token may be of the same second, and so count as an earlier one. */
+const retriesAfterDeletion = 2;
 
 export class StatusSubscription implements Participant, Listener, Changing {
   readonly conversation: string;
@@ -110,6 +112,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #told: readonly [SubscriptionState, StatuswireError | undefined] | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #refresher: ReturnType<typeof setTimeout> | undefined;
+  #retriesLeft = 0; // since a deletion has revoked the id for the current token
   #ended = false;
 
   constructor(context: Context, conversation: string, categories: readonly string[] | undefined, options: SubscribeOptions) {
@@ -278,6 +281,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     if (!this.#awaited.delete(subject)) return;
     this.#isResumed &&= resumed;
     if (this.#awaited.size > 0) return;
+    this.#retriesLeft = 0;
     this.#wasLive = this.resumeFrom !== undefined;
     this.#handle({ type: "subscribed", resumed: this.#isResumed });
     this.#wasLive = false;
@@ -286,7 +290,10 @@ export class StatusSubscription implements Participant, Listener, Changing {
   message(message: Message): void {
     const { subject, headers } = message;
     const upTo = deletedHeader(headers);
-    if (upTo) return this.#handle({ type: "deleted", upTo });
+    if (upTo) {
+      if (this.#context.link.wire?.hasTokenAccess && this.#context.canRenew) this.#retriesLeft = retriesAfterDeletion;
+      return this.#handle({ type: "deleted", upTo });
+    }
     const sequence = sequenceHeader(headers, "Nats-Sequence");
     const truncated = truncatedHeader(headers);
     // A link to a run gets a notice in place of the skipped status that followed the gap.
@@ -297,7 +304,13 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   refused(_subject: string, error: StatuswireError): void {
-    this.#handle({ type: "refused", ...failureOf(error) });
+    this.#handle({ type: "refused", ...this.#failureOf(error) });
+  }
+
+  /** A new SUB that is refused brings a new token. */
+  #failureOf(error: StatuswireError): Failure {
+    const again = error instanceof AccessError && this.#retriesLeft > 0 ? "always" : againOf(error);
+    return { error, again, ahead: error.kind === "ahead_of_stream", retryAfterMillis: error.retryAfterMillis };
   }
 
   // Of the rule.
@@ -320,6 +333,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     switch (action.type) {
       case "subscribe":
         this.#isResumed = true;
+        this.#retriesLeft--;
         for (const subject of this.#subjects) this.#awaited.add(subject);
         for (const subject of this.#subjects) this.#context.feeds.listen(subject, this);
         break;
@@ -375,7 +389,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     const { wire } = this.#context.link;
     if (!wire) return; // "disconnected" is on its way
     const answer = action.type === "join" ? this.#join(action.id, wire) : this.#page(action, wire);
-    this.#handle(await answer.catch((error: StatuswireError) => ({ type: "failed" as const, id: action.id, ...failureOf(error) })));
+    this.#handle(await answer.catch((error: StatuswireError) => ({ type: "failed" as const, id: action.id, ...this.#failureOf(error) })));
   }
 
   #truncated(truncation: Truncation): void {
@@ -412,7 +426,3 @@ export class StatusSubscription implements Participant, Listener, Changing {
 }
 
 const itemOf = (status: Status): Item<Status> => ({ category: status.category, sequence: status.sequence, value: status });
-
-function failureOf(error: StatuswireError): Failure {
-  return { error, again: againOf(error), ahead: error.kind === "ahead_of_stream", retryAfterMillis: error.retryAfterMillis };
-}

@@ -95,10 +95,11 @@ export class Thread {
     return (this.version ?? this.shown.version) !== this.shown.version;
   }
 
-  /** True once after a deletion of the conversation. The agent must then drop what it shows. */
+  /** True once after a deletion or a loss of access. The agent must then drop what it shows. */
   takeDeletion(): boolean {
-    if (this.#deletions === this.turns.deletions) return false;
-    this.#deletions = this.turns.deletions;
+    const deletions = this.turns.losses + this.turns.deletedTurns;
+    if (this.#deletions === deletions) return false;
+    this.#deletions = deletions;
     delete this.shown.id;
     delete this.shown.version;
     return true;

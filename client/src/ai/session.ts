@@ -77,7 +77,8 @@ export class Session<M extends UIMessage> {
   readonly #turns: TurnFollower;
   readonly #closed = new AbortController();
   #transcript: Transcript<M>;
-  #deletions = 0; // those that the transcript has applied
+  #losses = 0; // those that the transcript has applied
+  #lost: Transcript<M> | undefined;
   #view: SharedChatView<M> = { isLoading: true, unsent: undefined };
   #after: string | null | undefined; // the newest turn in the chat's messages; undefined before the first
   #written: readonly M[] = []; // the messages as this or the SDK left them; any difference is the application's
@@ -303,11 +304,16 @@ export class Session<M extends UIMessage> {
     return messages.map((message, index) => (index < messages.length - 1 ? concluded(message) : message));
   }
 
-  /** A deletion of the conversation also drops the messages that the application has passed in. */
+  /** A loss also drops the messages that the application has passed in. They return if the same turns do. */
   #messagesOf(view: TurnsView): Promise<Messages<M>> {
-    if (this.#deletions !== this.#turns.deletions) {
-      this.#deletions = this.#turns.deletions;
+    if (this.#losses !== this.#turns.losses) {
+      this.#losses = this.#turns.losses;
+      this.#lost ??= this.#transcript;
       this.#transcript = new Transcript<M>([]);
+    }
+    if (this.#lost?.hasAnyOf(view.turns)) {
+      this.#transcript = this.#lost;
+      this.#lost = undefined;
     }
     return this.#transcript.of(view);
   }

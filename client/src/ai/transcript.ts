@@ -39,6 +39,11 @@ export class Transcript<M extends UIMessage> {
     return computed;
   }
 
+  /** Whether it has shown one of these very runs. */
+  hasAnyOf(turns: readonly Run[]): boolean {
+    return turns.some(({ id, startedAt }) => this.#turns.some((own) => own.id === id && +own.startedAt === +startedAt));
+  }
+
   async #compute({ turns, approvals }: TurnsView): Promise<Messages<M>> {
     this.#turns = turns;
     const last = turns.at(-1);

@@ -1,7 +1,7 @@
 // One run or step: a heading with its state, times and buttons, and a body while the run is followed.
 
 import { LimitError } from "../errors.ts";
-import { isNotFound, RunRequests } from "../runs/requests.ts";
+import { RunRequests } from "../runs/requests.ts";
 import { hasEnded, type RunSummary } from "../runs/run.ts";
 import { ActionList } from "./actions.ts";
 import { RunBody, type Steps } from "./body.ts";
@@ -137,15 +137,18 @@ export class RunCard implements View {
     this.#followed = { body: this.#addBody(), stop };
   }
 
-  /** Nothing of a deleted run stays in the page, because another run may get its id. */
+  /** Nothing of a lost run stays in the page, not even hidden. */
   #take(view: TailView): void {
     const followed = this.#followed;
     if (!followed) return;
-    if (followed.view?.run && !view.run && isNotFound(view.reason)) {
+    if ((followed.view?.run ?? followed.view?.preview) && !(view.run ?? view.preview)) {
       followed.body.stop();
       followed.body.element.remove();
       followed.body = this.#addBody();
       this.#refusal = undefined;
+      this.#actions.draw([], false);
+      for (const element of [this.#name, this.#state, this.#attempt, this.#problem]) setText(element, "");
+      this.element.removeAttribute("aria-label");
     }
     followed.view = view;
   }

@@ -1,14 +1,15 @@
 // All that an element shows for one set of settings: a notice, and the run or the list.
 
-import { AccessError, AuthenticationError } from "../errors.ts";
 import { maxPageSize } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
 import { type Connection, connectionOf } from "../stores/connection.ts";
 import { Following, type Standing } from "../stores/following.ts";
+import { lookoutOf } from "../stores/lookout.ts";
+import { isLoss } from "../stores/loss.ts";
 import { runListOf } from "../stores/runs.ts";
 import type { Share } from "./connections.ts";
 import { defaults } from "./defaults.ts";
-import { arrange, keepingFocus, make, makeButton } from "./dom.ts";
+import { keepingFocus, make, makeButton } from "./dom.ts";
 import { type Emit, makeReporter } from "./events.ts";
 import type { Hooks } from "./hooks.ts";
 import { CardList, drawRuns, makeCard } from "./lists.ts";
@@ -37,17 +38,13 @@ export class Content implements View {
   #blocked: string | undefined;
   #lastError = "";
   #hadAccess = false;
-  /**
-   * Called when a conversation that was shown is refused, and a later token may list it again. The content has
-   * stopped by then. With a directory, it stays until the user tries again.
-   */
-  onAccessLost: () => void = ignore;
 
   /** Throws if the server's address is invalid. */
   constructor(settings: Settings, share: Share, hooks: Hooks, emit: Emit, send: Scene["send"]) {
     const { labels, run } = settings;
     this.#settings = settings;
     this.#scene = { ...settings, site: share.site, hooks, emit, send };
+    if (defaults.isLink) lookoutOf(share.site.client).onlyConversation = settings.conversation;
     const redraw = (): void => hooks.redraw();
     addEventListener("hashchange", redraw); // it may name a line
     this.#stops.push(() => removeEventListener("hashchange", redraw));
@@ -64,7 +61,6 @@ export class Content implements View {
       drawEach(connectionOf(share.site), (connection) => {
         this.#connection = connection;
         this.#wasConnected ||= connection.state === "connected";
-        if (connection.state === "refused" && connection.reason instanceof AuthenticationError) this.#clear();
         this.#drawNotice();
       }),
     );
@@ -75,13 +71,6 @@ export class Content implements View {
 
   stop(): void {
     for (const stop of this.#stops.splice(0)) stop();
-  }
-
-  /** A user who is no longer signed in, or has lost access, sees only the notice. */
-  #clear(): void {
-    this.stop();
-    this.runs = [];
-    keepingFocus(this.element, this.element, () => arrange(this.element, [this.#notice.element]));
   }
 
   /** To the client, a server that the page's policy blocks looks unreachable. */
@@ -122,7 +111,7 @@ export class Content implements View {
       });
       stopReading = drawEach(store, (view) => {
         const isUnread = view.isLoading || (view.runs.length === 0 && view.reason !== undefined);
-        if (isUnread) return this.#take(view, this.runs, true);
+        if (isUnread && !isLoss(site.client, view.reason)) return this.#take(view, this.runs, true);
         keepingFocus(this.element, list.element, () => {
           more.hidden = drawRuns(list, view.runs, limit) === view.runs.length && (!view.hasMore || limit >= maxListed);
         });
@@ -143,6 +132,8 @@ export class Content implements View {
       onStatus: ignore,
       onTruncated: ignore,
       onDeleted: ignore,
+      onRunDeleted: ignore,
+      onLost: ignore,
       changed: ignore,
     });
     this.#stops.push(
@@ -160,14 +151,11 @@ export class Content implements View {
     this.#drawNotice();
     if (!isLoading) this.#report(runs);
     this.#hadAccess ||= runs.length > 0 || standing.state === "live";
-    if (this.#hadAccess && standing.reason instanceof AccessError && this.#scene.site.client.accessClaim()) {
-      this.#clear();
-      this.onAccessLost();
-    }
   }
 
   #drawNotice(): void {
-    const { run, labels, source } = this.#settings;
+    const { run, source, labels: given } = this.#settings;
+    const labels = this.#hadAccess ? { ...given, noAccess: given.accessEnded } : given;
     const connection = this.#connection;
     const standing = this.#standing;
     const notice = noticeOf(

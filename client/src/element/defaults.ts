@@ -7,6 +7,8 @@ export const defaults: {
   eagerBytes?: number;
   /** A failed run's log goes to its first error by itself. The page of a read-only link sets it. */
   opensAtError?: boolean;
+  /** The client has no latest feed. The page of a read-only link sets it. */
+  isLink?: boolean;
   /** Which of a worker's relative links lead nowhere. The built-in pages set it. */
   deadPaths?: DeadPaths;
 } = {};

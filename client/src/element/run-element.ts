@@ -3,7 +3,6 @@
 import type { Client } from "../client.ts";
 import { RunRequests } from "../runs/requests.ts";
 import type { RunSummary } from "../runs/run.ts";
-import { endOthers } from "../stores/store.ts";
 import { Bookmark } from "./bookmark.ts";
 import { type Share, share } from "./connections.ts";
 import { Content } from "./content.ts";
@@ -231,17 +230,8 @@ export class RunElement extends Base {
       this.#root.prepend((this.#unsent ??= noticeOf({ kind: "problem", text })));
       throw new Error(text);
     };
-    const content = (this.#content = new Content(settings, joined, this.#hooks, this.#emit, send));
-    // By the next task, the other elements have let go of the conversation's stores too.
-    content.onAccessLost = () => setTimeout(() => this.#content === content && this.#awaitAccess(settings, joined));
-    this.#show(content.element);
-  }
-
-  /** Starts again with new stores, which have no content and wait for the conversation. */
-  #awaitAccess(settings: Settings, joined: Share): void {
-    const { accessEnded } = settings.labels;
-    endOthers(joined.site.lingering, "");
-    this.#showContent({ ...settings, labels: { ...settings.labels, noAccess: accessEnded } }, joined);
+    this.#content = new Content(settings, joined, this.#hooks, this.#emit, send);
+    this.#show(this.#content.element);
   }
 
   #orShowMistake(begin: () => void): void {

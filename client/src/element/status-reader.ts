@@ -45,6 +45,9 @@ export class StatusReader extends Tracker {
     }
   }
 
+  /** The statuses leave with their run's card. */
+  protected forget(): void {}
+
   protected onGap(): void {
     const { signal } = this.session;
     void this.persist(() => enqueue(this.host, () => this.#search(signal)), signal)

@@ -88,6 +88,10 @@ class StepList extends Tracker {
     this.subscribe(["workflow"]);
   }
 
+  protected forget(): void {
+    this.#steps.clear();
+  }
+
   protected onGap(): void {
     const { signal } = this.session;
     this.#list(signal).catch((error: unknown) => signal.aborted || this.end(error));

@@ -28,6 +28,11 @@ class TailFollower extends RunFollower {
     return { ...super.view, preview: this.#preview, loadEarlier: () => void this.#loadEarlier() };
   }
 
+  protected override forget(): void {
+    this.#preview = undefined;
+    super.forget();
+  }
+
   /** After a gap it gets everything, because a new tail may lack what the user is reading. */
   protected override async fetch(signal: AbortSignal): Promise<Snapshot> {
     if (this.view.run) return super.fetch(signal);

@@ -283,9 +283,10 @@ export class HttpSession {
     if (refused) return fieldsOf(parseJson(refused.text));
     this.#requests.token = token;
     // A stream keeps the access of the token that opened it.
-    if (isNewAccess && identityOf(token) !== identityOf(old)) {
-      for (const stream of [...this.#streams.values(), ...this.#feeds.values()]) stream.reopen();
-    }
+    const hasOtherClaims = isNewAccess && identityOf(token) !== identityOf(old);
+    if (hasOtherClaims) for (const stream of this.#streams.values()) stream.reopen();
+    // With the same claims, a later token has the ids that were deleted since the old one.
+    if (isNewAccess) for (const feed of this.#feeds.values()) feed.reopen();
     if (ends === undefined) return { user_unchecked: true };
     return { user_unchecked: true, expires: new Date(ends).toISOString(), expires_in: left === undefined ? undefined : Math.floor(left / 1_000) };
   }

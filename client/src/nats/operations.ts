@@ -19,6 +19,7 @@ export interface Login {
 /** A test compares it with the package's. */
 export const version = "0.10.0";
 
+// Release 0.9 sends the notice of a deletion only with `deletions`.
 export function connect({ name, token }: Login): string {
   const fields = { lang: "statuswire", version, name, auth_token: token, verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true };
   return `CONNECT ${JSON.stringify(fields)}${end}`;

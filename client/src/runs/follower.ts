@@ -6,10 +6,12 @@ import { callSafely } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
+import { lookoutOf } from "../stores/lookout.ts";
+import { isLoss, watchLosses } from "../stores/loss.ts";
 import { Coalescer } from "./coalescer.ts";
+import { whenToCheck } from "./ended.ts";
 import { checkId } from "./ids.ts";
 import { isNotFound, RunRequests, type Snapshot } from "./requests.ts";
-import { watchEndedRun } from "./restarts.ts";
 import {
   afterEvent,
   attemptOf,
@@ -27,8 +29,8 @@ import { type Host, Tracker } from "./tracker.ts";
 /** A run at one moment. `state` is that of the subscription; the run's own is `run.state`. */
 export interface RunView extends Standing {
   /**
-   * Undefined until it is loaded, and after its deletion. A run that has not started is waited for.
-   * In both cases, `reason.code` is `run_not_found`.
+   * Undefined until it is loaded, after its deletion, and when access has ended; `reason` says which.
+   * A run that has not started is waited for, with the code `run_not_found`.
    */
   readonly run: Run | undefined;
   /** Asks the worker to cancel the run. */
@@ -44,8 +46,8 @@ export interface RunCallbacks {
   /** Called with every piece of every part, once and in order: first the stored text, then what is appended. */
   readonly onText?: (part: string, text: string) => void;
   /**
-   * Called when a restart or a replacement voids the text of a part: discard it, and `onText` gives the new text.
-   * With `onText` but no `onReset`, following ends at that point with the code `text_replaced`.
+   * Called when the text of a part is void: discard it, and `onText` gives any new text. The cause is a restart, a
+   * replacement, a deletion or lost access. With `onText` but no `onReset`, following ends at that point.
    */
   readonly onReset?: (part: string) => void;
   /** Called with the run's statuses that arrive while it is followed. Those in a gap are not repeated. */
@@ -69,6 +71,7 @@ export class RunFollower extends Tracker {
   readonly #id: string;
   readonly #callbacks: RunCallbacks;
   #run: Run | undefined;
+  #lostRun: Run | undefined; // if the application still has its text, because it has no `onReset`
   #place: Place = { after: 0, seen: {} }; // of the last get
   readonly #applied = new Map<string, number>(); // the last sequence since then, by category
   readonly #appended = new Map<string, number>(); // the same for deltas
@@ -79,11 +82,13 @@ export class RunFollower extends Tracker {
   #unwatch: (() => void) | undefined; // while it is dormant
   #isFinal = false; // it is dormant, but expects no restart
   #hasSteps = false; // an event of one has arrived
-  #hasDeletionNotice = false; // since the last get that found the run
+  #hasDeletionNotice = false; // since the last get that found the run, which was there
   #awaitsSuccessor = false; // the run was deleted with its conversation, and its id may be used again
   readonly #refresh = new Coalescer(() => (this.isDormant ? this.#checkEnded() : this.#countSteps()));
-  /** Whether it stays dormant after any end, to notice changes of the run's steps and its deletion. */
+  /** Whether it stays dormant after any end, to notice changes of the run's steps and its loss. */
   outlivesEnd = false;
+  /** Whether its owner is sure to stop it. */
+  isOwned = false;
 
   constructor(
     host: Host,
@@ -112,6 +117,11 @@ export class RunFollower extends Tracker {
 
   override get isOverdue(): boolean {
     return (this.#awaitsSuccessor && isNotFound(this.obstacle)) || super.isOverdue;
+  }
+
+  /** It is dormant, and only a loss or its steps can change the view. */
+  get isFinal(): boolean {
+    return this.isDormant && this.#isFinal;
   }
 
   readonly #cancel = (): Promise<void> => this.#requests.cancel(this.#id);
@@ -145,8 +155,16 @@ export class RunFollower extends Tracker {
   }
 
   protected override onDeleted(): void {
-    this.#hasDeletionNotice = true;
-    this.onGap();
+    this.#hasDeletionNotice ||= this.#run !== undefined;
+    super.onDeleted();
+  }
+
+  protected forget(): void {
+    const run = this.#run;
+    if (!run) return;
+    this.#run = undefined;
+    this.#lostRun = this.#canReset ? undefined : run;
+    for (const [part, text] of Object.entries(run.parts)) this.#tellChange(part, text, "");
   }
 
   protected onStatus(status: Status): void {
@@ -178,30 +196,50 @@ export class RunFollower extends Tracker {
       this.#replace(await this.persist(() => this.fetch(signal), signal));
     } catch (error) {
       if (signal.aborted) return;
-      if (!isNotFound(error)) this.end(this.isDormant && this.#isFinal ? undefined : error);
-      else if (this.#run) await this.#lose(this.#run, error, signal);
+      if (!isNotFound(error)) this.#fail(error);
+      else if (this.#run || this.#hasDeletionNotice) await this.#lose(error, signal);
       else this.#awaitStart(error as StatuswireError);
     }
   }
 
+  /** A run that can no longer change is reported again only if it is lost. */
+  #fail(error: unknown): void {
+    const isHarmless = this.isFinal && !isLoss(this.host.client, error);
+    this.end(isHarmless ? undefined : error);
+  }
+
   /** A run that was there is missing. It stays in the view if it has only expired, or the server's data was reset. */
-  async #lose(run: Run, error: unknown, signal: AbortSignal): Promise<void> {
+  async #lose(error: unknown, signal: AbortSignal): Promise<void> {
     const deleted = this.#hasDeletionNotice
       ? "conversation"
       : await this.#requests.findDeletion(this.#id, this.#place, signal);
     if (signal.aborted) return;
-    if (deleted) {
-      this.#run = undefined;
-      for (const [part, text] of Object.entries(run.parts)) this.#tellChange(part, text, "");
-    }
+    this.#hasDeletionNotice = false;
+    if (deleted) this.forget();
     // Applications need not stop a follower after the run's end, so that one must not subscribe again.
-    const mayGoOn = this.#canReset && (this.outlivesEnd || !this.isDormant) && !signal.aborted;
+    const mayGoOn = this.#canReset && (this.isOwned || !this.isDormant) && !signal.aborted;
     if (deleted === "conversation" && mayGoOn) return this.#awaitSuccessor(error as StatuswireError);
-    if (deleted || !this.isDormant) return this.end(error);
+    if (deleted) return this.end(error);
     // The event of a deletion follows the deletion itself, so it may still come.
+    if (!this.isDormant) return this.#endUntilDeleted(error);
     this.#loading = undefined;
     this.isLoading = false;
     this.#isFinal = true;
+  }
+
+  #endUntilDeleted(error: unknown): void {
+    const forget = (): void => {
+      this.#unwatch?.();
+      this.forget();
+      this.valueChanged();
+    };
+    this.end(error);
+    if (!this.outlivesEnd || this.reason !== error) return;
+    this.#unwatch = watchLosses(this.host.client, this.conversation, this.#place.after, {
+      onLost: forget,
+      onDeleted: forget,
+      onRunDeleted: ({ run }) => run === this.#id && forget(),
+    });
   }
 
   /** Gets the counts of the steps, which change without an event of the run. Statuses are not held meanwhile. */
@@ -270,7 +308,7 @@ export class RunFollower extends Tracker {
   #replace({ run, place }: Snapshot): void {
     this.#hasDeletionNotice = false;
     this.#awaitsSuccessor = false;
-    const before = this.#run;
+    const before = this.#run ?? this.#lostRun;
     const changes = Object.keys({ ...before?.parts, ...run.parts }).map(
       (part) => [part, textOf(before, part), textOf(run, part)] as const,
     );
@@ -282,6 +320,7 @@ export class RunFollower extends Tracker {
       return;
     }
     this.#run = run;
+    this.#lostRun = undefined;
     this.#seen.attempt ??= run.attempt;
     if (this.#seen.attempt !== run.attempt) this.#answer = this.#answerer();
     if (run.attempt !== before?.attempt) this.#ordinary.clear();
@@ -319,13 +358,15 @@ export class RunFollower extends Tracker {
     if (!this.isDormant) return; // the application has stopped it
     const check = (): void => void this.#checkEnded();
     const upTo = this.#applied.get("workflow") ?? this.#place.after;
-    this.#unwatch = watchEndedRun(this.host.client, {
-      run,
-      upTo,
-      isFinal: () => this.#isFinal,
+    this.#unwatch = lookoutOf(this.host.client).add({
+      conversation: this.conversation,
       isChecking: () => this.#loading !== undefined,
       check,
-      checkSoon: () => this.#refresh.request(),
+      compare: (before, now) => {
+        const when = whenToCheck({ run, upTo, isFinal: this.#isFinal }, before, now);
+        if (when === "now") check();
+        if (when === "soon") this.#refresh.request();
+      },
     });
     if (hasChanged) check();
   }

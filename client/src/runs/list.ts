@@ -75,6 +75,12 @@ export class RunList extends Tracker {
     this.#stepChanges.cancel();
   }
 
+  protected forget(): void {
+    this.#runs = [];
+    this.#hasMore = false;
+    for (const hints of [this.#hints, this.#stepHints, this.#parentHints]) hints.clear();
+  }
+
   protected onGap(): void {
     this.#needsList = true;
     void this.#work();

@@ -8,6 +8,7 @@ import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import { isNotTheirs } from "../stores/access.ts";
 import { Following, type Standing } from "../stores/following.ts";
+import { isLoss, mayRegain } from "../stores/loss.ts";
 import { MissingConversation } from "../stores/missing.ts";
 import type { Site } from "../stores/site.ts";
 import type { SubscriptionState } from "../subscription.ts";
@@ -31,6 +32,7 @@ export abstract class Tracker implements Standing {
   readonly #missing: MissingConversation;
   #following: Following<Status["metadata"]> | undefined;
   #failure: StatuswireError | undefined;
+  #hasAccess = false; // a request has succeeded, and nothing was lost since
 
   constructor(host: Host, conversation: string, changed: () => void) {
     this.host = host;
@@ -45,13 +47,19 @@ export abstract class Tracker implements Standing {
   /** The subscription has begun, waits for a limit, or has missed statuses for good. */
   protected abstract onGap(): void;
 
+  /** Drops the value, by the rule of stores/loss.ts. */
+  protected abstract forget(): void;
+
   /** The conversation was deleted, with its runs. */
   protected onDeleted(): void {
+    this.forget();
     this.onGap();
+    this.changed();
   }
 
   /** It is reported as ended because the conversation is missing, but begins if access arrives. */
   get isOverdue(): boolean {
+    if (this.#missing.loss) return true;
     if (this.waitsForAccess) return false;
     const isStillMissing = this.#missing.isOverdue && isNotTheirs(this.obstacle);
     return isStillMissing || this.#following?.isOverdue === true;
@@ -66,7 +74,8 @@ export abstract class Tracker implements Standing {
   }
 
   get reason(): StatuswireError | undefined {
-    return this.session.signal.aborted || this.isDormant ? this.#failure : (this.#following?.reason ?? this.obstacle);
+    if (this.session.signal.aborted || this.isDormant) return this.#failure;
+    return this.#missing.loss ?? this.#following?.reason ?? this.obstacle;
   }
 
   readonly retry = (): void => {
@@ -109,9 +118,23 @@ export abstract class Tracker implements Standing {
   protected end(error?: unknown): void {
     if (this.session.signal.aborted) return;
     const wasDormant = this.isDormant;
+    const { client } = this.host;
+    if (isLoss(client, error)) {
+      this.#hasAccess = false;
+      this.forget();
+      if (this.session.signal.aborted) return; // the application has stopped it in a callback
+    }
     this.stop();
-    if (!(error instanceof ClosedError)) this.#failure = error as StatuswireError | undefined;
-    if (!wasDormant || this.#failure) this.changed();
+    if (mayRegain(client, error)) void this.#regain(error as StatuswireError);
+    else if (!(error instanceof ClosedError)) this.#failure = error as StatuswireError | undefined;
+    if (!wasDormant || this.reason) this.changed();
+  }
+
+  async #regain(loss: StatuswireError): Promise<void> {
+    const { signal } = (this.session = new AbortController());
+    this.obstacle = loss;
+    await this.#missing.waitAfter(loss, signal);
+    if (!signal.aborted) this.start();
   }
 
   /** Reports a change of the value also while it is dormant. */
@@ -137,6 +160,11 @@ export abstract class Tracker implements Standing {
       if (state !== "ended" || isOverdue) this.changed();
       else this.end(reason);
     };
+    const onLost = (error: StatuswireError): void => {
+      from = undefined;
+      if (this.#following?.hasBegun) this.end(error);
+      else if (this.#hasAccess) this.onGap(); // a request decides: the grant may cover only that
+    };
     const onReady = (): void => (from ? undefined : this.onGap());
     this.#following = new Following(
       this.host,
@@ -146,6 +174,8 @@ export abstract class Tracker implements Standing {
         onStatus: (status) => this.onStatus(status),
         onTruncated: () => this.onGap(),
         onDeleted: () => this.onDeleted(),
+        onRunDeleted: () => {},
+        onLost,
         onReady,
         onLimited: onReady,
         changed,
@@ -162,13 +192,14 @@ export abstract class Tracker implements Standing {
         const reply = await request();
         throwIfAborted(signal);
         this.obstacle = undefined;
+        this.#hasAccess = true;
         this.#missing.reset();
         return reply;
       } catch (error) {
         throwIfAborted(signal);
         const { state } = this.host.client;
         if (!(error instanceof StatuswireError) || state === "closed" || state === "refused") throw error;
-        if (againOf(error) === "never" && (!isNotTheirs(error) || this.isDormant)) {
+        if (againOf(error) === "never" && (!isNotTheirs(error) || this.#hasAccess)) {
           this.#missing.reset();
           throw error;
         }

@@ -86,6 +86,12 @@ export class Backfill<M> {
     void this.#read(unsubscribed, categories);
   }
 
+  /** The timeline has dropped all that was read. */
+  forget(): void {
+    this.stop();
+    this.#loaded.clear();
+  }
+
   stop(): void {
     this.#loading?.abort.abort();
     this.#loading = this.reason = undefined;

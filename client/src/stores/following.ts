@@ -2,12 +2,13 @@
 
 import { retryMillis } from "../context.ts";
 import { pause, throwIfAborted } from "../deferred.ts";
-import { LimitError, type StatuswireError } from "../errors.ts";
-import type { Deletion, Truncation } from "../events.ts";
+import { AccessError, LimitError, type StatuswireError } from "../errors.ts";
+import type { Truncation } from "../events.ts";
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Subscription, SubscriptionState } from "../subscription.ts";
 import { accessArrived, isNotTheirs } from "./access.ts";
+import { type Holder, isLoss, mayRegain, watchLosses } from "./loss.ts";
 import { MissingConversation } from "./missing.ts";
 import type { Site } from "./site.ts";
 import { endOthers } from "./store.ts";
@@ -21,10 +22,10 @@ export interface Standing {
   retry(): void;
 }
 
-export interface Followed<M> {
+/** `onRunDeleted` is called only while the categories lack `workflow`, which has those events. */
+export interface Followed<M> extends Holder {
   onStatus(status: Status<M>): void;
   onTruncated(truncation: Truncation): void;
-  onDeleted(deletion: Deletion): void;
   /** The subscription has begun, or begun again, or has other categories now. */
   onReady?(): void;
   /** A limit keeps the subscription from beginning. What is stored can be read meanwhile. */
@@ -44,7 +45,10 @@ export class Following<M> implements Standing {
   #subscription: Subscription<M> | undefined;
   #wasLimited = false;
   #state: SubscriptionState = "offline";
-  reason: StatuswireError | undefined;
+  #reason: StatuswireError | undefined;
+  #runSequence: number | undefined; // of the last status of a run that the holder has got
+  #unwatch: (() => void) | undefined;
+  hasBegun = false;
 
   /** Begins with the last status of each category, or behind a place. */
   constructor(site: Pick<Site, "client" | "lingering">, conversation: string, categories: readonly string[] | undefined, followed: Followed<M>, from?: Place) {
@@ -61,9 +65,13 @@ export class Following<M> implements Standing {
     return this.isOverdue ? "ended" : this.#state;
   }
 
+  get reason(): StatuswireError | undefined {
+    return (this.isOverdue ? this.#missing.loss : undefined) ?? this.#reason;
+  }
+
   /** It is reported as ended because the conversation is missing, but begins if access arrives. */
   get isOverdue(): boolean {
-    return this.#missing.isOverdue && this.#state === "waiting" && isNotTheirs(this.reason);
+    return this.#missing.isOverdue && this.#state === "waiting" && this.#reason instanceof AccessError;
   }
 
   /** How far everything was handed over; undefined while that is not known. */
@@ -84,11 +92,46 @@ export class Following<M> implements Standing {
   /** Has it follow others. */
   show(categories: readonly string[] | undefined): void {
     this.#categories = categories;
+    this.#watchRuns();
     if (this.#subscription !== undefined) void this.#filter(this.#subscription);
+  }
+
+  /** Call it with each status that is kept, so that its run's deletion is reported. */
+  holds({ run, sequence }: Status<unknown>): void {
+    if (run === undefined) return;
+    this.#runSequence = sequence;
+    this.#watchRuns();
   }
 
   stop(): void {
     this.#leaving.abort();
+    this.#unwatch?.();
+  }
+
+  #watchRuns(): void {
+    const hasEvents = !this.#categories?.length || this.#categories.includes("workflow");
+    if (hasEvents || this.#runSequence === undefined || this.#leaving.signal.aborted) return;
+    // The subscription reports the other losses.
+    const holder = { onLost: () => {}, onDeleted: () => {}, onRunDeleted: this.#followed.onRunDeleted };
+    this.#unwatch ??= watchLosses(this.#site.client, this.#conversation, this.#runSequence, holder);
+  }
+
+  /** If access returns, it begins anew. */
+  #forget(error: StatuswireError): void {
+    this.#unwatch?.();
+    this.#from = this.#subscription = this.#runSequence = this.#unwatch = undefined;
+    if (!this.#leaving.signal.aborted) this.#followed.onLost(error);
+  }
+
+  async #end(error: StatuswireError | undefined): Promise<void> {
+    const { client } = this.#site;
+    const { signal } = this.#leaving;
+    if (error && isLoss(client, error)) this.#forget(error);
+    if (!error || signal.aborted || !mayRegain(client, error)) return this.#stands("ended", error);
+    const due = this.#missing.waitAfter(error, signal);
+    this.#stands("waiting", error);
+    await due;
+    if (!signal.aborted) await this.#begin();
   }
 
   async #begin(): Promise<void> {
@@ -99,13 +142,14 @@ export class Following<M> implements Standing {
         return this.#subscribe(categories);
       });
       this.#subscription = subscription;
+      this.hasBegun = true;
       this.#missing.reset();
       accessArrived(this.#site.client, this.#conversation);
-      if (subscription.state === "ended") this.#stands("ended", await subscription.closed);
+      if (subscription.state === "ended") void this.#end(await subscription.closed);
       else if (categories !== this.#categories) await this.#filter(subscription);
       else this.#ready();
     } catch (error) {
-      this.#stands("ended", error as StatuswireError);
+      void this.#end(error as StatuswireError);
     }
   }
 
@@ -123,7 +167,7 @@ export class Following<M> implements Standing {
         if (state !== "ended" && (!isAgain || state !== "catching up" || this.#subscription !== undefined)) this.#stands(state, reason);
       },
       onEnd: (error) => {
-        if (this.#subscription !== undefined) this.#stands("ended", error); // before that, it may be retried
+        if (this.#subscription !== undefined) void this.#end(error); // before that, it may be retried
       },
     });
   }
@@ -133,7 +177,7 @@ export class Following<M> implements Standing {
     try {
       await this.#whenThereIsRoom(async () => {
         if (categories === this.#categories) await subscription.setCategories(categories); // else another one is on its way
-      });
+      }, subscription);
       if (subscription.state === "ended") return;
       this.#stands(subscription.state, subscription.reason);
       if (categories === this.#categories) this.#ready();
@@ -147,14 +191,15 @@ export class Following<M> implements Standing {
    * conversation to the next, and for a while both are there. A conversation that is not there
    * yet is waited for.
    */
-  async #whenThereIsRoom<T>(act: () => Promise<T>): Promise<T> {
+  async #whenThereIsRoom<T>(act: () => Promise<T>, changing?: Subscription<M>): Promise<T> {
     const { signal } = this.#leaving;
     for (let attempt = 0; ; ) {
       endOthers(this.#site.lingering, this.#conversation);
       try {
         return await act();
       } catch (error) {
-        if (!(error instanceof LimitError || isNotTheirs(error)) || this.#state === "ended") throw error;
+        if (!(error instanceof LimitError || isNotTheirs(error)) || changing?.state === "ended") throw error;
+        if (isNotTheirs(error) && !changing) this.#forget(error as StatuswireError);
         this.#stands(this.#subscription?.state ?? "waiting", error as StatuswireError);
         if (error instanceof LimitError) await pause(retryMillis(attempt++, error.retryAfterMillis), signal);
         else await this.#missing.wait(signal);
@@ -170,7 +215,7 @@ export class Following<M> implements Standing {
   #stands(state: SubscriptionState, reason: StatuswireError | undefined): void {
     if (this.#leaving.signal.aborted) return;
     this.#state = state;
-    this.reason = reason;
+    this.#reason = reason;
     this.#followed.changed();
     if (this.#wasLimited || this.#subscription || state !== "waiting" || !(reason instanceof LimitError)) return;
     this.#wasLimited = true;

@@ -2,8 +2,8 @@
 
 import type { Status } from "../status.ts";
 import { readNewest } from "./backfill.ts";
-import { Deletions } from "./deletions.ts";
 import { Following, type Standing } from "./following.ts";
+import { Deletions } from "./loss.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
 
@@ -38,6 +38,7 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
       let searching = new AbortController();
       let deletions = new Deletions();
       const note = (status: Status<M>): void => {
+        following.holds(status);
         if (!deletions.covers(status) && status.sequence >= (progress?.status.sequence ?? 0)) progress = readProgress(status) ?? progress;
       };
       const search = async ({ signal }: AbortController): Promise<void> => {
@@ -70,13 +71,14 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
         }
         searchIfNeeded();
       };
-      const following = new Following<M>(site, conversation, categories, {
+      const forget = (): void => {
+        searching.abort();
+        [latest, progress, searching, deletions] = [{}, undefined, new AbortController(), new Deletions()];
+      };
+      const following: Following<M> = new Following<M>(site, conversation, categories, {
         onStatus: take,
         onTruncated({ reason }) {
-          if (reason === "reset") {
-            searching.abort();
-            [latest, progress, searching, deletions] = [{}, undefined, new AbortController(), new Deletions()];
-          }
+          if (reason === "reset") forget();
           changed();
         },
         onDeleted({ lastSequence }) {
@@ -84,6 +86,11 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
           dropDeleted();
           changed();
         },
+        onRunDeleted(event) {
+          if (deletions.note(event)) dropDeleted();
+          changed();
+        },
+        onLost: forget,
         onReady: searchIfNeeded,
         onLimited: () => void preview(searching),
         changed,

@@ -3,7 +3,7 @@
 
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
-import { Deletions } from "./deletions.ts";
+import { Deletions } from "./loss.ts";
 
 export const isDelta = ({ append }: Status<unknown>): boolean => append !== undefined;
 
@@ -30,9 +30,14 @@ export class StatusList<M> {
     }
   }
 
-  /** False for a status of a deleted run. The event of a deletion removes those, also while the list is held. */
-  #admit(status: Status<M>): boolean {
+  /** If the status reports a run's deletion, that run's statuses are removed, also while the list is held. */
+  noteDeletion(status: Status<unknown>): void {
     if (this.#deletions.note(status)) this.#dropDeleted();
+  }
+
+  /** False for a deleted status. */
+  #admit(status: Status<M>): boolean {
+    this.noteDeletion(status);
     return !this.#deletions.covers(status);
   }
 
@@ -46,7 +51,7 @@ export class StatusList<M> {
     for (const list of [this.#all, this.#unseen, this.#held ?? []]) list.splice(0, list.length, ...list.filter((other) => !this.#deletions.covers(other)));
   }
 
-  /** What was there is of another stream. */
+  /** What was there is lost, or is of another stream. */
   clear(): void {
     this.#all = [];
     this.#deletions = new Deletions();

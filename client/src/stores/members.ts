@@ -3,6 +3,7 @@
 import type { StatuswireError } from "../errors.ts";
 import type { Member } from "../presence.ts";
 import { isNotTheirs } from "./access.ts";
+import { mayRegain } from "./loss.ts";
 import { MissingConversation } from "./missing.ts";
 import type { Site } from "./site.ts";
 import { idle, live, type Store } from "./store.ts";
@@ -39,16 +40,18 @@ export const membersOf = (site: Site, conversation: string | undefined): Store<M
       };
       const watch = async (): Promise<void> => {
         let reason: StatuswireError | undefined;
+        let isMissing = false;
         try {
           const presence = await site.client.conversation(conversation).presence({ signal, onChange: ({ members }) => set(members, undefined) });
           reason = await presence.closed;
         } catch (error) {
           reason = error as StatuswireError;
-          if (isNotTheirs(error)) {
-            set([], reason);
-            await missing.wait(signal);
-            return signal.aborted ? undefined : watch();
-          }
+          isMissing = isNotTheirs(error);
+        }
+        if (isMissing || (reason && mayRegain(site.client, reason))) {
+          set([], reason);
+          await missing.wait(signal);
+          return signal.aborted ? undefined : watch();
         }
         missing.reset();
         isEnded = true;

@@ -3,6 +3,7 @@
 
 import type { Client } from "../client.ts";
 import { pause, unlessAborted } from "../deferred.ts";
+import type { StatuswireError } from "../errors.ts";
 import { accessOf } from "./access.ts";
 
 const overdueMillis = 7_000;
@@ -15,6 +16,8 @@ export class MissingConversation {
   #dueAt: number | undefined;
   #hadLastTry = false;
   isOverdue = false;
+  /** How access ended, if the wait began with that. It stays the reason. */
+  loss: StatuswireError | undefined;
 
   /** `changed` is called when the wait becomes overdue, and when `retry` undoes that. */
   constructor(host: { readonly client: Client }, conversation: string, changed: () => void) {
@@ -32,10 +35,18 @@ export class MissingConversation {
     waiting.abort();
   }
 
+  /** Waits for access that has ended. That is overdue at once. */
+  waitAfter(loss: StatuswireError, signal: AbortSignal): Promise<void> {
+    this.loss = loss;
+    this.isOverdue = true;
+    return this.wait(signal);
+  }
+
   /** Call it after any other outcome. */
   reset(): void {
     this.#refusals = 0;
     this.#dueAt = undefined;
+    this.loss = undefined;
     this.isOverdue = this.#hadLastTry = false;
   }
 

@@ -5,6 +5,7 @@ import type { Truncation } from "../events.ts";
 import type { HistoryOptions } from "../history.ts";
 import type { Status } from "../status.ts";
 import { isNotTheirs } from "./access.ts";
+import { Deletions, isLoss, watchLosses } from "./loss.ts";
 import { MissingConversation } from "./missing.ts";
 import { Older } from "./older.ts";
 import type { Site } from "./site.ts";
@@ -72,9 +73,10 @@ export const pagesOf = <M>(site: Site, conversation: string | undefined, options
   conversation === undefined ? idle<HistoryPages<M>>(nothing) : site.shared(["history", conversation, options], () =>
     live<HistoryPages<M>>(nothing, (changed) => {
       let reader: Reader<M>;
-      const start = (): void => {
+      const start = (loss?: StatuswireError): void => {
         reader = new Reader<M>(site, conversation, options, changed, start);
         reader.more();
+        if (loss) reader.report(loss);
       };
       start();
       return { value: () => reader.value, stop: () => reader.stop() };
@@ -89,6 +91,9 @@ class Reader<M> {
   readonly #changed: () => void;
   readonly #leaving = new AbortController();
   readonly #older: Older<M>;
+  readonly #replace: (loss?: StatuswireError) => void;
+  readonly #deletions = new Deletions();
+  #unwatch: (() => void) | undefined;
   #statuses: readonly Status<M>[] = [];
   #olderCount = 0; // of #statuses; they do not count towards `last`
   #truncated: Truncation | undefined;
@@ -99,30 +104,27 @@ class Reader<M> {
   #reason: StatuswireError | undefined;
 
   /** `replace` starts another reader in place of this one. */
-  constructor(site: Site, conversation: string, options: PagesOptions, changed: () => void, replace: () => void) {
+  constructor(site: Site, conversation: string, options: PagesOptions, changed: () => void, replace: (loss?: StatuswireError) => void) {
     this.#site = site;
     this.#missing = new MissingConversation(site, conversation, changed);
     this.#conversation = conversation;
     this.#options = options;
     this.#changed = changed;
+    this.#replace = replace;
     this.#older = new Older({
       read: (page) => this.#history({ ...page, last: Math.min(Math.ceil(this.#pageSize), maxOlderPage) }),
       prepend: (statuses) => {
         this.#statuses = [...statuses, ...this.#statuses];
         this.#olderCount += statuses.length;
       },
-      restart: () => {
-        if (this.#leaving.signal.aborted) return;
-        this.stop();
-        replace();
-      },
-      changed,
+      restart: this.#restart,
+      changed: () => (isLoss(site.client, this.#older.reason) ? this.#restart(this.#older.reason) : changed()),
     });
   }
 
   get value(): HistoryPages<M> {
     return {
-      statuses: this.#statuses,
+      statuses: this.#shown,
       isLoading: this.#isLoading && !this.#missing.isOverdue,
       hasMore: this.#hasMore,
       reason: this.#reason ?? this.#older.reason,
@@ -132,6 +134,12 @@ class Reader<M> {
       truncated: this.#truncated,
       loadOlder: this.#older.load,
     };
+  }
+
+  /** The same array, unless a run was deleted. */
+  get #shown(): readonly Status<M>[] {
+    const kept = this.#statuses.filter((status) => !this.#deletions.covers(status));
+    return kept.length < this.#statuses.length ? kept : this.#statuses;
   }
 
   get #pageSize(): number {
@@ -148,6 +156,32 @@ class Reader<M> {
 
   stop(): void {
     this.#leaving.abort();
+    this.#unwatch?.();
+  }
+
+  /** Shows why the last reader was dropped, and not that this one loads. */
+  report(loss: StatuswireError): void {
+    this.#reason = loss;
+    this.#missing.isOverdue = true;
+  }
+
+  /** Drops everything. The next reader shows what is there now, or why nothing is. */
+  readonly #restart = (loss?: StatuswireError): void => {
+    if (this.#leaving.signal.aborted) return;
+    this.stop();
+    this.#replace(loss);
+  };
+
+  #watch(): void {
+    const after = this.#statuses.at(-1)?.sequence;
+    if (after === undefined) return;
+    this.#unwatch ??= watchLosses(this.#site.client, this.#conversation, after, {
+      onLost: this.#restart,
+      onDeleted: () => this.#restart(),
+      onRunDeleted: (event) => {
+        if (this.#deletions.note(event)) this.#changed();
+      },
+    });
   }
 
   /** Reads the part of the history that the filters and `range` select. */
@@ -180,6 +214,7 @@ class Reader<M> {
       this.#ahead = page.splice(pageSize);
       this.#reason = undefined;
     } catch (error) {
+      if (this.#statuses.length + page.length > 0 && isLoss(this.#site.client, error)) return this.#restart(error as StatuswireError);
       this.#rest = undefined;
       this.#reason = error as StatuswireError;
       const isMissing = isNotTheirs(error) || isNotTheirs(this.#reason.cause); // a new token is still unchecked
@@ -191,6 +226,7 @@ class Reader<M> {
     }
     if (this.#leaving.signal.aborted) return;
     this.#statuses = [...this.#statuses, ...page];
+    this.#watch();
     this.#isLoading = false;
     this.#missing.reset();
     this.#changed();

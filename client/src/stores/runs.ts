@@ -29,7 +29,7 @@ export const followedBy = (
 ): Store<RunView> =>
   live(
     noRun,
-    (changed) => track(noRun, () => Object.assign(make(changed), { outlivesEnd: true }), changed),
+    (changed) => track(noRun, () => Object.assign(make(changed), { outlivesEnd: true, isOwned: true }), changed),
     site.lingering,
     conversation,
   );

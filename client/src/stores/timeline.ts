@@ -71,14 +71,19 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
     let { categories } = this.#options;
     let isReady = false; // the subscription has these categories
     const key = keyOf("list", conversation, this.#options.persist);
-    const backfill = new Backfill<M>(site, conversation, (statuses) => list.addStored(statuses, limit()), changed);
+    const addStored = (statuses: readonly Status<M>[]): void => {
+      list.addStored(statuses, limit());
+      for (const status of statuses) following.holds(status);
+    };
+    const backfill = new Backfill<M>(site, conversation, addStored, changed);
     const fill = (): void => {
       if (isReady) backfill.load(categories, limit());
     };
     list.hold(this.#options.paused === true);
-    const following = new Following<M>(site, conversation, categories, {
+    const following: Following<M> = new Following<M>(site, conversation, categories, {
       onStatus(status) {
         list.add(status, limit());
+        following.holds(status);
         changed();
       },
       onTruncated: (truncation) => {
@@ -94,6 +99,16 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         list.deleteUpTo(lastSequence);
         changed();
       },
+      onRunDeleted(event) {
+        list.noteDeletion(event);
+        changed();
+      },
+      onLost: () => {
+        isReady = false;
+        this.#truncated = undefined;
+        list.clear();
+        backfill.forget();
+      },
       onReady() {
         isReady = true;
         fill();
@@ -101,6 +116,7 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
       onLimited: () => backfill.preview(categories, limit()),
       changed,
     }, this.#place ?? keptPlace(key));
+    for (const status of list.shown(undefined, Infinity, true)) following.holds(status);
     this.#redraw = () => {
       list.hold(this.#options.paused === true);
       const isOther = categories?.join() !== this.#options.categories?.join();

@@ -7,7 +7,7 @@ import { ClosedError } from "../errors.ts";
 import { RunFollower } from "../runs/follower.ts";
 import { isRunId } from "../runs/ids.ts";
 import { isNotFound, maxPageSize, RunRequests } from "../runs/requests.ts";
-import { hasEnded, revOf, type Run, type RunSummary } from "../runs/run.ts";
+import { hasEnded, isDeletion, revOf, type Run, type RunSummary } from "../runs/run.ts";
 import { type Host, Tracker } from "../runs/tracker.ts";
 import type { Status } from "../status.ts";
 import type { Standing } from "../stores/following.ts";
@@ -34,6 +34,8 @@ export interface TurnsView extends Standing {
 }
 
 const concurrentGets = 8;
+/** The hint of a deletion, in place of a rev. */
+const deleted = Infinity;
 const cachedConversations = 20;
 /** The runs of the conversations that a client followed last, so that going back costs one list. */
 const caches = new WeakMap<Client, Map<string, Map<string, Run>>>();
@@ -62,8 +64,10 @@ export class TurnFollower extends Tracker {
   #working: AbortSignal | undefined; // of the session that has a loop running
   #hasLoaded = false;
   #needsClearing = false;
-  /** How often the turns were dropped because the conversation was deleted. */
-  deletions = 0;
+  /** How often all turns were dropped, because the conversation was deleted or access had ended. */
+  losses = 0;
+  /** How many single turns were dropped because they were deleted. */
+  deletedTurns = 0;
 
   constructor(host: Host, conversation: string, options: TurnsOptions) {
     const requests = new RunRequests(host.client, conversation);
@@ -154,23 +158,25 @@ export class TurnFollower extends Tracker {
     void this.#work();
   }
 
-  /** The next list clears the turns, because a request that is under way could bring them back. */
-  protected override onDeleted(): void {
-    this.#needsClearing = true;
-    this.onGap();
+  protected forget(): void {
+    this.#clear();
+    this.#needsClearing = true; // a request that is under way could bring the turns back
+    this.losses++;
   }
 
   #clear(): void {
     this.#needsClearing = false;
     this.#stopFollowers();
     for (const runs of [this.#runs, this.#cache, this.#hints, this.#others]) runs.clear();
-    this.deletions++;
   }
 
   protected onStatus(status: Status): void {
     const rev = revOf(status);
+    if (isDeletion(status)) this.#others.delete(status.run as string);
     if (status.snapshot || rev === undefined || !isRunId(status.run) || this.#others.has(status.run)) return;
-    this.#hints.set(status.run, rev);
+    // After a deletion, a new run with the same id counts its rev from 1.
+    const isDeleted = isDeletion(status) || this.#hints.get(status.run) === deleted;
+    this.#hints.set(status.run, isDeleted ? deleted : rev);
     void this.#work();
   }
 
@@ -256,6 +262,8 @@ export class TurnFollower extends Tracker {
     this.#hints.delete(id);
     if ((this.#runs.get(id)?.rev ?? 0) >= rev) return;
     const summary = await this.#get(id, false, signal);
+    const known = this.#runs.get(id);
+    if (rev === deleted && known && (!summary || oldestFirst(known, summary) !== 0)) this.#drop(id);
     if (summary === undefined) return;
     if (this.#isWanted(summary)) this.#put(await this.#load(summary, signal));
     else this.#others.add(id);
@@ -308,13 +316,19 @@ export class TurnFollower extends Tracker {
     if (state === "ended" || isNotFound(reason)) {
       follower.stop();
       this.#followers.delete(id);
-      if (isNotFound(reason)) this.#runs.delete(id);
+      if (isNotFound(reason)) this.#drop(id);
       else if (reason !== undefined || run === undefined || !hasEnded(run.state)) {
         return this.end(reason ?? new ClosedError("the client was closed"));
       }
       void this.#work();
     }
     this.changed();
+  }
+
+  #drop(id: string): void {
+    this.#runs.delete(id);
+    this.#cache.delete(id);
+    this.deletedTurns++;
   }
 
   #set(run: Run): void {

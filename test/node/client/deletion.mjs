@@ -1,4 +1,4 @@
-// With access in the token, open pages learn that their conversation was deleted, and go on.
+// With access in the token, open pages drop what is deleted or lost, and go on if a new token lets them.
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -13,6 +13,8 @@ import { Server } from "./statuswire.mjs";
 import { transports } from "./transports.mjs";
 import { runsOf } from "../../../client/dist/runs.js";
 import { latestOf } from "../../../client/dist/stores/latest.js";
+import { membersOf } from "../../../client/dist/stores/members.js";
+import { pagesOf } from "../../../client/dist/stores/pages.js";
 import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
 import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
@@ -32,7 +34,13 @@ after(() => server.close());
 
 const becomes = (read, wanted) =>
   until(() => isDeepStrictEqual(read(), wanted), () => `${JSON.stringify(wanted)}; it is ${JSON.stringify(read())}`);
-const tokenFor = (c) => server.sign(`user-${c}`, 3_600, { conversations: [c] });
+/** The ids that the application no longer signs, and how often it was asked for each user's token. */
+const withheld = new Set();
+const signed = new Map();
+const tokenFor = (c) => () => {
+  signed.set(c, (signed.get(c) ?? 0) + 1);
+  return server.sign(`user-${c}`, 3_600, { conversations: withheld.has(c) ? [] : [c] });
+};
 const remove = (c) => server.run("conversation", "delete", c);
 
 /** A page with its own conversation and network. */
@@ -41,7 +49,7 @@ async function openPage(t, transport = transports["a WebSocket"]) {
   const proxy = await Proxy.start(t, server.port);
   const { port, Socket } = await transport(t, Number(new URL(proxy.ws).port));
   const reconnect = { firstMillis: 50, lastMillis: 200 };
-  const site = new Site({ servers: `ws://127.0.0.1:${port}`, token: await tokenFor(c), WebSocket: Socket, reconnect });
+  const site = new Site({ servers: `ws://127.0.0.1:${port}`, token: tokenFor(c), WebSocket: Socket, reconnect });
   t.after(() => site.client.close());
   return {
     c,
@@ -133,6 +141,61 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     });
   }
 
+  const losses = {
+    "a deletion": remove,
+    "a removal": (c) => server.run("token", "revoke", "--user", `user-${c}`),
+  };
+  for (const [name, transport] of Object.entries(transports)) {
+    for (const [loss, act] of Object.entries(losses)) {
+      test(`leaves every store after ${loss} while offline, and not after an outage, over ${name}`, MAY_HANG, async (t) => {
+        const { c, site, show, whileOffline } = await openPage(t, transport);
+        const run = await startRun(service, c, "done", { title: "old" });
+        await run.publish("tool", "old");
+        await run.end("completed");
+        const stores = [
+          new TimelineStore(site, c),
+          latestOf(site, c, ["tool"]),
+          pagesOf(site, c),
+          runListOf(site, c),
+          runOf(site, c, "done"),
+        ].map(show);
+        const members = show(membersOf(site, c));
+        const shown = (text) => () => stores.map((store) => JSON.stringify(store.get()).includes(`"${text}"`));
+        const [all, none] = [true, false].map((isShown) => stores.map(() => isShown));
+        await becomes(shown("old"), all);
+        let wasEmpty = false;
+        for (const store of stores) t.after(store.subscribe(() => (wasEmpty ||= shown("old")().includes(false))));
+        await whileOffline(() => publish(c, "info", "meanwhile"));
+        await until(() => shown("meanwhile")()[0], "the page to catch up");
+        await site.client.renewToken();
+        assert.equal(wasEmpty, false);
+
+        withheld.add(c);
+        await whileOffline(() => act(c));
+        await becomes(shown("old"), none);
+        await becomes(() => [...stores, members].map((store) => store.get().reason?.name), Array(6).fill("AccessError"));
+        const [tokens, since] = [signed.get(c), performance.now()];
+        await until(() => signed.get(c) >= tokens + 2, "two more tokens");
+        assert.ok(performance.now() - since > 1_500, "all stores together ask for a token at most every two seconds");
+
+        withheld.delete(c);
+        await (await startRun(service, c, loss === "a removal" ? "next" : "done", { title: "new" })).publish("tool", "new");
+        await until(() => shown("new")().slice(0, 4).every(Boolean), () => `the stores to go on: ${shown("new")()}`);
+        await becomes(shown("old"), loss === "a removal" ? [true, false, true, true, true] : none);
+      });
+    }
+  }
+
+  test("ends a subscription if no new token lists it", MAY_HANG, async (t) => {
+    const { c, site } = await openPage(t);
+    await publish(c, "info", "old");
+    const subscription = await site.client.conversation(c).subscribe({ snapshot: true, onStatus() {} });
+    withheld.add(c);
+    await remove(c);
+    assert.equal((await subscription.closed).name, "AccessError");
+    assert.ok(signed.get(c) <= 3, `${signed.get(c)} tokens`);
+  });
+
   test("ends a follower that is awaited, and resets one that goes on", MAY_HANG, async (t) => {
     const { c, site } = await openPage(t);
     await (await startRun(service, c, "r")).append("answer", "old");
@@ -150,6 +213,18 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     await becomes(() => [text, lasting.current.state], ["new", "live"]);
   });
 
+  test("takes the text of a completed run back from its follower", MAY_HANG, async (t) => {
+    const { c, site } = await openPage(t);
+    const run = await startRun(service, c, "r");
+    await run.append("answer", "old");
+    await run.end("completed");
+    let text = "";
+    const live = runsOf(site.client, c).follow("r", { onText: (_, piece) => (text += piece), onReset: () => (text = "") });
+    assert.deepEqual([await live.closed, text], [undefined, "old"]);
+    await remove(c);
+    await becomes(() => [text, live.current.run], ["", undefined]);
+  });
+
   test("empties an AG-UI agent, which then takes a new turn", MAY_HANG, async (t) => {
     const project = await newProject(6, ["@ag-ui/client", "rxjs"]);
     t.after(() => project.remove());
@@ -160,7 +235,7 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     const { createPublisher } = await project.load("@statuswire/client/server");
     const c = `c${++count}`;
     const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
-    const client = await connect({ servers: server.ws, WebSocket, token: await tokenFor(c) });
+    const client = await connect({ servers: server.ws, WebSocket, token: tokenFor(c) });
     t.after(() => client.close());
     const send = (request) => streamAgUi(publisher, request, () => of({ type: "RUN_FINISHED", threadId: c, runId: "r" }));
     const agents = [0, 1].map(() => new StatuswireAgent({ client, threadId: c, send }));
@@ -173,6 +248,10 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     };
     await agents[1].connectAgent();
     await say("old");
+    const [turn] = (await runsOf(client, c).list()).runs;
+    await server.run("run", "delete", c, turn.id);
+    await becomes(shown, ["", ""]);
+    await say("second");
     await remove(c);
     await becomes(shown, ["", ""]);
     await say("new");
@@ -187,7 +266,7 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     const { createPublisher, streamChat } = await project.load("@statuswire/client/server");
     const c = `c${++count}`;
     const publisher = createPublisher({ url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") });
-    const client = await connect({ servers: server.ws, WebSocket, token: await tokenFor(c) });
+    const client = await connect({ servers: server.ws, WebSocket, token: tokenFor(c) });
     t.after(() => client.close());
     const textsOf = (messages) => messages.map(({ parts }) => parts.at(-1)?.text);
     let prompt;
@@ -216,6 +295,11 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     await first.sendMessage({ text: "old" });
     const withSavedMessages = open(structuredClone(first.messages));
     await withSavedMessages.sendMessage({ text: "more" });
+    await allShow("ready", "old", "answer", "more", "answer");
+    withheld.add(c);
+    await client.renewToken();
+    await allShow("error");
+    withheld.delete(c);
     await allShow("ready", "old", "answer", "more", "answer");
     await remove(c);
     await allShow("ready");

@@ -55,7 +55,7 @@ for (const [name, Socket] of Object.entries(transports)) {
     await server.run("conversation", "delete", c);
     if (accessInToken) await publish(c, "tool", "new");
     open.get().loadOlder();
-    const wanted = accessInToken ? [["new"], false, undefined] : [range(91, 130), true, "not_theirs"];
+    const wanted = accessInToken ? [["new"], false, undefined] : [[], false, "not_theirs"];
     assert.deepEqual(await settled(open), wanted);
   });
 }

@@ -20,7 +20,7 @@ for (const [c, attributes] of [["alone", 'run="r"'], ["listed", ""]]) {
       await run.publish("tool", `${text} status`);
       await run.append("answer", `${text} text`);
     };
-    host.routes.set(`/token-${c}`, [200, await server.sign("ann", 3_600, { conversations: [c] })]);
+    host.routes.set(`/token-${c}`, async () => [200, await server.sign("ann", 3_600, { conversations: [c] })]);
     await start("old");
     const tag = `<statuswire-run conversation="${c}" token-url="/token-${c}" ${attributes}></statuswire-run>`;
     const page = await openPage(t, browser, { url: host.page(tag) });

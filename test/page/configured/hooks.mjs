@@ -122,7 +122,7 @@ for (const framework of ["react", "vue", "svelte"]) {
     const real = await Server.start(t);
     const { page, publish, line } = await open(t, framework, `${real.http}/readyz`); // an empty page of its origin
     await page.evaluate(() => server.removeMember("demo", "alice"));
-    await shows(line, /^ended \[a,b\] progress ended access_ended feed \[\]/);
+    await shows(line, /^ended \[\] progress ended access_ended feed \[\]/);
     await publish("c");
     await page.evaluate(() => (server.addMember("demo", "alice"), retry()));
     await shows(line, /^live \[a,b,c\].* feed \[demo:c\]/);
