@@ -78,6 +78,8 @@ export type Event =
   | { readonly type: "runs"; readonly client: Client; readonly hasRuns: boolean }
   /** `by` is the status that reports it. */
   | { readonly type: "run deleted"; readonly by: Status }
+  /** The conversation was deleted, or access has ended. */
+  | { readonly type: "lost" }
   | { readonly type: "clear" }
   | { readonly type: "pause"; readonly on: boolean };
 
@@ -107,6 +109,8 @@ export function update(model: Model, event: Event): Model {
       return { ...model, runs: event };
     case "run deleted":
       return withoutRun(model, event.by);
+    case "lost":
+      return withoutContent(model);
     case "clear":
       return { ...model, timeline: clearEntries(model.timeline), pausedAt: null };
     case "pause":
@@ -138,6 +142,12 @@ function linkChanged(model: Model, link: Link, at: number): Model {
 function opening(model: Model, conversation: string, isOtherUser: boolean): Model {
   if (conversation === model.conversation && !isOtherUser) return { ...model, trouble: null };
   return { ...emptyModel, link: model.link, linkedUntil: model.linkedUntil, conversation, timeline: clearEntries(model.timeline) };
+}
+
+function withoutContent(model: Model): Model {
+  const categories = model.categories.map((category) => ({ ...category, count: 0 }));
+  const timeline = clearEntries(model.timeline);
+  return { ...model, categories, timeline, pausedAt: model.pausedAt && timeline, latest: new Map(), gap: null };
 }
 
 function withoutRun(model: Model, by: Status): Model {

@@ -2,7 +2,7 @@
 // categories that are on, so that what was missed comes in the order of the stream.
 
 import { type Client, type Conversation, ConnectionError, type HistoryOptions, type Place, type Status, StatuswireError, type Subscription, UnavailableError, type Welcome } from "@statuswire/client";
-import { isDeletion } from "@statuswire/client/runs";
+import { Deletions, isLoss } from "../../client/src/stores/loss.ts";
 import type { Event } from "./model.ts";
 import { RunsWatch } from "./runs.ts";
 import { isDeletedBy } from "./status.ts";
@@ -40,6 +40,7 @@ export class Watch {
    * the server. The subscription brings nothing twice, so it waits here until the category is on.
    */
   readonly #held = new Map<string, readonly Status[]>();
+  #deletions = new Deletions();
 
   constructor(client: Client, conversation: string, emit: (event: Event) => void, { on, place, start }: Left) {
     this.#client = client;
@@ -86,7 +87,20 @@ export class Watch {
       if (snapshot.truncated) this.#emit({ type: "truncated", reason: "snapshot" });
       for (const status of statuses) this.#take(status);
     }
+    this.#watchLosses(this.#place);
     await this.#follow();
+  }
+
+  /** Whichever categories are on. It shares the subscription of the list of runs. */
+  #watchLosses(from: Place): void {
+    const begun = this.#conversation.subscribe(["workflow"], {
+      from,
+      onStatus: (status) => this.#forgetRun(status),
+      onDeleted: ({ lastSequence }) => this.#forgetUpTo(lastSequence),
+      onEnd: (error) => isLoss(this.#client, error) && this.#failed(error),
+      signal: this.#ending.signal,
+    });
+    begun.catch(() => {});
   }
 
   /** Adds what the timeline showed before a reload, and the last other status of a category that ends with a delta. */
@@ -159,9 +173,11 @@ export class Watch {
         if (reason === "reset") {
           this.#place = { after: 0, seen: {} };
           this.#held.clear();
+          this.#deletions = new Deletions();
         }
         this.#emit({ type: "truncated", reason });
       },
+      onDeleted: ({ lastSequence }) => this.#forgetUpTo(lastSequence),
       onState: (state, reason) => {
         if (reason !== undefined) this.#waits(reason, reason.retryAfterMillis);
         else if (state === "live" || state === "catching up") this.#emit({ type: "following" });
@@ -175,7 +191,8 @@ export class Watch {
 
   #take(status: Status): void {
     const { category, sequence } = status;
-    if (isDeletion(status)) this.#forgetRun(status);
+    this.#forgetRun(status);
+    if (this.#deletions.covers(status)) return;
     const isDelta = this.#runs?.isDelta(status); // the run's card shows it
     if (!this.#on.includes(category)) {
       if (!isDelta) this.#held.set(category, [...(this.#held.get(category) ?? []), status].slice(-timelineLimit));
@@ -186,7 +203,21 @@ export class Watch {
     if (!isDelta) this.#emit({ type: "status", status, at: new Date() });
   }
 
+  /** Both subscriptions report a deletion, and the second report may follow newer statuses. */
+  #forgetUpTo(sequence: number): void {
+    if (sequence <= this.#deletions.upTo) return;
+    this.#deletions.upTo = sequence;
+    this.#forget();
+  }
+
+  #forget(): void {
+    this.#held.clear();
+    this.#emit({ type: "lost" });
+  }
+
+  /** Does nothing unless the status reports a deletion. */
   #forgetRun(by: Status): void {
+    if (!this.#deletions.note(by)) return;
     for (const [category, held] of this.#held) this.#held.set(category, held.filter((status) => !isDeletedBy(status, by)));
     this.#emit({ type: "run deleted", by });
   }
@@ -198,6 +229,11 @@ export class Watch {
   }
 
   #failed(error: unknown): void {
+    if (isLoss(this.#client, error)) {
+      this.#feed?.end();
+      this.#place = undefined;
+      this.#forget();
+    }
     this.#feed = undefined;
     if (this.#client.state === "refused" || this.#client.state === "closed") return; // which is told already
     this.#emit({ type: "trouble", reason: error as StatuswireError, isFinal: true, at: Date.now(), againAt: undefined });

@@ -88,7 +88,7 @@ export function troubleWords({ reason, isFinal }: Trouble, conversation: string)
     case "not_theirs":
       return { title: `“${conversation}” was not found, or you do not have access`, text: "Check the id, or ask its owner to add you.", action: "conversation" };
     case "access_ended":
-      return { title: `You no longer have access to “${conversation}”`, text: "It was deleted, or you were removed from it. Statuses already received are still shown.", action: "conversation" };
+      return { title: `You no longer have access to “${conversation}”`, text: "It was deleted, or you were removed from it.", action: "conversation" };
     default:
       return { title: `Cannot watch “${conversation}”`, text: sentence(reason.message), action: "watch" };
   }

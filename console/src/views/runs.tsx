@@ -4,6 +4,7 @@ import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { shownAttempt } from "../../../client/src/runs/run.ts";
 import { path } from "../api/client.ts";
+import { useReloadAfterDeletion } from "../api/deletions.ts";
 import { refreshMillis, useResource } from "../api/hooks.ts";
 import type { Question, Run } from "../api/types.ts";
 import { href, runHref } from "../router.ts";
@@ -25,6 +26,7 @@ const shortDuration = (text: string | undefined): string | undefined => text?.re
 
 export function RunView({ conversation, id }: { conversation: string; id: string }): VNode {
   const reply = useResource<Run>(path`/conversations/${conversation}/runs/${id}`, refreshMillis, { isFinal });
+  useReloadAfterDeletion(conversation, reply.reload);
   const ending = useEnding(reply.reload);
   const statuses = <a class="button small" href={href(`conversations/${conversation}/history`, { run: id })}>Show its statuses</a>;
   if (reply.error?.code === 404) {

@@ -3,6 +3,7 @@
 import type { VNode } from "preact";
 import { useCallback, useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, path } from "../api/client.ts";
+import { useReloadAfterDeletion } from "../api/deletions.ts";
 import { useFeed } from "../api/feed.ts";
 import { useAction } from "../api/hooks.ts";
 import type { StatusPage, StoredStatus, TestPublished } from "../api/types.ts";
@@ -34,6 +35,7 @@ export function Live({ conversation, categories }: Props): VNode {
   const { may } = useSession();
   const [live, setLive] = useState(true);
   const feed = useFeed(path`/conversations/${conversation}/history`, {}, statusesOf, live, countJoined);
+  useReloadAfterDeletion(conversation, feed.reload);
   return (
     <div class={may.operate ? "with-aside" : undefined}>
       {may.operate && <Publish conversation={conversation} categories={categories} />}
@@ -54,6 +56,7 @@ export function History({ conversation, categories, query }: Props & { query: UR
   const separate = query.get("deltas") === "separate";
   const filtered = Boolean(filters.q || filters.categories || filters.min_priority);
   const feed = useFeed(path`/conversations/${conversation}/history`, { ...filters, ...periodOf(query) }, statusesOf, false, separate ? undefined : countJoined);
+  useReloadAfterDeletion(conversation, feed.reload);
   return (
     <Card title="History" lead={audited} actions={<button type="button" class="small" onClick={feed.reload}>Refresh</button>}>
       <Filters path={`conversations/${conversation}/history`} query={query} fields={[

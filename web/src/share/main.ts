@@ -44,8 +44,6 @@ function showLink(conversation: string, run: string | undefined, token: string, 
     element.runUrl = `#${new URLSearchParams({ conversation })}&run={run}&${new URLSearchParams({ token })}`;
     return;
   }
-  // The element has no subscription after the run's end, so it would not notice a deleted conversation.
-  client.conversation(conversation).subscribe(["workflow"], { onStatus: () => {} }).then(({ closed }) => closed).then(check, check);
   element.addEventListener("statuswire-change", ({ detail: { runs: [shown] } }) => {
     document.title = shown ? `${defaultLabels[shownStateOf(shown)]}: ${titleOf(shown)}` : "Statuswire";
   });
@@ -63,4 +61,5 @@ function start(): void {
 addEventListener("hashchange", () => location.reload());
 showDeadPathsAsText();
 defaultsOf(RunElement).opensAtError = true;
+defaultsOf(RunElement).isLink = true;
 start();
