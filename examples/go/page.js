@@ -23,6 +23,11 @@ for (const { id, title } of await get("conversations")) {
   section.querySelector("h2").textContent = title;
   section.querySelector("button").onclick = () => fetch(`conversations/${id}/report`, { method: "POST" });
   document.querySelector("main").append(section);
-  const statuses = await client.conversation(id).subscribe(["progress"], { snapshot: true, onStatus: ({ text }) => show(text) });
-  statuses.closed.then((error) => error && show(error.message)); // the user may not see it any more
+  const clear = (why) => section.querySelector("ol").replaceChildren(why);
+  await client.conversation(id).subscribe(["progress"], {
+    snapshot: true,
+    onStatus: ({ text }) => show(text),
+    onDeleted: () => clear("Deleted."),
+    onEnd: (error) => clear(error.message), // the user may not see it any more
+  });
 }

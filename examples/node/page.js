@@ -33,7 +33,10 @@ for (const { id, title } of await get("conversations")) {
   document.querySelector("main").append(section);
   for (const category of ["engine", "tool", "info"]) {
     nc.subscribe(`status.${id}.${category}`, {
-      callback: (error, message) => show(error ? error.message : message.json().text), // an error: the user may not see it any more
+      callback(error, message) {
+        if (error || message.headers.has("Status-Deleted")) section.querySelector("ol").replaceChildren(); // the user may not see it any more
+        show(error ? error.message : message.json().text);
+      },
     });
   }
 }

@@ -7,9 +7,15 @@ const client = createClient({ servers: "/ws", token: getToken, onEvent: () => sh
 const showConnection = () => (line.textContent = `${client.state} ${client.reason?.message ?? ""}`);
 const isFilteredOut = (category) => select.value !== "" && category !== select.value;
 
-function show({ category, text, metadata, append }) {
+function clear(why) {
+  list.replaceChildren(why);
+  bar.hidden = true;
+}
+
+function show({ category, text, metadata, append, run }) {
+  if (run && metadata.run_event === "deleted") for (const item of [...list.children]) if (item.run === run) item.remove();
   if (append) return; // a piece of a run's text
-  const item = Object.assign(document.createElement("li"), { textContent: `${category}: ${text}` });
+  const item = Object.assign(document.createElement("li"), { textContent: `${category}: ${text}`, run });
   item.dataset.category = category;
   item.hidden = isFilteredOut(category); // setCategories takes a moment
   list.append(item);
@@ -22,7 +28,12 @@ for await (const status of conversation.history({ last: 100, deltas: false })) {
   show(status);
   after = status.sequence;
 }
-const statuses = await conversation.subscribe({ from: { after, seen: {} }, onStatus: show });
+const statuses = await conversation.subscribe({
+  from: { after, seen: {} },
+  onStatus: show,
+  onDeleted: () => clear("Deleted."),
+  onEnd: (error) => clear(error.message), // the user may not see it any more
+});
 await conversation.presence({ onChange: ({ members }) => (here.textContent = members.map(({ user }) => user).join(", ")) });
 
 select.onchange = () => {

@@ -21,7 +21,7 @@ export function runManualPage({ connect, server, conversation, token, show, warn
     "ws://127.0.0.1:8080": server,
     "alice-import": conversation,
     "while (true)": "while (!signal?.aborted)",
-    ".textContent = message.json().text": ".show(message.json())",
+    "shown.add(id);": "shown.add(id); show(message.json());",
     ...changes,
   });
   let connection;
@@ -34,8 +34,9 @@ export function runManualPage({ connect, server, conversation, token, show, warn
       return connection;
     },
     fetch: async () => ({ text: token }),
-    document: { createElement: () => ({ show }) },
-    statuses: { appendChild: (item) => item, replaceChildren() {} },
+    show,
+    document: { createElement: () => ({}) },
+    statuses: { children: [], append() {}, replaceChildren() {} },
     problem: notice(warn),
     warning: notice(warn),
   };

@@ -47,7 +47,7 @@ const element = ({ http, conversation }) => `
 const eventSource = ({ http, conversation }) => script(`
   ${replace(snippet("reference/http-api.md", "new EventSource"), { "https://status.example.com": http, "/demo/": `/${conversation}/` })}
   await page.pollToken((token) => (document.cookie = "app=" + token));
-  listen(page.show, page.warn);
+  listen(page.show, page.warn, () => page.warn("cleared"));
 `);
 
 const phoenixSocket = (version, ws) => {
@@ -64,7 +64,7 @@ const phoenixSocket = (version, ws) => {
 const phoenix = ({ ws, conversation }) => script(`
   ${phoenixSocket("1.8", ws)}
   ${snippet("how-to/migrate-from-phoenix.md", "function follow")}
-  follow(socket, "${conversation}", ["tool"], page.show, () => page.warn("statuses are missing"));
+  follow(socket, "${conversation}", ["tool"], page.show, () => page.warn("statuses are missing"), () => page.warn("cleared"));
 `);
 
 /** A front end that was written for Phoenix: it subscribes once, and keeps no position. */

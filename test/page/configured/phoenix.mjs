@@ -34,7 +34,7 @@ async function frontEnd(version, edit = (code) => code) {
       socket = connect(url, () => token);
       socket.onClose(({ code }) => seen.closes.push(code));
       socket.onClose(({ reason }) => reason.includes("expired") && seen.expiries++);
-      followed = follow(socket, shared, ["tool", "info"], (status) => seen.followed.push(status.text), () => seen.gaps++);
+      followed = follow(socket, shared, ["tool", "info"], (status) => seen.followed.push(status.text), () => seen.gaps++, () => {});
       presence = new Presence(followed);
       classic = socket.channel("status:" + own, {});
       classic.on("status_update", (status) => seen.classic.push(status));

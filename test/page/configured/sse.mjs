@@ -233,7 +233,7 @@ test("what docs/reference/http-api.md shows does what it says", async (t) => {
   await page.evaluate(`
     ${script}
     window.drawn = []; window.said = [];
-    listen((status) => drawn.push(status.text), (words) => said.push(words));
+    listen((status) => drawn.push(status.text), (words) => said.push(words), () => (drawn = []));
   `);
   await state(page, OPEN);
   const shows = async (what, wanted) => {

@@ -12,7 +12,7 @@ export async function open({ address, token, watches }, signal, report) {
   for (const { conversation, categories } of watches) {
     const onStatus = ({ category, text, event_id: id }) => report({ conversation, category, text, seq: Number.parseInt(id) });
     const onGap = ({ first_seq: first }) => report({ conversation, gap: true, first });
-    const channel = follow(socket, conversation, categories, onStatus, onGap);
+    const channel = follow(socket, conversation, categories, onStatus, onGap, () => {});
     channel.joinPush.receive("ok", () => report({ conversation, ready: true }));
     channel.onClose(() => report({ conversation, ended: "the channel was closed" }));
   }
