@@ -5,7 +5,6 @@ import { WebSocket } from "ws";
 import { httpFallback } from "../../../client/dist/http.js";
 import { pagesOf } from "../../../client/dist/stores/pages.js";
 import { Site } from "../../../client/dist/stores/site.js";
-import { accessInToken } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { Server } from "./statuswire.mjs";
 
@@ -53,9 +52,7 @@ for (const [name, Socket] of Object.entries(transports)) {
 
     await settled(open);
     await server.run("conversation", "delete", c);
-    if (accessInToken) await publish(c, "tool", "new");
     open.get().loadOlder();
-    const wanted = accessInToken ? [["new"], false, undefined] : [[], false, "not_theirs"];
-    assert.deepEqual(await settled(open), wanted);
+    assert.deepEqual(await settled(open), [[], false, "not_theirs"]);
   });
 }
