@@ -211,7 +211,9 @@ func TestAdminAPI(t *testing.T) {
 		if code, reply := operator.do(t, "POST /restore", file); code/100 != 4 || !strings.Contains(reply, "use ?replace=true") {
 			t.Errorf("a restore over existing data without replace: %d %s", code, reply)
 		}
-		operator.want(t, "POST /restore?replace=true", file, 200, `{"restored":true}`)
+		operator.want(t, "POST /restore?replace=true", file, 200, `{"restored":true,"still_removed":{"conversations":1,`)
+		manager.want(t, "GET /conversations/kept", "", 404, "")
+		operator.want(t, "POST /restore?replace=true&bring_back=conversation:kept", file, 200, `"conversations":0`)
 		manager.want(t, "GET /conversations/kept", "", 200, `"owner":"alice"`)
 	})
 

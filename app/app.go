@@ -316,6 +316,7 @@ func (a *App) Start(ctx context.Context) error {
 		{"HTTP server", a.startHTTP},
 		{"delivery of webhooks", a.startWebhooks},
 		{"subscription to the external NATS", a.startExternalNATS},
+		{"expiry of delete markers", a.startMarkerExpiry},
 		{"endpoints", a.markReady},
 	} {
 		if err := component.start(ctx); err != nil {

@@ -34,9 +34,10 @@ func (a *App) startBackup(ctx context.Context) error {
 		return err
 	}
 	service, err := backup.New(deps, backup.Options{
-		Dir:     a.restoreDir(),
-		Version: serviceVersion(),
-		Logger:  loglimit.Always(a.log), // not rate-limited: only operators can trigger it
+		Dir:          a.restoreDir(),
+		Version:      serviceVersion(),
+		MarkerPeriod: a.markerPeriod(),
+		Logger:       loglimit.Always(a.log), // not rate-limited: only operators can trigger it
 	})
 	if err != nil {
 		return err

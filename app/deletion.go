@@ -67,7 +67,7 @@ func (a *App) confirmedDeletions(ctx context.Context) (map[status.ConversationID
 
 // staysDeleted implements intake.Options.StaysDeleted. An external directory may lack an id by mistake.
 func (a *App) staysDeleted(id status.ConversationID) bool {
-	return a.conversations != nil && a.conversations.Generation(id) != ""
+	return a.conversations != nil && a.conversations.WasDeletedByRequest(id)
 }
 
 // connectForCutoffs connects in advance, so that a deletion also works at the limit of connections.

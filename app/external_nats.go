@@ -48,7 +48,8 @@ func (a *App) openExternalNATS(ctx context.Context) error {
 		Stream: externalstream.Deps{
 			Sink:          func() ingest.Intake { return a.intake.Local() },
 			Store:         func() externalstream.Store { return a.runs },
-			DeletedUntil:  func(c status.ConversationID) time.Time { return a.directoryBucket.DeletedUntil(c) },
+			DeletedUntil:  a.deletedUntil,
+			RunDeletedAt:  func(c status.ConversationID, run string) time.Time { return a.revocations.RunDeletedAt(c, run) },
 			DirectoryIsUp: func() bool { return a.externalDirectory.AnswersLookups() },
 			Clustered:     a.engine.Clustered(),
 			OnRejected:    func(r ingest.Rejection) { a.recordRejectionOfKey("service", r) },

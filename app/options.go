@@ -106,6 +106,10 @@ type Options struct {
 	Storage     watchdog.Options
 	Runs        runs.Options
 
+	// RemovalsMaxAge is how long deletions and removals are remembered, but at least as long as statuses and
+	// runs are kept. Default: DefaultRemovalsMaxAge.
+	RemovalsMaxAge time.Duration
+
 	// Publisher configures the result of App.Publisher. Its HTTPClient is ignored.
 	Publisher broadcaster.PublisherOptions
 

@@ -26,6 +26,7 @@ func (a *App) startRevocations(ctx context.Context) error {
 		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketRevoked)), Peers: clusteradmin.PeerWriters(a.peers, engine.BucketRevoked), Logger: a.log,
 	})
 	a.revocations.OnChange(a.revocationChanged)
+	a.directoryBucket.OnRemoval(a.revocations.RecordRemovals)
 	a.revocations.OnLinkChange(a.linkChanged)
 	return a.steps.start(ctx, a.revocations, "stop the revocations")
 }

@@ -41,7 +41,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		HasOwner:       func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
 		Cutoffs:        a.directoryBucket.Cutoff,
 		LinkedUntil:    a.links.KeepsUntil,
-		EndLinks:       a.links.EndWithRuns,
+		EndLinks:       a.beforeRunsAreDeleted,
 		Exists:         a.directory.Exists,
 		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams, shortQueue) },
 		OnRejected:     a.recordRejection,

@@ -31,6 +31,7 @@ func TestDefaultFileMatchesDefaultOptions(t *testing.T) {
 		HTTP:             app.DefaultHTTP,
 		Metrics:          app.DefaultMetrics,
 		AdminHTTP:        app.DefaultAdminHTTP,
+		RemovalsMaxAge:   app.DefaultRemovalsMaxAge,
 		DrainTimeout:     app.DefaultDrainTimeout,
 		ProxyIdleTimeout: app.DefaultProxyIdleTimeout,
 		Directory:        external.Options{Kind: external.KV, Postgres: postgres.DefaultOptions(), HTTP: httpsource.DefaultOptions(), NATS: natssource.DefaultOptions()},

@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"io"
 	"os"
 
 	"golang.org/x/term"
 
 	"github.com/statuswire/statuswire/internal/ops/backup"
+	"github.com/statuswire/statuswire/status"
 )
 
 type backupCommand struct {
@@ -74,10 +76,17 @@ type restoreCommand struct {
 	File         string `arg:"" help:"A file written by statuswire backup, or - for standard input."`
 	Replace      bool   `help:"Replace the existing statuses and conversations."`
 	KeepRunsOpen bool   `help:"Keep open runs open instead of ending them as failed. Only for a planned move, with the workers stopped before the backup."`
+
+	BringBack []string `sep:"none" placeholder:"ITEM" help:"Undo a removal since the backup: conversation:ID, member:ID:USER, category:ID:NAME or run:ID:RUN. Can be repeated."`
+	AllowOld  bool     `help:"Restore a backup that is older than retention.removals, although forgotten removals are undone."`
 }
 
 // Run restores a backup.
 func (c *restoreCommand) Run(ctx context.Context, std streams) error {
+	opts := backup.RestoreOptions{Replace: c.Replace, KeepRunsOpen: c.KeepRunsOpen, BringBack: c.BringBack, AllowOld: c.AllowOld}
+	if refusal, ok := errors.AsType[*status.Error](opts.Validate()); ok {
+		return &usageError{refusal.Description}
+	}
 	// Load before installing the signal handler, so that a signal can interrupt a read from an
 	// idle pipe.
 	saved, name, err := c.load(ctx, std.in)
@@ -89,13 +98,25 @@ func (c *restoreCommand) Run(ctx context.Context, std streams) error {
 	defer stop()
 	return c.withCaller(func(caller *caller) error {
 		line := newProgress(std.err)
-		err := caller.backups().Restore(ctx, saved, saved.Bytes, backup.RestoreOptions{Replace: c.Replace, KeepRunsOpen: c.KeepRunsOpen}, line.restoring(saved.Bytes))
+		result, err := caller.backups().Restore(ctx, saved, saved.Bytes, opts, line.restoring(saved.Bytes))
 		line.clear()
 		if err != nil {
 			return err
 		}
-		return c.printManifest(std.out, "restored "+name, saved.Manifest)
+		return c.printRestored(std.out, name, saved.Manifest, result)
 	})
+}
+
+func (c *restoreCommand) printRestored(w io.Writer, name string, m backup.Manifest, result backup.Result) error {
+	removals := "the server has an earlier release: what was removed since the backup has returned"
+	if result.StillRemoved != nil {
+		removals = "removed since the backup, and not restored: " + result.StillRemoved.String()
+	}
+	reply := struct {
+		backup.Manifest
+		backup.Result
+	}{m, result}
+	return c.printResult(w, reply, "restored %s, taken %s\n%s\n", name, m, removals)
 }
 
 // load opens and verifies the backup. It also returns a name for use in messages.

@@ -82,7 +82,7 @@ func readKeyToken(path string) (token, name string, err error) {
 // backups creates and restores backups.
 type backups interface {
 	Take(ctx context.Context, w io.Writer, say backup.Progress) error
-	Restore(ctx context.Context, r io.Reader, bytes int64, opts backup.RestoreOptions, say backup.Progress) error
+	Restore(ctx context.Context, r io.Reader, bytes int64, opts backup.RestoreOptions, say backup.Progress) (backup.Result, error)
 }
 
 func (c *caller) backups() backups {

@@ -34,7 +34,6 @@ func toReplyError(err error) (replyErr *status.Error, hidden bool) {
 		{keyring.ErrTooMany, admin.ErrTooManyKeys},
 		{revocation.ErrInvalid, admin.ErrBadRequest},
 		{revocation.ErrNoRoomForLink, admin.ErrBadRequest},
-		{revocation.ErrTooMany, admin.ErrBadRequest},
 	} {
 		if errors.Is(err, row.from) {
 			return row.to.Withf("%s", truncate(err.Error())), false

@@ -55,6 +55,7 @@ func (b *backups) take() []byte {
 
 func (b *backups) restore(file []byte, keepOpen bool) {
 	t, opts := b.s.t, backup.RestoreOptions{Replace: true, KeepRunsOpen: keepOpen}
-	testkit.Must(t, b.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), opts, func(string, int64) {}))
+	_, err := b.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), opts, func(string, int64) {})
+	testkit.Must(t, err)
 	testkit.Eventually(t, "the runs are recovered", b.s.Recovered)
 }

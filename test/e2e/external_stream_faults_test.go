@@ -163,6 +163,9 @@ func TestDeletedTextNeverReturnsFromExternalStream(t *testing.T) {
 	theirs.awaitDrained(t)
 	file := other.takeBackup(t)
 	other.run(t, "run", "delete", "c2", "deleted")
+	theirs.publishRun(t, "c2", "unsaved", "secret")
+	other.awaitEndedRun(t, "c2", "unsaved", status.RunCompleted, "secret")
+	other.run(t, "run", "delete", "c2", "unsaved")
 
 	_, err := theirs.js.PauseConsumer(t.Context(), "QUEUE", "statuswire", time.Now().Add(time.Hour))
 	testkit.Must(t, err)
@@ -180,6 +183,17 @@ func TestDeletedTextNeverReturnsFromExternalStream(t *testing.T) {
 	other.run(t, "restore", file, "--replace")
 	theirs.publishTexts(t, "c2", "after the restore")
 	other.awaitTexts(t, "c2", "after the backup", "after the restore")
+	other.awaitTexts(t, "c1", "for carol")
+	for _, id := range []string{"deleted", "unsaved"} {
+		if run := runOf(t, connectAs(t, other.statuswire, "service"), "c2", id); run.ID != "" {
+			t.Errorf("the restore has brought a deleted run back: %+v", run)
+		}
+	}
+
+	other.run(t, "conversation", "delete", "c1")
+	other.run(t, "restore", file, "--replace", "--bring-back", "conversation:c1")
+	theirs.publishTexts(t, "c2", "at last")
+	other.awaitTexts(t, "c2", "after the backup", "after the restore", "at last")
 	other.awaitTexts(t, "c1", "for alice")
 }
 

@@ -193,7 +193,7 @@ func TestRecreatedConversationIsEmptyAfterCrash(t *testing.T) {
 	kept.awaitTexts(t, "kept", "kept too")
 }
 
-func TestRestoreUndoesTheDeletionOfAnExternalConversation(t *testing.T) {
+func TestRestoreUndoesTheDeletionOfAnExternalConversationOnlyIfNamed(t *testing.T) {
 	t.Parallel()
 	s, file := startStatuswire(t, "--config", writeConfig(t, "directory { kind: nats }")), filepath.Join(t.TempDir(), "backup")
 	s.run(t, "key", "create", "app", "--role", "responder")
@@ -208,6 +208,8 @@ func TestRestoreUndoesTheDeletionOfAnExternalConversation(t *testing.T) {
 	s.run(t, "conversation", "delete", "c")
 	deleted.Store(false)
 	testkit.Must(t, app.Publish("directory.changed", []byte(`{"conversation":"c"}`)))
-	s.run(t, "restore", file)
+	wantContains(t, "the restore", s.run(t, "restore", file), "not restored: 1 conversations")
+	httpPublisher{s: s, conversation: "c"}.wantTexts(t)
+	s.run(t, "restore", file, "--bring-back", "conversation:c")
 	httpPublisher{s: s, conversation: "c"}.wantTexts(t, "saved")
 }

@@ -177,7 +177,7 @@ func TestLinkIsRevokedWhileItsConversationIsAbsent(t *testing.T) {
 	manager.conversation = "another"
 	manager.wantLinksReply(t, http.StatusNotFound, "DELETE", "/links/"+spared.id, "")
 	manager.wantLinksReply(t, http.StatusOK, "DELETE", "/links", "")
-	s.run(t, "restore", backup, "--replace")
+	s.run(t, "restore", backup, "--replace", "--bring-back", "conversation:c1")
 	for way, link := range links {
 		s.wantLinkCode(t, "the link that was revoked by "+way, link, http.StatusUnauthorized)
 	}
@@ -185,7 +185,7 @@ func TestLinkIsRevokedWhileItsConversationIsAbsent(t *testing.T) {
 
 	s.run(t, "conversation", "delete", "c1")
 	wantContains(t, "--revoke-all", s.run(t, "share", "c1", "--revoke-all"), "(1)")
-	s.run(t, "restore", backup, "--replace")
+	s.run(t, "restore", backup, "--replace", "--bring-back", "conversation:c1")
 	s.wantLinkCode(t, "the last link", spared, http.StatusUnauthorized)
 	if strings.Contains(s.Log(), "eyJ") {
 		t.Error("the log has a token")

@@ -103,6 +103,9 @@ func (r *Ring) Ready() error {
 // Mirror returns the cache.
 func (r *Ring) Mirror() kvcache.Mirror { return r.bucket }
 
+// Markers returns the delete markers of revoked keys.
+func (r *Ring) Markers() kvcache.Markers { return r.bucket }
+
 // MarkStale marks the cache as possibly stale. Current then blocks until it has been reloaded.
 func (r *Ring) MarkStale() { r.bucket.MarkStale() }
 

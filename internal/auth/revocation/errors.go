@@ -6,8 +6,6 @@ import "errors"
 var (
 	// ErrInvalid means that the entry fails Validate.
 	ErrInvalid = errors.New("revocation is invalid")
-	// ErrTooMany means that MaxEntries has been reached.
-	ErrTooMany = errors.New("there are too many revocations: unblock users or restore tokens")
 	// ErrUnavailable means that the bucket is temporarily unavailable. A write that returns it
 	// may or may not have been applied.
 	ErrUnavailable = errors.New("revocations cannot be changed at the moment: try again")

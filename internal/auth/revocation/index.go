@@ -6,9 +6,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// index counts the revocations, and finds the records of links.
+// index finds the records of links.
 type index struct {
-	revocations    int
 	linkBytes      int
 	byConversation linkSets[string] // by directory.SpellingKey
 	byRun          linkSets[runKey]
@@ -31,7 +30,6 @@ func newIndex() kvcache.Index[stored] {
 // Put implements kvcache.Index.
 func (x *index) Put(_ string, s stored) {
 	if s.Link == nil {
-		x.revocations++
 		return
 	}
 	x.linkBytes += s.Link.bytes()
@@ -48,7 +46,6 @@ func (x *index) Put(_ string, s stored) {
 // Drop implements kvcache.Index.
 func (x *index) Drop(_ string, s stored) {
 	if s.Link == nil {
-		x.revocations--
 		return
 	}
 	x.linkBytes -= s.Link.bytes()

@@ -17,11 +17,10 @@ import (
 )
 
 const (
-	// A record's key has only the beginning of the link's id. The bucket keeps a marker for every key that
-	// it ever had, so the 32,768 keys are used again.
+	// A record's key has only the beginning of the link's id. There are 32,768 such keys.
 	linkKeyPrefix = "link."
 	linkKeyLength = 3
-	// maxLinkBytes leaves most of the bucket to revocations.
+	// maxLinkBytes bounds the memory that services can take on every node.
 	maxLinkBytes = 16 << 20
 )
 
@@ -158,7 +157,7 @@ func (l *List) hasRoomForLinks() (ok bool) {
 	return ok
 }
 
-// EndLinks ends links permanently. It needs no room in the list. Errors: ErrUnavailable.
+// EndLinks ends links permanently. Errors: ErrUnavailable.
 func (l *List) EndLinks(ctx context.Context, end LinkEnd, links ...Link) error {
 	return l.editLinks(ctx, links, func(link *Link) { link.End = cmp.Or(link.End, end) })
 }

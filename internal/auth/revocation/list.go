@@ -11,14 +11,11 @@ import (
 
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
 
 const (
-	// MaxEntries is the maximum number of entries.
-	MaxEntries = 100_000
 	// bucketName is the name of the bucket, which must exist.
 	bucketName = "revocations"
 	// sweepInterval is how often expired entries are deleted.
@@ -209,18 +206,12 @@ func (l *List) page(after Entry, kind string, limit int, matches func(Entry) boo
 
 // Take adds a revocation, with Created set to now, and returns its stored form. It replaces an
 // earlier entry for the same user or token, except that a token revocation keeps the later
-// Before and Until. Errors: ErrInvalid, ErrTooMany, ErrUnavailable.
+// Before and Until. Errors: ErrInvalid, ErrUnavailable.
 func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 	e.Created = time.Now()
 	e = e.normalized()
 	if err := e.Validate(); err != nil {
 		return Entry{}, err
-	}
-	limit := MaxEntries
-	_, forAllLinks := credential.UnrecordedLinksOf(e.User)
-	forLinks := forAllLinks || credential.IsLink(e.User)
-	if forLinks && !e.Blocks() { // services revoke links, and must leave room for operators
-		limit /= 2
 	}
 	return l.edit(ctx, e.key(), func(current *entry) (decision, error) {
 		next := stored{Entry: e}
@@ -228,11 +219,8 @@ func (l *List) Take(ctx context.Context, e Entry) (Entry, error) {
 			next.Before = maxTime(e.Before, current.Value.Before)
 			next.Until = maxTime(e.Until, current.Value.Until)
 		}
-		switch {
-		case current.State == kvcache.Live && current.Value.equal(next):
+		if current.State == kvcache.Live && current.Value.equal(next) {
 			return decision{Next: current.Value}, nil
-		case current.State == kvcache.Absent && l.count() >= limit:
-			return decision{}, ErrTooMany
 		}
 		return decision{Write: true, Next: next}, nil
 	})
@@ -243,11 +231,6 @@ func maxTime(a, b time.Time) time.Time {
 		return b
 	}
 	return a
-}
-
-func (l *List) count() (n int) {
-	l.readIndex(func(x *index) { n = x.revocations })
-	return n
 }
 
 // Block returns the entry that identifies a user's block, for use with GiveBack.

@@ -27,11 +27,7 @@ func (l *Links) Revoke(ctx context.Context, c status.ConversationID, id, by stri
 	if record.Conversation != c {
 		return ErrNoSuchLink
 	}
-	err := l.revokeUser(ctx, credential.LinkUser(id), by) // this also applies if the record has ended, or is lost
-	if errors.Is(err, revocation.ErrTooMany) {
-		return l.deps.Records.EndLinks(ctx, revocation.LinkRevoked, record)
-	}
-	return err
+	return l.revokeUser(ctx, credential.LinkUser(id), by) // this also applies if the record has ended, or is lost
 }
 
 func (l *Links) revokeUnrecorded(ctx context.Context, c status.ConversationID, id, by string) error {

@@ -14,8 +14,8 @@ const lookupWait = time.Second
 
 var errLookupFailed = status.ErrUnavailable.Withf("a conversation cannot be looked up at the moment")
 
-// admit returns the messages that can be applied now. It rejects those of deleted conversations, and
-// defers those whose conversation cannot be looked up.
+// admit returns the messages that can be applied now. It rejects those of deleted conversations and runs,
+// and defers those whose conversation cannot be looked up.
 func (w *writer) admit(ctx context.Context, messages []*message) []*message {
 	w.lookUp(ctx, messages)
 	admitted := make([]*message, 0, len(messages))
@@ -23,6 +23,8 @@ func (w *writer) admit(ctx context.Context, messages []*message) []*message {
 		switch {
 		case w.isDeleted(m):
 			w.reject(m, ingest.Deleted(m.conversation, nil))
+		case w.isOfDeletedRun(m):
+			w.reject(m, status.ErrRunDeleted)
 		case w.failing[m.conversation]:
 			m.isDeferred = true
 		default:
@@ -37,6 +39,17 @@ func (w *writer) admit(ctx context.Context, messages []*message) []*message {
 func (w *writer) isDeleted(m *message) bool {
 	until := w.DeletedUntil(m.conversation)
 	return m.publishedAt.Before(until) && time.Until(until) < clockMargin
+}
+
+// isOfDeletedRun reports whether a message was published for a run that has been deleted since. After a restore,
+// its start would otherwise use the id again.
+func (w *writer) isOfDeletedRun(m *message) bool {
+	run := status.RunFieldsOf(m.Data).Run
+	if run == "" {
+		return false
+	}
+	at := w.RunDeletedAt(m.conversation, run)
+	return m.publishedAt.Before(at) && time.Until(at) < clockMargin
 }
 
 // lookUp adds the conversations to w.failing that get no answer within lookupWait.

@@ -47,6 +47,8 @@ type Deps struct {
 	Store func() Store
 	// DeletedUntil returns the time up to which an id belonged to deleted conversations. It must not block.
 	DeletedUntil func(status.ConversationID) time.Time
+	// RunDeletedAt returns when a run with this id was last deleted, or the zero time. It must not block.
+	RunDeletedAt func(c status.ConversationID, run string) time.Time
 	// DirectoryIsUp reports whether an external directory answers for any conversation.
 	DirectoryIsUp func() bool
 	Clustered     bool

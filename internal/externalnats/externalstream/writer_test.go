@@ -79,6 +79,7 @@ func TestFailuresWithinBurst(t *testing.T) {
 			var hasFailed bool
 			w := &writer{duplicates: duplicates{history: store}, confirm: func(context.Context) error { return nil }, burst: ingest.MaxBurst}
 			w.Deps = Deps{Sink: func() ingest.Intake { return store }, Clustered: tt.clustered, OnRejected: func(ingest.Rejection) {}, Logger: slog.New(slog.DiscardHandler)}
+			w.RunDeletedAt = func(status.ConversationID, string) time.Time { return time.Time{} }
 			w.DeletedUntil = func(status.ConversationID) time.Time { return time.Time{} }
 			w.Link = Link{HoldsLease: func() bool { return true }, OnDelayed: func(error) {}}
 			w.Request = func(_ context.Context, _ status.ConversationID, body []byte) []byte {

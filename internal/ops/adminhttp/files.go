@@ -74,7 +74,8 @@ func (d *download) Write(p []byte) (int, error) {
 
 func restore(c *call) (err error) {
 	var opts backup.RestoreOptions
-	for name, option := range map[string]*bool{"replace": &opts.Replace, "keep_runs_open": &opts.KeepRunsOpen} {
+	opts.BringBack = c.r.URL.Query()["bring_back"] // c.query joins them with commas, which names may contain
+	for name, option := range map[string]*bool{"replace": &opts.Replace, "keep_runs_open": &opts.KeepRunsOpen, "allow_old": &opts.AllowOld} {
 		if *option, err = c.query.Bool(name, false); err != nil {
 			return err
 		}
@@ -89,10 +90,14 @@ func restore(c *call) (err error) {
 		return err
 	}
 	client := backup.NewClient(c.api.deps.Conn, c.key())
-	if err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, opts, noProgress); err != nil {
+	result, err := client.Restore(c.r.Context(), &upload{call: c}, c.r.ContentLength, opts, noProgress)
+	if err != nil {
 		return backup.ForHTTP(err)
 	}
-	return c.r.Reply(http.StatusOK, fields{"restored": true})
+	return c.r.Reply(http.StatusOK, struct {
+		Restored bool `json:"restored"`
+		backup.Result
+	}{true, result})
 }
 
 // uploadStepBytes is how much of a backup must arrive within each Options.ClientTimeout.

@@ -100,7 +100,7 @@ func routes() []route {
 		on(get, "/audit?stream kind user conversation actor since until order after limit cursor", "", readAudit),
 		on(get, "/audit/kinds", directGet+"AUDIT_ADMIN", listAuditKinds),
 		on(get, "/backup", "backup.begin", takeBackup),
-		on(post, "/restore?replace keep_runs_open", "backup.begin", restore),
+		on(post, "/restore?replace keep_runs_open bring_back allow_old", "backup.begin", restore),
 		on(post, "/rpc/{operation}", "", rpc),
 	}
 }

@@ -70,10 +70,10 @@ func (c *Client) download(ctx context.Context, job string, w io.Writer, report P
 
 // Restore uploads a backup of the given size and waits until the server has restored it. If ctx
 // ends first, it returns ErrRestoreNotStarted or ErrRestoreContinues.
-func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
+func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) (Result, error) {
 	job, err := c.begin(ctx, beginRequest{Restore: true, RestoreOptions: opts, Bytes: bytes})
 	if err != nil {
-		return err
+		return Result{}, err
 	}
 	err = c.upload(ctx, job, r, report)
 	if ctx.Err() != nil {
@@ -81,13 +81,13 @@ func (c *Client) Restore(ctx context.Context, r io.Reader, bytes int64, opts Res
 	}
 	if err != nil {
 		c.abort(job)
-		return err
+		return Result{}, err
 	}
-	err = c.awaitRestored(ctx, job, bytes, report)
+	result, err := c.awaitRestored(ctx, job, bytes, report)
 	if err != nil && ctx.Err() != nil {
-		return ErrRestoreContinues
+		return Result{}, ErrRestoreContinues
 	}
-	return err
+	return result, err
 }
 
 // abort ends the job on the server, so that the next job need not wait for the idle timeout.
@@ -119,18 +119,15 @@ func (c *Client) upload(ctx context.Context, job string, r io.Reader, report Pro
 }
 
 // awaitRestored polls until the server has restored the uploaded file.
-func (c *Client) awaitRestored(ctx context.Context, job string, sent int64, report Progress) error {
+func (c *Client) awaitRestored(ctx context.Context, job string, sent int64, report Progress) (Result, error) {
 	for {
 		reply, err := c.request(ctx, job, 0, nil)
 		if err != nil {
-			return err
+			return Result{}, err
 		}
 		var p progress
-		if err := json.Unmarshal(reply.Data, &p); err != nil {
-			return err
-		}
-		if p.Done {
-			return nil
+		if err := json.Unmarshal(reply.Data, &p); err != nil || p.Done {
+			return p.Result, err
 		}
 		report(p.Stream, sent)
 	}

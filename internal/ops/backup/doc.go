@@ -14,6 +14,9 @@
 //	RUNS, directory      as in the file
 //	keys, revocations    missing entries only; later changes win, so a revoked key stays revoked
 //
+// What the server has removed since the backup is left out of STATUS, RUNS and the directory
+// (removals.go), unless the operator names it (bringback.go).
+//
 // A stream is replaced as a whole, and rolled back after a failure or a crash (swap.go). A
 // bucket is written entry by entry (entries.go). Both replicate to every node of a cluster.
 package backup

@@ -3,19 +3,24 @@ package backup
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
-	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
+	"github.com/statuswire/statuswire/status"
 )
 
 // Buckets are restored with ordinary per-entry writes instead of being replaced. Watchers on
@@ -25,66 +30,66 @@ import (
 const (
 	// maxPendingWrites limits the unacknowledged writes.
 	maxPendingWrites = 512
+	// maxWriteRounds limits the attempts to write an entry that others keep changing.
+	maxWriteRounds = 100
 	// writeTimeout limits each write.
 	writeTimeout = 10 * time.Second
 
 	operationHeader = "KV-Operation" // defined by the key-value specification (NATS ADR-8)
 	deleteOperation = "DEL"
+
+	// writtenHeader marks an entry that a restore has written, and has the time of the original. Any other
+	// write drops it.
+	writtenHeader = "Statuswire-Written"
 )
 
 // bucket restores entries into a key-value bucket.
 type bucket struct {
-	nc      *nats.Conn
-	js      jetstream.JetStream
-	stream  string
-	current map[string]entry // existing entries, by subject
-	pending []jetstream.PubAckFuture
-	written int
+	nc        *nats.Conn
+	js        jetstream.JetStream
+	stream    string
+	current   map[string]entry // existing entries, by subject
+	pending   []jetstream.PubAckFuture
+	conflicts []string // subjects that somebody else has written meanwhile
 }
 
-// entry is the last message of a key: a value or a delete marker. Holding all entries takes no
-// more memory than each node's cache of the bucket.
+// entry is the last message of a key: a value or a delete marker. The zero entry is a key without one.
+// Holding all entries takes no more memory than each node's cache of the bucket.
 type entry struct {
-	at     time.Time
-	header []byte
-	value  []byte
-
-	deletedUntil time.Time // if set, it is added to the cutoff
+	at         time.Time
+	sequence   uint64
+	value      []byte
+	deleted    bool
+	restored   bool // a restore has written it
+	generation string
+	cutoff     string
 }
 
-func (e entry) deleted() bool { return bytes.Contains(e.header, []byte(operationHeader)) }
-
-func (e entry) generation() string { return e.headerValue(kvcache.GenerationHeader) }
-
-func (e entry) cutoff() string {
-	stored := e.headerValue(kvcache.CutoffHeader)
-	if e.deletedUntil.IsZero() {
-		return stored
+func entryOf(m snapshot.Message) entry {
+	parsed, _ := natsproto.ParseHeader(m.Header) // a damaged one has no values
+	header := nats.Header(parsed.Map())
+	e := entry{
+		at:         m.Time,
+		sequence:   m.Sequence,
+		value:      m.Data,
+		deleted:    bytes.Contains(m.Header, []byte(operationHeader)),
+		generation: header.Get(kvcache.GenerationHeader),
+		cutoff:     header.Get(kvcache.CutoffHeader),
 	}
-	return cutoff.WithDeletedUntil(stored, e.deletedUntil)
-}
-
-// replacing returns a saved entry that remembers a later deletion of its id. An external stream must not
-// bring back the deleted messages, nor give those of the id's next conversation to the restored one.
-func (e entry) replacing(current entry) entry {
-	deletedUntil := cutoff.DeletedUntil(current.cutoff())
-	switch {
-	case deletedUntil.Unix() <= 0 || !deletedUntil.After(cutoff.DeletedUntil(e.cutoff())):
-	case !e.deleted() && e.generation() != current.generation():
-		e.deletedUntil = time.Now()
-	default:
-		e.deletedUntil = deletedUntil
+	if nanos, err := strconv.ParseInt(header.Get(writtenHeader), 10, 64); err == nil {
+		e.at = time.Unix(0, nanos)
+		e.restored = true
 	}
 	return e
 }
 
-func (e entry) headerValue(name string) string {
-	header, _ := natsproto.ParseHeader(e.header) // a damaged one has no values
-	return nats.Header(header.Map()).Get(name)
-}
+func (e entry) exists() bool { return !e.at.IsZero() }
+
+func (e entry) isLive() bool { return e.exists() && !e.deleted }
 
 func (e entry) equal(o entry) bool {
-	return e.deleted() == o.deleted() && bytes.Equal(e.value, o.value) && e.generation() == o.generation() && e.cutoff() == o.cutoff()
+	sameHeaders := e.deleted == o.deleted && e.generation == o.generation && e.cutoff == o.cutoff
+	return e.exists() == o.exists() && sameHeaders && bytes.Equal(e.value, o.value)
 }
 
 // openBucket reads the bucket's current entries.
@@ -113,7 +118,7 @@ func openBucket(ctx context.Context, nc *nats.Conn, stream string) (*bucket, err
 // collectEntries returns a callback that stores the last message of each key in the map.
 func collectEntries(all map[string]entry) func(snapshot.Message) error {
 	return func(m snapshot.Message) error {
-		all[m.Subject] = entry{at: m.Time, header: m.Header, value: m.Data}
+		all[m.Subject] = entryOf(m)
 		return nil
 	}
 }
@@ -121,7 +126,7 @@ func collectEntries(all map[string]entry) func(snapshot.Message) error {
 // countLive returns the number of keys that have a value.
 func (b *bucket) countLive() (n int) {
 	for _, e := range b.current {
-		if !e.deleted() {
+		if e.isLive() {
 			n++
 		}
 	}
@@ -131,42 +136,63 @@ func (b *bucket) countLive() (n int) {
 // merge writes the saved entries that are missing from the bucket or newer than its own. Later
 // writes and deletes are kept, so that a revoked key stays revoked.
 func (b *bucket) merge(ctx context.Context, saved map[string]entry) error {
-	for subject, e := range saved {
-		if current, ok := b.current[subject]; ok && !current.at.Before(e.at) {
-			continue
-		}
-		if err := b.write(ctx, subject, e); err != nil {
-			return err
-		}
-	}
-	return b.waitPending(ctx, 0)
+	return b.update(ctx, slices.Collect(maps.Keys(saved)), func(subject string, current entry) (entry, bool) {
+		return saved[subject], current.at.Before(saved[subject].at)
+	})
 }
 
-// overwrite writes and deletes entries until the bucket holds exactly the saved ones.
-func (b *bucket) overwrite(ctx context.Context, saved map[string]entry) error {
-	for subject, e := range saved {
-		current, ok := b.current[subject]
-		e = e.replacing(current)
-		if ok && current.equal(e) {
-			continue
+// update writes what decide returns for each subject, unless its second result is false. If the entry
+// changes meanwhile, it decides again, so that it undoes no removal.
+func (b *bucket) update(ctx context.Context, subjects []string, decide func(subject string, current entry) (entry, bool)) error {
+	for round := 0; len(subjects) > 0; round++ {
+		if round == maxWriteRounds {
+			return fmt.Errorf("write to the bucket %s: %w", b.stream, kvcache.ErrConflict)
 		}
-		if err := b.write(ctx, subject, e); err != nil {
+		for _, subject := range subjects {
+			if next, changes := decide(subject, b.current[subject]); changes {
+				if err := b.write(ctx, subject, next); err != nil {
+					return err
+				}
+			}
+		}
+		if err := b.waitPending(ctx, 0); err != nil {
 			return err
 		}
-	}
-	for subject, current := range b.current {
-		if _, ok := saved[subject]; ok {
-			continue
-		}
-		// With an external directory, the cutoff of a later deletion would hide restored statuses.
-		if current.deleted() && current.cutoff() == "" {
-			continue
-		}
-		if err := b.write(ctx, subject, entry{header: []byte(operationHeader)}.replacing(current)); err != nil {
-			return err
+		subjects = b.conflicts
+		b.conflicts = nil
+		for _, subject := range subjects {
+			if err := b.reload(ctx, subject); err != nil {
+				return fmt.Errorf("read the bucket %s: %w", b.stream, err)
+			}
 		}
 	}
-	return b.waitPending(ctx, 0)
+	return nil
+}
+
+// reload reads one entry from the leader.
+func (b *bucket) reload(ctx context.Context, subject string) error {
+	request, _ := json.Marshal(map[string]string{"last_by_subj": subject}) // it always encodes
+	reply, err := leader.Request(ctx, b.nc, "$JS.API.STREAM.MSG.GET."+b.stream, request)
+	if e, ok := errors.AsType[*status.Error](err); ok && e.ErrCode == int(jetstream.JSErrCodeMessageNotFound) {
+		delete(b.current, subject)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	var stored struct {
+		Message struct {
+			Seq        uint64
+			Time       time.Time
+			Hdrs, Data []byte
+		}
+	}
+	if err := json.Unmarshal(reply, &stored); err != nil {
+		return err
+	}
+	m := stored.Message
+	b.current[subject] = entryOf(snapshot.Message{Sequence: m.Seq, Time: m.Time, Header: m.Hdrs, Data: m.Data})
+	return nil
 }
 
 func (b *bucket) write(ctx context.Context, subject string, e entry) error {
@@ -175,15 +201,16 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 	}
 	m := nats.NewMsg(subject)
 	m.Data = e.value
-	// Drop the other headers, which name an expected revision that no longer applies.
-	if e.deleted() {
+	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(b.current[subject].sequence, 10))
+	m.Header.Set(writtenHeader, strconv.FormatInt(e.at.UnixNano(), 10))
+	if e.deleted {
 		m.Header.Set(operationHeader, deleteOperation)
 	}
-	if generation := e.generation(); generation != "" {
-		m.Header.Set(kvcache.GenerationHeader, generation)
+	if e.generation != "" {
+		m.Header.Set(kvcache.GenerationHeader, e.generation)
 	}
-	if cutoff := e.cutoff(); cutoff != "" {
-		m.Header.Set(kvcache.CutoffHeader, cutoff)
+	if e.cutoff != "" {
+		m.Header.Set(kvcache.CutoffHeader, e.cutoff)
 	}
 	if err := b.waitPending(ctx, maxPendingWrites-1); err != nil {
 		return err
@@ -193,7 +220,6 @@ func (b *bucket) write(ctx context.Context, subject string, e entry) error {
 		return fmt.Errorf("write to the bucket %s: %w", b.stream, err)
 	}
 	b.pending = append(b.pending, ack)
-	b.written++
 	return nil
 }
 
@@ -204,6 +230,10 @@ func (b *bucket) waitPending(ctx context.Context, maxPending int) error {
 		select {
 		case <-b.pending[0].Ok():
 		case err := <-b.pending[0].Err():
+			if kvcache.IsConflict(err) {
+				b.conflicts = append(b.conflicts, b.pending[0].Msg().Subject)
+				break
+			}
 			errs = append(errs, fmt.Errorf("write to the bucket %s: %w", b.stream, err))
 			maxPending = 0 // after an error, wait for all pending writes
 		case <-ctx.Done():

@@ -37,7 +37,7 @@ func TestInterruptedRestoreReportsWhetherItContinues(t *testing.T) {
 
 	to := install(t, set)
 	ctx, cancel := context.WithCancel(t.Context())
-	err := to.client.Restore(ctx, interruptingReader{bytes.NewReader(file), cancel}, int64(len(file)), backup.RestoreOptions{}, noProgress)
+	_, err := to.client.Restore(ctx, interruptingReader{bytes.NewReader(file), cancel}, int64(len(file)), backup.RestoreOptions{}, noProgress)
 	if !errors.Is(err, backup.ErrRestoreNotStarted) {
 		t.Errorf("during the upload: %v", err)
 	}
@@ -50,7 +50,7 @@ func TestInterruptedRestoreReportsWhetherItContinues(t *testing.T) {
 		<-to.replacing
 		cancel()
 	}()
-	if err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{}, noProgress); err != nil && !errors.Is(err, backup.ErrRestoreContinues) {
+	if _, err := to.client.Restore(ctx, bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{}, noProgress); err != nil && !errors.Is(err, backup.ErrRestoreContinues) {
 		t.Errorf("during the restore: %v", err)
 	}
 	if !testkit.Poll(func() bool { return len(to.audit.all()) != 0 }) {

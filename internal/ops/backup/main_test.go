@@ -142,7 +142,8 @@ func (i installation) takeBackup(t *testing.T) []byte {
 
 func (i installation) restore(t *testing.T, file []byte, replace bool) error {
 	t.Helper()
-	return i.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{Replace: replace}, func(string, int64) {})
+	_, err := i.client.Restore(t.Context(), bytes.NewReader(file), int64(len(file)), backup.RestoreOptions{Replace: replace}, func(string, int64) {})
+	return err
 }
 
 // state returns the state of the STATUS stream.

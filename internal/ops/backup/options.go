@@ -49,6 +49,9 @@ type Options struct {
 	Dir string
 	// Version and Node are written into the backup.
 	Version, Node string
+	// MarkerPeriod is how long the server remembers removals. An older backup needs a confirmation.
+	// Default: for ever.
+	MarkerPeriod time.Duration
 	// IdleTimeout is how long a job waits for the client's next request. Default 30 s.
 	IdleTimeout time.Duration
 	// Logger records failures. Default: discard.

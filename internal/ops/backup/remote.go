@@ -2,10 +2,12 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 	"sync"
@@ -32,28 +34,42 @@ func (c RemoteClient) Take(ctx context.Context, w io.Writer, report Progress) er
 }
 
 // Restore is like Client.Restore.
-func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) error {
+func (c RemoteClient) Restore(ctx context.Context, r io.Reader, bytes int64, opts RestoreOptions, report Progress) (result Result, err error) {
 	file := &progressReader{r: r, report: report}
-	path := "/restore?replace=" + strconv.FormatBool(opts.Replace) + "&keep_runs_open=" + strconv.FormatBool(opts.KeepRunsOpen)
-	reply, err := c.Remote.Do(ctx, http.MethodPost, path, "application/octet-stream", file, bytes)
+	query := url.Values{
+		"replace":        {strconv.FormatBool(opts.Replace)},
+		"keep_runs_open": {strconv.FormatBool(opts.KeepRunsOpen)},
+		"bring_back":     opts.BringBack,
+	}
+	if opts.AllowOld {
+		query.Set("allow_old", "true")
+	}
+	reply, err := c.Remote.Do(ctx, http.MethodPost, "/restore?"+query.Encode(), "application/octet-stream", file, bytes)
 	sent := file.stop()
 	switch {
 	case err == nil:
-		return reply.Close()
+		defer reply.Close()
+		err = json.NewDecoder(reply).Decode(&result)
+		return result, err
 	case ctx.Err() == nil:
-		return reword(err, replaceParameter, replaceFlag)
+		return result, reword(reword(err, replaceParameter, replaceFlag), allowOldParameter, allowOldFlag)
 	case sent < bytes:
-		return ErrRestoreNotStarted
+		return result, ErrRestoreNotStarted
 	}
-	return ErrRestoreContinues
+	return result, ErrRestoreContinues
 }
 
-// The option that allows overwriting, as spelled in the CLI and in the HTTP API.
-const replaceFlag, replaceParameter = " --replace", " ?replace=true"
+// The options that errors name, as spelled in the CLI and in the HTTP API.
+const (
+	replaceFlag, replaceParameter   = " --replace", " ?replace=true"
+	allowOldFlag, allowOldParameter = " --allow-old", " ?allow_old=true"
+)
 
 // ForHTTP rewrites an error from Client.Restore to name the HTTP parameter instead of the CLI
 // flag.
-func ForHTTP(err error) error { return reword(err, replaceFlag, replaceParameter) }
+func ForHTTP(err error) error {
+	return reword(reword(err, replaceFlag, replaceParameter), allowOldFlag, allowOldParameter)
+}
 
 func reword(err error, from, to string) error {
 	if e, ok := errors.AsType[*status.Error](err); ok && strings.Contains(e.Description, from) {

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	runjournal "github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/status"
@@ -31,7 +32,7 @@ func backupStreams() []streamSpec {
 	return []streamSpec{
 		{engine.BucketStream(engine.BucketRevoked), (*restorer).mergeBucket},
 		{engine.BucketStream(engine.BucketKeys), (*restorer).mergeBucket},
-		{engine.BucketStream(engine.BucketDirectory), (*restorer).overwriteBucket},
+		{engine.BucketStream(engine.BucketDirectory), (*restorer).restoreDirectory},
 		{engine.StreamAudit, (*restorer).restoreAudit},
 		{engine.StreamAuditAdmin, (*restorer).restoreAudit},
 		{engine.StreamStatus, (*restorer).restoreStatuses},
@@ -55,6 +56,22 @@ type restorer struct {
 	closedRuns   *swap // nil unless RUNS is to be replaced
 
 	hasExternalStatuses bool // the file has statuses from an external stream
+
+	directory map[string]entry                  // of the file, by subject
+	returns   map[item]bool                     // what the operator brings back, with the steps of runs
+	withheld  map[status.ConversationID]Removed // what the directory keeps removed
+	filter    *runjournal.Filter                // nil until STATUS is closed
+}
+
+// prepare reads what the steps of the restore share, and checks the operator's choices. It changes nothing.
+func (r *restorer) prepare(ctx context.Context, bringBack []string) error {
+	r.directory = map[string]entry{}
+	r.returns = map[item]bool{}
+	r.withheld = map[status.ConversationID]Removed{}
+	if err := r.each(engine.BucketStream(engine.BucketDirectory), collectEntries(r.directory)); err != nil {
+		return err
+	}
+	return r.chooseReturns(ctx, bringBack)
 }
 
 // conns holds a connection to each account that has streams.
@@ -151,6 +168,16 @@ func (r *restorer) each(stream string, f func(snapshot.Message) error) error {
 	return r.read(stream, func(in *snapshot.Reader) error { return in.Each(f) })
 }
 
+// eachOf returns each for a stream that the file may lack.
+func (r *restorer) eachOf(stream string) runjournal.Each {
+	if r.file.entry(stream).Name == "" {
+		return noMessages
+	}
+	return func(f func(snapshot.Message) error) error { return r.each(stream, f) }
+}
+
+func noMessages(func(snapshot.Message) error) error { return nil }
+
 // read calls f with a new reader for the stream's snapshot in the file.
 func (r *restorer) read(stream string, f func(*snapshot.Reader) error) error {
 	return snapshot.Read(func() (io.ReadCloser, error) { return r.file.Stream(stream) }, f)
@@ -162,17 +189,8 @@ func (r *restorer) stateOf(stream string) (state snapshot.State, err error) {
 	return state, err
 }
 
-// overwriteBucket makes the bucket match the backup.
-func (r *restorer) overwriteBucket(ctx context.Context, s Stream) error {
-	return r.restoreBucket(ctx, s, (*bucket).overwrite)
-}
-
 // mergeBucket adds the entries that the bucket lacks.
 func (r *restorer) mergeBucket(ctx context.Context, s Stream) error {
-	return r.restoreBucket(ctx, s, (*bucket).merge)
-}
-
-func (r *restorer) restoreBucket(ctx context.Context, s Stream, write func(*bucket, context.Context, map[string]entry) error) error {
 	saved := map[string]entry{}
 	if err := r.each(s.Name, collectEntries(saved)); err != nil {
 		return err
@@ -181,7 +199,7 @@ func (r *restorer) restoreBucket(ctx context.Context, s Stream, write func(*buck
 	if err != nil {
 		return err
 	}
-	return write(b, ctx, saved)
+	return b.merge(ctx, saved)
 }
 
 // withSwap starts a swap of the named stream and calls put with it and the stream's state in
@@ -203,6 +221,9 @@ func (r *restorer) withSwap(ctx context.Context, name string, put func(*swap, sn
 // replaceStatusStream replaces STATUS with the stream in the file.
 func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 	return r.withSwap(ctx, s.Name, func(sw *swap, state snapshot.State) error {
+		if err := r.readDeletions(ctx); err != nil {
+			return errors.Join(err, sw.reopen(ctx))
+		}
 		epoch := s.Epoch
 		live := uint64(0)
 		if epoch == sw.Epoch() {
@@ -220,6 +241,9 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error {
 			return r.each(s.Name, func(m snapshot.Message) error {
 				r.hasExternalStatuses = r.hasExternalStatuses || bytes.Contains(m.Header, sourceHeader)
+				if r.filter.OmitsStatus(m) {
+					return nil
+				}
 				return w.Write(m)
 			})
 		})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -62,7 +61,7 @@ func (r *restorer) restoreStatuses(ctx context.Context, s Stream) error {
 	return nil
 }
 
-// restoreRuns replaces RUNS with the stream in the file, or empties it if the file has none.
+// restoreRuns replaces RUNS with the stream in the file, if it has one, and the server's tombstones.
 func (r *restorer) restoreRuns(ctx context.Context, s Stream) (err error) {
 	if r.closedRuns == nil && !r.hasExternalStatuses {
 		return nil
@@ -79,12 +78,11 @@ func (r *restorer) restoreRuns(ctx context.Context, s Stream) (err error) {
 
 func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
 	state := snapshot.State{First: sw.State.Last + 1, Last: sw.State.Last}
-	each := func(func(snapshot.Message) error) error { return nil }
 	var err error
 	if s.Name != "" {
-		each = func(f func(snapshot.Message) error) error { return r.each(s.Name, f) }
 		state, err = r.stateOf(s.Name)
 	}
+	state, each := r.filter.Apply(state, r.eachOf(engine.StreamRuns))
 	if err == nil && r.hasExternalStatuses {
 		state, each, err = withBookmark(state, each)
 	}
@@ -94,11 +92,9 @@ func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
 	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error { return runjournal.Restore(each, r.keepRunsOpen, w.Write) })
 }
 
-type eachMessage = func(func(snapshot.Message) error) error
-
 // withBookmark adds an empty bookmark to a backup of release 0.7, which has none. It tells the reader of the
 // external stream that there was a restore.
-func withBookmark(state snapshot.State, each eachMessage) (snapshot.State, eachMessage, error) {
+func withBookmark(state snapshot.State, each runjournal.Each) (snapshot.State, runjournal.Each, error) {
 	var hasBookmark bool
 	err := each(func(m snapshot.Message) error {
 		hasBookmark = hasBookmark || m.Subject == runjournal.BookmarkSubject
@@ -107,17 +103,6 @@ func withBookmark(state snapshot.State, each eachMessage) (snapshot.State, eachM
 	if err != nil || hasBookmark {
 		return state, each, err
 	}
-	state.Last++
-	state.LastTime = time.Now()
-	if state.Messages == 0 {
-		state.First = state.Last
-		state.FirstTime = state.LastTime
-	}
-	state.Messages++
-	return state, func(f func(snapshot.Message) error) error {
-		if err := each(f); err != nil {
-			return err
-		}
-		return f(snapshot.Message{Subject: runjournal.BookmarkSubject, Sequence: state.Last, Time: state.LastTime})
-	}, nil
+	state, each = snapshot.Append(state, each, snapshot.Message{Subject: runjournal.BookmarkSubject})
+	return state, each, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -30,14 +31,18 @@ type upload struct {
 	lastChunk int // number of the last chunk received
 	received  int64
 
-	stream atomic.Pointer[string] // the stream being restored
-	done   chan struct{}          // nil until the restore starts; closed when it ends
-	err    error                  // set before done is closed
+	stream  atomic.Pointer[string] // the stream being restored
+	done    chan struct{}          // nil until the restore starts; closed when it ends
+	err     error                  // set before done is closed
+	removed Removed                // likewise
 }
 
 func newUpload(j *job, r beginRequest) (*upload, error) {
 	if r.Bytes <= 0 {
 		return nil, status.ErrBadRequest.Withf("a file of %d bytes is not a backup", r.Bytes)
+	}
+	if err := r.Validate(); err != nil {
+		return nil, err
 	}
 	if err := checkFreeSpace(j.service.opts.Dir, r.Bytes); err != nil {
 		return nil, err
@@ -88,7 +93,7 @@ func (u *upload) pollRestore() (*nats.Msg, bool) {
 		if u.err != nil {
 			return errorReply(u.job.service.toStatusError(u.err)), true
 		}
-		return jsonReply(progress{Done: true}), true
+		return jsonReply(progress{Done: true, Result: Result{&u.removed}}), true
 	case <-timer.C:
 	}
 	p := progress{}
@@ -114,6 +119,17 @@ func (u *upload) run(ctx context.Context) error {
 	if err == nil && !u.opts.Replace { // data may have been written during the upload
 		err = s.conns().checkEmpty(ctx)
 	}
+	if err == nil && !u.opts.AllowOld {
+		err = f.Manifest.checkAge(s.opts.MarkerPeriod)
+	}
+	r := &restorer{
+		conns: s.conns(), dir: s.opts.Dir, file: f,
+		report: func(stream string) { u.stream.Store(&stream) }, onReplacing: s.deps.OnReplacing,
+		unloadRuns: s.deps.UnloadRuns, keepRunsOpen: u.opts.KeepRunsOpen,
+	}
+	if err == nil {
+		err = r.prepare(ctx, u.opts.BringBack)
+	}
 	if err == nil && u.authorize != nil {
 		limited, cancel := context.WithTimeout(ctx, s.opts.IdleTimeout)
 		err = u.authorize(limited)
@@ -122,12 +138,8 @@ func (u *upload) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r := &restorer{
-		conns: s.conns(), dir: s.opts.Dir, file: f,
-		report: func(stream string) { u.stream.Store(&stream) }, onReplacing: s.deps.OnReplacing,
-		unloadRuns: s.deps.UnloadRuns, keepRunsOpen: u.opts.KeepRunsOpen,
-	}
 	err = r.run(ctx)
+	u.removed = r.stillRemoved()
 	s.deps.OnRestored(ctx)
 	for _, k := range backupStreams() {
 		if err == nil && s.deps.Sync != nil {
@@ -135,6 +147,12 @@ func (u *upload) run(ctx context.Context) error {
 		}
 	}
 	reason := "the backup of " + f.Manifest.Time.Format(time.RFC3339)
+	if u.removed != (Removed{}) {
+		reason += ", still removed: " + u.removed.String()
+	}
+	if len(u.opts.BringBack) > 0 {
+		reason += ", brought back: " + strings.Join(u.opts.BringBack, " ")
+	}
 	if err != nil {
 		reason += ", incomplete: " + err.Error()
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"encoding/json"
+	"fmt"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
@@ -27,6 +28,31 @@ type RestoreOptions struct {
 	// KeepRunsOpen lets the backup's open runs continue instead of failing. That is safe only if
 	// nothing has written to them since the backup began.
 	KeepRunsOpen bool `json:"keep_runs_open,omitempty"`
+	// BringBack names what returns although the server has removed it since the backup:
+	// conversation:ID, member:ID:USER, category:ID:NAME or run:ID:RUN.
+	BringBack []string `json:"bring_back,omitempty"`
+	// AllowOld allows a backup that is older than Options.MarkerPeriod.
+	AllowOld bool `json:"allow_old,omitempty"`
+}
+
+// Removed counts what a backup has and its restore has left out, because the server had removed it.
+type Removed struct {
+	Conversations int `json:"conversations"`
+	Runs          int `json:"runs"` // without those of deleted conversations, and the steps of deleted runs
+	Members       int `json:"members"`
+	Owners        int `json:"owners"`
+	Categories    int `json:"categories"`
+}
+
+// String returns a one-line summary.
+func (r Removed) String() string {
+	return fmt.Sprintf("%d conversations, %d runs, %d members, %d owners, %d categories", r.Conversations, r.Runs, r.Members, r.Owners, r.Categories)
+}
+
+// Result is the outcome of a restore.
+type Result struct {
+	// StillRemoved is nil if a node of release 0.9 has restored the backup, and so has undone all removals.
+	StillRemoved *Removed `json:"still_removed,omitempty"`
 }
 
 // beginRequest starts a job.
@@ -58,12 +84,13 @@ const (
 type progress struct {
 	Stream string `json:"stream,omitempty"`
 	Done   bool   `json:"done,omitempty"`
+	Result
 }
 
 // jsonReply returns a reply with v encoded as JSON.
 func jsonReply(v any) *nats.Msg {
 	body, err := json.Marshal(v)
-	if err != nil { // strings and booleans always marshal
+	if err != nil { // strings, numbers and booleans always marshal
 		panic("backup: " + err.Error())
 	}
 	return &nats.Msg{Data: body}

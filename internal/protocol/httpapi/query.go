@@ -16,7 +16,7 @@ import (
 type Query map[string]string
 
 // listParameters hold comma-separated lists. Many clients repeat the parameter instead.
-var listParameters = []string{"categories", "state"}
+var listParameters = []string{"categories", "state", "bring_back"}
 
 // ParseQuery parses a raw query that may contain each of the known parameters once. A list may
 // be repeated, and its values are joined with commas.

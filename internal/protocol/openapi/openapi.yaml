@@ -1391,10 +1391,25 @@ paths:
       parameters:
         - {name: replace, in: query, description: "Overwrite existing data.", schema: *boolean}
         - {name: keep_runs_open, in: query, description: "Keep open runs open instead of ending them as failed. Only for a planned move, with the workers stopped before the backup.", schema: *boolean}
+        - {name: bring_back, in: query, description: "Undo a removal since the backup: `conversation:ID`, `member:ID:USER`, `category:ID:NAME` or `run:ID:RUN`. Repeat the parameter for each.", schema: {type: array, items: *string}}
+        - {name: allow_old, in: query, description: "Restore a backup that is older than `retention.removals`, although forgotten removals are undone.", schema: *boolean}
       requestBody: {required: true, content: *file}
       responses:
         <<: *errors
-        "200": {description: Success., content: {application/json: {schema: {type: object, required: [restored], properties: {restored: *boolean}}}}}
+        "200":
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [restored]
+                properties:
+                  restored: *boolean
+                  still_removed:
+                    description: What the backup has and the restore has left out, because the server had removed it.
+                    type: object
+                    required: [conversations, runs, members, owners, categories]
+                    properties: {conversations: *count, runs: *count, members: *count, owners: *count, categories: *count}
         "411": {description: Content-Length is required., content: *error}
         "409": *conflict
 

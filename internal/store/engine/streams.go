@@ -42,11 +42,6 @@ const (
 	WebhookBacklog = 100_000
 	WebhookMaxAge  = 7 * 24 * time.Hour
 
-	directoryMaxBytes = 256 << 20
-	keysMaxBytes      = 32 << 20
-
-	revocationsMaxBytes = 64 << 20
-
 	// A checkpoint is valid for up to a day after its connection ends, and an unchanged one is
 	// rewritten twice a day. Package checkpoint purges outdated records long before these limits.
 	checkpointsMaxAge   = 48 * time.Hour
@@ -130,25 +125,26 @@ func webhooksStream() jetstream.StreamConfig {
 	}
 }
 
-func bucketConfig(name string, maxBytes int64, description string) jetstream.KeyValueConfig {
-	return jetstream.KeyValueConfig{Bucket: name, Description: description, Storage: jetstream.FileStorage, History: 1, MaxBytes: maxBytes}
+// bucketConfig sets no limit, because a full bucket would reject the writes that take access away.
+func bucketConfig(name string, description string) jetstream.KeyValueConfig {
+	return jetstream.KeyValueConfig{Bucket: name, Description: description, Storage: jetstream.FileStorage, History: 1}
 }
 
 func directoryBucket() jetstream.KeyValueConfig {
-	return bucketConfig(BucketDirectory, directoryMaxBytes, "conversations: owner, members, categories")
+	return bucketConfig(BucketDirectory, "conversations: owner, members, categories")
 }
 
 func keysBucket() jetstream.KeyValueConfig {
-	return bucketConfig(BucketKeys, keysMaxBytes, "named keys of operators, viewers and services")
+	return bucketConfig(BucketKeys, "named keys of operators, viewers and services")
 }
 
 func revocationsBucket() jetstream.KeyValueConfig {
-	return bucketConfig(BucketRevoked, revocationsMaxBytes, "users who are blocked, tokens that count no more")
+	return bucketConfig(BucketRevoked, "users who are blocked, tokens that count no more")
 }
 
 // totalStreamBytes returns the sum of all streams' size limits.
 func totalStreamBytes(r streams.Retention) int64 {
-	return r.MaxBytes + AuditMaxBytes + auditAdminMaxBytes + checkpointsMaxBytes + directoryMaxBytes + keysMaxBytes + revocationsMaxBytes
+	return r.MaxBytes + AuditMaxBytes + auditAdminMaxBytes + checkpointsMaxBytes
 }
 
 // BucketStream returns the name of the stream that backs a key-value bucket.

@@ -139,8 +139,14 @@ func TestStreamConfigurations(t *testing.T) {
 	if c := checkpoints.CachedInfo().Config; c.MaxAge <= 36*time.Hour || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
 		t.Errorf("MARKS: %+v", c)
 	}
-	if _, err := js.KeyValue(t.Context(), engine.BucketDirectory); err != nil {
-		t.Errorf("bucket: %v", err)
+	for _, name := range []string{engine.BucketDirectory, engine.BucketKeys, engine.BucketRevoked} {
+		bucket, err := js.Stream(t.Context(), engine.BucketStream(name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := bucket.CachedInfo().Config; c.MaxBytes > 0 || c.MaxMsgs > 0 {
+			t.Errorf("the bucket %s can fill up, and would then reject removals: %+v", name, c)
+		}
 	}
 }
 

@@ -39,12 +39,13 @@ type Entry[T any] struct {
 	State    State
 	Revision uint64 // for a deleted key, that of the delete marker
 	Value    T
-	// Generation changes each time the key is deleted, and is empty if it never was.
+	// Generation changes each time the key is deleted, and is empty if it never was, or its marker was removed.
 	Generation string
 	// Cutoff tells the bucket's user where the data of earlier generations ends. Every write keeps it,
 	// unless Decision.Cutoff replaces it.
 	Cutoff string
 
+	storedNanos int64 // 0 until the watch has delivered the entry
 	// unknown holds the stored JSON fields that T lacks, so that a rewrite keeps them.
 	unknown map[string]json.RawMessage
 }

@@ -60,7 +60,7 @@ func (b *Bucket[T]) editWave(ctx context.Context, keys []string, wave []int, dec
 		switch {
 		case err == nil:
 			revision = max(revision, sequence)
-		case isConflict(err), isTransient(err) && ctx.Err() == nil:
+		case IsConflict(err), isTransient(err) && ctx.Err() == nil:
 			retry = append(retry, f.index)
 		default:
 			errs[f.index] = unavailable(err)

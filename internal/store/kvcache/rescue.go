@@ -47,7 +47,7 @@ func (b *Bucket[T]) rescue(ctx context.Context) error {
 	var pending []pendingWrite
 	collect := func(f pendingWrite) error {
 		_, err := awaitAck(ctx, f.ack)
-		if err != nil && !isConflict(err) {
+		if err != nil && !IsConflict(err) {
 			return err
 		}
 		return nil

@@ -41,13 +41,15 @@ func (b *Bucket[T]) Edit(ctx context.Context, key string, decide func(*Entry[T])
 // completed. The error at i belongs to keys[i].
 func (b *Bucket[T]) EditMany(ctx context.Context, keys []string, decide func(i int, e *Entry[T]) (Decision[T], error)) []error {
 	skip := make([]bool, len(keys))
+	mayRemoveAccess := false
 	errs := b.editMany(ctx, keys, func(i int, e *Entry[T]) (Decision[T], error) {
 		decision, err := decide(i, e)
 		skip[i] = decision.SkipSync
+		mayRemoveAccess = mayRemoveAccess || decision.Cutoff == ""
 		return decision, err
 	})
 	synced := sync.OnceValue(func() error {
-		if err := b.sync(ctx); err != nil {
+		if err := b.sync(ctx); err != nil || !mayRemoveAccess {
 			return err
 		}
 		return b.Enforce(ctx, keys...)

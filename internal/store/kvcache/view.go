@@ -42,6 +42,7 @@ type table[T any] struct {
 	fetched  uint64 // the same, counting those that were read from the leader
 
 	unannounced map[string]bool // keys that were read from the leader, ahead of the watch
+	forgotten   int             // markers removed since entries was allocated
 }
 
 func newView[T any](codec Codec[T], newIndex func() Index[T]) *view[T] {
@@ -104,7 +105,7 @@ func (b *Bucket[T]) Generation(key string) string {
 	return ""
 }
 
-// EverDeleted returns the entries of the keys that were ever deleted.
+// EverDeleted returns the entries of the keys that were deleted, unless their markers have been removed.
 func (b *Bucket[T]) EverDeleted() map[string]*Entry[T] {
 	b.view.mu.RLock()
 	defer b.view.mu.RUnlock()

@@ -129,6 +129,9 @@ func (b *Bucket[T]) next(ctx context.Context, w *watch) (key string, e *Entry[T]
 		b.opts.Logger.Error("bucket: cannot decode an entry; treating it as unknown",
 			"bucket", b.name, "key", status.Quote(key), "revision", revision, "error", err)
 	}
+	if e != nil {
+		e.storedNanos = meta.Timestamp.UnixNano()
+	}
 	return key, e, revision, nil
 }
 

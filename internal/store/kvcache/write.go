@@ -90,7 +90,7 @@ func (b *Bucket[T]) edit(ctx context.Context, key string, decide func(*Entry[T])
 		switch {
 		case err == nil:
 			return decision.Next, b.afterWrite(ctx, key, revision)
-		case isConflict(err):
+		case IsConflict(err):
 			b.catchUp(ctx, key, e)
 		default:
 			return none, unavailable(err)
@@ -124,7 +124,7 @@ func (b *Bucket[T]) store(ctx context.Context, msg *nats.Msg) (revision uint64, 
 		if err == nil {
 			return ack.Sequence, nil
 		}
-		if sent && isConflict(err) {
+		if sent && IsConflict(err) {
 			if revision := b.revisionOf(ctx, msg); revision > 0 {
 				return revision, nil
 			}
@@ -249,9 +249,9 @@ func (b *Bucket[T]) checkStorage() error {
 	return nil
 }
 
-// isConflict reports whether err is a failed compare-and-swap. A clustered stream uses a
+// IsConflict reports whether err is a failed compare-and-swap. A clustered stream uses a
 // different error code.
-func isConflict(err error) bool {
+func IsConflict(err error) bool {
 	var api *jetstream.APIError
 	return errors.As(err, &api) &&
 		(api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequenceConstant)

@@ -38,7 +38,7 @@ func (d *Directory) DeletedUntil(id status.ConversationID) time.Time {
 	return cutoff.DeletedUntil(d.bucket.Get(string(id)).Cutoff)
 }
 
-// Cutoffs returns the cutoff of every id that was ever deleted.
+// Cutoffs returns the cutoff of every id whose deletion is remembered.
 func (d *Directory) Cutoffs() map[status.ConversationID]cutoff.Cutoff {
 	all := map[status.ConversationID]cutoff.Cutoff{}
 	for id, e := range d.bucket.EverDeleted() {

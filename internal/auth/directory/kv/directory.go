@@ -27,6 +27,8 @@ type Directory struct {
 	singleWriter bool                                                               // no other node writes, so the cache is complete
 	purge        atomic.Pointer[func(context.Context, status.ConversationID) error] // see BeforeReuse
 	inUseSince   time.Time                                                          // see InUseSince
+
+	recordRemovals func(context.Context, Removals) error // see OnRemoval
 }
 
 // New returns a Directory that is not yet started. nc must be allowed to read and write the

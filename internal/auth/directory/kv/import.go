@@ -3,7 +3,9 @@ package kv
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -21,6 +23,7 @@ const concurrentPurges = 16
 func (d *Directory) Import(ctx context.Context, list []directory.Conversation) []directory.Outcome {
 	outcomes := make([]directory.Outcome, len(list))
 	reuses := make([]reuse, len(list))
+	replaced := make([]*entry, len(list))
 	todo := make([]int, len(list))
 	for i := range todo {
 		todo[i] = i
@@ -32,6 +35,7 @@ func (d *Directory) Import(ctx context.Context, list []directory.Conversation) [
 		}
 		errs := d.bucket.EditMany(ctx, keys, func(n int, e *entry) (action decision, err error) {
 			i := todo[n]
+			replaced[i] = e
 			action, outcomes[i].Result, err = importDecision(list[i], e)
 			return action, cmp.Or(err, d.checkReuse(&reuses[i], e))
 		})
@@ -52,7 +56,28 @@ func (d *Directory) Import(ctx context.Context, list []directory.Conversation) [
 		_ = purges.Wait() // the errors are in outcomes
 		todo = slices.DeleteFunc(reused, func(i int) bool { return outcomes[i].Err != nil })
 	}
+	d.recordImported(ctx, list, replaced, outcomes)
 	return outcomes
+}
+
+// recordImported records what the updates have removed. If that fails, so do those updates.
+func (d *Directory) recordImported(ctx context.Context, list []directory.Conversation, replaced []*entry, outcomes []directory.Outcome) {
+	all := Removals{}
+	var removing []int
+	for i, outcome := range outcomes {
+		if outcome.Result != directory.Updated {
+			continue
+		}
+		if removals := RemovalsBetween(replaced[i].Value, list[i], replaced[i].Generation, time.Now()); len(removals) > 0 {
+			maps.Copy(all, removals)
+			removing = append(removing, i)
+		}
+	}
+	if err := d.record(ctx, all); err != nil {
+		for _, i := range removing {
+			outcomes[i] = directory.Outcome{Err: err}
+		}
+	}
 }
 
 // importDecision decides how to import c, given the existing entry.

@@ -3,6 +3,7 @@ package kv
 import (
 	"context"
 	"errors"
+	"strconv"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/store/cutoff"
@@ -52,6 +53,13 @@ func isDeleteMarker(e *entry) bool { return e.State == kvcache.Absent && e.Revis
 // its data may remain.
 func (d *Directory) WasDeleted(_ context.Context, id status.ConversationID) (bool, error) {
 	return isDeleteMarker(d.bucket.Get(string(id))), nil
+}
+
+// WasDeletedByRequest is false if the id was never deleted, or a restore has dropped its conversation. Such a
+// marker has no generation of its own. It does not block.
+func (d *Directory) WasDeletedByRequest(id status.ConversationID) bool {
+	e := d.bucket.Get(string(id))
+	return e.Generation != "" && e.Generation != strconv.FormatUint(e.Revision, 10)
 }
 
 // Exists reports whether the conversation exists now, whichever node has created it.

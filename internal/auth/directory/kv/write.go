@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/store/kvcache"
 	"github.com/statuswire/statuswire/status"
 )
@@ -53,7 +54,7 @@ func (d *Directory) AddMember(ctx context.Context, id status.ConversationID, use
 // changes nothing; the owner cannot be removed (directory.ErrOwner). A stored member can
 // be removed even if its id is invalid as new input. Errors otherwise as AddMember.
 func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, users ...status.UserID) (directory.Conversation, error) {
-	return d.update(ctx, id, removesAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
+	c, err := d.update(ctx, id, removesAccess, forEach(users, func(c directory.Conversation, user status.UserID) (directory.Conversation, error) {
 		if _, err := status.ParseUserID(string(user)); err != nil && !c.Admits(user) {
 			return c, fmt.Errorf("%w: %w", directory.ErrInvalid, err)
 		}
@@ -62,6 +63,10 @@ func (d *Directory) RemoveMember(ctx context.Context, id status.ConversationID, 
 		}
 		return c.WithoutMember(user), nil
 	}))
+	if err != nil {
+		return c, err
+	}
+	return c, d.record(ctx, removalsOf(revocation.RemovedMember, id, d.Generation(id), users))
 }
 
 // AddCategory adds custom categories in one write. Adding an existing or default category
@@ -82,12 +87,16 @@ func (d *Directory) RetireCategory(ctx context.Context, id status.ConversationID
 	if err := validate(names, status.ParseCategory); err != nil {
 		return directory.Conversation{}, err
 	}
-	return d.update(ctx, id, removesAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
+	c, err := d.update(ctx, id, removesAccess, forEach(names, func(c directory.Conversation, name status.Category) (directory.Conversation, error) {
 		if slices.Contains(status.DefaultCategories(), name) {
 			return c, fmt.Errorf("%w: %q is a default category that every conversation has: it cannot be retired", directory.ErrInvalid, name)
 		}
 		return c.WithoutCategory(name), nil
 	}))
+	if err != nil {
+		return c, err
+	}
+	return c, d.record(ctx, removalsOf(revocation.RemovedCategory, id, d.Generation(id), names))
 }
 
 // validate returns directory.ErrInvalid for the first item that parse rejects.
