@@ -81,7 +81,7 @@ class Lookout {
       following.abort();
     }
     this.#isRunning = false;
-    for (const watched of [...this.#watched]) watched.check(); // only a client that has ended leaves any
+    for (const watched of this.#watched) watched.check(); // only a client that has ended leaves any
   }
 
   #poll(isBackstop: boolean): void {
@@ -122,7 +122,7 @@ class Lookout {
   #take(glimpseOf: (conversation: string) => Glimpse | undefined): void {
     const earlierOf = this.#glimpseOf;
     this.#glimpseOf = glimpseOf;
-    for (const watched of [...this.#watched]) {
+    for (const watched of this.#watched) {
       const before = earlierOf(watched.conversation);
       const now = glimpseOf(watched.conversation);
       const hasLostStatuses = before?.last !== undefined && now?.last === undefined;

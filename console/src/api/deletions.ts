@@ -12,7 +12,7 @@ const isDeletion = ({ status }: StoredStatus): boolean =>
 export function useReloadAfterDeletion(conversation: string, reload: () => void): void {
   const query = { categories: "workflow", order: "newest", limit: pageSize };
   const { data } = useResource<StatusPage>(withQuery(path`/conversations/${conversation}/history`, query), refreshMillis);
-  const seenRef = useRef<number | undefined>(undefined);
+  const seenRef = useRef<number | undefined>(undefined); // the newest sequence of the last reply
   useEffect(() => {
     if (!data) return;
     const seen = seenRef.current;

@@ -438,7 +438,7 @@ test("a question names its approvers, and then who answered", async () => {
   await row("Question named").filter({ hasText: "ship it" }).getByRole("link", { name: "user-6" }).waitFor();
 });
 
-test("a deleted run leaves its open page, the list and the counts", async () => {
+test("a deleted run leaves its open page, the list, the counts and the history", async () => {
   const id = "ticket-1007";
   await work(id, "PUT", "/runs/gone", { title: "Gone" });
   await stream(id, { run: "gone", append: "log" }, "private text", 20);
@@ -451,6 +451,12 @@ test("a deleted run leaves its open page, the list and the counts", async () => 
   await visit(`conversations/${id}/runs`, "No runs");
   await visit("", "cluster leader");
   await shows(tile("Failed runs").locator("strong"), new RegExp(`^${failed - 1}$`), patience);
+
+  await work(id, "PUT", "/runs/listed", { title: "Listed" });
+  await work(id, "POST", "/statuses", { category: "tool", run: "listed", text: "private status" });
+  await visit(`conversations/${id}/history`, "private status");
+  await operate("DELETE", `/conversations/${id}/runs/listed`);
+  await main().getByText("private status").waitFor({ state: "detached" });
 });
 
 test("each chart has several time labels from its first sample on, also on a phone", async () => {
