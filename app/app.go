@@ -440,9 +440,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	a.fanout = fanout.New(live, read, opts)
 	read.ReplayReader.UseCache(historyadapter.Cache{Fanout: a.fanout})
 	a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
-	if a.tokenDirectory != nil {
-		a.fanout.UseDeletions(a.directoryBucket)
-	}
+	a.fanout.UseDeletions(a.directoryBucket)
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
 }
 

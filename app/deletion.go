@@ -8,6 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/cluster/peers"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
@@ -45,6 +46,9 @@ func (a *App) discardLocally(ctx context.Context, id status.ConversationID) erro
 		if err := a.directoryBucket.Confirm(ctx, id); err != nil {
 			return err
 		}
+	}
+	if a.externalDirectory != nil { // the bucket's listener may not have run yet
+		a.externalDirectory.Changed(directory.Change{Conversation: id})
 	}
 	if err := a.intake.Discard(ctx, id, a.directory.Exists); err != nil {
 		return err
@@ -96,7 +100,7 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 	if err := a.directoryBucket.SetCutoff(ctx, id, limit); err != nil {
 		return 0, false, err
 	}
-	if a.tokenDirectory != nil { // subscriptions go on, and must get the notice before any later status
+	if a.tokenDirectory != nil { // the cutoff revokes the id for older tokens
 		err = a.directoryBucket.EnforceCutoff(ctx, id)
 	}
 	if err == nil {

@@ -56,14 +56,15 @@ func (a *App) startDirectory(ctx context.Context) error {
 		}
 		return a.useDirectory(ctx, a.tokenDirectory)
 	}
-	if err := a.steps.start(ctx, a.directoryBucket, "stop watching deletions"); err != nil {
-		return err
-	}
 	a.opts.Directory.Connect = func() (*nats.Conn, error) { return a.connect(natsconf.ComponentDirectoryClient) }
 	if a.externalDirectory, err = external.New(a.opts.Directory, a.log); err != nil {
 		return err
 	}
 	a.externalDirectory.Deletions = a.directoryBucket
+	a.directoryBucket.OnChange(a.externalDirectory.Changed)
+	if err := a.steps.start(ctx, a.directoryBucket, "stop watching deletions"); err != nil {
+		return err
+	}
 	return a.useDirectory(ctx, a.externalDirectory)
 }
 
@@ -120,6 +121,7 @@ func (a *App) directoryReady() error {
 
 func (a *App) explainEvidence() gateway.Evidence {
 	e := gateway.Evidence{Grant: a.grantPreviewer(), Blocked: a.blockedDenial, TokensSince: a.revocations.IssuedAtCutoff}
+	e.DeletedUntil = a.directoryBucket.DeletedUntil
 	if a.conversations != nil {
 		e.Conversation = a.conversations.Conversation
 	}

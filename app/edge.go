@@ -41,9 +41,7 @@ func (a *App) startEdge(ctx context.Context) error {
 	deps := edge.Deps{Directory: a.links, History: reader, Presence: a.presence, Known: a.awaitAccessData, Runs: a.doRunRequest}
 	deps.RunScope = a.runs.Scope
 	deps.IsDirectoryExternal = a.externalDirectory != nil
-	if a.tokenDirectory != nil {
-		deps.LastDeletion = a.lastDeletion
-	}
+	deps.LastDeletion = a.lastDeletion
 	if !a.opts.ExternalCallout {
 		deps.Identify = a.identifyNative
 		deps.ClaimOf = a.claimOf

@@ -30,6 +30,7 @@ func (a tokenExplainer) ExplainToken(ctx context.Context, token string) (session
 		x.User, denial = a.callout.CheckToken(ctx, token) // do this first, because it may fetch keys
 		if a.tokenDirectory != nil && denial == nil {
 			x.Claim = new(a.claimOf(ctx, token))
+			x.ClaimIssued = x.Claim.Issued()
 		}
 		for _, f := range a.verifier.Describe(token, time.Now()) {
 			x.Steps = append(x.Steps, session.Step{Name: f.Name, Found: f.Text, From: "the token and the settings"})

@@ -40,7 +40,7 @@ func (a *App) startFencing(ctx context.Context) error {
 	return nil
 }
 
-// bucketDecidesAccess is also true with the kind token, where a deletion ends links.
+// bucketDecidesAccess is also true with the kind token, where a deletion ends links and revokes the id.
 func (a *App) bucketDecidesAccess() bool { return a.externalDirectory == nil }
 
 // enforcer returns the function for kvcache.Options.Enforce.

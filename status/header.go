@@ -33,8 +33,7 @@ const HeaderAge = "Statuswire-Age"
 const HeaderTruncated = "Status-Truncated"
 
 // HeaderDeleted says that the conversation was deleted, with all its statuses up to this sequence. It is
-// set on a notice to subscribers, and on the first and the final message of a history. Only a server
-// whose tokens give access to conversations sets it.
+// set on a notice to subscribers, and on the first and the final message of a history.
 const HeaderDeleted = "Status-Deleted"
 
 // NormalizeHeader validates the headers of a published status and returns those to store, or

@@ -52,6 +52,7 @@ func (c *whyCommand) explain(ctx context.Context, client *adminclient.Client, to
 	}
 	q.User = login.User
 	q.Claim = login.Claim
+	q.ClaimIssued = login.ClaimIssued
 	x, err := client.Why(ctx, q)
 	x.Steps = append(slices.DeleteFunc(login.Steps, func(s session.Step) bool { return s.Name == "verdict" }), x.Steps...)
 	return x, err

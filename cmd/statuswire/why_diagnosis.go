@@ -27,7 +27,7 @@ type whyReport struct {
 
 // diagnosisQuestion reports false unless the question is about receiving one conversation's statuses.
 func diagnosisQuestion(asked session.Question) (diagnosis.Question, bool) {
-	q := diagnosis.Question{User: asked.User, Claim: asked.Claim}
+	q := diagnosis.Question{User: asked.User, Claim: asked.Claim, ClaimIssued: asked.ClaimIssued}
 	q.Conversation, _ = status.ConversationOf(asked.Subject)
 	_, q.Category, _ = status.ParseSubject(asked.Subject) // empty for a wildcard
 	return q, asked.Action != "publish" && asked.Queue == "" && q.Conversation != "" && q.Subject() == asked.Subject
@@ -44,6 +44,9 @@ func (c *caller) diagnose(ctx context.Context, q diagnosis.Question) (d *diagnos
 	query := url.Values{"user": {string(q.User)}, "conversation": {string(q.Conversation)}, "category": {string(q.Category)}}
 	if q.Claim != nil {
 		query.Set("claim", "["+q.Claim.String()+"]")
+	}
+	if !q.ClaimIssued.IsZero() {
+		query.Set("claim_issued", q.ClaimIssued.Format(time.RFC3339Nano))
 	}
 	body, err := c.remote.Do(ctx, http.MethodGet, "/diagnosis?"+query.Encode(), "", nil, 0)
 	if err != nil {

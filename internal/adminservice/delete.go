@@ -34,7 +34,11 @@ func (s *Service) delete(ctx context.Context, r admin.DeleteRequest) (any, error
 		return nil, deleteErr
 	}
 	s.recordChange(ctx, audit.KindConversationDeleted, r.ID, "", fmt.Sprintf("conversation deleted, and its statuses (%d)", purged))
-	return admin.DeleteResponse{ID: r.ID, Purged: purged}, nil
+	reply := admin.DeleteResponse{ID: r.ID, Purged: purged}
+	if dir, ok := s.dir.(directory.DelayedReuse); ok {
+		return delayed{reply, dir.ReusableAt(r.ID)}, nil
+	}
+	return reply, nil
 }
 
 // isDeleteRetry reports whether err is a not-found error for a previously deleted conversation,

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"sync"
 	"unicode"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/statuswire/statuswire/internal/observability/audit"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/status"
 )
@@ -131,7 +133,7 @@ func (s *Service) endpoints() []endpoint {
 			endpoint{"node", "overview", withRequest(s.overview), `{}`, `{"time","node","ready","latency_bounds","nodes":[],"meta_leader","streams":[],"silent"}`},
 			endpoint{"node", "traffic", withRequest(s.traffic), `{}`, `{"latency_bounds","samples":[],"silent"}`},
 			endpoint{"node", "failures", withRequest(s.listFailures), `{"conversation","key"}`, `{"publishes":[],"webhooks":[],"receivers":[],"more","silent"}`},
-			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","claim","token"}`, `{"user","subject","action","claim","steps":[{"step","found","from","node"}],"allowed","needs_token","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
+			endpoint{"why", "", withRequest(s.why), `{"user","subject","queue","action","claim","claim_issued","token"}`, `{"user","subject","action","claim","claim_issued","steps":[{"step","found","from","node"}],"allowed","needs_token","answer","sessions":[{"id","allowed","answer"}],"silent"}`})
 	}
 	if s.opts.Keyring != nil {
 		const key = `"key":{"name","role","categories","conversations","act_for_users","manage_conversations","public","bearer","created"}`
@@ -273,18 +275,50 @@ func (s *Service) handler(e endpoint) micro.Handler {
 			s.replyError(r, e, err)
 			return
 		}
-		body, err := encode(reply)
-		if err == nil && int64(len(body)) > s.nc.MaxPayload() {
-			err = fmt.Errorf("the reply has %d bytes, the server's max_payload is %d", len(body), s.nc.MaxPayload())
-		}
-		if err != nil {
-			s.replyError(r, e, err)
+		if later, ok := reply.(delayed); ok {
+			s.respondLater(r, e, later)
 			return
 		}
-		if err := r.Respond(body); err != nil {
+		s.respond(r, e, reply)
+	})
+}
+
+func (s *Service) respond(r micro.Request, e endpoint, reply any) {
+	body, err := encode(reply)
+	if err == nil && int64(len(body)) > s.nc.MaxPayload() {
+		err = fmt.Errorf("the reply has %d bytes, the server's max_payload is %d", len(body), s.nc.MaxPayload())
+	}
+	if err != nil {
+		s.replyError(r, e, err)
+		return
+	}
+	if err := r.Respond(body); err != nil {
+		s.opts.Logger.Warn("admin: failed to send reply", "request", e.subject(), "error", err)
+	}
+}
+
+// delayed is a small reply that must not be sent before a time. Its endpoint goes on with the next request.
+type delayed struct {
+	reply any
+	until time.Time
+}
+
+// respondLater bypasses r, which package micro reads when the handler has returned.
+func (s *Service) respondLater(r micro.Request, e endpoint, later delayed) {
+	inbox := r.Reply()
+	send := func() {
+		pause.For(s.tasks.Done(), time.Until(later.until))
+		body, err := encode(later.reply)
+		if err == nil && inbox != "" {
+			err = s.nc.Publish(inbox, body)
+		}
+		if err != nil {
 			s.opts.Logger.Warn("admin: failed to send reply", "request", e.subject(), "error", err)
 		}
-	})
+	}
+	if !s.tasks.Go(send) { // ends within seconds
+		send()
+	}
 }
 
 // encoded is a reply that is already encoded as JSON. Unlike a json.RawMessage, it is sent

@@ -55,7 +55,7 @@ type Deps struct {
 	// ClaimOf returns the conversations that such a token lists. If it is nil, tokens list none.
 	ClaimOf func(ctx context.Context, token string) credential.Conversations
 	// LastDeletion returns the stream's last sequence and the time at a conversation's last deletion, or
-	// zeros. Set it only if clients keep their access to a deleted conversation. Replies then report it.
+	// zeros. Replies report it. It may be nil.
 	LastDeletion func(status.ConversationID) (sequence uint64, at time.Time)
 	// Known blocks until this node's access data is up to date. It returns the number of times
 	// the node has been fenced, that is, may have missed a loss of access. If Known is nil, the

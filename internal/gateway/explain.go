@@ -29,6 +29,8 @@ type Evidence struct {
 	// accepted issue time for the user's tokens, or zero if there is none.
 	Blocked     func(status.UserID) *session.Denial
 	TokensSince func(status.UserID) time.Time
+	// DeletedUntil returns the time of an id's last deletion, or zero. It is required if tokens give access.
+	DeletedUntil func(status.ConversationID) time.Time
 }
 
 // Explain reports whether a SUB or PUB would be allowed now and why, using the same code as the
@@ -43,7 +45,8 @@ func (g *Gateway) Explain(ctx context.Context, q session.Question, ev Evidence) 
 	x := &explainer{gateway: g, ev: ev, sessions: g.hub.LoggedIn(q.User)}
 	x.Question = q
 	if q.Claim != nil {
-		x.sessions = slices.DeleteFunc(x.sessions, func(s *clientconn.Session) bool { return s.Claim() != *q.Claim })
+		x.Claim = new(q.Claim.IssuedBy(q.ClaimIssued))
+		x.sessions = slices.DeleteFunc(x.sessions, func(s *clientconn.Session) bool { return !x.hasClaim(s) })
 	}
 	if x.explainRevocation() {
 		return x.Explanation, nil

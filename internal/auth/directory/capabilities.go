@@ -2,6 +2,7 @@ package directory
 
 import (
 	"context"
+	"time"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -21,6 +22,12 @@ type CategoryFinder interface {
 // ReuseGuard calls purge before it gives a deleted conversation's id to a new one.
 type ReuseGuard interface {
 	BeforeReuse(purge func(context.Context, status.ConversationID) error)
+}
+
+// DelayedReuse cannot give access to an id at once after its deletion.
+type DelayedReuse interface {
+	// ReusableAt returns the time from which it can.
+	ReusableAt(status.ConversationID) time.Time
 }
 
 // Searcher can list all of its conversations.

@@ -6,6 +6,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
+// MadeUpID exists only in a directory that says so of every id. It parses as a UUID.
+const MadeUpID = "ffffffffffffffffffffffffffffffff"
+
 // Query is a lookup in an external directory. It asks whether the user may access the
 // conversation or, if User is empty, whether the conversation exists.
 type Query struct {

@@ -58,6 +58,9 @@ func (r claimRules) identify(fields map[string]json.RawMessage, now time.Time) (
 	if err != nil {
 		return Identity{User: c.user}, err
 	}
+	if r.conversations.isRead() {
+		id.Conversations = id.Conversations.IssuedBy(c.issued).IssuedBy(now) // the issuer's clock may be ahead
+	}
 	return id, nil
 }
 

@@ -12,3 +12,6 @@ func ConversationsOf(p Proof) credential.Conversations {
 
 // FromClaim is the Step.From of a step that has read a token's conversations.
 const FromClaim = "the token's claim (directory { kind: token })"
+
+// FromDeletion replaces FromClaim if the token lists the conversation, but is older than its deletion.
+const FromDeletion = "the token's iat, and the time of the deletion"

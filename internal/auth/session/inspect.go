@@ -120,6 +120,8 @@ type Question struct {
 	// Claim, if set, limits the question to tokens that list these conversations. Set it only if
 	// the directory has the kind token.
 	Claim *credential.Conversations `json:"claim,omitempty"`
+	// ClaimIssued is when the token with Claim was issued. If it is zero, the token counts as new.
+	ClaimIssued time.Time `json:"claim_issued,omitzero"`
 }
 
 // Explanation is the decision for a Question, with its reasons.

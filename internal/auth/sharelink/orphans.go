@@ -22,12 +22,8 @@ type External interface {
 	KnownMembers(status.ConversationID) []status.UserID
 }
 
-const (
-	// madeUpID exists only in a directory that says so of every id. It parses as a UUID.
-	madeUpID = "ffffffffffffffffffffffffffffffff"
-	// maxMembers limits revocation.Link.Members.
-	maxMembers = 4
-)
+// maxMembers limits revocation.Link.Members.
+const maxMembers = 4
 
 // planEnd notes in a new record how the conversation's deletion will be noticed.
 func (l *Links) planEnd(ctx context.Context, record *revocation.Link, shared *Shared) error {
@@ -42,7 +38,7 @@ func (l *Links) planEnd(ctx context.Context, record *revocation.Link, shared *Sh
 	remedy := "add it there and make another link"
 	if listed {
 		// A directory that fails for an unknown id does not claim that it exists.
-		if listsAll, _ := l.deps.External.Affirms(ctx, directory.Query{Conversation: madeUpID}); !listsAll {
+		if listsAll, _ := l.deps.External.Affirms(ctx, directory.Query{Conversation: directory.MadeUpID}); !listsAll {
 			return nil
 		}
 		cause = "the directory cannot tell when a conversation is deleted"

@@ -80,3 +80,6 @@ func (f *Fanout) disableCacheIfDeletionsDenied(refusal error) {
 		}
 	}
 }
+
+// ReportDeletion tells the receiver of a subscription that has lost its access if the conversation was deleted.
+func (f *Fanout) ReportDeletion(s *Subscription) { s.ReportDeletion(f.Newest()) }

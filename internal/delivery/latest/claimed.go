@@ -17,13 +17,17 @@ func (h *Hub) usesClaims() bool { return h.deps.Stored != nil }
 // claimed returns the conversations of the feed's token, and when each was last active, if that is known.
 // Of those that prefixes match, it returns the maxHistoryRanked most recent.
 func (f *Feed) claimed() (ids []status.ConversationID, active []time.Time, err error) {
-	named, prefixes := f.req.Claim().Split()
+	claim := f.req.Claim()
+	named, prefixes := claim.Split()
 	f.named = named
 	f.watchPrefixes(prefixes) // before the read, so that no new conversation falls in between
 	matched, err := f.hub.storedWithPrefixes(prefixes)
 	if err != nil {
 		return nil, nil, err
 	}
+	isRevoked := func(c status.ConversationID) bool { return claim.IsRevokedBy(f.hub.deps.DeletedUntil(c)) }
+	named = slices.DeleteFunc(slices.Clone(named), isRevoked)
+	matched = slices.DeleteFunc(matched, func(c storedConversation) bool { return isRevoked(c.id) })
 	slices.SortStableFunc(matched, func(a, b storedConversation) int { return cmp.Compare(b.activeAt, a.activeAt) })
 	listed := map[status.ConversationID]bool{}
 	add := func(c storedConversation) {

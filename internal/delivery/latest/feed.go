@@ -316,7 +316,7 @@ func (f *Feed) sendLocked(e *entry) {
 
 func (f *Feed) admittedByCache(c status.ConversationID) bool {
 	if f.hub.usesClaims() {
-		return f.req.Claim().Contains(c)
+		return f.req.Claim().Admits(c, f.hub.deps.DeletedUntil(c))
 	}
 	if f.hub.deps.Cached == nil {
 		return true

@@ -63,6 +63,8 @@ type Deps struct {
 	// Stored is set if tokens give access to conversations. Feeds then list them from Request.Claim,
 	// and Directory is not used.
 	Stored StoredFunc
+	// DeletedUntil returns the time of an id's last deletion, or zero. Stored requires it.
+	DeletedUntil func(status.ConversationID) time.Time
 	// WithRuns is runs.Service.Conversations. Stored requires it, and Summaries.
 	WithRuns func(context.Context) ([]status.ConversationID, error)
 	// Title returns a conversation's title from memory. It may be nil.
@@ -190,8 +192,9 @@ func (h *Hub) conversationChangedLocked(c status.ConversationID) {
 	if h.deps.Key != nil {
 		affected = h.byKey[h.key(string(c))]
 	}
-	if h.usesClaims() { // the only change is a deletion, which ends nobody's access
+	if h.usesClaims() { // the only change is a deletion
 		for _, e := range affected {
+			e.feed.hold(e)
 			e.feed.reload(e)
 		}
 		return

@@ -64,6 +64,11 @@ func (c *call) diagnosisQuestion() (q diagnosis.Question, err error) {
 		}
 		q.Claim = &claim
 	}
+	if issued, ok := c.query["claim_issued"]; ok {
+		if q.ClaimIssued, err = time.Parse(time.RFC3339, issued); err != nil {
+			return q, status.ErrBadRequest.Withf("parameter claim_issued is %s: use RFC 3339", status.Quote(issued))
+		}
+	}
 	return q, nil
 }
 

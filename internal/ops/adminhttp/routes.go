@@ -96,7 +96,7 @@ func routes() []route {
 		on(del, "/nodes/{name}", "node.remove", forward),
 		on(get, "/why?user subject queue action", "why", forward),
 		on(post, "/why", "why", withBody(http.StatusOK)),
-		on(get, "/diagnosis?user conversation category claim", "why", diagnose),
+		on(get, "/diagnosis?user conversation category claim claim_issued", "why", diagnose),
 		on(get, "/audit?stream kind user conversation actor since until order after limit cursor", "", readAudit),
 		on(get, "/audit/kinds", directGet+"AUDIT_ADMIN", listAuditKinds),
 		on(get, "/backup", "backup.begin", takeBackup),

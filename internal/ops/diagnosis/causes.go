@@ -101,10 +101,17 @@ func (d *Diagnosis) isAboutConversation(r Record) bool {
 }
 
 func (d *Diagnosis) tokensGiveAccess() bool {
-	return slices.ContainsFunc(d.Access.Steps, func(s session.Step) bool { return s.From == session.FromClaim })
+	return slices.ContainsFunc(d.Access.Steps, func(s session.Step) bool { return s.From == session.FromClaim || s.From == session.FromDeletion })
 }
 
 func (d *Diagnosis) causeOfClaim() Cause {
+	if slices.ContainsFunc(d.Access.Steps, func(s session.Step) bool { return s.From == session.FromDeletion }) {
+		return Cause{
+			Code:    codeNotTheirs,
+			Problem: fmt.Sprintf("A token of %s is older than the deletion of %q.", d.User, d.Conversation),
+			Fix:     "If the user may see the new conversation with this id, sign a new token. Check the clock that sets iat.",
+		}
+	}
 	return Cause{
 		Code:    codeNotTheirs,
 		Problem: fmt.Sprintf("A token of %s does not list %q.", d.User, d.Conversation),

@@ -29,6 +29,7 @@ type Question struct {
 	Conversation status.ConversationID
 	Category     status.Category           // empty for all
 	Claim        *credential.Conversations // as in session.Question
+	ClaimIssued  time.Time                 // the same
 }
 
 // Subject returns what the user would subscribe to.
@@ -95,6 +96,9 @@ func Run(ctx context.Context, from Sources, q Question) (*Diagnosis, error) {
 	why := map[string]any{"user": d.User, "subject": subject}
 	if q.Claim != nil {
 		why["claim"] = q.Claim
+	}
+	if !q.ClaimIssued.IsZero() {
+		why["claim_issued"] = q.ClaimIssued
 	}
 	if err := from.Request("why", why, &d.Access); err != nil {
 		return nil, err

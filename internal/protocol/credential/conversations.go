@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/status"
 )
@@ -24,6 +26,7 @@ var ErrTooManyConversations = errors.New("too many entries")
 // entry is an id, or a prefix followed by "*". The zero value gives access to nothing.
 type Conversations struct {
 	entries string // separated by spaces, which keeps a claim small and comparable
+	issued  int64  // in Unix nanoseconds; 0 if unknown. It is not encoded.
 }
 
 // ParseConversations validates the entries of a claim. Its errors quote the invalid entry.
@@ -37,11 +40,40 @@ func ParseConversations(entries []string) (Conversations, error) {
 			return Conversations{}, fmt.Errorf("entry %d is %s: %w", i+1, status.Quote(entry), err)
 		}
 	}
-	return Conversations{strings.Join(entries, " ")}, nil
+	return Conversations{entries: strings.Join(entries, " ")}, nil
 }
 
 // OnlyConversation returns the claim with one id.
-func OnlyConversation(c status.ConversationID) Conversations { return Conversations{string(c)} }
+func OnlyConversation(c status.ConversationID) Conversations {
+	return Conversations{entries: string(c)}
+}
+
+// IssuedBy returns the claim of a token that existed at the given time. The earliest such time counts, and
+// the zero time is ignored.
+func (cs Conversations) IssuedBy(t time.Time) Conversations {
+	if t.Unix() > 0 && t.Before(time.Unix(0, math.MaxInt64)) && (cs.issued == 0 || t.UnixNano() < cs.issued) {
+		cs.issued = t.UnixNano()
+	}
+	return cs
+}
+
+// Issued returns the earliest time that was passed to IssuedBy, or the zero time.
+func (cs Conversations) Issued() time.Time {
+	if cs.issued == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, cs.issued).UTC()
+}
+
+// IsRevokedBy reports whether the token is older than a deletion, and so has lost the deleted id.
+func (cs Conversations) IsRevokedBy(deletion time.Time) bool {
+	return cs.issued != 0 && cs.Issued().Before(deletion)
+}
+
+// Admits reports whether the claim gives access to an id. lastDeletion is zero if it was never deleted.
+func (cs Conversations) Admits(c status.ConversationID, lastDeletion time.Time) bool {
+	return !cs.IsRevokedBy(lastDeletion) && cs.Contains(c)
+}
 
 // Entries returns the entries in their original order.
 func (cs Conversations) Entries() iter.Seq[string] { return strings.FieldsSeq(cs.entries) }

@@ -94,7 +94,11 @@ func (a *Checker) confirmAccessCaches(ctx context.Context, c status.Conversation
 }
 
 func (a *Checker) authorizeUser(ctx context.Context, c status.ConversationID, sender runs.Sender) *status.Error {
-	admitted, err := a.hasAccessNow(credential.With(ctx, sender.Claim), c, sender.User) // do this first, because it may block
+	claim := sender.Claim
+	if claim != nil && sender.Token != nil { // another node sends the claim without its time
+		claim = new(claim.IssuedBy(sender.Token.Issued))
+	}
+	admitted, err := a.hasAccessNow(credential.With(ctx, claim), c, sender.User) // do this first, because it may block
 	if e, blocked := a.Revocations.Blocked(sender.User); blocked {
 		return status.ErrUnauthorized.Withf("%s", clienterr.ReasonBlocked(e.Message))
 	}

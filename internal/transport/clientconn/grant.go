@@ -117,6 +117,9 @@ func (s *Session) endAfterSettle(lost []*Subscription) {
 					s.hub.opts.Logger.Warn("access ended before all earlier statuses were delivered", "subject", sub.subject, "error", err)
 				}
 			}
+			if up := sub.source(); up != nil {
+				s.hub.deps.Fanout.ReportDeletion(up)
+			}
 			s.endRevoked(sub)
 		})
 	}

@@ -25,7 +25,6 @@ type connectOptions struct {
 	Headers      bool   `json:"headers"`
 	NoResponders bool   `json:"no_responders"`
 	SplitReplies bool   `json:"split_replies"`
-	Deletions    bool   `json:"deletions"`
 }
 
 // ownClientLang is the language that @statuswire/client reports.
@@ -69,7 +68,6 @@ func (s *Socket) doConnect(raw []byte) error {
 	s.verbose = opts.Verbose
 	s.pedantic = opts.Pedantic
 	s.splitsReplies = opts.SplitReplies
-	s.wantsDeletions = s.wantsDeletions || opts.Deletions
 	if opts.Headers {
 		s.variant = variantHeaders
 		s.noResponders = opts.NoResponders

@@ -8,13 +8,12 @@ import (
 
 // receiver is a subscription that the fan-out delivers to.
 type receiver struct {
-	variant        uint8 // copied from the socket
-	wantsDeletions bool  // the same
+	variant uint8 // copied from the socket
 	clientconn.Subscription
 }
 
 func (s *Socket) newReceiver(subject, queue, sid string) *receiver {
-	r := &receiver{variant: s.variant, wantsDeletions: s.wantsDeletions}
+	r := &receiver{variant: s.variant}
 	r.Init(&s.Session, subject, queue, sid)
 	return r
 }

@@ -17,7 +17,6 @@ func (s *Socket) ApplyQuery(rawQuery string) {
 		return
 	}
 	query, _ := url.ParseQuery(rawQuery) // other parameters are not ours, and may be malformed
-	s.wantsDeletions, _ = strconv.ParseBool(query.Get("deletions"))
 	values := query["history"]
 	if len(values) == 0 {
 		return

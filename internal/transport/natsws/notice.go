@@ -10,11 +10,9 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Deleted implements fanout.Receiver. A client that expects no notices would take one for a status.
+// Deleted implements fanout.Receiver.
 func (r *receiver) Deleted(upTo uint64) {
-	if r.wantsDeletions {
-		r.sendNotice(status.HeaderDeleted, upTo, `{"text":"The conversation was deleted.","up_to_seq":%d}`)
-	}
+	r.sendNotice(status.HeaderDeleted, upTo, `{"text":"The conversation was deleted.","up_to_seq":%d}`)
 }
 
 // sendNotice sends a message that is not a status, with a sequence in its header and its payload. The

@@ -114,7 +114,6 @@ type Socket struct {
 	variant                         uint8
 	verbose, pedantic, noResponders bool
 	splitsReplies                   bool
-	wantsDeletions                  bool // see receiver.Deleted
 
 	// Used only by the socket's goroutine.
 	hasBadHistory bool // the URL has an invalid value for history

@@ -154,12 +154,15 @@ func (d *Directory) Remembers(id status.ConversationID) bool {
 	return known && (d.isFresh(m) || d.canServeStale(q, m))
 }
 
-// Exists invalidates the conversation's entries and asks the source whether it exists. The
-// error wraps directory.ErrUnavailable.
-func (d *Directory) Exists(ctx context.Context, id status.ConversationID) (bool, error) {
-	d.Changed(directory.Change{Conversation: id})
-	a, err := d.lookup(ctx, directory.Query{Conversation: id})
-	return a.OK, err
+// Ask asks the source, and neither reads nor changes the cache. The error wraps directory.ErrUnavailable.
+func (d *Directory) Ask(ctx context.Context, q directory.Query) (directory.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.opts.Timeout)
+	defer cancel()
+	reply, err := d.source.Lookup(ctx, q)
+	if err != nil {
+		return directory.Reply{}, unavailable(err)
+	}
+	return reply, nil
 }
 
 // OfUser returns up to limit conversations of the user. The result is not cached.

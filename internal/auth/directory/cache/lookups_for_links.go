@@ -15,12 +15,8 @@ func (d *Directory) Affirms(ctx context.Context, q directory.Query) (bool, error
 	if err != nil || reply.OK {
 		return reply.OK, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.opts.Timeout)
-	defer cancel()
-	if reply, err = d.source.Lookup(ctx, q); err != nil {
-		return false, unavailable(err)
-	}
-	return reply.OK, nil
+	reply, err = d.Ask(ctx, q)
+	return reply.OK, err
 }
 
 // KnownMembers returns the users whom the source has admitted to a conversation, as far as the cache

@@ -44,8 +44,7 @@ func (d *Directory) Page(ctx context.Context, user status.UserID, after status.C
 }
 
 // Delete implements admin.Directory, so that the statuses of an externally deleted conversation
-// can be purged. It bypasses and invalidates the cache, and fails if the conversation still
-// exists in the external directory.
+// can be purged. It fails if the conversation still exists in the external directory.
 func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error {
 	exists, err := d.Exists(ctx, id)
 	if err == nil && exists {
@@ -55,6 +54,17 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 		return err
 	}
 	return d.Deletions.MarkDeleted(ctx, id)
+}
+
+// Exists asks the source whether it has the conversation. A source that says so of every id has none. The cache
+// stays as it is, so that subscriptions end only when their deletion can be reported.
+func (d *Directory) Exists(ctx context.Context, id status.ConversationID) (bool, error) {
+	reply, err := d.Ask(ctx, directory.Query{Conversation: id})
+	if err != nil || !reply.OK {
+		return false, err
+	}
+	madeUp, _ := d.Ask(ctx, directory.Query{Conversation: directory.MadeUpID}) // a failure is no yes
+	return !madeUp.OK, nil
 }
 
 // Deletions stores which ids were passed to Delete, because the external directory may reuse them.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
@@ -17,6 +18,8 @@ import (
 type Deletions interface {
 	MarkDeleted(context.Context, status.ConversationID) error
 	Confirm(context.Context, status.ConversationID) error
+	Current(context.Context) error
+	DeletedUntil(status.ConversationID) time.Time
 	Generation(status.ConversationID) string
 	OnChange(func(directory.Change))
 	Start(context.Context) error
@@ -47,14 +50,17 @@ func New(deletions Deletions, stored Stored, opts Options) (*Directory, error) {
 	}, nil
 }
 
-// Admits reports whether the claim in ctx has the conversation. Without one, it returns
-// directory.ErrNeedsToken.
-func (*Directory) Admits(ctx context.Context, c status.ConversationID, _ status.UserID) (bool, error) {
+// Admits reports whether the claim in ctx has the conversation, and is not older than its last deletion.
+// Without a claim, it returns directory.ErrNeedsToken.
+func (d *Directory) Admits(ctx context.Context, c status.ConversationID, _ status.UserID) (bool, error) {
 	claim := credential.From[credential.Conversations](ctx)
 	if claim == nil {
 		return false, directory.ErrNeedsToken
 	}
-	return claim.Contains(c), nil
+	if err := d.Current(ctx); err != nil {
+		return false, fmt.Errorf("%w: %w", directory.ErrUnavailable, err)
+	}
+	return claim.Admits(c, d.DeletedUntil(c)), nil
 }
 
 // AdmitsUncached is Admits.
@@ -62,13 +68,14 @@ func (d *Directory) AdmitsUncached(ctx context.Context, c status.ConversationID,
 	return d.Admits(ctx, c, u)
 }
 
-// OfUser returns the ids that the claim in ctx names. It leaves out prefixes.
-func (*Directory) OfUser(ctx context.Context, _ status.UserID, limit int) ([]status.ConversationID, error) {
+// OfUser returns the ids that the claim in ctx names. It leaves out prefixes, and the ids that were deleted since.
+func (d *Directory) OfUser(ctx context.Context, _ status.UserID, limit int) ([]status.ConversationID, error) {
 	claim := credential.From[credential.Conversations](ctx)
 	if claim == nil {
 		return nil, directory.ErrNeedsToken
 	}
 	ids, _ := claim.Split()
+	ids = slices.DeleteFunc(ids, func(c status.ConversationID) bool { return claim.IsRevokedBy(d.DeletedUntil(c)) })
 	return ids[:min(len(ids), limit)], nil
 }
 
@@ -104,6 +111,18 @@ func (d *Directory) Delete(ctx context.Context, c status.ConversationID) error {
 	}
 	return d.MarkDeleted(ctx, c)
 }
+
+// maxReuseDelay limits ReusableAt. A deletion is dated later than that only if a clock is wrong.
+const maxReuseDelay = 3 * time.Second
+
+// ReusableAt implements directory.DelayedReuse. A token's iat has whole seconds, so those that are signed in
+// the second of a deletion count as older.
+func (d *Directory) ReusableAt(c status.ConversationID) time.Time {
+	nextSecond := d.DeletedUntil(c).Truncate(time.Second).Add(time.Second)
+	return time.Now().Add(min(time.Until(nextSecond), maxReuseDelay))
+}
+
+var _ directory.DelayedReuse = (*Directory)(nil)
 
 // Exists returns false. A deletion asks this to spare a conversation that was created again meanwhile, and
 // here none is ever created.

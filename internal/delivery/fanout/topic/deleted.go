@@ -8,9 +8,10 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// If tokens give access, subscriptions outlive the deletion of their conversation, and are told of it
-// (ADR 0054). A deletion stores a cutoff before each purge, and ends with a purge that finds nothing. Every
-// node hears of one cutoff before the next is read, so the notice precedes the statuses that remain.
+// Subscriptions are told of the deletion of their conversation (ADR 0054). A deletion begins a generation,
+// stores a cutoff before each purge, and ends with a purge that finds nothing. Every node hears of one cutoff
+// before the next is read, so the notice precedes the statuses that remain. A subscription that loses its
+// access before the first cutoff is told as it ends.
 
 // Deletions tells which conversations were deleted. Its methods must not block.
 type Deletions interface {
@@ -29,6 +30,14 @@ func (s *Shared) cutoffOf(c status.ConversationID) cutoff.Cutoff {
 		return cutoff.Cutoff{}
 	}
 	return s.Deletions.Cutoff(c)
+}
+
+func (t *Topic) lastDeletion() deletion {
+	c, ok := status.ConversationOf(t.subject)
+	if !ok || t.shared.Deletions == nil {
+		return deletion{}
+	}
+	return deletion{t.shared.Deletions.Cutoff(c), t.shared.Deletions.Generation(c)}
 }
 
 // IsDeleted reports whether m belongs to a deleted conversation. While a node pauses delivery, the id
@@ -80,8 +89,34 @@ func (t *Topic) reportDeletionLocked() {
 		return
 	}
 	for _, r := range t.currentMembers().recipients {
+		r.subscription.known = t.deletion
 		r.receiver.Deleted(upTo)
 	}
+}
+
+// ReportDeletion tells a subscription that is about to end if its conversation was deleted, unless it knows
+// that. newest is the highest sequence that the node has seen.
+func (s *Subscription) ReportDeletion(newest uint64) {
+	t := s.topic
+	t.order.Lock()
+	defer t.order.Unlock()
+	last := t.lastDeletion()
+	if last.generation == "" || last.generation == s.known.generation || !status.CarriesStatuses(t.subject) {
+		return
+	}
+	upTo := newest
+	if last.cutoff != s.known.cutoff { // later statuses may belong to the next conversation
+		upTo = last.cutoff.Statuses
+	}
+	s.known = last
+	if upTo == 0 {
+		return
+	}
+	if c := s.catchUp.Load(); c != nil {
+		c.Deleted(upTo)
+		return
+	}
+	s.filterOrReceiver().Deleted(upTo)
 }
 
 // reportMissedDeletionLocked tells a receiver that resumes of a deletion in its absence. topic.order must

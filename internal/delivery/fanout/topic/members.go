@@ -44,6 +44,7 @@ func (t *Topic) add(s *Subscription) bool {
 		return false
 	}
 	s.installGate()
+	s.known = t.lastDeletion()
 	s.index = len(t.members)
 	s.isMember = true
 	t.members = append(t.members, s)

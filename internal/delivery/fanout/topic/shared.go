@@ -42,7 +42,7 @@ type Shared struct {
 	CacheStore *replaycache.Store // nil disables the replay cache
 	Counters   Counters
 	Cutoffs    cutoff.Lookup // may be nil
-	Deletions  Deletions     // nil if subscriptions end with their conversation
+	Deletions  Deletions     // may be nil
 	Pauses     bool          // live statuses can wait for the access data
 	// ReplayQueue schedules stream reads fairly among users.
 	ReplayQueue *fairqueue.Queue[status.UserID]

@@ -25,6 +25,7 @@ type Subscription struct {
 	readFailed bool // ended because the stream could not be read
 	index      int  // index in topic.members; guarded by topic.mu
 	isMember   bool
+	known      deletion // the last one that needs no notice; guarded by topic.order once it is a member
 }
 
 // NewSubscription returns a subscription that is not yet a member of a topic.
