@@ -111,7 +111,7 @@ export function createClient(options: ClientOptions): Client {
   const participants = new Set<Participant>();
   link.attach(crowd(feeds, participants));
   link.attach(renewal);
-  const context = { settings, link, feeds, requests, events, participants, canRenew: credential.isRenewable };
+  const context = { settings, link, feeds, requests, events, participants, noteDeletion: () => renewal.noteDeletion() };
   const source = options.connection ? new Adopted(options.connection, link) : new Dialer(settings, credential, link);
   return begin(context, source, credential, renewal);
 }

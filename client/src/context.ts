@@ -21,8 +21,8 @@ export interface Context {
   readonly requests: Requests;
   readonly events: Listeners<ClientEvent>;
   readonly participants: Set<Participant>;
-  /** The application has a function that returns tokens. */
-  readonly canRenew: boolean;
+  /** Call it at the notice of a deletion. Returns whether a new token may open the conversation again. */
+  readonly noteDeletion: () => boolean;
 }
 
 /**

@@ -40,7 +40,7 @@ interface Feed {
   ready: boolean;
   /** The listeners whose place the last SUB carried, unless the server has declined it. */
   resumed?: readonly Listener[];
-  /** For a refusal of its SUB. Each new listener brings another. */
+  /** For a refusal of its SUB. Each new listener and each connection brings another. */
   remedy?: Remedy | undefined;
   /** Its SUB waits for a new token. */
   isHeld?: boolean;
@@ -110,6 +110,8 @@ export class Feeds {
   connected(wire: Wire): void {
     this.#wire = wire;
     this.#away = this.#requests && [];
+    // A deletion may have revoked an id for the current token meanwhile.
+    for (const feed of this.#feeds.values()) feed.remedy = this.#prepareRemedy?.();
     void this.#work();
   }
 

@@ -24,6 +24,9 @@ const learnAfterMillis = 2_000;
 /** Refused conversations cause at most one request for a token in this time. */
 const remedyGapMillis = 2_000;
 
+/** A token's time of issue has whole seconds, and one from the second of a deletion counts as earlier. */
+const afterDeletionMillis = 1_000;
+
 /** A refusal stands if the application takes longer to give a token. */
 const remedyWaitMillis = 5_000;
 
@@ -63,7 +66,7 @@ export class Renewal implements Attached {
   #idle: Promise<unknown> = Promise.resolve();
   #round: Round | undefined;
   /** Resolves when the next round may begin. */
-  #gap: Promise<void> = Promise.resolve();
+  #gap: Promise<unknown> = Promise.resolve();
   /** Of the last connection. */
   get accessClaim(): string | undefined {
     return this.#lastWire?.accessClaim; // over HTTP, it is learned after the connection has opened
@@ -150,6 +153,13 @@ export class Renewal implements Attached {
         throw new UnavailableError("unavailable", `cannot check the new token: ${error.message}`, { retryAfterMillis: error.retryAfterMillis, cause: refusal });
       });
     };
+  }
+
+  /** A conversation was deleted just now. Returns whether a new token may open it again, and delays the request for one. */
+  noteDeletion(): boolean {
+    if (!this.#link.wire?.hasTokenAccess || !this.#credential.isRenewable) return false;
+    this.#gap = Promise.all([this.#gap, pause(afterDeletionMillis, this.#link.ending)]);
+    return true;
   }
 
   /** Operations share a round, unless it asked for its token before they began. */

@@ -86,7 +86,7 @@ export interface Subscription<M = Metadata> extends AsyncIterable<Status<M>>, As
 
 const defaultQueue = 1_000;
 const leastQueue = 100;
-/** After a deletion. The first new token may be of the same second, and so count as an earlier one. */
+/** The first new token may still count as an earlier one, if its signer's clock is behind. */
 const retriesAfterDeletion = 2;
 
 export class StatusSubscription implements Participant, Listener, Changing {
@@ -291,7 +291,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     const { subject, headers } = message;
     const upTo = deletedHeader(headers);
     if (upTo) {
-      if (this.#context.link.wire?.hasTokenAccess && this.#context.canRenew) this.#retriesLeft = retriesAfterDeletion;
+      if (this.#context.noteDeletion()) this.#retriesLeft = retriesAfterDeletion;
       return this.#handle({ type: "deleted", upTo });
     }
     const sequence = sequenceHeader(headers, "Nats-Sequence");
