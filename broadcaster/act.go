@@ -60,5 +60,5 @@ func (p *Publisher) act(ctx context.Context, c status.ConversationID, request st
 			return status.Run{}, err
 		}
 	}
-	return p.runRequest(ctx, c, request)
+	return p.runRequest(ctx, c, noWork, request)
 }

@@ -9,15 +9,16 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 
 // PointOfNoReturn makes the run uncancelable for the rest of this attempt. Call it before a step
 // that cannot be undone, and take that step only if it returns nil. The error is ErrRunCancelled if
-// a cancel came first.
-func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
+// a cancel came first, and matches it after a deletion.
+func (r *Run) PointOfNoReturn(ctx context.Context) error {
 	r.beginCommit()
-	defer func() { r.endCommit(err == nil) }()
+	defer r.endCommit()
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx)
 	}
@@ -28,18 +29,21 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 		defer cancel()
 	}
 	var state status.Run
-	err = r.Flush(ctx)
+	err := r.Flush(ctx)
 	if err == nil {
 		state, err = within(ctx, r.publisher.opts.Timeout, r.worker().PassNoReturn)
 		err = runError(r.id, runop.Update, err)
 	}
 	state.CancelRequested = state.CancelRequested || errors.Is(err, status.ErrRunCancelRequested)
 	r.applyState(state, err)
-	if err != nil && r.cancelRequested.Load() {
-		return ErrRunCancelled
-	}
-	if err == nil {
+	switch {
+	case err == nil && r.fate.Commit(), r.outlivesDeletion():
 		r.passedNoReturn.Store(true)
+		return nil
+	case r.isDeleted.Load():
+		return jobclaim.ErrDeleted
+	case r.cancelRequested.Load():
+		return ErrRunCancelled
 	}
 	return err
 }
@@ -52,7 +56,7 @@ func (r *Run) PointOfNoReturn(ctx context.Context) (err error) {
 // result is rejected, the run ends as failed instead of completed, and End returns that error.
 //
 // End works even if ctx has already ended, as Context has after a cancel request;
-// PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails.
+// PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails. A deleted run is no error.
 func (r *Run) End(ctx context.Context, result any, cause error) error {
 	defer r.stop(status.ErrRunEnded)
 	r.hasLeft.Store(true)
@@ -63,7 +67,10 @@ func (r *Run) End(ctx context.Context, result any, cause error) error {
 	if cause != nil {
 		r.explainFailure(ctx, cause)
 	}
-	return r.conclude(ctx, result, cause, flushErr)
+	if err := r.conclude(ctx, result, cause, flushErr); !r.isDeleted.Load() {
+		return err
+	}
+	return nil
 }
 
 // conclude chooses the final state. flushErr reports lost text.

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/statuswire/statuswire/admin"
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/broadcaster"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -96,14 +95,6 @@ func TestRuns(t *testing.T) {
 			if got := s.wantEnd("job", status.RunCompleted, ""); got.Children.Completed != 1 {
 				s.Errorf("the steps are %+v", got.Children)
 			}
-		},
-		"a deleted conversation ends the context": func(s scenario) {
-			testkit.Must(s, errorOnly(s.server.operator.Create(s.ctx, admin.CreateRequest{ID: "doomed", Owner: "ann"})))
-			run, err := s.StartRun(s.ctx, "doomed", "r", broadcaster.RunOptions{})
-			testkit.Must(s, err)
-			testkit.Must(s, errorOnly(s.server.operator.Delete(s.ctx, "doomed")))
-			<-run.Context().Done()
-			testkit.Must(s, s.ctx.Err())
 		},
 	})
 }

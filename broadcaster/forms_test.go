@@ -2,7 +2,9 @@ package broadcaster_test
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -61,6 +63,18 @@ func inEachForm(t *testing.T, opts app.Options, scenarios map[string]func(scenar
 func (s scenario) id(name string) string {
 	_, own, _ := strings.Cut(s.Name(), s.form)
 	return own + "?%" + name
+}
+
+// conversation returns c1, or the scenario's own if its name says that it deletes that.
+func (s scenario) conversation() status.ConversationID {
+	if !strings.Contains(s.Name(), "conversation") || !strings.Contains(s.Name(), "deletion") {
+		return "c1"
+	}
+	return status.ConversationID(fmt.Sprintf("%.8x", sha256.Sum256([]byte(s.Name()))))
+}
+
+func (s scenario) createConversation() {
+	get(s.server.operator.Create(s.ctx, admin.CreateRequest{ID: s.conversation(), Owner: "ann"}))
 }
 
 func (s scenario) wantError(got, want error) {

@@ -75,9 +75,9 @@ func (d *Delivery) Job(ctx context.Context, c status.ConversationID, id string, 
 		return err
 	}
 	o.Timeout = cmp.Or(o.Timeout, deliveryTimeout)
-	o.Queue = Queue{Retry: d.retry, Postpone: d.Postpone}
+	o.Queue = Queue{Retry: d.retry, Postpone: d.Postpone, EnqueuedAt: d.message.EnqueuedAt}
 	var attempt status.Attempt
-	client := d.publisher.client(c)
+	client := d.publisher.client(c, d.message.EnqueuedAt)
 	name := string(c) + " " + id
 	// It is set first, because the work may panic.
 	d.message.SetUnfinished(name, func(ctx context.Context) error { return jobclaim.FailUndelivered(ctx, client, id, attempt) })

@@ -73,6 +73,21 @@ func runConsumeScenarios(t *testing.T, scenarios map[string]func(scenario)) {
 }
 
 var consumeScenarios = map[string]func(scenario){
+	"only the message from after a deletion takes the id": func(s scenario) {
+		q := queuetest.Start(s.T, jetstream.ConsumerConfig{})
+		q.Enqueue("job")
+		get(s.QueueRun(s.ctx, "c1", s.id("job"), broadcaster.RunOptions{QueueTimeout: time.Second}))
+		s.awaitState("job", status.RunTimedOut) // an age is only as exact as a request is fast
+		s.deleteRun("job")
+		get(s.QueueRun(s.ctx, "c1", s.id("job"), broadcaster.RunOptions{}))
+		s.consume(q, noWork)
+		s.awaitEmpty(q, 0)
+		if run := s.stored("job"); !run.Queued {
+			s.Errorf("the old message has left the run %s", run.State)
+		}
+		q.Enqueue("job")
+		s.awaitState("job", status.RunCompleted)
+	},
 	"a held job uses no delivery and delays no other": func(s scenario) {
 		q := queuetest.Start(s.T, jetstream.ConsumerConfig{MaxDeliver: 1})
 		other := s.start("held", broadcaster.RunOptions{Attempt: status.NextAttempt})

@@ -12,9 +12,9 @@ import (
 
 // Work is the work of a job or a step. Each attempt calls it from the beginning.
 //
-// ctx ends when a user cancels. Return an error then, such as ctx.Err(): nil means that the work has
-// finished. ErrRunCancelled ends the run as cancelled also without a cancel, for example after a denied
-// approval. The users of the conversation see the result. Of an error, they see only what
+// ctx ends when a user cancels, or the run is deleted. Return an error then, such as ctx.Err(): nil means
+// that the work has finished. ErrRunCancelled ends the run as cancelled also without a cancel, for example
+// after a denied approval. The users of the conversation see the result. Of an error, they see only what
 // JobOptions.OnError returns.
 type Work func(ctx context.Context, job *Job) (result any, err error)
 
@@ -57,8 +57,8 @@ type Outcome string
 const (
 	JobCompleted Outcome = "completed" // by this call
 	JobSkipped   Outcome = "skipped"   // because another call has completed it
-	JobCancelled Outcome = "cancelled"
-	JobWaiting   Outcome = "waiting" // for an answer
+	JobCancelled Outcome = "cancelled" // or deleted
+	JobWaiting   Outcome = "waiting"   // for an answer
 )
 
 // Queue adapts a job queue to Publisher.Job. The directory examples/river has one for River. For
@@ -70,6 +70,9 @@ type Queue struct {
 	// Postpone returns the error that makes the queue deliver the job again after wait, without using
 	// up a retry. If it is nil, a second delivery waits inside Publisher.Job.
 	Postpone func(wait time.Duration) error
+	// EnqueuedAt is when the job was first enqueued, by this machine's clock. The job is skipped if its
+	// conversation or its run was deleted since, even if the id is in use again. Default: the time of the call.
+	EnqueuedAt time.Time
 }
 
 // Retry is what a queue does after an error.
@@ -103,8 +106,8 @@ type Job struct {
 // created, or creates one. Return its error to your queue. At most one JobOptions may be given.
 //
 //   - If work returns nil, the run is completed.
-//   - If the run was completed or cancelled before, work is not called, and the error is nil.
-//   - If work stops for a cancel or for Job.AskAndRelease, the error is nil too.
+//   - If the run was completed, cancelled or deleted before, work is not called, and the error is nil.
+//   - If work stops for a cancel, a deletion or Job.AskAndRelease, the error is nil too.
 //   - Other errors and panics are passed on. The run is queued again if the queue will retry, or ctx
 //     was canceled as at a shutdown. Otherwise it has failed.
 //   - While another worker holds the run, this delivery is postponed.
@@ -172,5 +175,6 @@ func (j *Job) Retries() int { return j.claim.Run().Retries }
 // Get returns the run with its whole text, questions and answers.
 func (j *Job) Get(ctx context.Context) (status.Run, error) {
 	j.flushBriefly(ctx)
-	return j.publisher.GetRun(ctx, j.conversation, j.id)
+	run, err := j.publisher.getRun(ctx, j.conversation, j.began, j.id)
+	return run, j.claim.NoteDeletion(err)
 }

@@ -24,7 +24,8 @@ type jobCall struct {
 	conversation status.ConversationID
 	id           string
 	opts         JobOptions
-	parent       *Job // nil unless it is from Job.Step
+	began        time.Time // when the job was enqueued or called
+	parent       *Job      // nil unless it is from Job.Step
 	// hasWaited means that another worker has held the run. Only the server can say that this is over.
 	hasWaited bool
 	// lastAttempt, unless nil, gets the number of the attempt that the call has made, if any.
@@ -33,6 +34,7 @@ type jobCall struct {
 
 // deliverJob is deliver with the error for the queue.
 func (call jobCall) deliverJob(ctx context.Context, work Work) error {
+	call.began = apiclient.BeganAt(call.opts.Queue.EnqueuedAt)
 	err := call.deliver(ctx, work)
 	if err == errWaiting || err == ErrRunCancelled {
 		return nil
@@ -83,7 +85,7 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 	j.ctx, stop = context.WithCancelCause(ctx)
 	defer stop(nil)
 	deps := jobclaim.Deps{
-		Client:   j.publisher.client(j.conversation),
+		Client:   j.publisher.client(j.conversation, j.began),
 		Sender:   j.publisher.sender,
 		Patience: j.publisher.opts.Timeout,
 		Outage:   j.publisher.outage,
@@ -117,7 +119,8 @@ func (j *Job) attempt(ctx context.Context, work Work) error {
 // continuesUnreported reports whether this is a step that could not start, of a job that goes on
 // without its run.
 func (j *Job) continuesUnreported(startErr error) bool {
-	return j.parent != nil && (j.parent.claim.Err() != nil || apiclient.RunIsGone(startErr))
+	isGone := apiclient.RunIsGone(startErr) || errors.Is(startErr, status.ErrRunDeleted)
+	return j.parent != nil && (j.parent.claim.Err() != nil || isGone)
 }
 
 // call calls the work. If that does not return, call reports the failure.

@@ -52,7 +52,7 @@ func (j *Job) finish(ctx context.Context, result any, err error) error {
 	j.mu.Lock()
 	end := workEnd{err: cmp.Or(err, j.halted, j.unfinished), halted: j.halted}
 	j.mu.Unlock()
-	end.cancelRequested = j.claim.Cancelled() || context.Cause(j.ctx) == ErrRunCancelled
+	end.cancelRequested = j.claim.Cancelled() || errors.Is(context.Cause(j.ctx), ErrRunCancelled)
 	end.isShutdown = ctx.Err() == context.Canceled
 	request, err := j.withOptions(end).decide()
 	if err == nil {
@@ -132,6 +132,9 @@ func (j *Job) obey(dismissal error) error {
 		return j.decodeResult(j.claim.Run().Result)
 	case ErrRunCancelled:
 		j.logSkip("it was cancelled")
+	case jobclaim.ErrDeleted:
+		j.logSkip("it was deleted")
+		return ErrRunCancelled
 	}
 	return dismissal
 }

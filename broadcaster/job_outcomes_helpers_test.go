@@ -23,6 +23,7 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/logtest"
 	"github.com/statuswire/statuswire/internal/testutil/runstest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,12 +38,15 @@ type network struct {
 	mu     sync.Mutex
 	isDown bool
 	conns  []net.Conn
+
+	refusals atomic.Int32
 }
 
 func (n *network) Dial(kind, address string) (net.Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.isDown {
+		n.refusals.Add(1)
 		return nil, errors.New("the network is down")
 	}
 	conn, err := net.Dial(kind, address)
@@ -193,6 +197,7 @@ func (d *delivery) options() (o broadcaster.JobOptions) {
 	if d.row.Queue == "" {
 		return o
 	}
+	o.Queue.EnqueuedAt = map[string]time.Time{"now": time.Now(), "earlier": time.Now().Add(-time.Minute)}[d.row.Enqueued]
 	o.Queue.Retry = func(err error) broadcaster.Retry {
 		return broadcaster.Retry{Follows: d.row.Queue == "retries", Postponed: errors.Is(err, errSnoozed), After: time.Minute}
 	}
@@ -225,7 +230,7 @@ func (d *delivery) run(token string) {
 	var raised, got any = "boom", nil
 	func() {
 		defer func() { got = cmp.Or(recover(), got) }()
-		got = publisher.Job(d.deadline, "c1", d.id(d.form), func(ctx context.Context, job *broadcaster.Job) (any, error) {
+		got = publisher.Job(d.deadline, d.conversation(), d.id(d.form), func(ctx context.Context, job *broadcaster.Job) (any, error) {
 			result, err := d.work(d.row.Work)(ctx, job)
 			raised = cmp.Or(err, errors.New("an error of the work"))
 			return result, err
@@ -263,9 +268,11 @@ func (d *delivery) await(name string, want map[string]any) {
 	}()
 	for field, value := range want {
 		testkit.Eventually(d, fmt.Sprintf("%s of %s is %v", field, name, value), func() bool {
-			run, err = d.GetRun(d.Context(), "c1", d.id(name))
+			run, err = d.GetRun(d.Context(), d.conversation(), d.id(name))
 			text := fmt.Sprint(value)
 			switch field {
+			case "state":
+				return text == string(run.State) || text == "missing" && apiclient.RunIsUnknown(err)
 			case "error":
 				return strings.Contains(string(run.Error), text) && (run.Error == nil) == (text == "") && run.Rev > 0
 			case "user_error":
@@ -277,7 +284,7 @@ func (d *delivery) await(name string, want map[string]any) {
 				return strings.Contains(run.Parts[text], "[…")
 			}
 			return text == fmt.Sprint(map[string]any{
-				"state": run.State, "queued": run.Queued, "attempt": run.Attempt, "retries": run.Retries, "title": run.Title, "cancelable": run.Cancelable,
+				"queued": run.Queued, "attempt": run.Attempt, "retries": run.Retries, "title": run.Title, "cancelable": run.Cancelable,
 				"questions": len(run.Questions), "text": run.Parts["answer"], "retry_at": !run.RetryAt.IsZero(), "result": strings.Trim(string(run.Result), `"`),
 			}[field])
 		})
@@ -337,7 +344,23 @@ func (d *delivery) act(ctx context.Context, job *broadcaster.Job, action string)
 		}
 		return err
 	case "commit":
-		return job.Commit(ctx, func(context.Context) error { d.commits++; return nil })
+		return job.Commit(ctx, func(ctx context.Context) error {
+			d.commits++
+			if argument == "" {
+				return nil
+			}
+			return errorOnly(d.work(actionsIn(argument))(ctx, job))
+		})
+	case "get":
+		return errorOnly(job.Get(ctx))
+	case "ask_until":
+		var other sync.WaitGroup
+		defer other.Wait()
+		other.Go(func() {
+			d.await(d.form, map[string]any{"state": "waiting"})
+			d.interfere(argument)
+		})
+		return errorOnly(job.Ask(ctx, broadcaster.Question{Text: "Go?"}))
 	case "step":
 		var result string
 		err := job.Step(ctx, "s", d.work(actionsIn(argument)), broadcaster.JobOptions{Result: &result})
@@ -376,11 +399,17 @@ func actionsIn(list string) (actions []string) {
 func (d *delivery) interfere(action string) {
 	switch id := d.id(d.form); action {
 	case "queue":
-		get(d.QueueRun(d.ctx, "c1", id, broadcaster.RunOptions{Title: "Queued"}))
+		get(d.QueueRun(d.ctx, d.conversation(), id, broadcaster.RunOptions{Title: "Queued"}))
+	case "delete_run":
+		get(d.server.operator.DeleteRun(d.ctx, d.conversation(), id))
+	case "delete_conversation":
+		get(d.server.operator.Delete(d.ctx, d.conversation()))
+	case "create":
+		d.createConversation()
 	case "cancel":
 		d.cancel(d.form)
 	case "cancel_refused":
-		d.wantError(errorOnly(d.CancelRun(d.ctx, "c1", id, "ann")), status.ErrRunNotCancelable)
+		d.wantError(errorOnly(d.CancelRun(d.ctx, d.conversation(), id, "ann")), status.ErrRunNotCancelable)
 	case "answer":
 		d.answerOpenQuestion(d.form)
 	case "take":
@@ -403,10 +432,10 @@ func (d *delivery) interfere(action string) {
 
 func (s scenario) answerOpenQuestion(name string) {
 	testkit.Eventually(s, "a question is open", func() bool {
-		run, _ := s.GetRun(s.ctx, "c1", s.id(name))
+		run, _ := s.GetRun(s.ctx, s.conversation(), s.id(name))
 		for id, q := range run.Questions {
 			if q.State == status.QuestionOpen {
-				get(s.AnswerRun(s.ctx, "c1", run.ID, broadcaster.UserAnswer{User: "ann", Question: id, Value: "yes", AskedAt: q.AskedAt}))
+				get(s.AnswerRun(s.ctx, s.conversation(), run.ID, broadcaster.UserAnswer{User: "ann", Question: id, Value: "yes", AskedAt: q.AskedAt}))
 				return true
 			}
 		}

@@ -34,8 +34,12 @@ func TestJobOutcomes(t *testing.T) {
 			cases.Go(func() {
 				t.Run(form+"/"+name, func(t *testing.T) {
 					var sent sentRequests
+					s := scenario{t, server.app.Publisher(), form, server, waitContext(t)}
+					if s.conversation() != "c1" {
+						s.createConversation()
+					}
 					for _, row := range deliveries {
-						d := delivery{scenario: scenario{t, server.app.Publisher(), form, server, waitContext(t)}, row: row, sent: &sent}
+						d := delivery{scenario: s, row: row, sent: &sent}
 						d.run(token)
 						d.sendDuplicates()
 					}

@@ -82,7 +82,7 @@ func (j *Job) storedBytes(ctx context.Context, part string) int {
 	if j.Attempt() <= 1 {
 		return 0
 	}
-	return j.publisher.storedBytes(ctx, j.conversation, j.id, part)
+	return j.publisher.storedBytes(ctx, j.conversation, j.began, j.id, part)
 }
 
 func (j *Job) logger() *slog.Logger {

@@ -11,8 +11,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// Commit passes the point of no return, and then calls commit. If a cancel came first, or the server
-// is unreachable, it returns an error instead. From then on, users cannot cancel the job, also if
+// Commit passes the point of no return, and then calls commit. If a cancel or a deletion came first, or the
+// server is unreachable, it returns an error instead. From then on, users cannot cancel the job, also if
 // Commit was called in a step.
 //
 // A retry calls commit again, because the worker may have died during it. Make it safe to repeat, for
@@ -31,6 +31,7 @@ func (j *Job) passNoReturn(ctx context.Context) error {
 	}
 	if err == nil {
 		_, err = j.request(ctx, status.RunRequest{Op: runop.Update, Cancelable: new(false)})
+		err = j.claim.AfterNoReturn(err)
 	}
 	j.setUnfinished(err)
 	return err

@@ -22,6 +22,7 @@ func (j *Job) Step(ctx context.Context, name string, work Work, opts ...JobOptio
 		conversation: j.conversation,
 		id:           j.id + "." + name,
 		opts:         j.stepOptions(name, o),
+		began:        j.began,
 		parent:       j,
 	}
 	if !j.reserveStep(step.id, name) { // it would be skipped as completed

@@ -141,7 +141,7 @@ func (r *Run) followOuter() {
 	}
 	r.hasFollowed = true
 	switch cancelled := errors.Is(cause, ErrRunCancelled); {
-	case r.hasCommitted, cancelled && r.ignoresJobCancel: // the step goes on
+	case r.hasCommitted(), cancelled && r.ignoresJobCancel: // the step goes on
 	case cancelled:
 		r.cancelRequested.Store(true)
 		r.cancel(cause)
@@ -161,12 +161,11 @@ func (r *Run) beginCommit() {
 	r.committing++
 }
 
-func (r *Run) endCommit(passed bool) {
+func (r *Run) endCommit() {
 	defer r.followOuter()
 	r.nestingMu.Lock()
 	defer r.nestingMu.Unlock()
 	r.committing--
-	r.hasCommitted = r.hasCommitted || passed
 }
 
 // catchUp learns of a cancel that watch has not heard of yet. r may be nil.

@@ -138,7 +138,7 @@ func (p *Publisher) send(ctx context.Context, out *apiclient.Prepared) (Ack, err
 	ack, err := p.sender.Publish(ctx, out, func(error) (apiclient.Ack, error) {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
-		ack, err := p.client(out.Conversation).Publish(ctx, out)
+		ack, err := p.client(out.Conversation, out.Began).Publish(ctx, out)
 		aloneErr = publishError(ctx, out, err)
 		return ack, err
 	})

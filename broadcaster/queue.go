@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -24,7 +25,7 @@ func (p *Publisher) QueueRun(ctx context.Context, c status.ConversationID, id st
 	request := opts.startRequest()
 	request.Run = id
 	request.Queued = true
-	run, err := p.runRequest(ctx, c, request)
+	run, err := p.runRequest(ctx, c, noWork, request)
 	if run.State == status.RunCompleted || run.State == status.RunCancelled {
 		slog.Warn("a run that has ended was queued again, so its job will be skipped: give each job its own id",
 			"conversation", c, "run", id, "state", run.State)
@@ -77,6 +78,9 @@ func (r *Run) Detach(ctx context.Context) error {
 		_, askErr := r.sendQuestion(ctx, *q)
 		err = cmp.Or(err, askErr)
 	}
+	if r.isDeleted.Load() {
+		return nil
+	}
 	if err != nil || !held { // a run with a gap in its text must not look ready to resume
 		return err
 	}
@@ -91,6 +95,5 @@ func (r *Run) Detach(ctx context.Context) error {
 
 func hasNothingToRelease(err error) bool {
 	isReplaced := errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrAttemptTaken)
-	isGone := errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation)
-	return isReplaced || isGone
+	return isReplaced || apiclient.RunIsUnknown(err) || errors.Is(err, status.ErrRunDeleted)
 }

@@ -28,8 +28,8 @@ func runLogger(c status.ConversationID, run string, isStopped bool) *slog.Logger
 	return slog.With("conversation", c, "run", run)
 }
 
-func (p *Publisher) storedBytes(ctx context.Context, c status.ConversationID, run, part string) int {
-	state, _ := p.GetRun(ctx, c, run) // the server's limit still applies
+func (p *Publisher) storedBytes(ctx context.Context, c status.ConversationID, began time.Time, run, part string) int {
+	state, _ := p.getRun(ctx, c, began, run) // the server's limit still applies
 	return len(state.Parts[part])
 }
 

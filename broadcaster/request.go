@@ -18,8 +18,12 @@ func (p *Publisher) retries() apiclient.Retries {
 	return apiclient.Retries{FirstWait: p.opts.RetryWait, MaxWait: maxRetryWait, TryTimeout: p.opts.AttemptTimeout}
 }
 
-func (p *Publisher) client(c status.ConversationID) apiclient.Client {
-	return apiclient.Client{Transport: p.transport, Conversation: c, Retries: p.retries()}
+// noWork is the beginning for a request that belongs to no Run or Job.
+var noWork time.Time
+
+// client returns the client for work that began at a time.
+func (p *Publisher) client(c status.ConversationID, began time.Time) apiclient.Client {
+	return apiclient.Client{Transport: p.transport, Conversation: c, Retries: p.retries(), Began: began}
 }
 
 func checkConversation(c status.ConversationID) error {
@@ -57,12 +61,12 @@ func runError(run, op string, err error) error {
 }
 
 // runRequest sends a request about a run, and retries it as Publish does.
-func (p *Publisher) runRequest(ctx context.Context, c status.ConversationID, request status.RunRequest) (status.Run, error) {
+func (p *Publisher) runRequest(ctx context.Context, c status.ConversationID, began time.Time, request status.RunRequest) (status.Run, error) {
 	if err := checkRequest(request); err != nil {
 		return status.Run{}, err
 	}
 	state, err := within(ctx, p.opts.Timeout, func(ctx context.Context) (status.Run, error) {
-		return p.client(c).Do(ctx, request)
+		return p.client(c, began).Do(ctx, request)
 	})
 	return state, runError(request.Run, request.Op, err)
 }
@@ -82,12 +86,16 @@ func checkRequest(request status.RunRequest) error {
 // GetRun returns a run with its whole text, questions and answers. The error is
 // status.ErrRunNotFound if there is none.
 func (p *Publisher) GetRun(ctx context.Context, c status.ConversationID, id string) (state status.Run, err error) {
+	return p.getRun(ctx, c, noWork, id)
+}
+
+func (p *Publisher) getRun(ctx context.Context, c status.ConversationID, began time.Time, id string) (state status.Run, err error) {
 	if err := checkConversation(c); err != nil {
 		return state, err
 	}
 	page := func(cursor string) ([]byte, error) {
 		try := func(ctx context.Context) ([]byte, error) {
-			return p.transport.Request(ctx, c, status.RunRequest{Op: runop.Get, Run: id, Cursor: cursor})
+			return p.transport.Request(ctx, c, status.RunRequest{Op: runop.Get, Run: id, Cursor: cursor}, began)
 		}
 		if cursor != "" { // after a failure, the loop below starts again from the first page
 			return within(ctx, p.opts.AttemptTimeout, try)

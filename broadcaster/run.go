@@ -19,10 +19,12 @@ import (
 )
 
 // ErrRunCancelled is the cause of a Run's or a Job's context after a user has requested cancellation.
+// After a deletion of the run or its conversation, the cause matches both it and status.ErrRunDeleted.
 var ErrRunCancelled = jobclaim.ErrCancelled
 
 // ErrRunDone is the error of StartRun for a run that is completed or cancelled, so that a job can skip
-// its work. It needs an Attempt, a step, or a run that was queued. The error also matches status.ErrRunEnded.
+// its work. It needs an Attempt, a step, or a run that was queued. The error also matches status.ErrRunEnded,
+// or status.ErrRunDeleted for a run that was deleted.
 var ErrRunDone = errors.New("the run needs no more work")
 
 // errDetached is the cause of a Run's context after Detach.
@@ -88,6 +90,7 @@ type Run struct {
 	publisher    *Publisher
 	conversation status.ConversationID
 	id           string
+	began        time.Time // when StartRun was called for it or for its job
 	category     status.Category
 	attempt      status.Attempt // 0 if RunOptions has none
 	token        string         // with which this worker has claimed attempt
@@ -110,15 +113,16 @@ type Run struct {
 	job              *Run // the parent, if this process is known to hold it
 	ignoresJobCancel bool
 
-	nestingMu    sync.Mutex // guards the fields below
-	committing   int        // calls of PointOfNoReturn that are under way
-	hasCommitted bool       // this worker has passed it
-	hasFollowed  bool       // followOuter has reacted to the outer run
+	nestingMu   sync.Mutex // guards the fields below
+	committing  int        // calls of PointOfNoReturn that are under way
+	hasFollowed bool       // followOuter has reacted to the outer run
 
 	stopHeartbeats context.CancelFunc // lets those under way finish
 	heartbeatsDone chan struct{}
 
 	cancelRequested, passedNoReturn atomic.Bool
+	fate                            jobclaim.Fate
+	isDeleted                       atomic.Bool
 	hasLeft                         atomic.Bool              // by End or Detach
 	withdrawals                     sync.Map                 // by question id, a channel that is closed when the withdrawal is over
 	abandoned                       atomic.Pointer[Question] // the last question, if Ask has stopped waiting for it
@@ -149,12 +153,16 @@ func (p *Publisher) startRun(ctx context.Context, c status.ConversationID, id st
 		publisher:    p,
 		conversation: c,
 		id:           id,
+		began:        time.Now(),
 		category:     cmp.Or(opts.Category, defaultCategory),
 		onError:      opts.OnError,
 		startCtx:     ctx,
 		outer:        runOf(ctx),
 		job:          job,
 		parts:        map[string]*partWriter{},
+	}
+	if job != nil {
+		run.began = job.began
 	}
 	if _, err := status.ParseCategory(string(run.category)); err != nil {
 		return nil, status.ErrBadSubject.Withf("%v", err)
@@ -177,7 +185,10 @@ func (r *Run) start(ctx context.Context, opts RunOptions) error {
 		ctx, cancel = r.outer.uninterrupted(ctx)
 		defer cancel()
 	}
-	state, err := r.publisher.runRequest(ctx, r.conversation, request)
+	state, err := r.publisher.runRequest(ctx, r.conversation, r.began, request)
+	if errors.Is(err, status.ErrRunDeleted) {
+		state, err = r.startDeleted(request, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -276,11 +287,11 @@ func (r *Run) Get(ctx context.Context) (state status.Run, err error) {
 	if err := r.Flush(ctx); err != nil {
 		return state, err
 	}
-	state, err = r.publisher.GetRun(ctx, r.conversation, r.id)
+	state, err = r.publisher.getRun(ctx, r.conversation, r.began, r.id)
 	if state.CancelRequested { // the caller may stop for it before watch has heard of it
 		r.cancelRequested.Store(true)
 	}
-	return state, err
+	return state, r.noteDeletion(err)
 }
 
 func durationOrNone(d time.Duration) string {
@@ -292,7 +303,8 @@ func durationOrNone(d time.Duration) string {
 
 // Context returns a context that is canceled when a user cancels the run, the run ends, a later
 // attempt starts, buffered text is lost, or the context of StartRun ends. In the first three cases,
-// context.Cause matches ErrRunCancelled, status.ErrRunEnded and status.ErrWrongAttempt.
+// context.Cause matches ErrRunCancelled, status.ErrRunEnded and status.ErrWrongAttempt. A deletion counts
+// as a cancel, unless this worker has passed PointOfNoReturn.
 func (r *Run) Context() context.Context {
 	if r.outer != nil {
 		return nestedContext{r.ctx, r}
@@ -301,19 +313,21 @@ func (r *Run) Context() context.Context {
 }
 
 func (r *Run) worker() apiclient.Worker {
-	return apiclient.Worker{Client: r.publisher.client(r.conversation), Run: r.id, Attempt: r.attempt}
+	return apiclient.Worker{Client: r.publisher.client(r.conversation, r.began), Run: r.id, Attempt: r.attempt}
 }
 
 // call sends a request of this attempt, and retries it as Publish does.
 func (r *Run) call(ctx context.Context, request status.RunRequest) (status.Run, error) {
 	request.Run = r.id
 	request.Attempt = r.attempt
-	return r.publisher.runRequest(ctx, r.conversation, request)
+	state, err := r.publisher.runRequest(ctx, r.conversation, r.began, request)
+	return state, r.noteDeletion(err)
 }
 
 // state returns the run without its text.
 func (r *Run) state(ctx context.Context) (status.Run, error) {
-	return r.publisher.runRequest(ctx, r.conversation, apiclient.GetState(r.id))
+	state, err := r.publisher.runRequest(ctx, r.conversation, r.began, apiclient.GetState(r.id))
+	return state, r.noteDeletion(err)
 }
 
 // Publish sends a status that belongs to the run.
@@ -331,7 +345,15 @@ func (r *Run) publish(ctx context.Context, s apiclient.Status) (Ack, error) {
 	if err != nil {
 		return Ack{}, err
 	}
-	ack, err := r.publisher.send(ctx, out)
+	out.Began = r.began
+	var ack Ack
+	if !r.outlivesDeletion() {
+		ack, err = r.publisher.send(ctx, out)
+		err = r.noteDeletion(err)
+	}
+	if r.outlivesDeletion() {
+		return ack, nil
+	}
 	if errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrRunNotFound) {
 		r.stop(err)
 	}

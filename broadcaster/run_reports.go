@@ -28,7 +28,7 @@ func (r *Run) storedBytes(ctx context.Context, part string) int {
 	if !r.resumed && r.attempt != 0 {
 		return 0
 	}
-	return r.publisher.storedBytes(ctx, r.conversation, r.id, part)
+	return r.publisher.storedBytes(ctx, r.conversation, r.began, r.id, part)
 }
 
 func (r *Run) logger() *slog.Logger {

@@ -37,7 +37,7 @@ func (r *Run) finishHeartbeats(ctx context.Context) {
 // watch follows the run's events until its context ends.
 func (r *Run) watch(rev uint64) {
 	backoff := pause.Backoff{First: r.publisher.opts.RetryWait, Max: maxRetryWait}
-	for r.ctx.Err() == nil {
+	for r.ctx.Err() == nil && !r.isDeleted.Load() {
 		state, err := r.poll(r.ctx, rev)
 		r.applyState(state, err)
 		if err != nil {
@@ -52,12 +52,12 @@ func (r *Run) watch(rev uint64) {
 // poll waits for an event after rev.
 func (r *Run) poll(ctx context.Context, rev uint64) (status.Run, error) {
 	state, err := within(ctx, r.publisher.opts.Timeout+apiclient.LongPoll, func(ctx context.Context) (status.Run, error) {
-		return r.publisher.client(r.conversation).AwaitChange(ctx, r.id, rev)
+		return r.publisher.client(r.conversation, r.began).AwaitChange(ctx, r.id, rev)
 	})
 	if err != nil && ctx.Err() != nil {
 		return state, context.Cause(ctx)
 	}
-	return state, runError(r.id, runop.Get, err)
+	return state, r.noteDeletion(runError(r.id, runop.Get, err))
 }
 
 // applyState ends the run's contexts if a reply calls for it.
@@ -66,6 +66,7 @@ func (r *Run) applyState(state status.Run, err error) {
 		r.cancelRequested.Store(true)
 	}
 	switch {
+	case errors.Is(r.noteDeletion(err), status.ErrRunDeleted), r.isDeleted.Load():
 	case apiclient.RunIsGone(err), errors.Is(err, status.ErrWrongAttempt):
 		r.stop(err)
 	case state.Attempt > r.Attempt():

@@ -11,10 +11,14 @@ import { fieldsOf } from "./status.ts";
 interface BullJob {
   readonly attemptsMade: number;
   readonly attemptsStarted?: number;
+  readonly timestamp?: number;
+  readonly repeatJobKey?: string | undefined;
   readonly delay?: number;
   readonly token?: string | undefined;
   readonly opts: {
     readonly attempts?: number;
+    readonly delay?: number;
+    readonly repeat?: unknown;
     readonly backoff?: number | { readonly type: string; readonly delay?: number };
   };
   moveToDelayed(timestamp: number, token?: string): Promise<unknown>;
@@ -53,6 +57,7 @@ const warnedWorkers = new WeakSet<BullWorker>();
 export function bullmq(job: BullJob, token: string | undefined = job?.token): JobQueue {
   if (typeof job?.moveToDelayed !== "function") bad("bullmq needs the job that BullMQ passed to the processor");
   return {
+    enqueuedAt: enqueuedAt(job),
     successors: successorsOf(job, token),
     async retry(error) {
       const { name, message } = fieldsOf(error);
@@ -64,6 +69,12 @@ export function bullmq(job: BullJob, token: string | undefined = job?.token): Jo
     },
     postpone: (millis) => postpone(job, token, millis),
   };
+}
+
+/** A scheduler adds each job when the one before it starts, so such a job counts from the time at which it is due. */
+function enqueuedAt({ timestamp, repeatJobKey, opts }: BullJob): Date | undefined {
+  if (!timestamp) return undefined;
+  return new Date(repeatJobKey || opts.repeat ? timestamp + (opts.delay ?? 0) : timestamp);
 }
 
 async function postpone(job: BullJob, token: string | undefined, millis: number): Promise<Error> {
@@ -154,7 +165,7 @@ export function endDroppedRuns<J>(
       const address = runOf(job);
       if (address) await endDroppedRun(publisher, address, job);
     } catch (error) {
-      if (!hasCode(error, "run_not_found")) {
+      if (!hasCode(error, "run_not_found") && !hasCode(error, "run_deleted")) {
         console.warn("statuswire: cannot end the run of a job that BullMQ has dropped:", error);
       }
     }

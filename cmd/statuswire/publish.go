@@ -34,7 +34,7 @@ func (c *publishCommand) Run(ctx context.Context, std streams) error {
 	if err != nil {
 		return err
 	}
-	p := linepub.Publisher{Transport: target.transport(), Conversation: id, Template: template, Secrets: secrets, Timeout: c.Timeout, Warn: std.warn}
+	p := linepub.Publisher{Transport: target.transport(), Conversation: id, Began: runexec.Began(id), Template: template, Secrets: secrets, Timeout: c.Timeout, Warn: std.warn}
 	if parent, ok := runexec.FindParent(); ok && parent.Conversation == id {
 		p.Run = parent.Run
 	}

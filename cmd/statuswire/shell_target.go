@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/cli/runexec"
 	"github.com/statuswire/statuswire/internal/platform/datalock"
 	"github.com/statuswire/statuswire/internal/platform/httpclient"
 	"github.com/statuswire/statuswire/internal/platform/keys"
@@ -78,7 +79,7 @@ func (t shellTarget) environment() []string {
 }
 
 func (t shellTarget) client(id status.ConversationID) apiclient.Client {
-	return apiclient.Client{Transport: t.transport(), Conversation: id}
+	return apiclient.Client{Transport: t.transport(), Conversation: id, Began: runexec.Began(id)}
 }
 
 // transport never fails: invalid settings fail its requests, because exec must still run its command

@@ -83,10 +83,11 @@ func (s *Service) checkRunRequest(lookup lookupFunc, c status.ConversationID, bo
 	}
 	var request status.RunRequest
 	_ = json.Unmarshal(body, &request) // Deps.Runs reports a bad request
+	isRead := runop.IsReadOfWork(request, began)
 	switch {
-	case isTooOld && runop.IsWork(request):
+	case isTooOld && (isRead || runop.IsWork(request)):
 		return runop.DeletedError(request.Run)
-	case unknown == nil, !runop.ContinuesWork(request):
+	case unknown == nil, !isRead && !runop.ContinuesWork(request):
 		return unknown
 	case s.isDeleted(c, began, unknown):
 		return runop.DeletedError(request.Run)

@@ -48,7 +48,8 @@ func (t *table) isDeletedLocked(c status.ConversationID, id string, e *catalog.E
 
 // checkDeleted returns an error if a call other than a start continues the work of a deleted run.
 func (t *table) checkDeleted(c call) error {
-	if c.Role != RoleService || !runop.ContinuesWork(c.Request) {
+	isWork := runop.ContinuesWork(c.Request) || runop.IsReadOfWork(c.Request, c.Began)
+	if c.Role != RoleService || !isWork {
 		return nil
 	}
 	t.mu.Lock()

@@ -91,6 +91,30 @@ def test_a_job_that_celery_delivers_again_is_queued_and_can_be_cancelled(site, t
     assert site.sw.cancel_run("c", id, user="alice").state == "cancelled"
 
 
+def test_a_task_from_before_a_deletion_does_not_take_the_ids_next_run(site):
+    site.send("plain", "gate", "hold")
+    site.holds("gate")
+    first = site.app.signature("plain", ("gate", "hold"), immutable=True)
+    (first | site.app.signature("plain", ("reused",), immutable=True)).apply_async()
+    site.sw.queue_run("c", id="reused", queue_timeout=1)
+    until(lambda: site.run("reused").ended)  # an age is only as exact as a request is fast
+    site.sw.delete_run("c", "reused")
+    site.sw.queue_run("c", id="reused")
+    site.let_go("gate")
+    assert site.after("reused").queued
+    site.send("plain", "reused")
+    assert site.after("reused", 2).state == "completed"
+
+
+def test_a_deletion_stops_a_chain(site):
+    first = site.app.signature("plain", ("deleted", "ask"))
+    result = (first | site.app.signature("collect", ("successor",))).apply_async()
+    site.after("deleted")
+    site.sw.delete_run("c", "deleted")
+    until(lambda: result.state == "REVOKED")
+    assert site.run("successor") is None
+
+
 @pytest.mark.parametrize(
     "task, action, tries, error",
     [

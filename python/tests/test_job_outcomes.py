@@ -6,6 +6,7 @@ import json
 import logging
 import threading
 from contextlib import suppress
+from datetime import datetime, timedelta, timezone
 
 import pytest
 from server import MAY_HANG, ROOT, until
@@ -104,6 +105,12 @@ class Script:
         match action:
             case "queue":
                 self.sw.queue_run(self.c, id="j", title="Queued")
+            case "delete_run":
+                self.sw.delete_run(self.c, "j")
+            case "delete_conversation":
+                self.sw.delete_conversation(self.c)
+            case "create":
+                self.sw.put_conversation(self.c, owner="alice")
             case "cancel":
                 self.sw.cancel_run(self.c, "j", user="alice")
             case "cancel_refused":
@@ -141,6 +148,10 @@ class Script:
         for action in actions:
             until(lambda: "another worker holds" in self.caplog.text)
             self.act(action)
+
+    def act_once_waiting(self, action):
+        until(lambda: self.stored().state == "waiting")
+        self.act(action)
 
     def stream(self, job, actions):
         def pieces():
@@ -182,6 +193,14 @@ class Script:
                 self.expect(await settled(job.ask_and_release("Go?")), "yes")
             case ["commit"]:
                 await settled(job.commit(lambda: self.commits.append(1)))
+            case ["commit", actions]:
+                await self.do(job, "commit")
+                await settled(self.work(actions_in(actions))(job))
+            case ["get"]:
+                await settled(job.get())
+            case ["ask_until", other]:
+                threading.Thread(target=self.act_once_waiting, args=[other]).start()
+                await settled(job.ask("Go?"))
             case ["stop"]:
                 await settled(asyncio.sleep(MAY_HANG) if self.is_async else until(job.check))
             case ["step", actions]:
@@ -199,6 +218,8 @@ class Script:
         options["exclusive"] = delivery.get("exclusive") and "label"
         if delivery.get("marks"):
             options["on_error"] = lambda error: "Out of paper." if isinstance(error, ValueError) else None
+        if enqueued := delivery.get("enqueued"):
+            options["enqueued_at"] = datetime.now(timezone.utc) - timedelta(minutes=0 if enqueued == "now" else 1)
         options["on_outcome"] = self.outcomes.append
         try:
             return "returns", await settled(client.job(self.c, "j", self.work(delivery["work"]), **options))
@@ -213,7 +234,7 @@ class Script:
 
     def differences(self, id, want):
         if not (run := self.stored(id)):
-            return {"run": None}
+            return {} if want.get("state") == "missing" else {"run": None}
         got = vars(run) | {
             "text": run.parts.get("answer", ""),
             "retry_at": bool(run.retry_at),

@@ -160,12 +160,3 @@ def test_a_proxy_that_refuses_routes_never_allows_a_commit(server, sw, proxy, c,
         run.release()
     assert (len(proxy.seen("/release")), sw.get_run(c, run.id).state) == (1, "running")
     assert "could not queue the run" in caplog.text
-
-
-def test_only_an_ended_run_is_deleted_and_its_steps_go_too(sw, c):
-    with sw.run(c, id="job") as job, job.step(id="a"):
-        with pytest.raises(statuswire.ConflictError) as raised:
-            sw.delete_run(c, "job")
-    for _ in range(2):
-        sw.delete_run(c, "job")
-    assert (raised.value.code, sw.list_runs(c).runs) == ("run_open", [])

@@ -122,7 +122,7 @@ def test_a_cancel_raises_at_every_call(sw, c):
     [
         ("run end {} r", RunCancelledError),
         ("run end {} r --state=failed", statuswire.RunEndedError),
-        ("conversation delete {}", statuswire.NotFoundError),
+        ("conversation delete {}", RunCancelledError),
     ],
 )
 def test_an_operator_stops_a_waiting_worker(server, sw, c, command, error):

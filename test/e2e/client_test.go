@@ -11,7 +11,7 @@ import (
 // and partition their own servers.
 func TestClient(t *testing.T) {
 	t.Parallel() // mostly idle
-	runClientTests(t, "create.mjs", "follow.mjs", "recover.mjs", "token.mjs", "runs.mjs", "backend.mjs", "job-outcomes.mjs",
+	runClientTests(t, "create.mjs", "follow.mjs", "recover.mjs", "token.mjs", "runs.mjs", "backend.mjs", "job-outcomes.mjs", "job-deletion.mjs",
 		"slow.mjs", "late-token.mjs", "identities.mjs")
 }
 

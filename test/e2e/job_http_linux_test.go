@@ -78,7 +78,19 @@ func TestHTTPGuideWorkerFollowsJobRules(t *testing.T) {
 			r.deliver(t, id, 600, "nil", "p :again").want(t, 0, "nil\n", "")
 		}
 	}
+	deleted := func(work, want string) func(*testing.T, string) {
+		return func(t *testing.T, id string) {
+			worker := r.deliver(t, id, 600, `"1s"`, work)
+			r.run(t, "run", "delete", "c1", id)
+			worker.send(t, "\n")
+			worker.want(t, 0, want, "paused")
+			r.deliver(t, id, 600, "nil", "p :again").want(t, 0, "nil\n", "")
+		}
+	}
 	for id, test := range map[string]func(t *testing.T, id string){
+		"deleted-at-write":    deleted(`pause; job.write("a"); p :continued`, "nil\n"),
+		"deleted-at-commit":   deleted(`pause; job.commit { p :committed }`, "nil\n"),
+		"deleted-in-commit":   deleted(`job.commit { pause; job.write("a"); 1 }`, "1\n"),
 		"cancel-at-write":     cancelled(600, `job.write("a"); p :continued`),
 		"cancel-at-commit":    cancelled(600, `job.commit { p :committed }`),
 		"cancel-at-heartbeat": cancelled(1, `loop { job.check; sleep 0.05 }`),

@@ -41,6 +41,22 @@ func TestShellCancelReachesEveryDescendant(t *testing.T) {
 	}
 }
 
+func TestShellDeletionStopsTheCommand(t *testing.T) {
+	t.Parallel()
+	r := newShellRig(t)
+	job := r.start(t, deployScript+`$EXEC --id r --not-cancelable -- sh deploy.sh; code=$?; gone; exit $code`)
+	r.awaitRun(t, "r", status.RunRunning)
+	r.run(t, "run", "delete", "c1", "r")
+	job.wait(t, 143).wantFile(t, "deployed", false)
+	r.start(t, `$EXEC --id r -- echo again`).want(t, 143, "", "was deleted")
+
+	r.start(t, `$EXEC --id committed -- bash -ec 'statuswire point-of-no-return; statuswire run delete c1 committed >/dev/null
+		$EXEC --parent committed -- echo step; statuswire point-of-no-return; echo end'`).want(t, 0, "step\nend\n", "was deleted")
+
+	r.start(t, `$EXEC --grace 1h -- bash -c 'trap "" TERM; statuswire conversation delete c1; statuswire conversation create c1 --owner alice
+		statuswire point-of-no-return || statuswire publish c1 info late || exit 3'`).wait(t, 3)
+}
+
 // A shell leaves its children to the program that replaces it, which then also adopts their orphans.
 func TestShellCancelSparesOtherChildren(t *testing.T) {
 	t.Parallel()

@@ -86,6 +86,30 @@ for (const [name, [work, workerOptions]] of Object.entries(lastTries)) {
   });
 }
 
+queueTest("a deletion stops a flow's child, and its parent does not start", async ({ c, app, serve, reaches }, t) => {
+  const flows = new FlowProducer({ connection: redis.connection });
+  t.after(() => flows.close());
+  serve(untilStopped);
+  const { job: parent, children } = await flows.add({ name: "parent", queueName: `${c}-parents`, children: [{ name: "j", queueName: c, opts: { attempts: 3 } }] });
+  await reaches(() => true);
+  await app.deleteRun(c, "j");
+  await becomes(children[0].job, "failed");
+  assert.equal(await parent.getState(), "waiting-children");
+});
+
+queueTest("of the jobs from before a deletion, only a scheduler's starts in the next conversation", async ({ c, conversations, queue, add, serve, get, has }) => {
+  const old = await add({ timestamp: Date.now() - hour });
+  const scheduled = await queue.upsertJobScheduler("daily", { every: 24 * hour, startDate: Date.now() + hour });
+  await conversations.delete(c);
+  await conversations.create(c, "carol");
+  serve(() => "done");
+  await becomes(old, "completed");
+  assert.equal(await get(), undefined);
+  await scheduled.promote();
+  await becomes(scheduled, "completed");
+  await has({ state: "completed" });
+});
+
 queueTest("a manual retry runs after the queue's counts are reset", async ({ add, serve, has }) => {
   serve((job) => job.retries === 2 || boom());
   const task = await add({ attempts: 2 });

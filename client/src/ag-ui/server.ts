@@ -7,7 +7,7 @@ import { isRunId } from "../runs/ids.ts";
 import { canRestart } from "../runs/run.ts";
 import type { ChatRun } from "../server/chat.ts";
 import { textOf } from "../server/failure.ts";
-import type { Publisher } from "../server/publisher.ts";
+import { forOneWork, type Publisher } from "../server/publisher.ts";
 import type { RunOptions, WorkerRun } from "../server/run.ts";
 import { logError, Reading, report } from "../server/source.ts";
 import {
@@ -85,7 +85,8 @@ export async function streamAgUi(publisher: Publisher, options: StreamAgUiOption
   const filter = new EventFilter();
   const repeats = new Repeats();
   const title = options.title ?? titleOf(input.messages);
-  const { run, isNew } = await startTurn(publisher, input.threadId, {
+  const forTurn = forOneWork(publisher);
+  const { run, isNew } = await startTurn(forTurn, input.threadId, {
     ...rest,
     ...(await conditionsOf(publisher, input, runId ?? input.runId, after)),
     hasStrayApproval: hasStrayResume(input),
@@ -100,7 +101,7 @@ export async function streamAgUi(publisher: Publisher, options: StreamAgUiOption
   return {
     id: run.id,
     finished: isNew
-      ? answer(publisher, run, filter, new EventWriter(run, options.category, repeats), { ...options, title }, produce)
+      ? answer(forTurn, run, filter, new EventWriter(run, options.category, repeats), { ...options, title }, produce)
       : Promise.resolve(),
   };
 }

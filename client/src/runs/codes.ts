@@ -18,8 +18,8 @@ const codes = {
   20315: "run_cancelled",
   20316: "not_approver",
   20317: "bad_parent",
-  20318: "run_open",
   20319: "run_held",
+  20320: "run_deleted",
 } as const;
 
 /** The `code` of an error about a run: docs/reference/errors.md. */

@@ -55,7 +55,12 @@ interface Call {
   readonly signal?: AbortSignal | undefined;
   /** The limit of one attempt. */
   readonly timeoutMillis?: number;
+  /** See `Api.since`. Default for a change: now. */
+  readonly began?: number | undefined;
 }
+
+/** The requests of an `Api`, which may belong to one piece of work. */
+export type Calls = Pick<Api, "call" | "store">;
 
 export type Reply = Record<string, unknown>;
 
@@ -83,7 +88,7 @@ export class Api {
   readonly #token: string;
   readonly #retryMillis: number;
   readonly #fetch: NonNullable<PublisherOptions["fetch"]>;
-  readonly #batcher = new Batcher((json) => this.#attemptBatch(json), attemptMillis);
+  readonly #batcher = new Batcher((json, began) => this.#attemptBatch(json, began), attemptMillis);
   readonly #retriesProxyPages: boolean;
   #hasReached = false;
 
@@ -102,12 +107,16 @@ export class Api {
     this.#fetch = (address, init) => (custom ?? fetch)(address, init); // edge runtimes reject a fetch that has a `this`
   }
 
-  async publish(
-    conversation: string,
-    status: OutgoingStatus & RunFields,
-    signal?: AbortSignal,
-  ): Promise<Acknowledgement> {
-    return acknowledgementOf(await this.store(conversation, status, signal));
+  /**
+   * The requests of work that began at a time of `performance.now`. The server rejects them if it has deleted their run
+   * or conversation since.
+   */
+  since(began: number): Calls {
+    return {
+      call: (method, path, call) => this.call(method, path, { ...call, began }),
+      store: (conversation, status, signal, batchMillis) =>
+        this.store(conversation, status, signal, batchMillis, began),
+    };
   }
 
   /** Returns the server's whole acknowledgement. With `batchMillis`, the status may wait so long to share a request. */
@@ -116,15 +125,16 @@ export class Api {
     status: OutgoingStatus & RunFields,
     signal?: AbortSignal,
     batchMillis?: number,
+    began = performance.now(),
   ): Promise<Reply> {
     if (!isObject(status as unknown)) bad("a status must be an object with category and text");
     const path = `${conversationPath(conversation)}/statuses`;
     const json = jsonOf({ ...status, id: status.id ?? randomId() });
-    const sendAlone = (): Promise<Result> => this.#attempt("POST", path, json, attemptMillis, signal);
+    const sendAlone = (): Promise<Result> => this.#attempt("POST", path, json, attemptMillis, signal, began);
     const send =
       batchMillis === undefined
         ? sendAlone
-        : () => unlessAborted(this.#batcher.send({ conversation, json, sendAlone }, batchMillis), signal);
+        : () => unlessAborted(this.#batcher.send({ conversation, json, began, sendAlone }, batchMillis), signal);
     return this.#retry(send, signal);
   }
 
@@ -132,11 +142,16 @@ export class Api {
   async call(
     method: string,
     path: string,
-    { body, signal, timeoutMillis = attemptMillis }: Call = {},
+    {
+      body,
+      signal,
+      timeoutMillis = attemptMillis,
+      began = method === "GET" ? undefined : performance.now(),
+    }: Call = {},
   ): Promise<Record<string, unknown>> {
     const send = (fields: object | undefined): Promise<Reply> => {
       const json = fields === undefined ? null : jsonOf(fields);
-      return this.#retry(() => this.#attempt(method, path, json, timeoutMillis, signal), signal);
+      return this.#retry(() => this.#attempt(method, path, json, timeoutMillis, signal, began), signal);
     };
     try {
       return await send(body);
@@ -163,8 +178,8 @@ export class Api {
     }
   }
 
-  async #attemptBatch(json: string): Promise<Results | StatuswireError> {
-    const reply = await this.#attempt("POST", batchPath, json, attemptMillis, undefined);
+  async #attemptBatch(json: string, began: number): Promise<Results | StatuswireError> {
+    const reply = await this.#attempt("POST", batchPath, json, attemptMillis, undefined, began);
     if (reply instanceof StatuswireError) return reply;
     const results = Array.isArray(reply.results) ? reply.results.map(fieldsOf) : [];
     return results.map((result) => {
@@ -181,6 +196,7 @@ export class Api {
     body: string | null,
     timeoutMillis: number,
     signal: AbortSignal | undefined,
+    began: number | undefined,
   ): Promise<Result> {
     const request = new AbortController();
     const abort = (): void => request.abort();
@@ -191,6 +207,7 @@ export class Api {
         Authorization: `Bearer ${this.#token}`,
         "Content-Type": "application/json",
         ...(path === batchPath && batchHeaders),
+        ...(began !== undefined && { "Statuswire-Age": `${Math.floor(performance.now() - began)}` }),
       };
       const response = await this.#fetch(this.#url + path, {
         method,

@@ -12,6 +12,8 @@ export type Results = readonly (Result | undefined)[];
 export interface Delta {
   readonly conversation: string;
   readonly json: string;
+  /** See `Api.since`. */
+  readonly began: number;
   /** Tries once to store it with a request of its own. */
   sendAlone(): Promise<Result>;
 }
@@ -21,7 +23,7 @@ interface Waiting extends Delta {
 }
 
 /** Tries once to store a batch. Returns a result for each status, or the error of the request. */
-type SendBatch = (json: string) => Promise<Results | StatuswireError>;
+type SendBatch = (json: string, began: number) => Promise<Results | StatuswireError>;
 
 const maxStatuses = 256;
 /** Of the statuses' JSON: at most 512 KiB in UTF-8. Proxies commonly accept a megabyte. */
@@ -84,7 +86,8 @@ export class Batcher {
     const items = batch.map(
       ({ conversation, json }) => `{"conversation":${JSON.stringify(conversation)},"status":${json}}`,
     );
-    const reply = await this.#sendBatch(`[${items.join(",")}]`);
+    // The server hands back a status that it would reject for the age of the oldest.
+    const reply = await this.#sendBatch(`[${items.join(",")}]`, Math.min(...batch.map(({ began }) => began)));
     if (!(reply instanceof StatuswireError) && reply.length === batch.length) return reply;
     if (reply instanceof StatuswireError && reply.retryable) return batch.map(() => reply);
     this.#unsupportedUntil = Date.now() + unsupportedMillis;

@@ -12,7 +12,7 @@ import { closeApprovals, newestApprovals } from "./approvals.ts";
 import { ChatErrors } from "./chat-errors.ts";
 import { ChunkWriter } from "./chunks.ts";
 import { textOf } from "./failure.ts";
-import type { Publisher } from "./publisher.ts";
+import { forOneWork, type Publisher } from "./publisher.ts";
 import type { RunOptions, WorkerRun } from "./run.ts";
 import { logError, Reading, report } from "./source.ts";
 import { endTurn, find, lineOf, previewLength, refuseTakeover, startTurn, type Turn } from "./turn.ts";
@@ -104,10 +104,11 @@ export async function streamChat(publisher: Publisher, options: StreamChatOption
   checkControllers(options);
   if ("resume" in options && options.resume) bad("a chat cannot resume: each attempt writes the whole answer");
   const titled = { ...options, title: options.title ?? titleOf(messages) };
-  const started = await start(publisher, titled);
+  const forTurn = forOneWork(publisher);
+  const started = await start(forTurn, titled);
   return {
     id: started.run.id,
-    finished: started.isNew ? answer(publisher, started.run, titled, produce) : Promise.resolve(),
+    finished: started.isNew ? answer(forTurn, started.run, titled, produce) : Promise.resolve(),
   };
 }
 

@@ -3,7 +3,7 @@
 import { bad, check, checkCategories, shown } from "../checks.ts";
 import { StatuswireError, UnavailableError } from "../errors.ts";
 import { fieldsOf } from "../status.ts";
-import { type Api, checkUser, conversationPath } from "./api.ts";
+import { type Calls, checkUser, conversationPath } from "./api.ts";
 import { maxTextBytes, shortened } from "./text.ts";
 
 export interface ConversationSettings {
@@ -39,7 +39,7 @@ export interface ConversationCalls {
 
 const conversationNotFound = 20103;
 
-export const conversationCalls = (api: Api): ConversationCalls => ({
+export const conversationCalls = (api: Calls): ConversationCalls => ({
   async putConversation(id, settings) {
     const { owner, members, title, categories } = { ...settings };
     check("members", members, Array.isArray(members), "an array of users");

@@ -2,7 +2,7 @@
 
 import { pause } from "../deferred.ts";
 import { RequestError } from "../errors.ts";
-import { type Api, attemptMillis, type Reply } from "./api.ts";
+import { type Calls, attemptMillis, type Reply } from "./api.ts";
 import { millisOf } from "./durations.ts";
 
 const pollMillis = 25_000;
@@ -15,7 +15,7 @@ export function heartbeatsOf(run: Reply): { intervalMillis: number; timeoutMilli
 }
 
 /** One long poll. Returns the run, which is unchanged if the poll has timed out. */
-export async function nextChange(api: Api, path: string, rev: number, signal: AbortSignal): Promise<Reply> {
+export async function nextChange(api: Calls, path: string, rev: number, signal: AbortSignal): Promise<Reply> {
   const run = await api.call("GET", `${path}?parts=false&wait=${pollMillis}ms&rev=${rev}`, {
     signal,
     timeoutMillis: pollMillis + attemptMillis,
@@ -28,6 +28,11 @@ export async function nextChange(api: Api, path: string, rev: number, signal: Ab
 export const named = (name: string, message: string): Error => Object.assign(new Error(message), { name });
 
 export const cancelReason = (): Error => named("AbortError", "a user cancelled the run");
+
+export const deletionReason = (): Error =>
+  Object.assign(new RequestError("refused", "the run was deleted", { code: "run_deleted", errCode: 20320 }), {
+    name: "AbortError",
+  });
 
 export const takeoverReason = (attempt: number): Error =>
   Object.assign(

@@ -1,4 +1,4 @@
-import { type Acknowledgement, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
+import { type Acknowledgement, acknowledgementOf, Api, type OutgoingStatus, type PublisherOptions } from "./api.ts";
 import { type ConversationCalls, conversationCalls } from "./conversations.ts";
 import { runJob } from "./job/call.ts";
 import { Link } from "./job/link.ts";
@@ -28,8 +28,8 @@ export interface Publisher extends RunCalls, ConversationCalls {
   ): Promise<StoredRun>;
   /**
    * Does `work` as the run `id`, and reports how it ended: docs/reference/job-call.md. Resolves with the work's result,
-   * with the stored result if the run was completed before, and with undefined if the run is cancelled or waits for
-   * an answer. Let a rejection reach your queue: it is the work's error, or the queue's own postponement.
+   * with the stored result if the run was completed before, and with undefined if the run is cancelled or deleted, or waits
+   * for an answer. Let a rejection reach your queue: it is the work's error, or the queue's own postponement.
    */
   job<T>(
     conversation: string | number,
@@ -39,16 +39,28 @@ export interface Publisher extends RunCalls, ConversationCalls {
   ): Promise<T | undefined>;
 }
 
+const apis = new WeakMap<Publisher, Api>();
+
 /** Throws a RequestError for invalid options. Sends nothing yet. */
 export function createPublisher(options: PublisherOptions): Publisher {
   const api = new Api({ ...options });
   const link = new Link(options);
-  return {
-    publish: (conversation, status, { signal } = {}) => api.publish(conversation, status, signal),
-    startRun: (conversation, runOptions = {}) => startRun(api, conversation, runOptions),
+  const publisher: Publisher = {
+    publish: async (conversation, status, { signal } = {}) =>
+      acknowledgementOf(await api.store(conversation, status, signal)),
+    startRun: (conversation, runOptions = {}) => startRun(api.since(performance.now()), conversation, runOptions),
     queueRun: (conversation, queueOptions = {}, { signal } = {}) => queueRun(api, conversation, queueOptions, signal),
     job: (conversation, id, work, jobOptions = {}) => runJob(link, conversation, id, work, jobOptions),
     ...runCalls(api),
     ...conversationCalls(api),
   };
+  apis.set(publisher, api);
+  return publisher;
+}
+
+/** Returns a publisher whose runs are one piece of work that begins now, such as a chat's turn with its approvals. */
+export function forOneWork(publisher: Publisher): Publisher {
+  const calls = apis.get(publisher)?.since(performance.now());
+  if (!calls) return publisher; // the application's own
+  return { ...publisher, startRun: (conversation, runOptions = {}) => startRun(calls, conversation, runOptions) };
 }

@@ -3,10 +3,11 @@
 import { bad, check, checkObject, isSequence } from "../checks.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
+import { hasCode } from "../runs/codes.ts";
 import { checkId, textOfIds } from "../runs/ids.ts";
 import type { Question } from "../runs/run.ts";
 import { fieldsOf, type Metadata } from "../status.ts";
-import { type Acknowledgement, type Api, type OutgoingStatus, runPath } from "./api.ts";
+import { type Acknowledgement, type Calls, type OutgoingStatus, type Reply, runPath } from "./api.ts";
 import { timeoutOf } from "./durations.ts";
 import { checkBufferOptions, type PartWriter } from "./outbox.ts";
 import type { EndState, Outcome } from "./outcome.ts";
@@ -69,7 +70,7 @@ export interface WorkerRun {
   readonly conversation: string;
   readonly attempt: number;
   /**
-   * With the option `attempt`, set if the run was completed or somebody cancelled it: skip the work. Without it, set
+   * With the option `attempt`, set if the run was completed, cancelled or deleted: skip the work. Without it, set
    * after any end, also a failure. The signal is then aborted, writes throw, and `end` is not needed.
    */
   readonly alreadyEnded: EndState | undefined;
@@ -82,7 +83,8 @@ export interface WorkerRun {
   readonly metadata: Metadata;
   /**
    * Aborted when a user cancels (an `AbortError`), a later attempt takes over (an `AbortError` with the
-   * code `stale_attempt`), the run times out (a `TimeoutError`) or it cannot continue.
+   * code `stale_attempt`), the run is deleted before its point of no return (one with the code `run_deleted`),
+   * the run times out (a `TimeoutError`) or it cannot continue.
    */
   readonly signal: AbortSignal;
   /** The writer of a part. Its deltas are published in `category`, by default `engine`. */
@@ -143,7 +145,7 @@ function idOf(options: QueueOptions): string {
 }
 
 export async function queueRun(
-  api: Api,
+  api: Calls,
   conversation: string | number,
   options: QueueOptions,
   signal?: AbortSignal,
@@ -159,13 +161,20 @@ export async function queueRun(
   return run;
 }
 
-export async function startRun(api: Api, conversation: string, options: RunOptions): Promise<WorkerRun> {
+export async function startRun(
+  api: Calls,
+  conversation: string,
+  options: RunOptions,
+  job?: Worker,
+): Promise<WorkerRun> {
   const id = idOf(options);
   const path = runPath(conversation, id);
   checkBufferOptions(options);
   const claim = options.attempt === undefined ? undefined : randomId();
-  const started = await api.call("PUT", path, { body: { ...startRequestOf(options), worker: claim } });
-  const worker = new Worker(api, conversation, id, started, claim, options);
+  const started = await api
+    .call("PUT", path, { body: { ...startRequestOf(options), worker: claim } })
+    .catch((error: unknown) => (hasCode(error, "run_deleted") ? deletedRunOf(options, job) : Promise.reject(error)));
+  const worker = new Worker(api, conversation, id, started, claim, options, job);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
   return {
     id,
@@ -197,11 +206,20 @@ export async function startRun(api: Api, conversation: string, options: RunOptio
     },
     withdraw: (question) => worker.withdraw(question),
     pointOfNoReturn: () => worker.pointOfNoReturn(),
-    step: (stepOptions) => startRun(api, conversation, { onError: options.onError, ...stepOptions, parent: id }),
+    step: (stepOptions) =>
+      startRun(api, conversation, { onError: options.onError, ...stepOptions, parent: id }, worker),
     end: (outcome = {}) => worker.end(outcome),
     release: () => worker.release(),
   };
 }
+
+/** Takes the place of the reply to a start that a deletion has refused. */
+const deletedRunOf = ({ replace }: RunOptions, job: Worker | undefined): Reply => ({
+  rev: 1,
+  state: job?.hasCommitted ? "running" : "cancelled",
+  deleted: true,
+  replace,
+});
 
 export const attemptEnded = (id: string, attempt: number, state: EndState): Error =>
   new RequestError(

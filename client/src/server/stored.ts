@@ -4,7 +4,7 @@ import { check } from "../checks.ts";
 import { hasCode } from "../runs/codes.ts";
 import { checkAnswer, checkAttempt, type ListOptions, listQueryOf } from "../runs/requests.ts";
 import { invalidReply, readRun, readSummary, type Run, type RunSummary } from "../runs/run.ts";
-import { type Api, checkUser, conversationPath, questionPath, runPath } from "./api.ts";
+import { type Calls, checkUser, conversationPath, questionPath, runPath } from "./api.ts";
 import { hiddenError } from "./failure.ts";
 import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
 import { warn } from "./warn.ts";
@@ -62,8 +62,8 @@ export interface RunCalls {
     outcome?: Outcome & { readonly attempt?: number | undefined },
   ): Promise<EndState>;
   /**
-   * Deletes an ended run with its steps and their statuses. A missing run is no error. Rejects with the code `run_open`
-   * while it or a step is open. Needs a key that may manage conversations.
+   * Deletes a run with its steps and their statuses, which stops its work. A missing run is no error.
+   * Needs a key that may manage conversations.
    */
   deleteRun(conversation: string | number, id: string | number): Promise<void>;
 }
@@ -72,10 +72,10 @@ const forBackEnd = <T extends RunSummary>({ canControl: _canControl, ...run }: T
 
 export const readStoredRun = (reply: unknown): StoredRun => forBackEnd(readRun(reply));
 
-const getRun = async (api: Api, path: string, withParts: boolean): Promise<StoredRun> =>
+const getRun = async (api: Calls, path: string, withParts: boolean): Promise<StoredRun> =>
   readStoredRun(await api.call("GET", withParts ? path : `${path}?parts=false`));
 
-export const runCalls = (api: Api): RunCalls => ({
+export const runCalls = (api: Calls): RunCalls => ({
   getRun: async (conversation, id, { parts = true } = {}) => getRun(api, runPath(conversation, id), parts),
   async listRuns(conversation, options = {}) {
     const query = Object.entries(listQueryOf(options)).flatMap(([name, value]) =>

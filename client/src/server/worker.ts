@@ -9,9 +9,9 @@ import { hasCode } from "../runs/codes.ts";
 import { checkId } from "../runs/ids.ts";
 import { attemptOf, type Question, readQuestion } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
-import { type Api, isTemporary, questionPath, type Reply, runPath } from "./api.ts";
+import { type Calls, isTemporary, questionPath, type Reply, runPath } from "./api.ts";
 import { type Failure, failureOf, hiddenError, type OnError, textOf } from "./failure.ts";
-import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "./liveness.ts";
+import { cancelReason, deletionReason, heartbeatsOf, named, nextChange, takeoverReason } from "./liveness.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
 import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
 import {
@@ -44,7 +44,7 @@ export class Worker {
   readonly attempt: number;
   /** Set if the start found nothing to do. */
   readonly alreadyEnded: EndState | undefined;
-  readonly #api: Api;
+  readonly #api: Calls;
   /** Added to every write. Empty for a caller that named no attempt. */
   readonly #fence: { readonly attempt?: number };
   /** The token with which the start claimed its attempt. */
@@ -52,6 +52,8 @@ export class Worker {
   readonly #stopsByThrowing: boolean | undefined;
   readonly #explain: (exception: unknown) => Failure;
   readonly #path: string;
+  /** The worker of this step's run, if it has started the step. */
+  readonly #job: Worker | undefined;
   readonly #stopped = new AbortController(); // ends the heartbeats and the poll
   readonly #takenOver = new AbortController(); // ends the retries of statuses
   #run: Reply = { rev: 0 };
@@ -60,20 +62,23 @@ export class Worker {
   #releasing: Promise<void> | undefined;
   #superseded: Error | undefined;
   #cancel: Error | undefined;
+  #deletion: Error | undefined;
 
   constructor(
-    api: Api,
+    api: Calls,
     conversation: string,
     id: string,
     started: Reply,
     claim: string | undefined,
     options: WorkerOptions,
+    job: Worker | undefined,
   ) {
     const hasAttempt = claim !== undefined;
     const path = runPath(conversation, id);
     this.#api = api;
     this.#path = path;
     this.#claim = claim;
+    this.#job = job;
     this.#stopsByThrowing = options.stopsByThrowing;
     this.#explain = (exception) => failureOf(exception, { conversation, id }, options.onError);
     this.attempt = attemptOf(started.attempt);
@@ -82,10 +87,15 @@ export class Worker {
       (status, batchMillis) =>
         this.#write(() =>
           api.store(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis),
-        ),
+        ).catch((error: unknown) => {
+          // As after a cancel, writing text does not throw.
+          const isDiscarded = error === this.#deletion && (status.append !== undefined || this.hasCommitted);
+          return isDiscarded ? { seq: 0 } : Promise.reject(error);
+        }),
       (error) => void this.#lose(error),
       options,
     );
+    if (started.deleted === true) this.#noteDeletion();
     this.#update(started);
     this.alreadyEnded = endStateAtStart(started, hasAttempt);
     if (this.alreadyEnded) {
@@ -100,12 +110,18 @@ export class Worker {
         api.call("POST", `${path}/heartbeat`, { signal, timeoutMillis, ...(hasAttempt && { body: this.#fence }) }),
       );
     });
-    void this.#repeat(() => nextChange(api, path, Number(this.#run.rev), signal));
+    void this.#repeat(() => this.#write(() => nextChange(api, path, Number(this.#run.rev), signal)));
+  }
+
+  /** Whether this attempt or its job has passed the point of no return. A deletion does not stop such work. */
+  get hasCommitted(): boolean {
+    const hasPassed = this.#run.no_return_attempt === this.attempt || this.#job?.hasCommitted === true;
+    return hasPassed && !(this.#deletion && this.aborted.signal.reason === this.#deletion);
   }
 
   /** Gets the stored run. If it shows a cancel, the signal is aborted before the caller sees it. */
   async get(withParts: boolean): Promise<Reply> {
-    const run = await this.#api.call("GET", withParts ? this.#path : `${this.#path}?parts=false`);
+    const run = await this.#send(() => this.#api.call("GET", withParts ? this.#path : `${this.#path}?parts=false`));
     if (run.cancel_requested === true) this.#update({ ...run, parts: undefined });
     return run;
   }
@@ -169,6 +185,7 @@ export class Worker {
         ),
       );
     } catch (error) {
+      if (error === this.#deletion && this.hasCommitted) return;
       if (!hasCode(error, "run_cancelled")) throw error;
       this.#noteCancel();
     }
@@ -207,13 +224,15 @@ export class Worker {
     this.outbox.close(new ClosedError("the run has ended"));
     try {
       await this.outbox.flush();
-      return await this.#sendEnd(
-        endRequestOf(outcome, this.#explain, {
-          cancel: this.#cancel,
-          stopsByThrowing: this.#stopsByThrowing,
-          noReturnAttempt: this.#run.no_return_attempt,
-        }),
-      );
+      const request = endRequestOf(outcome, this.#explain, {
+        cancel: this.#cancel,
+        stopsByThrowing: this.#stopsByThrowing,
+        noReturnAttempt: this.#run.no_return_attempt,
+      });
+      return await this.#sendEnd(request).catch((error: unknown) => {
+        if (error !== this.#deletion) throw error;
+        return this.hasCommitted ? (fieldsOf(request).state as EndState) : "cancelled";
+      });
     } catch (failure) {
       if (hasCode(failure, "run_ended") && !this.#superseded) return this.#finalState();
       if (this.#superseded) throw this.#superseded;
@@ -234,20 +253,41 @@ export class Worker {
   }
 
   async #finalState(): Promise<EndState> {
-    if (!isFinal(this.#run.state)) await this.#reload();
+    if (!isFinal(this.#run.state)) {
+      await this.#reload().catch((error: unknown) => error === this.#deletion || Promise.reject(error));
+    }
     if (this.#superseded) throw this.#superseded;
-    return this.#run.state as EndState;
+    return isFinal(this.#run.state) || !this.#deletion ? (this.#run.state as EndState) : "cancelled";
   }
 
   async #reload(): Promise<void> {
-    this.#update(await this.#api.call("GET", `${this.#path}?parts=false`));
+    this.#update(await this.#send(() => this.#api.call("GET", `${this.#path}?parts=false`)));
+  }
+
+  /** Sends a request, unless the run is deleted. */
+  async #send<T>(request: () => Promise<T>): Promise<T> {
+    if (this.#deletion) throw this.#deletion;
+    try {
+      return await request();
+    } catch (error) {
+      throw hasCode(error, "run_deleted") ? this.#noteDeletion() : error;
+    }
+  }
+
+  #noteDeletion(): Error {
+    if (this.#deletion) return this.#deletion;
+    const deletion = (this.#deletion = deletionReason());
+    this.#stopped.abort(deletion);
+    if (!this.hasCommitted) this.aborted.abort((this.#cancel ??= deletion));
+    this.#changed.resolve();
+    return deletion;
   }
 
   /** Sends a request that only the current attempt may make. */
   async #write<T>(request: () => Promise<T>): Promise<T> {
     if (this.#superseded) throw this.#superseded;
     try {
-      return await request();
+      return await this.#send(request);
     } catch (error) {
       throw hasCode(error, "stale_attempt") ? this.#supersede() : error;
     }

@@ -18,7 +18,7 @@ var retryPolicy river.DefaultClientRetryPolicy
 // River returns the adapter for one call of a worker's Work, whose context is ctx. Stop the client
 // with SoftStopTimeout or StopAndCancel, because River otherwise counts a shutdown as a failure.
 func River(ctx context.Context, job *rivertype.JobRow) broadcaster.Queue {
-	return broadcaster.Queue{Postpone: river.JobSnooze, Retry: func(err error) broadcaster.Retry {
+	return broadcaster.Queue{EnqueuedAt: enqueuedAt(job), Postpone: river.JobSnooze, Retry: func(err error) broadcaster.Retry {
 		switch snooze, snoozed := errors.AsType[*river.JobSnoozeError](err); {
 		case errors.Is(err, &river.JobCancelError{}), errors.Is(context.Cause(ctx), river.ErrJobCancelledRemotely):
 			return broadcaster.Retry{}
@@ -30,4 +30,12 @@ func River(ctx context.Context, job *rivertype.JobRow) broadcaster.Queue {
 		// An error, a timeout or a panic.
 		return broadcaster.Retry{Follows: job.Attempt < job.MaxAttempts, After: time.Until(retryPolicy.NextRetry(job))}
 	}}
+}
+
+// enqueuedAt goes by two times of the database, whose clock may differ from this machine's.
+func enqueuedAt(job *rivertype.JobRow) time.Time {
+	if job.AttemptedAt == nil {
+		return job.CreatedAt
+	}
+	return time.Now().Add(job.CreatedAt.Sub(*job.AttemptedAt))
 }

@@ -41,7 +41,7 @@ func NewHTTPSource(transport *apiclient.HTTP, c status.ConversationID) Source {
 }
 
 func (s *httpSource) runs(ctx context.Context, r status.RunRequest) ([]byte, error) {
-	return s.transport.Request(ctx, s.conversation, r)
+	return s.transport.Request(ctx, s.conversation, r, time.Time{})
 }
 
 func (s *httpSource) history(ctx context.Context, q query) (p page, err error) {

@@ -28,6 +28,8 @@ const (
 type Publisher struct {
 	Transport    *apiclient.HTTP
 	Conversation status.ConversationID
+	// Began is as in apiclient.Client. A stream of lines is one piece of work.
+	Began time.Time
 	// Template has the other fields. Lines appends "-N" to its ID, if it has one.
 	Template status.Message
 	// Secrets are hidden in each text.
@@ -129,6 +131,6 @@ func (p *Publisher) send(ctx context.Context, statuses []apiclient.Status, onFai
 	}
 	key := rand.Text()
 	return apiclient.Retries{OnFailure: onFailure}.Do(ctx, func(ctx context.Context) error {
-		return p.Transport.PublishArray(ctx, p.Conversation, key, statuses)
+		return p.Transport.PublishArray(ctx, p.Conversation, key, statuses, p.Began)
 	})
 }

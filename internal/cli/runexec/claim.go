@@ -55,6 +55,9 @@ func (r *reporter) admit() (status.Run, *subprocess.Exit) {
 	run := reply.run
 	strict := r.job.Claim || isQueuedOrStep(reply.run)
 	switch {
+	case r.outlivesDeletion():
+	case r.isStoppedByDeletion():
+		return run, &subprocess.Exit{Code: exitTerminated, Err: fmt.Errorf("the command is skipped: run %q was deleted", r.job.Start.Run)}
 	case strict && run.State == status.RunCompleted:
 		return run, &subprocess.Exit{Err: fmt.Errorf("the command is skipped: run %q is already completed", run.ID)}
 	case strict && isCancelled(run):
@@ -103,7 +106,7 @@ func AwaitEnclosingRun(ctx context.Context, c status.ConversationID, parent stri
 	}
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
-	if _, err := enclosing.call(ctx, statusPath); err != nil {
+	if reply, err := enclosing.call(ctx, statusPath); err != nil && !reply.OutlivesDeletion {
 		return fmt.Errorf("the parent run is not reported: %w", err)
 	}
 	return nil

@@ -82,13 +82,16 @@ func hasCancelledStep(run status.Run) bool { return run.Children != nil && run.C
 
 // isEnclosingCancelled reports whether an enclosing Exec is stopping its command, and so this
 // process, for a cancel.
-func isEnclosingCancelled(ctx context.Context) bool {
+func isEnclosingCancelled(ctx context.Context) bool { return askEnclosing(ctx).Cancelled }
+
+// askEnclosing returns the reply for cancelledPath, which is zero without an enclosing Exec.
+func askEnclosing(ctx context.Context) syncReply {
 	enclosing, nested := FindParent()
 	if !nested {
-		return false
+		return syncReply{}
 	}
 	ctx, cancel := context.WithTimeout(ctx, enclosingTimeout)
 	defer cancel()
 	reply, _ := enclosing.call(ctx, cancelledPath) // one that has gone stops nothing
-	return reply.Cancelled
+	return reply
 }

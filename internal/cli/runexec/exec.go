@@ -4,7 +4,7 @@
 //	command ─▶ pipes ─▶ standard output and error
 //	             └────▶ mask ─▶ buffer ─▶ window ─▶ reporter ─▶ server
 //
-// Only a cancel travels the other way. Once the command has started, every failure to report is a
+// Only a cancel or a deletion travels the other way. Once the command has started, every failure to report is a
 // warning.
 package runexec
 
@@ -117,6 +117,11 @@ func Exec(ctx context.Context, client apiclient.Client, job Job) subprocess.Exit
 	}
 	r.commandExited(exit, process)
 	reporting.Wait()
+	if r.isStoppedByDeletion() && !exit.Stopped && exit.Code != 0 { // a nested command has noticed it first
+		if err := process.StopRest(); err != nil {
+			job.Warn(err)
+		}
+	}
 	for variable := range hidden.Range {
 		job.NameHidden(variable.(string))
 	}
@@ -135,7 +140,7 @@ func (r *reporter) startCommand(parent Parent) (process *subprocess.Process, flu
 		return masked
 	}
 	process = subprocess.Start(subprocess.Command{
-		Args: r.job.Args, Env: append(parent.environment(), r.job.Env...), Copy: newStream, NoTerminal: r.job.NoTerminal,
+		Args: r.job.Args, Env: append(parent.environment(r.client.Began), r.job.Env...), Copy: newStream, NoTerminal: r.job.NoTerminal,
 		Grace: r.job.Grace, Warn: r.job.Warn,
 		OnUnstoppable: func(err error) {
 			r.output.write(fmt.Appendf(nil, "\n[%s]\n", r.job.Secrets.Text(err.Error())))

@@ -35,7 +35,10 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	_ = json.Unmarshal(body, &sent)                                                   // other requests have no body
 	switch path {
 	case cancelledPath:
-		_ = json.NewEncoder(w).Encode(syncReply{Cancelled: r.mustStop() || isEnclosingCancelled(ctx)})
+		reply := askEnclosing(ctx)
+		reply.Cancelled = reply.Cancelled || r.mustStop()
+		reply.Committed = reply.Committed || r.fate.IsCommitted()
+		_ = json.NewEncoder(w).Encode(reply)
 		return
 	case hiddenPath:
 		unlessBlocked(func() { r.job.NameHidden(sent.Hidden) })
@@ -44,11 +47,14 @@ func (h nestedHandler) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	unlessBlocked(h.flush)
 	attempt, err := r.sync(ctx, path == questionPath)
-	reply := syncReply{Attempt: attempt}
+	reply := syncReply{Attempt: attempt, OutlivesDeletion: r.outlivesDeletion()}
 	if err == nil {
 		reply.Run = r.job.Start.Run // it no longer changes
 	}
 	switch {
+	case path == noReturnPath && reply.OutlivesDeletion:
+		reply.Passed = true
+		err = nil
 	case err != nil:
 	case path == noReturnPath:
 		err = r.passNoReturn(ctx, attempt)

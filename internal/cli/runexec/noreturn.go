@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -41,7 +42,12 @@ func (r *reporter) passNoReturn(ctx context.Context, attempt status.Attempt) (er
 		}
 	}
 	_, err = r.worker(attempt).PassNoReturn(ctx)
-	if errors.Is(err, status.ErrRunCancelRequested) {
+	switch {
+	case err == nil && r.fate.Commit(), r.outlivesDeletion():
+		return nil
+	case r.isStoppedByDeletion():
+		return jobclaim.ErrDeleted
+	case errors.Is(err, status.ErrRunCancelRequested):
 		return errCancelled
 	}
 	return err

@@ -75,6 +75,7 @@ func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Atte
 			Run:     r.job.Start.Run, Attempt: attempt, Append: outputPart, Replace: replace,
 		})
 		if err == nil {
+			delta.Began = r.client.Began
 			_, err = r.client.OnFailure(r.warnOfOutage).Publish(ctx, delta)
 		}
 		if err != nil {

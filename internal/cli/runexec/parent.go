@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,7 +26,8 @@ import (
 const (
 	envConversation = "STATUSWIRE_CONVERSATION"
 	envRun          = "STATUSWIRE_RUN"
-	envParent       = "STATUSWIRE_EXEC" // SECRET@ADDRESS
+	envParent       = "STATUSWIRE_EXEC"       // SECRET@ADDRESS
+	envBegan        = "STATUSWIRE_EXEC_BEGAN" // in Unix milliseconds
 )
 
 const (
@@ -58,8 +60,24 @@ func FindParent() (Parent, bool) {
 	return Parent{conversation, os.Getenv(envRun), secret, address}, ok && err == nil
 }
 
-func (p Parent) environment() []string {
-	return []string{envConversation + "=" + string(p.Conversation), envRun + "=" + p.run, envParent + "=" + p.secret + "@" + p.address}
+// Began returns when the work of this process in a conversation began: with the outermost Exec that
+// reports to it, or else now.
+func Began(c status.ConversationID) time.Time {
+	parent, nested := FindParent()
+	millis, err := strconv.ParseInt(os.Getenv(envBegan), 10, 64)
+	if !nested || parent.Conversation != c || err != nil {
+		return time.Now()
+	}
+	return apiclient.BeganAt(time.UnixMilli(millis))
+}
+
+func (p Parent) environment(began time.Time) []string {
+	return []string{
+		envConversation + "=" + string(p.Conversation),
+		envRun + "=" + p.run,
+		envParent + "=" + p.secret + "@" + p.address,
+		envBegan + "=" + strconv.FormatInt(began.UnixMilli(), 10),
+	}
 }
 
 // AddSecretTo adds the secret with which nested commands authenticate.
@@ -105,6 +123,10 @@ type syncReply struct {
 	// The outcome of a point of no return. Cancelled is also the reply for cancelledPath.
 	Passed    bool `json:"passed,omitempty"`
 	Cancelled bool `json:"cancelled,omitempty"`
+	// Committed, for cancelledPath, means that this or an enclosing Exec has passed the point of no return.
+	Committed bool `json:"committed,omitempty"`
+	// OutlivesDeletion means that the run was deleted after that.
+	OutlivesDeletion bool `json:"outlives_deletion,omitempty"`
 }
 
 func (p Parent) call(ctx context.Context, path string) (syncReply, error) {

@@ -15,6 +15,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/worker/apiclient"
+	"github.com/statuswire/statuswire/internal/worker/jobclaim"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -48,6 +49,7 @@ type reporter struct {
 	progressed chan struct{} // signalled when the server has handled a request for the output
 	sendNow    chan struct{} // ends the pause between two updates
 	outages    rate.Sometimes
+	fate       jobclaim.Fate
 
 	mu      sync.Mutex // guards state and changed
 	state   state
@@ -66,6 +68,7 @@ func newReporter(client apiclient.Client, job Job) *reporter {
 	r.job.Start.Run = cmp.Or(job.Start.Run, RandomID())
 	r.spareID = shorten.Text(r.job.Start.Run, maxSparePrefixBytes) + "-" + RandomID()
 	r.stop = sync.OnceFunc(func() { close(r.cancelled) })
+	r.client.Transport = deletionWatch{client.Transport, sync.OnceFunc(r.noteDeletion)}
 	return r
 }
 
@@ -128,7 +131,8 @@ func (r *reporter) report(ctx context.Context) error {
 
 	err = r.sendOutput(sending, run.Attempt)
 	r.setState(func(s *state) { s.outputEnded = true })
-	if err != nil && ctx.Err() == nil && !errors.Is(err, status.ErrRunEnded) && !errors.Is(err, status.ErrWrongAttempt) {
+	isDismissed := errors.Is(err, status.ErrRunEnded) || errors.Is(err, status.ErrWrongAttempt) || errors.Is(err, status.ErrRunDeleted)
+	if err != nil && ctx.Err() == nil && !isDismissed {
 		r.job.Warn(fmt.Errorf("the run's output is incomplete: %w", err))
 	}
 	select {
@@ -214,7 +218,7 @@ func (r *reporter) watch(ctx context.Context, run status.Run) error {
 	})
 }
 
-// watchUnreported stops the command if its run is cancelled although this attempt was rejected, has
+// watchUnreported stops the command if its run is cancelled or deleted although this attempt was rejected, has
 // ended or was replaced. It returns when the command has exited, or nothing can cancel the run any more.
 func (r *reporter) watchUnreported(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -229,7 +233,7 @@ func (r *reporter) watchUnreported(ctx context.Context) {
 			r.stop()
 			return
 		}
-		failedPermanently := err != nil && !apiclient.Temporary(err)
+		failedPermanently := err != nil && !apiclient.Temporary(err) && !apiclient.RunIsUnknown(err)
 		if run.State == status.RunCompleted || failedPermanently {
 			return
 		}

@@ -14,6 +14,7 @@ type state struct {
 	sent        int64          // offset up to which the output is stored or omitted
 	cut         bool
 	outputEnded bool
+	deleted     bool
 	refused     bool // a cancel came before the point of no return
 }
 

@@ -1,6 +1,10 @@
 package runop
 
-import "github.com/statuswire/statuswire/status"
+import (
+	"time"
+
+	"github.com/statuswire/statuswire/status"
+)
 
 // ContinuesWork reports whether a service's request belongs to a job or a run that may already exist, so that a
 // deletion must stop it. The other requests read, or begin something new.
@@ -14,6 +18,9 @@ func ContinuesWork(r status.RunRequest) bool {
 	op, ok := Find(r.Op)
 	return ok && op.Role == "service"
 }
+
+// IsReadOfWork reports whether a request is a worker's own get, which has status.HeaderAge.
+func IsReadOfWork(r status.RunRequest, began time.Time) bool { return r.Op == Get && !began.IsZero() }
 
 // IsWork is ContinuesWork, or true for any start.
 func IsWork(r status.RunRequest) bool { return r.Op == Start || ContinuesWork(r) }

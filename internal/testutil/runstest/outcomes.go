@@ -14,7 +14,7 @@ var jobOutcomes []byte
 // Delivery is one job call and its outcome. The legend of job_outcomes.json describes the fields.
 type Delivery struct {
 	Before, Meanwhile, Work     []string
-	Queue, Timeout              string
+	Queue, Timeout, Enqueued    string
 	Call, Result, Outcome, Logs string
 	Impatient, Exclusive, Marks bool
 	Commits                     int

@@ -24,7 +24,8 @@ type Transport interface {
 	// Publish returns when the status is stored.
 	Publish(context.Context, *Prepared) (Ack, error)
 	// Request returns the encoded reply. A get returns one page of the text; see runop.JoinPages.
-	Request(context.Context, status.ConversationID, status.RunRequest) ([]byte, error)
+	// began is as in Client.
+	Request(ctx context.Context, c status.ConversationID, r status.RunRequest, began time.Time) ([]byte, error)
 }
 
 // LongPoll is how long a request waits for a change. It is below the read timeout that a proxy needs
@@ -37,6 +38,9 @@ type Client struct {
 	Transport    Transport
 	Conversation status.ConversationID
 	Retries      Retries
+	// Began is when the work began that the requests belong to. The server rejects them if it has
+	// deleted their run or conversation since. If it is zero, each change counts from its first try.
+	Began time.Time
 }
 
 // OnFailure returns a client that passes each request's first temporary failure to report.
@@ -52,12 +56,15 @@ func (c Client) Publish(ctx context.Context, s *Prepared) (Ack, error) {
 
 // Do sends a request, and returns the run.
 func (c Client) Do(ctx context.Context, request status.RunRequest) (status.Run, error) {
+	if c.Began.IsZero() && request.Op != runop.Get {
+		c.Began = time.Now()
+	}
 	return Retry(ctx, c.Retries, func(ctx context.Context) (status.Run, error) { return c.Try(ctx, request) })
 }
 
 // Try is like Do, but does not retry.
 func (c Client) Try(ctx context.Context, request status.RunRequest) (run status.Run, err error) {
-	reply, err := c.Transport.Request(ctx, c.Conversation, request)
+	reply, err := c.Transport.Request(ctx, c.Conversation, request, c.Began)
 	if request.InternalError != nil && errors.Is(err, status.ErrBadRequest) {
 		reply, err = c.requestWithoutInternalError(ctx, request)
 	}
@@ -74,7 +81,7 @@ func (c Client) Try(ctx context.Context, request status.RunRequest) (run status.
 func (c Client) requestWithoutInternalError(ctx context.Context, request status.RunRequest) ([]byte, error) {
 	internal := string(request.InternalError)
 	request.InternalError = nil
-	reply, err := c.Transport.Request(ctx, c.Conversation, request)
+	reply, err := c.Transport.Request(ctx, c.Conversation, request, c.Began)
 	if err == nil {
 		slog.Warn("the server has stored only the error for users: upgrade it",
 			"conversation", c.Conversation, "run", request.Run, "error", internal)

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
@@ -32,7 +33,7 @@ func (h *HTTP) Publish(ctx context.Context, s *Prepared) (Ack, error) {
 		body = s.Data
 		header.Set("Idempotency-Key", s.ID)
 	}
-	reply, err := h.store(ctx, s.Conversation, header, body)
+	reply, err := h.store(ctx, s.Conversation, withAge(header, s.Began), body)
 	if err != nil {
 		return Ack{}, err
 	}
@@ -54,16 +55,16 @@ func (h *HTTP) appendStatus(body []byte, s *Prepared) []byte {
 	return s.appendWithID(append(body, `"status":`...))
 }
 
-func (h *HTTP) sendBatch(ctx context.Context, body []byte) ([]byte, error) {
-	return h.call(ctx, http.MethodPost, batchPath, http.Header{"Prefer": {"wait=0"}}, body)
+func (h *HTTP) sendBatch(ctx context.Context, body []byte, began time.Time) ([]byte, error) {
+	return h.call(ctx, http.MethodPost, batchPath, withAge(http.Header{"Prefer": {"wait=0"}}, began), body)
 }
 
 // PublishArray stores up to 1,000 statuses in order, or none if one is invalid. A retry with the
 // same key stores only the missing ones.
-func (h *HTTP) PublishArray(ctx context.Context, c status.ConversationID, key string, statuses []Status) error {
+func (h *HTTP) PublishArray(ctx context.Context, c status.ConversationID, key string, statuses []Status, began time.Time) error {
 	body, err := strictjson.Encode(statuses)
 	if err == nil {
-		_, err = h.store(ctx, c, http.Header{"Idempotency-Key": {key}}, body)
+		_, err = h.store(ctx, c, withAge(http.Header{"Idempotency-Key": {key}}, began), body)
 	}
 	return err
 }
@@ -85,7 +86,7 @@ func (h *HTTP) store(ctx context.Context, c status.ConversationID, header http.H
 }
 
 // Request implements Transport.
-func (h *HTTP) Request(ctx context.Context, c status.ConversationID, r status.RunRequest) ([]byte, error) {
+func (h *HTTP) Request(ctx context.Context, c status.ConversationID, r status.RunRequest, began time.Time) ([]byte, error) {
 	op, _ := runop.Find(r.Op)
 	_, path, _ := strings.Cut(op.Path, "{conversation}")
 	for _, field := range []struct{ name, id string }{{"run", r.Run}, {"question", r.Question}} {
@@ -95,8 +96,9 @@ func (h *HTTP) Request(ctx context.Context, c status.ConversationID, r status.Ru
 		}
 		path = strings.Replace(path, wildcard, url.PathEscape(field.id), 1)
 	}
+	header := withAge(http.Header(nil), began)
 	if op.Method == http.MethodGet {
-		return h.Call(ctx, op.Method, c, path+"?"+queryOf(r).Encode(), nil, nil)
+		return h.Call(ctx, op.Method, c, path+"?"+queryOf(r).Encode(), header, nil)
 	}
 	shorten.Request(&r)
 	r.Run = ""
@@ -108,7 +110,7 @@ func (h *HTTP) Request(ctx context.Context, c status.ConversationID, r status.Ru
 	if err != nil {
 		return nil, err
 	}
-	return h.Call(ctx, op.Method, c, path, nil, body)
+	return h.Call(ctx, op.Method, c, path, header, body)
 }
 
 func queryOf(r status.RunRequest) url.Values {

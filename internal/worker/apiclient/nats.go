@@ -8,16 +8,20 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/natslink"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/protocol/shorten"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/status"
 )
+
+const reconnectCheckInterval = 50 * time.Millisecond
 
 // NATS is the Transport over a NATS connection.
 type NATS struct {
@@ -36,7 +40,7 @@ func NewNATS(nc *nats.Conn, prefix natslink.Prefix) *NATS {
 
 // Publish implements Transport.
 func (n *NATS) Publish(ctx context.Context, s *Prepared) (Ack, error) {
-	reply, err := n.exchange(ctx, n.statusMsg(s, ""), expectAck)
+	reply, err := n.exchange(ctx, n.statusMsg(s, ""), s.Began, expectAck)
 	if err != nil {
 		return Ack{}, err
 	}
@@ -44,7 +48,7 @@ func (n *NATS) Publish(ctx context.Context, s *Prepared) (Ack, error) {
 }
 
 // Request implements Transport.
-func (n *NATS) Request(ctx context.Context, c status.ConversationID, r status.RunRequest) ([]byte, error) {
+func (n *NATS) Request(ctx context.Context, c status.ConversationID, r status.RunRequest, began time.Time) ([]byte, error) {
 	subject := n.prefix.External(status.Subject(c, status.RunRequests))
 	if r.User != "" {
 		key, err := n.ActingKey(r.Op)
@@ -62,7 +66,7 @@ func (n *NATS) Request(ctx context.Context, c status.ConversationID, r status.Ru
 	if r.Wait != "" {
 		exchange = n.exchangeUntilReconnect
 	}
-	reply, err := exchange(ctx, &nats.Msg{Subject: subject, Data: body}, expectRun)
+	reply, err := exchange(ctx, &nats.Msg{Subject: subject, Data: body}, began, expectRun)
 	if refusal := errorIn(reply); refusal != nil {
 		return nil, refusal.asError()
 	}
@@ -88,9 +92,24 @@ func (n *NATS) checkInbox(ctx context.Context) error {
 	return classifyNATS(err)
 }
 
+// stamp adds the age to a message that is sent next. It first waits for a reconnect, because the age
+// would not grow in the buffer of nats.go.
+func (n *NATS) stamp(ctx context.Context, m *nats.Msg, began time.Time) error {
+	for n.nc.IsReconnecting() {
+		if !pause.For(ctx.Done(), reconnectCheckInterval) {
+			return Transient(ctx.Err())
+		}
+	}
+	m.Header = withAge(m.Header, began)
+	return nil
+}
+
 // exchange sends a request, and returns Statuswire's reply.
-func (n *NATS) exchange(ctx context.Context, m *nats.Msg, want expectation) ([]byte, error) {
+func (n *NATS) exchange(ctx context.Context, m *nats.Msg, began time.Time, want expectation) ([]byte, error) {
 	if err := n.checkInbox(ctx); err != nil {
+		return nil, err
+	}
+	if err := n.stamp(ctx, m, began); err != nil {
 		return nil, err
 	}
 	if !n.replies.othersReply.Load() {
@@ -138,7 +157,7 @@ func (n *NATS) exchangeAmongOthers(ctx context.Context, m *nats.Msg, want expect
 }
 
 // exchangeUntilReconnect fails at a reconnect, which loses the request.
-func (n *NATS) exchangeUntilReconnect(ctx context.Context, m *nats.Msg, want expectation) ([]byte, error) {
+func (n *NATS) exchangeUntilReconnect(ctx context.Context, m *nats.Msg, began time.Time, want expectation) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	reconnected := n.nc.StatusChanged(nats.CONNECTED)
@@ -150,7 +169,7 @@ func (n *NATS) exchangeUntilReconnect(ctx context.Context, m *nats.Msg, want exp
 		case <-ctx.Done():
 		}
 	}()
-	reply, err := n.exchange(ctx, m, want)
+	reply, err := n.exchange(ctx, m, began, want)
 	if err != nil && errors.Is(context.Cause(ctx), nats.ErrDisconnected) {
 		return nil, Transient(nats.ErrDisconnected)
 	}

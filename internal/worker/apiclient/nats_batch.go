@@ -77,7 +77,7 @@ func (b *batch) sendPending(ctx context.Context) {
 			if b.finished(i) {
 				continue
 			}
-			if err := b.send(i); err != nil {
+			if err := b.send(ctx, i); err != nil {
 				b.outcomes[i].Err = classifyNATS(err)
 				continue
 			}
@@ -110,8 +110,11 @@ func (b *batch) sendPending(ctx context.Context) {
 	}
 }
 
-func (b *batch) send(i int) error {
+func (b *batch) send(ctx context.Context, i int) error {
 	m := b.transport.statusMsg(b.statuses[i], b.inbox+"."+strconv.Itoa(i))
+	if err := b.transport.stamp(ctx, m, b.statuses[i].Began); err != nil {
+		return err
+	}
 	return b.transport.nc.PublishMsg(b.transport.replies.markDirect(m))
 }
 

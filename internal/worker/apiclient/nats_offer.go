@@ -59,12 +59,12 @@ func (n *NATS) appendStatus(body []byte, p *Prepared) []byte {
 	return body
 }
 
-func (n *NATS) sendBatch(ctx context.Context, body []byte) ([]byte, error) {
+func (n *NATS) sendBatch(ctx context.Context, body []byte, began time.Time) ([]byte, error) {
 	offer := n.offer.Load()
 	if offer == nil || offer.subject == "" || offer.serverID != n.nc.ConnectedServerId() {
 		return nil, errSendAlone
 	}
-	reply, err := n.exchange(ctx, &nats.Msg{Subject: offer.subject, Data: body}, expectBatch)
+	reply, err := n.exchange(ctx, &nats.Msg{Subject: offer.subject, Data: body}, began, expectBatch)
 	if refusal := status.ErrorOf(reply); refusal != nil {
 		return nil, refusal
 	}

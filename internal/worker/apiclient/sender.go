@@ -33,7 +33,7 @@ type BatchTransport interface {
 	takesBatches(*Prepared) bool
 	// appendStatus adds the members of a batch's item, other than its conversation.
 	appendStatus(body []byte, s *Prepared) []byte
-	sendBatch(ctx context.Context, body []byte) ([]byte, error)
+	sendBatch(ctx context.Context, body []byte, began time.Time) ([]byte, error)
 }
 
 // Sender sends the merged deltas of all of a publisher's runs, and knows the pace that the server wants. A
@@ -54,6 +54,7 @@ type Sender struct {
 type sharedBatch struct {
 	body    []byte
 	count   int
+	began   time.Time // of the oldest item; the server hands back those that this would reject
 	done    chan struct{}
 	results []publishReply // set before done is closed; nil after a failure
 }
@@ -117,6 +118,9 @@ func (s *Sender) add(p *Prepared) (b *sharedBatch, index int) {
 	b.body = append(b.body, p.Conversation...) // a valid id needs no escapes
 	b.body = s.transport.appendStatus(append(b.body, `",`...), p)
 	b.body = append(b.body, "},"...)
+	if b.count == 0 || p.Began.Before(b.began) {
+		b.began = p.Began
+	}
 	b.count++
 	return b, b.count - 1
 }
@@ -132,7 +136,7 @@ func (s *Sender) send(b *sharedBatch) {
 
 	ctx, cancel := context.WithTimeout(context.Background(), s.timeout)
 	defer cancel()
-	data, err := s.transport.sendBatch(ctx, b.body)
+	data, err := s.transport.sendBatch(ctx, b.body, b.began)
 	reply := struct{ Results []publishReply }{make([]publishReply, 0, b.count)}
 	switch {
 	case err == nil && json.Unmarshal(data, &reply) == nil && len(reply.Results) == b.count:

@@ -22,7 +22,7 @@ type scriptedBatches struct {
 	sent  int
 }
 
-func (s *scriptedBatches) sendBatch(context.Context, []byte) ([]byte, error) {
+func (s *scriptedBatches) sendBatch(context.Context, []byte, time.Time) ([]byte, error) {
 	s.sent++
 	return []byte(s.reply), s.err
 }

@@ -40,6 +40,8 @@ type Prepared struct {
 	Subject      string
 	ID           string
 	Data         []byte
+	// Began is as in Client. Prepare sets it to the current time.
+	Began time.Time
 
 	generatedID bool // Data lacks it
 	isMerged    bool
@@ -61,6 +63,7 @@ func Prepare(c status.ConversationID, s Status) (*Prepared, error) {
 		return nil, err
 	}
 	out := &Prepared{Conversation: c, Subject: status.Subject(c, s.Category), ID: cmp.Or(s.ID, s.MergedID), Data: data}
+	out.Began = time.Now()
 	out.generatedID = s.ID == ""
 	out.isMerged = s.MergedID != ""
 	if out.ID == "" {

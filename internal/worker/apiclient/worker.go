@@ -38,11 +38,16 @@ func (w Worker) PassNoReturn(ctx context.Context) (status.Run, error) {
 	return w.Do(ctx, status.RunRequest{Op: runop.Update, Cancelable: new(false)})
 }
 
+// RunIsUnknown reports whether the server lacks the run, but not because it has deleted it. It may still
+// do that.
+func RunIsUnknown(err error) bool {
+	return errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation)
+}
+
 // RunIsGone reports whether no later request about the run can succeed.
 func RunIsGone(err error) bool {
-	notFound := errors.Is(err, status.ErrRunNotFound) || errors.Is(err, status.ErrUnknownConversation)
 	lostAccess := errors.Is(err, nats.ErrConnectionClosed) || errors.Is(err, status.ErrUnauthorized) // both follow a revoked key
-	return notFound || lostAccess || errors.Is(err, ErrStopped)
+	return RunIsUnknown(err) || lostAccess || errors.Is(err, ErrStopped)
 }
 
 // SendHeartbeats keeps a run with the timeout alive until stop is closed, and passes each outcome to

@@ -43,11 +43,14 @@ type Claim struct {
 	deps      Deps
 	start     status.RunRequest
 	createdAt time.Time
+	fate      *Fate // shared by a job and its steps
 
 	ctx          context.Context // ends when nothing more will be sent
 	close        context.CancelCauseFunc
 	watching     context.Context // of the heartbeats and the long poll
 	stopWatching context.CancelFunc
+	working      context.Context // ends with the work
+	stopWorking  context.CancelFunc
 
 	started   chan struct{} // closed once the run is held
 	failed    chan struct{} // signals a temporary failure
@@ -56,6 +59,7 @@ type Claim struct {
 	rewrites  bool // earlier attempts may have written what this one writes again; set before started
 
 	cancelled atomic.Bool
+	deletion  atomic.Pointer[error]     // it takes the place of an earlier cause of ctx
 	leftAt    atomic.Pointer[time.Time] // nil until Leave is called
 	storedAt  atomic.Int64              // Unix nanoseconds of the last stored status
 	parts     sync.Map                  // the category of each part that this worker has written
@@ -72,6 +76,7 @@ func Start(ctx context.Context, deps Deps, start status.RunRequest) *Claim {
 		deps:      deps,
 		start:     start,
 		createdAt: time.Now(),
+		fate:      new(Fate),
 		started:   make(chan struct{}),
 		failed:    make(chan struct{}, 1),
 		rejoining: make(chan struct{}, 1),
@@ -83,7 +88,9 @@ func Start(ctx context.Context, deps Deps, start status.RunRequest) *Claim {
 	c.run.Store(&status.Run{})
 	c.ctx, c.close = context.WithCancelCause(context.WithoutCancel(ctx))
 	c.watching, c.stopWatching = context.WithCancel(c.ctx)
+	c.working, c.stopWorking = context.WithCancel(context.WithoutCancel(ctx))
 	if deps.Parent != nil {
+		c.fate = deps.Parent.fate
 		deps.Parent.steps.Store(c, nil)
 		context.AfterFunc(c.ctx, func() { deps.Parent.steps.Delete(c) })
 	}
@@ -102,19 +109,29 @@ func (c *Claim) Cancelled() bool { return c.cancelled.Load() }
 
 // Err returns why the claim is over, unless that is because of Leave.
 func (c *Claim) Err() error {
-	if err := context.Cause(c.ctx); err != errClosed {
+	if err := c.cause(); err != errClosed {
 		return err
 	}
 	return nil
 }
 
-// Dismissal is like Err, but only for what must stop the work: ErrCancelled, ErrCompleted or a
-// conflict. After other errors, the work goes on unreported.
+func (c *Claim) cause() error {
+	if deletion := c.deletion.Load(); deletion != nil {
+		return *deletion
+	}
+	return context.Cause(c.ctx)
+}
+
+// Dismissal is like Err, but only for what must stop the work: ErrCancelled, ErrCompleted, ErrDeleted
+// or a conflict. After other errors, the work goes on unreported.
 func (c *Claim) Dismissal() error {
 	err := c.Err()
+	if err == errDeletedLate {
+		return nil
+	}
 	refusal, refused := errors.AsType[*status.Error](err)
 	isConflict := refused && refusal.Code == http.StatusConflict
-	if err == ErrCancelled || err == ErrCompleted || isConflict {
+	if err == ErrCancelled || err == ErrCompleted || err == ErrDeleted || isConflict {
 		return err
 	}
 	return nil
@@ -122,6 +139,10 @@ func (c *Claim) Dismissal() error {
 
 // abort ends the claim, and stops the work if err is a dismissal.
 func (c *Claim) abort(err error) {
+	err = c.causeOf(err)
+	if errors.Is(err, ErrDeleted) && context.Cause(c.ctx) != errClosed {
+		c.deletion.Store(&err)
+	}
 	c.close(err)
 	if dismissal := c.Dismissal(); dismissal != nil {
 		c.deps.StopWork(dismissal)
@@ -152,6 +173,9 @@ func (c *Claim) hold() {
 		_ = c.heartbeat(ctx) // send has acted on the outcome
 	})
 	c.watch(run.Rev)
+	if apiclient.RunIsUnknown(c.Err()) {
+		c.awaitDeletion()
+	}
 }
 
 // sendStart returns an error unless the worker holds the run.
@@ -177,6 +201,9 @@ func (c *Claim) sendStart(ctx context.Context, start status.RunRequest) (status.
 // observe takes each reply.
 func (c *Claim) observe(run status.Run) {
 	c.deps.Outage.clear()
+	if run.NoReturnAttempt != 0 {
+		c.fate.Commit()
+	}
 	if run.CancelRequested && run.State != status.RunCompleted {
 		c.cancelled.Store(true)
 		c.deps.StopWork(ErrCancelled)
@@ -205,5 +232,5 @@ func (c *Claim) awaitHeld(ctx context.Context) error {
 	case <-ctx.Done():
 		return apiclient.ErrNoReply
 	}
-	return context.Cause(c.ctx)
+	return c.cause()
 }

@@ -77,6 +77,7 @@ func (c *Claim) AwaitReply(ctx context.Context) {
 // error is apiclient.ErrNoReply, and that goes on in the background.
 func (c *Claim) Leave(flush func(context.Context), request status.RunRequest) (status.Run, error) {
 	c.leftAt.Store(new(time.Now()))
+	c.stopWorking()
 	replies := make(chan status.Run, 1)
 	go func() {
 		flush(c.ctx)

@@ -61,6 +61,8 @@ func (c *Claim) send(ctx context.Context, try func(status.Attempt) (status.Run, 
 			if err == nil {
 				continue
 			}
+		case errors.Is(err, status.ErrRunDeleted):
+			err = c.NoteDeletion(err)
 		case apiclient.RunIsGone(err):
 			c.abort(err)
 		}

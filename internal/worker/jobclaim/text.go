@@ -61,6 +61,7 @@ func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.At
 	if err != nil {
 		return err
 	}
+	prepared.Began = c.deps.Client.Began
 	_, err = c.deps.Sender.Publish(ctx, prepared, func(batchErr error) (apiclient.Ack, error) {
 		if batchErr != nil {
 			tries.record(batchErr)

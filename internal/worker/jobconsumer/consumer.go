@@ -130,6 +130,7 @@ func (w *worker) fetch(ctx context.Context) (*Message, error) {
 	msg, err := w.source.consumer.Next(jetstream.FetchContext(pullContext{pull, time.Now().Add(wait)}))
 	switch {
 	case err == nil:
+		w.source.compareClocks()
 		return newMessage(msg, w.source, ctx.Done(), w.log)
 	case ctx.Err() != nil, errors.Is(err, nats.ErrTimeout):
 		return nil, nil

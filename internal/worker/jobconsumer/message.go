@@ -60,6 +60,7 @@ func Permanent(err error) error {
 type Message struct {
 	jetstream.Msg
 	WasPostponed bool
+	EnqueuedAt   time.Time // by this process's clock
 
 	sequence uint64
 	delivery int // from 1
@@ -75,12 +76,13 @@ func newMessage(msg jetstream.Msg, source *source, stopping <-chan struct{}, log
 		return nil, err
 	}
 	return &Message{
-		Msg:      msg,
-		sequence: metadata.Sequence.Stream,
-		delivery: max(int(metadata.NumDelivered), 1),
-		source:   source,
-		stopping: stopping,
-		log:      log.With("sequence", metadata.Sequence.Stream, "delivery", metadata.NumDelivered),
+		Msg:        msg,
+		EnqueuedAt: source.localTime(metadata.Timestamp),
+		sequence:   metadata.Sequence.Stream,
+		delivery:   max(int(metadata.NumDelivered), 1),
+		source:     source,
+		stopping:   stopping,
+		log:        log.With("sequence", metadata.Sequence.Stream, "delivery", metadata.NumDelivered),
 	}, nil
 }
 

@@ -9,14 +9,22 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-const infoTimeout = 5 * time.Second
+const (
+	infoTimeout = 5 * time.Second
+	// maxReadingAge limits how far two clocks can drift apart unnoticed.
+	maxReadingAge = time.Minute
+)
 
 // source is a consumer with its last known state. An operator can change or delete it at any time.
 type source struct {
 	consumer  jetstream.Consumer
 	info      atomic.Pointer[jetstream.ConsumerInfo]
+	infoAt    atomic.Pointer[reading]
 	isDeleted atomic.Bool
 }
+
+// reading has the clocks of JetStream and of this process at about the same moment.
+type reading struct{ remote, local time.Time }
 
 func (s *source) config() jetstream.ConsumerConfig { return s.info.Load().Config }
 
@@ -29,11 +37,29 @@ func (s *source) reread() error {
 	switch {
 	case err == nil:
 		s.info.Store(info)
+		s.infoAt.Store(&reading{info.TimeStamp, time.Now()})
 		s.isDeleted.Store(false)
 	case isDeletion(err):
 		s.isDeleted.Store(true)
 	}
 	return err
+}
+
+// compareClocks keeps localTime exact.
+func (s *source) compareClocks() {
+	if at := s.infoAt.Load(); at == nil || time.Since(at.local) > maxReadingAge {
+		_ = s.reread() // otherwise the last reading applies
+	}
+}
+
+// localTime converts a time of JetStream's clock. The result is late by the delay of a reply, but never
+// early, so a job that was enqueued after a deletion does not seem older than that.
+func (s *source) localTime(remote time.Time) time.Time {
+	at := s.infoAt.Load()
+	if at == nil || at.remote.IsZero() {
+		return remote
+	}
+	return at.local.Add(remote.Sub(at.remote))
 }
 
 func isDeletion(err error) bool {

@@ -66,10 +66,18 @@ class Api:
         """The monotonic time of the first temporary error since the last success."""
         self._closed = False
 
-    def call(self, read: Callable[[Object], T], method: str, path: str, body: object = None) -> Call[T]:
-        """Makes an idempotent request, with retries."""
+    def call(
+        self, read: Callable[[Object], T], method: str, path: str, body: object = None, began: float | None = None
+    ) -> Call[T]:
+        """Makes an idempotent request, with retries.
+
+        `began` is the monotonic time at which its work began; for a change, the default is now. The server rejects
+        the request if it has deleted the run or the conversation since.
+        """
         data = None if body is None else encode(plain(body))
-        return self.retry(lambda: self.queue(read, method, path, data))
+        if began is None and method != "GET":
+            began = time.monotonic()
+        return self.retry(lambda: self.queue(read, method, path, data, began))
 
     async def retry(self, attempt: Callable[[], Awaitable[T]]) -> T:
         deadline, delays = time.monotonic() + self.retry_for, backoff()
@@ -82,14 +90,24 @@ class Api:
                     raise
             await asyncio.sleep(delay)
 
-    async def queue(self, read: Callable[[Object], T], method: str, path: str, data: bytes | None) -> T:
+    async def queue(
+        self, read: Callable[[Object], T], method: str, path: str, data: bytes | None, began: float | None
+    ) -> T:
         """Sends a request once, when there is a free slot."""
         async with self._slots.get():
-            return await self.send(read, method, path, data, self.timeout)
+            return await self.send(read, method, path, data, self.timeout, began)
 
-    async def send(self, read: Callable[[Object], T], method: str, path: str, data: bytes | None, timeout: float) -> T:
+    async def send(
+        self,
+        read: Callable[[Object], T],
+        method: str,
+        path: str,
+        data: bytes | None,
+        timeout: float,
+        began: float | None,
+    ) -> T:
         try:
-            async with self.open(method, path, data, timeout, self.token) as response:
+            async with self.open(method, path, data, timeout, self.token, began) as response:
                 reply = decode(await response.aread())
             try:
                 result = read(reply)
@@ -103,7 +121,7 @@ class Api:
 
     @asynccontextmanager
     async def open(
-        self, method: str, path: str, data: bytes | None, timeout: float, token: str
+        self, method: str, path: str, data: bytes | None, timeout: float, token: str, began: float | None = None
     ) -> AsyncIterator[httpx.Response]:
         """Yields a successful response before its body is read. `timeout` limits each silence."""
         if self._closed:
@@ -122,7 +140,7 @@ class Api:
         if path == BATCH_PATH:  # the server then hands back a status whose conversation it would have to look up
             request.headers["Prefer"] = "wait=0"
         try:
-            async with self._connections.get().send(request) as response:
+            async with self._connections.get().send(request, began) as response:
                 if response.is_success:
                     yield response
                     return

@@ -21,6 +21,7 @@ _UNSUPPORTED_SECONDS = 60
 class _Delta(NamedTuple):
     conversation: str
     data: bytes
+    began: float
     stored: asyncio.Future[StatuswireError | None]
 
 
@@ -34,12 +35,12 @@ class Batcher:
         self._bytes = 0
         self._unsupported_until = 0.0
 
-    async def send(self, conversation: str, data: bytes) -> None:
+    async def send(self, conversation: str, data: bytes, began: float) -> None:
         """Tries once to store a delta."""
         if not self._batch or len(self._batch) == _MAX_STATUSES or self._bytes + len(data) > _MAX_BYTES:
             self._batch, self._bytes = [], 0
             background().spawn(self._send_batch(self._batch))  # it starts after the tasks that are ready now
-        delta = _Delta(conversation, data, asyncio.get_running_loop().create_future())
+        delta = _Delta(conversation, data, began, asyncio.get_running_loop().create_future())
         self._batch.append(delta)
         self._bytes += len(data)
         if error := await delta.stored:
@@ -60,8 +61,9 @@ class Batcher:
             return [(delta, self._read_result(result)) for delta, result in pairs if not result.get("alone")]
 
         items = (b'{"conversation":%b,"status":%b}' % (encode(delta.conversation), delta.data) for delta in batch)
+        began = min(delta.began for delta in batch)  # the server hands back a delta that this would reject
         try:
-            settled = await self._api.queue(read, "POST", BATCH_PATH, b"[%b]" % b",".join(items))
+            settled = await self._api.queue(read, "POST", BATCH_PATH, b"[%b]" % b",".join(items), began)
         except StatuswireError as error:
             if error.status_code and not class_of(error.status_code).retryable:
                 self._unsupported_until = time.monotonic() + _UNSUPPORTED_SECONDS
@@ -73,7 +75,7 @@ class Batcher:
     async def _send_alone(self, delta: _Delta) -> None:
         path = f"{conversation_path(delta.conversation)}/statuses"
         try:
-            delta.stored.set_result(await self._api.queue(self._read_result, "POST", path, delta.data))
+            delta.stored.set_result(await self._api.queue(self._read_result, "POST", path, delta.data, delta.began))
         except StatuswireError as error:
             delta.stored.set_result(error)
 

@@ -16,6 +16,7 @@ from ._errors import (
     RunStoppedError,
     StatuswireError,
     UnavailableError,
+    is_deletion,
     log,
 )
 from ._json import MAX_RESULT_BYTES, Object, encode
@@ -30,8 +31,8 @@ _STALL_SECONDS = 4
 class BestEffortWorker(Worker):
     """Only a decision stops its work: a cancel, a completed run or a later attempt."""
 
-    def __init__(self, session: Session, run: StoredRun, category: str) -> None:
-        super().__init__(session, run, category)
+    def __init__(self, session: Session, run: StoredRun, category: str, began: float) -> None:
+        super().__init__(session, run, category, began)
         self._starting: asyncio.Task[None] | None = None
         self._lost: StatuswireError | None = None  # why nothing is reported any more
         self._closed_at = 0.0
@@ -51,6 +52,9 @@ class BestEffortWorker(Worker):
             try:
                 return self.begin(request, await send())
             except (RunStoppedError, ConflictError) as error:
+                if is_deletion(error) and self.has_committed:
+                    self.outbox.begin({"run": self.run.id})
+                    return self.note_deletion()
                 if isinstance(error, RunEndedError):
                     return self._lose(error)
                 return super()._lose(error)  # another worker has the job, or nobody needs it
@@ -142,6 +146,8 @@ class BestEffortWorker(Worker):
             return super()._lose(reason)
         if not self._lost and not self.reason and not (self.closing and self.closing.done()):
             log.warning("the work of the run %r goes unreported: %s", self.run.id, reason)
+        if not self._lost:
+            self._keep_watching(reason)
         self._lost, self._stopped = self._lost or reason, True
         self.outbox.abort(reason)
         return self._notify()

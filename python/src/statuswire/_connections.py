@@ -8,6 +8,7 @@ import asyncio
 import functools
 import os
 import ssl
+import time
 import urllib.request
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -58,8 +59,10 @@ class Connections:
         self._closed = False
 
     @asynccontextmanager
-    async def send(self, request: httpx.Request) -> AsyncIterator[httpx.Response]:
+    async def send(self, request: httpx.Request, began: float | None) -> AsyncIterator[httpx.Response]:
         transport = self._take() if self._idle else self._connect()
+        if began is not None:  # only now, because the first transport takes long to create
+            request.headers["Statuswire-Age"] = str(int(1_000 * (time.monotonic() - began)))
         reusable = False
         try:
             response = await transport.handle_async_request(request)

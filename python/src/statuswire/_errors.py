@@ -109,13 +109,13 @@ class RunStoppedError(StatuswireError):
 
 
 class RunCancelledError(RunStoppedError):
-    """A user cancelled the run."""
+    """A user cancelled the run, or it was deleted."""
 
     code = "run_cancelled"
 
 
 class RunDoneError(RunStoppedError):
-    """The run was completed or cancelled before this start, or the chat request is a repeat."""
+    """The run was completed, cancelled or deleted before this start, or the chat request is a repeat."""
 
     code = "run_ended"
 
@@ -128,6 +128,14 @@ class RunReplacedError(RunStoppedError):
 
 class TaskCancelledError(RunCancelledError, asyncio.CancelledError):
     """A user's cancel in asynchronous code. If nothing catches it, the task ends as cancelled."""
+
+
+def is_deletion(error: BaseException | None) -> bool:
+    return isinstance(error, StatuswireError) and error.code == "run_deleted"
+
+
+def deletion_reason() -> RunCancelledError:
+    return RunCancelledError("the run was deleted", code="run_deleted")
 
 
 _CANCELLED_FIRST = 20315

@@ -1,6 +1,7 @@
 """The options of the calls that start a run. Client.run describes them."""
 
 from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime
 from functools import cache, partial
 from inspect import Parameter, signature
 from typing import Any, Literal, TypedDict, TypeVar, get_type_hints
@@ -61,6 +62,7 @@ class JobStepOptions(_Settings, _OfWorker, total=False):
 
 
 class JobOptions(JobStepOptions, total=False):
+    enqueued_at: datetime | None
     parent: Id | None
     if_exists: bool
 

@@ -9,6 +9,7 @@ import copy
 import io
 import itertools
 import threading
+import time
 from collections import deque
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -18,7 +19,7 @@ from typing import TypeVar
 
 from ._arguments import conversation_path, random_id
 from ._background import background
-from ._errors import StatuswireError, log
+from ._errors import ConflictError, StatuswireError, is_deletion, log
 from ._json import Object, encode, encode_exactly, fitting
 from ._models import Acknowledgement, read_acknowledgement
 from ._session import Session, is_exiting
@@ -45,6 +46,7 @@ class _Report:
 
     category: str
     data: bytes
+    queued_at: float = field(default_factory=time.monotonic)
 
 
 @dataclass(slots=True)
@@ -67,8 +69,16 @@ class Outbox:
         session: Session,
         conversation: str,
         on_loss: Callable[[StatuswireError], None] | None = None,
+        began: float | None = None,
     ) -> None:
-        """A run's outbox has `on_loss` for a lost delta. Nothing is sent after that, so a part never has a gap."""
+        """A run's outbox has `on_loss` for a lost delta. Nothing is sent after that, so a part never has a gap.
+
+        It also has `began`, as in `Api.call`. Without it, each status counts from when it was queued.
+        """
+        self.on_deletion: Callable[[], None] | None = None
+        """If set, it is called for a deleted run, whose statuses are then discarded without an error."""
+        self._is_deleted = False
+        self._began = began
         self._session = session
         self._conversation = conversation
         self._path = f"{conversation_path(conversation)}/statuses"
@@ -260,7 +270,7 @@ class Outbox:
             await self._send_text(entry)
             return 1
         try:
-            entry.finish(await self._post(partial(self._of_run, entry.data)) if entry.data else None)
+            entry.finish(await self._post(partial(self._of_run, entry.data), time.monotonic()) if entry.data else None)
         except StatuswireError as error:
             entry.finish(error)
         return 1
@@ -269,18 +279,28 @@ class Outbox:
         """`send` adds the run's fields each time, because a job's attempt can change between two tries."""
         return await self._session.api.retry(send)
 
+    async def _deliver_or_discard(self, send: Callable[[], Awaitable[T]]) -> T | None:
+        try:
+            return None if self._is_deleted else await self._deliver(send)
+        except ConflictError as error:
+            if not (is_deletion(error) and self.on_deletion):
+                raise
+            self._is_deleted = True
+            self.on_deletion()
+            return None
+
     def _must_replace(self, part: str, category: str) -> bool:
         """Reports whether the appended text that is sent next must replace the part."""
         return False
 
     async def _send_delta(self, delta: bytes) -> None:
-        await self._session.batcher.get().send(self._conversation, self._of_run(delta))
+        await self._session.batcher.get().send(self._conversation, self._of_run(delta), self._began or time.monotonic())
 
-    async def _post(self, body: Callable[[], bytes]) -> Acknowledgement:
-        api = self._session.api
-        acknowledgement = await self._deliver(lambda: api.queue(read_acknowledgement, "POST", self._path, body()))
+    async def _post(self, body: Callable[[], bytes], queued_at: float) -> Acknowledgement:
+        send = partial(self._session.api.queue, read_acknowledgement, "POST", self._path)
+        acknowledgement = await self._deliver_or_discard(lambda: send(body(), self._began or queued_at))
         self.stored_at = self._background.loop.time()
-        return acknowledgement
+        return acknowledgement or Acknowledgement(sequence=0, duplicate=False)
 
     async def _send_text(self, entry: _Text) -> None:
         """A long replacement is sent as one replacing delta and then appending ones."""
@@ -292,7 +312,7 @@ class Outbox:
                 delta["id"] = next(self._delta_ids)
                 if self._must_replace(entry.part, entry.category) or replace:
                     delta["replace"] = True
-                await self._deliver(partial(self._send_delta, encode_exactly(delta)))
+                await self._deliver_or_discard(partial(self._send_delta, encode_exactly(delta)))
                 sent, replace = sent + len(piece), False
                 self.stored_at = self._background.loop.time()
         except StatuswireError as error:
@@ -317,7 +337,7 @@ class Outbox:
             dropped, self._dropped = self._dropped, 0
         notices = [self._notice(first.category, dropped)] if dropped else []
         try:
-            await self._post(lambda: b"[%b]" % b",".join(map(self._of_run, items + notices)))
+            await self._post(lambda: b"[%b]" % b",".join(map(self._of_run, items + notices)), first.queued_at)
             self._warned = None
         except StatuswireError as error:
             if error.code != self._warned and not self._failure:

@@ -343,4 +343,8 @@ class AsyncScope(Scope):
 
 
 def _for_task(reason: StatuswireError) -> StatuswireError:
-    return TaskCancelledError(str(reason)) if isinstance(reason, RunCancelledError) else copy.copy(reason)
+    return (
+        TaskCancelledError(str(reason), code=reason.code)
+        if isinstance(reason, RunCancelledError)
+        else copy.copy(reason)
+    )

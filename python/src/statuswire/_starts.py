@@ -1,12 +1,23 @@
 """The ways to get a run: start an attempt, queue a job, or join another worker's attempt."""
 
+import time
 from datetime import datetime, timezone
 from functools import partial
 
 from ._arguments import Id, id_of, random_id, run_path
 from ._background import Call
 from ._best_effort import BestEffortWorker
-from ._errors import BadRequestError, RunCancelledError, RunDoneError, RunEndedError, RunReplacedError, log
+from ._errors import (
+    BadRequestError,
+    ConflictError,
+    RunCancelledError,
+    RunDoneError,
+    RunEndedError,
+    RunReplacedError,
+    deletion_reason,
+    is_deletion,
+    log,
+)
 from ._failures import OnError
 from ._json import Object, encode
 from ._models import StoredRun, read_run
@@ -31,8 +42,13 @@ def _read_queued(reply: Object) -> StoredRun:
     return run
 
 
-def start(session: Session, conversation: Id, settings: Object, parent: Worker | None = None) -> Call[Worker]:
-    """`settings` are from settings_of. All but the library's own options become the request."""
+def start(
+    session: Session, conversation: Id, settings: Object, parent: Worker | None = None, began: float | None = None
+) -> Call[Worker]:
+    """`settings` are from settings_of. All but the library's own options become the request.
+
+    For `began`, see `Api.call`.
+    """
     body = dict(settings)
     conversation, id = id_of("conversation", conversation), body.pop("id", random_id())
     category, as_step = body.pop("category", DEFAULT_CATEGORY), body.pop("as_step", False)
@@ -54,9 +70,12 @@ def start(session: Session, conversation: Id, settings: Object, parent: Worker |
         parent.check()
         parent.has_steps = True
         on_error = on_error or parent.on_error
+    began = parent.began if parent else began or time.monotonic()
     if best_effort:
-        return _start_best_effort(session, conversation, id, body | {"replace": True}, category, on_error, parent)
-    return _start(session, run_path(conversation, id), body, category, on_error, parent)
+        return _start_best_effort(
+            session, conversation, id, body | {"replace": True}, category, on_error, parent, began
+        )
+    return _start(session, conversation, id, body, category, on_error, parent, began)
 
 
 def _is_open_in(worker: Worker, conversation: str) -> bool:
@@ -68,11 +87,18 @@ def read_reply(reply: Object) -> Object:
     return reply
 
 
-async def _put(session: Session, path: str, body: Object, parent: Worker | None) -> Object:
+async def _put(session: Session, path: str, body: Object, parent: Worker | None, began: float) -> Object:
     """Sends a start once. Raises unless there is work to do."""
-    if parent and not parent.run.rev:  # with best_effort, the parent may still be starting
+    if parent and not parent.run.rev and not parent.is_deleted:  # with best_effort, the parent may still be starting
         await parent.prepare_decision()
-    reply = await session.api.queue(read_reply, "PUT", path, encode(body))
+    try:
+        reply = await session.api.queue(read_reply, "PUT", path, encode(body), began)
+    except ConflictError as error:
+        if not is_deletion(error):
+            raise
+        if parent and not parent.has_committed:  # its block must end as cancelled
+            await parent.refresh()
+        raise RunDoneError(str(error), code=error.code) from None
     stored = read_run(reply)
     if stored.state == "completed":
         raise RunDoneError(f"the run {stored.id!r} is already completed")
@@ -90,21 +116,42 @@ async def _put(session: Session, path: str, body: Object, parent: Worker | None)
 
 
 async def _start(
-    session: Session, path: str, body: Object, category: str, on_error: OnError | None, parent: Worker | None
+    session: Session,
+    conversation: str,
+    id: str,
+    body: Object,
+    category: str,
+    on_error: OnError | None,
+    parent: Worker | None,
+    began: float,
 ) -> Worker:
-    reply = await session.api.retry(partial(_put, session, path, body, parent))
-    worker = Worker(session, read_run(reply), category)
+    is_deleted = False
+    try:
+        reply = await session.api.retry(partial(_put, session, run_path(conversation, id), body, parent, began))
+    except RunDoneError as error:
+        if not (is_deletion(error) and parent and parent.has_committed):
+            raise
+        is_deleted = True
+        reply = _unstarted_reply(conversation, id, {"timeout": "1h"} | body)
+    worker = Worker(session, read_run(reply), category, began)
+    worker.parent = parent
     worker.on_error = on_error
     worker.begin(body, reply)
+    if is_deleted:  # the step goes on, as its job does
+        worker.note_deletion()
     return worker
 
 
 def unstarted_run(conversation: str, id: str, body: Object) -> StoredRun:
     """Stands in for the run until the server has replied to the start. Its `rev` is 0."""
+    return read_run(_unstarted_reply(conversation, id, body))
+
+
+def _unstarted_reply(conversation: str, id: str, body: Object) -> Object:
     known = body | {"id": id, "conversation": conversation, "state": "running", "rev": 0}
     known["started_at"] = datetime.now(timezone.utc).isoformat()
     known["attempt"] = 0 if body.get("attempt") == "next" else body.get("attempt", 1)
-    return read_run(known)
+    return known
 
 
 async def _start_best_effort(
@@ -115,11 +162,13 @@ async def _start_best_effort(
     category: str,
     on_error: OnError | None,
     parent: Worker | None,
+    began: float,
 ) -> Worker:
-    worker = BestEffortWorker(session, unstarted_run(conversation, id, body), category)
+    worker = BestEffortWorker(session, unstarted_run(conversation, id, body), category, began)
+    worker.parent = parent
     worker.on_error = on_error
     try:
-        await worker.start(body, partial(_put, session, run_path(conversation, id), body, parent))
+        await worker.start(body, partial(_put, session, run_path(conversation, id), body, parent, began))
     except BaseException:
         worker.background.spawn(worker.leave())
         raise
@@ -129,11 +178,14 @@ async def _start_best_effort(
 def join(session: Session, conversation: Id, id: Id, attempt: int, category: str) -> Call[Worker]:
     if type(attempt) is not int or attempt < 1:
         raise BadRequestError(f"attempt is {attempt!r:.64}: pass the `attempt` of the run to join")
-    return _join(session, run_path(conversation, id), attempt, category)
+    return _join(session, run_path(conversation, id), attempt, category, time.monotonic())
 
 
-async def _join(session: Session, path: str, attempt: int, category: str) -> Worker:
-    reply = await session.api.call(read_reply, "GET", f"{path}?parts=false")
+async def _join(session: Session, path: str, attempt: int, category: str, began: float) -> Worker:
+    try:
+        reply = await session.api.call(read_reply, "GET", f"{path}?parts=false", began=began)
+    except ConflictError as error:
+        raise deletion_reason() if is_deletion(error) else error from None
     stored = read_run(reply)
     if stored.attempt > attempt:
         raise RunReplacedError(f"attempt {stored.attempt} has taken over from attempt {attempt}")
@@ -145,7 +197,7 @@ async def _join(session: Session, path: str, attempt: int, category: str) -> Wor
         raise RunCancelledError("the run was cancelled")
     if stored.ended:
         raise RunEndedError(f"the run has ended as {stored.state}")
-    worker = Worker(session, stored, category)
+    worker = Worker(session, stored, category, began)
     worker.joined = True
     worker.begin({"attempt": attempt}, reply)
     return worker

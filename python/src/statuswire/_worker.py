@@ -6,8 +6,9 @@ Heartbeats keep the run open, and a long poll reports cancels, answers, timeouts
 import asyncio
 import copy
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
+from dataclasses import replace
 from functools import partial
 
 from ._api import backoff
@@ -17,10 +18,13 @@ from ._errors import (
     BadRequestError,
     BufferFullError,
     ClosedError,
+    NotFoundError,
     RunCancelledError,
     RunEndedError,
     RunReplacedError,
     StatuswireError,
+    deletion_reason,
+    is_deletion,
     log,
 )
 from ._failures import HIDDEN_ERROR, Failure, OnError, error_fields, send_outcome
@@ -31,6 +35,7 @@ from ._session import Session
 from ._tails import Tails
 
 _POLL_SECONDS = 25
+_UNKNOWN_SECONDS = 2  # between two looks at a run that the server does not know
 _MAX_OVERFLOW = 64 << 20  # no server stores more text in a run
 _MAX_LOG_BYTES = 1 << 20  # leaves most of the default `runs.text` to the other parts
 
@@ -41,8 +46,13 @@ current_worker: ContextVar["Worker | None"] = ContextVar("statuswire_worker", de
 class Worker:
     """Created in the background thread. Its public methods that are not `async` are for any thread."""
 
-    def __init__(self, session: Session, run: StoredRun, category: str) -> None:
+    def __init__(self, session: Session, run: StoredRun, category: str, began: float) -> None:
         self.session = session
+        self.began = began
+        """See `Api.call`. A step has that of its job."""
+        self.parent: Worker | None = None
+        """The worker of this step's job, if that is in this process."""
+        self.is_deleted = False
         self.background = background()
         self.run = run
         self.resumed = False
@@ -84,7 +94,9 @@ class Worker:
         open_workers.get().add(self)
 
     def _open_outbox(self) -> Outbox:
-        return Outbox(self.session, self.run.conversation, self._lose)
+        outbox = Outbox(self.session, self.run.conversation, self._lose, self.began)
+        outbox.on_deletion = self.note_deletion
+        return outbox
 
     def begin(self, request: Object, reply: Object) -> None:
         """Takes the run that the server has returned for a start. Only for the background thread."""
@@ -132,6 +144,45 @@ class Worker:
         self.check()
         if self.closing:
             raise ClosedError("the run was ended or released")
+        if self.is_deleted:
+            raise deletion_reason()
+
+    @property
+    def has_committed(self) -> bool:
+        """The work has passed the point of no return, so a deletion does not stop it."""
+        is_past = self._is_past_return or bool(self.parent and self.parent.has_committed)
+        return is_past and not is_deletion(self.reason)
+
+    def note_deletion(self) -> None:
+        """Stops the work as a cancel does. Only for the background thread."""
+        self.is_deleted = True
+        self._stopped = True
+        if not self.has_committed:
+            self._interrupt(deletion_reason())
+        self._notify()
+
+    def _keep_watching(self, loss: StatuswireError) -> None:
+        """Work that goes on unreported must still stop for a deletion."""
+
+        async def watch() -> None:
+            while not (self.closing or self.is_deleted):
+                with suppress(StatuswireError), self._noting_deletion():
+                    await self._api.queue(read_run, "GET", f"{self._path}?parts=false", None, self.began)
+                await asyncio.sleep(_UNKNOWN_SECONDS)
+
+        if isinstance(loss, NotFoundError) and self._polls:
+            self._polls.cancel()
+            self._polls = self.background.spawn(watch())
+
+    @contextmanager
+    def _noting_deletion(self) -> Iterator[None]:
+        try:
+            yield
+        except StatuswireError as error:
+            if not is_deletion(error):
+                raise
+            self.note_deletion()
+            raise deletion_reason() from None
 
     def write(self, text: str, part: Id, category: str | None = None, replace: bool = False) -> None:
         """Queues text, also after a cancel. A part keeps its first category: order holds only within one."""
@@ -171,7 +222,13 @@ class Worker:
 
     def publish(self, status: Callable[[], Object]) -> Call[Acknowledgement]:
         self.check()
-        return self.outbox.publish(status())
+        return self._publish(status())
+
+    async def _publish(self, status: Object) -> Acknowledgement:
+        acknowledgement = await self.outbox.publish(status)
+        if self.is_deleted:
+            self.check()
+        return acknowledgement
 
     def publish_later(self, status: Callable[[], Object]) -> None:
         """Queues a status whose loss is only logged."""
@@ -193,12 +250,20 @@ class Worker:
     async def request(self, method: str, subpath: str, body: Object | None = None) -> None:
         """Sends an operation of this attempt, and takes the run in its reply."""
         fields = None if body is None else body | self.fence
-        self.update(await self._api.call(read_run, method, self._path + subpath, fields))
+        with self._noting_deletion():
+            self.update(await self._api.call(read_run, method, self._path + subpath, fields, self.began))
 
     async def refresh(self) -> None:
         await self.request("GET", "?parts=false")
 
     async def pass_point_of_no_return(self) -> None:
+        try:
+            await self._ask_for_no_return()
+        except RunCancelledError as error:
+            if not (is_deletion(error) and self.has_committed):
+                raise
+
+    async def _ask_for_no_return(self) -> None:
         await self.prepare_decision()
         for outer in (outers := list(self.enclosing())):
             outer.check()
@@ -209,7 +274,7 @@ class Worker:
         except BaseException as error:
             if not self._is_past_return:
                 self._let_outer_blocks_stop()
-            if isinstance(error, RunCancelledError):
+            if isinstance(error, RunCancelledError) and not self.is_deleted:
                 self._interrupt(error)
             elif isinstance(error, RunEndedError):
                 await self.refresh()
@@ -255,7 +320,9 @@ class Worker:
     async def _get(self, parts: bool) -> StoredRun:
         with suppress(StatuswireError):  # a failed run can still be read
             await self.outbox.flush()
-        return await self._api.call(read_run, "GET", self._path + ("" if parts else "?parts=false"))
+        path = self._path + ("" if parts else "?parts=false")
+        with self._noting_deletion():
+            return await self._api.call(read_run, "GET", path, began=self.began)
 
     async def _close(self, last_step: Callable[[], Call[None]]) -> RunState:
         if isinstance(outcome := await asyncio.shield(self._start_closing(last_step)), StatuswireError):
@@ -287,7 +354,7 @@ class Worker:
         """Tries once: during an outage, retries would double the wait, and the run times out anyway."""
 
         def send(fields: Object) -> Call[StoredRun]:
-            return self._api.queue(read_run, "POST", f"{self._path}/end", encode(fields | self.fence))
+            return self._api.queue(read_run, "POST", f"{self._path}/end", encode(fields | self.fence), self.began)
 
         # The server's words about a limit tell users that their message was too large, and quote nothing.
         failure = str(error) if error.code == "run_limit" else Failure(HIDDEN_ERROR, str(error))
@@ -302,7 +369,7 @@ class Worker:
             if self._claim:
                 await self.request("POST", "/release", {"worker": self._claim, "keep_timeout": True})
         except StatuswireError as error:
-            if not isinstance(error, RunReplacedError):
+            if not isinstance(error, RunReplacedError) and not self.is_deleted:
                 log.warning("could not queue the run %r again, so it may time out: %s", self.run.id, error)
 
     async def _end(self, result: object, error: object) -> None:
@@ -314,6 +381,11 @@ class Worker:
             if isinstance(result, BadRequestError):  # it has no JSON form
                 raise result
             await send_outcome(partial(self.request, "POST", "/end"), self._outcome(result, error))
+        except RunCancelledError:
+            if not self.is_deleted:
+                raise
+            state = self._outcome(None, error)["state"] if self.has_committed else "cancelled"
+            self.run = replace(self.run, state=state)
         except RunEndedError:
             self.update(await self._get(parts=False))
             if not self.run.cancel_requested and self.run.state != "cancelled":
@@ -338,12 +410,14 @@ class Worker:
 
     async def _heartbeat(self, interval: float) -> StoredRun:
         timeout = min(max(interval, 2), self._api.timeout)
-        return await self._api.send(read_run, "POST", f"{self._path}/heartbeat", encode(self.fence), timeout)
+        return await self._api.send(
+            read_run, "POST", f"{self._path}/heartbeat", encode(self.fence), timeout, self.began
+        )
 
     async def _poll(self) -> StoredRun:
         rev = self.run.rev
         path = f"{self._path}?parts=false&wait={_POLL_SECONDS}s&rev={rev}"
-        run = await self._api.send(read_run, "GET", path, None, _POLL_SECONDS + self._api.timeout)
+        run = await self._api.send(read_run, "GET", path, None, _POLL_SECONDS + self._api.timeout, self.began)
         if run.rev <= rev:
             await asyncio.sleep(0.1)  # a stopping server or a cache may reply at once
         return run
@@ -359,6 +433,10 @@ class Worker:
                 self.update(await request())
                 delay, delays = interval, backoff()
             except StatuswireError as error:
+                if is_deletion(error):
+                    if not self._stopped:  # otherwise the worker's own end came first
+                        self.note_deletion()
+                    return
                 if not error.retryable:
                     self._lose(error)
                     return

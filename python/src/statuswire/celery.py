@@ -1,7 +1,8 @@
 """Tells the job call what Celery does with a task: `sw.job(conversation, id, work, queue=CeleryQueue())`."""
 
+import math
 import time
-from datetime import datetime
+from datetime import datetime, timezone
 from typing import Any
 
 from celery import current_task, exceptions, signals, states  # type: ignore[import-untyped]
@@ -10,13 +11,14 @@ from celery.utils.time import rate  # type: ignore[import-untyped]
 from ._errors import BadRequestError, log
 from ._job.celery_chords import keep_chords, warn_of_expiry
 from ._job.celery_copies import NUMBER_HEADER, MessageNumbers
-from ._job.celery_drops import cancel_successors, end_dropped_runs, successors_of
+from ._job.celery_drops import cancel_successors, end_dropped_runs, signatures_in, successors_of
 from ._job.celery_visibility import visibility_timeout_of
 from ._job.queue import ChainingQueue, Retry
 
 __all__ = ["CeleryQueue", "end_dropped_runs"]
 
 _POSTPONED_HEADER = "statuswire_postponed"  # its value is the count of retries, because a retry copies the headers
+_ENQUEUED_HEADER = "statuswire_enqueued"  # in Unix milliseconds; a retry and a postponement copy it
 _CLOCK_SLACK_SECONDS = 0.5  # the pool starts its timer shortly before the task starts
 _TURNS_PER_LOOK = 30  # a waiting job takes one in so many of the deliveries that a rate limit allows
 _MAX_LIMITED_LOOK_SECONDS = 600
@@ -33,6 +35,21 @@ def _record_success(sender: Any, **_: object) -> None:
         numbers.close()
 
 
+def _record_enqueueing(headers: Any = None, **_: object) -> None:
+    """A successor was enqueued together with the task before it."""
+    if headers is None or _ENQUEUED_HEADER in headers:
+        return
+    request = current_task.request if current_task else None
+    inherited = request and (request.headers or {}).get(_ENQUEUED_HEADER)
+    if inherited and any(
+        one.get("options", {}).get("task_id") == headers.get("id") for one in signatures_in(successors_of(request))
+    ):
+        headers[_ENQUEUED_HEADER] = inherited
+    else:
+        headers[_ENQUEUED_HEADER] = str(math.ceil(1_000 * time.time()))  # as text, because AMQP limits numbers
+
+
+signals.before_task_publish.connect(_record_enqueueing)
 signals.task_prerun.connect(_record_start)
 signals.task_success.connect(_record_success)
 
@@ -98,6 +115,12 @@ class CeleryQueue(ChainingQueue):
             self._numbers.warn_if_unprotected(self._task.name)
             seconds = max(seconds, min(_TURNS_PER_LOOK / per_second, _MAX_LIMITED_LOOK_SECONDS))
         return self.postpone(min(seconds, visibility_timeout_of(self._task.app) / _DELIVERIES_PER_TIMEOUT))
+
+    @property
+    def enqueued_at(self) -> datetime | None:
+        """When the task was first sent, if its sender has imported this module."""
+        millis = (self._request.headers or {}).get(_ENQUEUED_HEADER)
+        return datetime.fromtimestamp(int(millis) / 1_000, timezone.utc) if millis else None
 
     @property
     def was_postponed(self) -> bool:

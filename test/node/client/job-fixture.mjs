@@ -40,6 +40,7 @@ export async function jobsOn(server) {
     return {
       app,
       c,
+      conversations: server.conversations,
       service,
       worker,
       get,

@@ -24,14 +24,15 @@ async function loseReplies(url, init) {
   return unavailable("the status may not be stored");
 }
 
-const queueOf = (kind) =>
+const queueOf = ({ queue: kind, enqueued }) =>
   kind && {
+    enqueuedAt: enqueued && new Date(Date.now() - (enqueued === "now" ? 0 : 60_000)),
     retry: (error) => (error === later ? { postponed: true, afterMillis: 60_000 } : kind === "retries" && { afterMillis: 60_000 }),
     postpone: () => postponed,
   };
 
 const matchers = {
-  text: (run, text) => run.parts.answer === text,
+  text: (run, text) => (run.parts.answer ?? "") === text,
   error: (run, error) => (error === "" ? run.error === undefined : run.error?.includes(error)),
   user_error: (run, text) => run.userError === text,
   notice: (run, part) => run.parts[part]?.includes("[…"),
@@ -53,6 +54,14 @@ function performerOf(t, world, seen, shutdown) {
   }
   const actions = {
     queue: () => app.queueRun(c, { id: "j", title: "Queued" }),
+    delete_run: async (job) => (job && (await started()), app.deleteRun(c, "j")),
+    delete_conversation: async (job) => (job && (await started()), world.conversations.delete(c)),
+    create: () => world.conversations.create(c, "alice"),
+    get: (job) => job.get(),
+    async ask_until(job, action) {
+      const other = world.reaches(({ state }) => state === "waiting").then(() => perform([action]));
+      await job.ask("Go?").finally(() => other);
+    },
     cancel: () => started().then(() => world.cancel()),
     cancel_refused: () => assert.rejects(world.cancel(), { code: "run_not_cancelable" }),
     answer: () => world.answer(),
@@ -101,7 +110,7 @@ function performerOf(t, world, seen, shutdown) {
     dotted_step: (job) => job.step("s.s", (step) => perform(["forbidden"], step)),
     ask_of: (job, users) => job.askAndRelease("Go?", { approvers: users.replace("owner", "alice").split(" ") }),
     ask: async (job) => assert.equal((await job.askAndRelease("Go?")).value, "yes"),
-    commit: (job) => job.commit(() => seen.commits++),
+    commit: (job, list) => job.commit(() => (seen.commits++, list && perform(actionsIn(list), job))),
     stop: untilStopped,
     fail: () => Promise.reject(new Error("boom")),
     panic: () => Promise.reject("boom"),
@@ -131,7 +140,7 @@ async function deliver(t, world, delivery) {
   const earlierLines = logOf(world.c).length;
   const hasLogged = (text) => logOf(world.c).slice(earlierLines).join("\n").includes(text);
   await perform(delivery.before ?? []);
-  const options = { queue: queueOf(delivery.queue), timeout: delivery.timeout, exclusive: delivery.exclusive && "label", signal: shutdown.signal };
+  const options = { queue: queueOf(delivery), timeout: delivery.timeout, exclusive: delivery.exclusive && "label", signal: shutdown.signal };
   if (delivery.marks) options.onError = (error) => (error instanceof Error ? "Out of paper." : undefined);
   options.onOutcome = (outcome) => (seen.outcome = outcome);
   const meanwhile = delivery.meanwhile && until(() => hasLogged("another worker holds"), "the wait").then(() => perform(delivery.meanwhile));
@@ -146,8 +155,9 @@ async function deliver(t, world, delivery) {
   assert.ok(hasLogged(delivery.logs ?? ""), `the log is ${logOf(world.c)}`);
   if (delivery.inner) await world.reaches(matching(delivery.inner), "j.s.s");
   assert.equal(seen.commits, delivery.commits ?? 0);
-  await world.reaches(matching(delivery.run, seen));
-  if (delivery.step) await world.reaches(matching(delivery.step), "j.s");
+  const becomes = (wanted, id) => (wanted.state === "missing" ? assert.rejects(world.app.getRun(world.c, id), { code: /^(run_not_found|unknown_conversation)$/ }) : world.reaches(matching(wanted, seen), id));
+  await becomes(delivery.run, "j");
+  if (delivery.step) await becomes(delivery.step, "j.s");
 }
 
 describe("the outcomes of the job call", { concurrency: 3 }, () => {

@@ -75,7 +75,6 @@ describe("jobs", { concurrency: true }, () => {
     assert.deepEqual([second.attempt, await second.ask(...approval)], [2, { user: "bob", value: "yes" }]);
     await second.pointOfNoReturn();
     await assert.rejects(alice.cancel("rows"), { code: "run_not_cancelable" });
-    await assert.rejects(manager.deleteRun(c, "job"), { code: "run_open" });
     assert.deepEqual([await second.end(), await publisher.endRun(c, "job", { result: 7 }), await publisher.endRun(c, "job", { error: "late" })], ["completed", "completed", "completed"]);
     await reaches(job, ({ run, state }) => state === "ended" && run.result === 7 && run.children.completed === 1);
     await reaches(timeline, ({ statuses }) => statuses.some(({ text }) => text === "secret rows"));

@@ -5,8 +5,8 @@ import type { StatuswireError } from "../../errors.ts";
 import { randomId } from "../../id.ts";
 import { hasCode } from "../../runs/codes.ts";
 import { attemptOf } from "../../runs/run.ts";
-import { type Api, isTemporary, type Reply, runPath } from "../api.ts";
-import { cancelReason, heartbeatsOf, named, nextChange, takeoverReason } from "../liveness.ts";
+import { type Calls, isTemporary, type Reply, runPath } from "../api.ts";
+import { cancelReason, deletionReason, heartbeatsOf, named, nextChange, takeoverReason } from "../liveness.ts";
 import { isFinal } from "../outcome.ts";
 import { attemptEnded, startRequestOf } from "../run.ts";
 import { warn } from "../warn.ts";
@@ -29,10 +29,15 @@ interface WriteOptions {
 
 /** A job that ends sooner needs no long poll, whose abort would cost it the connection. */
 const watchDelayMillis = 50;
+/** The time between two looks at a run that the server does not know. */
+const unknownMillis = 2_000;
 
 export const heldMillisOf = (error: unknown): number => (error as StatuswireError | null)?.retryAfterMillis ?? 1_000;
 
 const needsRejoin = (error: unknown): boolean => hasCode(error, "run_ended") || hasCode(error, "stale_attempt");
+
+const isUnknown = (error: unknown): boolean =>
+  hasCode(error, "run_not_found") || (error as StatuswireError | null)?.code === "unknown_conversation";
 
 export class Attempt {
   readonly conversation: string;
@@ -51,6 +56,7 @@ export class Attempt {
   cancel: Error | undefined;
   dismissal: Dismissal | undefined;
   readonly #requests: Requests;
+  readonly #parent: Attempt | undefined;
   readonly #settings: Reply;
   readonly #onStop: (reason: unknown) => void;
   readonly #worker = randomId();
@@ -58,6 +64,7 @@ export class Attempt {
   #changed = deferred<void>();
   #rejoining: Promise<void> | undefined;
   #isDetached = false;
+  #isWorking = true;
 
   /** `onStop` is called for a cancel and for a dismissal. */
   constructor(
@@ -72,6 +79,7 @@ export class Attempt {
     this.id = id;
     this.path = runPath(conversation, id);
     this.#requests = requests;
+    this.#parent = parent;
     this.#settings = {
       ...startRequestOf({ ...options, attempt: "next", resume: options.keepText }),
       job: true,
@@ -86,8 +94,17 @@ export class Attempt {
     return this.#changed.promise;
   }
 
+  get isDeleted(): boolean {
+    return hasCode(this.dismissal?.error, "run_deleted");
+  }
+
+  /** Whether an attempt of the job has passed the point of no return. A deletion does not stop such work. */
+  get hasCommitted(): boolean {
+    return this.#parent ? this.#parent.hasCommitted : this.run.no_return_attempt !== undefined;
+  }
+
   /** Sends a request that only the current attempt may make. It waits out an outage, and rejoins if necessary. */
-  async write(request: (api: Api) => Promise<Reply>, { prepare, signal }: WriteOptions = {}): Promise<Reply> {
+  async write(request: (api: Calls) => Promise<Reply>, { prepare, signal }: WriteOptions = {}): Promise<Reply> {
     await this.started;
     for (let count = 0; ; count++) {
       await this.#rejoining;
@@ -97,7 +114,8 @@ export class Attempt {
         const reply = await this.#persist(async (api) => (this.number === number ? request(api) : undefined), signal);
         if (reply) return reply;
       } catch (error) {
-        if (hasCode(error, "run_not_found")) this.dismiss("unreported", error);
+        if (hasCode(error, "run_not_found") || hasCode(error, "run_deleted")) this.dismiss("unreported", error);
+        if (this.isDeleted) throw this.dismissal?.error;
         if (this.dismissal || !needsRejoin(error)) throw error;
         if (count > 0) await idle(Math.min(100 * count, 1_000));
         await this.#rejoin();
@@ -117,6 +135,7 @@ export class Attempt {
 
   /** The last write. */
   async report(route: "end" | "release", body: object, flush: () => Promise<void>): Promise<void> {
+    this.#isWorking = false;
     const prepare = async (): Promise<void> => {
       await flush();
       this.#quiet.abort(); // they would take the report's effect for a reason to rejoin
@@ -141,24 +160,44 @@ export class Attempt {
     this.#onStop((this.cancel ??= cancelReason()));
   }
 
+  /** For the error of a deleted run, the kind follows from the point of no return. */
   dismiss(kind: Dismissal["kind"], error: unknown): void {
-    if (this.dismissal) return;
-    this.dismissal = { kind, error };
+    const isDeleted = hasCode(error, "run_deleted");
+    if (this.dismissal && !(isDeleted && isUnknown(this.dismissal.error))) return;
+    if (isUnknown(error) && this.number > 0) void this.#awaitDeletion();
+    this.dismissal = isDeleted ? this.#dismissalForDeletion() : { kind, error };
     this.#quiet.abort();
     this.#changed.resolve();
-    this.#onStop(error);
+    this.#onStop(this.dismissal.error);
   }
 
   warn(message: string, error?: unknown): void {
     warn(this, message, error);
   }
 
-  #persist<T>(request: (api: Api) => Promise<T>, signal?: AbortSignal): Promise<T> {
+  /** Work that goes on unreported must still stop for a deletion. */
+  async #awaitDeletion(): Promise<void> {
+    while (this.#isWorking && !this.isDeleted) {
+      await this.#requests.api.call("GET", `${this.path}?parts=false`).catch((error: unknown) => {
+        if (hasCode(error, "run_deleted") && this.#isWorking) this.dismiss("unreported", error);
+      });
+      await idle(unknownMillis);
+    }
+  }
+
+  #dismissalForDeletion(): Dismissal {
+    const error = deletionReason();
+    if (this.hasCommitted) return { kind: "unreported", error };
+    this.cancel ??= error;
+    return { kind: "cancelled", error };
+  }
+
+  #persist<T>(request: (api: Calls) => Promise<T>, signal?: AbortSignal): Promise<T> {
     if (this.dismissal) return Promise.reject(this.dismissal.error);
     return this.#requests.persist(() => {
       throwIfAborted(signal);
       if (this.dismissal) throw this.dismissal.error;
-      return request(this.#requests.link.api);
+      return request(this.#requests.api);
     });
   }
 
@@ -220,7 +259,7 @@ export class Attempt {
 
   #keepInTouch(): void {
     const { signal } = this.#quiet;
-    const { api } = this.#requests.link;
+    const { api } = this.#requests;
     const { intervalMillis, timeoutMillis } = heartbeatsOf(this.run);
     void this.#repeat(intervalMillis, intervalMillis, () =>
       api.call("POST", `${this.path}/heartbeat`, { body: { attempt: this.number }, signal, timeoutMillis }),

@@ -31,13 +31,14 @@ export async function runJob<T>(
   const { queue, onOutcome } = options;
   const path = runPath(conversation, id);
   checkOptions(options);
+  const requests = new Requests(link, queue?.enqueuedAt?.getTime());
   const hasWaited = queue?.successors?.wasPostponed;
-  const look = hasWaited ? await lookAt(link.api, path) : undefined;
+  const look = hasWaited ? await lookAt(requests.api, path) : undefined;
   if (look?.isWaiting) onOutcome?.("waiting");
   if (look) throw await postponeLook(queue, look.againInMillis);
 
   const target = {
-    requests: new Requests(link),
+    requests,
     conversation: `${conversation}`,
     id: checkId("run", id),
     options,
@@ -55,6 +56,7 @@ export async function runJob<T>(
 function checkOptions({ queue, signal, onOutcome }: JobOptions): void {
   checkSignal(signal);
   check("queue", queue, queue?.retry !== undefined, "an adapter, such as bullmq(job, token) or { retry: true }");
+  check("enqueuedAt", queue?.enqueuedAt, Number.isFinite(queue?.enqueuedAt?.getTime?.()), "a Date");
   check("onOutcome", onOutcome, typeof onOutcome === "function", "a function");
   if (queue?.successors && !queue.postpone) bad("an adapter with successors needs postpone, to keep them waiting");
 }

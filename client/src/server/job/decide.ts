@@ -1,5 +1,6 @@
 // How a job's work ended decides what the server is told, and what the call does. Pure.
 
+import { hasCode } from "../../runs/codes.ts";
 import { fieldsOf } from "../../status.ts";
 import type { Reply } from "../api.ts";
 import { isAbort } from "../outcome.ts";
@@ -89,6 +90,10 @@ export function revise(
 ): Verdict {
   if (isBinding || (verdict.kind === "returned" && dismissal?.kind === "completed")) return verdict;
   if (dismissal && dismissal.kind !== "unreported") return verdictOf(dismissal, run);
+  // Work past its point of no return has needed the deleted run, as for a question.
+  if (dismissal && verdict.kind === "threw" && hasCode(verdict.error, "run_deleted")) {
+    return { kind: "cancelled", error: verdict.error };
+  }
   if (cancel && verdict.kind !== "returned") return { kind: "cancelled", error: cancel };
   // A step was cancelled after the job's point of no return.
   return verdict.kind === "cancelled" && run.state === "failed" ? { kind: "threw", error: verdict.error } : verdict;

@@ -84,14 +84,15 @@ export class Delivery {
       if (!(await this.#awaitStart())) return { kind: "held", error: reasonOf(this.signal) };
       const { dismissal, run } = this.attempt;
       // The step of a job that is no longer reported goes on, as its job does.
-      const continuesUnreported = dismissal?.kind === "unreported" && parent?.attempt.dismissal?.kind === "unreported";
+      const isJobUnreported = parent?.attempt.dismissal?.kind === "unreported" || this.attempt.isDeleted;
+      const continuesUnreported = dismissal?.kind === "unreported" && isJobUnreported;
       if (dismissal && !continuesUnreported) {
         return this.#logged(verdictOf(dismissal, run));
       }
       const conclusion = await this.#decide(await this.#work(work));
       await this.#report(conclusion);
       const verdict = revise(conclusion, this.attempt);
-      return this.attempt.number === 0 ? this.#logged(verdict) : verdict;
+      return this.attempt.number === 0 || this.attempt.isDeleted ? this.#logged(verdict) : verdict;
     } finally {
       signal?.removeEventListener("abort", shutDown);
       void this.#reported.then(() => siblings?.delete(this));
@@ -160,7 +161,9 @@ export class Delivery {
   /** Logs a skip. */
   #logged(verdict: Verdict): Verdict {
     if (verdict.kind === "stored") this.attempt.warn("it is skipped, because it is already completed");
-    if (verdict.kind === "cancelled") this.attempt.warn("it is skipped, because it was cancelled");
+    if (verdict.kind === "cancelled") {
+      this.attempt.warn(`it is skipped, because it was ${this.attempt.isDeleted ? "deleted" : "cancelled"}`);
+    }
     return verdict;
   }
 

@@ -54,8 +54,11 @@ export class Guards {
       this.#check();
       await this.#passNoReturn();
     } catch (error) {
-      delivery.refusal = { kind: "threw", error };
-      throw error;
+      const isPassed = hasCode(error, "run_deleted") && delivery.attempt.hasCommitted;
+      if (!isPassed) {
+        delivery.refusal = { kind: "threw", error };
+        throw error;
+      }
     }
     delivery.refusal = undefined;
     return action();

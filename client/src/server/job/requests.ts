@@ -3,7 +3,7 @@
 
 import { deferred } from "../../deferred.ts";
 import { UnavailableError } from "../../errors.ts";
-import { isTemporary, retryDelayOf } from "../api.ts";
+import { type Calls, isTemporary, retryDelayOf } from "../api.ts";
 import { idle, type Link } from "./link.ts";
 
 /** How long work waits for a server that is down. */
@@ -21,12 +21,17 @@ interface Pending {
 
 export class Requests {
   readonly link: Link;
+  /** Tries each request once. */
+  readonly api: Calls;
   /** Set once the job call has returned. */
   inBackground = false;
   readonly #pending = new Set<Pending>();
 
-  constructor(link: Link) {
+  /** `enqueuedAt` is a time of `Date.now`. */
+  constructor(link: Link, enqueuedAt: number | undefined) {
+    const queuedMillis = enqueuedAt === undefined ? 0 : Math.max(Date.now() - enqueuedAt, 0);
     this.link = link;
+    this.api = link.api.since(performance.now() - queuedMillis);
   }
 
   /** Calls `request` until it succeeds or throws a permanent error. */

@@ -2,7 +2,7 @@
 
 import { RequestError } from "../../errors.ts";
 import { randomId } from "../../id.ts";
-import { type Api, type OutgoingStatus, type Reply, type RunFields } from "../api.ts";
+import { type Calls, type OutgoingStatus, type Reply, type RunFields } from "../api.ts";
 import { StorageFullError } from "../storage-full.ts";
 import type { Attempt } from "./attempt.ts";
 import { logPart } from "./log.ts";
@@ -93,7 +93,7 @@ export class Sender {
   }
 
   /** Full run storage is the only temporary error that is given up: waiting would hold up the end that frees it. */
-  async #try(api: Api, status: Outgoing, batchMillis: number | undefined): Promise<Reply> {
+  async #try(api: Calls, status: Outgoing, batchMillis: number | undefined): Promise<Reply> {
     const since = this.#rejectedSince ?? Date.now();
     this.#rejectedSince = undefined;
     try {

@@ -25,6 +25,11 @@ export interface JobQueue {
    * Without it, a second delivery waits in place.
    */
   readonly postpone?: ((millis: number) => Error | Promise<Error>) | undefined;
+  /**
+   * When the job was first enqueued. It is skipped if its conversation or its run was deleted since, even if the id is in
+   * use again. Default: the time of the call.
+   */
+  readonly enqueuedAt?: Date | undefined;
   /** Set if the queue starts other jobs when this one returns. It needs `postpone`. */
   readonly successors?: Successors | undefined;
 }
@@ -39,7 +44,7 @@ export interface Successors {
   readonly postponeLook?: ((millis: number) => Error | Promise<Error>) | undefined;
 }
 
-/** `skipped` means that another call has completed the job. */
+/** `skipped` means that another call has completed the job. A deleted job is `cancelled`. */
 export type JobOutcome = "completed" | "skipped" | "cancelled" | "waiting";
 
 /** For a step whose result the call cannot restore by itself, such as an instance of a class or a large value. */
@@ -110,7 +115,7 @@ export interface Job {
   /** How many attempts have followed a failure. */
   readonly retries: number;
   /**
-   * Aborted when the work should stop: after a cancel, at a shutdown, or if another worker has the run.
+   * Aborted when the work should stop: after a cancel or a deletion, at a shutdown, or if another worker has the run.
    * Stop by throwing, because a return means that the work finished.
    */
   readonly signal: AbortSignal;
@@ -146,7 +151,7 @@ export interface Job {
    */
   askAndRelease(text: string, options?: Omit<QuestionOptions, "needsWorker">): Promise<Answer>;
   /**
-   * Passes the point of no return and calls `action`, unless a cancel came first.
+   * Passes the point of no return and calls `action`, unless a cancel or a deletion came first.
    * A retry calls `action` again, so make it idempotent.
    */
   commit<T>(action: () => T | Promise<T>): Promise<T>;

@@ -2,7 +2,7 @@
 // the run, because another attempt would repeat the work before the question.
 
 import { fieldsOf } from "../../status.ts";
-import { type Api, isTemporary, type Reply } from "../api.ts";
+import { type Calls, isTemporary, type Reply } from "../api.ts";
 
 export const minLookMillis = 2_000;
 const maxLookMillis = 30_000;
@@ -19,7 +19,7 @@ export interface Look {
 }
 
 /** Returns undefined if an attempt should start. */
-export async function lookAt(api: Api, path: string): Promise<Look | undefined> {
+export async function lookAt(api: Calls, path: string): Promise<Look | undefined> {
   let run: Reply;
   try {
     run = await api.call("GET", `${path}?parts=false`, { timeoutMillis: replyMillis });

@@ -3,7 +3,7 @@
 import asyncio
 import time
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from types import EllipsisType
 
 from .. import _starts
@@ -31,6 +31,7 @@ class TurnRequest(Claims):
     """The newest turn that the user saw; None if there was none, and ... if the page does not say."""
     input: Object | None
     settings: Object
+    began: float = field(default_factory=time.monotonic)
 
     @property
     def attempt(self) -> Attempt | None:
@@ -102,7 +103,7 @@ async def _start(session: Session, request: TurnRequest, previous: str) -> Worke
     metadata = request.settings["metadata"] | {"worker": claim}
     own = {"id": request.id, "metadata": metadata, "exclusive": LABEL, "if_newest": previous, "replace": True}
     try:
-        worker = await _starts.start(session, request.conversation, request.settings | own)
+        worker = await _starts.start(session, request.conversation, request.settings | own, began=request.began)
     except RunEndedError:
         if request.attempt is not None:  # the queue must retry the job
             raise
@@ -155,7 +156,7 @@ async def _check_decisions(session: Session, request: TurnRequest, turn: StoredR
             and may_ask
             and (is_controlled(request, records) if asked.state == "failed" else has_unusable_answer(request, asked))
         ):
-            await approvals.ask_again(session, asked, request.controllers)
+            await approvals.ask_again(session, asked, request.controllers, request.began)
         raise _refusal(False)
     if asked and not asked.ended and not request.decisions and request.after is not ...:
         # A new message withdraws the questions, unless an answer comes first: that one must be acted on.

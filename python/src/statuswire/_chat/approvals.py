@@ -69,10 +69,10 @@ async def ask(turn: Worker, approvals: list[Approval], controllers: list[str] | 
         metadata = listing
     if controllers is not None:
         approvals = [_with_digests(approval, controllers) for approval in approvals]
-    return await _ask(await _start_holder(turn.session, turn.run, controllers, metadata), approvals, turn)
+    return await _ask(await _start_holder(turn.session, turn.run, controllers, metadata, turn.began), approvals, turn)
 
 
-async def ask_again(session: Session, earlier: StoredRun, controllers: list[str] | None) -> None:
+async def ask_again(session: Session, earlier: StoredRun, controllers: list[str] | None, began: float) -> None:
     """Asks a run's questions in a new one, because its answers are lost or unusable.
 
     An application may choose `controllers` by who sent the request, so this does nothing unless they are the
@@ -83,7 +83,7 @@ async def ask_again(session: Session, earlier: StoredRun, controllers: list[str]
     if not approvals or approvals[0].metadata.get("controllers_digest") != digest:
         return
     await end_without_worker(session, earlier)
-    if holder := await unless("run_exclusive", _start_holder(session, earlier, controllers, earlier.metadata)):
+    if holder := await unless("run_exclusive", _start_holder(session, earlier, controllers, earlier.metadata, began)):
         await _ask(holder, approvals, None)
 
 
@@ -97,7 +97,9 @@ def _with_digests(approval: Approval, controllers: list[str]) -> Approval:
     return approval._replace(metadata=approval.metadata | digests)
 
 
-async def _start_holder(session: Session, origin: StoredRun, controllers: list[str] | None, metadata: Object) -> Worker:
+async def _start_holder(
+    session: Session, origin: StoredRun, controllers: list[str] | None, metadata: Object, began: float
+) -> Worker:
     options = RunOptions(
         id=f"approval-{random_id()}",
         exclusive=LABEL,
@@ -106,7 +108,7 @@ async def _start_holder(session: Session, origin: StoredRun, controllers: list[s
         timeout=10,  # ends the run after its last answer or a cancel, unless a turn does so first
         metadata=metadata,
     )
-    return await _starts.start(session, origin.conversation, settings_of(RunOptions, options))
+    return await _starts.start(session, origin.conversation, settings_of(RunOptions, options), began=began)
 
 
 async def _ask(holder: Worker, approvals: list[Approval], turn: Worker | None) -> str:

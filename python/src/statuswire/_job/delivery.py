@@ -3,8 +3,10 @@
 import asyncio
 import copy
 import logging
+import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any
 
 from .._arguments import Id, check_callback, id_of, run_path
@@ -15,6 +17,7 @@ from .._errors import (
     RunDoneError,
     RunReplacedError,
     StatuswireError,
+    is_deletion,
     log,
 )
 from .._failures import HIDDEN_JOB_ERROR, Failure, failure_of
@@ -57,6 +60,8 @@ class Delivery:
     queue: JobQueue | None
     pauses: tuple[type[BaseException], ...]
     codec: ResultCodec
+    began: float
+    """See `Api.call`."""
     parent: "Attempt | None" = None
     on_outcome: Callable[[JobOutcome], object] | None = None
     has_waited: bool = False
@@ -70,7 +75,7 @@ class Delivery:
         return None
 
     def look(self) -> Call[Look | None]:
-        return look_at(self.session.api, run_path(self.conversation, self.id), self.chain is not None)
+        return look_at(self.session.api, run_path(self.conversation, self.id), self.chain is not None, self.began)
 
     def after_look(self, look: Look) -> float:
         if look.is_waiting:
@@ -94,7 +99,7 @@ class Delivery:
 
     async def attempt(self) -> "Attempt":
         parent = self.parent.worker if self.parent else None
-        return Attempt(self, JobWorker(self.session, self.conversation, self.id, self.settings, parent))
+        return Attempt(self, JobWorker(self.session, self.conversation, self.id, self.settings, parent, self.began))
 
 
 def delivery_of(
@@ -117,14 +122,26 @@ def delivery_of(
     if not all(isinstance(kind, type) and issubclass(kind, BaseException) for kind in pauses):
         raise BadRequestError("pause_on takes an exception class, or a tuple of them")
     check_callback("on_outcome", on_outcome)
-    settings = _start_of(JobOptions, options)
+    began = _began_at(options.get("enqueued_at") or getattr(queue, "enqueued_at", None))
+    settings = _start_of(JobOptions, {**options, "enqueued_at": None})
     id = id_of("run id", id)
-    delivery = Delivery(session, id_of("conversation", conversation), id, settings, queue, pauses, ResultCodec(id))
+    delivery = Delivery(
+        session, id_of("conversation", conversation), id, settings, queue, pauses, ResultCodec(id), began
+    )
     delivery.on_outcome = on_outcome
     delivery.has_waited = isinstance(queue, ChainingQueue) and queue.was_postponed
     if delivery.chain and (signal := delivery.chain.drop_copy()):
         raise signal
     return delivery
+
+
+def _began_at(enqueued_at: object) -> float:
+    if enqueued_at is None:
+        return time.monotonic()
+    if not isinstance(enqueued_at, datetime) or enqueued_at.utcoffset() is None:
+        raise BadRequestError(f"enqueued_at is {enqueued_at!r:.64}: pass a datetime with a time zone")
+    queued_for = max(time.time() - enqueued_at.timestamp(), 0)
+    return time.monotonic() - queued_for
 
 
 def _start_of(kind: type, options: Mapping[str, object]) -> Object:
@@ -165,7 +182,7 @@ class Attempt:
             settings.setdefault("cancelable", False)
         id = id_of("run id", f"{job.id}.{name}")
         codec = ResultCodec(id, is_step=True, encode=encode, decode=decode)
-        return Delivery(job.session, job.conversation, id, settings, job.queue, job.pauses, codec, self)
+        return Delivery(job.session, job.conversation, id, settings, job.queue, job.pauses, codec, job.began, self)
 
     def check_unwound(self) -> None:
         """Raises again what the work has caught and ignored."""
@@ -271,7 +288,7 @@ class Attempt:
     def _stop_for_cancel(self) -> None:
         self.result = None
         if self.worker.dismissal:
-            self._log_skip("it was cancelled")
+            self._log_skip("it was deleted" if is_deletion(self.worker.dismissal) else "it was cancelled")
         if self._parent:
             self._parent.worker.stopped_by_cancel = True
             raise RunCancelledError(f"the step {self._delivery.id!r} was cancelled")

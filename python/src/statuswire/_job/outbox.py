@@ -21,9 +21,14 @@ class Retrier(Protocol):
 
 class JobOutbox(Outbox):
     def __init__(
-        self, session: Session, conversation: str, on_loss: Callable[[StatuswireError], None], retry: Retrier
+        self,
+        session: Session,
+        conversation: str,
+        on_loss: Callable[[StatuswireError], None],
+        retry: Retrier,
+        began: float,
     ) -> None:
-        super().__init__(session, conversation, on_loss)
+        super().__init__(session, conversation, on_loss, began)
         self.starts_over = False
         """The parts may have an earlier attempt's text, which this attempt writes again."""
         self._retry = retry

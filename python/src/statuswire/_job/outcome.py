@@ -15,7 +15,7 @@ from .._json import Object, given
 from .queue import JobQueue, Retry
 
 JobOutcome = Literal["completed", "skipped", "cancelled", "waiting"]
-"""`skipped` means that another call has completed the job."""
+"""`skipped` means that another call has completed the job. A deleted job is `cancelled`."""
 
 _MAX_RETRY_SECONDS = 30 * 86_400  # no run stays queued for longer
 

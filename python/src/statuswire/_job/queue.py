@@ -20,7 +20,10 @@ class Retry:
 
 
 class JobQueue(Protocol):
-    """A queue's adapter for one delivery, such as statuswire.celery.CeleryQueue."""
+    """A queue's adapter for one delivery, such as statuswire.celery.CeleryQueue.
+
+    Its attribute `enqueued_at`, if it has one, is the default for that option of the job call.
+    """
 
     def retry_for(self, error: BaseException) -> Retry:
         """Predicts what the queue does when the task raises `error`. It must change nothing."""

@@ -22,10 +22,10 @@ def awaits_answer(run: StoredRun) -> bool:
     return run.state == "waiting" or bool(run.children and run.children.waiting)
 
 
-async def look_at(api: Api, path: str, has_successors: bool) -> Look | None:
+async def look_at(api: Api, path: str, has_successors: bool, began: float) -> Look | None:
     """Returns None if an attempt should start. A job with successors stays in its queue until it has an answer."""
     try:
-        run = await api.queue(read_run, "GET", f"{path}?parts=false", None)
+        run = await api.queue(read_run, "GET", f"{path}?parts=false", None, began)
     except UnavailableError:
         return Look(MIN_LOOK_SECONDS, is_waiting=False)
     except StatuswireError:

@@ -22,6 +22,8 @@ from .._errors import (
     RunStoppedError,
     StatuswireError,
     UnavailableError,
+    deletion_reason,
+    is_deletion,
     log,
 )
 from .._failures import error_fields, send_outcome
@@ -44,14 +46,15 @@ _DOWN_SECONDS = 2.0  # or if the server has been down for this long
 
 class JobWorker(Worker):
     outbox: JobOutbox
+    parent: "JobWorker | None"
 
     def __init__(
-        self, session: Session, conversation: str, id: str, settings: Object, parent: "JobWorker | None"
+        self, session: Session, conversation: str, id: str, settings: Object, parent: "JobWorker | None", began: float
     ) -> None:
         self._start: Object = settings | {"job": True, "attempt": "next", "worker": random_id()}
         category = self._start.pop("category")
         on_error = self._start.pop("on_error", parent.on_error if parent else None)
-        super().__init__(session, unstarted_run(conversation, id, self._start), category)
+        super().__init__(session, unstarted_run(conversation, id, self._start), category, began)
         self.on_error = on_error
         self.parent = parent
         self.outer = parent
@@ -72,7 +75,9 @@ class JobWorker(Worker):
                 parent.committing.add(self)
 
     def _open_outbox(self) -> JobOutbox:
-        return JobOutbox(self.session, self.run.conversation, on_loss=self.stop_reporting, retry=self.deliver)
+        return JobOutbox(
+            self.session, self.run.conversation, on_loss=self.stop_reporting, retry=self.deliver, began=self.began
+        )
 
     async def start(self, has_waited: bool) -> None:
         """Returns when the work may begin. A delivery that has waited needs the server's reply for that."""
@@ -92,7 +97,10 @@ class JobWorker(Worker):
         try:
             await join()
         except (RunStoppedError, ConflictError) as error:
-            self._dismiss(error)
+            if is_deletion(error):
+                self.note_deletion()
+            else:
+                self._dismiss(error)
         except StatuswireError as error:
             if self.parent:  # the job's work has begun, so only a mistake in the call may stop it
                 is_refusal = not self._is_working and isinstance(error, BadRequestError) and not self.parent._lost
@@ -123,11 +131,15 @@ class JobWorker(Worker):
             self.outbox.begin({"run": self.run.id, **self.fence})
             for notice in self.outbox.loss_notices():
                 with suppress(StatuswireError):  # the next request gets the same error
-                    await self._outage.outlast(partial(self.session.batcher.get().send, self.run.conversation, notice))
+                    await self._outage.outlast(
+                        partial(self.session.batcher.get().send, self.run.conversation, notice, self.began)
+                    )
         self._notify()
 
     async def _put(self, start: Object) -> Object:
-        reply = await self._outage.outlast(partial(self._api.queue, read_reply, "PUT", self._path, encode(start)))
+        reply = await self._outage.outlast(
+            partial(self._api.queue, read_reply, "PUT", self._path, encode(start), self.began)
+        )
         self.run = read_run(reply)
         self.typed_result = reply.get("typed_result")
         if self.run.state == "completed":
@@ -158,7 +170,8 @@ class JobWorker(Worker):
         delays = backoff()
         while True:
             try:
-                return await self._outage.outlast(send_as_holder)
+                with self._noting_deletion():
+                    return await self._outage.outlast(send_as_holder)
             except (RunEndedError, RunReplacedError):
                 self._start_rejoining()
                 await self._await_run()
@@ -177,7 +190,7 @@ class JobWorker(Worker):
     async def _send(self, method: str, subpath: str, body: Object | None) -> StoredRun:
         def send() -> Call[StoredRun]:
             data = None if body is None else encode(body | self.fence)
-            return self._api.queue(read_run, method, self._path + subpath, data)
+            return self._api.queue(read_run, method, self._path + subpath, data, self.began)
 
         return await self.deliver(send)
 
@@ -187,10 +200,10 @@ class JobWorker(Worker):
     async def prepare_decision(self) -> None:
         await self._in_time(super().prepare_decision())
 
-    async def pass_point_of_no_return(self) -> None:
+    async def _ask_for_no_return(self) -> None:
         if self.parent:  # otherwise a job could be cancelled although its step has committed
             await self.parent.pass_point_of_no_return()
-        await super().pass_point_of_no_return()
+        await super()._ask_for_no_return()
 
     async def _get(self, parts: bool) -> StoredRun:
         return await self._in_time(super()._get(parts))
@@ -240,6 +253,20 @@ class JobWorker(Worker):
             if self.dismissal or is_inner:
                 step._interrupt(reason)
 
+    @property
+    def has_committed(self) -> bool:
+        """For a job, the point of no return stays in effect in later attempts."""
+        if self.parent:
+            return self.parent.has_committed
+        return bool(self.run.no_return_attempt) and not is_deletion(self.dismissal)
+
+    def note_deletion(self) -> None:
+        self.is_deleted = True
+        if self.has_committed:
+            self.stop_reporting(deletion_reason())
+        else:
+            self._dismiss(deletion_reason())
+
     def _dismiss(self, reason: StatuswireError) -> None:
         self.dismissal = self.dismissal or reason
         self._interrupt(reason)
@@ -252,6 +279,8 @@ class JobWorker(Worker):
     def stop_reporting(self, reason: StatuswireError) -> None:
         if not self._lost and not self.dismissal and not (self.parent and self.parent._lost):
             log.warning("the work of the run %r goes unreported: %s", self.run.id, reason)
+        if not self._lost:
+            self._keep_watching(reason)
         self._lost, self._stopped = self._lost or reason, True
         self.outbox.abort(reason)
         if self._taking and self._taking is not asyncio.current_task():
