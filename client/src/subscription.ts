@@ -291,7 +291,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     const { subject, headers } = message;
     const upTo = deletedHeader(headers);
     if (upTo) {
-      if (this.#context.noteDeletion()) this.#retriesLeft = retriesAfterDeletion;
+      this.#noteDeletion();
       return this.#handle({ type: "deleted", upTo });
     }
     const sequence = sequenceHeader(headers, "Nats-Sequence");
@@ -304,7 +304,13 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   refused(_subject: string, error: StatuswireError): void {
+    // A poll over HTTP is refused without a notice. The next token gets that.
+    if (error.kind === "not_theirs" && this.#recovery.phase === "live") this.#noteDeletion();
     this.#handle({ type: "refused", ...this.#failureOf(error) });
+  }
+
+  #noteDeletion(): void {
+    if (this.#context.noteDeletion()) this.#retriesLeft = retriesAfterDeletion;
   }
 
   /** A new SUB that is refused brings a new token. */
