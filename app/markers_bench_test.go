@@ -16,6 +16,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
+	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -28,12 +31,14 @@ func BenchmarkDeletedConversations(b *testing.B) {
 	for b.Loop() {
 		s := &churnServer{b: b, dir: b.TempDir()}
 		s.start()
-		s.forEach(1000, func(i int) error { return s.app.Create(b.Context(), status.ConversationID(fmt.Sprint("kept-", i))) })
+		s.forEach(1000, func(d *kv.Directory, i int) error {
+			return d.Create(b.Context(), directory.Conversation{ID: status.ConversationID(fmt.Sprint("kept-", i)), Owner: "alice"})
+		})
 		s.report("before")
 
 		began := time.Now()
-		s.forEach(*churnedConversations, func(i int) error {
-			return s.app.CreateAndDelete(b.Context(), status.ConversationID(fmt.Sprintf("deleted-%07d", i)))
+		s.forEach(*churnedConversations, func(d *kv.Directory, i int) error {
+			return createAndDelete(b.Context(), d, status.ConversationID(fmt.Sprintf("deleted-%07d", i)))
 		})
 		b.Logf("created and deleted %d conversations in %v", *churnedConversations, time.Since(began).Round(time.Second))
 		s.report("within the period")
@@ -46,14 +51,22 @@ func BenchmarkDeletedConversations(b *testing.B) {
 	}
 }
 
+// createAndDelete leaves the marker that the admin service would, without its syncs, purges and pauses.
+func createAndDelete(ctx context.Context, d *kv.Directory, id status.ConversationID) error {
+	if err := d.Create(ctx, directory.Conversation{ID: id, Owner: "alice"}); err != nil {
+		return err
+	}
+	if err := d.Delete(ctx, id); err != nil {
+		return err
+	}
+	return d.SetCutoff(ctx, id, cutoff.Cutoff{Statuses: 1_000_000, Runs: 1_000_000, Time: time.Now()})
+}
+
 type churnServer struct {
 	b   *testing.B
 	dir string
 	app *app.App
 }
-
-// churnCallers is high, so that deletions share their syncs.
-const churnCallers = 256
 
 func (s *churnServer) start() time.Duration {
 	opts := app.Options{DataDir: s.dir, HTTP: "127.0.0.1:0", AdminHTTP: "127.0.0.1:0", Metrics: "127.0.0.1:0"}
@@ -70,11 +83,15 @@ func (s *churnServer) stop() {
 	testkit.Must(s.b, s.app.Stop(context.Background()))
 }
 
-func (s *churnServer) forEach(n int, f func(int) error) {
+func (s *churnServer) forEach(n int, f func(*kv.Directory, int) error) {
+	d, err := s.app.UnsyncedDirectory()
+	testkit.Must(s.b, err)
+	testkit.Must(s.b, d.Start(s.b.Context()))
+	defer d.Stop(context.Background())
 	callers, ctx := errgroup.WithContext(s.b.Context())
-	callers.SetLimit(churnCallers)
+	callers.SetLimit(64)
 	for i := 0; i < n && ctx.Err() == nil; i++ {
-		callers.Go(func() error { return f(i) })
+		callers.Go(func() error { return f(d, i) })
 	}
 	testkit.Must(s.b, callers.Wait())
 }

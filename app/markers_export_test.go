@@ -4,11 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/statuswire/statuswire/internal/auth/directory"
-	"github.com/statuswire/statuswire/internal/store/cutoff"
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
-	"github.com/statuswire/statuswire/status"
 )
 
 // ExpireMarkers sweeps as if the period of all present markers had passed.
@@ -36,18 +35,11 @@ func (a *App) BucketBytes(bucket string) uint64 {
 // WriteNoNotes makes the server remove members as release 0.9 does.
 func (a *App) WriteNoNotes() { a.directoryBucket.OnRemoval(nil) }
 
-// Create adds a conversation to the built-in directory.
-func (a *App) Create(ctx context.Context, id status.ConversationID) error {
-	return a.conversations.Create(ctx, directory.Conversation{ID: id, Owner: "alice"})
-}
-
-// CreateAndDelete leaves the marker that the admin service would, without its purges and pauses.
-func (a *App) CreateAndDelete(ctx context.Context, id status.ConversationID) error {
-	if err := a.Create(ctx, id); err != nil {
-		return err
+// UnsyncedDirectory returns a second writer of the directory, which does not wait for the disk. It is not started.
+func (a *App) UnsyncedDirectory() (*kv.Directory, error) {
+	nc, err := a.connect(natsconf.ComponentDirectory)
+	if err != nil {
+		return nil, err
 	}
-	if err := a.conversations.Delete(ctx, id); err != nil {
-		return err
-	}
-	return a.conversations.SetCutoff(ctx, id, cutoff.Cutoff{Statuses: 1_000_000, Runs: 1_000_000, Time: time.Now()})
+	return kv.New(nc, kv.Options{}), nil
 }

@@ -52,7 +52,15 @@ func (b *Bucket[T]) RemoveMarker(ctx context.Context, m Marker) error {
 	if err != nil {
 		return err
 	}
-	if _, err := leader.Request(ctx, b.nc, "$JS.API.STREAM.PURGE."+b.stream, request); err != nil {
+	// leader.Request would allocate a subscription's queue for each marker.
+	_, err = leader.RetryDuringElection(ctx, ackTimeout, func(ctx context.Context) (storedMessage, error) {
+		reply, err := b.nc.RequestWithContext(ctx, "$JS.API.STREAM.PURGE."+b.stream, request)
+		if err != nil {
+			return storedMessage{}, err
+		}
+		return parseStoredMessage(reply.Data) // only its error matters
+	})
+	if err != nil {
 		return fmt.Errorf("purge a marker of bucket %s: %w", b.name, err)
 	}
 	b.view.forget(m)
