@@ -51,7 +51,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 		return a.useDirectory(ctx, a.conversations)
 	}
 	if a.opts.Directory.Kind == external.Token {
-		if a.tokenDirectory, err = tokenclaim.New(a.directoryBucket, a.storedConversations, a.opts.Directory.Token); err != nil {
+		if a.tokenDirectory, err = tokenclaim.New(tokenDeletions{a.directoryBucket, a}, a.storedConversations, a.opts.Directory.Token); err != nil {
 			return err
 		}
 		return a.useDirectory(ctx, a.tokenDirectory)
@@ -121,7 +121,7 @@ func (a *App) directoryReady() error {
 
 func (a *App) explainEvidence() gateway.Evidence {
 	e := gateway.Evidence{Grant: a.grantPreviewer(), Blocked: a.blockedDenial, TokensSince: a.revocations.IssuedAtCutoff}
-	e.DeletedUntil = a.directoryBucket.DeletedUntil
+	e.DeletedUntil = a.deletedUntil
 	if a.conversations != nil {
 		e.Conversation = a.conversations.Conversation
 	}

@@ -25,7 +25,7 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 	switch {
 	case a.tokenDirectory != nil:
 		deps.Stored = reader.Conversations
-		deps.DeletedUntil = a.directoryBucket.DeletedUntil
+		deps.DeletedUntil = a.deletedUntil
 		deps.WithRuns = func(ctx context.Context) ([]status.ConversationID, error) { return a.runs.Conversations(ctx) }
 	case a.conversations != nil:
 		deps.Directory = a.conversations

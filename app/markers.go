@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/auth/directory/kv"
 	"github.com/statuswire/statuswire/internal/auth/revocation"
 	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/internal/platform/pause"
@@ -135,6 +136,16 @@ func laterOf(a, b time.Time) time.Time {
 // deletedUntil returns the time up to which an id may have belonged to deleted conversations. It does not block.
 func (a *App) deletedUntil(id status.ConversationID) time.Time {
 	return laterOf(a.directoryBucket.DeletedUntil(id), a.revocations.Horizon())
+}
+
+// tokenDeletions implements tokenclaim.Deletions, so that an expired marker gives no id back to an old token.
+type tokenDeletions struct {
+	*kv.Directory
+	app *App
+}
+
+func (d tokenDeletions) DeletedUntil(id status.ConversationID) time.Time {
+	return d.app.deletedUntil(id)
 }
 
 // beforeRunsAreDeleted implements runs.Deps.EndLinks.

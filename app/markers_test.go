@@ -7,8 +7,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"github.com/statuswire/statuswire/app"
 	"github.com/statuswire/statuswire/internal/auth/directory/external"
+	"github.com/statuswire/statuswire/internal/auth/directory/tokenclaim"
+	"github.com/statuswire/statuswire/internal/platform/keys"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
@@ -51,6 +55,25 @@ func TestMarkerStaysWhileItsIDIsInUse(t *testing.T) {
 	if got := a.MarkersInMemory()[0]; got != 2 {
 		t.Errorf("%d markers are left, want 2", got)
 	}
+}
+
+func TestOldTokenStaysRevokedWhenMarkerHasExpired(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	a, operator := startAdminAPI(t, app.Options{DataDir: dir, Directory: external.Options{Kind: external.Token}})
+	secret, err := keys.ReadTokenSecret(dir)
+	testkit.Must(t, err)
+	issuedAt := func(at time.Time) adminCaller {
+		claims := jwt.MapClaims{"sub": "alice", "iat": at.Unix(), "exp": at.AddDate(10, 0, 0).Unix(), tokenclaim.Options{}.ClaimName(): []string{"c"}}
+		token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(secret))
+		testkit.Must(t, err)
+		return adminCaller{a.Endpoints().HTTP + "/v1/conversations", token, operator.client}
+	}
+	operator.want(t, "DELETE /conversations/c", "", 200, "")
+	testkit.Must(t, a.ExpireMarkers(t.Context()))
+	operator.want(t, "POST /conversations/c/statuses", `{"category":"tool","text":"for the next owner"}`, 200, "")
+	issuedAt(time.Now().Add(-time.Hour)).want(t, "GET /c/history", "", 404, "not_theirs")
+	issuedAt(time.Now().Add(time.Second)).want(t, "GET /c/history", "", 200, "for the next owner")
 }
 
 func TestBackupOlderThanMarkersNeedsConfirmation(t *testing.T) {
