@@ -384,7 +384,7 @@ class Worker:
         except RunCancelledError:
             if not self.is_deleted:
                 raise
-            state = self._outcome(None, error)["state"] if self.has_committed else "cancelled"
+            state: RunState = self._outcome(None, error)["state"] if self.has_committed else "cancelled"
             self.run = replace(self.run, state=state)
         except RunEndedError:
             self.update(await self._get(parts=False))
