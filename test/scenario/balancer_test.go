@@ -18,7 +18,9 @@ type link struct {
 	pinned   *node // the only node that the client can reach; nil behind the balancer
 	reliable bool  // it gets no connection faults
 
-	faults []moment // guarded by world.mu
+	// world.mu guards these.
+	faults      []moment
+	unreachable bool
 }
 
 func (w *world) addLink(l *link) *link {
@@ -43,6 +45,9 @@ func (w *world) routeLocked(l *link) {
 		if isBalanced || l.pinned == n || !w.plan.cluster {
 			targets = append(targets, l.address(n))
 		}
+	}
+	if l.unreachable {
+		targets = nil
 	}
 	l.SetTarget(targets...)
 }

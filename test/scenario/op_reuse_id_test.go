@@ -19,6 +19,7 @@ var _ = operations.add("reuse an id", operation{weight: 2, run: func(a *actor) {
 }})
 
 func (a *actor) reuseID(c *conversation) {
+	// Plain NATS and HTTP publishers send no age, and the services' loops would begin new statuses.
 	a.log(c.id, "stop the publishers of %s", c.id)
 	a.stopPublishers(c)
 	a.mu.Lock()

@@ -57,8 +57,7 @@ func (w *world) createUsers() {
 
 // tokenLocked signs a token with the user's present access.
 func (w *world) tokenLocked(u *user, id string) string {
-	now := time.Now()
-	claims := jwt.MapClaims{"sub": u.name, "jti": id, "iat": now.Unix(), "exp": now.Add(time.Hour).Unix()}
+	claims := jwt.MapClaims{"sub": u.name, "jti": id}
 	if w.plan.accessInToken {
 		listed := []string{}
 		for _, c := range w.conversations {
@@ -68,6 +67,14 @@ func (w *world) tokenLocked(u *user, id string) string {
 		}
 		claims["conversations"] = listed
 	}
+	return w.sign(claims)
+}
+
+// sign returns a token that is valid for an hour.
+func (w *world) sign(claims jwt.MapClaims) string {
+	now := time.Now()
+	claims["iat"] = now.Unix()
+	claims["exp"] = now.Add(time.Hour).Unix()
 	token, err := jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString([]byte(w.tokenSecret))
 	if err != nil {
 		panic(err)

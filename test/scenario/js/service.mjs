@@ -21,3 +21,9 @@ export async function job({ conversation, run, words, ...server }) {
     work.part("answer").write(value);
   });
 }
+
+export async function endlessJob({ conversation, run, word, ...server }) {
+  await publisherAt(server).job(conversation, run, async (work) => {
+    for (;;) work.part("log").write(await sleep(100, word, { signal: work.signal }));
+  });
+}
