@@ -59,6 +59,7 @@ func (a *actor) deleteDuringJob() {
 	if isAway {
 		a.setUnreachable(l, true)
 		former.Go(func() { a.publishOnce(ctx, library, l, id) })
+		a.sleep(time.Second) // an age lacks the time that its request is on the way
 	}
 	a.change(id, http.MethodDelete, "/conversations/"+id, nil)
 	a.resolveDoubt()
