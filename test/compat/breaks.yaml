@@ -41,3 +41,6 @@
 
 - step: Pass an admin.BlockRequest, with the text for the user in Message.
   go: [admin/adminclient.Client.Block]
+
+- step: Check the run's state before you delete it, if open runs must be spared.
+  go: [status.ErrRunOpen]
