@@ -40,7 +40,7 @@ interface Feed {
   ready: boolean;
   /** The listeners whose place the last SUB carried, unless the server has declined it. */
   resumed?: readonly Listener[];
-  /** For a refusal of its SUB. Each new listener and each connection brings another. */
+  /** For a refusal of its SUB. Each new listener brings another, and so does a reconnect after it was heard. */
   remedy?: Remedy | undefined;
   /** Its SUB waits for a new token. */
   isHeld?: boolean;
@@ -70,6 +70,8 @@ export class Feeds {
   readonly #feeds = new Map<string, Feed>();
   /** The conversations that were last reported as left, oldest first. Undefined if this connection keeps none. */
   #away: readonly unknown[] | undefined;
+  /** Those that were heard when the connection ended. */
+  readonly #interrupted: Feed[] = [];
   #wire: Wire | undefined;
   #working = false;
   #again = false; // somebody has come, or another connection, while it works
@@ -111,7 +113,7 @@ export class Feeds {
     this.#wire = wire;
     this.#away = this.#requests && [];
     // A deletion may have revoked an id for the current token meanwhile.
-    for (const feed of this.#feeds.values()) feed.remedy = this.#prepareRemedy?.();
+    for (const feed of this.#interrupted.splice(0)) feed.remedy = this.#prepareRemedy?.();
     void this.#work();
   }
 
@@ -119,6 +121,7 @@ export class Feeds {
     this.#wire = undefined;
     this.#isTidying = this.#isFull = false;
     this.#stopTimer();
+    for (const [subject, feed] of this.#feeds) if (this.#isHeard(subject)) this.#interrupted.push(feed);
     for (const [subject, feed] of this.#feeds) {
       feed.unsubscribe = undefined;
       feed.ready = false;
