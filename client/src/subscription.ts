@@ -86,8 +86,6 @@ export interface Subscription<M = Metadata> extends AsyncIterable<Status<M>>, As
 
 const defaultQueue = 1_000;
 const leastQueue = 100;
-/** The first new token may still count as an earlier one, if its signer's clock is behind. */
-const retriesAfterDeletion = 2;
 
 export class StatusSubscription implements Participant, Listener, Changing {
   readonly conversation: string;
@@ -112,7 +110,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #told: readonly [SubscriptionState, StatuswireError | undefined] | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #refresher: ReturnType<typeof setTimeout> | undefined;
-  #retriesLeft = 0; // since a deletion has revoked the id for the current token
+  #needsToken = false; // a deletion has revoked the id for the current one, and no new SUB was sent since
   #ended = false;
 
   constructor(context: Context, conversation: string, categories: readonly string[] | undefined, options: SubscribeOptions) {
@@ -281,7 +279,6 @@ export class StatusSubscription implements Participant, Listener, Changing {
     if (!this.#awaited.delete(subject)) return;
     this.#isResumed &&= resumed;
     if (this.#awaited.size > 0) return;
-    this.#retriesLeft = 0;
     this.#wasLive = this.resumeFrom !== undefined;
     this.#handle({ type: "subscribed", resumed: this.#isResumed });
     this.#wasLive = false;
@@ -310,12 +307,12 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   #noteDeletion(): void {
-    if (this.#context.noteDeletion()) this.#retriesLeft = retriesAfterDeletion;
+    this.#needsToken = this.#context.noteDeletion();
   }
 
   /** A new SUB that is refused brings a new token. */
   #failureOf(error: StatuswireError): Failure {
-    const again = error instanceof AccessError && this.#retriesLeft > 0 ? "always" : againOf(error);
+    const again = error instanceof AccessError && this.#needsToken ? "always" : againOf(error);
     return { error, again, ahead: error.kind === "ahead_of_stream", retryAfterMillis: error.retryAfterMillis };
   }
 
@@ -339,7 +336,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     switch (action.type) {
       case "subscribe":
         this.#isResumed = true;
-        this.#retriesLeft--;
+        this.#needsToken = false;
         for (const subject of this.#subjects) this.#awaited.add(subject);
         for (const subject of this.#subjects) this.#context.feeds.listen(subject, this);
         break;

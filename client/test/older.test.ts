@@ -115,16 +115,17 @@ test("useHistory starts over when loading older statuses finds a reset", options
   assert.deepEqual([textsOf(pages), pages.hasOlder, pages.reason], [["new"], false, undefined]);
 });
 
-test("useHistory keeps its statuses when an older page fails, and can try again", options, async (t) => {
+test("useHistory drops its statuses when an older page is refused, and can try again", options, async (t) => {
   const { server, mount } = begin(t, 5);
   const settled = mount({ last: 2 });
   const { loadOlder } = await settled();
   server.removeMember("demo", "alice");
   loadOlder();
   const failed = await settled();
-  assert.deepEqual([textsOf(failed), failed.hasOlder, failed.reason?.kind], [["3", "4"], true, "not_theirs"]);
+  assert.deepEqual([textsOf(failed), failed.hasOlder, failed.reason?.kind], [[], false, "not_theirs"]);
   server.addMember("demo", "alice");
-  loadOlder();
+  failed.more();
+  while ((await settled()).statuses.length === 0) await new Promise((done) => setTimeout(done, 1));
   const pages = await settled();
-  assert.deepEqual([textsOf(pages), pages.reason], [range(0, 5), undefined]);
+  assert.deepEqual([textsOf(pages), pages.reason], [["3", "4"], undefined]);
 });

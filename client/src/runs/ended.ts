@@ -18,7 +18,8 @@ export function whenToCheck(
   before: Glimpse | undefined,
   now: Glimpse,
 ): "now" | "soon" | undefined {
-  const isOpenIn = (glimpse: Glimpse | undefined): boolean => glimpse?.openRuns.some(({ id }) => id === run.id) === true;
+  const isOpenIn = (glimpse: Glimpse | undefined): boolean =>
+    glimpse?.openRuns.some(({ id }) => id === run.id) === true;
   const { last } = now;
   if (last?.run === run.id && revOf(last) === run.rev) return undefined; // its end is still the newest event
   if (isFinal && last && last.sequence <= Math.max(upTo, before?.last?.sequence ?? 0)) return undefined;

@@ -59,13 +59,16 @@ class Access {
     void this.#wakeAtEnd();
   }
 
-  /** Resolves when it is worth trying again after so many earlier refusals, or when the signal aborts. */
-  async wait(conversation: string, refusals: number, signal: AbortSignal): Promise<void> {
+  /**
+   * Resolves when it is worth trying again after so many earlier refusals, or when the signal aborts.
+   * A conversation that `isLost` is not being created, and gets no quick requests.
+   */
+  async wait(conversation: string, refusals: number, signal: AbortSignal, isLost = false): Promise<void> {
     if (signal.aborted || this.#isClosed) return;
     // The announcement has overtaken the refusal, or another node has not heard of it yet.
-    if (this.#lists(conversation) && refusals < 2) return pause(quickMillis[refusals] as number, signal);
+    if (!isLost && this.#lists(conversation) && refusals < 2) return pause(quickMillis[refusals] as number, signal);
     const { promise, resolve } = deferred<void>();
-    const waiters = this.#waiting.get(conversation) ?? this.#add(conversation);
+    const waiters = this.#waiting.get(conversation) ?? this.#add(conversation, isLost);
     waiters.add(resolve);
     if (!this.#isPolling) void this.#poll();
     await unlessAborted(promise, signal).catch(() => {});
@@ -116,11 +119,12 @@ class Access {
     this.#pause.abort();
   }
 
-  #add(conversation: string): Set<() => void> {
+  #add(conversation: string, isLost: boolean): Set<() => void> {
     const waiters = new Set<() => void>();
     const isIdle = this.#waiting.size === 0;
     this.#waiting = new Map([[conversation, waiters], ...this.#waiting]);
-    const isRestart = performance.now() - this.#restartedAt >= restartMillis;
+    if (isLost && isIdle) this.#step = quickMillis.length;
+    const isRestart = !isLost && performance.now() - this.#restartedAt >= restartMillis;
     if (isRestart) [this.#step, this.#restartedAt] = [0, performance.now()];
     if (isRestart || isIdle) this.#pause.abort();
     return waiters;

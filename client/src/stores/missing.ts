@@ -31,7 +31,7 @@ export class MissingConversation {
     const waiting = new AbortController();
     this.#dueAt ??= performance.now() + overdueMillis;
     if (!this.isOverdue) void this.#expire(Math.max(0, this.#dueAt - performance.now()), waiting.signal);
-    await accessOf(this.#host.client).wait(this.#conversation, this.#refusals++, signal);
+    await accessOf(this.#host.client).wait(this.#conversation, this.#refusals++, signal, this.loss !== undefined);
     waiting.abort();
   }
 

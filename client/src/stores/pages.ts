@@ -162,6 +162,7 @@ class Reader<M> {
   /** Shows why the last reader was dropped, and not that this one loads. */
   report(loss: StatuswireError): void {
     this.#reason = loss;
+    this.#missing.loss = loss;
     this.#missing.isOverdue = true;
   }
 
