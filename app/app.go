@@ -439,7 +439,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	a.startLatest(live, replays[:], opts.Await)
 	a.fanout = fanout.New(live, read, opts)
 	read.ReplayReader.UseCache(historyadapter.Cache{Fanout: a.fanout})
-	a.fanout.UseCutoffs(a.directoryBucket.Cutoff)
+	a.fanout.UseCutoffs(a.readCutoff)
 	a.fanout.UseDeletions(a.directoryBucket)
 	return a.steps.start(ctx, a.fanout, "stop the fan-out")
 }
@@ -463,6 +463,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()
 	opts.DeletedUntil = a.directoryBucket.DeletedUntil
+	opts.IsOfOtherUsers = a.isOfOtherUsers
 	opts.StaysDeleted = a.staysDeleted
 	opts.StalledAt = a.stalledAt
 	opts.RecoveredAt = a.recoveredAt
@@ -484,9 +485,6 @@ func (a *App) startIntake(ctx context.Context) error {
 func (a *App) startAdmin(ctx context.Context) error {
 	nc, err := a.connect(natsconf.ComponentAdmin)
 	if err != nil {
-		return err
-	}
-	if err := a.connectForCutoffs(); err != nil {
 		return err
 	}
 	builtIn, err := a.builtInKeys()

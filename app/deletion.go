@@ -132,8 +132,10 @@ func (a *App) purgeLeftovers(ctx context.Context) error {
 // newHistoryReader returns a reader that never serves a deleted conversation's statuses.
 func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
 	reader := history.NewReader(conns...)
-	reader.BypassSegments(func(c status.ConversationID) bool { return a.directory.Generation(c) != "" })
-	reader.UseCutoffs(a.directoryBucket.Cutoff)
+	reader.BypassSegments(func(c status.ConversationID) bool {
+		return a.directory.Generation(c) != "" || a.earlierPeriods(c) != nil
+	})
+	reader.UseCutoffs(a.readCutoff)
 	reader.UseCluster(a.lease.Load())
 	return reader
 }

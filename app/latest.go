@@ -36,7 +36,7 @@ func (a *App) startLatest(live *nats.Conn, reads []*nats.Conn, await func(contex
 		deps.Directory = externalLister{a.externalDirectory, a.opts.Directory.Kind}
 		deps.Key = directory.SpellingKey
 		deps.ConfirmedUntil = directory.ConfirmedUntil
-		deps.Cutoff = a.directoryBucket.Cutoff
+		deps.Cutoff = a.readCutoff
 	}
 	a.latest = latest.New(deps)
 	reader.UseSeenSequence(a.latest.Heard)

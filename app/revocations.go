@@ -28,6 +28,10 @@ func (a *App) startRevocations(ctx context.Context) error {
 	a.revocations.OnChange(a.revocationChanged)
 	a.directoryBucket.OnRemoval(a.revocations.RecordRemovals)
 	a.revocations.OnLinkChange(a.linkChanged)
+	if err := a.connectForCutoffs(); err != nil {
+		return err
+	}
+	a.watchOwners()
 	return a.steps.start(ctx, a.revocations, "stop the revocations")
 }
 

@@ -39,6 +39,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		Nodes:          nodes,
 		OnSequence:     a.engine.SawSequence,
 		HasOwner:       func() bool { return a.engine.HasSubscriber(runs.StatusSubject) },
+		EarlierPeriods: a.earlierPeriods,
 		Cutoffs:        a.directoryBucket.Cutoff,
 		LinkedUntil:    a.links.KeepsUntil,
 		EndLinks:       a.beforeRunsAreDeleted,

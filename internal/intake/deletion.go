@@ -70,10 +70,22 @@ func (s *Service) isDeleted(c status.ConversationID, began time.Time, unknown *s
 	return unknown != nil && unknown.Is(status.ErrUnknownConversation) && s.opts.StaysDeleted(c)
 }
 
+// checkOwners rejects work that was meant for other users of the id. The error does not stop the work, because the
+// directory may be wrong.
+func (s *Service) checkOwners(c status.ConversationID, began time.Time) *status.Error {
+	if began.IsZero() || !s.opts.IsOfOtherUsers(c, began) {
+		return nil
+	}
+	return ingest.PassedOn(c)
+}
+
 // checkRunRequest returns an error unless the conversation of a run request exists, and is the one in which
 // its work began.
 func (s *Service) checkRunRequest(lookup lookupFunc, c status.ConversationID, body []byte, began time.Time) *status.Error {
 	unknown := s.checkCategory(lookup, c, status.RunRequests)
+	if refusal := s.checkOwners(c, began); refusal != nil {
+		return refusal
+	}
 	if s.deps.Directory.Generation(c) == "" {
 		return unknown
 	}

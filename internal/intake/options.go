@@ -60,6 +60,9 @@ type Options struct {
 	// DeletedUntil returns the time up to which an id belonged to conversations that were deleted. It must not
 	// block. Default: always the zero time.
 	DeletedUntil func(status.ConversationID) time.Time
+	// IsOfOtherUsers reports whether work began while an external directory gave the id to other users. It must not
+	// block. Default: always false.
+	IsOfOtherUsers func(c status.ConversationID, began time.Time) bool
 	// StaysDeleted reports whether an id that the directory lacks is certainly that of a deleted
 	// conversation. It must not block. Default: always false.
 	StaysDeleted func(status.ConversationID) bool
@@ -94,6 +97,7 @@ func DefaultOptions() Options {
 		StalledAt:       func() time.Time { return time.Time{} },
 		RecoveredAt:     func() time.Time { return time.Time{} },
 		DeletedUntil:    func(status.ConversationID) time.Time { return time.Time{} },
+		IsOfOtherUsers:  func(status.ConversationID, time.Time) bool { return false },
 		StaysDeleted:    func(status.ConversationID) bool { return false },
 		AwaitStored:     func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },

@@ -53,6 +53,9 @@ func (s *Service) normalize(valid *ingest.Status, p *ingest.Published, header na
 	if s.isDeleted(p.Conversation, valid.Began, unknown) {
 		return ingest.Deleted(p.Conversation, p.Data)
 	}
+	if unknown == nil {
+		return s.checkOwners(p.Conversation, valid.Began)
+	}
 	return unknown
 }
 

@@ -123,6 +123,8 @@ func (a *acceptor) checkTargetLocked(valid *ingest.Status, entry *catalog.Entry,
 		return runop.DeletedError(valid.Run.Run)
 	case entry == nil:
 		return errNoRun
+	case a.deps.isHidden(entry):
+		return hiddenError(entry.ID)
 	case !entry.HasStarted() || a.ctx.Err() != nil:
 		return errUnavailable
 	case run == nil:

@@ -65,6 +65,11 @@ func (t *table) checkDeleted(c call) error {
 func (t *table) checkStartLocked(c call, e *catalog.Entry) error {
 	req := c.Request
 	parent := t.catalog.Lookup(c.Conversation, req.Parent)
+	for _, named := range []*catalog.Entry{e, parent} {
+		if t.deps.isHidden(named) {
+			return hiddenError(named.ID)
+		}
+	}
 	if req.Parent != "" && t.isDeletedLocked(c.Conversation, req.Parent, parent, c.Began) {
 		return runop.DeletedError(req.Parent)
 	}

@@ -75,6 +75,8 @@ type Deps struct {
 	Exists func(context.Context, status.ConversationID) (bool, error)
 	// Cutoffs, if set, keeps the runs of a deleted conversation from the next one with its id.
 	Cutoffs cutoff.Lookup
+	// EarlierPeriods, if set, hides the runs of other users of an id. It must not block.
+	EarlierPeriods func(status.ConversationID) *cutoff.Periods
 	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
 	Publishers func(status.ConversationID, status.Category) []credential.Key
 	// OnEvent, if set, is called on the owner for each event, after it is stored and before it is

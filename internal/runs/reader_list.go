@@ -25,6 +25,9 @@ func (rd *reader) list(ctx context.Context, call call) (any, error) {
 		return nil, err
 	}
 	query.LimitTo(call.OnlyRun)
+	if call.Role != RoleOperator {
+		query.Omit(rd.deps.isHidden)
+	}
 	allConversations := call.Conversation == "" && call.Role == RoleOperator
 	rd.table.mu.Lock()
 	found, next := rd.table.catalog.List(call.Conversation, allConversations, query)

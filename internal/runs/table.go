@@ -59,6 +59,7 @@ func newTable(tm *term) *table {
 		MaxAge:       tm.opts.MaxAge,
 		Webhooks:     tm.deps.DeliveredUpTo != nil,
 		LinkedUntil:  tm.deps.LinkedUntil,
+		IsHidden:     tm.deps.isHidden,
 		Yield:        t.yieldLocked,
 	})
 	return t
@@ -131,7 +132,8 @@ func economize(runs int) {
 func (t *table) find(ctx context.Context, c call) (*run, error) {
 	t.mu.Lock()
 	e := t.catalog.Lookup(c.Conversation, c.Request.Run)
-	if e == nil || !e.HasStarted() || e.Tombstone || !c.maySee(e.ID, e.ParentID()) {
+	isHidden := (c.Role == RoleUser || c.Role == RoleService) && t.deps.isHidden(e)
+	if e == nil || !e.HasStarted() || e.Tombstone || isHidden || !c.maySee(e.ID, e.ParentID()) {
 		t.mu.Unlock()
 		return nil, state.NotFoundError(c.Request.Run)
 	}

@@ -71,6 +71,9 @@ func (w *writer) publishPending(run *run, rec state.Record) (err error) {
 	rec.PendingKey = ""
 	w.table.mu.Lock()
 	w.setRecordLocked(run, rec)
+	if w.deps.isHidden(run.Entry) {
+		msg = nil
+	}
 	if msg != nil && w.ctx.Err() == nil {
 		w.pipeline.sendLocked(run, pending, natsproto.AppendFields(nil, msg.Header), msg.Data)
 	}

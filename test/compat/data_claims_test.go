@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // With directory { kind: token }, statuses belong to conversations that have no record.
@@ -14,13 +15,14 @@ func TestReleasedDataOpensWithAccessInToken(t *testing.T) {
 	forEachChangeSince(t, "0.8", func(t *testing.T, before, after string) {
 		settings := tempFile(t, "statuswire.conf", freeListeners(before)+"directory { kind: token }\n")
 		n := newNode(t).start(t, before, "--config", settings)
-		token := n.cli(t, "token", "--user", "alice", "--conversation", "alice-*", "--conversation", "reused")
 		service := n.connect(t, "service")
 		publishText(t, service, "status.alice-1.engine", "for alice")
 		publishText(t, service, "status.bob-1.engine", "for bob")
 		publishText(t, service, "status.reused.engine", "deleted")
 		n.cli(t, "conversation", "delete", "reused")
 		publishText(t, service, "status.reused.engine", "after the deletion")
+		time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second))) // iat has whole seconds
+		token := n.cli(t, "token", "--user", "alice", "--conversation", "alice-*", "--conversation", "reused")
 		n.stop(t)
 
 		n.start(t, after, "--config", settings).awaitStored(t, "for alice", "for bob", "after the deletion")

@@ -129,8 +129,9 @@ func TestLatestFeedFollowsPrefix(t *testing.T) {
 	other := connectWithClaim(t, s, claimToken(t, s, "alice-1*", "named")).followLatest(t)
 	other.expect("empty named", "ready")
 	publishTexts(t, s, "status.alice-1.info", "again")
-	feed.expect("status alice-1 again")
 	other.expect("status alice-1 again")
+	publishTexts(t, s, "status.alice-2.info", "goes on")
+	feed.expect("status alice-2 goes on") // its token is older than the deletion
 }
 
 func TestRunsPresenceAndDeletionWithAccessInToken(t *testing.T) {
@@ -158,12 +159,17 @@ func TestRunsPresenceAndDeletionWithAccessInToken(t *testing.T) {
 		nodes[(i+1)%3].run(t, "conversation", "delete", id)
 		s.wantReply(t, own, "GET "+base+"/runs/r1", "", http.StatusNotFound)
 		s.wantReply(t, link, "GET "+base+"/history", "", http.StatusNotFound)
+		own = claimToken(t, s, "alice-*")
+		next := connectWithClaim(t, s, own).follow(t, "status."+id+".info")
 		publishTexts(t, s, "status."+id+".info", "later")
+		if got := nextText(t, tab); got != deletionText {
+			t.Errorf("the open subscription got %q", got)
+		}
 		if _, history := s.send(t, own, "GET "+base+"/history", ""); strings.Contains(history, "secret") {
 			t.Errorf("the history right after the deletion is %s", history)
 		}
-		if got := nextText(t, tab); got != "later" { // until then, the history may lack it
-			t.Errorf("the open subscription got %q", got)
+		if got := nextText(t, next); got != "later" { // until then, the history may lack it
+			t.Errorf("a new subscription got %q", got)
 		}
 		if _, history := s.send(t, own, "GET "+base+"/history", ""); strings.Contains(history, "secret") || !strings.Contains(history, "later") {
 			t.Errorf("the history after the deletion is %s", history)

@@ -36,6 +36,8 @@ type transportClient interface {
 	subscribe(subscribeOptions) (code string)
 	// disconnect closes the connections without unsubscribing.
 	disconnect()
+	// useToken replaces the token for later connections.
+	useToken(string)
 	// next returns the next status, or the end of a subscription or connection.
 	next() clientEvent
 }
@@ -96,6 +98,8 @@ func newTransportClient(t *testing.T, transport string, s *statuswire, token str
 	t.Cleanup(func() { b.cancel(); b.readers.Wait() })
 	return transportClients[transport](b)
 }
+
+func (b *clientBase) useToken(token string) { b.token = token }
 
 func (b *clientBase) reset() {
 	b.events = make(chan clientEvent, 16)

@@ -110,10 +110,18 @@ var conformanceCases = []struct {
 		}
 		c.server.run(c.t, "conversation", "remove", ids[0], "--member", c.user)
 		c.expectEnd(tab, ids[0], "access_ended")
-		c.server.run(c.t, "conversation", "delete", ids[1])
-		c.expectEnd(tab, ids[1], "access_ended")
+		c.delete(tab, ids[1])
 		c.publish(ids[0], "engine", "", "secret")
 		c.publish(ids[2], "engine", "", "1")
+		c.expect(tab, "1")
+		c.subscribe(tab, subscribeOptions{conversation: ids[0]}, "not_theirs")
+	}},
+	{name: "a deletion is reported, and ends only that conversation", only: "member", run: func(c *conformance) {
+		ids, tab := c.conversations(2), c.tab()
+		c.subscribe(tab, subscribeOptions{conversation: ids[0], categories: []string{"engine"}}, "")
+		c.subscribe(tab, subscribeOptions{conversation: ids[1]}, "")
+		c.delete(tab, ids[0])
+		c.publish(ids[1], "engine", "", "1")
 		c.expect(tab, "1")
 		c.subscribe(tab, subscribeOptions{conversation: ids[0]}, "not_theirs")
 	}},
@@ -190,8 +198,7 @@ var conformanceCases = []struct {
 	{name: "a link ends with its conversation", only: "link", run: func(c *conformance) {
 		o := subscribeOptions{conversation: c.conversation()}
 		tab := c.subscribed(o)
-		c.server.run(c.t, "conversation", "delete", o.conversation)
-		c.expectEnd(tab, o.conversation, "access_ended")
+		c.delete(tab, o.conversation)
 		c.create(o.conversation)
 		c.subscribe(tab, o, "not_theirs")
 	}},
@@ -427,6 +434,18 @@ func (c *conformance) tab() transportClient {
 		return newTransportClient(c.t, c.transport, c.server, c.link.token)
 	}
 	return newTransportClient(c.t, c.transport, c.server, signedToken(c.t, c.server, jwt.MapClaims{"sub": c.user, "conversations": []string{c.user + "-*"}}))
+}
+
+// delete deletes a conversation that the tab has open, and expects the notice before the end.
+func (c *conformance) delete(tab transportClient, conversation string) {
+	c.t.Helper()
+	c.publish(conversation, "engine", "", "old")
+	c.expect(tab, "old")
+	c.server.run(c.t, "conversation", "delete", conversation)
+	if e := tab.next(); e.code != "deleted" && e.text != deletionText {
+		c.t.Fatalf("got %+v, want the notice of the deletion", e)
+	}
+	c.expectEnd(tab, conversation, "access_ended")
 }
 
 // subscribe checks the error code of a subscription; "" means accepted.

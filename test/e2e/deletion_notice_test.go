@@ -15,12 +15,15 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// noticePage is a page on any transport that accepts notices.
+const deletionText = "The conversation was deleted."
+
+// noticePage is a page on any transport.
 type noticePage struct {
 	transportClient
-	t       *testing.T
-	name    string
-	options subscribeOptions
+	t        *testing.T
+	name     string
+	options  subscribeOptions
+	newToken func() string
 }
 
 // openNoticePages opens a page for each transport on each node.
@@ -29,10 +32,12 @@ func openNoticePages(t *testing.T, nodes []*statuswire, user string, options sub
 	for i, s := range nodes {
 		for transport := range transportClients {
 			name := fmt.Sprint(user, "-", transport, "-", i)
-			token := signedToken(t, s, map[string]any{"sub": name, "conversations": []string{options.conversation}})
-			page := noticePage{newTransportClient(t, transport, s, token), t, name, options}
+			newToken := func() string {
+				return signedToken(t, s, map[string]any{"sub": name, "conversations": []string{options.conversation}})
+			}
+			page := noticePage{newTransportClient(t, transport, s, newToken()), t, name, options, newToken}
 			if overNATS, ok := page.transportClient.(*natsTransport); ok {
-				overNATS.query = "?history=0&deletions=true"
+				overNATS.query = "?history=0"
 			}
 			page.connect()
 			pages = append(pages, page)
@@ -54,7 +59,7 @@ func expectOnPages(pages []noticePage, events ...string) {
 		p.t.Helper()
 		for _, want := range events {
 			e := p.next()
-			if got := strings.Replace(cmp.Or(e.code, e.text), "The conversation was deleted.", "deleted", 1); got != want {
+			if got := strings.Replace(cmp.Or(e.code, e.text), deletionText, "deleted", 1); got != want {
 				p.t.Fatalf("%s: got %q, want %q", p.name, got, want)
 			}
 		}
@@ -84,7 +89,6 @@ func testDeletionNotices(t *testing.T, nodes []*statuswire) {
 	open := openNoticePages(t, nodes, "open", all)
 	away := openNoticePages(t, nodes, "away", all)
 	conflating := openNoticePages(t, nodes, "conflating", subscribeOptions{conversation: "c1", conflateMillis: 60_000})
-	released := connectWithClaim(t, s, claimToken(t, s, "c1")).follow(t, "status.c1.*")
 	publishTexts(t, s, "status.c1.info", "old", "held")
 	expectOnPages(open, "old", "held")
 	expectOnPages(away, "old", "held")
@@ -96,32 +100,27 @@ func testDeletionNotices(t *testing.T, nodes []*statuswire) {
 	s.run(t, "conversation", "delete", "c1")
 	late := openNoticePages(t, nodes, "late", all)
 	publishTexts(t, s, "status.c1.error", "new")
-	expectOnPages(open, "deleted", "new")
-	expectOnPages(conflating, "deleted", "new")
+	expectOnPages(open, "deleted", "access_ended")
+	expectOnPages(conflating, "deleted", "access_ended")
 	expectOnPages(late, "new")
 	for _, p := range away {
+		p.useToken(p.newToken())
 		p.connect()
 	}
 	expectOnPages(away, "deleted", "new")
-	for _, want := range []string{"old", "held", "new"} {
-		if got := nextText(t, released); got != want {
-			t.Fatalf("a client that accepts no notices got %q, want %q", got, want)
-		}
-	}
 
 	manager := httpPublisher{s, "", ""}.withKey(t, "backend", "--manage-conversations").token
 	s.wantReply(t, manager, "DELETE /v1/conversations/c1", "", 200)
 	publishTexts(t, s, "status.c1.error", "third")
-	expectOnPages(open, "deleted", "third")
-	expectOnPages(late, "deleted", "third")
+	expectOnPages(late, "deleted", "access_ended")
 }
 
 func TestHistoryReportsDeletionToEarlierPositions(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, accessInToken))
-	token := claimToken(t, s, "c1")
 	publishTexts(t, s, "status.c1.info", "1", "2")
 	s.run(t, "conversation", "delete", "c1")
+	token := claimToken(t, s, "c1")
 	publishTexts(t, s, "status.c1.info", "3")
 	s.wantReply(t, token, "GET /v1/conversations/c1", "", 200, `"deleted":2`)
 	nc := connectWithClaim(t, s, token)
@@ -156,9 +155,5 @@ func TestLatestFeedDropsDeletedConversation(t *testing.T) {
 	}
 	await(func(event string) bool { return strings.Contains(event, `"runs":[`) })
 	s.run(t, "conversation", "delete", "c1")
-	var isEmpty bool
-	await(func(event string) bool {
-		isEmpty = isEmpty || strings.Contains(event, `"type":"empty"`)
-		return isEmpty && !strings.Contains(event, "secret")
-	})
+	await(func(event string) bool { return strings.Contains(event, `"type":"removed"`) })
 }

@@ -103,3 +103,8 @@ func Deleted(c status.ConversationID, payload []byte) *status.Error {
 	}
 	return status.ErrUnknownConversation.Withf("unknown conversation %q: it was deleted", c)
 }
+
+// PassedOn returns the error for work that began before an external directory gave the id to other users.
+func PassedOn(c status.ConversationID) *status.Error {
+	return status.ErrUnknownConversation.Withf("the directory has given the id %q to other users since this work began", c)
+}

@@ -21,6 +21,8 @@ type Options struct {
 	Webhooks     bool // answers are reported by webhooks
 	// LinkedUntil returns how long read-only links keep a run, or the zero time.
 	LinkedUntil func(c status.ConversationID, run string) time.Time
+	// IsHidden reports whether summaries leave a run out. It may be nil.
+	IsHidden func(*Entry) bool
 	// Yield is called for each step of a long search. It may let others change the catalog, and reports
 	// whether it did.
 	Yield func() bool

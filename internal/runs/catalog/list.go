@@ -33,7 +33,8 @@ type Query struct {
 	before    int64
 	after     int64 // the cursor, for oldestFirst
 	limit     int
-	onlyRun   string // see LimitTo
+	onlyRun   string            // see LimitTo
+	omits     func(*Entry) bool // may be nil
 
 	// Set by Inspect.
 	search      string // see foldCase
@@ -71,6 +72,9 @@ func ParseQuery(req status.RunRequest) (q Query, err error) {
 
 // LimitTo leaves out all runs but one and its steps, unless run is empty.
 func (q *Query) LimitTo(run string) { q.onlyRun = run }
+
+// Omit leaves out the runs that match.
+func (q *Query) Omit(matches func(*Entry) bool) { q.omits = matches }
 
 // Inspect adds an operator's filters. List calls isSilent for open runs.
 func (q *Query) Inspect(in runop.Inspection, now time.Time, isSilent func(*Entry) bool) error {
@@ -176,6 +180,8 @@ func (q *Query) candidates(in *conversation) []*Entry {
 func (q *Query) selects(e *Entry) bool {
 	switch {
 	case !q.Wants(e.State, e.queued), e.Evicted:
+		return false
+	case q.omits != nil && q.omits(e):
 		return false
 	case q.onlyRun != "" && q.onlyRun != e.ID && q.onlyRun != e.parentID:
 		return false

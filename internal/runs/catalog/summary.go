@@ -103,12 +103,12 @@ func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previe
 	if in == nil {
 		return summary, nil
 	}
-	listed := newestJobs(in.waitingJobs, maxSummaryRuns, nil)
-	listed = append(listed, newestJobs(in.jobs, maxSummaryRuns-len(listed), listed)...)
+	listed := x.newestJobs(in.waitingJobs, maxSummaryRuns, nil)
+	listed = append(listed, x.newestJobs(in.jobs, maxSummaryRuns-len(listed), listed)...)
 	for _, job := range listed {
 		summary.Open = append(summary.Open, summarizeJob(job.representative(), recordOf))
 	}
-	if e := in.asking.newest(); e != nil {
+	if e := in.asking.newest(); e != nil && !x.isHidden(e) {
 		summary.Question = shorten.Beginning(newestOpenQuestion(recordOf(e)).Text)
 	}
 	var shown text.Preview
@@ -123,13 +123,13 @@ func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previe
 			unknown = append(unknown, e)
 		}
 	}
-	for _, job := range slices.Concat(listed, newestJobs(in.jobs, 1, nil), in.active) { // a job may occur twice
-		if e := job.representative(); e != nil {
+	for _, job := range slices.Concat(listed, x.newestJobs(in.jobs, 1, nil), in.active) { // a job may occur twice
+		if e := job.representative(); e != nil && !x.isHidden(e) {
 			p, known := previewOf(e)
 			consider(e, p, known, e.Started)
 		}
 	}
-	if e := in.lastEnded; e != nil && !e.Deleted && e.State.Ended() {
+	if e := in.lastEnded; e != nil && !e.Deleted && e.State.Ended() && !x.isHidden(e) {
 		consider(e, *cmp.Or(e.Preview, &text.Preview{}), e.Preview != nil, e.ended)
 	}
 	summary.Preview = shown.Text
@@ -137,13 +137,15 @@ func (x *Catalog) Summarize(c status.ConversationID, recordOf RecordFunc, previe
 	return summary, unknown
 }
 
+func (x *Catalog) isHidden(e *Entry) bool { return x.opts.IsHidden != nil && x.opts.IsHidden(e) }
+
 // newestJobs returns the newest n jobs that have started.
-func newestJobs(jobs byStart, n int, except []*Entry) (found []*Entry) {
+func (x *Catalog) newestJobs(jobs byStart, n int, except []*Entry) (found []*Entry) {
 	for _, job := range slices.Backward(jobs) {
 		if len(found) == n {
 			break
 		}
-		if !slices.Contains(except, job) && job.representative() != nil {
+		if !slices.Contains(except, job) && job.representative() != nil && !x.isHidden(job) {
 			found = append(found, job)
 		}
 	}

@@ -26,6 +26,8 @@ import (
 type Cutoff struct {
 	Statuses, Runs uint64 // sequences of STATUS and RUNS
 	Time           time.Time
+	// Earlier makes it cover the hidden periods too. It is not stored, and nil for everything that deletes.
+	Earlier *Periods
 }
 
 // String returns the stored form.
@@ -51,7 +53,7 @@ func Parse(text string) Cutoff {
 	if statuses == math.MaxUint64 { // release 0.6 made it from the conversation's created, which users can set
 		return Cutoff{}
 	}
-	return Cutoff{statuses, runs, time.Unix(0, nanos)}
+	return Cutoff{Statuses: statuses, Runs: runs, Time: time.Unix(0, nanos)}
 }
 
 // DeletedUntil returns the time up to which the id of a stored cutoff belonged to other conversations. That is
@@ -94,7 +96,10 @@ func (c Cutoff) Covers(s Stream, seq uint64, stored time.Time) bool {
 	if s == Runs {
 		last = c.Runs
 	}
-	return seq <= last && !stored.After(c.Time)
+	if seq <= last && !stored.After(c.Time) {
+		return true
+	}
+	return c.Earlier.hides(func(p Period) bool { return p.End.Covers(s, seq, stored) })
 }
 
 // LastStatus returns the sequence up to which the conversation's statuses are deleted, or 0 if the cutoff

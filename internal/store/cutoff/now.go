@@ -33,7 +33,7 @@ func (c Conns) Now(ctx context.Context) (Cutoff, error) {
 		return Cutoff{}, err
 	}
 	latest := slices.MaxFunc([]time.Time{time.Now(), statuses.LastTime, runs.LastTime}, time.Time.Compare)
-	return Cutoff{statuses.LastSeq, runs.LastSeq, latest}, nil
+	return Cutoff{Statuses: statuses.LastSeq, Runs: runs.LastSeq, Time: latest}, nil
 }
 
 // leaderState waits for an election, because a follower's state may lack what must be deleted.

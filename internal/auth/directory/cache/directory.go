@@ -154,8 +154,11 @@ func (d *Directory) Remembers(id status.ConversationID) bool {
 	return known && (d.isFresh(m) || d.canServeStale(q, m))
 }
 
-// Ask asks the source, and neither reads nor changes the cache. The error wraps directory.ErrUnavailable.
-func (d *Directory) Ask(ctx context.Context, q directory.Query) (directory.Reply, error) {
+// Timeout returns the limit of one lookup.
+func (d *Directory) Timeout() time.Duration { return d.opts.Timeout }
+
+// ask asks the source, and neither reads nor changes the cache. The error wraps directory.ErrUnavailable.
+func (d *Directory) ask(ctx context.Context, q directory.Query) (directory.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.opts.Timeout)
 	defer cancel()
 	reply, err := d.source.Lookup(ctx, q)

@@ -15,7 +15,7 @@ func (d *Directory) Affirms(ctx context.Context, q directory.Query) (bool, error
 	if err != nil || reply.OK {
 		return reply.OK, err
 	}
-	reply, err = d.Ask(ctx, q)
+	reply, err = d.ask(ctx, q)
 	return reply.OK, err
 }
 

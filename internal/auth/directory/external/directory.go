@@ -14,6 +14,7 @@ import (
 	"github.com/statuswire/statuswire/internal/auth/directory/httpsource"
 	"github.com/statuswire/statuswire/internal/auth/directory/postgres"
 	"github.com/statuswire/statuswire/internal/platform/certificate"
+	"github.com/statuswire/statuswire/internal/platform/lifecycle"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -37,6 +38,10 @@ type Directory struct {
 	kind    Kind
 	source  Source
 	monitor *monitor // nil for an HTTP source
+	owners  *ownerWatch
+	tasks   lifecycle.Group
+
+	acceptsUnknown bool
 
 	// Deletions is optional. Set it before Start.
 	Deletions Deletions
@@ -50,15 +55,17 @@ func New(opts Options, log *slog.Logger) (*Directory, error) {
 	}
 	opts.Cache.Timeout = cmp.Or(opts.Cache.Timeout, opts.lookupTimeout())
 	opts.Cache.Positive = min(opts.Cache.Positive, directory.MaxReplyAge)
-	d := &Directory{kind: opts.Kind, source: source}
+	d := &Directory{kind: opts.Kind, source: source, acceptsUnknown: opts.Cache.AcceptUnknown}
 	d.Reason = status.ErrBadRequest.Withf("conversations are managed in an external directory (directory { kind: %s }): change them there", d.kind)
 	if s, ok := source.(pingSource); ok {
 		d.monitor = &monitor{pingSource: s}
 		source = d.monitor
 	}
-	if d.Directory, err = cache.New(source, opts.Cache); err != nil {
+	d.owners = newOwnerWatch(source, d.Generation, log)
+	if d.Directory, err = cache.New(d.owners, opts.Cache); err != nil {
 		return nil, errors.Join(err, source.Stop(context.Background()))
 	}
+	d.OnChange(d.owners.noteChange)
 	return d, nil
 }
 
@@ -133,6 +140,7 @@ func (d *Directory) Start(ctx context.Context) error { return d.source.Start(ctx
 // Stop cancels lookups and stops watching for changes. It is safe to call twice, or without
 // Start.
 func (d *Directory) Stop(ctx context.Context) error {
+	d.tasks.Stop()
 	if d.monitor != nil {
 		d.monitor.tasks.Stop()
 	}

@@ -3,6 +3,7 @@ package external
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
@@ -56,15 +57,25 @@ func (d *Directory) Delete(ctx context.Context, id status.ConversationID) error 
 	return d.Deletions.MarkDeleted(ctx, id)
 }
 
-// Exists asks the source whether it has the conversation. A source that says so of every id has none. The cache
-// stays as it is, so that subscriptions end only when their deletion can be reported.
+// Exists asks the source whether it has the conversation. A source that says so of every id has none. Nothing else
+// hears of the reply, so that subscriptions end only when their deletion can be reported.
 func (d *Directory) Exists(ctx context.Context, id status.ConversationID) (bool, error) {
-	reply, err := d.Ask(ctx, directory.Query{Conversation: id})
-	if err != nil || !reply.OK {
+	exists, err := d.sourceHas(ctx, id)
+	if !exists {
 		return false, err
 	}
-	madeUp, _ := d.Ask(ctx, directory.Query{Conversation: directory.MadeUpID}) // a failure is no yes
-	return !madeUp.OK, nil
+	hasEveryID, _ := d.sourceHas(ctx, directory.MadeUpID) // a failure is no yes
+	return !hasEveryID, nil
+}
+
+func (d *Directory) sourceHas(ctx context.Context, id status.ConversationID) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout())
+	defer cancel()
+	reply, err := d.owners.Source.Lookup(ctx, directory.Query{Conversation: id})
+	if err != nil {
+		return false, fmt.Errorf("%w: %w", directory.ErrUnavailable, err)
+	}
+	return reply.OK, nil
 }
 
 // Deletions stores which ids were passed to Delete, because the external directory may reuse them.

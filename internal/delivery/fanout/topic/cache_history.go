@@ -58,7 +58,7 @@ func (t *Topic) newestCachedLocked(epoch string, state recovery.StreamState) (ca
 	c, _ := status.ConversationOf(t.subject)
 	deleted := t.deletion.cutoff.Statuses
 	if t.shared.Cutoffs != nil {
-		deleted = max(deleted, t.shared.Cutoffs(c).Statuses)
+		deleted = max(deleted, t.shared.Cutoffs(c).LastCovered())
 	}
 	if len(cached) > 0 && cached[0].Sequence <= deleted {
 		return nil, false

@@ -51,7 +51,7 @@ func (s *Shared) IsDeleted(m *Message) bool {
 }
 
 func isCovered(m *Message, limit cutoff.Cutoff) bool {
-	if m.Sequence > limit.Statuses {
+	if m.Sequence > limit.LastCovered() {
 		return false
 	}
 	stored, _ := time.Parse(time.RFC3339Nano, m.Header.Get(headerTime)) // without one, the sequence decides
