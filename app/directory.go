@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"net/http"
-	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -67,16 +66,6 @@ func (a *App) startDirectory(ctx context.Context) error {
 		return err
 	}
 	return a.useDirectory(ctx, a.externalDirectory)
-}
-
-// tokenDeletions also counts the deletions whose markers have expired, because a token can be of any age.
-type tokenDeletions struct {
-	*kv.Directory
-	app *App
-}
-
-func (d tokenDeletions) DeletedUntil(id status.ConversationID) time.Time {
-	return d.app.deletedUntil(id)
 }
 
 // storedConversations implements tokenclaim.Stored. Its sources start before the admin service.
