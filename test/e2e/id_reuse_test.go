@@ -162,9 +162,6 @@ func TestExternalDirectoryPassesIdOn(t *testing.T) {
 
 	directory.set("alice") // its database was restored
 	await("alice", http.StatusOK)
-	s.wantReply(t, tokenOf("alice"), "GET /v1/conversations/c1/history", "", http.StatusOK, "first-job")
-	// A snapshot omits a category whose last status is hidden (ADR 0062).
-	s.wantReply(t, builtInToken(t, s, "service"), "POST /v1/conversations/c1/statuses", `{"category":"engine","run":"first-job","append":"answer","text":"!"}`, 200)
 	wantOnly(t, s, tokenOf("alice"), "first-job", "second-job")
 
 	page := connectWithClaim(t, s, tokenOf("alice")).follow(t, "status.c1.info")

@@ -47,3 +47,16 @@ func (c Cutoff) LastCovered() uint64 {
 	}
 	return last
 }
+
+// VisibleBefore returns the last sequence of STATUS in the newest visible period that ends below seq, or 0.
+func (ps *Periods) VisibleBefore(seq uint64) uint64 {
+	if ps == nil {
+		return 0
+	}
+	for _, p := range slices.Backward(ps.All) {
+		if !p.IsHidden && p.End.Statuses < seq {
+			return p.End.Statuses
+		}
+	}
+	return 0
+}

@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -167,8 +166,8 @@ func (r *Reader) lastOfEach(ctx context.Context, subjects []string, from uint64)
 		}
 		s.Messages = append(s.Messages, p.messages...)
 		if p.pending == 0 || len(p.messages) == 0 {
-			s.Messages = slices.DeleteFunc(s.Messages, r.isHidden)
-			return s, nil
+			s.Messages, err = r.replaceHidden(ctx, s.Messages, from)
+			return s, err
 		}
 		req.Seq = s.Messages[len(s.Messages)-1].Sequence + 1
 		req.UpToSeq = s.UpToSequence
