@@ -462,7 +462,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.OnRejected = a.recordRejection
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()
-	opts.DeletedUntil = a.directoryBucket.DeletedUntil
+	opts.DeletedAt = a.directoryBucket.DeletedAt
 	opts.IsOfOtherUsers = a.isOfOtherUsers
 	opts.StaysDeleted = a.staysDeleted
 	opts.StalledAt = a.stalledAt

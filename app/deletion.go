@@ -85,7 +85,7 @@ func (a *App) connectForCutoffs() (err error) {
 
 // purgeLimit implements adminservice.Options.PurgeLimit. It stores the limit as the id's cutoff. It is the last
 // step before the purge, so it also makes room for that.
-func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last uint64, exists bool, err error) {
+func (a *App) purgeLimit(ctx context.Context, id status.ConversationID, forReuse bool) (last uint64, exists bool, err error) {
 	if last, err = a.runs.LastSequence(ctx); err != nil {
 		return 0, false, err
 	}
@@ -97,7 +97,11 @@ func (a *App) purgeLimit(ctx context.Context, id status.ConversationID) (last ui
 		return 0, exists, err
 	}
 	limit.Statuses = max(limit.Statuses, last)
-	if err := a.directoryBucket.SetCutoff(ctx, id, limit); err != nil {
+	setCutoff := a.directoryBucket.SetCutoff
+	if forReuse {
+		setCutoff = a.directoryBucket.ExtendCutoff
+	}
+	if err := setCutoff(ctx, id, limit); err != nil {
 		return 0, false, err
 	}
 	if a.tokenDirectory != nil { // the cutoff revokes the id for older tokens

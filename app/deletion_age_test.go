@@ -7,10 +7,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/app"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
@@ -56,7 +58,10 @@ func TestWorkFromBeforeDeletionIsNotStoredAfterIt(t *testing.T) {
 
 	s.operator.want(t, "DELETE /conversations/c", "", 200, "")
 	s.service.want(t, "POST /c/runs/job/heartbeat", "", 409, deleted)
-	s.service.want(t, "PUT /c/runs/other", job, 409, deleted)
+	s.service.want(t, "PUT /c/runs/job", job, 409, deleted)
+	overHTTP("PUT /conversations/c/runs/other", old, job, deleted)
+	s.service.want(t, "PUT /c/runs/other", job, 404, unknown)
+	afterDeletion := time.Now()
 	s.service.want(t, "POST /c/statuses", delta, 409, deleted)
 	s.service.want(t, "PUT /c/runs/other", `{"queued":true}`, 404, unknown)
 	s.service.want(t, "GET /c/runs", "", 404, unknown)
@@ -78,10 +83,26 @@ func TestWorkFromBeforeDeletionIsNotStoredAfterIt(t *testing.T) {
 	overHTTP("POST /statuses", old, "["+item+","+item+"]", `"alone":true`)
 	s.eve.want(t, "GET /c/runs", "", 200, `"runs":[]`)
 
-	overHTTP("PUT /conversations/c/runs/other", "0", job, `"running"`)
+	overHTTP("PUT /conversations/c/runs/other", ingest.Age(afterDeletion), job, `"running"`) // before the creation
 	overNATS("info", "0", `{"text":"new"}`, `"seq"`)
 	history := s.eve.want(t, "GET /c/history", "", 200, `"new"`)
 	if strings.Contains(history, "secret") || strings.Contains(history, status.HeaderAge) {
 		t.Errorf("the next owner reads %s", history)
+	}
+}
+
+func TestConversationThatRestoreDroppedWasNotDeleted(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{})
+	backup := s.operator.want(t, "GET /backup", "", 200, "")
+	s.operator.want(t, "POST /conversations", `{"id":"late","owner":"alice"}`, 201, "")
+	s.operator.want(t, "POST /restore?replace=true", backup, 200, "")
+	s.operator.want(t, "POST /conversations", `{"id":"late","owner":"alice"}`, 201, "")
+	_, nc := newRunPublisher(t, s)
+	m := &nats.Msg{Subject: "status.late.info", Header: nats.Header{status.HeaderAge: {"600000"}}, Data: []byte(`{"text":"a"}`)}
+	reply, err := nc.RequestMsg(m, testkit.WaitLimit)
+	testkit.Must(t, err)
+	if refusal := status.ErrorOf(reply.Data); refusal != nil {
+		t.Error(refusal)
 	}
 }

@@ -17,6 +17,12 @@ import (
 // maxPurges limits how many times delete repeats the purge while statuses keep arriving.
 const maxPurges = 10
 
+// The kinds of purge.
+const (
+	ofDeletion  = false
+	beforeReuse = true
+)
+
 var errReused = errors.New("another conversation has the id")
 
 func (s *Service) delete(ctx context.Context, r admin.DeleteRequest) (any, error) {
@@ -56,7 +62,7 @@ func (s *Service) purgeLeftovers(ctx context.Context, id status.ConversationID) 
 	var purged uint64
 	err := s.opts.DiscardQueued(ctx, id)
 	if err == nil {
-		purged, err = s.purge(ctx, id)
+		purged, err = s.purge(ctx, id, beforeReuse)
 	}
 	if err == nil && purged > 0 {
 		err = s.syncPurges(ctx)
@@ -77,7 +83,7 @@ func (s *Service) purgeAll(ctx context.Context, id status.ConversationID) (sum u
 		discardErr = nil
 	}
 	for i := range maxPurges {
-		n, err := s.purge(ctx, id)
+		n, err := s.purge(ctx, id, ofDeletion)
 		if err == errReused && (guarded || i > 0) {
 			break
 		}
@@ -104,7 +110,7 @@ func (s *Service) syncPurges(ctx context.Context) error {
 
 // purge removes a conversation's statuses from the stream and returns their count, which Purge
 // in nats.go does not report. It returns errReused if the conversation exists again.
-func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, error) {
+func (s *Service) purge(ctx context.Context, id status.ConversationID, forReuse bool) (uint64, error) {
 	if _, err := status.ParseConversationID(string(id)); err != nil {
 		return 0, err // an id such as "*" would purge other conversations
 	}
@@ -115,7 +121,7 @@ func (s *Service) purge(ctx context.Context, id status.ConversationID) (uint64, 
 	}
 	selection := map[string]any{"filter": status.ConversationSubjects(id)}
 	if s.opts.PurgeLimit != nil {
-		last, exists, err := s.opts.PurgeLimit(ctx, id)
+		last, exists, err := s.opts.PurgeLimit(ctx, id, forReuse)
 		if err == nil && exists {
 			err = errReused
 		}

@@ -26,8 +26,9 @@ type Options struct {
 	// Optional.
 	DiscardQueued func(context.Context, status.ConversationID) error
 	// PurgeLimit returns the stream's last sequence, and whether the conversation existed after that
-	// was read. Without it, a purge can remove statuses of a conversation that reuses the id.
-	PurgeLimit func(context.Context, status.ConversationID) (last uint64, exists bool, err error)
+	// was read. Without it, a purge can remove statuses of a conversation that reuses the id. forReuse
+	// tells the purge before a reuse from those of a deletion.
+	PurgeLimit func(ctx context.Context, id status.ConversationID, forReuse bool) (last uint64, exists bool, err error)
 	// SyncPurges blocks until purges of statuses and runs would survive a power failure.
 	// Optional.
 	SyncPurges func(context.Context) error

@@ -64,7 +64,7 @@ func (s *Service) wasDeleted(held *heldStatus) bool {
 
 // isDeleted reports whether work belongs to a deleted conversation. unknown is the result of checkCategory.
 func (s *Service) isDeleted(c status.ConversationID, began time.Time, unknown *status.Error) bool {
-	if !began.IsZero() && began.Before(s.opts.DeletedUntil(c)) {
+	if !began.IsZero() && began.Before(s.opts.DeletedAt(c)) {
 		return true
 	}
 	return unknown != nil && unknown.Is(status.ErrUnknownConversation) && s.opts.StaysDeleted(c)
@@ -95,16 +95,18 @@ func (s *Service) checkRunRequest(lookup lookupFunc, c status.ConversationID, bo
 	}
 	var request status.RunRequest
 	_ = json.Unmarshal(body, &request) // Deps.Runs reports a bad request
+	mayBeNew := request.Op == runop.Start && request.Parent == "" && !request.IfExists
 	isRead := runop.IsReadOfWork(request, began)
 	switch {
 	case isTooOld && (isRead || runop.IsWork(request)):
 		return runop.DeletedError(request.Run)
 	case unknown == nil, !isRead && !runop.ContinuesWork(request):
 		return unknown
+	case mayBeNew: // its application may be about to create the conversation again
 	case s.isDeleted(c, began, unknown):
 		return runop.DeletedError(request.Run)
 	}
-	return nil // an external directory may be wrong, so the run's tombstone decides
+	return nil // the run's tombstone decides, also because an external directory may be wrong
 }
 
 // Deletions returns when each id was last deleted or reused, including every deletion that any node

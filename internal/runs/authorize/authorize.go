@@ -154,8 +154,6 @@ func (a *Checker) authorizeService(ctx context.Context, c status.ConversationID,
 		return bearer.ErrRevoked
 	case !a.KeyGuard.Valid(sender.PossibleKeys...):
 		return keyguard.ErrSenderUnknown
-	case errors.Is(err, directory.ErrNotFound) && a.Conversations != nil && a.Conversations.WasDeletedByRequest(c):
-		return status.ErrRunDeleted.Withf("conversation %q was deleted: stop the work", c)
 	case errors.Is(err, directory.ErrNotFound):
 		return status.ErrUnknownConversation.Withf("unknown conversation %q: create it first", c)
 	case err != nil:

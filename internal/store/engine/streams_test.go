@@ -139,8 +139,10 @@ func TestStreamConfigurations(t *testing.T) {
 	if c := checkpoints.CachedInfo().Config; c.MaxAge <= 36*time.Hour || c.MaxBytes <= 0 || c.Compression != jetstream.S2Compression || !c.AllowDirect {
 		t.Errorf("MARKS: %+v", c)
 	}
+	manager, err := jetstream.New(enginetest.Connect(t, e, natsconf.ComponentStateStreams), jetstream.WithDefaultTimeout(testkit.WaitLimit))
+	testkit.Must(t, err)
 	for _, name := range []string{engine.BucketDirectory, engine.BucketKeys, engine.BucketRevoked} {
-		bucket, err := js.Stream(t.Context(), engine.BucketStream(name))
+		bucket, err := manager.Stream(t.Context(), engine.BucketStream(name))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -117,7 +117,7 @@ func (s *Session) endAfterSettle(lost []*Subscription) {
 					s.hub.opts.Logger.Warn("access ended before all earlier statuses were delivered", "subject", sub.subject, "error", err)
 				}
 			}
-			if up := sub.source(); up != nil {
+			if up := sub.source(); up != nil && ctx.Err() == nil { // otherwise delivery is blocked, and access must end regardless
 				s.hub.deps.Fanout.ReportDeletion(up)
 			}
 			s.endRevoked(sub)

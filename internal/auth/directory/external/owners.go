@@ -92,7 +92,7 @@ func (d *Directory) Periods(c status.ConversationID) *cutoff.Periods {
 	return periods
 }
 
-// noteChange has a notified conversation looked up, even if nobody has it open.
+// noteChange has a notified conversation and its known users looked up, even if nobody has it open.
 func (w *ownerWatch) noteChange(change directory.Change) {
 	if len(w.seen.members(change.Conversation, w.generation(change.Conversation))) == 0 {
 		return
@@ -107,7 +107,10 @@ func (d *Directory) checkNotified() {
 	for {
 		select {
 		case c := <-d.owners.notified:
-			_, _ = d.Categories(d.tasks.Context(), c) // Lookup sees the reply
+			_, _ = d.Categories(d.tasks.Context(), c) // Lookup sees the replies
+			for _, u := range d.owners.seen.members(c, d.Generation(c)) {
+				_, _ = d.Admits(d.tasks.Context(), c, u)
+			}
 		case <-d.tasks.Done():
 			return
 		}

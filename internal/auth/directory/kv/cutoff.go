@@ -11,10 +11,25 @@ import (
 // SetCutoff stores a cutoff with a deleted id, for the conversations that will have it. It does nothing
 // if the id has a conversation or a later cutoff.
 func (d *Directory) SetCutoff(ctx context.Context, id status.ConversationID, c cutoff.Cutoff) error {
+	return d.setCutoff(ctx, id, c, func(*entry) string { return c.String() })
+}
+
+// ExtendCutoff is SetCutoff for the purge that precedes a reuse. That is no deletion, so DeletedAt stays, unless
+// the deletion had failed before its first cutoff.
+func (d *Directory) ExtendCutoff(ctx context.Context, id status.ConversationID, c cutoff.Cutoff) error {
+	return d.setCutoff(ctx, id, c, func(e *entry) string {
+		if e.Cutoff == "" && wasDeletedByRequest(e) {
+			return c.String()
+		}
+		return c.WithDeletedAt(cutoff.DeletedAt(e.Cutoff))
+	})
+}
+
+func (d *Directory) setCutoff(ctx context.Context, id status.ConversationID, c cutoff.Cutoff, encode func(*entry) string) error {
 	_, err := d.edit(ctx, id, func(e *entry) (decision, error) {
 		stored := cutoff.Parse(e.Cutoff)
 		covered := stored.Covers(cutoff.Statuses, c.Statuses, c.Time) && stored.Covers(cutoff.Runs, c.Runs, c.Time)
-		return decision{Write: isDeleteMarker(e) && !covered, Delete: true, Cutoff: c.String()}, nil
+		return decision{Write: isDeleteMarker(e) && !covered, Delete: true, Cutoff: encode(e)}, nil
 	})
 	return err
 }
@@ -36,6 +51,11 @@ func (d *Directory) Cutoff(id status.ConversationID) cutoff.Cutoff {
 // DeletedUntil returns cutoff.DeletedUntil for an id, or the zero time. It does not block.
 func (d *Directory) DeletedUntil(id status.ConversationID) time.Time {
 	return cutoff.DeletedUntil(d.bucket.Get(string(id)).Cutoff)
+}
+
+// DeletedAt returns cutoff.DeletedAt for an id, or the zero time. It does not block.
+func (d *Directory) DeletedAt(id status.ConversationID) time.Time {
+	return cutoff.DeletedAt(d.bucket.Get(string(id)).Cutoff)
 }
 
 // Cutoffs returns the cutoff of every id whose deletion is remembered.

@@ -58,7 +58,10 @@ func (d *Directory) WasDeleted(_ context.Context, id status.ConversationID) (boo
 // WasDeletedByRequest is false if the id was never deleted, or a restore has dropped its conversation. Such a
 // marker has no generation of its own. It does not block.
 func (d *Directory) WasDeletedByRequest(id status.ConversationID) bool {
-	e := d.bucket.Get(string(id))
+	return wasDeletedByRequest(d.bucket.Get(string(id)))
+}
+
+func wasDeletedByRequest(e *entry) bool {
 	return e.Generation != "" && e.Generation != strconv.FormatUint(e.Revision, 10)
 }
 
