@@ -197,3 +197,24 @@ func TestRestoreKeepsDeletedRuns(t *testing.T) {
 	s.alice.want(t, "GET /c/runs/step", "", 200, "secret")
 	s.service.want(t, "PUT /c/runs/job", job, 200, `"running"`)
 }
+
+func TestRestoreKeepsEventsOfDeletedRuns(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{})
+	s.service.want(t, "PUT /c/runs/r", "", 200, "")
+	file := s.operator.takeBackup(t)
+	s.operator.want(t, "DELETE /conversations/c/runs/r", "", 200, "")
+	const event = `"run_event":"deleted"`
+	s.alice.want(t, "GET /c/history", "", 200, event)
+	afterDeletion := s.operator.takeBackup(t)
+	s.operator.wantRestore(t, afterDeletion, backup.Removed{})
+	s.alice.want(t, "GET /c/history?after=1", "", 200, event)
+	for range 2 {
+		s.operator.wantRestore(t, file, backup.Removed{Runs: 1})
+		s.alice.want(t, "GET /c/history?after=1", "", 200, event)
+	}
+	s.operator.wantRestore(t, file, backup.Removed{}, "run:c:r")
+	if history := s.alice.want(t, "GET /c/history", "", 200, ""); strings.Contains(history, event) {
+		t.Errorf("the run is back, but its deletion is reported: %s", history)
+	}
+}

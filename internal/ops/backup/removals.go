@@ -10,6 +10,7 @@ import (
 	runjournal "github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -65,11 +66,17 @@ func (n notes) store(ctx context.Context, all map[revocation.Removal]revocation.
 // deletions implements runjournal.Deletions.
 type deletions struct {
 	conversations map[status.ConversationID]bool
+	directory     map[string]entry // the server's, by subject
 	notes         notes
 	returns       map[item]bool
 }
 
 func (d deletions) HasDeleted(c status.ConversationID) bool { return d.conversations[c] }
+
+func (d deletions) HasDropped(c status.ConversationID) bool {
+	current := d.directory[directorySubject(c)]
+	return current.deleted && current.restored
+}
 
 func (d deletions) RunDeletedAt(k runjournal.Key) time.Time {
 	return d.notes.of(runItem(k.Conversation, k.Run)).At
@@ -88,7 +95,7 @@ func (r *restorer) readDeletions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d := deletions{conversations: map[status.ConversationID]bool{}, returns: r.returns}
+	d := deletions{conversations: map[status.ConversationID]bool{}, directory: dir.current, returns: r.returns}
 	for subject, current := range dir.current {
 		if r.wasDeleted(r.directory[subject], current) {
 			d.conversations[conversationOf(subject)] = true
@@ -103,6 +110,18 @@ func (r *restorer) readDeletions(ctx context.Context) error {
 	}
 	r.filter, err = runjournal.NewFilter(d, live, r.eachOf(engine.StreamRuns))
 	return err
+}
+
+// deletionEvents returns the events of runs that were deleted after a sequence, and stay deleted. A page that is
+// offline needs them to drop those runs.
+func (r *restorer) deletionEvents(statuses *swap, after uint64) (events []snapshot.Message, err error) {
+	err = statuses.eachOld(func(m snapshot.Message) error {
+		if m.Sequence > after && r.filter.KeepsEvent(m) {
+			events = append(events, m)
+		}
+		return nil
+	})
+	return events, err
 }
 
 // stillRemoved counts what the backup has, and the restore has left out.

@@ -233,15 +233,24 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 		if !keepEpoch {
 			epoch = ""
 		}
+		savedLast := state.Last
+		var events []snapshot.Message
+		if live > savedLast && keepEpoch {
+			var err error
+			if events, err = r.deletionEvents(sw, savedLast); err != nil {
+				return errors.Join(err, sw.reopen(ctx))
+			}
+		}
+		state, each := snapshot.Extend(state, r.eachOf(s.Name), events)
 		state.Last = last
 		if state.Messages == 0 {
 			state.First = last + 1
 		}
 		sourceHeader := []byte("\n" + ingest.HeaderSource + ":")
 		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error {
-			return r.each(s.Name, func(m snapshot.Message) error {
+			return each(func(m snapshot.Message) error {
 				r.hasExternalStatuses = r.hasExternalStatuses || bytes.Contains(m.Header, sourceHeader)
-				if r.filter.OmitsStatus(m) {
+				if m.Sequence <= savedLast && r.filter.OmitsStatus(m) {
 					return nil
 				}
 				return w.Write(m)

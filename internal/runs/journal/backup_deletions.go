@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 	"github.com/statuswire/statuswire/status"
@@ -18,6 +19,8 @@ type Each = func(func(snapshot.Message) error) error
 type Deletions interface {
 	// HasDeleted reports whether all that the backup has of a conversation was deleted.
 	HasDeleted(status.ConversationID) bool
+	// HasDropped reports whether a restore has removed a conversation that its backup lacked.
+	HasDropped(status.ConversationID) bool
 	// RunDeletedAt returns when a run with the id was last deleted, or the zero time.
 	RunDeletedAt(Key) time.Time
 	// BringsBack reports whether the operator undoes the deletion of a run, or of a conversation if Key.Run is empty.
@@ -178,6 +181,15 @@ func (f *Filter) OmitsStatus(m snapshot.Message) bool {
 	c, _ := status.ConversationOf(m.Subject)
 	run := status.RunFieldsOf(m.Data).Run
 	return run != "" && f.covers(Key{c, run}, m.Time)
+}
+
+// KeepsEvent reports whether a message of the server's STATUS announces a deletion that the restore does not undo.
+func (f *Filter) KeepsEvent(m snapshot.Message) bool {
+	if !state.ReportsDeletion(m.Data) || !reportsDeletion(natsproto.Header(m.Header), m.Data) {
+		return false
+	}
+	c, _ := status.ConversationOf(m.Subject)
+	return !f.deletions.HasDropped(c) && !f.deletions.BringsBack(Key{c, status.RunFieldsOf(m.Data).Run})
 }
 
 // Apply returns the backup's RUNS without what was deleted, followed by the server's tombstones.
