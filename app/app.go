@@ -462,7 +462,7 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.OnRejected = a.recordRejection
 	opts.BatchSubject = a.batchSubject
 	opts.Outage = a.outageCheck()
-	opts.DeletedAt = a.directoryBucket.DeletedAt
+	opts.IsDeletedWork = a.directoryBucket.IsDeletedWork
 	opts.IsOfOtherUsers = a.isOfOtherUsers
 	opts.StaysDeleted = a.staysDeleted
 	opts.StalledAt = a.stalledAt

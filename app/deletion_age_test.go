@@ -106,3 +106,28 @@ func TestConversationThatRestoreDroppedWasNotDeleted(t *testing.T) {
 		t.Error(refusal)
 	}
 }
+
+func TestConversationThatIsBroughtBackTakesOnlyItsOwnJobs(t *testing.T) {
+	t.Parallel()
+	s := startRunsServer(t, app.Options{})
+	ofAlice := time.Now().Add(-time.Minute)
+	backup := s.operator.want(t, "GET /backup", "", 200, "")
+	s.operator.want(t, "DELETE /conversations/c", "", 200, "")
+	s.operator.want(t, "POST /conversations", `{"id":"c","owner":"eve"}`, 201, "")
+	ofEve := time.Now()
+	s.operator.want(t, "DELETE /conversations/c", "", 200, "")
+	s.operator.want(t, "POST /restore?replace=true&bring_back=conversation:c", backup, 200, "")
+	_, nc := newRunPublisher(t, s)
+	for _, test := range []struct {
+		began time.Time
+		want  string
+	}{{ofEve, `"err_code":20320`}, {ofAlice, `"running"`}, {time.Now(), `"running"`}} {
+		m := &nats.Msg{Subject: "status.c._run", Header: nats.Header{status.HeaderAge: {ingest.Age(test.began)}}}
+		m.Data = []byte(`{"op":"start","run":"r"}`)
+		reply, err := nc.RequestMsg(m, testkit.WaitLimit)
+		testkit.Must(t, err)
+		if !strings.Contains(string(reply.Data), test.want) {
+			t.Errorf("got %s, want %s", reply.Data, test.want)
+		}
+	}
+}

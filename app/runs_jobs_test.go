@@ -117,7 +117,7 @@ func TestDeletedRunIsGoneEverywhere(t *testing.T) {
 	s.service.want(t, "POST /c/statuses", `{"category":"engine","run":"step","append":"log","text":"secret"}`, 200, "")
 	s.service.want(t, "POST /c/statuses", `{"category":"tool","run":"job","text":"a secret"}`, 200, "")
 	s.service.want(t, "POST /c/runs/step/end", `{"state":"failed","error":"secret"}`, 200, "")
-	in.wantLine(t, "|a secret|[]")
+	in.wantLine(t, "|a secret|[{job running secret true}]")
 	s.alice.want(t, "GET /c/history?after=0", "", 200, "secret")
 
 	s.service.want(t, "DELETE /c/runs/job", "", 403, "--manage-conversations")

@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"time"
@@ -64,7 +65,7 @@ func (s *Service) wasDeleted(held *heldStatus) bool {
 
 // isDeleted reports whether work belongs to a deleted conversation. unknown is the result of checkCategory.
 func (s *Service) isDeleted(c status.ConversationID, began time.Time, unknown *status.Error) bool {
-	if !began.IsZero() && began.Before(s.opts.DeletedAt(c)) {
+	if !began.IsZero() && s.opts.IsDeletedWork(c, began) {
 		return true
 	}
 	return unknown != nil && unknown.Is(status.ErrUnknownConversation) && s.opts.StaysDeleted(c)
@@ -86,11 +87,9 @@ func (s *Service) checkRunRequest(lookup lookupFunc, c status.ConversationID, bo
 	if refusal := s.checkOwners(c, began); refusal != nil {
 		return refusal
 	}
-	if s.deps.Directory.Generation(c) == "" {
-		return unknown
-	}
 	isTooOld := s.isDeleted(c, began, nil)
-	if !isTooOld && (unknown == nil || !unknown.Is(status.ErrUnknownConversation)) {
+	mayBeDeleted := unknown != nil && unknown.Is(status.ErrUnknownConversation) && s.deps.Directory.Generation(c) != ""
+	if !isTooOld && !mayBeDeleted {
 		return unknown
 	}
 	var request status.RunRequest
@@ -99,12 +98,12 @@ func (s *Service) checkRunRequest(lookup lookupFunc, c status.ConversationID, bo
 	isRead := runop.IsReadOfWork(request, began)
 	switch {
 	case isTooOld && (isRead || runop.IsWork(request)):
-		return runop.DeletedError(request.Run)
+		return runop.DeletedError(cmp.Or(request.Parent, request.Run))
 	case unknown == nil, !isRead && !runop.ContinuesWork(request):
 		return unknown
 	case mayBeNew: // its application may be about to create the conversation again
 	case s.isDeleted(c, began, unknown):
-		return runop.DeletedError(request.Run)
+		return runop.DeletedError(cmp.Or(request.Parent, request.Run))
 	}
 	return nil // the run's tombstone decides, also because an external directory may be wrong
 }

@@ -57,8 +57,9 @@ type Options struct {
 	// RecoveredAt returns when StalledAt last became zero. It must change first, and must not block.
 	// Default: always the zero time.
 	RecoveredAt func() time.Time
-	// DeletedAt returns when an id was last deleted. It must not block. Default: always the zero time.
-	DeletedAt func(status.ConversationID) time.Time
+	// IsDeletedWork reports whether work that began at a time belongs to a deleted conversation with the id. It
+	// must not block. Default: always false.
+	IsDeletedWork func(c status.ConversationID, began time.Time) bool
 	// IsOfOtherUsers reports whether work began while an external directory gave the id to other users. It must not
 	// block. Default: always false.
 	IsOfOtherUsers func(c status.ConversationID, began time.Time) bool
@@ -95,7 +96,7 @@ func DefaultOptions() Options {
 		Outage:          func() error { return nil },
 		StalledAt:       func() time.Time { return time.Time{} },
 		RecoveredAt:     func() time.Time { return time.Time{} },
-		DeletedAt:       func(status.ConversationID) time.Time { return time.Time{} },
+		IsDeletedWork:   func(status.ConversationID, time.Time) bool { return false },
 		IsOfOtherUsers:  func(status.ConversationID, time.Time) bool { return false },
 		StaysDeleted:    func(status.ConversationID) bool { return false },
 		AwaitStored:     func(context.Context) error { return nil },

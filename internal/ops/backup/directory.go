@@ -76,16 +76,16 @@ func (d *directoryRestore) choose(id status.ConversationID, saved, current entry
 	case staysDeleted:
 		return entry{at: current.at, deleted: true, generation: current.generation, cutoff: current.cutoff}
 	case saved.exists():
-		return d.withoutRemoved(saved, current).replacing(current)
+		return d.withoutRemoved(saved, current).replacing(current, d.file.Manifest.Time)
 	case current.deleted && current.cutoff == "" && current.generation == "":
 		return current
 	}
-	return entry{at: time.Now(), deleted: true}.replacing(current) // without a cutoff, which would hide restored statuses
+	return entry{at: time.Now(), deleted: true}.replacing(current, d.file.Manifest.Time) // without a cutoff, which would hide restored statuses
 }
 
 // replacing returns a saved entry that remembers a later deletion of its id. An external stream must not
 // bring back the deleted messages, nor give those of the id's next conversation to the restored one.
-func (e entry) replacing(current entry) entry {
+func (e entry) replacing(current entry, backup time.Time) entry {
 	until := cutoff.DeletedUntil(current.cutoff)
 	if until.Unix() <= 0 || !until.After(cutoff.DeletedUntil(e.cutoff)) {
 		return e
@@ -93,7 +93,7 @@ func (e entry) replacing(current entry) entry {
 	if !e.deleted && e.generation != current.generation {
 		until = time.Now()
 	}
-	e.cutoff = cutoff.WithDeletedUntil(e.cutoff, until)
+	e.cutoff = cutoff.Undone(e.cutoff, backup, until)
 	return e
 }
 

@@ -56,58 +56,6 @@ func Parse(text string) Cutoff {
 	return Cutoff{Statuses: statuses, Runs: runs, Time: time.Unix(0, nanos)}
 }
 
-// Two optional times follow the cutoff in its stored form.
-const (
-	fieldDeletedUntil = 3
-	fieldDeletedAt    = 4
-)
-
-func timeField(text string, index int) (_ time.Time, found bool) {
-	fields := strings.Fields(text)
-	if len(fields) <= index {
-		return time.Time{}, false
-	}
-	nanos, err := strconv.ParseInt(fields[index], 10, 64)
-	return time.Unix(0, nanos), err == nil
-}
-
-func withTimes(c Cutoff, deletedUntil, deletedAt time.Time) string {
-	nanos := func(t time.Time) int64 {
-		if t.IsZero() {
-			return 0
-		}
-		return t.UnixNano()
-	}
-	return fmt.Sprintf("%s %d %d", c, nanos(deletedUntil), nanos(deletedAt))
-}
-
-// DeletedUntil returns the time up to which the id of a stored cutoff belonged to other conversations. That is
-// later than Cutoff.Time if a restore has undone a deletion.
-func DeletedUntil(text string) time.Time {
-	until := Parse(text).Time
-	if later, found := timeField(text, fieldDeletedUntil); found && later.After(until) {
-		return later
-	}
-	return until
-}
-
-// WithDeletedUntil returns a stored cutoff that covers the same messages, and has another DeletedUntil.
-func WithDeletedUntil(text string, until time.Time) string {
-	return withTimes(Parse(text), until, DeletedAt(text))
-}
-
-// DeletedAt returns when the last deletion of a stored cutoff's id ended. That is earlier than Cutoff.Time if the
-// id was purged again for its next conversation.
-func DeletedAt(text string) time.Time {
-	if at, found := timeField(text, fieldDeletedAt); found {
-		return at
-	}
-	return Parse(text).Time
-}
-
-// WithDeletedAt returns the stored form of a cutoff with another DeletedAt, which may be zero.
-func (c Cutoff) WithDeletedAt(at time.Time) string { return withTimes(c, c.Time, at) }
-
 // Stream is a stream whose subjects have a conversation's id as their second token.
 type Stream string
 

@@ -14,14 +14,14 @@ func (d *Directory) SetCutoff(ctx context.Context, id status.ConversationID, c c
 	return d.setCutoff(ctx, id, c, func(*entry) string { return c.String() })
 }
 
-// ExtendCutoff is SetCutoff for the purge that precedes a reuse. That is no deletion, so DeletedAt stays, unless
+// ExtendCutoff is SetCutoff for the purge that precedes a reuse. That is no deletion, so IsDeletedWork stays, unless
 // the deletion had failed before its first cutoff.
 func (d *Directory) ExtendCutoff(ctx context.Context, id status.ConversationID, c cutoff.Cutoff) error {
 	return d.setCutoff(ctx, id, c, func(e *entry) string {
 		if e.Cutoff == "" && wasDeletedByRequest(e) {
 			return c.String()
 		}
-		return c.WithDeletedAt(cutoff.DeletedAt(e.Cutoff))
+		return c.Extending(e.Cutoff)
 	})
 }
 
@@ -53,9 +53,9 @@ func (d *Directory) DeletedUntil(id status.ConversationID) time.Time {
 	return cutoff.DeletedUntil(d.bucket.Get(string(id)).Cutoff)
 }
 
-// DeletedAt returns cutoff.DeletedAt for an id, or the zero time. It does not block.
-func (d *Directory) DeletedAt(id status.ConversationID) time.Time {
-	return cutoff.DeletedAt(d.bucket.Get(string(id)).Cutoff)
+// IsDeletedWork is cutoff.CoversWork for an id. It does not block.
+func (d *Directory) IsDeletedWork(id status.ConversationID, began time.Time) bool {
+	return cutoff.CoversWork(d.bucket.Get(string(id)).Cutoff, began)
 }
 
 // Cutoffs returns the cutoff of every id whose deletion is remembered.
