@@ -6,7 +6,7 @@ import { showDeadPathsAsText } from "./application-paths.ts";
 import { Connection } from "./connection.ts";
 import { loadDemo, noDemo } from "./demo.ts";
 import { keepStart, keepToken, keptToken, takeStart } from "./kept.ts";
-import { emptyModel, type Event, type Model, update } from "./model.ts";
+import { emptyModel, type Event, type Model, statusesOf, update } from "./model.ts";
 import { noticesOf } from "./notices.ts";
 import { makeBoardView } from "./view/board.ts";
 import { makeFoldsView } from "./view/folds.ts";
@@ -82,7 +82,7 @@ function watch(wish: Wish): void {
   emit({ type: "opening", conversation, isOtherUser });
   const { categories } = model;
   const on = categories.filter(({ state }) => state === "on").map(({ name }) => name);
-  connection.watch(conversation, { place, start: takeStart(conversation), on: categories.length === 0 ? undefined : on });
+  connection.watch(conversation, { place, start: takeStart(conversation), on: categories.length === 0 ? undefined : on, drawn: () => statusesOf(model) });
 }
 
 /** Null when the server has no such user any more. */

@@ -2,6 +2,7 @@
 // (connection.ts) and what it follows (watch.ts) make events, the views draw the model.
 
 import type { Client, ClientState, Status, StatuswireError, TruncationReason } from "@statuswire/client";
+import type { RunDeletion } from "../../client/src/stores/gap.ts";
 import { type Category, countCategory, isOn, listCategories, refuseCategory, switchCategory } from "./categories.ts";
 import { isDeletedBy } from "./status.ts";
 import { addEntry, clearEntries, emptyTimeline, type Entry, type Timeline } from "./timeline.ts";
@@ -77,7 +78,7 @@ export type Event =
   | { readonly type: "truncated"; readonly reason: TruncationReason }
   | { readonly type: "runs"; readonly client: Client; readonly hasRuns: boolean }
   /** `by` is the status that reports it. */
-  | { readonly type: "run deleted"; readonly by: Status }
+  | { readonly type: "run deleted"; readonly by: RunDeletion }
   /** The conversation was deleted, or access has ended. */
   | { readonly type: "lost" }
   | { readonly type: "clear" }
@@ -118,6 +119,11 @@ export function update(model: Model, event: Event): Model {
   }
 }
 
+/** All that is drawn, or will be after a pause. Some may repeat. */
+export function statusesOf({ timeline, pausedAt, latest }: Model): readonly Status[] {
+  return [...timeline.entries, ...(pausedAt?.entries ?? []), ...latest.values()].map(({ status }) => status);
+}
+
 /** The timeline to draw: the one of the moment of pausing, or the running one. */
 export function shownTimeline(model: Model): Timeline {
   return model.pausedAt ?? model.timeline;
@@ -150,7 +156,7 @@ function withoutContent(model: Model): Model {
   return { ...model, categories, timeline, pausedAt: model.pausedAt && timeline, latest: new Map(), gap: null };
 }
 
-function withoutRun(model: Model, by: Status): Model {
+function withoutRun(model: Model, by: RunDeletion): Model {
   const isKept = ({ status }: Entry): boolean => !isDeletedBy(status, by);
   const purged = (timeline: Timeline): Timeline => ({ ...timeline, entries: timeline.entries.filter(isKept) });
   const timeline = purged(model.timeline);

@@ -1,6 +1,7 @@
 // What the page reads out of a status, whoever has published it.
 
 import type { Status } from "@statuswire/client";
+import type { RunDeletion } from "../../client/src/stores/gap.ts";
 import { plain, shorten } from "../../client/src/element/words.ts";
 
 export { shorten };
@@ -19,7 +20,7 @@ export function progressOf({ metadata }: Pick<Status, "metadata">): Progress | n
 }
 
 /** Whether a status went with the run whose deletion another reports. */
-export const isDeletedBy = (status: Status, deletion: Status): boolean => status.run === deletion.run && status.sequence < deletion.sequence;
+export const isDeletedBy = (status: Status, deletion: RunDeletion): boolean => status.run === deletion.run && status.sequence < deletion.sequence;
 
 /** Of a run's event. The others are on the run's card, or of no interest to a person. */
 const eventDetails = ["title", "user", "value", "state"];

@@ -2,6 +2,7 @@
 // categories that are on, so that what was missed comes in the order of the stream.
 
 import { type Client, type Conversation, ConnectionError, type HistoryOptions, type Place, type Status, StatuswireError, type Subscription, UnavailableError, type Welcome } from "@statuswire/client";
+import { checkRuns, type RunDeletion } from "../../client/src/stores/gap.ts";
 import { Deletions, isLoss } from "../../client/src/stores/loss.ts";
 import type { Event } from "./model.ts";
 import { RunsWatch } from "./runs.ts";
@@ -17,6 +18,8 @@ export interface Left {
   readonly place?: Place | undefined;
   /** Without a place: the sequence at which the timeline began before a reload. */
   readonly start?: number | undefined;
+  /** What the page has drawn, also for earlier watches. */
+  readonly drawn: () => readonly Status[];
 }
 
 /** A subscription, from before it has begun on. */
@@ -40,14 +43,16 @@ export class Watch {
    * the server. The subscription brings nothing twice, so it waits here until the category is on.
    */
   readonly #held = new Map<string, readonly Status[]>();
+  readonly #drawn: Left["drawn"];
   #deletions = new Deletions();
 
-  constructor(client: Client, conversation: string, emit: (event: Event) => void, { on, place, start }: Left) {
+  constructor(client: Client, conversation: string, emit: (event: Event) => void, { on, place, start, drawn }: Left) {
     this.#client = client;
     this.#conversation = client.conversation(conversation);
     this.#emit = (event) => this.#ending.signal.aborted || emit(event);
     this.#on = on ?? [];
     this.#place = place;
+    this.#drawn = drawn;
     void this.#begin(on, start).catch((error: unknown) => this.#failed(error));
   }
 
@@ -93,9 +98,14 @@ export class Watch {
 
   /** Whichever categories are on. It shares the subscription of the list of runs. */
   #watchLosses(from: Place): void {
+    const holder = {
+      held: () => [...this.#drawn(), ...[...this.#held.values()].flat()],
+      onRunDeleted: (deletion: RunDeletion) => this.#deletions.add(deletion) && this.#forgetRun(deletion),
+    };
     const begun = this.#conversation.subscribe(["workflow"], {
       from,
-      onStatus: (status) => this.#forgetRun(status),
+      onStatus: (status) => this.#noteDeletion(status),
+      onTruncated: (gap) => void checkRuns(this.#client, gap, holder, this.#ending.signal),
       onDeleted: ({ lastSequence }) => this.#forgetUpTo(lastSequence),
       onEnd: (error) => isLoss(this.#client, error) && this.#failed(error),
       signal: this.#ending.signal,
@@ -191,7 +201,7 @@ export class Watch {
 
   #take(status: Status): void {
     const { category, sequence } = status;
-    this.#forgetRun(status);
+    this.#noteDeletion(status);
     if (this.#deletions.covers(status)) return;
     const isDelta = this.#runs?.isDelta(status); // the run's card shows it
     if (!this.#on.includes(category)) {
@@ -216,8 +226,11 @@ export class Watch {
   }
 
   /** Does nothing unless the status reports a deletion. */
-  #forgetRun(by: Status): void {
-    if (!this.#deletions.note(by)) return;
+  #noteDeletion(status: Status): void {
+    if (this.#deletions.note(status)) this.#forgetRun(status);
+  }
+
+  #forgetRun(by: RunDeletion): void {
     for (const [category, held] of this.#held) this.#held.set(category, held.filter((status) => !isDeletedBy(status, by)));
     this.#emit({ type: "run deleted", by });
   }

@@ -208,7 +208,7 @@ export class RunFollower extends Tracker {
     this.end(isHarmless ? undefined : error);
   }
 
-  /** A run that was there is missing. It stays in the view if it has only expired, or the server's data was reset. */
+  /** A run that was there is missing. It stays in the view if the history shows no deletion and no gap. */
   async #lose(error: unknown, signal: AbortSignal): Promise<void> {
     const deleted = this.#hasDeletionNotice
       ? "conversation"

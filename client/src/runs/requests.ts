@@ -184,21 +184,26 @@ export class RunRequests {
     }
   }
 
-  /** What the history after a place reports as deleted: the run, or its conversation. Nothing if it cannot be read. */
+  /**
+   * What the history after a place reports as deleted: a missing run, or its conversation. A gap counts as the
+   * run's deletion, whose event may have been in it. Nothing if the history cannot be read.
+   */
   async findDeletion(id: string, after: Place, signal: AbortSignal): Promise<"run" | "conversation" | undefined> {
     let found: "conversation" | undefined;
     const onDeleted = (): void => void (found = "conversation");
+    let hasGap = false;
+    const onTruncated = (): void => void (hasGap = true);
     try {
       for await (const status of this.#client
         .conversation(this.conversation)
-        .history({ categories: ["workflow"], after, signal, onDeleted })) {
+        .history({ categories: ["workflow"], after, signal, onDeleted, onTruncated })) {
         if (found) break;
         if (status.run === id && isDeletion(status)) return "run";
       }
     } catch {
       // The caller knows already that the run is missing.
     }
-    return found;
+    return found ?? (hasGap ? "run" : undefined);
   }
 
   async list(options: ListOptions, signal?: AbortSignal): Promise<RunPage> {

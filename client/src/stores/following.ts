@@ -8,6 +8,7 @@ import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
 import type { Subscription, SubscriptionState } from "../subscription.ts";
 import { accessArrived, isNotTheirs } from "./access.ts";
+import { checkRuns } from "./gap.ts";
 import { type Holder, isLoss, mayRegain, watchLosses } from "./loss.ts";
 import { MissingConversation } from "./missing.ts";
 import type { Site } from "./site.ts";
@@ -22,7 +23,7 @@ export interface Standing {
   retry(): void;
 }
 
-/** `onRunDeleted` is called only while the categories lack `workflow`, which has those events. */
+/** `onRunDeleted` is called only after a gap, or while the categories lack `workflow`, which has those events. */
 export interface Followed<M> extends Holder {
   onStatus(status: Status<M>): void;
   onTruncated(truncation: Truncation): void;
@@ -112,7 +113,8 @@ export class Following<M> implements Standing {
     const hasEvents = !this.#categories?.length || this.#categories.includes("workflow");
     if (hasEvents || this.#runSequence === undefined || this.#leaving.signal.aborted) return;
     // The subscription reports the other losses.
-    const holder = { onLost: () => {}, onDeleted: () => {}, onRunDeleted: this.#followed.onRunDeleted };
+    const { onRunDeleted, held } = this.#followed;
+    const holder = { onLost: () => {}, onDeleted: () => {}, onRunDeleted, held };
     this.#unwatch ??= watchLosses(this.#site.client, this.#conversation, this.#runSequence, holder);
   }
 
@@ -161,7 +163,10 @@ export class Following<M> implements Standing {
       from: this.#from ?? null,
       signal: this.#leaving.signal,
       onStatus: (status) => followed.onStatus(status),
-      onTruncated: (truncation) => followed.onTruncated(truncation),
+      onTruncated: (truncation) => {
+        followed.onTruncated(truncation);
+        void checkRuns(this.#site.client, truncation, followed, this.#leaving.signal);
+      },
       onDeleted: (deletion) => followed.onDeleted(deletion),
       onState: (state, reason) => {
         if (state !== "ended" && (!isAgain || state !== "catching up" || this.#subscription !== undefined)) this.#stands(state, reason);

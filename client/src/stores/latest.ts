@@ -86,8 +86,9 @@ export const latestOf = <M>(site: Site, conversation: string | undefined, catego
           dropDeleted();
           changed();
         },
-        onRunDeleted(event) {
-          if (deletions.note(event)) dropDeleted();
+        held: () => [...Object.values(latest), ...(progress ? [progress.status] : [])],
+        onRunDeleted(deletion) {
+          if (deletions.add(deletion)) dropDeleted();
           changed();
         },
         onLost: forget,

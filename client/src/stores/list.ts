@@ -3,6 +3,7 @@
 
 import type { Place } from "../recovery.ts";
 import type { Status } from "../status.ts";
+import type { RunDeletion } from "./gap.ts";
 import { Deletions } from "./loss.ts";
 
 export const isDelta = ({ append }: Status<unknown>): boolean => append !== undefined;
@@ -30,14 +31,19 @@ export class StatusList<M> {
     }
   }
 
-  /** If the status reports a run's deletion, that run's statuses are removed, also while the list is held. */
-  noteDeletion(status: Status<unknown>): void {
-    if (this.#deletions.note(status)) this.#dropDeleted();
+  /** All that it has, shown or not. Some may repeat. */
+  get statuses(): readonly Status<M>[] {
+    return [...this.#all, ...this.#unseen, ...(this.#held ?? [])];
+  }
+
+  /** The run's statuses are removed, also while the list is held. */
+  deleteRun(deletion: RunDeletion): void {
+    if (this.#deletions.add(deletion)) this.#dropDeleted();
   }
 
   /** False for a deleted status. */
   #admit(status: Status<M>): boolean {
-    this.noteDeletion(status);
+    if (this.#deletions.note(status)) this.#dropDeleted();
     return !this.#deletions.covers(status);
   }
 

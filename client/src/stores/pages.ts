@@ -179,8 +179,9 @@ class Reader<M> {
     this.#unwatch ??= watchLosses(this.#site.client, this.#conversation, after, {
       onLost: this.#restart,
       onDeleted: () => this.#restart(),
-      onRunDeleted: (event) => {
-        if (this.#deletions.note(event)) this.#changed();
+      held: () => [...this.#shown, ...this.#ahead],
+      onRunDeleted: (deletion) => {
+        if (this.#deletions.add(deletion)) this.#changed();
       },
     });
   }

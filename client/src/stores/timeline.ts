@@ -99,8 +99,9 @@ export class TimelineStore<M> implements Store<Timeline<M>> {
         list.deleteUpTo(lastSequence);
         changed();
       },
-      onRunDeleted(event) {
-        list.noteDeletion(event);
+      held: () => list.statuses,
+      onRunDeleted(deletion) {
+        list.deleteRun(deletion);
         changed();
       },
       onLost: () => {

@@ -20,12 +20,14 @@ import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
 import { TurnFollower } from "../../../client/dist/turns/follower.js";
 
+const maxPerSubject = 30;
+
 let server;
 let service;
 let publish;
 let count = 0;
 before(async () => {
-  server = await Server.start(undefined, "directory { kind: token }\n");
+  server = await Server.start(undefined, `directory { kind: token }\nretention { max_per_subject: ${maxPerSubject} }\n`);
   service = await server.service();
   publish = await server.publisher();
   await publish("other", "info", "kept"); // otherwise a purge looks like retention
@@ -315,4 +317,30 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     await first.sendMessage({ text: "last" });
     await allShow("ready", "last", "answer");
   });
+});
+
+test("a page drops a deleted run whose event has expired, and keeps the rest", MAY_HANG, async (t) => {
+  const { c, site, show, whileOffline } = await openPage(t);
+  for (const id of ["kept", "deleted"]) {
+    const run = await startRun(service, c, id);
+    await run.publish("tool", id);
+    await run.end("completed");
+  }
+  await service.request(`status.${c}.info`, JSON.stringify({ run: "never started", text: "ordinary" }));
+  const categories = ["tool", "info"];
+  const lists = [new TimelineStore(site, c), new TimelineStore(site, c, { categories }), pagesOf(site, c)].map(show);
+  const latest = show(latestOf(site, c, categories));
+  const runs = ["kept", "deleted"].map((id) => show(runOf(site, c, id)));
+  const textsOf = (statuses) => statuses.filter(({ category }) => categories.includes(category)).map(({ text }) => text);
+  const shows = async (texts, newest, ids) => {
+    for (const list of lists) await becomes(() => textsOf(list.get().statuses), texts);
+    await becomes(() => textsOf(Object.values(latest.get().latest)).toSorted(), newest);
+    await becomes(() => runs.map((store) => store.get().run?.id), ids);
+  };
+  await shows(["kept", "deleted", "ordinary"], ["deleted", "ordinary"], ["kept", "deleted"]);
+  await whileOffline(async () => {
+    await server.run("run", "delete", c, "deleted");
+    for (let i = 0; i <= maxPerSubject; i++) await publish(c, "workflow", "filler");
+  });
+  await shows(["kept", "ordinary"], ["ordinary"], ["kept", undefined]);
 });
