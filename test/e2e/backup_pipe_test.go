@@ -17,7 +17,7 @@ func TestBackupAndRestoreThroughPipes(t *testing.T) {
 	}
 	for _, source := range []string{"-", "/dev/stdin"} {
 		s.run(t, "conversation", "delete", "piped")
-		if got := s.command(t, saved.out, "restore", source, "--replace"); got.code != 0 {
+		if got := s.command(t, saved.out, "restore", source, "--replace", "--bring-back", "conversation:piped"); got.code != 0 {
 			t.Fatalf("restore %s: %+v", source, got)
 		}
 		if shown := s.run(t, "conversation", "show", "piped"); !strings.Contains(shown, "alice") {

@@ -92,6 +92,7 @@ func (l *lifecycleModel) create(conv int) {
 func (l *lifecycleModel) remove(conv int) {
 	l.log("delete %d", conv)
 	l.change(conv, func(c *modelConversation) {
+		c.everDeleted = true
 		_, err := l.app.admin.Delete(context.Background(), c.id)
 		l.dumpOnError(err)
 		c.exists, c.changed = false, l.round

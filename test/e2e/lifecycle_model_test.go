@@ -151,6 +151,7 @@ type modelUser struct {
 type modelConversation struct {
 	id           status.ConversationID
 	exists       bool
+	everDeleted  bool
 	members      [3]bool
 	everAdmitted [3]bool
 	lostAt       [3]time.Time // when each user last lost access; zero for never
@@ -842,6 +843,12 @@ func (l *lifecycleModel) checkMsg(b *modelClient, line wireLine, n int) {
 	}
 	var m struct{ Text string }
 	l.dumpOnError(json.Unmarshal(line.body, &m))
+	if m.Text == deletionText {
+		if !l.convs[w.conv].everDeleted {
+			l.fatal("the notice of a deletion that never was: %q", line.text)
+		}
+		return
+	}
 	s := l.texts[m.Text]
 	switch {
 	case s == nil || s.subject != line.subject || s.refused:

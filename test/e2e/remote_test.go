@@ -94,7 +94,7 @@ func TestCommandsWithRemoteServer(t *testing.T) {
 	operator.want(t, "backup "+file, 0, "wrote ")
 	operator.want(t, "conversation delete c2", 0, "deleted c2")
 	operator.want(t, "restore "+file, 1, "--replace")
-	operator.want(t, "restore --replace "+file, 0, "restored ")
+	operator.want(t, "restore --replace --bring-back conversation:c2 "+file, 0, "restored ")
 	operator.want(t, "conversation show c2", 0, "bob")
 
 	operator.want(t, "key create eye --role viewer", 0, "eye.nk")

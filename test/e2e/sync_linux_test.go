@@ -74,7 +74,7 @@ func TestAccessRemovalsAreSyncedBeforeReply(t *testing.T) {
 		{"conversation category retire c1 --category extra", "KV_directory"},
 		{"conversation import " + settingsFile(t, `{"id":"c1","owner":"carol"}`), "KV_directory"},
 		{"conversation delete c1", "KV_directory STATUS"},
-		{"restore --replace " + backup, "KV_directory STATUS"},
+		{"restore --replace --bring-back conversation:c1 " + backup, "KV_directory STATUS"},
 	} {
 		s.run(t, strings.Fields(c.command)...)
 		for stream := range strings.FieldsSeq(c.streams) {

@@ -190,6 +190,9 @@ func (p *requestProxy) forwardNATS(client net.Conn) {
 		if payload == nil {
 			return true
 		}
+		if line[0] == "HPUB" {
+			_, payload, _ = bytes.Cut(payload, []byte("\r\n\r\n"))
+		}
 		switch f, inbox := p.faultFor("", payload), line[2]; {
 		case f == nil:
 		case f.rejection == nil:

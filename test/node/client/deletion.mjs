@@ -209,7 +209,7 @@ describe("a deleted conversation", { concurrency: 4 }, () => {
     t.after(() => lasting.stop());
     await becomes(() => [text, awaited.current.state, lasting.current.state], ["old", "live", "live"]);
     await remove(c);
-    assert.equal((await closed).code, "run_not_found");
+    assert.match((await closed).code, /^(run_not_found|not_theirs)$/); // it may ask before it has a new token
     await becomes(() => [text, lasting.current.run], ["", undefined]);
     await (await startRun(service, c, "r")).append("answer", "new");
     await becomes(() => [text, lasting.current.state], ["new", "live"]);

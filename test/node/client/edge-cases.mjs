@@ -10,7 +10,7 @@ import { pagesOf } from "../../../client/dist/stores/pages.js";
 import { runListOf, runOf } from "../../../client/dist/stores/runs.js";
 import { Site } from "../../../client/dist/stores/site.js";
 import { TimelineStore } from "../../../client/dist/stores/timeline.js";
-import { accessInToken, applyAccess } from "../directory.mjs";
+import { applyAccess } from "../directory.mjs";
 import { MAY_HANG, until } from "../until.mjs";
 import { startRun } from "../worker.mjs";
 import { Server } from "./statuswire.mjs";
@@ -113,8 +113,7 @@ describe("released behaviour", { concurrency: true }, () => {
       await second.end("failed", { attempt: 2 });
       await allReach(followers, ({ state }) => state === "ended");
       await server.conversations.delete(c);
-      // A token still gives access to a deleted conversation.
-      const isGone = ({ run, reason }) => (accessInToken ? run === undefined && reason?.code === "run_not_found" : reason?.name === "AccessError");
+      const isGone = ({ run, reason }) => run === undefined && reason?.name === "AccessError";
       await allReach(followers, (view) => view.state === "ended" && isGone(view));
     });
   }
