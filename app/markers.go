@@ -55,6 +55,9 @@ func (a *App) startMarkerExpiry(context.Context) error {
 
 // expireMarkers removes the markers that were stored before a time.
 func (a *App) expireMarkers(ctx context.Context, before time.Time) error {
+	if err := a.engine.CheckSpace(); err != nil { // a purge can deadlock on a full disk
+		return err
+	}
 	return errors.Join(
 		a.expireDirectoryMarkers(ctx, before),
 		a.expireRevocationMarkers(ctx, before),
