@@ -23,7 +23,10 @@ for (const { id, title } of await get("conversations")) {
   section.querySelector("h2").textContent = title;
   section.querySelector("button").onclick = () => fetch(`conversations/${id}/report`, { method: "POST" });
   document.querySelector("main").append(section);
-  const clear = (why) => section.querySelector("ol").replaceChildren(why);
+  const clear = (why) => {
+    section.querySelector("ol").replaceChildren();
+    show(why);
+  };
   await client.conversation(id).subscribe(["progress"], {
     snapshot: true,
     onStatus: ({ text }) => show(text),

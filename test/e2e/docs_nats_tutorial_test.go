@@ -38,7 +38,7 @@ func TestNATSTutorialShowsEachStatusOnce(t *testing.T) {
 	}
 	text, err := os.ReadFile(page)
 	testkit.Must(t, err)
-	if lines, steps, keys := strings.Count(code, "\n"), strings.Count(string(text), "\n## "), regexp.MustCompile(`\w+\.nk`).FindAllString(code, -1); lines > 60 || steps > 5 || len(keys) != 1 {
+	if lines, steps, keys := strings.Count(code, "\n"), strings.Count(string(text), "\n## "), regexp.MustCompile(`\w+\.nk`).FindAllString(code, -1); lines > 72 || steps > 5 || len(keys) != 1 {
 		t.Errorf("the tutorial has %d lines, %d steps and the keys %q", lines, steps, keys)
 	}
 

@@ -34,7 +34,7 @@ test("a visit is not counted as a refusal", async (t) => {
   const record = (page) =>
     page.on("websocket", (socket) => socket.on("framereceived", ({ payload }) => (received += payload)));
   await openPage(t, browser, { url: await share(c, "r"), before: record });
-  await until(() => received.includes("latest.@"), "the client to try the latest feed");
+  await until(() => received.includes('"failed"'), "the page to get its run");
   const authorization = `Bearer ${await host.server.sign("outsider", 3_600)}`;
   await fetch(`${host.server.http}/v1/conversations/${c}/history`, { headers: { authorization } });
   const { admin } = JSON.parse(await readFile(`${host.server.data}/endpoints.json`, "utf8"));
