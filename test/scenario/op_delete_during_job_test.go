@@ -21,7 +21,7 @@ import (
 
 // It deletes a conversation of its own while a job writes to it, and gives the id to another user. Nobody stops the
 // job, its retry or a pending publish, and the former owner keeps a token.
-var _ = operations.add("delete during a job", operation{weight: 2, run: func(a *actor) {
+var _ = operations.add("delete during a job", operation{weight: 1, run: func(a *actor) {
 	a.inBackground((*actor).deleteDuringJob)
 }})
 
@@ -59,7 +59,7 @@ func (a *actor) deleteDuringJob() {
 	if isAway {
 		a.setUnreachable(l, true)
 		former.Go(func() { a.publishOnce(ctx, library, l, id) })
-		a.sleep(time.Second) // an age lacks the time that its request is on the way
+		a.sleep(2 * maxStall) // an age lacks the time that its request is on the way, and Node.js can lag by seconds here
 	}
 	a.change(id, http.MethodDelete, "/conversations/"+id, nil)
 	a.resolveDoubt()
