@@ -235,7 +235,7 @@ func TestNATSConfDeniesSubjectsOfOtherUsers(t *testing.T) {
 			subscribe: []string{">", "status.*.*", "edge.*.*", "_INBOX.>"},
 		},
 		"DIRECTORY_KEY": {
-			publish:   []string{"$JS.API.INFO", "$JS.API.CONSUMER.CREATE.KV_directory", "$JS.API.STREAM.MSG.GET.KV_keys", "status.c1.engine", "$JS.API.DIRECT.GET.STATUS", "$JS.API.CONSUMER.CREATE.STATUS", "$JS.API.STREAM.DELETE.KV_directory", "$JS.API.STREAM.PURGE.KV_directory"},
+			publish:   []string{"$JS.API.INFO", "$JS.API.CONSUMER.CREATE.KV_directory", "$JS.API.STREAM.MSG.GET.KV_keys", "status.c1.engine", "$JS.API.DIRECT.GET.STATUS", "$JS.API.CONSUMER.CREATE.STATUS", "$JS.API.STREAM.DELETE.KV_directory", "$JS.API.STREAM.PURGE.KV_keys"},
 			subscribe: []string{">", "$KV.>", "status.*.*", "_INBOX.>"},
 		},
 		"PRESENCE_KEY": {
