@@ -15,8 +15,6 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-const deletionText = "The conversation was deleted."
-
 // noticePage is a page on any transport.
 type noticePage struct {
 	transportClient

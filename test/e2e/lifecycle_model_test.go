@@ -148,6 +148,8 @@ type modelUser struct {
 	maxChanges int
 }
 
+const deletionText = "The conversation was deleted."
+
 type modelConversation struct {
 	id           status.ConversationID
 	exists       bool
