@@ -110,7 +110,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
   #told: readonly [SubscriptionState, StatuswireError | undefined] | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #refresher: ReturnType<typeof setTimeout> | undefined;
-  #needsToken = false; // a deletion has revoked the id for the current one, and no new SUB was sent since
+  #tokenTries = 0; // how many new tokens it may still try after a deletion
   #ended = false;
 
   constructor(context: Context, conversation: string, categories: readonly string[] | undefined, options: SubscribeOptions) {
@@ -307,12 +307,13 @@ export class StatusSubscription implements Participant, Listener, Changing {
   }
 
   #noteDeletion(): void {
-    this.#needsToken = this.#context.noteDeletion();
+    // The deletion goes on after its notice, so it can revoke the first new token too.
+    this.#tokenTries = this.#context.noteDeletion() ? 2 : 0;
   }
 
   /** A new SUB that is refused brings a new token. */
   #failureOf(error: StatuswireError): Failure {
-    const again = error instanceof AccessError && this.#needsToken ? "always" : againOf(error);
+    const again = error instanceof AccessError && this.#tokenTries > 0 ? "always" : againOf(error);
     return { error, again, ahead: error.kind === "ahead_of_stream", retryAfterMillis: error.retryAfterMillis };
   }
 
@@ -336,7 +337,7 @@ export class StatusSubscription implements Participant, Listener, Changing {
     switch (action.type) {
       case "subscribe":
         this.#isResumed = true;
-        this.#needsToken = false;
+        this.#tokenTries = Math.max(this.#tokenTries - 1, 0);
         for (const subject of this.#subjects) this.#awaited.add(subject);
         for (const subject of this.#subjects) this.#context.feeds.listen(subject, this);
         break;

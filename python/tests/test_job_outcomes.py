@@ -199,8 +199,12 @@ class Script:
             case ["get"]:
                 await settled(job.get())
             case ["ask_until", other]:
-                threading.Thread(target=self.act_once_waiting, args=[other]).start()
-                await settled(job.ask("Go?"))
+                acting = threading.Thread(target=self.act_once_waiting, args=[other])
+                acting.start()
+                try:
+                    await settled(job.ask("Go?"))
+                finally:
+                    acting.join(MAY_HANG)
             case ["stop"]:
                 await settled(asyncio.sleep(MAY_HANG) if self.is_async else until(job.check))
             case ["step", actions]:
