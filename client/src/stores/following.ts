@@ -118,7 +118,7 @@ export class Following<M> implements Standing {
     this.#unwatch ??= watchLosses(this.#site.client, this.#conversation, this.#runSequence, holder);
   }
 
-  /** If access returns, it begins anew. */
+  /** If access returns, it restarts. */
   #forget(error: StatuswireError): void {
     this.#unwatch?.();
     this.#from = this.#subscription = this.#runSequence = this.#unwatch = undefined;
