@@ -19,6 +19,8 @@ type follower struct{}
 
 func (follower) Clustered() bool { return true }
 
+func (follower) SyncsBeforeReply() bool { return true }
+
 func (follower) SyncReplica(string) (durable.Replica, error) { return durable.Replica{Quorum: 2}, nil }
 
 func TestSyncFailsWhileLeaderDoesNotReply(t *testing.T) {

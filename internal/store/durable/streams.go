@@ -37,6 +37,8 @@ type Replica struct {
 // Node is the local server.
 type Node interface {
 	Clustered() bool
+	// SyncsBeforeReply is false if the operator has chosen speed.
+	SyncsBeforeReply() bool
 	// SyncReplica syncs this node's files of a stream.
 	SyncReplica(stream string) (Replica, error)
 }

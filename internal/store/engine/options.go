@@ -41,6 +41,9 @@ type Options struct {
 	// a *streams.ShrinkError. In a cluster, where nodes may have different settings, it instead
 	// keeps the stream's limit and logs that.
 	AllowShrink bool
+	// RepliesBeforeSync acknowledges writes without waiting for the disk, so a power cut can lose them.
+	// Removals of access are still synced.
+	RepliesBeforeSync bool
 	// Webhooks creates the stream WEBHOOKS. Without it, an existing one is left as it is.
 	Webhooks bool
 	// NativeWebSocket allows a websocket block in Config, which enables nats-server's own
