@@ -41,6 +41,7 @@ func (a *App) startDirectory(ctx context.Context) error {
 	a.directoryBucket = kv.New(nc, kv.Options{
 		CheckWritable: a.storageCheck(engine.BucketStream(engine.BucketDirectory)),
 		Sync:          a.durable.Sync,
+		Commit:        a.durable.Commit,
 		Enforce:       a.enforcer(engine.BucketDirectory),
 		IsCutOff:      a.isCutOff,
 		Peers:         clusteradmin.PeerWriters(a.peers, engine.BucketDirectory),

@@ -187,13 +187,18 @@ func readText(v any) (string, error) {
 	return s, nil
 }
 
-func boolean(to ...field[bool]) kind {
+func boolean(to ...field[bool]) kind { return booleanWith(true, to...) }
+
+// negated is for a setting whose default is true. false sets the field to true.
+func negated(to ...field[bool]) kind { return booleanWith(false, to...) }
+
+func booleanWith(yes bool, to ...field[bool]) kind {
 	return scalar("true or false", func(v any) (bool, error) {
 		b, ok := v.(bool)
 		if !ok {
 			return false, errInvalidValue
 		}
-		return b, nil
+		return b == yes, nil
 	}, to...)
 }
 

@@ -38,6 +38,7 @@ func settings() []setting {
 			func(o *o) *bool { return &o.Engine.NativeWebSocket },
 			func(o *o) *bool { return &o.Callout.NativeWebSocket })},
 		{"native_inbox", choice("user", "token", func(o *o) *bool { return &o.Callout.NativeInboxPerToken })},
+		{"sync_before_reply", negated(func(o *o) *bool { return &o.Engine.RepliesBeforeSync })},
 
 		{"tls.cert_file", path(func(o *o) *string { return &o.TLS.Cert })},
 		{"tls.key_file", path(func(o *o) *string { return &o.TLS.Key })},

@@ -1,6 +1,10 @@
 package durable
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"sync"
+)
 
 // Commit returns when the messages that the stream acknowledged before the call would survive a power
 // cut. Concurrent calls share one sync. It does nothing if the operator has chosen speed.
@@ -8,8 +12,72 @@ func (s *Streams) Commit(ctx context.Context, stream string) error {
 	if !s.node.SyncsBeforeReply() {
 		return nil
 	}
-	return s.Sync(ctx, stream)
+	r := s.roundsOf(stream).join()
+	select {
+	case <-r.done:
+		return r.err
+	case <-ctx.Done():
+		return fmt.Errorf("sync stream %s: %w", stream, ctx.Err())
+	}
 }
 
 // CommitsStatuses reports whether statuses and deltas wait for Commit. In a cluster, a majority suffices.
 func (s *Streams) CommitsStatuses() bool { return s.node.SyncsBeforeReply() && !s.node.Clustered() }
+
+func (s *Streams) roundsOf(stream string) *rounds {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.rounds[stream] == nil {
+		s.rounds[stream] = &rounds{sync: func() error {
+			if s.node.Clustered() {
+				return s.Sync(context.Background(), stream)
+			}
+			return s.node.SyncAppended(stream)
+		}}
+	}
+	return s.rounds[stream]
+}
+
+// rounds runs one sync at a time, for all who have joined before it begins.
+type rounds struct {
+	sync func() error
+
+	mu        sync.Mutex
+	next      *round // nil if nobody waits for it
+	isRunning bool
+}
+
+type round struct {
+	done chan struct{}
+	err  error
+}
+
+func (r *rounds) join() *round {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.next == nil {
+		r.next = &round{done: make(chan struct{})}
+	}
+	if !r.isRunning {
+		r.isRunning = true
+		go r.run()
+	}
+	return r.next
+}
+
+// run returns when nobody waits.
+func (r *rounds) run() {
+	for current := r.take(); current != nil; current = r.take() {
+		current.err = r.sync()
+		close(current.done)
+	}
+}
+
+func (r *rounds) take() *round {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	current := r.next
+	r.next = nil
+	r.isRunning = current != nil
+	return current
+}

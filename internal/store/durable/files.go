@@ -1,7 +1,7 @@
 // Package durable syncs a stream's acknowledged writes to disk on demand. nats-server has a
-// single sync_interval for all streams and no API to sync one. Files therefore syncs the
-// server's files through its own file descriptors, and Streams does so on a majority of a
-// cluster's nodes.
+// single sync_interval for all streams and no API to sync one. Files and Tail therefore sync the
+// server's files through their own file descriptors, and Streams does so on a majority of a
+// cluster's nodes. See ADR 0065.
 package durable
 
 import (
@@ -89,24 +89,30 @@ func syncAll(paths map[string]bool) (err error) {
 // SyncPath syncs one file, or one directory where the file system can do that.
 func SyncPath(path string) error {
 	info, err := os.Stat(path)
-	if err != nil {
+	if err != nil || info.IsDir() && runtime.GOOS == "windows" {
 		return err
 	}
-	mode := os.O_RDONLY
-	if runtime.GOOS == "windows" {
-		if info.IsDir() {
-			return nil
-		}
-		mode = os.O_RDWR
-	}
-	file, err := os.OpenFile(path, mode, 0)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	err = file.Sync()
+	_, err = syncFile(path)
 	if info.IsDir() && (errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)) {
 		return nil
 	}
 	return err
+}
+
+// syncFile describes the file as it was before the sync.
+func syncFile(path string) (fs.FileInfo, error) {
+	mode := os.O_RDONLY
+	if runtime.GOOS == "windows" {
+		mode = os.O_RDWR
+	}
+	file, err := os.OpenFile(path, mode, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return info, file.Sync()
 }

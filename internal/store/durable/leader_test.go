@@ -21,6 +21,8 @@ func (follower) Clustered() bool { return true }
 
 func (follower) SyncsBeforeReply() bool { return true }
 
+func (follower) SyncAppended(string) error { return nil }
+
 func (follower) SyncReplica(string) (durable.Replica, error) { return durable.Replica{Quorum: 2}, nil }
 
 func TestSyncFailsWhileLeaderDoesNotReply(t *testing.T) {

@@ -3,6 +3,7 @@ package durable
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
@@ -41,19 +42,24 @@ type Node interface {
 	SyncsBeforeReply() bool
 	// SyncReplica syncs this node's files of a stream.
 	SyncReplica(stream string) (Replica, error)
+	// SyncAppended syncs the newest messages of a stream on a single server.
+	SyncAppended(stream string) error
 }
 
 // Streams syncs streams wherever they are stored. Safe for concurrent use.
 type Streams struct {
 	node  Node
 	peers *peers.Peers
+
+	mu     sync.Mutex
+	rounds map[string]*rounds // by stream
 }
 
 // NewStreams returns a Streams and registers its handler for the other nodes' requests. Call it
 // before p starts.
 func NewStreams(node Node, p *peers.Peers) *Streams {
 	peers.Handle(p, syncKind, func(_ context.Context, stream string) (Replica, error) { return node.SyncReplica(stream) })
-	return &Streams{node, p}
+	return &Streams{node: node, peers: p, rounds: map[string]*rounds{}}
 }
 
 // Sync returns when every write to the stream that was acknowledged before the call is on disk: in

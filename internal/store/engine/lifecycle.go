@@ -198,6 +198,7 @@ func (e *Engine) Stop(ctx context.Context) error {
 		e.tasks.Cancel()
 		go func() { // exits when the server has stopped
 			defer close(e.stopped)
+			defer e.closeStreamFiles()
 			defer e.power.Close(wasRunning)
 			defer e.tasks.Stop()
 			for _, nc := range conns {

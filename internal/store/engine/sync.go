@@ -11,14 +11,11 @@ import (
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
 
-// writebackAge is the age by which the operating system has certainly flushed a file. Linux
-// does so after 30 s.
-const writebackAge = 10 * time.Minute
-
 // streamFiles tracks this node's files of one stream.
 type streamFiles struct {
 	account     string
 	log, blocks durable.Files
+	tail        durable.Tail
 }
 
 // newStreamFiles returns the files of every stream, by its name.
@@ -66,9 +63,27 @@ func (e *Engine) SyncReplica(name string) (r durable.Replica, err error) {
 	return r, files.blocks.Sync(e.storeDir().streamDir(files.account, name))
 }
 
+// SyncsBeforeReply implements durable.Node.
+func (e *Engine) SyncsBeforeReply() bool { return !e.opts.RepliesBeforeSync }
+
+// SyncAppended implements durable.Node. Like SyncReplica, it relies on the write to the block.
+func (e *Engine) SyncAppended(name string) error {
+	files := e.files[name]
+	if files == nil {
+		return fmt.Errorf("unknown stream %q", name)
+	}
+	return files.tail.Sync(e.storeDir().streamDir(files.account, name))
+}
+
+func (e *Engine) closeStreamFiles() {
+	for _, files := range e.files {
+		files.tail.Close()
+	}
+}
+
 // syncStore syncs all streams. nats-server never syncs their configuration, their blocks at
 // shutdown, or the blocks left by a killed process.
 func (e *Engine) syncStore() error {
-	files := durable.Files{Since: time.Now().Add(-writebackAge)}
+	files := durable.Files{Since: time.Now().Add(-durable.WritebackAge)}
 	return files.Sync(filepath.Join(e.storeDir().Dir, server.JetStreamStoreDir))
 }

@@ -31,6 +31,8 @@ type Options struct {
 	CheckWritable func() error
 	// Sync returns when the acknowledged writes to a stream are on disk. Default: no sync.
 	Sync func(ctx context.Context, stream string) error
+	// Commit replaces Sync and Enforce for a change that keeps access. Default: no sync.
+	Commit func(ctx context.Context, stream string) error
 	// Enforce returns when a revision is in effect on every node. It is called after Sync, except for
 	// a change of Entry.Cutoff. Default: it returns at once.
 	Enforce func(ctx context.Context, revision uint64) error

@@ -42,8 +42,9 @@ type Decision[T any] struct {
 	// Cutoff, if set, replaces Entry.Cutoff. With Delete it amends a delete marker, and so begins no new
 	// generation.
 	Cutoff string
-	// SkipSync leaves the write to the periodic sync. It is for frequent changes that do not
-	// revoke access.
+	// KeepsAccess is true if nobody loses access. The change then waits only for Options.Commit.
+	KeepsAccess bool
+	// SkipSync leaves the write to the periodic sync. It is for changes that nobody has asked for.
 	SkipSync bool
 }
 

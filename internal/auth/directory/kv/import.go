@@ -89,7 +89,7 @@ func importDecision(c directory.Conversation, e *entry) (decision, directory.Res
 		return decision{}, directory.Failed, err
 	}
 	if e.State != kvcache.Live {
-		return decision{Write: true, Next: withCreatedTime(c), SkipSync: true}, directory.Created, nil
+		return decision{Write: true, Next: withCreatedTime(c), KeepsAccess: true}, directory.Created, nil
 	}
 	if c.Created.IsZero() {
 		c.Created = e.Value.Created

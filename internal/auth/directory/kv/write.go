@@ -28,7 +28,7 @@ func (d *Directory) Create(ctx context.Context, c directory.Conversation) error 
 			if e.State == kvcache.Live {
 				return decision{}, fmt.Errorf("%w: %q", directory.ErrExists, c.ID)
 			}
-			return decision{Write: true, Next: c, SkipSync: true}, cmp.Or(checkNotCorrupt(c.ID, e), d.checkReuse(r, e))
+			return decision{Write: true, Next: c, KeepsAccess: true}, cmp.Or(checkNotCorrupt(c.ID, e), d.checkReuse(r, e))
 		})
 		if err != errNotPurged {
 			return err
@@ -159,9 +159,9 @@ func (d *Directory) update(ctx context.Context, id status.ConversationID, effect
 		}
 		next, err := change(e.Value)
 		if err != nil || next.Equal(e.Value) {
-			return decision{Next: next, SkipSync: effect == addsAccess}, err
+			return decision{Next: next, KeepsAccess: effect == addsAccess}, err
 		}
-		return decision{Write: true, Next: next, SkipSync: effect == addsAccess}, next.ValidateChange(e.Value)
+		return decision{Write: true, Next: next, KeepsAccess: effect == addsAccess}, next.ValidateChange(e.Value)
 	})
 }
 
