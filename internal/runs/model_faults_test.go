@@ -2,6 +2,7 @@ package runs_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -68,11 +69,23 @@ func (x *modelTest) deleteConversation() {
 		statusErr, _ := errors.AsType[*status.Error](x.Delete(x.t.Context(), x.c))
 		return statusErr
 	}), nil)
-	for _, m := range x.runs {
+	for i, m := range x.runs {
 		if last := x.webhooks.last(m.id); m.openRunError() == nil && (last.Kind != "ended" || last.State != status.RunFailed) {
 			x.t.Fatalf("%s: the last webhook of %s is %+v", x.c, m.id, last)
 		}
+		if m.state == "" {
+			continue
+		}
+		x.check("a delta of a deleted run", x.publish("engine", delta(m.id, "p0", "late", "text")), status.ErrRunDeleted)
+		// New work has a new id.
+		x.deleted++
+		m.id = fmt.Sprint("job.new:", x.deleted)
+		m.events = nil
 		m.forget()
+		if x.file != nil { // a restore does not bring the deleted run back
+			*x.saved[i] = *m
+			x.saved[i].forget()
+		}
 	}
 }
 

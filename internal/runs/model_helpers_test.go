@@ -87,6 +87,7 @@ type modelTest struct {
 	random   *rand.Rand
 	runs     []*modelRun
 	archived bool // ended runs may have forgotten their ids
+	deleted  int  // how many ids were replaced
 	backups  *backups
 	file     []byte      // the latest backup
 	saved    []*modelRun // the runs in it

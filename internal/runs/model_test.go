@@ -32,7 +32,7 @@ func TestRandomOperationsMatchModel(t *testing.T) {
 		testkit.Must(s.t, s.Delete(t.Context(), s.c))
 	}
 	testkit.Eventually(t, "the watermark is deleted", func() bool { return s.count(watermarkSubject) == 0 })
-	if n := s.countRunsMessages(); n != 0 {
+	if n := s.countRunsMessages() - s.count("run.~deleted.>"); n != 0 {
 		t.Errorf("%d messages are left of deleted runs", n)
 	}
 }

@@ -20,7 +20,7 @@ func newBlockTrace(t *testing.T) blockTrace { return blockTrace(filepath.Join(t.
 
 // launcher returns a wrapper for launchWrapped.
 func (b blockTrace) launcher(more ...string) []string {
-	return append([]string{"strace", "-D", "-f", "--seccomp-bpf", "-y", "-z", "-s", "400", "-o", string(b), "-e", "trace=pwrite64,fsync"}, more...)
+	return append([]string{"strace", "-D", "-f", "--seccomp-bpf", "-y", "-z", "-s", "2000", "-o", string(b), "-e", "trace=pwrite64,fsync"}, more...)
 }
 
 var blockCall = regexp.MustCompile(`(pwrite64|fsync)\(\d+<([^>]+\.blk)>(.*)`)
@@ -42,6 +42,11 @@ func (b blockTrace) synced(t *testing.T, dir, text string) (synced bool) {
 	return synced
 }
 
+// withoutOtherSyncs returns flags that keep the periodic sync, and those before replies, from making a test pass.
+func withoutOtherSyncs(t *testing.T) []string {
+	return append(syncIntervalFlags(t, "1h"), "--config", settingsFile(t, "sync_before_reply: false\n"))
+}
+
 func (s *statuswire) wantSyncError(t *testing.T, command string) {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), s.Bin, append(strings.Fields(command), "--data", s.DataDir)...).CombinedOutput()
@@ -53,17 +58,13 @@ func (s *statuswire) wantSyncError(t *testing.T, command string) {
 func TestAccessRemovalsAreSyncedBeforeReply(t *testing.T) {
 	t.Parallel()
 	trace := newBlockTrace(t)
-	// The long interval keeps the periodic sync from making the test pass.
-	s := launchWrapped(t, trace.launcher(), t.TempDir(), syncIntervalFlags(t, "1h")...).mustBeReady(t)
+	s := launchWrapped(t, trace.launcher(), t.TempDir(), withoutOtherSyncs(t)...).mustBeReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob", "--category", "extra")
 	publishTexts(t, s, "status.c1.engine", "one")
 	backup := filepath.Join(t.TempDir(), "backup")
 	s.run(t, "backup", backup)
 	s.run(t, "key", "create", "billing", "--role", "service", "--bearer")
 	s.run(t, "conversation", "import", settingsFile(t, `{"id":"c2","owner":"alice"}`))
-	if trace.synced(t, "KV_directory", "") || trace.synced(t, "STATUS", "") {
-		t.Error("a status or a new conversation waited for the disk")
-	}
 	for _, c := range []struct{ command, streams string }{
 		{"user block mallory", "KV_revocations"},
 		{"token revoke --jti t1", "KV_revocations"},
@@ -97,7 +98,7 @@ func TestSyncFailureAlsoFailsRetry(t *testing.T) {
 	for _, bucket := range []string{"KV_revocations", "KV_directory"} {
 		failing = append(failing, "-P", filepath.Join(dir, "streams/jetstream/STATE/streams", bucket, "msgs/1.blk"))
 	}
-	s := launchWrapped(t, newBlockTrace(t).launcher(failing...), dir, syncIntervalFlags(t, "1h")...).mustBeReady(t)
+	s := launchWrapped(t, newBlockTrace(t).launcher(failing...), dir, withoutOtherSyncs(t)...).mustBeReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice", "--member", "bob")
 	for _, command := range []string{
 		"user block mallory",

@@ -25,7 +25,7 @@ func (n *clusterNode) postponeSyncs(t *testing.T) {
 func TestStatusesAreSyncedWithoutRequest(t *testing.T) {
 	t.Parallel()
 	trace := newBlockTrace(t)
-	s := launchWrapped(t, trace.launcher(), t.TempDir()).mustBeReady(t)
+	s := launchWrapped(t, trace.launcher(), t.TempDir(), "--config", settingsFile(t, "sync_before_reply: false\n")).mustBeReady(t)
 	s.run(t, "conversation", "create", "c1", "--owner", "alice")
 	publishTexts(t, s, "status.c1.engine", "one")
 	testkit.Eventually(t, "the status and the conversation are synced", func() bool {
@@ -37,7 +37,7 @@ func TestStatusesAreSyncedWithoutRequest(t *testing.T) {
 func TestDeletionSyncsRuns(t *testing.T) {
 	t.Parallel()
 	trace := newBlockTrace(t)
-	s := launchWrapped(t, trace.launcher(), t.TempDir(), syncIntervalFlags(t, "1h")...).mustBeReady(t)
+	s := launchWrapped(t, trace.launcher(), t.TempDir(), withoutOtherSyncs(t)...).mustBeReady(t)
 	// This run keeps the block from being removed.
 	newHTTPPublisher(t, s, "kept").mustRun(t, "PUT", "r", "")
 	newHTTPPublisher(t, s, "deleted").mustRun(t, "PUT", "r", "")

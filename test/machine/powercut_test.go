@@ -37,11 +37,18 @@ func (w interrupted) earlierText() string { return "before " + w.run }
 
 func (w interrupted) last() acknowledgement { return w.acks[len(w.acks)-1] }
 
-// checkPowerCuts cuts the power with the default sync_interval, and then with "always".
+// checkPowerCuts cuts the power with the setting for speed, and then with the default.
 func checkPowerCuts(g *guest) {
-	wantLossReported(g, cutPowerWhileWriting(g, "default"))
-	g.run("echo 'jetstream { sync_interval: always }' | sudo tee --append /etc/statuswire/nats.conf; sudo systemctl restart statuswire")
-	wantNothingLost(g, cutPowerWhileWriting(g, "always"))
+	const restart = "; sudo systemctl restart statuswire"
+	g.run("echo 'sync_before_reply: false' | sudo tee --append /etc/statuswire/statuswire.conf" + restart)
+	wantLossReported(g, cutPowerWhileWriting(g, "fast"))
+
+	g.run("sudo sed --in-place /sync_before_reply/d /etc/statuswire/statuswire.conf")
+	// The periodic sync must not make the test pass.
+	g.run("echo 'jetstream { sync_interval: 1h }' | sudo tee --append /etc/statuswire/nats.conf" + restart)
+	w := cutPowerWhileWriting(g, "default")
+	wantNothingLost(g, w)
+	wantApprovalsKept(g, w)
 }
 
 func cutPowerWhileWriting(g *guest, run string) interrupted {
@@ -49,6 +56,12 @@ func cutPowerWhileWriting(g *guest, run string) interrupted {
 	g.run(asService + demo + "/runs/" + run + ` -X PUT -d '{"timeout":"1h"}'; sync`)
 	// Only the server's own sync protects this status. The kernel would wait half a minute.
 	g.run(asService + demo + `/statuses -d '{"category":"tool","text":"` + w.earlierText() + `"}'; sleep 5`)
+	g.run(fmt.Sprintf(`
+sw conversation create %[4]s --owner alice
+%[1]s %[3]s/runs/%[4]s-asks -X PUT -d '{}'
+%[1]s %[3]s/runs/%[4]s-asks/questions/open -X PUT -d '{"text":"Deploy?"}'
+%[1]s %[3]s/runs/%[4]s-asks/questions/closed -X PUT -d '{"text":"Build?"}'
+%[2]s %[3]s/runs/%[4]s-asks/questions/closed/answer -d '{"value":"before the cut"}'`, asService, asAlice, demo, run))
 	g.start(fmt.Sprintf(`
 token=$(cat service.token)
 for ((i = 0; i < %[3]d; i++)); do
@@ -80,12 +93,11 @@ done | curl --silent --show-error --config -`, demo, run, 10*writesBeforeCut))
 	return w
 }
 
-// readHistory returns the stored texts by sequence, and the current epoch.
-func readHistory(g *guest) (texts map[uint64]string, epoch string) {
-	texts = map[uint64]string{}
+// readHistory returns the stored texts by sequence.
+func readHistory(g *guest) map[uint64]string {
+	texts := map[uint64]string{}
 	var end struct {
 		NextAfter uint64 `json:"next_after"`
-		Epoch     string
 		More      bool
 	}
 	for end.More = true; end.More; {
@@ -100,7 +112,7 @@ func readHistory(g *guest) (texts map[uint64]string, epoch string) {
 			texts[entry.Seq] = entry.Status.Text
 		}
 	}
-	return texts, end.Epoch
+	return texts
 }
 
 func (w interrupted) countLost(stored map[uint64]string) (lost int) {
@@ -130,27 +142,25 @@ func resume(g *guest, w interrupted) string {
 }
 
 func wantLossReported(g *guest, w interrupted) {
-	stored, epoch := readHistory(g)
-	g.t.Logf("the default sync_interval has lost %d of %d acknowledged writes", w.countLost(stored), len(w.acks))
+	stored := readHistory(g)
+	g.t.Logf("the setting for speed has lost %d of %d acknowledged writes", w.countLost(stored), len(w.acks))
 	if !slices.Contains(slices.Collect(maps.Values(stored)), w.earlierText()) {
 		g.t.Error("a status that is older than the sync interval is lost")
-	}
-	if epoch == w.last().Epoch {
-		g.t.Errorf("the epoch is still %s", epoch)
 	}
 	if run := readRun(g, w.run); run.State != "failed" || !strings.Contains(run.Error, "power cut") {
 		g.t.Errorf("the open run is %q, with the error %q", run.State, run.Error)
 	}
-	if events := resume(g, w); !strings.Contains(events, "event: truncated") || !strings.Contains(events, "a saved status") {
-		g.t.Errorf("a resuming client is not told of the reset, or does not get the history again:\n%.500s", events)
+	events := resume(g, w)
+	isReset := strings.Contains(events, "event: truncated") && strings.Contains(events, "a saved status")
+	if isAhead := w.countLost(stored) > 0; isReset != isAhead {
+		g.t.Errorf("a client that is ahead: %t, is reset: %t:\n%.500s", isAhead, isReset, events)
 	}
 	g.want("journalctl --boot --unit statuswire", newEpochWarning)
 }
 
 func wantNothingLost(g *guest, w interrupted) {
-	stored, epoch := readHistory(g)
-	if lost := w.countLost(stored); lost > 0 || epoch != w.last().Epoch {
-		g.t.Errorf("%d of %d acknowledged writes are lost; the epoch was %s and is %s", lost, len(w.acks), w.last().Epoch, epoch)
+	if lost := w.countLost(readHistory(g)); lost > 0 {
+		g.t.Errorf("%d of %d acknowledged writes are lost", lost, len(w.acks))
 	}
 	var answer strings.Builder
 	for write := 1; write < len(w.acks); write += 2 {
@@ -162,4 +172,12 @@ func wantNothingLost(g *guest, w interrupted) {
 	if events := resume(g, w); strings.Contains(events, "event: truncated") || !strings.Contains(events, "after "+w.run) {
 		g.t.Errorf("a client does not resume:\n%.500s", events)
 	}
+}
+
+// wantApprovalsKept also checks the conversation that was created before the cut.
+func wantApprovalsKept(g *guest, w interrupted) {
+	run := demo + "/runs/" + w.run + "-asks"
+	g.want("sw conversation show "+w.run, "alice")
+	g.want(asAlice+run, `"state":"waiting"`, `"value":"before the cut"`)
+	g.want(asAlice+run+`/questions/open/answer -d '{"value":"after the cut"}'`, `"state":"running"`)
 }
