@@ -255,7 +255,11 @@ export class RunFollower extends Tracker {
   #getWithoutText(signal: AbortSignal): Promise<Run | undefined> {
     return this.persist(() => this.#requests.get(this.#id, false, signal), signal).then(
       ({ run }) => run,
-      () => undefined,
+      (error: unknown) => {
+        // Another request would count toward the user's limit, which could then hide the loss.
+        if (!signal.aborted && isLoss(this.host.client, error)) this.end(error);
+        return undefined;
+      },
     );
   }
 

@@ -6,6 +6,7 @@ import { unlessAborted } from "../deferred.ts";
 import { RequestError, StatuswireError } from "../errors.ts";
 import type { Place } from "../recovery.ts";
 import { fieldsOf } from "../status.ts";
+import { isNotTheirs } from "../stores/access.ts";
 import { hasCode, runCodeOf } from "./codes.ts";
 import { checkId, isRunId } from "./ids.ts";
 import {
@@ -200,8 +201,9 @@ export class RunRequests {
         if (found) break;
         if (status.run === id && isDeletion(status)) return "run";
       }
-    } catch {
-      // The caller knows already that the run is missing.
+    } catch (error) {
+      // Access ends with a deletion. After any other error, the caller still knows that the run is missing.
+      if (isNotTheirs(error)) return "conversation";
     }
     return found ?? (hasGap ? "run" : undefined);
   }

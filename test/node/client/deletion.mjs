@@ -344,3 +344,24 @@ test("a page drops a deleted run whose event has expired, and keeps the rest", M
   });
   await shows(["kept", "ordinary"], ["ordinary"], ["kept", undefined]);
 });
+
+test("an ended run leaves at the first refusal, although the user's limit would reject another request", MAY_HANG, async (t) => {
+  const { c, site, show } = await openPage(t);
+  await (await startRun(service, c, "done")).end("completed");
+  const done = show(runOf(site, c, "done"));
+  await becomes(() => done.get().run?.state, "completed");
+  const { client } = site;
+  const request = client.request.bind(client);
+  let isRefused = false;
+  t.mock.method(client, "request", async (...args) => {
+    if (isRefused) await client.closed;
+    return request(...args).catch((error) => {
+      isRefused ||= error.kind === "not_theirs";
+      throw error;
+    });
+  });
+  withheld.add(c);
+  await remove(c);
+  await until(() => isRefused, "a refusal");
+  await becomes(() => [done.get().run, done.get().reason?.kind], [undefined, "not_theirs"]);
+});

@@ -14,7 +14,8 @@ const settings = { title: "secret title" };
 
 let browser, host, key, publisher;
 before(async () => {
-  [browser, host] = await Promise.all([launch(), startHost()]);
+  // One user has thirty viewers here, and each of them asks whether its access has returned.
+  [browser, host] = await Promise.all([launch(), startHost("limits { grant_changes: 1000 }")]);
   await serveScripts(host);
   key = await host.server.run("key", "create", "app", "--role", "service", "--bearer", "--manage-conversations");
   publisher = createPublisher({ url: host.server.http, token: key });
