@@ -469,6 +469,10 @@ func (a *App) startIntake(ctx context.Context) error {
 	opts.RecoveredAt = a.recoveredAt
 	opts.DirectoryWait = directoryWait
 	opts.AwaitStored = a.runs.AwaitEarlierWrites
+	opts.Clustered = a.engine.Clustered()
+	if a.durable.CommitsStatuses() {
+		opts.Commit = func(ctx context.Context) error { return a.durable.Commit(ctx, engine.StreamStatus) }
+	}
 	a.startFlowControl(&opts)
 	if a.intake, err = intake.New(nc, a.engine.Node(), deps, opts); err != nil {
 		return err

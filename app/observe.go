@@ -131,6 +131,6 @@ func (a *App) intakeStats() metrics.IntakeStats {
 	s := a.intake.Stats()
 	return metrics.IntakeStats{
 		Received: s.Received, Forwarded: s.Forwarded, Refused: s.Refused, Unanswered: s.Unanswered, Dropped: s.Dropped,
-		Unconfirmed: a.intake.Unconfirmed(), Waiting: s.Waiting, Overloaded: s.Overloaded,
+		Repeated: s.Repeated, Waiting: s.Waiting, Overloaded: s.Overloaded,
 	}
 }

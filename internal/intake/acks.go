@@ -27,15 +27,15 @@ const (
 
 var errUnacknowledged = status.ErrUnavailable.Withf("the status may not be stored, because the stream did not reply: publish again with the same id")
 
-// ackRouter passes JetStream's replies to publishers in this process, and observes those on a detour.
+// ackRouter passes replies to publishers in this process, and observes those on a detour.
 // It is safe for concurrent use.
 type ackRouter struct {
 	local   replysubject.Inbox // each waiter is a call
 	detours replysubject.Inbox
-	// observers get the replies to sampled statuses and markers.
-	observers map[replysubject.Kind]func(number uint64, reply []byte)
-	subs      []*nats.Subscription
-	bursts    chan struct{} // semaphore for waiters with more than smallBurst statuses
+	// observe gets the outcome of each detour.
+	observe func(number uint64, outcome ingest.Outcome)
+	subs    []*nats.Subscription
+	bursts  chan struct{} // semaphore for waiters with more than smallBurst statuses
 
 	outMu sync.Mutex // guards out
 	out   *inproc.Writer
@@ -126,10 +126,6 @@ func (a *ackRouter) record(id uint64, i int, reply []byte) {
 
 // relay passes a reply to its publisher, however late it is, and then to its observer.
 func (a *ackRouter) relay(detour replysubject.Detour, reply []byte) {
-	observe := a.observers[detour.Kind]
-	if observe == nil {
-		return
-	}
 	publisher := detour.Publisher
 	if len(reply) == 0 { // no responders
 		reply = errUnacknowledged.Response()
@@ -143,7 +139,7 @@ func (a *ackRouter) relay(detour replysubject.Detour, reply []byte) {
 		}
 		a.outMu.Unlock()
 	}
-	observe(detour.Number, reply)
+	a.observe(detour.Number, parseOutcome(reply))
 }
 
 func (a *ackRouter) fail(w *waiter, i int, err *status.Error) {

@@ -33,7 +33,7 @@ func (in *receiver) addToBacklog(p *ingest.Published, isLight bool, arrivedAt ti
 		arrivedAt = time.Now()
 	}
 	waiting, _ := hold(p, nil)
-	waiting.check = in.service.newSenderCheck(waiting.published())
+	waiting.check = in.service.deps.Senders.HoldFrom()
 	waiting.generation = in.service.deps.Directory.Generation(p.Conversation)
 	waiting.delay = in.service.beginDelay(p.Conversation, p.Category, p.Data)
 	in.backlog.Push(string(p.Conversation), &flow.Entry[heldStatus]{

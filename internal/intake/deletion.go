@@ -38,7 +38,11 @@ func (s *Service) Discard(ctx context.Context, c status.ConversationID, exists f
 	if err := w.awaitQueue(ctx); err != nil {
 		return err
 	}
-	return w.awaitParked(ctx, c)
+	if err := w.awaitParked(ctx, c); err != nil {
+		return err
+	}
+	s.transit.discard(c)
+	return nil
 }
 
 // discardBacklog rejects what a deleted conversation has in the backlog.

@@ -68,10 +68,9 @@ type Runs interface {
 
 // Senders keeps a key from writing through messages that were still waiting when it was revoked.
 type Senders interface {
-	// HoldFrom is called when a NATS message begins to wait, and for every run request. Its result,
-	// unless nil, is called after each wait, and rejects the message if its publisher may have lost
-	// access meanwhile. Neither may block.
-	HoldFrom(c status.ConversationID, cat status.Category, origin ingest.Origin) func() *status.Error
+	// HoldFrom is called when a NATS message begins to wait, and for every plain status and run request. It
+	// neither blocks nor, as a rule, allocates. Its result, unless nil, is called after each wait.
+	HoldFrom() ingest.SenderCheck
 	// AwaitRevocation reports whether a run request was rejected because some key was revoked. If
 	// so, it waits until the results of HoldFrom know what that key may have sent.
 	AwaitRevocation(context.Context, *status.Error) bool

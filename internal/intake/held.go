@@ -9,15 +9,15 @@ import (
 )
 
 // heldStatus is a compact copy of a NATS message that has to wait: in the entrance, the backlog, a
-// worker's queue or for the directory.
+// worker's queue, for the directory or in transit.
 type heldStatus struct {
 	*ingest.Target
 	bytes               []byte // reply subject, header and data
 	replyEnd, headerEnd int32
-	check               senderCheck // nil until it has waited for longer than a worker takes
+	check               ingest.SenderCheck // nil until it has waited for longer than a worker takes
 	delay               delay
 	arrivedAt           time.Time
-	generation          string // of its conversation, when it entered the backlog or was parked
+	generation          string // of its conversation, when it entered the backlog or a lane, or was parked
 }
 
 // hold copies p to the end of buffer, which may be nil.

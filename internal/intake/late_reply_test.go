@@ -3,7 +3,6 @@
 package intake_test
 
 import (
-	"fmt"
 	"log/slog"
 	"testing"
 	"time"
@@ -14,8 +13,6 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
 )
-
-func ackOf(sequence int) []byte { return fmt.Appendf(nil, `{"stream":"STATUS","seq":%d}`, sequence) }
 
 func TestStopRelaysAcknowledgementsOfSlowStream(t *testing.T) {
 	t.Parallel()

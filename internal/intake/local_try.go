@@ -98,7 +98,7 @@ func (t *localTry) store(i int) *status.Error {
 		f.reply = inbox.AppendBurst(f.reply[:0], t.waiter.id, i)
 	}
 	t.statuses[i].Reply = f.reply
-	return f.store(t.statuses[i])
+	return f.store(&offer{valid: t.statuses[i]})
 }
 
 // nextTurn returns the end and the cost of the turn that begins at index first. The usual batch, of

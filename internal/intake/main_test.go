@@ -87,8 +87,11 @@ func (d *fakeDirectory) reuse(id status.ConversationID) {
 // fakeSenders checks every waiting message with itself, unless it is nil.
 type fakeSenders func() *status.Error
 
-func (s fakeSenders) HoldFrom(status.ConversationID, status.Category, ingest.Origin) func() *status.Error {
-	return s
+func (s fakeSenders) HoldFrom() ingest.SenderCheck {
+	if s == nil {
+		return nil
+	}
+	return func(status.ConversationID, status.Category, ingest.Origin) *status.Error { return s() }
 }
 
 func (fakeSenders) AwaitRevocation(context.Context, *status.Error) bool { return false }

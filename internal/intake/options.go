@@ -72,6 +72,11 @@ type Options struct {
 	// AwaitStored returns when the stream has stored everything that the first connection has sent.
 	// Default: it returns at once.
 	AwaitStored func(context.Context) error
+	// Commit returns when the statuses that the stream has acknowledged are on disk. It precedes their
+	// acknowledgements, and is not called concurrently. Default: it returns at once.
+	Commit func(context.Context) error
+	// Clustered means that the stream's leader can change, so that a status may reach the stream twice.
+	Clustered bool
 	// BatchSubject returns the subject on which the client with a public nkey may send batches, or "".
 	// It must not block. Default: always "".
 	BatchSubject func(nkey string) string
@@ -100,6 +105,7 @@ func DefaultOptions() Options {
 		IsOfOtherUsers:  func(status.ConversationID, time.Time) bool { return false },
 		StaysDeleted:    func(status.ConversationID) bool { return false },
 		AwaitStored:     func(context.Context) error { return nil },
+		Commit:          func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),
 	}

@@ -177,7 +177,7 @@ func (w *worker) unpark(m parkedSubmission, result lookupResult) {
 	lookup := func(context.Context, status.ConversationID) ([]status.Category, error) {
 		return result.categories, result.err
 	}
-	switch refusal := m.check.refusal(); {
+	switch refusal := w.service.checkSender(&m.heldStatus); {
 	case refusal != nil:
 		w.service.rejectHeld(p, refusal)
 	case w.service.wasDeleted(&m.heldStatus):
@@ -185,7 +185,7 @@ func (w *worker) unpark(m parkedSubmission, result lookupResult) {
 	case isRunRequest(p.Target):
 		w.requestRun(m.heldStatus, lookup)
 	default:
-		w.forwarder.forward(p, lookup)
+		w.forwarder.forward(p, m.check, lookup)
 	}
 	m.delay.end()
 	if m.waiters != nil {

@@ -45,7 +45,7 @@ type queue struct {
 func newQueue() *queue { return &queue{ready: make(chan struct{}, 1)} }
 
 // push adds a copy of p.
-func (q *queue) push(p *ingest.Published, check senderCheck, d delay) {
+func (q *queue) push(p *ingest.Published, check ingest.SenderCheck, d delay) {
 	need := bytesOf(p)
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -65,7 +65,7 @@ func (in *receiver) receive(m *inproc.Msg, keptSince time.Time) {
 		w.needsFlush = false
 		in.forwarder.flush()
 	}
-	in.forwarder.forward(p, noLookup)
+	in.forwarder.forward(p, nil, noLookup)
 }
 
 // mayBlock reports whether a message could have to wait for the directory or for its run.
@@ -75,7 +75,7 @@ func (in *receiver) mayBlock(p *ingest.Published) bool {
 }
 
 // enqueueLocked passes p to its worker.
-func (in *receiver) enqueueLocked(p *ingest.Published, check senderCheck) {
+func (in *receiver) enqueueLocked(p *ingest.Published, check ingest.SenderCheck) {
 	s := in.service
 	w := s.workerOf(p.Subject)
 	in.forwarder.flush()

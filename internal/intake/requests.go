@@ -19,6 +19,9 @@ func (s *Service) AdmitRunRequest(ctx context.Context, c status.ConversationID, 
 	if refusal := s.checkStall(arrivedAt); refusal != nil {
 		return refusal
 	}
+	if refusal := awaitPassed(ctx, s.transit.passed(c), true); refusal != nil {
+		return refusal
+	}
 	refusal := s.checkRunRequest(localIntake{s}.newLookupFunc(ctx), c, body, began)
 	return cmp.Or(refusal, s.checkStall(arrivedAt)) // the lookup may have outlasted a stall
 }
@@ -34,14 +37,69 @@ func (s *Service) handleRunRequest(request heldStatus, lookup lookupFunc) *statu
 	if refusal = cmp.Or(refusal, s.checkRunRequest(lookup, p.Conversation, p.Data, began)); refusal != nil {
 		return refusal
 	}
-	if !began.IsZero() {
-		m.Header.Set(status.HeaderAge, ingest.Age(began)) // it may have waited
+	passed := s.transit.passed(p.Conversation)
+	if passed != nil && s.waitingRuns.Load() >= maxWaitingRuns {
+		return errOverloaded
 	}
 	if canReply(p) {
 		s.runRequests.Store(m, nil)
 	}
-	s.requestRun(request, m, maxRunRepeats)
+	proceed := func() {
+		if !began.IsZero() {
+			m.Header.Set(status.HeaderAge, ingest.Age(began)) // it may have waited
+		}
+		s.requestRun(request, m, maxRunRepeats)
+	}
+	if passed == nil {
+		proceed()
+	} else {
+		s.proceedAfter(passed, request, m, proceed)
+	}
 	return nil
+}
+
+// maxWaitingRuns limits the run requests that wait for their conversation's lane.
+const maxWaitingRuns = 4096
+
+var errStatusesPending = status.ErrUnavailable.Withf("earlier statuses of the conversation are not stored yet: try again")
+
+// proceedAfter keeps a run request from overtaking the statuses in its conversation's lane.
+func (s *Service) proceedAfter(passed <-chan struct{}, request heldStatus, m *nats.Msg, proceed func()) {
+	p := request.published()
+	request.generation = s.deps.Directory.Generation(p.Conversation)
+	d := s.beginDelay(p.Conversation, p.Category, p.Data)
+	s.waitingRuns.Add(1)
+	s.transit.tasks.Go(func() {
+		defer s.waitingRuns.Add(-1)
+		defer d.end()
+		refusal := cmp.Or(awaitPassed(s.transit.tasks.Context(), passed, canReply(p)), s.checkSender(&request))
+		if refusal == nil && s.wasDeleted(&request) {
+			refusal = ingest.Deleted(p.Conversation, p.Data)
+		}
+		if refusal == nil {
+			proceed()
+		} else if _, isWaiting := s.runRequests.LoadAndDelete(m); isWaiting || !canReply(p) {
+			s.reject(p, refusal)
+		}
+	})
+}
+
+// awaitPassed waits for a result of transit.passed. A sender that can retry is told to before its own timeout.
+func awaitPassed(ctx context.Context, passed <-chan struct{}, canRetry bool) *status.Error {
+	if passed == nil {
+		return nil
+	}
+	var timeout <-chan time.Time
+	if canRetry {
+		timeout = time.After(ackTimeout - ackGracePeriod)
+	}
+	select {
+	case <-passed:
+		return nil
+	case <-timeout:
+	case <-ctx.Done():
+	}
+	return errStatusesPending
 }
 
 // maxRunRepeats is how many revocations one run request may be repeated for.
@@ -52,7 +110,7 @@ const maxRunRepeats = 3
 func (s *Service) requestRun(request heldStatus, m *nats.Msg, repeats int) {
 	respond := func(reply []byte) {
 		if refusal := status.ErrorOf(reply); refusal != nil {
-			if repeats > 0 && s.deps.Senders.AwaitRevocation(s.tasks.Context(), refusal) && request.check.refusal() == nil {
+			if repeats > 0 && s.deps.Senders.AwaitRevocation(s.tasks.Context(), refusal) && s.checkSender(&request) == nil {
 				s.requestRun(request, m, repeats-1)
 				return
 			}

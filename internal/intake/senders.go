@@ -5,36 +5,35 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// senderCheck is a result of Senders.HoldFrom. A message keeps its first one through all queues,
-// because it describes the time of arrival. It is nil until the message has to wait.
-type senderCheck func() *status.Error
-
-func (c senderCheck) refusal() *status.Error {
-	if c == nil {
-		return nil
+// senderCheckOr returns the check for a message that begins to wait. The message keeps its first one
+// through all queues, because that describes the time of arrival.
+func (s *Service) senderCheckOr(first ingest.SenderCheck) ingest.SenderCheck {
+	if first != nil {
+		return first
 	}
-	return c()
+	return s.deps.Senders.HoldFrom()
 }
 
-// newSenderCheck returns the check for a submission that begins to wait. It keeps p.Header.
-func (s *Service) newSenderCheck(p *ingest.Published) senderCheck {
-	origin := ingest.Origin{Known: s.deps.SubjectsShowAccount, Limited: spellsConversation(p.Target)}
-	if origin.Limited {
-		origin.Header = p.Header
+// checkSender returns an error if the publisher of a message may have lost access during its wait.
+func (s *Service) checkSender(held *heldStatus) *status.Error {
+	if held.check == nil {
+		return nil
 	}
-	return s.deps.Senders.HoldFrom(p.Conversation, p.Category, origin)
+	origin := ingest.Origin{Known: s.deps.SubjectsShowAccount, Limited: spellsConversation(held.Target)}
+	if origin.Limited {
+		origin.Header = held.published().Header
+	}
+	return held.check(held.Conversation, held.Category, origin)
 }
 
 // keep copies a submission out of a worker's queue, for another wait.
 func (s *Service) keep(held *heldStatus) heldStatus {
 	kept := held.clone()
-	if kept.check == nil {
-		kept.check = s.newSenderCheck(kept.published())
-	}
+	kept.check = s.senderCheckOr(kept.check)
 	return kept
 }
 
-// rejectHeld rejects a message that has failed its senderCheck. Its publisher may have sent more
+// rejectHeld rejects a message that has failed checkSender. Its publisher may have sent more
 // without waiting for the reply, as under overload, so a delta is lost even if it has no id.
 func (s *Service) rejectHeld(p *ingest.Published, refusal *status.Error) {
 	s.reportLoss(p, errOverloaded)

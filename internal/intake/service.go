@@ -17,27 +17,23 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/natsconn"
 	"github.com/statuswire/statuswire/internal/platform/options"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
-	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 )
 
 // Service validates and stores the statuses that services publish. It cannot be restarted
 // after Stop. It is safe for concurrent use.
 type Service struct {
-	nc       *nats.Conn
-	node     string
-	deps     Deps
-	opts     Options
-	limits   admission.Limits
-	counts   *counters
-	ackProxy *ackProxy
-	acks     *ackRouter
-	recent   *recentSends
-
-	storeSpans  storeSpans
-	unconfirmed unconfirmed
+	nc      *nats.Conn
+	node    string
+	deps    Deps
+	opts    Options
+	limits  admission.Limits
+	counts  *counters
+	transit *transit
+	acks    *ackRouter
+	recent  *recentSends
+	detours detours
 
 	window   *flow.Window
-	markers  *markers
 	rejecter *rejecter
 	overload *flow.Monitor
 
@@ -48,8 +44,9 @@ type Service struct {
 	pendingBytes atomic.Int64    // bytes in the workers' queues
 	tasks        lifecycle.Group // the workers; its context bounds directory lookups
 
-	forwarders  sync.Pool // for the transports in this process
-	runRequests sync.Map  // the *nats.Msg that wait for a reply from Deps.Runs, as keys
+	forwarders  sync.Pool    // for the transports in this process
+	waitingRuns atomic.Int64 // run requests that wait for their conversation's lane
+	runRequests sync.Map     // the *nats.Msg that wait for a reply from Deps.Runs, as keys
 
 	done chan struct{} // closed when Stop has finished
 
@@ -72,7 +69,6 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		opts:        opts,
 		limits:      admission.NewLimits(opts.MaxPendingBytes),
 		counts:      newCounters(),
-		ackProxy:    newAckProxy(nc),
 		acks:        newAckRouter(nc),
 		recent:      newRecentSends(),
 		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered),
@@ -81,12 +77,9 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		workers:     make([]*worker, opts.Workers),
 		done:        make(chan struct{}),
 	}
-	s.markers = &markers{service: s, pending: map[int64]time.Time{}}
+	s.transit = newTransit(s)
 	s.rejecter = &rejecter{service: s, queue: newQueue()}
-	s.acks.observers = map[replysubject.Kind]func(uint64, []byte){
-		replysubject.Traced: func(number uint64, reply []byte) { s.endStoreSpan(number, parseOutcome(reply)) },
-		replysubject.Marker: func(marker uint64, _ []byte) { s.markers.confirm(int64(marker)) },
-	}
+	s.acks.observe = s.endDetour
 	s.acks.out = inproc.NewWriter(nc)
 	s.receiver.handedOver = make(chan struct{})
 	s.receiver.wake = make(chan struct{}, 1)
@@ -107,16 +100,16 @@ func (s *Service) Start(ctx context.Context) error {
 	if s.entrance != nil || s.tasks.Closed() {
 		return errors.New("broadcaster: already started or stopped: create a new one")
 	}
-	if err := s.ackProxy.start(); err != nil {
+	if err := s.transit.start(); err != nil {
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
 	if err := s.acks.start(s.nc); err != nil {
-		s.ackProxy.stop()
+		s.transit.stop()
 		return fmt.Errorf("broadcaster: subscribe to acknowledgements: %w", err)
 	}
 	if err := s.openEntranceLocked(); err != nil {
 		s.acks.stop()
-		s.ackProxy.stop()
+		s.transit.stop()
 		return err
 	}
 	s.tasks.Go(s.receiver.serveBacklog)
@@ -161,8 +154,8 @@ func (s *Service) Stop(ctx context.Context) error {
 	}
 	err := s.drain(ctx)
 	s.overload.Stop()
+	s.transit.stop()
 	s.acks.stop()
-	s.ackProxy.stop()
 	if err != nil {
 		return fmt.Errorf("broadcaster: stopped with statuses still pending: %w", err)
 	}
@@ -198,9 +191,8 @@ func (s *Service) drain(ctx context.Context) error {
 		if cause := s.settle(ctx); cause != nil {
 			s.opts.Logger.Warn("stopping before the stream has confirmed the last statuses", "cause", cause)
 		}
-		s.markers.waitIdle(ctx)
-		err = s.ackProxy.waitIdle(ctx)
 	}
+	err = cmp.Or(err, s.awaitTransit(ctx))
 	if err == nil {
 		err = s.flush(ctx)
 	}

@@ -46,6 +46,8 @@ func (in *receiver) applyLocked(event admission.Event, cause error) {
 // checkStreamLocked updates the state with the result of Options.Outage.
 func (in *receiver) checkStreamLocked() {
 	switch cause := in.service.opts.Outage(); {
+	case cause == nil && in.service.transit.isFull():
+		in.applyLocked(admission.StreamDown, errTransitFull)
 	case cause == nil:
 		in.applyLocked(admission.StreamUp, nil)
 	case errors.Is(cause, ErrRecovering):
@@ -53,6 +55,13 @@ func (in *receiver) checkStreamLocked() {
 	default:
 		in.applyLocked(admission.StreamDown, cause)
 	}
+}
+
+// outage returns the result of Options.Outage.
+func (in *receiver) outage() error {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.service.opts.Outage()
 }
 
 // updateForPlainLocked updates the state for a plain message that arrives while it is open. One check

@@ -14,6 +14,7 @@ type Stats struct {
 	Refused    map[string]uint64 // rejected, by error name, such as "unknown_category"
 	Unanswered uint64            // rejected without a reply to the publisher
 	Dropped    uint64            // dropped without a reply: under extreme overload, or from the backlog after a revocation
+	Repeated   uint64            // tries after the first, of statuses without a reply subject
 
 	Waiting    int           // statuses that wait for storage or delivery to catch up now
 	Overloaded time.Duration // time during which publishers were slowed down noticeably, or rejected
@@ -21,7 +22,7 @@ type Stats struct {
 
 type counters struct {
 	received, forwarded, unanswered, dropped atomic.Uint64
-	unconfirmed                              atomic.Uint64
+	repeated                                 atomic.Uint64
 	waiting                                  atomic.Int64
 	rejected                                 map[int]*rejectionCounter // by ErrCode; the map is read-only
 }
@@ -53,6 +54,7 @@ func (s *Service) Stats() Stats {
 		Forwarded:  s.counts.forwarded.Load(),
 		Unanswered: s.counts.unanswered.Load(),
 		Dropped:    s.counts.dropped.Load(),
+		Repeated:   s.counts.repeated.Load(),
 		Waiting:    int(s.counts.waiting.Load()),
 		Overloaded: s.overload.Total(),
 		Refused:    map[string]uint64{},
@@ -64,6 +66,3 @@ func (s *Service) Stats() Stats {
 	}
 	return stats
 }
-
-// Unconfirmed returns how many statuses without a reply subject were in transit when the stream failed.
-func (s *Service) Unconfirmed() uint64 { return s.counts.unconfirmed.Load() }

@@ -16,6 +16,8 @@ const (
 	settleTimeout = 2 * time.Second
 	// maxDelayedReplies bounds the memory of stopState.
 	maxDelayedReplies = 64 << 10
+	// lastRepeatTimeout lets a stopping node repeat its plain statuses after an election.
+	lastRepeatTimeout = 10 * time.Second
 )
 
 var errStopping = unavailable("this server is stopping")
@@ -66,8 +68,7 @@ func (s *Service) FinishRequests(ctx context.Context) {
 		_ = w.awaitQueue(ctx) // then settle fails too
 	}
 	if s.settle(ctx) != nil {
-		records := s.recent.takeSince(time.Now().Add(-ackTimeout))
-		s.notifyUnacknowledged(records, "the status may not be stored, because this server is stopping: publish again with the same id")
+		s.notifyUnacknowledged(time.Now(), s.recent.takeSince(time.Now().Add(-ackTimeout)), "this server is stopping")
 	}
 	for request := range s.runRequests.Range { // a long poll would outlast its connection
 		s.replyToRunRequest(request.(*nats.Msg), errStopping.Response())
@@ -107,9 +108,35 @@ func (s *Service) settle(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
-	if err := s.opts.AwaitStored(ctx); err != nil {
-		return err
+	for !s.hasReplied() {
+		if !pause.For(ctx.Done(), time.Millisecond) {
+			return ctx.Err()
+		}
 	}
-	s.markers.waitIdle(ctx)
-	return s.ackProxy.waitIdle(ctx)
+	return s.opts.AwaitStored(ctx) // for the statuses of runs
+}
+
+// hasReplied reports whether every reply that passes through the Service is sent, or too late.
+func (s *Service) hasReplied() bool {
+	_, requests := s.transit.pending()
+	return requests+s.detours.pending() == 0
+}
+
+// awaitTransit waits until the plain statuses are stored and the replies sent. It logs what is lost instead.
+func (s *Service) awaitTransit(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, lastRepeatTimeout)
+	defer cancel()
+	for {
+		plain, _ := s.transit.pending()
+		if plain == 0 && s.hasReplied() && s.waitingRuns.Load() == 0 {
+			return nil
+		}
+		if pause.For(limited.Done(), time.Millisecond) {
+			continue
+		}
+		if plain > 0 {
+			s.opts.Logger.Error("stopped before the backlog was stored", "dropped", plain)
+		}
+		return ctx.Err()
+	}
 }

@@ -5,9 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/intake"
@@ -46,44 +44,5 @@ func TestRejectsWithReasonWhileStreamCannotStore(t *testing.T) {
 	failing.Store(false)
 	if api := publish(`{"text":"hi"}`); api != nil {
 		t.Errorf("afterwards: %+v", api)
-	}
-}
-
-func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
-	t.Parallel()
-	h := newFixture(t)
-	nc := h.service(t)
-	before := time.Now()
-	inbox := nc.NewRespInbox()
-	replies, err := nc.SubscribeSync(inbox)
-	testkit.Must(t, err)
-	nextReply := func() string {
-		t.Helper()
-		m, err := replies.NextMsg(10 * time.Second)
-		testkit.Must(t, err)
-		return string(m.Data)
-	}
-	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
-	if got := nextReply(); !strings.Contains(got, `"seq":1`) {
-		t.Fatalf("got %s", got)
-	}
-	h.intake.StreamFailed(time.Now().Add(time.Hour)) // the failure began after the publish
-	h.intake.StreamFailed(before)
-	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
-	if got := nextReply(); !strings.Contains(got, `"seq":2`) {
-		t.Errorf("unexpected failure notice: %s", got)
-	}
-	h.intake.StreamFailed(before)
-	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) {
-		t.Errorf("got %s", got)
-	}
-
-	testkit.Must(t, nc.PublishMsg(&nats.Msg{Subject: "status.c1.engine", Reply: inbox, Data: []byte(`{"text":"hi"}`)}))
-	if got := nextReply(); !strings.Contains(got, `"seq":3`) {
-		t.Errorf("got %s", got)
-	}
-	h.intake.LeaderElected() // also notifies for acknowledged statuses
-	if got := nextReply(); !strings.Contains(got, `"err_code":20030`) || !strings.Contains(got, "leader changed") {
-		t.Errorf("got %s", got)
 	}
 }

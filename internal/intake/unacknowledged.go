@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
-	"github.com/statuswire/statuswire/status"
 )
 
 const (
@@ -14,43 +13,43 @@ const (
 	ackGracePeriod = 500 * time.Millisecond
 )
 
-// StreamFailed notifies the publishers of statuses forwarded since the given time that these
-// may not have been stored. A failed stream sends no acknowledgements, so they would otherwise
-// wait for their timeout. Publishers that already have an acknowledgement ignore the notice.
+// StreamFailed tells the publishers that wait for a reply that their statuses may not be stored. A failed
+// stream sends no acknowledgements, so they would otherwise wait for their timeout. For statuses of runs, it
+// tells all who have published since the given time, and those that have a reply ignore the notice.
 // Call it only after Options.Storable has begun to return an error.
 func (s *Service) StreamFailed(since time.Time) {
-	if count := s.unconfirmed.takeSince(since); count > 0 {
-		s.counts.unconfirmed.Add(count)
-		s.opts.Logger.Error("statuses without a reply subject may be lost, because the stream failed while they were in transit", "count", count, "since", since)
-	}
-	records := s.recent.takeSince(since)
-	for _, sent := range records {
-		if sent.relayed {
-			s.ackProxy.release() // the stream will not reply
-		}
-	}
-	s.notifyUnacknowledged(records, "the status may not be stored, because the stream failed: publish again with the same id")
+	s.transit.doubtAll()
+	s.notifyUnacknowledged(time.Now(), s.recent.takeSince(since), "the stream failed")
 }
 
-// LeaderElected notifies the publishers of statuses forwarded so far that these may not have
-// been stored. A leader that steps down sends no more acknowledgements, even for statuses that
-// its successor stores (nats-server 2.15.2). Acknowledgements in flight get time to arrive
+// LeaderElected is like StreamFailed. A leader that steps down sends no more acknowledgements, even for
+// statuses that its successor stores (nats-server 2.15.2). Acknowledgements in flight get time to arrive
 // first.
 func (s *Service) LeaderElected() {
-	records := s.recent.takeSince(time.Now().Add(-ackTimeout))
+	s.transit.doubtAll()
+	electedAt := time.Now()
+	ofRuns := s.recent.takeSince(electedAt.Add(-ackTimeout))
 	if pause.For(s.tasks.Done(), ackGracePeriod) {
-		s.notifyUnacknowledged(records, "the status may not be stored, because the stream leader changed: publish again with the same id")
+		s.notifyUnacknowledged(electedAt, ofRuns, "the stream leader changed")
 	}
 }
 
-func (s *Service) notifyUnacknowledged(records []sendRecord, reason string) {
-	refusal := status.ErrUnavailable.Withf("%s", reason).Response()
-	for _, sent := range records {
-		if s.acks.deliver(sent.reply, refusal) {
-			continue
-		}
-		if err := s.nc.Publish(sent.reply, refusal); err != nil {
-			s.opts.Logger.Warn("failed to notify the publisher of an unacknowledged status", "error", err)
-		}
+// notifyUnacknowledged replies to the requests that are in transit since before a time, and to those of runs.
+func (s *Service) notifyUnacknowledged(before time.Time, ofRuns []string, cause string) {
+	refusal := unavailable("the status may not be stored, because " + cause)
+	s.transit.failRequests(before, refusal)
+	response := refusal.Response()
+	for _, subject := range ofRuns {
+		s.reply(subject, response)
+	}
+}
+
+// reply sends an error to a publisher on any transport.
+func (s *Service) reply(subject string, response []byte) {
+	if s.acks.deliver(subject, response) {
+		return
+	}
+	if err := s.nc.Publish(subject, response); err != nil {
+		s.opts.Logger.Warn("failed to notify the publisher of an unacknowledged status", "error", err)
 	}
 }

@@ -63,7 +63,7 @@ func (w *worker) process(c *chunk) {
 func (w *worker) handle(held *heldStatus) {
 	s := w.service
 	p := held.published()
-	refusal := held.check.refusal()
+	refusal := s.checkSender(held)
 	switch {
 	case s.tasks.Context().Err() != nil: // Stop timed out
 	case refusal != nil:
@@ -73,13 +73,13 @@ func (w *worker) handle(held *heldStatus) {
 	case w.parked.queues[p.Conversation] != nil:
 		w.park(held)
 	case s.knows(p.Target):
-		w.forwarder.forward(p, noLookup)
+		w.forwarder.forward(p, held.check, noLookup)
 	case isValid(p.Target) && s.needsLookup(p.Target):
 		w.park(held)
 	case isRunRequest(p.Target):
 		w.requestRun(s.keep(held), s.deps.Directory.Categories)
 	default:
-		w.forwarder.forward(p, s.deps.Directory.Categories)
+		w.forwarder.forward(p, held.check, s.deps.Directory.Categories)
 	}
 }
 

@@ -66,7 +66,7 @@ func (a *acceptor) take(valid *ingest.Status) ingest.Verdict {
 	delta, parseErr := text.Parse(valid.Category, valid.Run, id, valid.Data, run.rec.Replace)
 	pending := a.pipeline.newPendingLocked(delta, valid.Reply)
 	pending.attempt = run.rec.LaterAttempt()
-	pending.hasPublishersID = isPublishersID(id)
+	pending.hasPublishersID = ingest.IsPublishersID(id)
 	a.table.recordHeartbeatLocked(run, pending.sent)
 	a.noteWriterLocked(run, pending, id)
 
@@ -144,7 +144,7 @@ func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendin
 		return statusErr
 	}
 	if statusErr := a.checkLimitsLocked(run, pending); statusErr != nil {
-		if !pending.hasReplySubject() { // the worker gets no error, and would continue after the gap
+		if pending.isPlain() { // the worker gets no error, and would continue after the gap
 			run.interruptLocked(state.ReasonRejected + statusErr.Description)
 			a.writer.scheduleMaintenanceLocked(run)
 		}

@@ -60,7 +60,7 @@ func (s *Service) Lost(valid *ingest.Status, reason *status.Error) {
 		return
 	}
 	changesText := text != "" || string(fields.Raw("replace")) == "true"
-	if !changesText || !countsAsLoss(valid.Reply, isPublishersID(lost.ID), reason) {
+	if !changesText || !countsAsLoss(valid.Reply, ingest.IsPublishersID(lost.ID), reason) {
 		return
 	}
 	if _, number := runop.ParseDeltaID(lost.ID); number != 0 && !lost.Unanswered { // its writer waits for the error

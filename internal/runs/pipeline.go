@@ -5,9 +5,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
@@ -62,10 +64,13 @@ type pendingStatus struct {
 	response    []byte        // empty until known
 	settled     chan struct{} // closed when it leaves the queue; nil if nobody waits
 
-	hasPublishersID bool // see isPublishersID
+	hasPublishersID bool // see ingest.IsPublishersID
 }
 
 func (ps *pendingStatus) hasReplySubject() bool { return len(ps.reply) > 0 }
+
+// isPlain reports whether its publisher learns of no rejection. The intake may still wait for the reply.
+func (ps *pendingStatus) isPlain() bool { return replysubject.IsPlain(textenc.BorrowString(ps.reply)) }
 
 func (ps *pendingStatus) hasResponse() bool { return len(ps.response) > 0 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nuid"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
@@ -43,7 +44,7 @@ func (b *remoteBatch) add(valid *ingest.Status) error {
 	}
 	b.header = append(b.header, valid.Header...)
 	if valid.Header.Value(status.HeaderMsgID) == nil {
-		b.header = natsproto.AppendField(b.header, status.HeaderMsgID, generateID(valid))
+		b.header = ingest.AppendGeneratedID(b.header, valid, nuid.Next())
 	}
 	if b.packs {
 		if packed := appendPacked(b.packed, b.header, valid.Data); int64(len(packed)) <= b.nc.MaxPayload() {

@@ -210,11 +210,12 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	for _, n := range c.others(survivor) {
 		thaws = append(thaws, n.freeze(t))
 	}
+	count := 1
 	testkit.Eventually(t, "statuses wait", func() bool {
-		publish("at risk")
+		publish(fmt.Sprint("kept ", count))
+		count++
 		return strings.Contains(survivor.Log()[earlierLog:], "wait until they can be stored")
 	})
-	count := 1
 	testkit.Eventually(t, "the node closes connections", func() bool {
 		publish(fmt.Sprint("kept ", count))
 		count++
@@ -245,9 +246,8 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 	if slices.ContainsFunc(mayGiveUp, (*nats.Conn).IsClosed) {
 		t.Error("a client that may give up was disconnected")
 	}
-	atRisk := parseMetrics(t, metricsText(t, survivor.statuswire))["statuswire_publishes_unconfirmed_total"]
-	if atRisk == 0 || !strings.Contains(survivor.Log(), "may be lost") {
-		t.Errorf("the statuses in transit are not reported; the metric is %v", atRisk)
+	if parseMetrics(t, metricsText(t, survivor.statuswire))["statuswire_publishes_repeated_total"] == 0 {
+		t.Error("no repeat is counted")
 	}
 }
 

@@ -40,8 +40,7 @@ func (r *record) check() []violation {
 			progress = append(progress, status.stored)
 		}
 		at, problem := r.checkRecovery(s.link, s.started, r.end, progress)
-		isKept := s.link.name == plainPublisher && r.hadIsolatedNode(at)
-		if problem != "" && !isKept {
+		if problem != "" {
 			all = append(all, violation{ruleRecovery, at, nil, s.link.name + " " + problem})
 		}
 	}
@@ -230,7 +229,7 @@ func (r *record) checkPageRecovery(w *watch) (at moment, problem string) {
 }
 
 // hadIsolatedNode excuses the clients that such a node keeps, because they could give up or lose
-// statuses: plain publishers, and named pages without ?history=. See ADR 0057.
+// statuses: named pages without ?history=. See ADR 0057.
 func (r *record) hadIsolatedNode(at moment) bool {
 	return slices.ContainsFunc(r.isolations, func(period [2]moment) bool { return period[0] <= at && at <= period[1] })
 }

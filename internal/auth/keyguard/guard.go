@@ -57,6 +57,7 @@ type Guard struct {
 	sampling   sync.Once
 	round      atomic.Uint64 // see activity.go
 	publishers atomic.Pointer[[]*publisher]
+	arrival    atomic.Pointer[arrival]     // the latest
 	stale      atomic.Pointer[stalePeriod] // nil while no revocation can have been missed
 
 	mu     sync.Mutex                      // guards logins, and changes of publishers

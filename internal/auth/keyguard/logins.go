@@ -90,17 +90,34 @@ func (p *publisher) revokedAndActiveIn(round uint64) bool {
 	return spans != nil && slices.ContainsFunc(*spans, func(s span) bool { return s.first <= round && round < s.end })
 }
 
-// Hold is HoldFrom for an unknown origin.
+// Hold is HoldFrom for one message of unknown origin.
 func (g *Guard) Hold(c status.ConversationID, cat status.Category) func() *status.Error {
-	return g.HoldFrom(c, cat, ingest.Origin{})
+	check := g.HoldFrom()
+	return func() *status.Error { return check(c, cat, ingest.Origin{}) }
+}
+
+// arrival is the result of HoldFrom for as long as the publishers and the round stay the same.
+type arrival struct {
+	publishers *[]*publisher
+	round      uint64
+	check      ingest.SenderCheck
 }
 
 // HoldFrom is called when a NATS message is queued. Call the returned function when the message is
 // dequeued, to check that it may still be written. Neither call blocks.
-func (g *Guard) HoldFrom(c status.ConversationID, cat status.Category, origin ingest.Origin) func() *status.Error {
+func (g *Guard) HoldFrom() ingest.SenderCheck {
 	before := g.publishers.Load()
 	round := g.round.Load()
-	return func() *status.Error {
+	if last := g.arrival.Load(); last != nil && last.publishers == before && last.round == round {
+		return last.check
+	}
+	check := g.newSenderCheck(before, round)
+	g.arrival.Store(&arrival{publishers: before, round: round, check: check})
+	return check
+}
+
+func (g *Guard) newSenderCheck(before *[]*publisher, round uint64) ingest.SenderCheck {
+	return func(c status.ConversationID, cat status.Category, origin ingest.Origin) *status.Error {
 		fenced := g.checkFence() // first, because a sweep changes the publishers and so clears the fault
 		if g.publishers.Load() == before {
 			return fenced

@@ -71,7 +71,7 @@ func (to emitter) callout(s CalloutStats) {
 // zero to see the first increment.
 func (to emitter) intake(s IntakeStats) {
 	to.counter("statuswire_submissions_total", "Statuses published by services, accepted or not.").set(float64(s.Received))
-	to.counter("statuswire_publishes_unconfirmed_total", "Statuses without a reply subject that were in transit when the stream failed or lost its leader. They may be lost.").set(float64(s.Unconfirmed))
+	to.counter("statuswire_publishes_repeated_total", "Times that a status without a reply subject was sent to the stream again, because it was not confirmed.").set(float64(s.Repeated))
 	publishes := to.counter("statuswire_publishes_total", "Statuses published by services, by result.", "result")
 	publishes.set(float64(s.Forwarded), "forwarded")
 	publishes.set(float64(s.Dropped), "dropped")

@@ -85,14 +85,14 @@ type CalloutStats struct {
 
 // IntakeStats mirrors intake.Stats.
 type IntakeStats struct {
-	Received    uint64
-	Forwarded   uint64
-	Refused     map[string]uint64 // by error name, as in status.Errors
-	Unanswered  uint64
-	Dropped     uint64
-	Unconfirmed uint64
-	Waiting     int
-	Overloaded  time.Duration
+	Received   uint64
+	Forwarded  uint64
+	Refused    map[string]uint64 // by error name, as in status.Errors
+	Unanswered uint64
+	Dropped    uint64
+	Repeated   uint64
+	Waiting    int
+	Overloaded time.Duration
 }
 
 // EndpointStats mirrors edge.EndpointStats.

@@ -28,6 +28,9 @@ const (
 	// a service that comes back stays only for secondTryAge.
 	secondTryWindow = 5 * time.Second
 	secondTryAge    = 2 * time.Second
+	// lateTryDelay is when the services whose statuses this node keeps get their two tries. A shorter
+	// outage spares them the disconnect, and they still reach another node within a minute.
+	lateTryDelay = 15 * time.Second
 )
 
 // Deps holds the dependencies of a Redirector.
@@ -124,12 +127,16 @@ func (r *Redirector) closeServices(all bool) (count int) {
 	if r.services == nil {
 		return 0
 	}
+	closingFor := time.Since(r.closingSince)
 	age := minAge
-	if time.Since(r.closingSince) < secondTryWindow {
+	if closingFor < secondTryWindow {
 		age = secondTryAge
 	}
+	isLateTry := closingFor >= lateTryDelay && closingFor < lateTryDelay+secondTryWindow
 	for _, s := range r.deps.Services() {
-		if time.Since(s.OpenedAt) > age && (all || r.services.shouldTry(s)) {
+		isDue := time.Since(s.OpenedAt) > age && (all || r.services.shouldTry(s))
+		isDueLate := isLateTry && time.Since(s.OpenedAt) > secondTryAge && r.services.shouldTryLate(s)
+		if isDue || isDueLate {
 			r.deps.Disconnect(s.ID)
 			count++
 		}

@@ -64,9 +64,10 @@ func TestWhoIsSentElsewhere(t *testing.T) {
 		services         []uint64
 	}{
 		{"another node serves", 0, time.Hour, "all: true", []uint64{idle, requests, plain, bothAndBuffers, bothAndDrops, bothAndHasReturned}},
-		{"no other node is in reach", time.Hour, time.Hour, "all: false", []uint64{requests, bothAndBuffers}},
+		{"no other node is in reach", time.Hour, time.Hour, "all: false", []uint64{requests, plain, bothAndBuffers, bothAndHasReturned}},
+		{"a short outage", time.Hour, 20 * time.Second, "all: false", []uint64{requests, bothAndBuffers}},
 		{"the balancer has not noticed", 0, 4 * time.Second, "", nil},
-		{"others recover first", 30 * time.Second, 35 * time.Second, "all: false", []uint64{requests, bothAndBuffers}},
+		{"others recover first", 30 * time.Second, 35 * time.Second, "all: false", []uint64{requests, plain, bothAndBuffers, bothAndHasReturned}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -27,13 +27,19 @@ func newServiceWatch(services []Service) *serviceWatch {
 // rejects requests, but keeps statuses without a reply subject, of which a disconnect can lose some.
 func (w *serviceWatch) shouldTry(s Service) bool {
 	before, predatesOutage := w.before[s.ID]
-	rejected := s.Received - before.Received
-	hasKeptStatuses := s.Published-before.Published > rejected
 	switch {
-	case rejected == 0:
+	case s.Received == before.Received: // nothing was rejected
 		return false
-	case hasKeptStatuses: // it gets one try
+	case w.hasKeptStatuses(s): // it gets one try
 		return s.Buffers && predatesOutage
 	}
 	return true
+}
+
+// shouldTryLate reports whether a service with kept statuses should look for another node after a long wait.
+func (w *serviceWatch) shouldTryLate(s Service) bool { return s.Buffers && w.hasKeptStatuses(s) }
+
+func (w *serviceWatch) hasKeptStatuses(s Service) bool {
+	before := w.before[s.ID]
+	return s.Published-before.Published > s.Received-before.Received
 }

@@ -82,6 +82,9 @@ type Origin struct {
 	Header []byte
 }
 
+// SenderCheck rejects a NATS message whose publisher may have lost access since the check was made. It does not block.
+type SenderCheck func(status.ConversationID, status.Category, Origin) *status.Error
+
 // Rejection describes a NATS message that was rejected or dropped. Reply and Data may point into a
 // reused buffer.
 type Rejection struct {

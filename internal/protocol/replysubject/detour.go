@@ -5,19 +5,11 @@ import (
 	"strings"
 )
 
-// Kind says why the intake observes a reply.
-type Kind string
-
-const (
-	// Marker reports the stream's progress.
-	Marker Kind = "marker"
-	// Traced ends the span of a sampled status.
-	Traced Kind = "traced"
-)
+// detourToken keeps a detour without a publisher from looking like the status of a burst.
+const detourToken = "marker"
 
 // Detour is a reply that the intake observes before its publisher gets it.
 type Detour struct {
-	Kind   Kind
 	Number uint64
 	// Publisher is the former reply subject. It may be empty.
 	Publisher string
@@ -25,7 +17,7 @@ type Detour struct {
 
 // Detour returns the reply subject for d.
 func (in Inbox) Detour(d Detour) string {
-	subject := string(in) + "." + string(d.Kind) + "." + strconv.FormatUint(d.Number, 10)
+	subject := string(in) + "." + detourToken + "." + strconv.FormatUint(d.Number, 10)
 	if d.Publisher == "" {
 		return subject
 	}
@@ -35,8 +27,8 @@ func (in Inbox) Detour(d Detour) string {
 // ParseDetour reports false if the subject is not in the inbox. An invalid number is 0.
 func (in Inbox) ParseDetour(subject string) (_ Detour, ok bool) {
 	rest, ok := in.cut(subject)
-	kind, rest, _ := strings.Cut(rest, ".")
+	_, rest, _ = strings.Cut(rest, ".")
 	digits, publisher, _ := strings.Cut(rest, ".")
 	number, _ := strconv.ParseUint(digits, 10, 64)
-	return Detour{Kind: Kind(kind), Number: number, Publisher: publisher}, ok
+	return Detour{Number: number, Publisher: publisher}, ok
 }

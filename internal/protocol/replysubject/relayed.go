@@ -1,23 +1,6 @@
 package replysubject
 
-import (
-	"strings"
-
-	"github.com/statuswire/statuswire/status"
-)
-
-// IsImported reports whether a message has come through a service import from another account. A
-// client may publish to its reply subject, but may not use that as its own (nats-server 2.15.2).
-func IsImported(reply string) bool { return strings.HasPrefix(reply, status.ReplyImport+".") }
-
-// Imported returns the subject to which the stream replies for a publisher in another account.
-func (in Inbox) Imported(publisher string) string { return string(in) + "." + publisher }
-
-// ParseImported returns the publisher's reply subject.
-func (in Inbox) ParseImported(subject string) string {
-	publisher, _ := in.cut(subject)
-	return publisher
-}
+import "github.com/statuswire/statuswire/status"
 
 // Outside is a status that the runs store outside any run.
 type Outside struct {

@@ -15,13 +15,25 @@ func TestForms(t *testing.T) {
 	for _, c := range []struct{ got, want, burst, publisher string }{
 		{burst, "_INBOX_broadcaster.abc.7.2", "_INBOX_broadcaster.abc.7", burst},
 		{string(inbox.AppendItem(nil, 7, 2)), burst + ".item", burst, burst + ".item"},
-		{inbox.Detour(replysubject.Detour{Kind: replysubject.Marker, Number: 64}), "_INBOX_broadcaster.abc.marker.64", "", "_INBOX_broadcaster.abc.marker.64"},
-		{inbox.Detour(replysubject.Detour{Kind: replysubject.Marker, Number: 64, Publisher: burst}), "_INBOX_broadcaster.abc.marker.64." + burst, "_INBOX_broadcaster.abc.7", burst},
-		{inbox.Detour(replysubject.Detour{Kind: replysubject.Traced, Number: 1, Publisher: "_INBOX_key.k.x"}), "_INBOX_broadcaster.abc.traced.1._INBOX_key.k.x", "", "_INBOX_key.k.x"},
+		{inbox.Detour(replysubject.Detour{Number: 64}), "_INBOX_broadcaster.abc.marker.64", "", "_INBOX_broadcaster.abc.marker.64"},
+		{inbox.Detour(replysubject.Detour{Number: 64, Publisher: burst}), "_INBOX_broadcaster.abc.marker.64." + burst, "_INBOX_broadcaster.abc.7", burst},
+		{inbox.Detour(replysubject.Detour{Number: 1, Publisher: "_INBOX_key.k.x"}), "_INBOX_broadcaster.abc.marker.1._INBOX_key.k.x", "", "_INBOX_key.k.x"},
 		{"_INBOX.a.1", "_INBOX.a.1", "", "_INBOX.a.1"},
 	} {
 		if c.got != c.want || replysubject.BurstOf(c.got) != c.burst || replysubject.Publisher(c.got) != c.publisher {
 			t.Errorf("%s: want %+v, got burst %q and publisher %q", c.got, c, replysubject.BurstOf(c.got), replysubject.Publisher(c.got))
+		}
+	}
+}
+
+func TestPlainStatusesOfOneWriteAreABurst(t *testing.T) {
+	plain := string(inbox.AppendPlain(nil, 7, 2))
+	if token, write := inbox.ParseTransit(plain); token != 2 || write != 7 || replysubject.BurstOf(plain) != string(inbox)+".7" {
+		t.Errorf("%s has the token %d, the write %d and the burst %q", plain, token, write, replysubject.BurstOf(plain))
+	}
+	for reply, want := range map[string]bool{"": true, plain: true, "_INBOX.7.plain2": false, string(inbox.AppendBurst(nil, 7, 2)): false} {
+		if replysubject.IsPlain(reply) != want {
+			t.Errorf("IsPlain(%q) is not %v", reply, want)
 		}
 	}
 }
@@ -54,13 +66,12 @@ func FuzzPublisherSurvivesRedirection(f *testing.F) {
 	f.Fuzz(func(t *testing.T, publisher string) {
 		replysubject.BurstOf(publisher)
 		replysubject.ParseItem(publisher)
-		detour := replysubject.Detour{Kind: replysubject.Traced, Number: 5, Publisher: publisher}
+		detour := replysubject.Detour{Number: 5, Publisher: publisher}
 		if got, ok := inbox.ParseDetour(inbox.Detour(detour)); !ok || got != detour {
 			t.Errorf("got %+v", got)
 		}
-		if got := inbox.ParseImported(inbox.Imported(publisher)); got != publisher {
-			t.Errorf("got %q", got)
-		}
+		replysubject.IsPlain(publisher)
+		inbox.ParseTransit(publisher)
 		outside := replysubject.Outside{Publisher: publisher, Unjoined: len(publisher)%2 == 0}
 		if got, ok := inbox.ParseOutside(inbox.Outside(outside)); replysubject.FitsOutside(publisher) && (!ok || got != outside) {
 			t.Errorf("got %+v", got)

@@ -52,9 +52,7 @@ func (NoRuns) Lost(*ingest.Status, *status.Error) {}
 
 type noRevocations struct{}
 
-func (noRevocations) HoldFrom(status.ConversationID, status.Category, ingest.Origin) func() *status.Error {
-	return nil
-}
+func (noRevocations) HoldFrom() ingest.SenderCheck { return nil }
 
 func (noRevocations) AwaitRevocation(context.Context, *status.Error) bool { return false }
 

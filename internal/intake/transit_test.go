@@ -1,0 +1,218 @@
+package intake_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/auth/directory"
+	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
+	"github.com/statuswire/statuswire/internal/testutil/enginetest"
+	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
+)
+
+func ackOf(sequence int) []byte { return fmt.Appendf(nil, `{"stream":"STATUS","seq":%d}`, sequence) }
+
+// leaderless is a Service in a cluster whose stream is played by the test, so that it can withhold replies.
+type leaderless struct {
+	*intake.Service
+	nc     *nats.Conn
+	dir    *fakeDirectory
+	stream *nats.Subscription // of c1's category engine
+}
+
+func newLeaderless(t *testing.T, deps intake.Deps) *leaderless {
+	t.Helper()
+	l := &leaderless{
+		nc:  enginetest.ConnectWithoutStream(t),
+		dir: &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1"}}},
+	}
+	l.nc.Opts.InboxPrefix = "_INBOX_broadcaster"
+	var err error
+	l.stream, err = l.nc.SubscribeSync(status.IngestSubject("c1", "engine"))
+	testkit.Must(t, err)
+	_, err = l.nc.Subscribe(status.IngestSubject("_", "_"), func(probe *nats.Msg) { _ = probe.Respond([]byte("{}")) })
+	testkit.Must(t, err)
+	l.Service, err = intake.New(l.nc, "n1", complete(deps, l.dir), intake.Options{Clustered: true})
+	testkit.Must(t, err)
+	testkit.Must(t, l.Start(t.Context()))
+	t.Cleanup(func() { testkit.Must(t, l.Stop(waitContext(t))) })
+	return l
+}
+
+// publish returns when the Service has taken the status.
+func (l *leaderless) publish(t *testing.T, reply, text string) {
+	t.Helper()
+	testkit.Must(t, l.nc.PublishMsg(&nats.Msg{Subject: "submit.n1.c1.engine", Reply: reply, Data: fmt.Appendf(nil, `{"text":%q}`, text)}))
+	testkit.Must(t, l.Barrier(waitContext(t)))
+}
+
+func wantNext(t *testing.T, sub *nats.Subscription, text string) *nats.Msg {
+	t.Helper()
+	m, err := sub.NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
+	if !strings.Contains(string(m.Data), text) {
+		t.Fatalf("got %s, want %s", m.Data, text)
+	}
+	return m
+}
+
+func TestPlainStatusIsRepeatedWithItsIDBeforeLaterOnes(t *testing.T) {
+	t.Parallel()
+	for name, fail := range map[string]func(*leaderless, *nats.Msg){
+		"silence":         func(*leaderless, *nats.Msg) {},
+		"election":        func(l *leaderless, _ *nats.Msg) { l.LeaderElected() },
+		"temporary error": func(_ *leaderless, m *nats.Msg) { _ = m.Respond(status.ErrUnavailable.Response()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLeaderless(t, intake.Deps{})
+			l.publish(t, "", "first")
+			lost := wantNext(t, l.stream, "first")
+			l.publish(t, "", "second")
+			fail(l, lost)
+			repeat := wantNext(t, l.stream, "first")
+			second := wantNext(t, l.stream, "second")
+			id := lost.Header.Get(status.HeaderMsgID)
+			if id == "" || repeat.Header.Get(status.HeaderMsgID) != id || second.Header.Get(status.HeaderMsgID) == id {
+				t.Errorf("the headers are %v, %v and %v", lost.Header, repeat.Header, second.Header)
+			}
+			testkit.Must(t, errors.Join(repeat.Respond(ackOf(1)), second.Respond(ackOf(2))))
+			if n := l.Stats().Repeated; n != 1 {
+				t.Errorf("%d repeats are counted, want 1", n)
+			}
+		})
+	}
+}
+
+func TestPlainStatusIsNotRepeatedAfterItsAccessHasEnded(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(*leaderless, *atomic.Bool){
+		"deletion": func(l *leaderless, _ *atomic.Bool) {
+			exists := func(context.Context, status.ConversationID) (bool, error) { return false, nil }
+			testkit.Must(t, l.Discard(waitContext(t), "c1", exists))
+		},
+		"missed deletion": func(l *leaderless, _ *atomic.Bool) { l.dir.reuse("c1") },
+		"revocation":      func(_ *leaderless, isRevoked *atomic.Bool) { isRevoked.Store(true) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			var isRevoked atomic.Bool
+			l := newLeaderless(t, intake.Deps{Senders: fakeSenders(func() *status.Error {
+				if isRevoked.Load() {
+					return status.ErrUnavailable
+				}
+				return nil
+			})})
+			l.publish(t, "", "sent")
+			wantNext(t, l.stream, "sent")
+			l.publish(t, "", "queued")
+			end(l, &isRevoked)
+			l.StreamFailed(time.Time{})
+			testkit.Eventually(t, "both are rejected", func() bool { return l.Stats().Unanswered+l.Stats().Dropped == 2 })
+			isRevoked.Store(false)
+			l.publish(t, "", "later")
+			testkit.Must(t, wantNext(t, l.stream, "later").Respond(ackOf(1)))
+		})
+	}
+}
+
+func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
+	t.Parallel()
+	l := newLeaderless(t, intake.Deps{})
+	replies, err := l.nc.SubscribeSync(l.nc.NewInbox())
+	testkit.Must(t, err)
+	l.publish(t, replies.Subject, "stored")
+	testkit.Must(t, wantNext(t, l.stream, "stored").Respond(ackOf(1)))
+	wantNext(t, replies, `"seq":1`)
+	l.publish(t, replies.Subject, "lost")
+	l.StreamFailed(time.Time{})
+	wantNext(t, replies, "the stream failed")
+	l.publish(t, replies.Subject, "lost")
+	l.LeaderElected()
+	wantNext(t, replies, "leader changed") // so the stored one has had no notice
+}
+
+// silentOwner takes every status, and leaves the replies to the test.
+type silentOwner struct {
+	recordingRuns
+	requests chan struct{}
+}
+
+func (o silentOwner) RequestMsg(status.ConversationID, *nats.Msg, func([]byte)) {
+	o.requests <- struct{}{}
+}
+
+func TestPlainDeltaIsRepeatedUntilItsOwnerConfirms(t *testing.T) {
+	t.Parallel()
+	owner := silentOwner{recordingRuns{taken: make(chan *nats.Msg, 8)}, make(chan struct{}, 1)}
+	l := newLeaderless(t, intake.Deps{Runs: owner})
+	next := func() *nats.Msg {
+		testkit.Eventually(t, "the owner has a delta", func() bool { return len(owner.taken) > 0 })
+		return <-owner.taken
+	}
+	testkit.Must(t, l.nc.Publish("submit.n1.c1.engine", []byte(`{"run":"r","append":"a","text":"x"}`)))
+	testkit.Must(t, l.nc.Publish("submit.n1.c1._run", []byte(`{"op":"end","run":"r"}`)))
+	lost := next()
+	testkit.Must(t, l.nc.Publish(lost.Reply, status.ErrUnavailable.Response()))
+	repeat := next()
+	id := lost.Header.Get(status.HeaderMsgID)
+	if ingest.IsPublishersID(id) || id == "" || repeat.Header.Get(status.HeaderMsgID) != id || !replysubject.IsPlain(repeat.Reply) {
+		t.Errorf("got %v and then %v with the reply subject %s", lost.Header, repeat.Header, repeat.Reply)
+	}
+	if len(owner.requests) > 0 {
+		t.Error("the end has overtaken the delta")
+	}
+	testkit.Must(t, l.nc.Publish(repeat.Reply, ackOf(1)))
+	testkit.Eventually(t, "the owner has the end", func() bool { return len(owner.requests) > 0 })
+}
+
+func TestAcknowledgementsWaitForOneSharedCommit(t *testing.T) {
+	t.Parallel()
+	began := make(chan struct{}, 8)
+	results := make(chan error)
+	h := newFixtureWithOptions(t, intake.Options{Commit: func(context.Context) error {
+		began <- struct{}{}
+		return <-results
+	}})
+	viewer := h.subscribe(t, "status.c1.engine")
+	nc := h.service(t)
+	replies, err := nc.SubscribeSync(nc.NewInbox())
+	testkit.Must(t, err)
+	publish := func(id string) {
+		testkit.Must(t, nc.PublishRequest("status.c1.engine", replies.Subject, fmt.Appendf(nil, `{"id":%q,"text":"hi"}`, id)))
+	}
+	publish("a")
+	<-began
+	for _, id := range []string{"a", "b", "c"} {
+		publish(id)
+	}
+	for _, id := range []string{`"a"`, `"b"`, `"c"`} {
+		wantNext(t, viewer, id)
+	}
+	// The stream's reply to this follows those to the statuses.
+	_, err = h.nc.RequestMsg(&nats.Msg{Subject: status.IngestSubject("_", "_"), Header: nats.Header{nats.ExpectedStreamHdr: {"none"}}}, testkit.WaitLimit)
+	testkit.Must(t, errors.Join(err, nc.FlushTimeout(testkit.WaitLimit)))
+	if n, _, _ := replies.Pending(); n > 0 {
+		t.Fatalf("%d replies have preceded the commit", n)
+	}
+	results <- nil
+	wantNext(t, replies, `"seq":1}`)
+	results <- nil
+	for _, want := range []string{"duplicate", `"seq":2}`, `"seq":3}`} {
+		wantNext(t, replies, want)
+	}
+
+	go func() { results <- errors.New("input/output error") }()
+	if acks, refusal := storeBurst(t, h.intake, "c1", 1); len(acks) > 0 || !refusal.Is(status.ErrUnavailable) {
+		t.Errorf("after a failed commit: %v, %v", acks, refusal)
+	}
+}
