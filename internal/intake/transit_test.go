@@ -128,7 +128,7 @@ func TestPlainStatusIsNotRepeatedAfterItsAccessHasEnded(t *testing.T) {
 func TestStreamFailureNotifiesWaitingPublishers(t *testing.T) {
 	t.Parallel()
 	l := newLeaderless(t, intake.Deps{})
-	replies, err := l.nc.SubscribeSync(l.nc.NewInbox())
+	replies, err := l.nc.SubscribeSync(nats.NewInbox())
 	testkit.Must(t, err)
 	l.publish(t, replies.Subject, "stored")
 	testkit.Must(t, wantNext(t, l.stream, "stored").Respond(ackOf(1)))
