@@ -62,3 +62,22 @@ func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 		}
 	}
 }
+
+// A leader that steps down is replaced within milliseconds, long before a reply is overdue.
+func TestPlainStatusesKeepTheirOrderThroughElections(t *testing.T) {
+	t.Parallel()
+	engines, options := enginetest.StartCluster(t)
+	e := engines[0]
+	dir := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
+	s, err := intake.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), e.Node(), complete(intake.Deps{}, dir), intake.Options{Clustered: true})
+	testkit.Must(t, err)
+	testkit.Must(t, s.Start(waitContext(t)))
+	defer func() { testkit.Must(t, s.Stop(waitContext(t))) }()
+	operator := enginetest.Dial(t, e, options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
+	replies, err := operator.SubscribeSync(operator.NewInbox())
+	testkit.Must(t, err)
+	publishNumbered(t, enginetest.Dial(t, e, options[0].Keys.Service), statusStream(t, operator), func() {
+		testkit.Must(t, operator.PublishRequest("$JS.API.STREAM.LEADER.STEPDOWN.STATUS", replies.Subject, nil))
+	})
+	wantNext(t, replies, `"success":true`)
+}

@@ -10,7 +10,7 @@ import (
 // Stats holds the counters since Start.
 type Stats struct {
 	Received   uint64            // all statuses received
-	Forwarded  uint64            // passed to the stream, which acknowledges them
+	Forwarded  uint64            // on their way to the stream, or stored
 	Refused    map[string]uint64 // rejected, by error name, such as "unknown_category"
 	Unanswered uint64            // rejected without a reply to the publisher
 	Dropped    uint64            // dropped without a reply: under extreme overload, or from the backlog after a revocation

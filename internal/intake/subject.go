@@ -43,9 +43,8 @@ func (s *Service) checkSubjects(p *ingest.Published) *status.Error {
 	return nil
 }
 
-// isAllowedReplySubject reports whether a publisher may use reply for JetStream's
-// acknowledgement or for a rejection. The check is needed because the Service's permissions
-// do not restrict where JetStream replies.
+// isAllowedReplySubject reports whether a publisher may use reply for an acknowledgement
+// or a rejection. The check is needed because the Service may also publish to the stream.
 func isAllowedReplySubject(reply string) bool {
 	return status.CanReply(reply, status.ReplyDefault, status.ReplyKey, status.ReplyImport)
 }

@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/intake"
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -215,4 +217,56 @@ func TestAcknowledgementsWaitForOneSharedCommit(t *testing.T) {
 	if acks, refusal := storeBurst(t, h.intake, "c1", 1); len(acks) > 0 || !refusal.Is(status.ErrUnavailable) {
 		t.Errorf("after a failed commit: %v, %v", acks, refusal)
 	}
+}
+
+// publishNumbered publishes plain statuses, and calls disturb now and then. It checks that they are stored once, in order.
+func publishNumbered(t *testing.T, service *nats.Conn, stream jetstream.Stream, disturb func()) {
+	t.Helper()
+	const count = 3000
+	for n := range count {
+		testkit.Must(t, service.Publish("status.c1.engine", fmt.Appendf(nil, `{"text":"%d"}`, n)))
+		if n%10 == 0 {
+			testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
+		}
+		if n%1000 == 505 {
+			disturb()
+		}
+	}
+	testkit.Eventually(t, "the last is stored", func() bool {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second) // an election can lose the request
+		defer cancel()
+		_, err := stream.GetMsg(ctx, count)
+		return err == nil
+	})
+	for n := range count {
+		var m *jetstream.RawStreamMsg
+		testkit.Eventually(t, "the replica has the status", func() bool {
+			m, _ = stream.GetMsg(waitContext(t), uint64(n+1))
+			return m != nil
+		})
+		if !strings.Contains(string(m.Data), fmt.Sprintf(`"text":"%d"`, n)) {
+			t.Fatalf("sequence %d has the status %s", m.Sequence, m.Data)
+		}
+	}
+}
+
+func statusStream(t *testing.T, operator *nats.Conn) jetstream.Stream {
+	t.Helper()
+	js, err := jetstream.New(operator)
+	testkit.Must(t, err)
+	stream, err := js.Stream(waitContext(t), "STATUS")
+	testkit.Must(t, err)
+	return stream
+}
+
+func TestLostRepliesOfSingleServerCauseNoDuplicates(t *testing.T) {
+	t.Parallel()
+	h := newFixture(t)
+	testkit.Must(t, h.intake.Stop(waitContext(t)))
+	submissions := enginetest.Connect(t, h.engine, natsconf.ComponentBroadcaster)
+	s, err := intake.New(h.nc, h.engine.Node(), complete(intake.Deps{}, h.dir), intake.Options{Submissions: submissions})
+	testkit.Must(t, err)
+	testkit.Must(t, s.Start(t.Context()))
+	defer func() { testkit.Must(t, s.Stop(waitContext(t))) }()
+	publishNumbered(t, h.service(t), statusStream(t, h.operator(t)), func() { testkit.Must(t, h.nc.ForceReconnect()) })
 }
