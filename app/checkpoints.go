@@ -23,7 +23,7 @@ func (a *App) startCheckpoints(ctx context.Context) error {
 		return err
 	}
 	a.checkpoints.UseCluster(a.lease.Load().AwaitMajority)
-	if a.checkpointKeeper, err = checkpoint.NewKeeper(nc, engine.StreamCheckpoints, a.engine.Node(), a.checkpoints, a.peers.Detours, a.engine.CheckSpace); err != nil {
+	if a.checkpointKeeper, err = checkpoint.NewKeeper(nc, engine.StreamCheckpoints, a.engine.Node(), a.checkpoints, a.peers.Detours); err != nil {
 		return err
 	}
 	if err := a.steps.start(ctx, a.checkpointKeeper, "write checkpoints"); err != nil {

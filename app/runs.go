@@ -35,6 +35,7 @@ func (a *App) startRuns(ctx context.Context, ingest *nats.Conn, nodes runs.Nodes
 		Ingest: ingest, Clustered: a.engine.Clustered(), IsLeader: a.engine.LeadsStatus, Disruption: a.disruptionCheck(),
 		CheckWritable: func() error { return cmp.Or(storable(), a.storage.ReplacingErr(engine.StreamRuns)) },
 		CheckSpace:    a.engine.CheckSpace, CheckPurge: a.engine.CheckRunsPurge,
+		Commit: a.durable.Commit, CommitsStatuses: a.durable.CommitsStatuses(),
 		MayPublish: a.runAccess.MayPublish, ReaderOf: a.runAccess.RequesterKey,
 		Nodes:          nodes,
 		OnSequence:     a.engine.SawSequence,

@@ -23,8 +23,8 @@ func (a *App) openWebhooks(deps *runs.Deps) error {
 	if err != nil {
 		return err
 	}
-	opts := webhooks.Options{OnFailed: a.recordWebhookFailure, ReadRun: a.readRunForWebhook, Logger: loglimit.Always(a.log)}
-	if a.webhooks, err = webhooks.New(nc, a.engine.CheckSpace, a.opts.Webhooks, opts); err != nil {
+	opts := webhooks.Options{OnFailed: a.recordWebhookFailure, ReadRun: a.readRunForWebhook, Commit: a.durable.Commit, Logger: loglimit.Always(a.log)}
+	if a.webhooks, err = webhooks.New(nc, a.opts.Webhooks, opts); err != nil {
 		return err
 	}
 	deps.OnEvent = a.enqueueWebhook

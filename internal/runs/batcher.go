@@ -25,6 +25,8 @@ const (
 	crowdedRuns   = 128
 	crowdedBatch  = 8
 	crowdedWindow = 4 * time.Millisecond
+	// If deltas are committed, the commits of STATUS are spaced instead. A batch then costs two syncs.
+	crowdedCommitWindow = 10 * time.Millisecond
 
 	rolloverInterval = 2 * time.Second
 )
@@ -37,8 +39,10 @@ type batcher struct {
 	pipeline *pipeline
 	running  sync.WaitGroup
 
-	writeMu sync.Mutex // held during a write or a purge, and guards the fields below
-	last    uint64     // sequence in RUNS; 0 if the journal is empty
+	rolloverMu sync.Mutex // held during a rollover
+
+	writeMu sync.Mutex // held during a write, and guards the fields below
+	stored  []uint64   // the sequences of the journal in RUNS, in order
 	// Buffers for the next write.
 	spare   []*pendingStatus
 	entries []journal.Entry
@@ -50,10 +54,10 @@ type batcher struct {
 	rolledOverAt time.Time
 }
 
-// start continues the journal after the sequence last. It precedes the first tick.
-func (b *batcher) start(last uint64) {
-	b.last = last
-	b.dirty = last != 0
+// start continues the journal that has these sequences. It precedes the first tick.
+func (b *batcher) start(stored []uint64) {
+	b.stored = stored
+	b.dirty = len(stored) > 0
 	b.rolledOverAt = time.Now()
 	b.running.Go(b.writeJournal)
 }
@@ -81,9 +85,7 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	defer b.writeMu.Unlock()
 	batch, entries, more := b.takeBatch()
 	if len(entries) > 0 {
-		var err error
-		b.encoded = journal.AppendEntries(b.encoded[:0], entries)
-		if b.last, err = b.store.WriteEntries(b.ctx, b.last, b.encoded); err != nil {
+		if err := b.writeEntries(entries); err != nil {
 			b.fail(err)
 		}
 		clear(entries)
@@ -109,13 +111,37 @@ func (b *batcher) writeBatch() (more bool, window time.Duration) {
 	if !more { // otherwise the rest of its array still waits
 		b.spare = batch[:0]
 	}
-	switch streaming := len(b.table.busy); {
-	case streaming >= crowdedRuns && len(entries) >= crowdedBatch:
-		window = crowdedWindow
-	case streaming >= batchingRuns:
-		window = batchWindow
+	if b.deps.CommitsStatuses {
+		return more, 0
 	}
-	return more, window
+	return more, windowAfter(len(entries), len(b.table.busy), crowdedWindow)
+}
+
+// windowAfter returns the time from a batch of deltas to the next.
+func windowAfter(deltas, streamingRuns int, ifCrowded time.Duration) time.Duration {
+	switch {
+	case streamingRuns >= crowdedRuns && deltas >= crowdedBatch:
+		return ifCrowded
+	case streamingRuns >= batchingRuns:
+		return batchWindow
+	}
+	return 0
+}
+
+// writeEntries adds a message to the journal. The commit of STATUS is not enough for a delta, because
+// retention may remove it before the power returns. The caller must hold b.writeMu.
+func (b *batcher) writeEntries(entries []journal.Entry) error {
+	var last uint64
+	if len(b.stored) > 0 {
+		last = b.stored[len(b.stored)-1]
+	}
+	b.encoded = journal.AppendEntries(b.encoded[:0], entries)
+	seq, err := b.store.WriteEntries(b.ctx, last, b.encoded)
+	if err != nil {
+		return err
+	}
+	b.stored = append(b.stored, seq)
+	return b.store.CommitEntries(b.ctx)
 }
 
 func (b *batcher) takeBatch() (batch []*pendingStatus, entries []journal.Entry, more bool) {
@@ -154,11 +180,13 @@ func (b *batcher) startRolloverLocked(now time.Time) {
 	})
 }
 
-// rollOver saves the text of all runs, and then purges the journal entries that existed when
+// rollOver saves the text of all runs, and then deletes the journal entries that existed when
 // it began.
 func (b *batcher) rollOver() error {
+	b.rolloverMu.Lock()
+	defer b.rolloverMu.Unlock()
 	b.writeMu.Lock()
-	upTo := b.last
+	saved := slices.Clone(b.stored)
 	b.writeMu.Unlock()
 	b.table.mu.Lock()
 	busy := slices.Collect(maps.Keys(b.table.busy))
@@ -169,16 +197,24 @@ func (b *batcher) rollOver() error {
 		_ = b.storage.saveAndCompact(r) // a failure ends the term, unless the run was deleted
 		return nil
 	})
-	b.writeMu.Lock()
-	defer b.writeMu.Unlock()
-	if !b.confirmActive() || upTo == 0 {
+	if !b.confirmActive() || len(saved) == 0 {
 		return b.ctx.Err()
 	}
-	err := b.store.PurgeEntries(b.ctx, upTo)
-	if err != nil {
-		b.fail(err)
-	} else if b.last <= upTo {
-		b.last = 0
+	return b.failOn(b.removeOldest(saved))
+}
+
+// removeOldest deletes the first messages of the journal. Writes wait only for the last of them, which
+// their compare-and-set may name.
+func (b *batcher) removeOldest(sequences []uint64) error {
+	if err := b.store.CommitRuns(b.ctx); err != nil { // the chunks that replace them
+		return err
 	}
-	return err
+	last := len(sequences) - 1
+	if err := b.store.Remove(b.ctx, sequences[:last]...); err != nil {
+		return err
+	}
+	b.writeMu.Lock()
+	defer b.writeMu.Unlock()
+	b.stored = slices.Delete(b.stored, 0, len(sequences))
+	return b.store.Remove(b.ctx, sequences[last])
 }

@@ -61,5 +61,9 @@ func (s *sweeper) deleteUnlessReused(ctx context.Context, c status.ConversationI
 	if err := s.forget(all, s.writer.removeLocked); err != nil {
 		return inJournal, err
 	}
-	return inJournal, s.failOn(s.store.PurgeConversation(s.ctx, c))
+	err = s.store.PurgeConversation(s.ctx, c)
+	if err == nil && len(all) > 0 {
+		err = s.store.CommitRuns(s.ctx)
+	}
+	return inJournal, s.failOn(err)
 }

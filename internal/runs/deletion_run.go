@@ -2,6 +2,7 @@ package runs
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -100,16 +101,29 @@ func (s *sweeper) replaceWithTombstones(
 	}
 	lock.narrowTo(entries...)
 	// Viewers get the run again after the event, so it must have left memory by then.
-	if err := journal.InParallel(events, s.publishDeletion); err != nil {
+	if err := journal.SharingCommits(events, s.publishDeletion); err != nil {
 		return s.failOn(err)
 	}
-	return s.failOn(stepsFirst(entries, func(e *catalog.Entry) error {
-		err := s.purge(e)
-		if err == nil {
-			_, _, err = s.store.WriteRecord(s.ctx, records[e], 0, nil)
-		}
+	return s.failOn(s.writeTombstones(entries, records))
+}
+
+// writeTombstones leaves nothing in RUNS of a run and its steps but the given records.
+func (s *sweeper) writeTombstones(entries []*catalog.Entry, records map[*catalog.Entry]*state.Record) error {
+	replaced, err := s.store.Strip(s.ctx, keysOf(entries))
+	if err != nil {
 		return err
-	}))
+	}
+	err = stepsFirst(entries, func(e *catalog.Entry) error {
+		_, _, err := s.store.WriteRecord(s.ctx, records[e], replaced[keyOf(e)], nil)
+		return err
+	})
+	if err == nil {
+		err = s.store.RemoveReplaced(s.ctx, slices.Collect(maps.Values(replaced))...)
+	}
+	if err != nil {
+		return err
+	}
+	return s.store.CommitRuns(s.ctx)
 }
 
 // removeTombstone frees the id of a deleted run.
@@ -123,7 +137,12 @@ func (s *sweeper) removeTombstone(c status.ConversationID, id string) error {
 	if !removable {
 		return nil
 	}
-	return s.deleteWithSteps(lock, e)
+	var gone forgotten
+	if err := s.forgetWithSteps(e, &gone); err != nil {
+		return err
+	}
+	lock.narrowTo(gone.all()...)
+	return s.remove(gone)
 }
 
 // freeze returns the steps of a run, followed by the run. It stops their workers, and keeps them from restarting.
@@ -247,8 +266,14 @@ func (s *sweeper) publishDeletion(rec *state.Record) error {
 		return err
 	}
 	seq, err := s.store.PublishAndWait(ctx, m)
+	if err == nil {
+		err = s.store.CommitStatuses(s.ctx)
+	}
+	if err != nil {
+		return err
+	}
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	s.table.lastSeq = max(s.table.lastSeq, seq) // a new run with the same id begins after it
-	return err
+	return nil
 }

@@ -17,14 +17,17 @@
 // Package state has these rules, text the deltas and chunks, catalog the index, and journal the
 // streams. This package gives them a clock, locks and a leader, and orders the writes:
 //
-//	delta ─▶ acceptor ─▶ pipeline ─▶ STATUS ─▶ batcher ─▶ RUNS (journal) ─▶ acknowledgement
-//	request ─▶ writer ─▶ RUNS (event pending) ─▶ webhook ─▶ STATUS ─▶ RUNS ─▶ reply
+//	delta ─▶ acceptor ─▶ pipeline ─▶ STATUS* ─▶ batcher ─▶ RUNS* (journal) ─▶ acknowledgement
+//	request ─▶ writer ─▶ RUNS** (event pending) ─▶ webhook** ─▶ STATUS* ─▶ RUNS ─▶ reply
+//
+// A write with stars is committed to disk before the next step, and one with two also in a cluster. A
+// power cut therefore leaves a state that a crash could have left. See ADR 0067.
 //
 // An owner that cannot tell whether a write succeeded discards its memory and recovers from the
 // two streams, as it does after a restart or an election. See ADR 0031.
 //
-// Locks are taken in this order: table.deletions or watermarker.moveMu, run.writeMu or
-// batcher.writeMu, storage.textReads, table.mu or outbox.flushMu, and then lossQueue.mu or
-// outbox.queueMu. The suffix Locked means that the caller holds table.mu, or the receiver's own mu if
-// it has one. A function that needs run.writeMu says so.
+// Locks are taken in this order: table.deletions, watermarker.moveMu or batcher.rolloverMu,
+// run.writeMu or batcher.writeMu, storage.textReads, table.mu or outbox.flushMu, and then lossQueue.mu,
+// commitQueue.mu or outbox.queueMu. The suffix Locked means that the caller holds table.mu, or the
+// receiver's own mu if it has one. A function that needs run.writeMu says so.
 package runs

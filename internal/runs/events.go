@@ -75,7 +75,7 @@ func (d *Deps) notifyAs(ctx context.Context, rec *state.Record, at time.Time) er
 // notifyDeletion reports the ends of open runs that are about to be deleted, and
 // any event that is still pending. A retry reports the same IDs.
 func (d *Deps) notifyDeletion(ctx context.Context, records []state.Record) error {
-	return journal.InParallel(records, func(rec state.Record) (err error) {
+	return journal.SharingCommits(records, func(rec state.Record) (err error) {
 		if rec.Pending != nil {
 			err = d.notify(ctx, &rec)
 		}

@@ -152,7 +152,7 @@ func (s *Service) ScopedID(c status.ConversationID, run, id string) string {
 
 // Settle waits until both streams have processed what was sent on these connections.
 func Settle(ctx context.Context, deps Deps) error {
-	_, _, err := journal.New(deps.Ingest, deps.Reads, deps.State, deps.CheckPurge, deps.Logger).AwaitEarlierWrites(ctx)
+	_, _, err := journal.New(deps.Ingest, deps.Reads, deps.State, journal.Disk{}, deps.Logger).AwaitEarlierWrites(ctx)
 	return err
 }
 
@@ -209,7 +209,7 @@ func (s *Service) FailWrites() {
 		r.writeMu.Unlock()
 	}
 	defer s.HoldJournal()()
-	o.batcher.last++
+	o.batcher.stored = append(o.batcher.stored, 1<<62)
 }
 
 // MaintenanceSlots is how many background writes one job or conversation has in progress at most.

@@ -49,8 +49,14 @@ type server struct {
 
 func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *server {
 	t.Parallel()
+	s := openServer(t, t.TempDir(), retention, opts)
+	s.restart()
+	return s
+}
+
+// openServer starts the NATS server in a directory. restart starts the service.
+func openServer(t *testing.T, dir string, retention streams.Retention, opts runs.Options) *server {
 	s := &server{t: t, c: "c", opts: opts}
-	dir := t.TempDir()
 	set, err := keys.Load(dir)
 	testkit.Must(s.t, err)
 	s.keys = set
@@ -67,6 +73,8 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 		IsLeader:       func() bool { return true }, CheckWritable: func() error { return nil },
 		MayLackDeletions: func() bool { return false },
 		CheckPurge:       func(string) error { return s.deps.CheckSpace() },
+		Commit:           func(context.Context, string) error { return nil }, // powercut_test.go has a disk that forgets
+		CommitsStatuses:  true,
 		CheckSpace: func() error {
 			if s.diskFull.Load() {
 				return syscall.ENOSPC
@@ -92,7 +100,6 @@ func newServer(t *testing.T, retention streams.Retention, opts runs.Options) *se
 		HasStateSubscriber: s.engine.HasStateSubscriber,
 		Logger:             slog.New(slog.NewTextHandler(&log, nil)),
 	}
-	s.restart()
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("log of the run service:\n%s", &log)

@@ -54,9 +54,12 @@ type Deps struct {
 	MayLackDeletions func() bool
 	// CheckSpace returns an error while the disk counts as full. Then only conversations are deleted.
 	CheckSpace func() error
-	// CheckPurge returns an error if the disk is too full to purge or roll up the messages of RUNS that
-	// match the filter.
+	// CheckPurge returns an error if the disk is too full to purge the messages of RUNS that match the filter.
 	CheckPurge func(filter string) error
+	// Commit returns when the writes that a stream has acknowledged would survive a power cut.
+	Commit func(ctx context.Context, stream string) error
+	// CommitsStatuses makes statuses and deltas wait for Commit, as records always do.
+	CommitsStatuses bool
 	// Disruption reports whether a server-side problem may be blocking heartbeats, and when all
 	// other nodes were last known to be connected. That time is zero without other nodes.
 	Disruption func() (disrupted bool, contact time.Time)
@@ -79,9 +82,9 @@ type Deps struct {
 	EarlierPeriods func(status.ConversationID) *cutoff.Periods
 	// Publishers returns Sender.PossibleKeys for a NATS request that arrives now. It may be nil.
 	Publishers func(status.ConversationID, status.Category) []credential.Key
-	// OnEvent, if set, is called on the owner for each event, after it is stored and before it is
-	// published. It may be repeated after a crash. An error ends the owner's term, and the next
-	// owner calls it again.
+	// OnEvent, if set, is called on the owner for each event, after it is committed and before it is
+	// published. It must commit what it stores. It may be repeated after a crash. An error ends the
+	// owner's term, and the next owner calls it again.
 	OnEvent func(context.Context, Event) error
 	// DeliveredUpTo, if set, returns a time before which OnEvent got no answer or expiry of a question
 	// that still awaits its delivery. Such runs do not expire before that time has passed their end.

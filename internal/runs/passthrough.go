@@ -2,6 +2,7 @@ package runs
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -19,6 +20,13 @@ type passthrough struct {
 	store  *journal.Store
 	strays *strays
 	inbox  replysubject.Inbox // for the acknowledgements
+	acks   *commitQueue[outsideAck]
+}
+
+// outsideAck is the reply to a status outside any run.
+type outsideAck struct {
+	publisher string
+	response  []byte
 }
 
 // storeOutside stores a status outside any run.
@@ -30,20 +38,31 @@ func (p *passthrough) storeOutside(valid *ingest.Status, outside replysubject.Ou
 	_ = p.store.Publish(out) // without an acknowledgement, the publisher retries
 }
 
-// handleAck passes an acknowledgement on to the publisher.
+// handleAck passes an acknowledgement on to the publisher, once the status is committed.
 func (p *passthrough) handleAck(m *inproc.Msg) {
 	outside, ok := p.inbox.ParseOutside(string(m.Subject))
 	if !ok {
 		return
 	}
-	response := m.Data
+	response := bytes.Clone(m.Data)
 	switch {
 	case len(response) == 0: // no responders
 		response = errUnavailable.Response()
 	case outside.Unjoined && journal.ParseAck(response).Error == nil:
-		response = journal.AppendField(bytes.Clone(response), `"joined":false`)
+		response = journal.AppendField(response, `"joined":false`)
 	}
-	_ = p.nc.Publish(outside.Publisher, response) // without it, the publisher retries
+	p.acks.add(outsideAck{outside.Publisher, response})
+}
+
+// reply is the release of passthrough.acks.
+func (p *passthrough) reply(acks []outsideAck, err error) (window time.Duration) {
+	for _, ack := range acks {
+		if err != nil {
+			ack.response = errUnavailable.Response()
+		}
+		_ = p.nc.Publish(ack.publisher, ack.response) // without it, the publisher retries
+	}
+	return 0
 }
 
 // storeWithoutRun is Submit for a status whose run does not exist. It is an ordinary status, but

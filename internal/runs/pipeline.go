@@ -36,6 +36,7 @@ type pipeline struct {
 	onFullChunk func(*run)    // called under table.mu
 	wake        chan struct{} // tells the batcher that statuses are waiting
 	outbox      outbox
+	uncommitted *commitQueue[*pendingStatus] // see Deps.CommitsStatuses
 
 	// Guarded by table.mu.
 	pending       map[string]*pendingStatus // by ackSubject, until STATUS replies
@@ -65,6 +66,7 @@ type pendingStatus struct {
 	settled     chan struct{} // closed when it leaves the queue; nil if nobody waits
 
 	hasPublishersID bool // see ingest.IsPublishersID
+	awaitsCommit    bool // STATUS has replied, but a power cut could undo that
 }
 
 func (ps *pendingStatus) hasReplySubject() bool { return len(ps.reply) > 0 }
@@ -103,7 +105,7 @@ func (p *pipeline) recycleLocked(pending *pendingStatus) {
 }
 
 func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
-	return &pipeline{
+	p := &pipeline{
 		term:        t.term,
 		table:       t,
 		inbox:       t.deps.Ingest.NewInbox() + ".",
@@ -113,6 +115,8 @@ func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
 		pending:     map[string]*pendingStatus{},
 		pace:        newPace(runtime.GOMAXPROCS(0)),
 	}
+	p.uncommitted = newCommitQueue(p.store.CommitStatuses, p.applyCommitted)
+	return p
 }
 
 func (p *pipeline) start() error {
@@ -191,13 +195,37 @@ func (p *pipeline) handleAck(m *inproc.Msg) {
 	delete(p.pending, pending.ackSubject)
 	p.reuseAckSubjectLocked(pending.ackSubject)
 	pending.setResponse(response)
+	if p.deps.CommitsStatuses {
+		pending.awaitsCommit = true
+		p.uncommitted.add(pending)
+		return
+	}
 	p.applyAcknowledgedLocked(pending.run)
+}
+
+// applyCommitted is the release of pipeline.uncommitted. Only now does a run learn of its statuses, so
+// RUNS never names a sequence that STATUS may use again after a power cut.
+func (p *pipeline) applyCommitted(committed []*pendingStatus, err error) (window time.Duration) {
+	if err != nil {
+		p.fail(err)
+	}
+	defer p.flush()
+	p.table.mu.Lock()
+	defer p.table.mu.Unlock()
+	for _, pending := range committed {
+		if p.ctx.Err() != nil {
+			return 0
+		}
+		pending.awaitsCommit = false
+		p.applyAcknowledgedLocked(pending.run)
+	}
+	return windowAfter(len(committed), len(p.table.busy), crowdedCommitWindow)
 }
 
 // applyAcknowledgedLocked removes the statuses that STATUS has replied to from the head of a run's
 // queue, and applies them in order.
 func (p *pipeline) applyAcknowledgedLocked(run *run) {
-	for len(run.queue) > 0 && run.queue[0].hasResponse() {
+	for len(run.queue) > 0 && run.queue[0].hasResponse() && !run.queue[0].awaitsCommit {
 		pending := run.queue[0]
 		ack := journal.ParseAck(pending.response)
 		if ack.Error != nil && ack.Error.Code >= 500 {

@@ -29,6 +29,9 @@ type streamProgress struct {
 
 // checkAckTimeoutLocked ends the term if the status's acknowledgement is lost.
 func (p *pipeline) checkAckTimeoutLocked(pending *pendingStatus, now time.Time) {
+	if pending.awaitsCommit { // the commit has its own timeout
+		return
+	}
 	waited := now.Sub(pending.sent)
 	silence := now.Sub(p.storedAt)
 	isOverdue := waited > ackTimeout && now.Sub(p.table.clock.StalledAt) > time.Second

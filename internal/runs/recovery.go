@@ -25,9 +25,9 @@ type recovery struct {
 	tombstones []journal.Key // oldest first
 }
 
-// recover loads the records, and completes the open runs from STATUS. It returns the last sequence
+// recover loads the records, and completes the open runs from STATUS. It returns the sequences
 // of the journal.
-func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
+func (rc *recovery) recover(first bool) (journalSequences []uint64, err error) {
 	var runsSeq uint64
 	if first && !rc.deps.Clustered { // no earlier owner has writes in flight
 		rc.stream, err = rc.store.StatusInfo(rc.ctx)
@@ -35,36 +35,51 @@ func (rc *recovery) recover(first bool) (journalSeq uint64, err error) {
 		rc.stream, runsSeq, err = rc.store.AwaitEarlierWrites(rc.ctx)
 	}
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	rc.table.lastSeq = rc.stream.LastSeq
 	rc.table.watermark, err = rc.store.LoadWatermark(rc.ctx, rc.stream) // before the records, which it describes
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	rc.strays.assumeUpTo(rc.stream.LastSeq)
 	if err := rc.store.Tombstones(rc.ctx, rc.addDeletion); err != nil {
-		return 0, err
+		return nil, err
 	}
 	unfinished, err := rc.loadRecords()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	journaled, journalSeq, err := rc.readJournal()
+	journaled, journalSequences, err := rc.readJournal()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	if err := rc.recoverTexts(unfinished, journaled, runsSeq); err != nil {
-		return 0, err
+		return nil, err
 	}
 	if err := rc.confirmSoleOwner(unfinished, journaled); err != nil {
-		return 0, err
+		return nil, err
+	}
+	if err := rc.commitFindings(); err != nil {
+		return nil, err
 	}
 	if err := rc.catchUp(unfinished, journaled, rc.stream.LastSeq); err != nil {
-		return 0, err
+		return nil, err
+	}
+	if err := rc.store.CommitEntries(rc.ctx); err != nil { // the retry of a replayed delta is acknowledged from memory
+		return nil, err
 	}
 	rc.finish(unfinished)
-	return journalSeq, nil
+	return journalSequences, nil
+}
+
+// commitFindings precedes the first write and the first reply. An earlier owner may have stopped between a
+// write and its commit.
+func (rc *recovery) commitFindings() error {
+	if err := rc.store.CommitStatuses(rc.ctx); err != nil {
+		return err
+	}
+	return rc.store.CommitRuns(rc.ctx)
 }
 
 // finish completes the catalog, and starts the clock with a grace period for the workers.
@@ -123,9 +138,15 @@ func (rc *recovery) addDeletion(d *state.Deletion) {
 // loadRecords fills the catalog. It returns the runs that are open or have a pending event.
 func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	entries := map[journal.Key]*catalog.Entry{}
+	sequences := map[journal.Key]uint64{}
 	recent := map[*catalog.Entry]*run{}
 	err = rc.store.Records(rc.ctx, func(stored journal.StoredRecord) {
 		rec := &stored.Record
+		key := journal.Key{Conversation: rec.Conversation, Run: rec.ID}
+		if replaced := entries[key]; replaced != nil {
+			delete(recent, replaced)
+			rc.storage.replaced.add(sequences[key])
+		}
 		e := catalog.NewEntry(rec, stored.Bytes)
 		isUnfinished := !rec.State.Ended() || rec.Pending != nil
 		if isUnfinished || time.Since(rec.EndedAt) < catalog.ArchiveAfter || rec.AwaitsSteps(rc.stream.WritesLostAt) {
@@ -135,7 +156,8 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 			recent[e] = r
 			economize(len(recent))
 		}
-		entries[journal.Key{Conversation: e.Conversation, Run: e.ID}] = e
+		entries[key] = e
+		sequences[key] = stored.Seq
 	})
 	sorted := slices.SortedFunc(maps.Values(entries), func(a, b *catalog.Entry) int { return cmp.Compare(a.Started, b.Started) })
 	rc.table.mu.Lock()
@@ -160,10 +182,10 @@ func (rc *recovery) loadRecords() (unfinished []*run, err error) {
 	return unfinished, err
 }
 
-// readJournal returns the entries of the open runs, and the journal's last sequence.
-func (rc *recovery) readJournal() (map[*run][]journal.Entry, uint64, error) {
+// readJournal returns the entries of the open runs, and the journal's sequences.
+func (rc *recovery) readJournal() (map[*run][]journal.Entry, []uint64, error) {
 	all := map[*run][]journal.Entry{}
-	last, err := rc.store.Entries(rc.ctx, func(entries []journal.Entry) {
+	sequences, err := rc.store.Entries(rc.ctx, func(entries []journal.Entry) {
 		rc.table.mu.Lock()
 		defer rc.table.mu.Unlock()
 		for _, e := range entries {
@@ -173,7 +195,7 @@ func (rc *recovery) readJournal() (map[*run][]journal.Entry, uint64, error) {
 			}
 		}
 	})
-	return all, last, err
+	return all, sequences, err
 }
 
 // Recovery reads the text of running runs in bulk, because their workers are about to write. The

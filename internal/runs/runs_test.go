@@ -102,14 +102,15 @@ func TestRunFieldValidationAndProgressStatuses(t *testing.T) {
 	} {
 		s.check(fields, s.publish("workflow", `{"text":"x",`+fields+`}`), want)
 	}
-	before := s.countRunsMessages()
+	countText := func() int { return s.count("run.*.*.text") + s.count("run.*.*.journal") }
+	before := countText()
 	for i := range 5 {
 		s.check("progress", s.publish("progress", fmt.Sprintf(`{"text":"step %d","id":"%[1]d","run":"r"}`, i)), nil)
 		s.get("r")
 	}
 	s.restart()
-	if got := s.get("r"); len(got.Parts) != 0 || !strings.Contains(string(got.Progress), "step 4") || s.countRunsMessages() != before {
-		t.Errorf("parts %q, progress %s, %d more messages in RUNS", got.Parts, got.Progress, s.countRunsMessages()-before)
+	if got := s.get("r"); len(got.Parts) != 0 || !strings.Contains(string(got.Progress), "step 4") || countText() != before {
+		t.Errorf("parts %q, progress %s, %d more messages in RUNS", got.Parts, got.Progress, countText()-before)
 	}
 	s.check("large progress", s.publish("progress", `{"text":"step 5","run":"r","metadata":{"step":5,"log":"`+strings.Repeat("x", 2000)+`"}}`), nil)
 	live := string(s.get("r").Progress)

@@ -71,7 +71,8 @@ func New(deps Deps, o Options) *Service {
 		opts:      options.Fill(o, DefaultOptions()),
 	}
 	s.opts.Queued = cmp.Or(o.Queued, max(defaultQueued, s.opts.Open))
-	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, deps.CheckPurge, deps.Logger)
+	disk := journal.Disk{Commit: deps.Commit, CommitsStatuses: deps.CommitsStatuses, CheckPurge: deps.CheckPurge}
+	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, disk, deps.Logger)
 	s.store.UseCutoffs(deps.Cutoffs)
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.losses.added = make(chan struct{}, 1)
@@ -89,6 +90,7 @@ func (s *Service) Start(ctx context.Context) error {
 		return err
 	}
 	s.passthrough = passthrough{nc: s.deps.Ingest, store: s.store, strays: &s.strays, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
+	s.passthrough.acks = newCommitQueue(s.store.CommitStatuses, s.passthrough.reply)
 	if _, err := inproc.Subscribe(s.deps.Ingest, s.passthrough.inbox.All(), "", inproc.Handler{Message: s.passthrough.handleAck}); err != nil {
 		return err
 	}
@@ -96,6 +98,7 @@ func (s *Service) Start(ctx context.Context) error {
 		s.takeOver()
 	}
 	s.tasks.Go(s.loop)
+	s.tasks.Go(func() { s.passthrough.acks.run(s.tasks.Context()) })
 	s.tasks.Go(s.deliverLosses)
 	return nil
 }

@@ -13,7 +13,8 @@ import (
 type storage struct {
 	*term
 	table     *table
-	textReads *semaphore.Weighted // see maxTextReads
+	textReads *semaphore.Weighted  // see maxTextReads
+	replaced  *commitQueue[uint64] // see discardRecord
 }
 
 // save copies the unsaved text to RUNS, which then has exactly the deltas up to the returned
@@ -77,9 +78,11 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	}
 	s.table.mu.Unlock()
 	var size int
-	if run.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, run.stateSeq, authorize); err != nil {
+	replaced := run.stateSeq
+	if run.stateSeq, size, err = s.store.WriteRecord(s.ctx, rec, replaced, authorize); err != nil {
 		return s.failOn(err)
 	}
+	s.discardRecord(replaced)
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
 	s.table.catalog.ResizeRecord(run.Entry, size-run.recordBytes)
@@ -87,6 +90,14 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	run.recordedSeq = rec.Seq
 	run.savedMissing = rec.Missing
 	return nil
+}
+
+// commitRecord is writeRecord for a record that a power cut must not undo.
+func (s *storage) commitRecord(run *run, rec *state.Record, authorize permit) error {
+	if err := s.writeRecord(run, rec, authorize); err != nil {
+		return err
+	}
+	return s.failOn(s.store.CommitRuns(s.ctx))
 }
 
 // saveMissing stores the record if the missing deltas have changed. The caller must hold r.writeMu.
@@ -98,5 +109,5 @@ func (s *storage) saveMissing(r *run) error {
 	if saved {
 		return nil
 	}
-	return s.writeRecord(r, &rec, nil)
+	return s.commitRecord(r, &rec, nil)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // Stored chunks never change. To drop text, the owner writes what remains to the subject of a new
-// generation, then names that generation in the record, and then purges the old one. A crash in
+// generation, then names that generation in the record, and then deletes the old one. A crash in
 // between leaves chunks that nothing reads, and that are deleted with the run.
 
 // compactedIDs is how many ids a compaction keeps. It covers all deltas that can be in flight.
@@ -23,9 +23,9 @@ func (s *storage) emptyText(r *run) {
 	r.content = content{text: text.New(nil), generation: nuid.Next()}
 }
 
-// purgeText deletes the chunks of a generation that the stored record no longer names.
-func (s *storage) purgeText(r *run, generation string) {
-	if err := s.store.PurgeText(s.ctx, r.key(), generation); err != nil && s.ctx.Err() == nil {
+// removeText deletes the chunks of a generation that the stored record no longer names.
+func (s *storage) removeText(r *run, generation string) {
+	if err := s.store.RemoveText(s.ctx, r.key(), generation); err != nil && s.ctx.Err() == nil {
 		s.deps.Logger.Warn("replaced text stays in storage until its run is deleted",
 			"conversation", string(r.Conversation), "run", r.ID, "error", err)
 	}
@@ -80,6 +80,6 @@ func (s *storage) compact(run *run) (err error) {
 	if err := s.writeRecord(run, &rec, nil); err != nil {
 		return err
 	}
-	s.purgeText(run, old)
+	s.removeText(run, old)
 	return nil
 }

@@ -1,6 +1,7 @@
 package runs
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -8,7 +9,11 @@ import (
 	"github.com/statuswire/statuswire/internal/runs/catalog"
 	"github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/runs/state"
+	"github.com/statuswire/statuswire/status"
 )
+
+// sweepBatch is how many runs are swept together, and share their commits.
+const sweepBatch = 256
 
 // sweeper deletes runs: those that the catalog expires or evicts, and those of deleted conversations.
 type sweeper struct {
@@ -46,14 +51,12 @@ func (s *sweeper) startSweepLocked(now time.Time) {
 	}
 	s.sweeping = true
 	go func() { // exits when the term ends, at the latest
-		for _, e := range due {
-			if err := s.sweep(e, evicting); err != nil {
-				s.fail(err)
-				return
-			}
+		if err := s.sweep(due, evicting); err != nil {
+			s.fail(err)
+			return
 		}
 		for _, d := range deletions {
-			if err := s.store.PurgeTombstones(s.ctx, d); err != nil {
+			if err := s.store.RemoveTombstones(s.ctx, d); err != nil {
 				s.fail(err)
 				return
 			}
@@ -74,61 +77,131 @@ func (s *sweeper) readDeliveries() {
 	}
 }
 
-// sweep deletes an ended run. An eviction deletes only its text while the record is needed.
-func (s *sweeper) sweep(e *catalog.Entry, evicting bool) error {
-	lock, unlock := s.table.deletions.lockForDeletion(e.Conversation)
-	defer unlock()
-	s.table.mu.Lock()
-	evicted := e.Evicted
-	keepsRecord := e.KeepsRecord()
-	due := s.table.catalog.RecheckDue(e, evicting, time.Now())
-	s.table.mu.Unlock()
-	if !s.confirmActive() || !due {
-		return s.ctx.Err()
+// sweep deletes ended runs. An eviction deletes only a run's text while its record is needed.
+func (s *sweeper) sweep(due []*catalog.Entry, evicting bool) error {
+	for batch := range slices.Chunk(due, sweepBatch) {
+		byConversation := map[status.ConversationID][]*catalog.Entry{}
+		for _, e := range batch {
+			byConversation[e.Conversation] = append(byConversation[e.Conversation], e)
+		}
+		err := journal.SharingCommits(slices.Collect(maps.Values(byConversation)), func(entries []*catalog.Entry) error {
+			return s.sweepConversation(entries, evicting)
+		})
+		if err != nil {
+			return err
+		}
 	}
-	if evicting && !evicted {
-		s.counts.evicted.Add(1)
-	}
-	if evicting && keepsRecord {
-		lock.narrowTo(e)
-		return s.evictText(e)
-	}
-	return s.deleteWithSteps(lock, e)
+	return nil
 }
 
-// deleteWithSteps deletes a run and its steps without a trace.
-func (s *sweeper) deleteWithSteps(lock *deletionLock, e *catalog.Entry) error {
+// sweepConversation is sweep for runs of one conversation.
+func (s *sweeper) sweepConversation(entries []*catalog.Entry, evicting bool) error {
+	lock, unlock := s.table.deletions.lockForDeletion(entries[0].Conversation)
+	defer unlock()
+	if !s.confirmActive() {
+		return s.ctx.Err()
+	}
+	var gone forgotten
+	var losingText []*catalog.Entry
+	for _, e := range entries {
+		switch due, keepsRecord := s.recheck(e, evicting); {
+		case due && keepsRecord:
+			losingText = append(losingText, e)
+		case due:
+			if err := s.forgetWithSteps(e, &gone); err != nil {
+				return err
+			}
+		}
+	}
+	losingText = slices.DeleteFunc(losingText, func(e *catalog.Entry) bool { return e.Deleted }) // with its parent
+	lock.narrowTo(append(gone.all(), losingText...)...)
+	if err := journal.SharingCommits(losingText, s.evictText); err != nil {
+		return err
+	}
+	return s.remove(gone)
+}
+
+// recheck reports whether a run is still to be swept, and counts its eviction.
+func (s *sweeper) recheck(e *catalog.Entry, evicting bool) (due, keepsRecord bool) {
+	s.table.mu.Lock()
+	defer s.table.mu.Unlock()
+	due = s.table.catalog.RecheckDue(e, evicting, time.Now())
+	if due && evicting && !e.Evicted {
+		s.counts.evicted.Add(1)
+	}
+	return due, evicting && e.KeepsRecord()
+}
+
+// forgotten has runs that have left memory, but not RUNS.
+type forgotten struct{ steps, jobs []*catalog.Entry }
+
+func (f forgotten) all() []*catalog.Entry { return slices.Concat(f.steps, f.jobs) }
+
+// forgetWithSteps adds a run and its steps to gone. The caller must hold the deletionLock until it has
+// passed them to remove.
+func (s *sweeper) forgetWithSteps(e *catalog.Entry, gone *forgotten) error {
 	s.table.mu.Lock()
 	entries := append(slices.Clone(e.Steps()), e)
 	for _, e := range entries {
 		if s.table.catalog.MayHaveStatuses(e, time.Now()) {
-			s.strays.note(journal.Key{Conversation: e.Conversation, Run: e.ID})
+			s.strays.note(keyOf(e))
+		}
+		if e.Parent() != nil {
+			gone.steps = append(gone.steps, e)
+		} else {
+			gone.jobs = append(gone.jobs, e)
 		}
 	}
 	s.table.mu.Unlock()
-	if err := s.forget(entries, s.writer.removeLocked); err != nil {
-		return err
+	return s.forget(entries, s.writer.removeLocked)
+}
+
+// remove deletes runs from RUNS without a trace. A crash leaves no step without its parent.
+func (s *sweeper) remove(gone forgotten) error {
+	all := gone.all()
+	if len(all) == 0 {
+		return nil
 	}
-	lock.narrowTo(entries...)
-	return s.failOn(stepsFirst(entries, s.purge))
+	records, err := s.store.Strip(s.ctx, keysOf(all))
+	if err != nil {
+		return s.failOn(err)
+	}
+	for _, entries := range [][]*catalog.Entry{gone.steps, gone.jobs} {
+		var sequences []uint64
+		for _, e := range entries {
+			if seq, isStored := records[keyOf(e)]; isStored {
+				sequences = append(sequences, seq)
+			}
+		}
+		if err := s.store.Remove(s.ctx, sequences...); err != nil {
+			return s.failOn(err)
+		}
+	}
+	return nil
 }
 
 // stepsFirst calls f for a run's steps, and then for the run, which is the last entry. A crash
 // thus leaves no step without its parent.
 func stepsFirst(entries []*catalog.Entry, f func(*catalog.Entry) error) error {
 	last := len(entries) - 1
-	if err := journal.InParallel(entries[:last], f); err != nil {
+	if err := journal.SharingCommits(entries[:last], f); err != nil {
 		return err
 	}
 	return f(entries[last])
 }
 
-func (s *sweeper) purge(e *catalog.Entry) error {
-	return s.store.PurgeRun(s.ctx, journal.Key{Conversation: e.Conversation, Run: e.ID})
+func keyOf(e *catalog.Entry) journal.Key { return journal.Key{Conversation: e.Conversation, Run: e.ID} }
+
+func keysOf(entries []*catalog.Entry) []journal.Key {
+	keys := make([]journal.Key, len(entries))
+	for i, e := range entries {
+		keys[i] = keyOf(e)
+	}
+	return keys
 }
 
 // evictText deletes a run's text. It marks the record first, so that the run never looks
-// complete without its text. After a crash in between, the text is purged later with the
+// complete without its text. After a crash in between, the text is deleted later with the
 // record. The caller must hold the deletionLock.
 func (s *sweeper) evictText(e *catalog.Entry) error {
 	r, err := s.table.load(s.ctx, e)
@@ -148,7 +221,7 @@ func (s *sweeper) evictText(e *catalog.Entry) error {
 	if err := s.storage.writeRecord(r, &rec, nil); err != nil {
 		return err
 	}
-	return s.store.PurgeText(s.ctx, r.key(), r.generation)
+	return s.store.RemoveText(s.ctx, r.key(), r.generation)
 }
 
 // forget reports the ends of open runs, and calls remove under table.mu for each run. The caller must

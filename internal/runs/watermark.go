@@ -85,7 +85,7 @@ func (w *watermarker) move(minLag, lagPerKiB uint64) bool {
 	if end.LastSeq <= from+minLag+recordKiB*lagPerKiB {
 		return false
 	}
-	if err := journal.InParallel(behind, w.updateRecord); err != nil {
+	if err := journal.SharingCommits(behind, w.updateRecord); err != nil {
 		return false
 	}
 	// If this node still leads, no other owner has written before the end.
@@ -145,7 +145,7 @@ func (w *watermarker) updateRecord(r *run) error {
 func (w *watermarker) remove() {
 	w.moveMu.Lock()
 	defer w.moveMu.Unlock()
-	if err := w.store.PurgeWatermark(w.ctx); err == nil {
+	if err := w.store.RemoveWatermark(w.ctx); err == nil {
 		w.table.mu.Lock()
 		defer w.table.mu.Unlock()
 		w.table.watermark = 0

@@ -11,7 +11,7 @@ import (
 	"github.com/statuswire/statuswire/internal/runs/text"
 )
 
-// commit stores a record, and publishes its pending event if it has one. Once the record is stored,
+// commit stores a record, and publishes its pending event if it has one. Once the record is on disk,
 // commit succeeds, because the next owner publishes the event if this one cannot. In that case
 // the term has ended, and run.rec may still be the old record. The caller must hold run.writeMu.
 func (w *writer) commit(run *run, next state.Record, authorize permit) error {
@@ -33,7 +33,7 @@ func (w *writer) commit(run *run, next state.Record, authorize permit) error {
 			w.storage.emptyText(run)
 		}
 	}
-	if err := w.storage.writeRecord(run, &next, authorize); err != nil {
+	if err := w.storage.commitRecord(run, &next, authorize); err != nil {
 		return err
 	}
 	if event == nil {
@@ -48,13 +48,14 @@ func (w *writer) commit(run *run, next state.Record, authorize permit) error {
 		w.fail(err)
 	}
 	if generation != run.generation {
-		w.storage.purgeText(run, generation)
+		w.storage.removeText(run, generation)
 	}
 	return nil
 }
 
 // publishPending makes the record current and publishes its pending event in one step, so that
-// no reply is older than a delivered event. It then stores the record without the event.
+// no reply is older than a delivered event. It then stores the record without the event. That needs no
+// commit: recovery finds the event in STATUS.
 func (w *writer) publishPending(run *run, rec state.Record) (err error) {
 	var msg *nats.Msg
 	if rec.Pending != nil {

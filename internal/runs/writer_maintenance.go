@@ -22,9 +22,10 @@ const (
 	// maxCheckInterval bounds the effect of a wall clock that drifts.
 	maxCheckInterval = time.Hour
 	// Each queue of background writes has maintenanceSlots, so that a request waits behind few of them.
-	maintenanceSlots = 8
+	// They mostly wait for commits, which they share.
+	maintenanceSlots = 32
 	// maintenanceSlotsPerKey leaves some of them to the other jobs or conversations.
-	maintenanceSlotsPerKey = 6
+	maintenanceSlotsPerKey = 24
 	// timeoutsPerSecond leaves CPU time for requests while many runs time out. timeoutBurst may come at once.
 	timeoutsPerSecond = 1500
 	timeoutBurst      = 100

@@ -23,8 +23,8 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// journalPurgeInterval is how often a server purges the journal of a run that writes.
-const journalPurgeInterval = 2 * time.Second
+// rolloverInterval is how often a server empties the journal of a run that writes.
+const rolloverInterval = 2 * time.Second
 
 // talkingJob writes ten words a second to the run "job" of c1.
 type talkingJob struct {
@@ -85,7 +85,7 @@ func newDoomedConversation(t *testing.T, s *statuswire) {
 	}
 }
 
-// Each trial fills the disk at another moment between two purges. -count repeats them.
+// Each trial fills the disk at another moment between two rollovers. -count repeats them.
 func TestJobSurvivesFullDisk(t *testing.T) {
 	t.Parallel()
 	for _, words := range []int{3, 8, 13, 18} {
@@ -100,7 +100,7 @@ func TestJobSurvivesFullDisk(t *testing.T) {
 
 			free := s.fillDisk(t)
 			s.waitForBody(t, "/readyz", "no space left on device")
-			for full := time.Now(); time.Since(full) < 2*journalPurgeInterval; time.Sleep(100 * time.Millisecond) {
+			for full := time.Now(); time.Since(full) < 2*rolloverInterval; time.Sleep(100 * time.Millisecond) {
 				other.wantTexts(t, "before")
 			}
 			free()

@@ -42,6 +42,10 @@ func nextReply(ctx context.Context, replies *nats.Subscription) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+	return parseReply(m)
+}
+
+func parseReply(m *nats.Msg) ([]byte, error) {
 	if m.Header.Get("Status") == "503" { // the server's "no responders" reply
 		return nil, nats.ErrNoResponders
 	}

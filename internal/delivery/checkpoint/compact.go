@@ -2,6 +2,7 @@ package checkpoint
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -9,6 +10,9 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
 // The stream is a log, with one subject for each node. A long-lived checkpoint is written only when it
@@ -131,7 +135,7 @@ func (k *Keeper) maintainStream(ctx context.Context) error {
 			k.purges = append(k.purges, plannedPurge{node, info.State.LastSeq, time.Now()})
 		}
 	}
-	return k.runDuePurges(ctx, stream, info.State.LastSeq)
+	return k.runDuePurges(ctx, info.State.LastSeq)
 }
 
 func (k *Keeper) plansPurgeOf(node string) bool {
@@ -140,7 +144,7 @@ func (k *Keeper) plansPurgeOf(node string) bool {
 
 // runDuePurges runs the purges that are at least shortRecordAge old. By then, the short-lived records
 // that are still needed have been written again, and those of a silent node have been adopted.
-func (k *Keeper) runDuePurges(ctx context.Context, stream jetstream.Stream, lastSeq uint64) error {
+func (k *Keeper) runDuePurges(ctx context.Context, lastSeq uint64) error {
 	k.purges = slices.DeleteFunc(k.purges, func(p plannedPurge) bool { return k.store.lastHeartbeat(p.node).After(p.plannedAt) })
 	for len(k.purges) > 0 && k.ownLog.isFlushedAfter(k.purges[0].plannedAt.Add(k.store.shortRecordAge())) {
 		p := k.purges[0]
@@ -149,13 +153,47 @@ func (k *Keeper) runDuePurges(ctx context.Context, stream jetstream.Stream, last
 				return err
 			}
 		}
-		if err := k.checkSpace(); err != nil {
-			return err
-		}
-		if err := stream.Purge(ctx, jetstream.WithPurgeSubject(subjectRoot+p.node), jetstream.WithPurgeSequence(p.lastSeq+1)); err != nil {
-			return fmt.Errorf("purge the records of %s: %w", p.node, err)
+		if err := k.deleteMessages(ctx, p); errors.Is(err, errOutOfTime) {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("delete the records of %s: %w", p.node, err)
 		}
 		k.purges = k.purges[1:]
 	}
 	return nil
+}
+
+// errOutOfTime means that the next maintenance continues a purge.
+var errOutOfTime = errors.New("the purge is not finished")
+
+// deleteMessages removes one message at a time, because JetStream's purge deadlocks a full disk (ADR 0067).
+// It begins with the oldest, so that no record outlasts the one that deletes it.
+func (k *Keeper) deleteMessages(ctx context.Context, p plannedPurge) error {
+	deadline, _ := ctx.Deadline()
+	for next := uint64(1); next <= p.lastSeq; {
+		sequences, err := k.sequencesOf(ctx, p.node, next)
+		if err != nil || len(sequences) == 0 {
+			return err
+		}
+		for _, seq := range sequences {
+			if seq > p.lastSeq {
+				return nil
+			}
+			if _, err := leader.DeleteMessage(ctx, k.nc, k.stream, seq); err != nil {
+				return err
+			}
+			if time.Until(deadline) < k.opts.Timeout {
+				return errOutOfTime
+			}
+			next = seq + 1
+		}
+	}
+	return nil
+}
+
+// sequencesOf returns some of a node's messages, beginning at a sequence.
+func (k *Keeper) sequencesOf(ctx context.Context, node string, from uint64) (sequences []uint64, err error) {
+	request := directget.Request{Seq: from, NextFor: subjectRoot + node, Batch: readBatchMessages, MaxBytes: readBatchBytes}
+	_, err = directget.Get(ctx, k.nc, k.stream, request, func(m directget.Message) { sequences = append(sequences, m.Sequence) })
+	return sequences, err
 }

@@ -196,7 +196,7 @@ func TestLoadFailuresAreLogged(t *testing.T) {
 	}
 	var missingLog logtest.Log
 	store := newStore(t, checkpoint.Options{Logger: slog.New(slog.NewTextHandler(&missingLog, nil)), Timeout: 100 * time.Millisecond})
-	if k, err = checkpoint.NewKeeper(s.connect(), "NO_SUCH_STREAM", "n1", store, noDetours, mayPurge); err != nil {
+	if k, err = checkpoint.NewKeeper(s.connect(), "NO_SUCH_STREAM", "n1", store, noDetours); err != nil {
 		t.Fatal(err)
 	}
 	if err := k.Start(t.Context()); err != nil {

@@ -30,8 +30,6 @@ type Keeper struct {
 	repeats  repeatFilter
 	peerSubs []*nats.Subscription // subscriptions to other nodes' records
 
-	checkSpace func() error
-
 	ownLog   ownLog
 	received receivedSet
 
@@ -61,14 +59,13 @@ type KeeperStats struct {
 }
 
 // NewKeeper creates a Keeper for the store without starting it. nc needs the permissions of the
-// checkpoint component. stream is the name of the stream and node the name of this node. Nothing is
-// purged while checkSpace returns an error.
-func NewKeeper(nc *nats.Conn, stream, node string, store *Store, detours Detours, checkSpace func() error) (*Keeper, error) {
+// checkpoint component. stream is the name of the stream and node the name of this node.
+func NewKeeper(nc *nats.Conn, stream, node string, store *Store, detours Detours) (*Keeper, error) {
 	js, err := jetstream.New(nc)
 	if err != nil {
 		return nil, fmt.Errorf("checkpoint: %w", err)
 	}
-	k := &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node, detours: detours, checkSpace: checkSpace}
+	k := &Keeper{store: store, opts: store.opts, nc: nc, js: js, stream: stream, node: node, detours: detours}
 	k.repeats.lastDirect = map[string]int64{}
 	k.received.seed = maphash.MakeSeed()
 	return k, nil

@@ -76,7 +76,7 @@ func (s *server) startNamedNode(node string, opts checkpoint.Options) (*checkpoi
 		opts.WriteEvery = time.Hour // write only on Stop
 	}
 	store := newStore(s.t, opts)
-	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, node, store, noDetours, mayPurge)
+	k, err := checkpoint.NewKeeper(s.connect(), engine.StreamCheckpoints, node, store, noDetours)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -40,7 +40,7 @@ func plainServer(t *testing.T, dir string, enableJetStream bool) (*natsserver.Se
 func startKeeper(t *testing.T, nc *nats.Conn) (*checkpoint.Store, <-chan error) {
 	t.Helper()
 	store := newStore(t, checkpoint.Options{Timeout: 2 * time.Second})
-	k, err := checkpoint.NewKeeper(nc, engine.StreamCheckpoints, "n1", store, noDetours, mayPurge)
+	k, err := checkpoint.NewKeeper(nc, engine.StreamCheckpoints, "n1", store, noDetours)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,8 +38,6 @@ func connect(t *testing.T, s *natsserver.Server) *nats.Conn {
 
 func noDetours(bool) map[string]string { return nil }
 
-func mayPurge() error { return nil }
-
 // startClusterStore returns a store whose Keeper exchanges records with the other nodes.
 func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpoint.Store {
 	t.Helper()
@@ -47,7 +45,7 @@ func startClusterStore(t *testing.T, s *natsserver.Server, name string) *checkpo
 	cancel() // skips loading, as there is no stream
 	store := newStore(t, checkpoint.Options{})
 	nc := connect(t, s)
-	k, err := checkpoint.NewKeeper(nc, "MARKS", name, store, noDetours, mayPurge)
+	k, err := checkpoint.NewKeeper(nc, "MARKS", name, store, noDetours)
 	if err != nil {
 		t.Fatal(err)
 	}

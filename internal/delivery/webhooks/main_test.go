@@ -59,7 +59,7 @@ func open(t *testing.T, e *engine.Engine, opts webhooks.Options, receivers ...we
 		writes.server, o.InProcessServer = o.InProcessServer, writes
 		return nil
 	})
-	s, err := webhooks.New(nc, func() error { return nil }, receivers, opts)
+	s, err := webhooks.New(nc, receivers, opts)
 	testkit.Must(t, err)
 	t.Cleanup(func() { testkit.Must(t, s.Stop(context.Background())) })
 	return service{s, t, log, writes}

@@ -37,6 +37,8 @@ type Options struct {
 	OnFailed func(receiver string, event []byte, httpStatus int, err error)
 	// ReadRun, if set, returns a run as a service gets it. Without it, run.ended has no error.
 	ReadRun func(ctx context.Context, c status.ConversationID, id string) (status.Run, error)
+	// Commit, if set, returns when the writes that a stream has acknowledged would survive a power cut.
+	Commit func(ctx context.Context, stream string) error
 	// Timeout limits a request. Default 15 s.
 	Timeout time.Duration
 	// FirstRetry is the delay after an event's first failure. Each later one is twice as long, up to
@@ -62,18 +64,17 @@ func DefaultOptions() Options {
 
 // Service stores events and delivers them. It is safe for concurrent use.
 type Service struct {
-	js         jetstream.JetStream
-	checkSpace func() error
-	opts       Options
-	spools     []*spool
+	js     jetstream.JetStream
+	opts   Options
+	spools []*spool
 
 	loops    lifecycle.Group
 	requests lifecycle.Group // separate, so that Stop can let them finish
 }
 
 // New checks the receivers and reads their files. Enqueue works at once; nothing is delivered
-// before Start. Nothing is purged while checkSpace returns an error.
-func New(nc *nats.Conn, checkSpace func() error, receivers []Receiver, opts Options) (*Service, error) {
+// before Start.
+func New(nc *nats.Conn, receivers []Receiver, opts Options) (*Service, error) {
 	if err := Validate(receivers); err != nil {
 		return nil, fmt.Errorf("webhooks: %w", err)
 	}
@@ -81,7 +82,7 @@ func New(nc *nats.Conn, checkSpace func() error, receivers []Receiver, opts Opti
 	if err != nil {
 		return nil, err
 	}
-	s := &Service{js: js, checkSpace: checkSpace, opts: options.Fill(opts, DefaultOptions())}
+	s := &Service{js: js, opts: options.Fill(opts, DefaultOptions())}
 	for _, r := range receivers {
 		sp, err := newSpool(s, r)
 		if err != nil {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
 	"github.com/statuswire/statuswire/internal/protocol/webhook"
@@ -51,6 +52,8 @@ type spool struct {
 	delivered, failed, expired, displaced atomic.Uint64
 	lastDelivered                         atomic.Pointer[time.Time]
 
+	dropMu sync.Mutex // held by makeRoom, so that each call drops another event
+
 	mu     sync.Mutex // guards the fields below
 	size   uint64
 	oldest time.Time // zero if the spool is empty
@@ -65,8 +68,8 @@ func newSpool(s *Service, r Receiver) (sp *spool, err error) {
 	return sp, err
 }
 
-// Enqueue stores the event for each receiver that wants it. A full spool drops its oldest
-// events. After an error, enqueue the event again: it keeps its webhook-id.
+// Enqueue stores and commits the event for each receiver that wants it. A full spool drops its oldest
+// event. After an error, enqueue the event again: it keeps its webhook-id.
 func (s *Service) Enqueue(ctx context.Context, e Event) error {
 	body, err := strictjson.Encode(e)
 	if err != nil {
@@ -75,19 +78,24 @@ func (s *Service) Enqueue(ctx context.Context, e Event) error {
 	ctx, cancel := context.WithTimeout(ctx, enqueueTimeout)
 	defer cancel()
 	var group errgroup.Group
+	isWanted := false
 	for _, sp := range s.spools {
 		if sp.receiver.wants(e.Type) {
+			isWanted = true
 			group.Go(func() error { return sp.add(ctx, "msg_"+e.ID, body) })
 		}
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil || !isWanted || s.opts.Commit == nil {
+		return err
+	}
+	return s.opts.Commit(ctx, engine.StreamWebhooks)
 }
 
 // add retries until the event is stored or ctx ends.
 func (sp *spool) add(ctx context.Context, id string, body []byte) error {
 	for {
 		err := sp.publish(ctx, id, body)
-		if isFull(err) {
+		for isFull(err) { // another event may take the room
 			if err = sp.makeRoom(ctx); err == nil {
 				err = sp.publish(ctx, id, body)
 			}
@@ -116,26 +124,43 @@ func isFull(err error) bool {
 	return ok && api.ErrorCode == errCodeStoreFailed && api.Description == subjectFullText
 }
 
-// makeRoom drops the oldest hundredth of a full spool. The stream could discard old messages
+// makeRoom drops the oldest event of a full spool. The stream could discard old messages
 // itself, but would not report how many.
 func (sp *spool) makeRoom(ctx context.Context) error {
-	if err := sp.checkSpace(); err != nil {
+	sp.dropMu.Lock()
+	defer sp.dropMu.Unlock()
+	oldest, err := sp.readOldest(ctx)
+	if err != nil || oldest.Seq == 0 {
 		return err
 	}
-	var reply struct{ Purged uint64 }
-	keep := sp.opts.Backlog - max(1, sp.opts.Backlog/100)
-	if err := sp.api(ctx, "PURGE", jetstream.StreamPurgeRequest{Subject: sp.subject, Keep: uint64(keep)}, &reply); err != nil {
+	found, err := leader.DeleteMessage(ctx, sp.js.Conn(), engine.StreamWebhooks, oldest.Seq)
+	if !found {
 		return err
 	}
-	sp.displaced.Add(reply.Purged)
+	sp.displaced.Add(1)
 	sp.warnFull.Do(func() {
 		sp.log.Error("the backlog of a webhook receiver is full; dropping its oldest events", "limit", sp.opts.Backlog)
 	})
 	return nil
 }
 
-// api sends a request about the stream. nats.go would first request the stream's info, and does
-// not return the result of a purge.
+// storedEvent is where an event is in the stream.
+type storedEvent struct {
+	Seq  uint64
+	Time time.Time
+}
+
+// readOldest returns the zero value if the spool is empty.
+func (sp *spool) readOldest(ctx context.Context) (storedEvent, error) {
+	var reply struct{ Message storedEvent }
+	err := sp.api(ctx, "MSG.GET", map[string]any{"seq": 1, "next_by_subj": sp.subject}, &reply)
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		err = nil
+	}
+	return reply.Message, err
+}
+
+// api sends a request about the stream. nats.go would first request the stream's info.
 func (s *Service) api(ctx context.Context, operation string, request, reply any) error {
 	body, err := json.Marshal(request)
 	if err != nil {

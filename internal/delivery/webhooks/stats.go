@@ -2,7 +2,6 @@ package webhooks
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -93,15 +92,12 @@ func (sp *spool) watch() {
 }
 
 func (sp *spool) measure(ctx context.Context) (size uint64, oldest time.Time, err error) {
-	var first struct{ Message struct{ Time time.Time } }
-	err = sp.api(ctx, "MSG.GET", map[string]any{"seq": 1, "next_by_subj": sp.subject}, &first)
-	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return 0, time.Time{}, nil
-	} else if err != nil {
+	first, err := sp.readOldest(ctx)
+	if err != nil || first.Seq == 0 {
 		return 0, time.Time{}, err
 	}
 	sizes, err := sp.sizes(ctx, sp.subject)
-	return sizes[sp.subject], first.Message.Time, err
+	return sizes[sp.subject], first.Time, err
 }
 
 // sizes returns the number of events on each subject that matches the filter.

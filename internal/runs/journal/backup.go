@@ -3,6 +3,7 @@ package journal
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -16,14 +17,16 @@ import (
 // OpenRecords returns the records that events may still replace, and the bookmark. A backup reads them before
 // its snapshot of RUNS, which would miss a run whose record is replaced during the snapshot.
 func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err error) {
+	bySubject := map[string]snapshot.Message{}
 	err = s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
-		if rec, ok := state.Decode(data); ok && rec.MayChange() {
-			open = append(open, snapshot.Message{
-				Subject:  keyOf(&rec).subject(kindState),
-				Sequence: seq,
-				Time:     rec.StartedAt,
-				Data:     data,
-			})
+		rec, ok := state.Decode(data)
+		if !ok {
+			return true
+		}
+		subject := keyOf(&rec).subject(kindState)
+		delete(bySubject, subject) // a run's last record counts
+		if rec.MayChange() {
+			bySubject[subject] = snapshot.Message{Subject: subject, Sequence: seq, Time: rec.StartedAt, Data: data}
 		}
 		return true
 	})
@@ -32,10 +35,9 @@ func (s *Store) OpenRecords(ctx context.Context) (open []snapshot.Message, err e
 	}
 	bookmark, err := s.bookmarkForBackup(ctx)
 	if bookmark.Sequence != 0 {
-		open = append(open, bookmark)
-		slices.SortFunc(open, func(a, b snapshot.Message) int { return cmp.Compare(a.Sequence, b.Sequence) })
+		bySubject[BookmarkSubject] = bookmark
 	}
-	return open, err
+	return slices.SortedFunc(maps.Values(bySubject), func(a, b snapshot.Message) int { return cmp.Compare(a.Sequence, b.Sequence) }), err
 }
 
 // Restore passes the RUNS messages of a backup, which each iterates over, to write. Records

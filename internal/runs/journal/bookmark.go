@@ -40,9 +40,6 @@ func (s *Store) LoadBookmark(ctx context.Context) (ingest.Bookmark, error) {
 func (s *Store) SaveBookmark(ctx context.Context, last uint64, data []byte) (seq uint64, err error) {
 	m := &nats.Msg{Subject: BookmarkSubject, Data: data, Header: nats.Header{}}
 	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(last, 10))
-	if err := s.rollUp(m); err != nil {
-		return 0, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	reply, err := s.state.RequestMsgWithContext(ctx, m)
@@ -52,6 +49,9 @@ func (s *Store) SaveBookmark(ctx context.Context, last uint64, data []byte) (seq
 	ack := ParseAck(reply.Data)
 	if ack.Error != nil {
 		return 0, ack.Error
+	}
+	if s.CommitRuns(ctx) == nil {
+		_, _ = s.keepLast(ctx, BookmarkSubject) // after a failure, the next call deletes the earlier ones
 	}
 	return ack.Seq, nil
 }

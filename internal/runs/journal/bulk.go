@@ -130,9 +130,14 @@ func (b BulkReader) readTogether(ctx context.Context, filter string, all ...*Sel
 }
 
 // InParallel calls f for each item, workers at a time, until a call fails.
-func InParallel[T any](items []T, f func(T) error) error {
+func InParallel[T any](items []T, f func(T) error) error { return inParallel(workers, items, f) }
+
+// SharingCommits is InParallel for calls that mostly wait for the disk. Many of them share each sync.
+func SharingCommits[T any](items []T, f func(T) error) error { return inParallel(waiters, items, f) }
+
+func inParallel[T any](limit int, items []T, f func(T) error) error {
 	group, failed := errgroup.WithContext(context.Background())
-	group.SetLimit(workers)
+	group.SetLimit(limit)
 	for _, item := range items {
 		if failed.Err() == nil {
 			group.Go(func() error { return f(item) })

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
@@ -116,21 +115,16 @@ func (s *Store) WriteEntries(ctx context.Context, last uint64, entries []byte) (
 	return s.writeMsg(ctx, &nats.Msg{Subject: journalSubject, Header: nats.Header{}, Data: entries}, last, nil)
 }
 
-// Entries visits the messages of the journal, and returns the sequence of the last, or 0.
-func (s *Store) Entries(ctx context.Context, f func([]Entry)) (last uint64, err error) {
+// Entries visits the messages of the journal, and returns their sequences.
+func (s *Store) Entries(ctx context.Context, f func([]Entry)) (sequences []uint64, err error) {
 	err = scan(ctx, s.state, streamRuns, journalSubject, 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		var entries []Entry
-		last = seq
+		sequences = append(sequences, seq)
 		if json.Unmarshal(data, &entries) != nil {
 			s.log.Error("skipping an unreadable message of the run journal", "sequence", seq)
 		}
 		f(entries)
 		return true
 	})
-	return last, err
-}
-
-// PurgeEntries deletes the messages of the journal up to a sequence.
-func (s *Store) PurgeEntries(ctx context.Context, upTo uint64) error {
-	return s.requestPurge(ctx, jetstream.StreamPurgeRequest{Subject: journalSubject, Sequence: upTo + 1})
+	return sequences, err
 }

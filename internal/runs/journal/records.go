@@ -25,8 +25,8 @@ func (s *Store) Record(ctx context.Context, k Key) (StoredRecord, error) {
 	return stored, err
 }
 
-// Records visits all readable records. A lagging replica, or a backup, may have a record that was
-// replaced: a run's last one counts.
+// Records visits all readable records. They include replaced ones that are not deleted yet: a run's last
+// one counts.
 func (s *Store) Records(ctx context.Context, f func(StoredRecord)) error {
 	return s.scanRuns(ctx, subjectsOf("*", kindState), 0, func(seq uint64, _ natsproto.Header, data []byte) bool {
 		if rec, ok := state.Decode(data); ok {
@@ -39,7 +39,8 @@ func (s *Store) Records(ctx context.Context, f func(StoredRecord)) error {
 }
 
 // WriteRecord replaces the record at the sequence last, and returns its new sequence and size.
-// mayRetry, if set, can stop a retry. After an error the outcome is unknown.
+// The caller must remove the replaced one. mayRetry, if set, can stop a retry.
+// After an error the outcome is unknown.
 func (s *Store) WriteRecord(ctx context.Context, rec *state.Record, last uint64, mayRetry func() *status.Error) (uint64, int, error) {
 	return s.write(ctx, keyOf(rec).subject(kindState), last, rec, mayRetry)
 }

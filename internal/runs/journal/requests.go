@@ -14,7 +14,6 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/protocol/strictjson"
-	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -36,28 +35,6 @@ func api(ctx context.Context, nc *nats.Conn, subject string, request, reply any)
 func hasCode(err error, code jetstream.ErrorCode) bool {
 	var e *status.Error
 	return errors.As(err, &e) && e.ErrCode == int(code)
-}
-
-// purge deletes all messages of RUNS that match the filter.
-func (s *Store) purge(ctx context.Context, filter string) error {
-	err := s.requestPurge(ctx, jetstream.StreamPurgeRequest{Subject: filter})
-	if hasCode(err, jetstream.JSErrCodeStreamNotFound) {
-		return nil
-	}
-	return err
-}
-
-func (s *Store) requestPurge(ctx context.Context, request jetstream.StreamPurgeRequest) error {
-	if err := s.checkPurge(request.Subject); err != nil {
-		return err
-	}
-	return api(ctx, s.state, "PURGE."+streamRuns, request, nil)
-}
-
-// rollUp makes m replace the earlier messages of its subject, which nats-server does with a purge.
-func (s *Store) rollUp(m *nats.Msg) error {
-	m.Header.Set(jetstream.MsgRollup, jetstream.MsgRollupSubject)
-	return s.checkPurge(m.Subject)
 }
 
 // storedMessage is a message of a stream.
@@ -101,11 +78,6 @@ func (s *Store) write(
 		return 0, 0, err
 	}
 	m := &nats.Msg{Subject: subject, Header: nats.Header{}, Data: data}
-	if _, ok := value.(*state.Record); ok {
-		if err := s.rollUp(m); err != nil {
-			return 0, 0, err
-		}
-	}
 	if seq, err = s.writeMsg(ctx, m, last, mayRetry); err != nil {
 		return 0, 0, err
 	}

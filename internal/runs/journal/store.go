@@ -1,7 +1,7 @@
 // Package journal is the storage of runs, and the only part of them that uses JetStream. The stream
 // STATUS has their statuses for as long as its retention allows. The stream RUNS has:
 //
-//	run.<c>.<run>.state                a state.Record, replaced by compare-and-set
+//	run.<c>.<run>.state                a state.Record, added by compare-and-set; the last one counts
 //	run.<c>.<run>.text[-<generation>]  the run's text.Chunk messages
 //	run.~deleted.<c>.<time>            a state.Deletion
 //	run.~.~.journal                    recent deltas of all runs, until their chunks have them
@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/statuswire/statuswire/internal/runs/state"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
@@ -31,6 +33,8 @@ const (
 	writeTimeout = 3 * time.Second
 	// workers is how many runs are read or saved at a time.
 	workers = 16
+	// waiters is how many items are in progress at a time if each waits for a commit.
+	waiters = 256
 )
 
 const (
@@ -47,15 +51,24 @@ var ErrUnavailable = status.ErrUnavailable.Withf("runs are not available at the 
 // Store reads and writes the two streams. It is safe for concurrent use.
 type Store struct {
 	ingest, reads, state *nats.Conn
-	checkPurge           func(filter string) error
+	disk                 Disk
 	log                  *slog.Logger
 	cutoffs              cutoff.Lookup // may be nil
+	// However many callers remove messages, other requests wait behind few of theirs.
+	removals, listings *semaphore.Weighted
 }
 
-// New returns a Store that writes STATUS with ingest, reads it with reads, and uses state for RUNS. It
-// sends no purge or rollup while checkPurge returns an error.
-func New(ingest, reads, state *nats.Conn, checkPurge func(filter string) error, log *slog.Logger) *Store {
-	return &Store{ingest: ingest, reads: reads, state: state, checkPurge: checkPurge, log: log}
+// New returns a Store that writes STATUS with ingest, reads it with reads, and uses state for RUNS.
+func New(ingest, reads, state *nats.Conn, disk Disk, log *slog.Logger) *Store {
+	return &Store{
+		ingest:   ingest,
+		reads:    reads,
+		state:    state,
+		disk:     disk,
+		log:      log,
+		removals: semaphore.NewWeighted(workers),
+		listings: semaphore.NewWeighted(workers),
+	}
 }
 
 // Key identifies a run.
@@ -79,22 +92,19 @@ func subjectsOf(c status.ConversationID, kind string) string {
 // textKind returns the last token of the subject of a run's chunks.
 func textKind(generation string) string { return strings.TrimSuffix(kindText+"-"+generation, "-") }
 
-// PurgeText deletes one generation of a run's chunks.
-func (s *Store) PurgeText(ctx context.Context, k Key, generation string) error {
-	return s.purge(ctx, k.subject(textKind(generation)))
-}
-
-// PurgeRun deletes a run.
-func (s *Store) PurgeRun(ctx context.Context, k Key) error {
-	return s.purge(ctx, k.subject("*"))
-}
-
 // CheckConversationPurge returns the error with which PurgeConversation would be refused now.
 func (s *Store) CheckConversationPurge(c status.ConversationID) error {
-	return s.checkPurge(subjectsOf(c, "*"))
+	return s.disk.CheckPurge(subjectsOf(c, "*"))
 }
 
 // PurgeConversation deletes the runs of a conversation.
 func (s *Store) PurgeConversation(ctx context.Context, c status.ConversationID) error {
-	return s.purge(ctx, subjectsOf(c, "*"))
+	if err := s.CheckConversationPurge(c); err != nil {
+		return err
+	}
+	err := api(ctx, s.state, "PURGE."+streamRuns, jetstream.StreamPurgeRequest{Subject: subjectsOf(c, "*")}, nil)
+	if hasCode(err, jetstream.JSErrCodeStreamNotFound) {
+		return nil
+	}
+	return err
 }

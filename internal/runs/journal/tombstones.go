@@ -24,7 +24,7 @@ func tombstonesSubject(d *state.Deletion) string {
 	return tombstonesPrefix + string(d.Conversation) + "." + strconv.FormatInt(d.At.UnixNano(), 10)
 }
 
-// WriteTombstones stores a deletion. After an error the outcome is unknown.
+// WriteTombstones stores and commits a deletion. After an error the outcome is unknown.
 func (s *Store) WriteTombstones(ctx context.Context, d *state.Deletion) error {
 	var last uint64
 	for ids := range slices.Chunk(d.Runs, idsPerMessage) {
@@ -38,7 +38,7 @@ func (s *Store) WriteTombstones(ctx context.Context, d *state.Deletion) error {
 			return err
 		}
 	}
-	return nil
+	return s.CommitRuns(ctx)
 }
 
 // Tombstones visits the stored deletions. A large one comes in several parts.
@@ -60,10 +60,10 @@ func (s *Store) HasTombstones(ctx context.Context, c status.ConversationID) (boo
 	return m.Seq != 0, err
 }
 
-// PurgeTombstones removes a deletion.
-func (s *Store) PurgeTombstones(ctx context.Context, d *state.Deletion) error {
+// RemoveTombstones removes a deletion.
+func (s *Store) RemoveTombstones(ctx context.Context, d *state.Deletion) error {
 	if _, err := status.ParseConversationID(string(d.Conversation)); err != nil { // it must not be a wildcard
 		return nil
 	}
-	return s.purge(ctx, tombstonesSubject(d))
+	return s.removeSubject(ctx, tombstonesSubject(d))
 }

@@ -35,7 +35,7 @@ func (s *Store) LoadWatermark(ctx context.Context, current StatusInfo) (uint64, 
 	}
 	var w watermark
 	if json.Unmarshal(m.Data, &w) != nil || !w.belongsTo(current) {
-		return 0, s.PurgeWatermark(ctx)
+		return 0, s.RemoveWatermark(ctx)
 	}
 	return w.Seq, nil
 }
@@ -47,17 +47,23 @@ func (s *Store) WriteWatermark(ctx context.Context, info StatusInfo) error {
 	if err != nil {
 		return err
 	}
-	m := &nats.Msg{Subject: watermarkSubject, Data: data, Header: nats.Header{}}
-	if err := s.rollUp(m); err != nil {
+	if err := s.CommitStatuses(ctx); err != nil { // otherwise its sequence might be used again
 		return err
 	}
+	if err := s.CommitRuns(ctx); err != nil {
+		return err
+	}
+	m := &nats.Msg{Subject: watermarkSubject, Data: data}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	_, err = leader.RequestMsg(ctx, s.state, m)
+	if _, err := leader.RequestMsg(ctx, s.state, m); err != nil {
+		return err
+	}
+	_, err = s.keepLast(ctx, watermarkSubject) // a power cut may leave none, which only lengthens the recovery
 	return err
 }
 
-// PurgeWatermark deletes the watermark.
-func (s *Store) PurgeWatermark(ctx context.Context) error {
-	return s.purge(ctx, watermarkSubject)
+// RemoveWatermark deletes the watermark.
+func (s *Store) RemoveWatermark(ctx context.Context) error {
+	return s.removeSubject(ctx, watermarkSubject)
 }

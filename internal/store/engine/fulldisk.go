@@ -18,8 +18,8 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// No purge or rollup may reach a full disk: see diskspace.Reserve. A standalone server sends all of them
-// itself, so each sender checks the disk, and the streams stay readable. A node of a cluster also
+// No purge may reach a full disk: see diskspace.Reserve. Only the deletion of a conversation purges. A
+// standalone server checks the disk before it, and the streams stay readable. A node of a cluster also
 // applies the purges of other nodes, so it shuts its JetStream down, and uses theirs.
 
 const (
@@ -33,14 +33,14 @@ const (
 
 var errDiskFull = fmt.Errorf("the streams are not writable: %w", syscall.ENOSPC)
 
-// purgedStreams are the streams in which Statuswire purges or rolls up messages.
-var purgedStreams = []string{StreamStatus, StreamRuns, StreamCheckpoints, StreamWebhooks}
+// busyStreams would soon use up the reserve.
+var busyStreams = []string{StreamStatus, StreamRuns, StreamCheckpoints, StreamWebhooks}
 
 func (e *Engine) newDiskGauge() *diskspace.Reserve {
 	return diskspace.NewReserve(func() (diskspace.Space, bool) { return diskspace.Of(e.StoreDir()) })
 }
 
-// CheckSpace returns an error while the disk of a standalone server counts as full. Routine purges must
+// CheckSpace returns an error while the disk of a standalone server counts as full. Routine writes must
 // then wait. It measures the disk at each call.
 func (e *Engine) CheckSpace() error {
 	if !e.conf.Clustered() && e.disk.Check() != nil {
@@ -49,7 +49,7 @@ func (e *Engine) CheckSpace() error {
 	return nil
 }
 
-// CheckRunsPurge returns an error if the tombstones of a purge or rollup in RUNS might not fit on the disk.
+// CheckRunsPurge returns an error if the tombstones of a purge in RUNS might not fit on the disk.
 func (e *Engine) CheckRunsPurge(filter string) error {
 	store, limit := e.purgeLimit(natsconf.AccountState, StreamRuns)
 	if store == nil {
@@ -84,7 +84,7 @@ func (e *Engine) purgeable() uint64 {
 // stopsOnFullDisk reports whether a stream counts as failed while the disk counts as full. The others
 // keep using the reserve, so that access can still be revoked.
 func (e *Engine) stopsOnFullDisk(stream string) bool {
-	return e.conf.Clustered() || slices.Contains(purgedStreams, stream)
+	return e.conf.Clustered() || slices.Contains(busyStreams, stream)
 }
 
 // fullDiskFault does not ask for a restart, which cannot help before there is space.

@@ -43,7 +43,7 @@ const (
 	WebhookMaxAge  = 7 * 24 * time.Hour
 
 	// A checkpoint is valid for up to a day after its connection ends, and an unchanged one is
-	// rewritten twice a day. Package checkpoint purges outdated records long before these limits.
+	// rewritten twice a day. Package checkpoint deletes outdated records long before these limits.
 	checkpointsMaxAge   = 48 * time.Hour
 	checkpointsMaxBytes = 128 << 20
 )
@@ -103,7 +103,7 @@ func runsStream() jetstream.StreamConfig {
 		Description: "state and text of runs",
 		Subjects:    []string{"run.*.*.*"},
 		Storage:     jetstream.FileStorage,
-		AllowRollup: true,
+		AllowRollup: true, // an owner of release 0.9 sends rollups
 		AllowDirect: true,
 	}
 }

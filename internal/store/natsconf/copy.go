@@ -57,15 +57,17 @@ func isCopy(file *conffile.Node) bool {
 // removed by the operator. The permission is all that 0.9 added. The export reveals an earlier
 // copy to which the operator has added that permission.
 func isOutdated(file *conffile.Node) bool {
-	return lacksCheckpointPurge(file) || !exports(file, "streams.*.>")
+	return lacksCheckpointRemoval(file) || !exports(file, "streams.*.>")
 }
 
-// lacksCheckpointPurge is false without the user or its allow list, which checkComponent reports.
-func lacksCheckpointPurge(file *conffile.Node) bool {
-	allowsPurge := func(subject *conffile.Node) bool { return covers(subject.Text(), "$JS.API.STREAM.PURGE.MARKS") }
+// lacksCheckpointRemoval is false without the user or its allow list, which checkComponent reports.
+func lacksCheckpointRemoval(file *conffile.Node) bool {
+	allowsRemoval := func(subject *conffile.Node) bool {
+		return covers(subject.Text(), "$JS.API.STREAM.MSG.DELETE.MARKS") || covers(subject.Text(), "$JS.API.STREAM.PURGE.MARKS")
+	}
 	for _, user := range file.Get("accounts", AccountState, "users").List() {
 		if allowed := user.Get("permissions", "publish", "allow"); allowed != nil && isUserOf(ComponentCheckpoints, user) {
-			return !slices.ContainsFunc(allowed.List(), allowsPurge)
+			return !slices.ContainsFunc(allowed.List(), allowsRemoval)
 		}
 	}
 	return false
