@@ -54,6 +54,7 @@ type Service struct {
 	losses           lossQueue
 	strays           strays
 	passthrough      passthrough
+	bookmarks        *commitQueue[uint64] // those saved, see removeBookmarks
 
 	mu          sync.Mutex // guards the fields below
 	remoteCtx   context.Context
@@ -74,6 +75,7 @@ func New(deps Deps, o Options) *Service {
 	disk := journal.Disk{Commit: deps.Commit, CommitsStatuses: deps.CommitsStatuses, CheckPurge: deps.CheckPurge}
 	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, disk, deps.Logger)
 	s.store.UseCutoffs(deps.Cutoffs)
+	s.bookmarks = newCommitQueue(s.store.CommitRuns, s.removeBookmarks)
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.losses.added = make(chan struct{}, 1)
 	s.counts.ended = map[status.RunState]uint64{}
@@ -98,6 +100,7 @@ func (s *Service) Start(ctx context.Context) error {
 		s.takeOver()
 	}
 	s.tasks.Go(s.loop)
+	s.tasks.Go(func() { s.bookmarks.run(s.tasks.Context()) })
 	s.tasks.Go(func() { s.passthrough.acks.run(s.tasks.Context()) })
 	s.tasks.Go(s.deliverLosses)
 	return nil

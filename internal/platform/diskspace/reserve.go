@@ -32,7 +32,7 @@ const (
 
 // Reserve tells when a disk counts as full, which is a little before it is.
 //
-// nats-server 2.15.4 deadlocks if a purge or a rollup can write only a part of its tombstones: PurgeEx
+// nats-server 2.15.4 deadlocks if a purge can write only a part of its tombstones: PurgeEx
 // takes the store's lock again. Any other write fails cleanly. So writes stop while a reserve is
 // still free, and a purge is sent only if its tombstones fit. Package engine applies these rules: see
 // ADR 0013.

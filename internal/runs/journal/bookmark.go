@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/nats-io/nats.go"
@@ -35,8 +36,8 @@ func (s *Store) LoadBookmark(ctx context.Context) (ingest.Bookmark, error) {
 	return ingest.Bookmark{Data: m.Data, Seq: m.Seq, Restore: string(header.Value(headerRestore))}, err
 }
 
-// SaveBookmark replaces the bookmark if its sequence is still last. After an error the outcome is unknown.
-// It does not retry, because a restore may intervene.
+// SaveBookmark adds a bookmark if the sequence of the last one is still last.
+// After an error the outcome is unknown. It does not retry, because a restore may intervene.
 func (s *Store) SaveBookmark(ctx context.Context, last uint64, data []byte) (seq uint64, err error) {
 	m := &nats.Msg{Subject: BookmarkSubject, Data: data, Header: nats.Header{}}
 	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(last, 10))
@@ -50,10 +51,18 @@ func (s *Store) SaveBookmark(ctx context.Context, last uint64, data []byte) (seq
 	if ack.Error != nil {
 		return 0, ack.Error
 	}
-	if s.CommitRuns(ctx) == nil {
-		_, _ = s.keepLast(ctx, BookmarkSubject) // after a failure, the next call deletes the earlier ones
-	}
 	return ack.Seq, nil
+}
+
+// RemoveBookmarksBefore deletes the bookmarks that a committed one has replaced. It spares the last one,
+// which may be from a restore.
+func (s *Store) RemoveBookmarksBefore(ctx context.Context, committed uint64) error {
+	all, err := s.sequencesOf(ctx, BookmarkSubject)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	replaced := slices.DeleteFunc(all[:len(all)-1], func(seq uint64) bool { return seq >= committed })
+	return s.Remove(ctx, replaced...)
 }
 
 // bookmarkForBackup returns the bookmark, or a message without a sequence.

@@ -64,7 +64,7 @@ func TestCopyKeepsOperatorChanges(t *testing.T) {
 				"max_pending: 64MB", "max_pending: 4MB",
 				`allow: ["submit.*.*.*", "_INBOX.cli.>"`, `allow: ["submit.*.*.engine", "_INBOX.cli.>"`,
 				`"admin.key.*.operator", "admin.why.operator"`, `"admin.why.operator", "$JS.API.STREAM.PURGE.STATUS"`,
-				`"$JS.API.DIRECT.GET.MARKS"`, `"$JS.API.DIRECT.GET.MARKS", "$JS.API.STREAM.PURGE.*"`))
+				`.MARKS"] }`, `.*"] }`))
 			conf, err := natsconf.Parse(opts, vars)
 			testkit.Must(t, err)
 			if strings.Count(log.String(), "\n") != c.warnings || conf.Server.MaxPending != 4<<20 {
