@@ -152,12 +152,11 @@ func TestNodeReadsWhatItHasMissed(t *testing.T) {
 func TestRecordsAreWrittenAgainAfterStreamHasLostThem(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	stream := s.keeperStream()
 	store, k := s.startNode(quick)
 	closeAt(store.OpenLongLived(tabKey), 100)
 	awaitWritten(t, k, 1)
 
-	testkit.Must(t, stream.Purge(t.Context()))
+	testkit.Must(t, streamOf(t, s).Purge(t.Context()))
 	testkit.Eventually(t, "a new process has the checkpoint", func() bool {
 		_, next := s.startNamedNode("reader", checkpoint.Options{})
 		stop(t, next)
