@@ -31,7 +31,7 @@ func TestPlainPublishesSurviveFrozenLeader(t *testing.T) {
 		texts = append(texts, text)
 		answer += text
 		testkit.Must(t, service.Publish("status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text)))
-		testkit.Must(t, service.Publish("status.c2.engine", []byte(deltaOf("r1", text))))
+		testkit.Must(t, service.Publish("status.c2.tool", []byte(deltaOf("r1", text))))
 		testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
 	}
 	wantNext(t, "while the leader is frozen", page, texts...)
