@@ -108,6 +108,7 @@ type Run struct {
 	buffer       *textbuffer.Buffer
 	progress     *progress
 	log          *backgroundPart
+	sent         apiclient.SentBytes
 
 	outer            *Run // the run whose Context startCtx is derived from, or nil
 	job              *Run // the parent, if this process is known to hold it
@@ -185,7 +186,7 @@ func (r *Run) start(ctx context.Context, opts RunOptions) error {
 		ctx, cancel = r.outer.uninterrupted(ctx)
 		defer cancel()
 	}
-	state, err := r.publisher.runRequest(ctx, r.conversation, r.began, request)
+	state, err := r.publisher.runRequest(ctx, r.conversation, r.began, r.sent.In(request, r.attempt))
 	if errors.Is(err, status.ErrRunDeleted) {
 		state, err = r.startDeleted(request, err)
 	}
@@ -349,6 +350,9 @@ func (r *Run) publish(ctx context.Context, s apiclient.Status) (Ack, error) {
 	var ack Ack
 	if !r.outlivesDeletion() {
 		ack, err = r.publisher.send(ctx, out)
+		if err == nil {
+			r.sent.Add(s)
+		}
 		err = r.noteDeletion(err)
 	}
 	if r.outlivesDeletion() {

@@ -163,6 +163,10 @@ type RunRequest struct {
 
 	TypedResult json.RawMessage `json:"typed_result,omitempty"` // see Run.TypedResult
 
+	// SentBytes, in an end or a release, is the length of the text in all deltas that the worker has
+	// sent in this attempt. The run fails if fewer bytes have arrived.
+	SentBytes *int `json:"sent_bytes,omitempty"`
+
 	// InternalError is the whole error, for services, operators and webhooks. Users see only Error.
 	InternalError json.RawMessage `json:"internal_error,omitempty"`
 }

@@ -23,6 +23,9 @@ const headerHalf = "Status-Run-Half"
 // headerOwnID has the message id of a delta whose duplicates only the owner recognizes. Recovery needs it.
 const headerOwnID = "Status-Run-Id"
 
+// headerUnanswered has text.Delta.Unanswered, for recovery.
+const headerUnanswered = "Status-Run-Unanswered"
+
 var (
 	errInFlight = status.ErrUnavailable.Withf("an earlier try of this delta is still being stored: publish again with the same id")
 	errReserved = status.ErrRunReserved.Withf(
@@ -156,6 +159,10 @@ func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendin
 	}
 	if isJoined {
 		a.header = natsproto.AppendField(a.header, headerHalf, strconv.FormatInt(int64(pending.Half), 16))
+	}
+	if pending.HasPart() && !pending.hasReplySubject() && !run.text.Received().HasUnanswered {
+		pending.Unanswered = true
+		a.header = natsproto.AppendField(a.header, headerUnanswered, "true")
 	}
 	a.table.reserveLocked(run, &pending.Delta)
 	a.pipeline.sendLocked(run, pending, a.header, data)

@@ -57,7 +57,7 @@ func TestStatusWithoutIDIsStoredOnceByTwoOwners(t *testing.T) {
 	for _, sub := range owners {
 		testkit.Eventually(t, "the owner has handled all", func() bool { waiting, _, _ := sub.Pending(); return waiting == 0 })
 	}
-	run := s.do("", nil, `{"op":"end","run":"r","state":"completed"}`)
+	run := s.do("", nil, `{"op":"end","run":"r","state":"completed","sent_bytes":23}`)
 	testkit.Must(t, runs.Settle(t.Context(), s.deps))
 
 	var got []string

@@ -139,6 +139,7 @@ func (p *replay) add(fields status.RunFields, seq uint64, h natsproto.Header, da
 	if delta.HasPart() && seq <= p.seq { // it was in the journal
 		return
 	}
+	delta.Unanswered = h.Get(headerUnanswered) != ""
 	if half, err := strconv.ParseInt(h.Get(headerHalf), 16, 32); err == nil {
 		delta.Half = rune(half)
 		delta.Sum = 0 // the text that the publisher sent is unknown

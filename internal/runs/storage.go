@@ -75,6 +75,8 @@ func (s *storage) writeRecord(run *run, rec *state.Record, authorize permit) (er
 	rec.Missing = nil
 	if rec.CurrentAttempt() == run.rec.CurrentAttempt() {
 		rec.Missing = maps.Clone(run.pruneMissingLocked())
+	} else {
+		rec.InheritedBytes = run.text.Received().Bytes
 	}
 	s.table.mu.Unlock()
 	var size int

@@ -49,6 +49,7 @@ func (w *writer) factsAtLocked(r *run, now time.Time) state.Facts {
 	facts := w.factsLocked(r.Family(), now)
 	facts.Written = r.written
 	facts.TimeoutIn = w.table.clock.UntilSilent(r.timer)
+	facts.Received = r.text.Received()
 	facts.HasOutput = r.text.Length > 0 || r.text.Progress != nil
 	return facts
 }
@@ -105,6 +106,9 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	if err != nil {
 		return status.Run{}, err
 	}
+	if err := w.settleReceived(r, rec, c.Request); err != nil {
+		return status.Run{}, err
+	}
 	if w.ctx.Err() != nil { // the record in memory may be outdated
 		return status.Run{}, errUnavailable
 	}
@@ -116,7 +120,11 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	if err != nil {
 		return status.Run{}, err
 	}
-	return w.followUpAndView(r, out.Record, c)
+	reply, err := w.followUpAndView(r, out.Record, c)
+	if err == nil && out.Refusal != nil {
+		return status.Run{}, out.Refusal
+	}
+	return reply, err
 }
 
 // errTextIncomplete means that a change needs the run's whole text, and some is missing.

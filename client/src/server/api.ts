@@ -156,11 +156,15 @@ export class Api {
     try {
       return await send(body);
     } catch (error) {
-      // A server of release 0.9 rejects that field.
+      // A server of release 0.9 rejects these two fields.
       const { internal_error: internalError, ...rest } = fieldsOf(body);
-      if (internalError === undefined || fieldsOf(error).code !== "bad_request") throw error;
-      const reply = await send(rest);
-      console.warn("statuswire: the server has stored only the error for users, so upgrade it:", internalError);
+      const { code, message } = fieldsOf(error);
+      const rejectsSentBytes = String(message).includes('unknown field "sent_bytes"');
+      if (code !== "bad_request" || (internalError === undefined && !rejectsSentBytes)) throw error;
+      const reply = await send({ ...rest, sent_bytes: undefined });
+      if (internalError !== undefined) {
+        console.warn("statuswire: the server has stored only the error for users, so upgrade it:", internalError);
+      }
       return reply;
     }
   }

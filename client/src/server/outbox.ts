@@ -6,6 +6,7 @@ import { type Deferred, deferred } from "../deferred.ts";
 import { RequestError } from "../errors.ts";
 import { randomId } from "../id.ts";
 import { type Acknowledgement, acknowledgementOf, type OutgoingStatus, type Reply, type RunFields } from "./api.ts";
+import { deltaIdPrefix } from "./sent-bytes.ts";
 import { prefixWithin, wellFormed } from "./text.ts";
 import { MergeWindow } from "./window.ts";
 
@@ -74,7 +75,7 @@ export class Outbox {
   readonly #buffered = new Set<Delta>();
   readonly #window: MergeWindow;
   /** With ids of this form, which are used in order, the server has to remember only the last one. */
-  readonly #idPrefix = `~sw~${randomId().slice(0, 12)}~`;
+  readonly #idPrefix = `${deltaIdPrefix}${randomId().slice(0, 12)}~`;
   readonly #maxLength: number;
   readonly #highWaterMark: number;
   /** Of all text in `#buffered`. */

@@ -22,6 +22,7 @@ import {
   questionExpired,
   questionWithdrawn,
 } from "./questions.ts";
+import { SentBytes } from "./sent-bytes.ts";
 import { shortenedQuestion } from "./text.ts";
 
 export interface WorkerOptions extends BufferOptions {
@@ -56,6 +57,7 @@ export class Worker {
   readonly #job: Worker | undefined;
   readonly #stopped = new AbortController(); // ends the heartbeats and the poll
   readonly #takenOver = new AbortController(); // ends the retries of statuses
+  readonly #sent = new SentBytes();
   #run: Reply = { rev: 0 };
   #changed = deferred<void>();
   #ending: Promise<EndState> | undefined;
@@ -85,9 +87,12 @@ export class Worker {
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
     this.outbox = new Outbox(
       (status, batchMillis) =>
-        this.#write(() =>
-          api.store(conversation, { ...status, run: id, ...this.#fence }, this.#takenOver.signal, batchMillis),
-        ).catch((error: unknown) => {
+        this.#write(async () => {
+          const fields = { ...status, run: id, ...this.#fence };
+          const reply = await api.store(conversation, fields, this.#takenOver.signal, batchMillis);
+          this.#sent.add(fields, reply);
+          return reply;
+        }).catch((error: unknown) => {
           // As after a cancel, writing text does not throw.
           const isDiscarded = error === this.#deletion && (status.append !== undefined || this.hasCommitted);
           return isDiscarded ? { seq: 0 } : Promise.reject(error);
@@ -214,9 +219,8 @@ export class Worker {
     }
     // After an error the run is another worker's, or it times out.
     if (holdsRun) {
-      await this.#api
-        .call("POST", `${this.#path}/release`, { body: { ...this.#fence, worker: this.#claim, keep_timeout: true } })
-        .catch(() => {});
+      const body = this.#lastWrite({ worker: this.#claim, keep_timeout: true });
+      await this.#api.call("POST", `${this.#path}/release`, { body }).catch(() => {});
     }
   }
 
@@ -248,8 +252,12 @@ export class Worker {
 
   async #sendEnd(body: object): Promise<EndState> {
     if (isFinal(this.#run.state)) return this.#run.state;
-    return (await this.#write(() => this.#api.call("POST", `${this.#path}/end`, { body: { ...body, ...this.#fence } })))
+    return (await this.#write(() => this.#api.call("POST", `${this.#path}/end`, { body: this.#lastWrite(body) })))
       .state as EndState;
+  }
+
+  #lastWrite(body: object): object {
+    return this.#sent.in({ ...body, ...this.#fence }, this.#fence.attempt);
   }
 
   async #finalState(): Promise<EndState> {

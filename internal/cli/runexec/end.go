@@ -33,7 +33,7 @@ func (r *reporter) end(ctx context.Context, timeout time.Duration, attempt statu
 	}
 	ctx, cancel = context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(time.Since(began)))
 	defer cancel()
-	_, err = r.worker(attempt).Do(ctx, request)
+	_, err = r.worker(attempt).Do(ctx, r.sentBytes.In(request, attempt))
 	return err
 }
 

@@ -70,10 +70,11 @@ func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Atte
 	replace := u.replace
 	for rest := u.text; rest != ""; replace = false {
 		text := firstDelta(rest)
-		delta, err := apiclient.Prepare(r.client.Conversation, apiclient.Status{
+		s := apiclient.Status{
 			Message: status.Message{Category: r.job.Category, Text: text},
 			Run:     r.job.Start.Run, Attempt: attempt, Append: outputPart, Replace: replace,
-		})
+		}
+		delta, err := apiclient.Prepare(r.client.Conversation, s)
 		if err == nil {
 			delta.Began = r.client.Began
 			_, err = r.client.OnFailure(r.warnOfOutage).Publish(ctx, delta)
@@ -81,6 +82,7 @@ func (r *reporter) sendUpdate(ctx context.Context, u update, attempt status.Atte
 		if err != nil {
 			return 0, err
 		}
+		r.sentBytes.Add(s)
 		pause.Wake(r.progressed)
 		rest = rest[len(text):]
 		encodedBytes += len(delta.Data) + len(delta.ID)

@@ -50,6 +50,7 @@ type reporter struct {
 	sendNow    chan struct{} // ends the pause between two updates
 	outages    rate.Sometimes
 	fate       jobclaim.Fate
+	sentBytes  apiclient.SentBytes
 
 	mu      sync.Mutex // guards state and changed
 	state   state

@@ -31,6 +31,7 @@ type Entry struct {
 	Attempt      status.Attempt        `json:"attempt,omitempty"` // only after the first
 	Replace      bool                  `json:"replace,omitempty"`
 	Half         rune                  `json:"half,omitempty"`
+	Unanswered   bool                  `json:"unanswered,omitempty"`
 }
 
 // EntryOverhead is an upper bound for an entry's size beyond its status's payload.
@@ -52,20 +53,22 @@ func NewEntry(k Key, started int64, attempt status.Attempt, d *text.Delta) Entry
 		Attempt:      attempt,
 		Replace:      d.Replace,
 		Half:         d.Half,
+		Unanswered:   d.Unanswered,
 	}
 }
 
 // Delta returns the entry's delta. Its size is an upper bound: an escape takes at most six bytes.
 func (e Entry) Delta() *text.Delta {
 	return &text.Delta{
-		Category: e.Category,
-		Part:     e.Part,
-		Text:     e.Text,
-		ID:       e.ID,
-		Sum:      e.Sum,
-		Replace:  e.Replace,
-		Half:     e.Half,
-		Size:     6*(len(e.Text)+len(e.Part)) + EntryOverhead,
+		Category:   e.Category,
+		Part:       e.Part,
+		Text:       e.Text,
+		ID:         e.ID,
+		Sum:        e.Sum,
+		Replace:    e.Replace,
+		Half:       e.Half,
+		Unanswered: e.Unanswered,
+		Size:       6*(len(e.Text)+len(e.Part)) + EntryOverhead,
 	}
 }
 
@@ -105,6 +108,9 @@ func (e *Entry) appendJSON(dst []byte) []byte {
 	}
 	if e.Half != 0 {
 		dst = strconv.AppendInt(append(dst, `,"half":`...), int64(e.Half), 10)
+	}
+	if e.Unanswered {
+		dst = append(dst, `,"unanswered":true`...)
 	}
 	return append(dst, '}')
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runop"
+	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -44,6 +45,8 @@ type Facts struct {
 	HasOutput bool
 	// TextIncomplete means that the stored text is damaged or has a gap.
 	TextIncomplete bool
+	// Received is up to date if Record.ChecksText is true.
+	Received text.Received
 	Family
 }
 
@@ -53,6 +56,8 @@ type Outcome struct {
 	Record Record
 	// Changed is false for most heartbeats, and for a retry of a request that has taken effect.
 	Changed bool
+	// Refusal, if set, is the reply, although the record changes.
+	Refusal *status.Error
 }
 
 // Decide applies a write or a heartbeat to a run. rec is zero if the run does not exist, and is
@@ -77,7 +82,10 @@ func Decide(rec Record, req Request, facts Facts) (Outcome, error) {
 		next = next.withFormerWorker(rec.Worker)
 	}
 	changed := next.Pending != nil || next.Worker != rec.Worker || next.Attempt != rec.Attempt || next.origin() != rec.origin()
-	return Outcome{next, changed}, nil
+	if changed && rec.ChecksText(req.RunRequest) {
+		return rec.checkCount(next, req.RunRequest, facts)
+	}
+	return Outcome{Record: next, Changed: changed}, nil
 }
 
 func nextRecord(rec Record, req Request, facts Facts) (Record, error) {

@@ -18,6 +18,8 @@ const (
 	ReasonDamaged  = "stored text of the run is missing or unreadable"
 	ReasonMissing  = "a delta was rejected with a temporary error, and was not published again with the same id"
 	ReasonRejected = "a delta that was published without a reply subject was rejected: "
+
+	ReasonBytesMissing = "some of the text that the worker has sent is missing"
 )
 
 // interruptRevGap is added to the rev of an interrupted run, and exceeds the number of events
@@ -28,7 +30,7 @@ const interruptRevGap = 1 << 20
 // Interrupt returns the record of an open run that the server fails now, with the event pending.
 func (r Record) Interrupt(reason string, now time.Time) Record {
 	quoted, _ := strictjson.Encode(reason) // a string can always be encoded
-	r.Restored = r.Restored || reason == ReasonRestored
+	r.Restored = r.Restored || reason == ReasonRestored || reason == ReasonBytesMissing
 	return r.After(Event{Kind: EventEnded, Rev: r.Rev + interruptRevGap, State: status.RunFailed, Error: quoted}, now)
 }
 

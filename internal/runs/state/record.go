@@ -24,7 +24,8 @@ type Record struct {
 	Preview *text.Preview `json:"preview,omitempty"`
 	// Ends is set for a long text. It is outdated unless its UpTo is the last chunk.
 	Ends *text.Ends `json:"ends,omitempty"`
-	// Restored means that the record is from a backup, and the run may have gone on after that.
+	// Restored means that the record is from a backup, and the run may have gone on after that. Missing
+	// bytes set it too, because they may be the only sign of a restored copy of the data directory.
 	Restored bool `json:"restored,omitempty"`
 	// KeptAt is when it was last known to be complete: at a restart, or a restore that kept runs
 	// open. This server's earlier power cuts do not affect it.
@@ -55,6 +56,8 @@ type Record struct {
 	Spans Spans `json:"spans,omitempty"`
 	// Missing is the run's text.Missing when the record was stored.
 	Missing map[uint64]int `json:"missing,omitempty"`
+	// InheritedBytes is the part of text.Received.Bytes that earlier attempts have sent.
+	InheritedBytes int `json:"inherited_bytes,omitempty"`
 	// KeepFor is the setting runs.max_age at the end of the run.
 	KeepFor time.Duration `json:"keep_for,omitempty"`
 

@@ -39,6 +39,7 @@ var fieldTypes = map[string]string{
 	"approvers":     "an array of strings",
 	"retry_in":      `a duration such as "60s"`,
 	"rev":           "the rev of an earlier reply",
+	"sent_bytes":    "a whole number",
 	"limit":         "a number from 1 to 100",
 }
 
@@ -230,6 +231,8 @@ func checkValues(req status.RunRequest) *status.Error {
 		return status.ErrBadRequest.Withf(`wait is %s: use a duration such as "25s"`, status.Quote(req.Wait))
 	case req.RetryIn != "" && durationOr(req.RetryIn, -1) < 0:
 		return status.ErrBadRequest.Withf(`retry_in is %s: use a duration such as "60s"`, status.Quote(req.RetryIn))
+	case req.SentBytes != nil && *req.SentBytes < 0:
+		return status.ErrBadRequest.Withf("sent_bytes is %d: use the length of the text that this attempt has sent", *req.SentBytes)
 	case req.Job && (req.Queued || req.Attempt == 0 || req.Worker == ""):
 		return status.ErrBadRequest.Withf(
 			`a start with job is a worker's: send "attempt":"next" and a random token as worker, and leave queued out`)

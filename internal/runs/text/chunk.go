@@ -41,6 +41,10 @@ type Chunk struct {
 	Halves map[string]rune `json:"halves,omitempty"`
 	// Forgotten is the highest sequence whose id a compaction has dropped.
 	Forgotten uint64 `json:"forgotten,omitempty"`
+	// Correction is what its deltas add to Received.Bytes beyond what they add to Text.Length.
+	Correction int `json:"correction,omitempty"`
+	// HasUnanswered means that one of its deltas is marked as Unanswered.
+	HasUnanswered bool `json:"unanswered,omitempty"`
 }
 
 // replaces reports whether the chunk's text replaces the part's earlier text.
@@ -57,6 +61,9 @@ type Draft struct {
 	size       int  // an upper bound, as JSON
 	progress   json.RawMessage
 	spareText  []byte // capacity for its first part
+
+	correction    int // see Chunk
+	hasUnanswered bool
 
 	Reserved int // bytes of text in its deltas, current or not
 }
@@ -105,6 +112,8 @@ func (c *Draft) add(d *Delta) {
 	c.size += d.Size
 	c.Reserved += len(d.Text)
 	c.hasEmpty = c.hasEmpty || d.Text == ""
+	c.correction += d.correction()
+	c.hasUnanswered = c.hasUnanswered || d.Unanswered
 	c.categories.add(d.Part, d.Category)
 	if d.HasID() {
 		c.ids = binary.BigEndian.AppendUint64(c.ids, d.ID)
@@ -137,6 +146,9 @@ func (t *Text) Seal(d *Draft) Chunk {
 		Sums:       d.sums,
 		Categories: d.categories,
 		Progress:   d.progress,
+
+		Correction:    d.correction,
+		HasUnanswered: d.hasUnanswered,
 	}
 	for name, p := range d.parts {
 		c.Parts[name] = string(p.text)

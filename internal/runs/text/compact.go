@@ -32,6 +32,8 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 	var last Chunk
 	var ids, sums []byte
 	var forgotten uint64
+	var correction int
+	var hasUnanswered bool
 	for c := range stored {
 		for part, text := range c.Parts {
 			if c.replaces(part) {
@@ -46,6 +48,8 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 		padding := len(ids)*sumBytes/pairBytes - len(sums) // release 0.3 stored no sums
 		sums = append(sums, make([]byte, padding)...)
 		last = c
+		correction += c.Correction
+		hasUnanswered = hasUnanswered || c.HasUnanswered
 		forgotten = max(forgotten, c.Forgotten)
 	}
 	if excess := len(ids)/pairBytes - keepIDs; excess > 0 {
@@ -54,6 +58,8 @@ func Compact(stored iter.Seq[Chunk], keepIDs int) (chunks []Chunk, textBytes int
 		sums = sums[excess*sumBytes:]
 	}
 	chunks = []Chunk{{IDs: ids, Sums: sums, Forgotten: forgotten, Seq: last.Seq, Length: last.Length}}
+	chunks[0].Correction = correction
+	chunks[0].HasUnanswered = hasUnanswered
 	for _, part := range slices.Sorted(maps.Keys(texts)) {
 		textBytes += len(texts[part])
 		rest := string(texts[part])

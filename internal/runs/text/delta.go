@@ -26,6 +26,8 @@ type Delta struct {
 	ID         uint64 // hash of the message id; 0 for none
 	Sum        uint32 // hash of the content, if it has an id
 	Size       int    // of its payload
+	// Unanswered marks a delta without a reply subject. Only the text's first one needs the mark.
+	Unanswered bool
 
 	// Writer, unless 0, is the hash of a writer of runop.DeltaIDs, and Number is the delta's number there. The text
 	// then remembers only that writer's last id.

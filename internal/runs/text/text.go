@@ -24,6 +24,8 @@ type Text struct {
 	drafts          []*Draft
 	nextDraft       draftSize
 	previewer       previewer
+	correction      int  // the sum of Delta.correction
+	hasUnanswered   bool // see Received
 
 	// Seal uses only these, so it may run while deltas are added.
 	starts     map[string]int // see Chunk.Starts
@@ -103,6 +105,8 @@ func (t *Text) Append(delta *Delta, seq, upTo uint64) {
 	delta.Seq = seq
 	delta.Offset = t.Length
 	t.Length += delta.Length()
+	t.correction += delta.correction()
+	t.hasUnanswered = t.hasUnanswered || delta.Unanswered
 	t.stored[delta.Part] = t.stored[delta.Part].after(delta)
 	t.previewer.add(delta.Part, delta.Text, delta.Replace, seq)
 	draft := t.drafts[len(t.drafts)-1]
@@ -124,6 +128,8 @@ func (t *Text) Load(c Chunk) {
 		t.savedBytes += len(d.Text)
 	}
 	t.starts = c.Starts
+	t.correction += c.Correction
+	t.hasUnanswered = t.hasUnanswered || c.HasUnanswered
 	if c.Length != 0 {
 		t.Length = c.Length
 	}

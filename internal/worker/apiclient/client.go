@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/protocol/runop"
@@ -65,8 +66,8 @@ func (c Client) Do(ctx context.Context, request status.RunRequest) (status.Run, 
 // Try is like Do, but does not retry.
 func (c Client) Try(ctx context.Context, request status.RunRequest) (run status.Run, err error) {
 	reply, err := c.Transport.Request(ctx, c.Conversation, request, c.Began)
-	if request.InternalError != nil && errors.Is(err, status.ErrBadRequest) {
-		reply, err = c.requestWithoutInternalError(ctx, request)
+	if errors.Is(err, status.ErrBadRequest) && (request.InternalError != nil || rejectsSentBytes(err)) {
+		reply, err = c.requestWithoutNewFields(ctx, request)
 	}
 	if err != nil {
 		return run, err
@@ -77,12 +78,17 @@ func (c Client) Try(ctx context.Context, request status.RunRequest) (run status.
 	return run, nil
 }
 
-// requestWithoutInternalError is for a server of release 0.9, which rejects that field.
-func (c Client) requestWithoutInternalError(ctx context.Context, request status.RunRequest) ([]byte, error) {
+func rejectsSentBytes(err error) bool {
+	return strings.Contains(err.Error(), `unknown field "sent_bytes"`)
+}
+
+// requestWithoutNewFields is for a server of release 0.9, which rejects internal_error and sent_bytes.
+func (c Client) requestWithoutNewFields(ctx context.Context, request status.RunRequest) ([]byte, error) {
 	internal := string(request.InternalError)
 	request.InternalError = nil
+	request.SentBytes = nil
 	reply, err := c.Transport.Request(ctx, c.Conversation, request, c.Began)
-	if err == nil {
+	if err == nil && internal != "" {
 		slog.Warn("the server has stored only the error for users: upgrade it",
 			"conversation", c.Conversation, "run", request.Run, "error", internal)
 	}

@@ -63,7 +63,8 @@ type Claim struct {
 	leftAt    atomic.Pointer[time.Time] // nil until Leave is called
 	storedAt  atomic.Int64              // Unix nanoseconds of the last stored status
 	parts     sync.Map                  // the category of each part that this worker has written
-	steps     sync.Map                  // the claims of the steps that are still reporting
+	sent      apiclient.SentBytes
+	steps     sync.Map // the claims of the steps that are still reporting
 }
 
 // Start sends the start in the background until the server replies. ctx only provides values. Call

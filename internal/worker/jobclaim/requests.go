@@ -16,7 +16,7 @@ func (c *Claim) Do(ctx context.Context, request status.RunRequest) (status.Run, 
 		request.Worker = c.start.Worker
 	}
 	return c.send(ctx, func(attempt status.Attempt) (status.Run, error) {
-		run, err := apiclient.Worker{Client: c.deps.Client, Run: c.start.Run, Attempt: attempt}.Do(ctx, request)
+		run, err := apiclient.Worker{Client: c.deps.Client, Run: c.start.Run, Attempt: attempt}.Do(ctx, c.sent.In(request, attempt))
 		// The server ends a cancelled run at its release.
 		releasesCancelled := request.Op == runop.Release && run.CancelRequested
 		hasEndedIt := request.Op == runop.End || releasesCancelled

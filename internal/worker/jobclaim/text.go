@@ -43,7 +43,12 @@ func (c *Claim) Publish(ctx context.Context, s apiclient.Status) error {
 		if c.rewrites && beginsPart && s.Append != LogPart {
 			s.Replace = true
 		}
-		return status.Run{}, c.store(ctx, s, attempt, &tries)
+		s.Attempt = attempt
+		err := c.store(ctx, s, &tries)
+		if err == nil {
+			c.sent.Add(s)
+		}
+		return status.Run{}, err
 	})
 	if errors.Is(err, status.ErrRunLimit) && tries.mayBeStored.Load() {
 		return ErrMayBeStored
@@ -54,9 +59,8 @@ func (c *Claim) Publish(ctx context.Context, s apiclient.Status) error {
 	return err
 }
 
-func (c *Claim) store(ctx context.Context, s apiclient.Status, attempt status.Attempt, tries *tryHistory) error {
+func (c *Claim) store(ctx context.Context, s apiclient.Status, tries *tryHistory) error {
 	s.Run = c.start.Run
-	s.Attempt = attempt
 	prepared, err := apiclient.Prepare(c.deps.Client.Conversation, s)
 	if err != nil {
 		return err
@@ -110,7 +114,7 @@ func (c *Claim) markLostText(ctx context.Context, attempt status.Attempt) error 
 	for part, category := range c.parts.Range {
 		id := fmt.Sprintf("gap-%.16x", sha256.Sum256([]byte(part.(string)))) // the same in a repeated rejoin
 		notice := status.Message{ID: id, Category: category.(status.Category), Text: GapNotice}
-		err := c.store(ctx, apiclient.Status{Append: part.(string), Message: notice}, attempt, new(tryHistory))
+		err := c.store(ctx, apiclient.Status{Attempt: attempt, Append: part.(string), Message: notice}, new(tryHistory))
 		if apiclient.Temporary(err) {
 			return err
 		}

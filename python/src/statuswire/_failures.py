@@ -59,12 +59,13 @@ def error_fields(error: object, token: str) -> Object:
 
 
 async def send_outcome(send: Callable[[Object], Awaitable[T]], fields: Object) -> T:
-    """Sends an end or a release. A server of release 0.9 rejects the field `internal_error`."""
+    """Sends an end or a release. A server of release 0.9 rejects the fields `internal_error` and `sent_bytes`."""
     try:
         return await send(fields)
-    except BadRequestError:
-        if "internal_error" not in fields:
+    except BadRequestError as error:
+        if "internal_error" not in fields and 'unknown field "sent_bytes"' not in str(error):
             raise
-    reply = await send({name: value for name, value in fields.items() if name != "internal_error"})
-    log.warning("the server has stored only the error for users, so upgrade it: %s", fields["internal_error"])
+    reply = await send({name: value for name, value in fields.items() if name not in ("internal_error", "sent_bytes")})
+    if "internal_error" in fields:
+        log.warning("the server has stored only the error for users, so upgrade it: %s", fields["internal_error"])
     return reply

@@ -119,6 +119,13 @@ def encode_exactly(value: Any) -> bytes:
     return _dumps(value).encode(errors="backslashreplace")
 
 
+def utf8_length(text: str) -> int:
+    """Returns the length of the text as a reader of `encode_exactly` gets it, with U+FFFD for a lone surrogate."""
+    if text.isascii():
+        return len(text)
+    return len(text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode())
+
+
 def decode(data: bytes) -> Any:
     """Returns None for anything that is not JSON."""
     try:

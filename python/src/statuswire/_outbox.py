@@ -20,7 +20,7 @@ from typing import TypeVar
 from ._arguments import conversation_path, random_id
 from ._background import background
 from ._errors import ConflictError, StatuswireError, is_deletion, log
-from ._json import Object, encode, encode_exactly, fitting
+from ._json import Object, encode, encode_exactly, fitting, utf8_length
 from ._models import Acknowledgement, read_acknowledgement
 from ._session import Session, is_exiting
 
@@ -88,6 +88,8 @@ class Outbox:
             self._ready.set()
         self.stored_at = 0.0
         """The loop's time at the last success."""
+        self.sent_bytes = 0
+        """The length of the text that the server has acknowledged since `begin`."""
         self._on_loss = on_loss
         self._background = background()
         self._sender: asyncio.Task[None] | None = None
@@ -111,6 +113,7 @@ class Outbox:
     def begin(self, run_fields: Object) -> None:
         """Lets a run's outbox send, and adds the fields to every status."""
         self._run_fields = b"," + encode(run_fields)[1:-1]
+        self.sent_bytes = 0
         self._ready.set()
 
     def write(
@@ -293,8 +296,11 @@ class Outbox:
         """Reports whether the appended text that is sent next must replace the part."""
         return False
 
-    async def _send_delta(self, delta: bytes) -> None:
+    async def _send_delta(self, delta: bytes, text_bytes: int) -> None:
+        run_fields = self._run_fields
         await self._session.batcher.get().send(self._conversation, self._of_run(delta), self._began or time.monotonic())
+        if run_fields == self._run_fields:  # otherwise a job has gone on in another attempt
+            self.sent_bytes += text_bytes
 
     async def _post(self, body: Callable[[], bytes], queued_at: float) -> Acknowledgement:
         send = partial(self._session.api.queue, read_acknowledgement, "POST", self._path)
@@ -312,7 +318,7 @@ class Outbox:
                 delta["id"] = next(self._delta_ids)
                 if self._must_replace(entry.part, entry.category) or replace:
                     delta["replace"] = True
-                await self._deliver_or_discard(partial(self._send_delta, encode_exactly(delta)))
+                await self._deliver_or_discard(partial(self._send_delta, encode_exactly(delta), utf8_length(piece)))
                 sent, replace = sent + len(piece), False
                 self.stored_at = self._background.loop.time()
         except StatuswireError as error:

@@ -350,6 +350,11 @@ class Worker:
         finally:
             self._stop()
 
+    def _with_count(self, fields: Object) -> Object:
+        """Adds to an end or a release what lets the server notice lost text."""
+        completes = fields.get("state") == "completed"  # another writer's deltas may make even 0 necessary
+        return fields | {"sent_bytes": self.outbox.sent_bytes} if self.outbox.sent_bytes or completes else fields
+
     async def _fail(self, error: StatuswireError) -> None:
         """Tries once: during an outage, retries would double the wait, and the run times out anyway."""
 
@@ -359,7 +364,7 @@ class Worker:
         # The server's words about a limit tell users that their message was too large, and quote nothing.
         failure = str(error) if error.code == "run_limit" else Failure(HIDDEN_ERROR, str(error))
         with suppress(StatuswireError):
-            self.update(await send_outcome(send, self._outcome(None, failure)))
+            self.update(await send_outcome(send, self._with_count(self._outcome(None, failure))))
 
     async def _release(self, prepare: Callable[[], Call[None]]) -> None:
         await self.outbox.flush()
@@ -367,7 +372,8 @@ class Worker:
             await prepare()
             self._stopped = True
             if self._claim:
-                await self.request("POST", "/release", {"worker": self._claim, "keep_timeout": True})
+                fields = self._with_count({"worker": self._claim, "keep_timeout": True})
+                await send_outcome(partial(self.request, "POST", "/release"), fields)
         except StatuswireError as error:
             if not isinstance(error, RunReplacedError) and not self.is_deleted:
                 log.warning("could not queue the run %r again, so it may time out: %s", self.run.id, error)
@@ -380,7 +386,7 @@ class Worker:
                 self.stopped_by_cancel = await self._has_cancel_stopped_work()
             if isinstance(result, BadRequestError):  # it has no JSON form
                 raise result
-            await send_outcome(partial(self.request, "POST", "/end"), self._outcome(result, error))
+            await send_outcome(partial(self.request, "POST", "/end"), self._with_count(self._outcome(result, error)))
         except RunCancelledError:
             if not self.is_deleted:
                 raise

@@ -9,6 +9,7 @@ import { type Calls, isTemporary, type Reply, runPath } from "../api.ts";
 import { cancelReason, deletionReason, heartbeatsOf, named, nextChange, takeoverReason } from "../liveness.ts";
 import { isFinal } from "../outcome.ts";
 import { attemptEnded, startRequestOf } from "../run.ts";
+import { SentBytes } from "../sent-bytes.ts";
 import { warn } from "../warn.ts";
 import { idle } from "./link.ts";
 import type { Requests } from "./requests.ts";
@@ -45,6 +46,7 @@ export class Attempt {
   readonly path: string;
   /** Resolves when the attempt has started or is dismissed. */
   readonly started: Promise<void>;
+  readonly sent = new SentBytes();
   /** The newest record of the run. */
   run: Reply = { rev: 0 };
   /** 0 until the attempt has started. */
@@ -144,7 +146,10 @@ export class Attempt {
     const claim = route === "release" && { worker: this.#worker };
     this.#store(
       await this.write(
-        (api) => api.call("POST", `${this.path}/${route}`, { body: { ...body, ...claim, attempt: this.number } }),
+        (api) =>
+          api.call("POST", `${this.path}/${route}`, {
+            body: this.sent.in({ ...body, ...claim, attempt: this.number }, this.number),
+          }),
         { prepare },
       ),
     );

@@ -97,7 +97,9 @@ export class Sender {
     const since = this.#rejectedSince ?? Date.now();
     this.#rejectedSince = undefined;
     try {
-      return await api.store(this.#attempt.conversation, status, undefined, batchMillis);
+      const reply = await api.store(this.#attempt.conversation, status, undefined, batchMillis);
+      this.#attempt.sent.add(status, reply);
+      return reply;
     } catch (error) {
       if (!(error instanceof StorageFullError)) throw error;
       this.#rejectedSince = since;

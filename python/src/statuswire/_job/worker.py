@@ -189,7 +189,8 @@ class JobWorker(Worker):
 
     async def _send(self, method: str, subpath: str, body: Object | None) -> StoredRun:
         def send() -> Call[StoredRun]:
-            data = None if body is None else encode(body | self.fence)
+            recount = {"sent_bytes": self.outbox.sent_bytes} if body and "sent_bytes" in body else {}  # after a rejoin
+            data = None if body is None else encode(body | self.fence | recount)
             return self._api.queue(read_run, method, self._path + subpath, data, self.began)
 
         return await self.deliver(send)
@@ -339,7 +340,7 @@ class JobWorker(Worker):
 
     async def _send_report(self, operation: str, fields: Object) -> None:
         try:
-            self.run = await send_outcome(partial(self._send, "POST", f"/{operation}"), fields)
+            self.run = await send_outcome(partial(self._send, "POST", f"/{operation}"), self._with_count(fields))
         except BadRequestError as error:
             if self._lost:
                 raise
