@@ -430,7 +430,7 @@ func (a *App) startFanout(ctx context.Context) error {
 	opts.MaxSubscriptions = a.engine.MaxSubscriptions()
 	opts.Interest = a.serverSubscriptions
 	opts.Routes = a.engine.Routes
-	opts.Keep = cmp.Or(a.opts.Marks.Keep, checkpoint.DefaultOptions().Keep) // the time within which a client can resume
+	opts.Keep = checkpoint.ReturnWindow
 	if guard := a.fence.Load(); guard != nil {
 		opts.Await = guard.Wait
 		opts.MayLackDeletions = a.mayLackDeletions

@@ -37,7 +37,6 @@ func TestReopenedViewGetsHistory(t *testing.T) {
 	}{
 		"at once, with a new id": {checkpoint.Options{ResubscribeWithin: time.Hour}, "2", "3", []string{"4", "5", "6"}},
 		"a moment later":         {checkpoint.Options{ResubscribeWithin: time.Nanosecond}, "1", "3", []string{"4", "5", "6"}},
-		"much later":             {checkpoint.Options{ResubscribeWithin: time.Nanosecond, Keep: time.Millisecond}, "1", "3", []string{"4", "5", "6"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

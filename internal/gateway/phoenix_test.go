@@ -143,7 +143,7 @@ func TestPhoenixCategories(t *testing.T) {
 	r.store("c1", "engine", "unwanted")
 	_, err := r.ingest.Request("ingest.c1.tool", []byte(`{"text":"<one>","event_id":"mine","priority":"high"}`), testkit.WaitLimit)
 	testkit.Must(t, err)
-	s.expect(`{"category":"tool","event_id":"2-`, `","metadata":{},"priority":"high","text":"<one>"}]`)
+	s.expect(`{"category":"tool","event_id":"2-`, `","history_start":true,"metadata":{},"priority":"high","text":"<one>"}]`)
 	s.push("unsubscribe_categories", `{"categories":["tool","engine"]}`, `{"subscribed":["info"]}`)
 	r.store("c1", "tool", "unwanted")
 	r.store("c1", "info", "two")

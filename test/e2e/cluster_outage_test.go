@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -109,7 +110,7 @@ func TestClientResumesAcrossACutLink(t *testing.T) {
 }
 
 // The checkpoint would stay on that node, so the page would miss statuses if it moved.
-func TestPartitionedNodeConfirmsNoSubscriptionOfNamedPage(t *testing.T) {
+func TestPartitionedNodeSendsNamedPageAwayWithoutConfirming(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	c.create(t, "c1")
@@ -121,32 +122,15 @@ func TestPartitionedNodeConfirmsNoSubscriptionOfNamedPage(t *testing.T) {
 	defer nc.Close()
 	_, err = nc.Request("edge.c1.join", nil, testkit.WaitLimit)
 	testkit.Must(t, err)
-	service := connectAs(t, node.statuswire, "service")
 
-	var thaws []func()
 	for _, n := range c.others(node) { // to the node, this is a partition
-		thaws = append(thaws, n.freeze(t))
+		defer n.freeze(t)()
 	}
-	sub, err := nc.SubscribeSync("status.c1.engine")
+	_, err = nc.SubscribeSync("status.c1.engine")
 	testkit.Must(t, err)
-	flushed := make(chan error, 1)
-	go func() { flushed <- nc.FlushTimeout(2 * testkit.WaitLimit) }()
-	testkit.Eventually(t, "the node is not ready", func() bool {
-		code, _ := node.get(t, "/readyz", "")
-		return code == http.StatusServiceUnavailable
-	})
-	if len(flushed) > 0 {
-		t.Fatalf("the flush has ended with %v", <-flushed)
+	if err := nc.FlushTimeout(2 * testkit.WaitLimit); !errors.Is(err, nats.ErrConnectionClosed) {
+		t.Fatalf("the flush has ended with %v", err)
 	}
-	testkit.Must(t, service.Publish("status.c1.engine", []byte(`{"text":"during the partition"}`)))
-	testkit.Must(t, service.FlushTimeout(testkit.WaitLimit))
-
-	for _, thaw := range thaws {
-		thaw()
-	}
-	testkit.Must(t, <-flushed)
-	_, err = sub.NextMsg(testkit.WaitLimit)
-	testkit.Must(t, err)
 }
 
 type pollResult struct {

@@ -17,12 +17,6 @@ func isolation(action string, block func(w *world, from, to *node)) fault {
 			block(w, victim, other)
 			block(w, other, victim)
 		}
-		from := w.now()
-		return func() {
-			w.mu.Lock()
-			w.isolations = append(w.isolations, [2]moment{from, w.now()})
-			w.mu.Unlock()
-			w.repairNetwork()
-		}
+		return w.repairNetwork
 	}}
 }

@@ -38,17 +38,6 @@ func (e example) loseAccess(from, until moment) {
 	e.denials = append(e.denials, &denial{user: "alice", cause: "the block", from: from, until: until})
 }
 
-func (e example) isolateSilently() {
-	e.end = 112 * time.Second
-	e.isolations = [][2]moment{{50 * time.Second, e.end}}
-}
-
-func (e example) beginIsolated(ready moment) {
-	e.isolations = [][2]moment{{0, ready}}
-	e.watch.page.kind.resumesByName = true
-	e.watch.ready = ready
-}
-
 // undoThirdAndFourth restores a backup that was taken while the second status was published.
 func (e example) undoThirdAndFourth(pageOpened moment) {
 	e.restore = &restore{backupBegan: 19 * time.Second, backupEnded: 21 * time.Second, began: 44 * time.Second, ended: 45 * time.Second}
@@ -74,8 +63,7 @@ func TestOracleFindsViolations(t *testing.T) {
 		{"two in the middle are lost", []int{1, 4, 5}, nil, "lacks 2 statuses of engine, first s2"},
 		{"the last is lost", all[:4], nil, "first s5"},
 		{"the wrong order", []int{1, 3, 2, 4, 5}, nil, "received s2 after s3"},
-		{"a replay from an isolated node's checkpoint", []int{4, 2, 3, 4, 5}, func(e example) { e.beginIsolated(35 * second) }, ""},
-		{"the wrong order after that start", []int{5, 4}, func(e example) { e.beginIsolated(35 * second) }, "received s4 after s5"},
+		{"a replay from before the subscription", []int{4, 2, 3, 4, 5}, func(e example) { e.watch.ready = 35 * second }, "received s2 after s4"},
 		{"a replay", []int{1, 2, 3, 2, 3, 4, 5}, nil, ""},
 		{"a replay to our client", []int{1, 2, 2, 3, 4, 5}, func(e example) { e.watch.page.kind.exactlyOnce = true }, "received s2 twice"},
 		{"stored twice", all, func(e example) { e.watch.arrivals[4].seq = 6 }, "also stored as 5"},
@@ -109,8 +97,6 @@ func TestOracleFindsViolations(t *testing.T) {
 		{"a silent page", all, func(e example) { e.end = 112 * second }, "no progress from 51.000s"},
 		{"a silent page after a new fault", all, func(e example) { e.end = 112 * second; e.nodeFaults = []moment{60 * second} }, ""},
 		{"a silent page with one node", all, func(e example) { e.end = 112 * second; e.watch.page.link.pinned = &node{} }, ""},
-		{"a silent page during an isolation", all, func(e example) { e.isolateSilently() }, "no progress from 51.000s"},
-		{"a page that an isolated node keeps", all, func(e example) { e.isolateSilently(); e.watch.page.kind.resumesByName = true }, ""},
 		{"a silent service", all, func(e example) { e.end = 61 * second; e.services = []*service{{link: &link{name: "npm"}}} }, "npm made no progress"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

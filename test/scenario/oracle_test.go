@@ -140,7 +140,7 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 		switch {
 		case seen[a.status] && w.page.kind.exactlyOnce:
 			return a.at, "received " + a.status.text + " twice"
-		case seen[a.status], r.isFromIsolatedStart(w, a.status):
+		case seen[a.status]:
 		case newest.status != nil && a.status.seq < newest.status.seq:
 			return a.at, "received " + a.status.text + " after " + newest.status.text
 		default:
@@ -166,13 +166,6 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 	first := missing[0]
 	return first.stored, fmt.Sprintf("lacks %d statuses of %s, first %s with sequence %d, published at %s%s",
 		len(missing), category, first.text, first.seq, format(first.sent), describeNeighbours(w, first.seq))
-}
-
-// isFromIsolatedStart reports whether s is older than the page's subscription, but newer than an attempt
-// that an isolated node has not confirmed. That node shares its checkpoint later, and the lower
-// position wins.
-func (r *record) isFromIsolatedStart(w *watch, s *published) bool {
-	return w.page.kind.resumesByName && r.hadIsolatedNode(w.page.opened) && s.sent < w.ready
 }
 
 // describeNeighbours names what a page received, in any category, before and after a sequence.
@@ -221,17 +214,7 @@ func (r *record) checkPageRecovery(w *watch) (at moment, problem string) {
 		}
 		seen[a.status] = true
 	}
-	at, problem = r.checkRecovery(w.page.link, w.page.opened, min(w.released, r.end), progress)
-	if w.page.kind.resumesByName && r.hadIsolatedNode(at) {
-		return 0, ""
-	}
-	return at, problem
-}
-
-// hadIsolatedNode excuses the clients that such a node keeps, because they could give up or lose
-// statuses: named pages without ?history=. See ADR 0057.
-func (r *record) hadIsolatedNode(at moment) bool {
-	return slices.ContainsFunc(r.isolations, func(period [2]moment) bool { return period[0] <= at && at <= period[1] })
+	return r.checkRecovery(w.page.link, w.page.opened, min(w.released, r.end), progress)
 }
 
 // checkRecovery looks for a minute between from and to with neither progress nor a new fault.

@@ -36,7 +36,9 @@ func runNATSGo(ctx context.Context, _ *world, options pageOptions, report func(p
 		if first, err := strconv.ParseUint(m.Header.Get(status.HeaderTruncated), 10, 64); err == nil {
 			report(pageReport{Gap: true, First: first})
 		}
-		report(reportOfStatus(m.Header.Get(status.HeaderSequence), m.Data))
+		if sequence := m.Header.Get(status.HeaderSequence); sequence != "" { // a notice has none
+			report(reportOfStatus(sequence, m.Data))
+		}
 	})
 	if err != nil {
 		return err

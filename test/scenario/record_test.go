@@ -32,7 +32,6 @@ type record struct {
 	sharedRuns []*sharedRun
 	restore    *restore    // nil until a backup is restored
 	nodeFaults []moment    // each beginning and each repair
-	isolations [][2]moment // from and until
 	violations []violation // those that an operation or a client has noticed itself
 	end        moment      // when the publishers stopped
 	due        moment      // the pages have had time to receive what was sent before

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// An unchanged long-lived checkpoint is not sent again. A node that has missed it, for example in a
+// An unchanged checkpoint is not sent again. A node that has missed it, for example in a
 // partition, reads it from the stream.
 
 // catchUp applies the other nodes' stored records that have not arrived directly.

@@ -12,14 +12,14 @@ import (
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 )
 
-// skewedRecordMessage returns the message that a node writes after the tab has disconnected at
+// skewedRecordMessage returns the message that a 0.9 node writes after the tab has disconnected at
 // sequence 100, if that node's clock is ahead by skew.
 func skewedRecordMessage(subject string, skew time.Duration) *nats.Msg {
 	clock := time.Now().Add(skew)
 	m := nats.NewMsg(subject)
 	m.Header.Set("Marks-Clock", strconv.FormatInt(clock.UnixMilli(), 10))
 	m.Data = fmt.Appendf(nil, `{"u":%q,"n":%q,"v":1,"i":["mkkqe8lf2k7"],"m":{"c1":{"engine":{"a":100,"t":%d}}}}`+"\n",
-		tabKey.User, tabKey.Name, clock.Add(checkpoint.DefaultOptions().Keep).UnixMilli())
+		tabKey.User, tabKey.Name, clock.Add(2*time.Minute).UnixMilli())
 	return m
 }
 

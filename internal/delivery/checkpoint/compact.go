@@ -15,19 +15,19 @@ import (
 	"github.com/statuswire/statuswire/internal/store/directget"
 )
 
-// The stream is a log, with one subject for each node. A long-lived checkpoint is written only when it
+// The stream is a log, with one subject for each node. A checkpoint is written only when it
 // changes, so the stream's age limit is long, and the nodes remove outdated records themselves:
 //
 //	note the stream's end ─▶ write again what is still needed ─▶ purge the subject up to that end
 //
 // A node does that with its own subject when most of its records are outdated. It does the same with
-// the subject of a node that sends no heartbeat, whose long-lived checkpoints it adopts. A crash
+// the subject of a node that sends no heartbeat, whose checkpoints it adopts. A crash
 // between the steps loses nothing (ADR 0058).
 
 const (
-	// longRewriteInterval is how often an unchanged long-lived checkpoint is written. The stream's age
-	// limit must exceed this plus longKeep.
-	longRewriteInterval = 12 * time.Hour
+	// rewriteInterval is how often an unchanged checkpoint is written. The stream's age
+	// limit must exceed this plus lifetime.
+	rewriteInterval = 12 * time.Hour
 	// minOutdatedRecords keeps a small log from being compacted often.
 	minOutdatedRecords = 1000
 )
@@ -76,12 +76,12 @@ func (l *ownLog) isFlushedAfter(t time.Time) bool {
 	return l.flushedAt.After(t)
 }
 
-// needsRewrite reports whether the node should write its long-lived keys again. keys is their number.
+// needsRewrite reports whether the node should write its keys again. keys is their number.
 func (l *ownLog) needsRewrite(stream *jetstream.StreamInfo, keys int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	mostlyOutdated := l.records > 2*keys+minOutdatedRecords
-	old := time.Since(l.firstAt) >= longRewriteInterval
+	old := time.Since(l.firstAt) >= rewriteInterval
 	lost := stream.State.FirstSeq > l.firstSeq
 	return l.records > 0 && (mostlyOutdated || old || lost)
 }
@@ -122,9 +122,9 @@ func (k *Keeper) maintainStream(ctx context.Context) error {
 		k.purges = nil
 		k.nextSeq = 0
 	}
-	if recreated || k.ownLog.needsRewrite(info, k.store.countLongLived()) {
+	if recreated || k.ownLog.needsRewrite(info, k.store.countStored()) {
 		k.ownLog.restartAfter(info.State.LastSeq)
-		k.store.rewriteLongLived()
+		k.store.rewriteStored()
 		k.purges = append(k.purges, plannedPurge{k.node, info.State.LastSeq, time.Now()})
 	}
 	if err := k.catchUp(ctx, info); err != nil {
@@ -142,11 +142,11 @@ func (k *Keeper) plansPurgeOf(node string) bool {
 	return slices.ContainsFunc(k.purges, func(p plannedPurge) bool { return p.node == node })
 }
 
-// runDuePurges runs the purges that are at least shortRecordAge old. By then, the short-lived records
-// that are still needed have been written again, and those of a silent node have been adopted.
+// runDuePurges runs the purges that are at least settleTime old. By then, the records that are still
+// needed have been written again, and those of a silent node have been adopted.
 func (k *Keeper) runDuePurges(ctx context.Context, lastSeq uint64) error {
 	k.purges = slices.DeleteFunc(k.purges, func(p plannedPurge) bool { return k.store.lastHeartbeat(p.node).After(p.plannedAt) })
-	for len(k.purges) > 0 && k.ownLog.isFlushedAfter(k.purges[0].plannedAt.Add(k.store.shortRecordAge())) {
+	for len(k.purges) > 0 && k.ownLog.isFlushedAfter(k.purges[0].plannedAt.Add(k.store.settleTime())) {
 		p := k.purges[0]
 		if p.lastSeq >= lastSeq { // a reader waits for the stream's last message, so that must stay
 			if _, err := k.publish(ctx, nats.NewMsg(subjectRoot+k.node)); err != nil {

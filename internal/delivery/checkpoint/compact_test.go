@@ -13,7 +13,7 @@ import (
 )
 
 // quick shortens the keeper's intervals to milliseconds.
-var quick = checkpoint.Options{Keep: 20 * time.Millisecond, WriteEvery: 5 * time.Millisecond, RewriteEvery: 20 * time.Millisecond}
+var quick = checkpoint.Options{WriteEvery: 5 * time.Millisecond, MaintainEvery: 20 * time.Millisecond}
 
 // keeperStream returns the stream with a keeper's permissions.
 func (s *server) keeperStream() jetstream.Stream {
@@ -37,7 +37,7 @@ func awaitWritten(t *testing.T, k *checkpoint.Keeper, records uint64) {
 	testkit.Eventually(t, fmt.Sprint(records, " records are written"), func() bool { return k.Stats().Written >= records })
 }
 
-func TestOnlyLongLivedCheckpointsOutlastLongStop(t *testing.T) {
+func TestCheckpointsOutlastLongStop(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	// A page may have been idle for half a day before the stop.
@@ -45,13 +45,13 @@ func TestOnlyLongLivedCheckpointsOutlastLongStop(t *testing.T) {
 		t.Fatalf("the stream keeps records for %v", age)
 	}
 	store, k := s.startNode(checkpoint.Options{})
-	closeAt(store.OpenLongLived(key("alice", "closed")), 100)
-	setSequence(store.OpenLongLived(key("alice", "open")), engineSubject(1), 200)
-	setSequence(mustOpen(t, store, key("alice", "without history")), engineSubject(1), 300)
+	closeAt(store.Open(key("alice", "closed")), 100)
+	setSequence(store.Open(key("alice", "open")), engineSubject(1), 200)
+	closedSocket(store, 5, "tool", 300)
 	stop(t, k)
 
 	// With these intervals, the stop has been a long one.
-	opts := checkpoint.Options{Keep: time.Millisecond, WriteEvery: time.Millisecond, RewriteEvery: time.Millisecond}
+	opts := checkpoint.Options{WriteEvery: time.Millisecond, MaintainEvery: time.Millisecond}
 	stoppedAt := time.Now()
 	testkit.Eventually(t, "the records are old", func() bool { return time.Since(stoppedAt) > 10*time.Millisecond })
 	for _, node := range []string{"n1", "joins-later"} {
@@ -60,9 +60,9 @@ func TestOnlyLongLivedCheckpointsOutlastLongStop(t *testing.T) {
 			t.Errorf("%s has restored %d keys", node, got)
 		}
 		stop(t, k)
-		wantResumesFrom(t, store.OpenLongLived(key("alice", "closed")), engineSubject(1), 100)
-		wantResumesFrom(t, store.OpenLongLived(key("alice", "open")), engineSubject(1), 200)
-		wantResumesFrom(t, mustOpen(t, store, key("alice", "without history")), engineSubject(1), 0)
+		wantResumesFrom(t, store.Open(key("alice", "closed")), engineSubject(1), 100)
+		wantResumesFrom(t, store.Open(key("alice", "open")), engineSubject(1), 200)
+		wantClaim(t, openSocket(store), 6, "tool@300")
 	}
 }
 
@@ -70,13 +70,13 @@ func TestEvictedCheckpointDoesNotReturn(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	store, k := s.startNode(checkpoint.Options{MaxKeys: 1})
-	closeAt(store.OpenLongLived(key("alice", "evicted")), 100)
+	closeAt(store.Open(key("alice", "evicted")), 100)
 	awaitWritten(t, k, 1)
-	closeAt(store.OpenLongLived(key("alice", "kept")), 200)
+	closeAt(store.Open(key("alice", "kept")), 200)
 	stop(t, k)
 	store, _ = s.startNode(checkpoint.Options{})
-	wantResumesFrom(t, store.OpenLongLived(key("alice", "evicted")), engineSubject(1), 0)
-	wantResumesFrom(t, store.OpenLongLived(key("alice", "kept")), engineSubject(1), 200)
+	wantResumesFrom(t, store.Open(key("alice", "evicted")), engineSubject(1), 0)
+	wantResumesFrom(t, store.Open(key("alice", "kept")), engineSubject(1), 200)
 }
 
 func TestOutdatedRecordsDoNotPileUp(t *testing.T) {
@@ -86,15 +86,16 @@ func TestOutdatedRecordsDoNotPileUp(t *testing.T) {
 	opts := quick
 	opts.MaxKeys = 101
 	store, k := s.startNode(opts)
-	setSequence(store.OpenLongLived(key("alice", "idle")), engineSubject(1), 100)
-	awaitWritten(t, k, 1)
+	setSequence(store.Open(key("alice", "idle")), engineSubject(1), 100)
+	closedSocket(store, 5, "tool", 300)
+	awaitWritten(t, k, 2)
 	for load := 0; stream.CachedInfo().State.FirstSeq <= 1; load += 100 {
 		if load > 100_000 {
 			t.Fatal("the first message is still there")
 		}
 		written := k.Stats().Written
 		for i := load; i < load+100; i++ {
-			closeAt(store.OpenLongLived(key(fmt.Sprint("user", i), "1")), 200)
+			closeAt(store.Open(key(fmt.Sprint("user", i), "1")), 200)
 		}
 		awaitWritten(t, k, written+100)
 		_, err := stream.Info(t.Context())
@@ -105,7 +106,8 @@ func TestOutdatedRecordsDoNotPileUp(t *testing.T) {
 	if got := k.Stats().Restored; got != 101 {
 		t.Errorf("%d keys were restored", got)
 	}
-	wantResumesFrom(t, store.OpenLongLived(key("alice", "idle")), engineSubject(1), 100)
+	wantResumesFrom(t, store.Open(key("alice", "idle")), engineSubject(1), 100)
+	wantClaim(t, openSocket(store), 6, "tool@300")
 }
 
 func TestRecordsOfRemovedNodeMoveToAnother(t *testing.T) {
@@ -113,13 +115,15 @@ func TestRecordsOfRemovedNodeMoveToAnother(t *testing.T) {
 	s := newServer(t)
 	stream := s.keeperStream()
 	store, k := s.startNamedNode("removed", checkpoint.Options{})
-	closeAt(store.OpenLongLived(tabKey), 100)
+	closeAt(store.Open(tabKey), 100)
+	closedSocket(store, 5, "tool", 300)
 	stop(t, k)
 	_, k = s.startNode(quick)
 	testkit.Eventually(t, "its messages are purged", func() bool { return messagesOf(t, stream, "removed") == 0 })
 	stop(t, k)
 	store, _ = s.startNamedNode("joins-later", checkpoint.Options{})
-	wantResumesFrom(t, store.OpenLongLived(tabKey), engineSubject(1), 100)
+	wantResumesFrom(t, store.Open(tabKey), engineSubject(1), 100)
+	wantClaim(t, openSocket(store), 6, "tool@300")
 }
 
 // A reader waits for the stream's last sequence, and takes its absence for a lagging replica.
@@ -128,9 +132,9 @@ func TestPurgeLeavesLastMessageOfStream(t *testing.T) {
 	s := newServer(t)
 	stream := s.keeperStream()
 	store, k := s.startNode(checkpoint.Options{})
-	closeAt(store.OpenLongLived(tabKey), 100)
+	closeAt(store.Open(tabKey), 100)
 	stop(t, k)
-	store, k = s.startNamedNode("removed", checkpoint.Options{Keep: time.Millisecond})
+	store, k = s.startNamedNode("removed", checkpoint.Options{})
 	setSequence(mustOpen(t, store, key("bob", "1")), engineSubject(1), 100)
 	stop(t, k)
 	s.startNode(quick)
@@ -143,9 +147,9 @@ func TestPurgeLeavesLastMessageOfStream(t *testing.T) {
 func TestNodeReadsWhatItHasMissed(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
-	partitioned, _ := s.startNamedNode("n2", checkpoint.Options{RewriteEvery: 10 * time.Millisecond})
+	partitioned, _ := s.startNamedNode("n2", checkpoint.Options{MaintainEvery: 10 * time.Millisecond})
 	store, _ := s.startNode(checkpoint.Options{})
-	closeAt(store.OpenLongLived(tabKey), 100)
+	closeAt(store.Open(tabKey), 100)
 	testkit.Eventually(t, "the node has the checkpoint", func() bool { return len(partitioned.Subjects(tabKey)) == 1 })
 }
 
@@ -153,7 +157,7 @@ func TestRecordsAreWrittenAgainAfterStreamHasLostThem(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	store, k := s.startNode(quick)
-	closeAt(store.OpenLongLived(tabKey), 100)
+	closeAt(store.Open(tabKey), 100)
 	awaitWritten(t, k, 1)
 
 	testkit.Must(t, streamOf(t, s).Purge(t.Context()))

@@ -8,8 +8,7 @@ import (
 	"github.com/statuswire/statuswire/internal/platform/pause"
 )
 
-// dueKeys returns the keys that have changed since they were last written, and those with
-// short-lived checkpoints that were last written at least RewriteEvery ago.
+// dueKeys returns the keys that have changed since they were last written.
 func (s *Store) dueKeys() []Key {
 	now := time.Now()
 	s.mu.Lock()
@@ -18,22 +17,20 @@ func (s *Store) dueKeys() []Key {
 	keys := s.dueSocketsLocked(now)
 	for key, e := range s.entries {
 		s.adoptOrphansLocked(e, now)
-		s.supersedeClosedLocked(e, now)
 		for _, h := range e.holders {
 			h.markUnclaimedLocked(now)
+			h.probeTakenOverLocked(now)
 		}
-		needsRewrite := e.stored && !e.storedLongLived && now.Sub(e.writtenAt) >= s.opts.RewriteEvery
-		if e.dirty || needsRewrite {
+		if e.dirty {
 			keys = append(keys, key)
 		}
 	}
 	return slices.AppendSeq(keys, maps.Keys(s.evicted))
 }
 
-// shortRecordAge returns how long a record without long-lived checkpoints is valid. That is longer than
-// its node takes to write it again, plus Keep.
-func (s *Store) shortRecordAge() time.Duration {
-	return s.remoteOpenTTL() + s.opts.RewriteEvery/4
+// settleTime is longer than the nodes take to notice a silent one, and to write what they adopt from it.
+func (s *Store) settleTime() time.Duration {
+	return s.silenceLimit() + s.opts.MaintainEvery/4
 }
 
 // markUrgentLocked schedules a prompt write for a key that has a new subscription. If the
@@ -61,6 +58,7 @@ func (s *Store) takeRecords(keys []Key) []record {
 		if e := s.sockets.byKey[key]; e != nil {
 			e.dirty = false
 			e.writtenAt = now
+			e.stored = !e.isDeleted()
 			delete(s.urgent, key)
 			all = append(all, e.record())
 		}
@@ -77,8 +75,7 @@ func (s *Store) takeRecords(keys []Key) []record {
 		if len(r.checkpoints) == 0 && !e.stored {
 			continue
 		}
-		e.writtenAt = now
-		e.storedLongLived = r.isLongLived() || (e.storedLongLived && len(r.checkpoints) == 0)
+		e.stored = true // also if the write fails, or the entry is evicted meanwhile
 		all = append(all, r)
 	}
 	return all
@@ -135,7 +132,6 @@ func (s *Store) confirmWritten(records []record) {
 			continue
 		}
 		e.stored = len(r.checkpoints) > 0
-		e.storedLongLived = r.isLongLived()
 		isEmpty := len(e.holders) == 0 && len(e.closedCheckpoints) == 0 && len(e.remote) == 0
 		if !e.dirty && !e.stored && isEmpty {
 			s.dropLocked(e)
@@ -176,7 +172,7 @@ func (s *Store) restore(records []record) {
 		expiring := expiringRecord{record: r}
 		for subject, cp := range r.checkpoints {
 			expiring.wasOpen = expiring.wasOpen || cp.expiresAt.IsZero()
-			if latest := now.Add(s.keep(cp.longLived)); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {
+			if latest := now.Add(lifetime); cp.expiresAt.IsZero() || cp.expiresAt.After(latest) {
 				cp.expiresAt = latest
 			}
 			if !cp.expiresAt.After(now) {
@@ -201,15 +197,13 @@ func (s *Store) restore(records []record) {
 			e = s.addLocked(r.key)
 		}
 		e.stored = true
-		e.storedLongLived = r.isLongLived()
 		if slices.ContainsFunc(r.ids, e.hasSuccessor) {
 			e.dirty = true
 			continue // the client has already reconnected to another node
 		}
-		if r.wasOpen && e.storedLongLived {
+		if r.wasOpen {
 			e.dirty = true // stores the expiry, or each restart would extend it
 		}
-		e.writtenAt = now
 		e.closedCount = r.connections
 		e.closedIDs = r.ids
 		e.predecessors = r.predecessors

@@ -19,7 +19,7 @@ func (q expiryQueue) Swap(i, j int) {
 
 func (q *expiryQueue) Push(x any) {
 	e := x.(*entry)
-	e.queue = q
+	e.isQueued = true
 	e.queueIndex = int32(len(*q))
 	*q = append(*q, e)
 }
@@ -27,7 +27,7 @@ func (q *expiryQueue) Push(x any) {
 func (q *expiryQueue) Pop() any {
 	last := len(*q) - 1
 	e := (*q)[last]
-	e.queue = nil
+	e.isQueued = false
 	(*q)[last] = nil
 	*q = (*q)[:last]
 	return e
@@ -43,24 +43,17 @@ func (s *Store) retainOrDropLocked(e *entry, now time.Time) {
 		s.dropLocked(e)
 		return
 	}
-	ttl := s.opts.Keep
-	if len(e.remote) > 0 {
-		ttl = s.remoteOpenTTL()
-	}
-	s.addDisconnectedLocked(e, now.Add(ttl))
+	s.addDisconnectedLocked(e, now.Add(s.silenceLimit()))
 }
 
-// addDisconnectedLocked retains the entry until expiresAt, or until its long-lived checkpoints
-// have expired.
+// addDisconnectedLocked retains the entry until expiresAt, or until its checkpoints have expired.
 func (s *Store) addDisconnectedLocked(e *entry, expiresAt time.Time) {
 	s.removeDisconnectedLocked(e)
-	if longExpiry := e.longLivedExpiry(); longExpiry.Before(expiresAt) {
+	e.expiresAt = e.latestExpiry()
+	if e.expiresAt.Before(expiresAt) {
 		e.expiresAt = expiresAt
-		heap.Push(&s.shortLived, e)
-	} else {
-		e.expiresAt = longExpiry
-		heap.Push(&s.longLived, e)
 	}
+	heap.Push(&s.disconnected, e)
 	userEntries := s.disconnectedByUser[e.key.User]
 	if userEntries == nil {
 		userEntries = map[*entry]struct{}{}
@@ -72,7 +65,7 @@ func (s *Store) addDisconnectedLocked(e *entry, expiresAt time.Time) {
 	}
 	victim := e
 	for other := range userEntries {
-		if other != e && (victim == e || s.evictsBeforeLocked(other, victim)) {
+		if other != e && (victim == e || other.expiresAt.Before(victim.expiresAt)) {
 			victim = other
 		}
 	}
@@ -80,10 +73,10 @@ func (s *Store) addDisconnectedLocked(e *entry, expiresAt time.Time) {
 }
 
 func (s *Store) removeDisconnectedLocked(e *entry) {
-	if e.queue == nil {
+	if !e.isQueued {
 		return
 	}
-	heap.Remove(e.queue, int(e.queueIndex))
+	heap.Remove(&s.disconnected, int(e.queueIndex))
 	userEntries := s.disconnectedByUser[e.key.User]
 	delete(userEntries, e)
 	if len(userEntries) == 0 {
@@ -91,27 +84,14 @@ func (s *Store) removeDisconnectedLocked(e *entry) {
 	}
 }
 
-// evictsBeforeLocked orders entries for eviction. Long-lived ones go first: every page load leaves
-// one, and a client that loses one still gets the history.
-func (s *Store) evictsBeforeLocked(a, b *entry) bool {
-	if a.queue != b.queue {
-		return a.queue == &s.longLived
-	}
-	return a.expiresAt.Before(b.expiresAt)
-}
-
-// evictToFitLocked evicts disconnected entries, in the order of evictsBeforeLocked, until the
+// evictToFitLocked evicts disconnected entries, the oldest first, until the
 // store is within its limits. It reports whether that succeeded.
 func (s *Store) evictToFitLocked() bool {
 	for s.stats.Bytes > s.opts.MaxBytes || len(s.entries) > s.opts.MaxKeys {
-		switch {
-		case len(s.longLived) > 0:
-			s.evictLocked(s.longLived[0])
-		case len(s.shortLived) > 0:
-			s.evictLocked(s.shortLived[0])
-		default:
+		if len(s.disconnected) == 0 {
 			return false
 		}
+		s.evictLocked(s.disconnected[0])
 	}
 	return true
 }
@@ -119,31 +99,26 @@ func (s *Store) evictToFitLocked() bool {
 // maxUnwrittenEvictions limits Store.evicted while the stream is unavailable.
 const maxUnwrittenEvictions = 100_000
 
-// evictLocked drops an entry before it expires. Old long-lived entries fill the store of any busy
+// evictLocked drops an entry before it expires. Old entries fill the store of any busy
 // site, so evicting them is no reason for an alert.
 func (s *Store) evictLocked(e *entry) {
-	if s.closedRecentlyLocked(e, time.Now()) {
+	if e.closedRecently(time.Now()) {
 		s.stats.Forgotten++
 	}
-	if e.storedLongLived && len(s.evicted) < maxUnwrittenEvictions {
+	if e.stored && len(s.evicted) < maxUnwrittenEvictions {
 		s.evicted[e.key] = struct{}{}
 	}
 	s.dropLocked(e)
 }
 
-// closedRecentlyLocked reports whether a disconnected entry had a connection within Options.Keep.
-func (s *Store) closedRecentlyLocked(e *entry, now time.Time) bool {
-	if e.queue == &s.shortLived {
-		return true
-	}
-	closedAt := e.expiresAt.Add(-s.keep(true))
-	return now.Sub(closedAt) < s.opts.Keep
+// closedRecently reports whether a disconnected entry had a connection within ReturnWindow.
+func (e *entry) closedRecently(now time.Time) bool {
+	closedAt := e.expiresAt.Add(-lifetime)
+	return now.Sub(closedAt) < ReturnWindow
 }
 
 func (s *Store) expireLocked(now time.Time) {
-	for _, q := range []*expiryQueue{&s.shortLived, &s.longLived} {
-		for len(*q) > 0 && !(*q)[0].expiresAt.After(now) {
-			s.dropLocked((*q)[0])
-		}
+	for len(s.disconnected) > 0 && !s.disconnected[0].expiresAt.After(now) {
+		s.dropLocked(s.disconnected[0])
 	}
 }

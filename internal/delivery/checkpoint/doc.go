@@ -5,9 +5,9 @@
 //
 // A connection's Key is its user and a name chosen by the client. While the connection is open,
 // its Holder owns the checkpoints. After it closes, the next connection with the same key takes
-// them over, or they expire after Options.Keep. Long-lived ones expire after a day.
+// them over, or they expire after a day.
 //
-//	           Open               Close                 Keep has elapsed
+//	           Open               Close                 a day has passed
 //	(nothing) ─────▶ held by one ───────▶ disconnected ────────────────────▶ (deleted)
 //	                 or several  ◀───────     │
 //	                               Open       └─ evicted to free memory ───▶ (deleted)

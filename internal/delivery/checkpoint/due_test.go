@@ -15,9 +15,9 @@ import (
 )
 
 // Every unnecessary write uses space in the stream.
-func TestOnlyChangedOrOldKeysAreDue(t *testing.T) {
+func TestOnlyChangedKeysAreDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStore(t, checkpoint.Options{RewriteEvery: time.Minute})
+		s := newStore(t, checkpoint.Options{MaintainEvery: time.Minute})
 		want := func(step string, n int) {
 			t.Helper()
 			if got := s.Due(); got != n {
@@ -40,10 +40,8 @@ func TestOnlyChangedOrOldKeysAreDue(t *testing.T) {
 		want("another subject", 1)
 		h.Set(map[string]checkpoint.Checkpoint{engineSubject(3): {}})
 		want("deleting an unknown subject", 0)
-		time.Sleep(time.Minute - time.Millisecond)
-		want("not yet old", 0)
-		time.Sleep(time.Millisecond)
-		want("old", 1)
+		time.Sleep(time.Hour)
+		want("old", 0)
 		h.Close()
 		want("its connection has ended", 1)
 		reopened := mustOpen(t, s, key("alice", "1"))
@@ -125,21 +123,21 @@ func TestStoreLimitsAreInclusive(t *testing.T) {
 func TestValidateMinimumValues(t *testing.T) {
 	t.Parallel()
 	minimum := checkpoint.Options{
-		Keep: time.Millisecond, MaxKeys: 1, MaxBytes: 1, MaxAwayPerUser: 2,
-		WriteEvery: time.Millisecond, RewriteEvery: time.Millisecond, MaxWriteRate: 1, Timeout: time.Millisecond,
+		MaxKeys: 1, MaxBytes: 1, MaxAwayPerUser: 2,
+		WriteEvery: time.Millisecond, MaintainEvery: time.Millisecond, MaxWriteRate: 1, Timeout: time.Millisecond,
 	}
 	if err := minimum.Validate(); err != nil {
 		t.Error(err)
 	}
 	below := checkpoint.Options{
-		Keep: time.Millisecond - 1, MaxKeys: -1, MaxBytes: -1, MaxAwayPerUser: 1,
-		WriteEvery: time.Millisecond - 1, RewriteEvery: -1, MaxWriteRate: -1, Timeout: time.Millisecond - 1,
+		MaxKeys: -1, MaxBytes: -1, MaxAwayPerUser: 1,
+		WriteEvery: time.Millisecond - 1, MaintainEvery: -1, MaxWriteRate: -1, Timeout: time.Millisecond - 1,
 	}
 	err := below.Validate()
 	if err == nil {
 		t.Fatal("no error")
 	}
-	for _, name := range []string{"Keep", "MaxKeys", "MaxBytes", "MaxAwayPerUser", "WriteEvery", "RewriteEvery", "MaxWriteRate", "Timeout"} {
+	for _, name := range []string{"MaxKeys", "MaxBytes", "MaxAwayPerUser", "WriteEvery", "MaintainEvery", "MaxWriteRate", "Timeout"} {
 		if !strings.Contains(err.Error(), "checkpoint: "+name+" is ") {
 			t.Errorf("error does not mention %s: %v", name, err)
 		}
@@ -212,14 +210,14 @@ func TestLoadFailuresAreLogged(t *testing.T) {
 // later crash would lose the checkpoints of the tab that is still open.
 func TestRecordOfOpenConnectionDoesNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := checkpoint.Nodes{"a": newStore(t, checkpoint.Options{RewriteEvery: time.Hour})}
+		nodes := checkpoint.Nodes{"a": newStore(t, checkpoint.Options{MaintainEvery: time.Hour})}
 		first, second := mustOpen(t, nodes["a"], key("alice", "1")), mustOpen(t, nodes["a"], key("alice", "1"))
 		first.Heard() // shows that this is a separate tab
 		setSequence(first, engineSubject(1), 5)
 		setSequence(second, engineSubject(1), 6)
 		first.Close()
 		stream := map[string]checkpoint.WrittenRecords{"a": nodes.Write("a")}
-		time.Sleep(checkpoint.DefaultOptions().Keep + time.Second)
+		time.Sleep(day + time.Second)
 		nodes.Restart("a", newStore(t, checkpoint.Options{}), stream)
 		wantResumesFrom(t, mustOpen(t, nodes["a"], key("alice", "1")), engineSubject(1), 5)
 	})

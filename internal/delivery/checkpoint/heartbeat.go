@@ -17,7 +17,7 @@ func (k *Keeper) sendHeartbeat() {
 func (s *Store) noteHeartbeat(node string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.heartbeats, func(_ string, at time.Time) bool { return time.Since(at) > longKeep })
+	maps.DeleteFunc(s.heartbeats, func(_ string, at time.Time) bool { return time.Since(at) > lifetime })
 	s.heartbeats[node] = time.Now()
 }
 
@@ -28,6 +28,9 @@ func (s *Store) lastHeartbeat(node string) time.Time {
 	return s.heartbeats[node]
 }
 
+// silenceLimit is the time in which a node sends several heartbeats.
+func (s *Store) silenceLimit() time.Duration { return 3*s.opts.MaintainEvery + s.opts.WriteEvery }
+
 // isSilent reports whether the node has missed several heartbeats.
 func (s *Store) isSilent(node string) bool {
 	s.mu.Lock()
@@ -36,5 +39,5 @@ func (s *Store) isSilent(node string) bool {
 }
 
 func (s *Store) isSilentLocked(node string, now time.Time) bool {
-	return now.Sub(s.heartbeats[node]) > s.remoteOpenTTL()
+	return now.Sub(s.heartbeats[node]) > s.silenceLimit()
 }

@@ -27,7 +27,7 @@ func (h *Holder) historyBeganLocked(subject string, cp Checkpoint) uint64 {
 // isOutdatedBy reports whether other began with a history after everything that c has acknowledged.
 func (c Checkpoint) isOutdatedBy(other Checkpoint) bool {
 	reached := max(c.historyBegan, c.Place.Highest()) // the position may lie within c's own history
-	return c.longLived && c.Place.Epoch == other.Place.Epoch && reached < other.historyBegan
+	return c.Place.Epoch == other.Place.Epoch && reached < other.historyBegan
 }
 
 // dropOutdated removes each checkpoint that is outdated by that of another lineage.

@@ -14,7 +14,7 @@ import (
 type visit struct{ began, acknowledged uint64 }
 
 func (v visit) make(node *checkpoint.Store) {
-	h := node.OpenLongLived(tabKey)
+	h := node.Open(tabKey)
 	start := checkpoint.Checkpoint{Place: streampos.Position{After: v.began}, Subscriptions: 1, AtHistoryStart: true}
 	h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): start})
 	if v.acknowledged != 0 {
@@ -45,7 +45,7 @@ func TestPageGetsNoOlderStatusesAfterPartition(t *testing.T) {
 				c.n2.make(nodes["n2"])
 				nodes.Write("n1")
 				nodes.Write("n2")
-				got, _ := nodes[node].OpenLongLived(tabKey).Take(engineSubject(1))
+				got, _ := nodes[node].Open(tabKey).Take(engineSubject(1))
 				if got.Place.After != c.want || got.AtHistoryStart != c.atHistoryStart {
 					t.Errorf("resumes from %+v, want %d", got, c.want)
 				}
@@ -59,11 +59,11 @@ func TestLateReportIsOutdatedAfterSeveralReconnects(t *testing.T) {
 	nodes := threeNodes(t)
 	visit{100, 0}.make(nodes["n1"])
 	visit{500, 600}.make(nodes["n2"])
-	h := nodes["n2"].OpenLongLived(tabKey)
+	h := nodes["n2"].Open(tabKey)
 	wantResumesFrom(t, h, engineSubject(1), 600)
 	closeAt(h, 700)
 	nodes.Write("n1")
-	wantResumesFrom(t, nodes["n2"].OpenLongLived(tabKey), engineSubject(1), 700)
+	wantResumesFrom(t, nodes["n2"].Open(tabKey), engineSubject(1), 700)
 }
 
 func TestOutdatedCheckpointOfLostNodeIsNotAdopted(t *testing.T) {
@@ -76,6 +76,6 @@ func TestOutdatedCheckpointOfLostNodeIsNotAdopted(t *testing.T) {
 		delete(nodes, "n1")
 		time.Sleep(time.Hour)
 		nodes.Write("n2")
-		wantResumesFrom(t, nodes["n2"].OpenLongLived(tabKey), engineSubject(1), 600)
+		wantResumesFrom(t, nodes["n2"].Open(tabKey), engineSubject(1), 600)
 	})
 }

@@ -9,10 +9,9 @@ import (
 
 // Holder owns the checkpoints of one open connection. It is safe for concurrent use.
 type Holder struct {
-	store     *Store
-	entry     *entry
-	id        string
-	longLived bool
+	store *Store
+	entry *entry
+	id    string
 
 	// superseded is true if another connection with the same key has copied the checkpoints and
 	// this one has received no input since.
@@ -21,7 +20,11 @@ type Holder struct {
 	// The fields below are guarded by Store.mu. See takeover.go.
 	predecessors []string // ids of the latest connections that this one took over
 	takenOver    bool     // superseded by a connection on another node
-	settled      bool     // has taken over the connections that Open left in place
+	probe        func()   // see SetProbe; may be nil
+	isProbed     bool     // since it was taken over
+	// rivals are the connections that were open when this one began, if the key also had closed ones. It
+	// continues a closed one only if all of them prove to be alive.
+	rivals []*Holder
 
 	takenOverAt      time.Time
 	lastSubscribedAt time.Time
@@ -81,7 +84,6 @@ func (h *Holder) Set(checkpoints map[string]Checkpoint) {
 		return
 	}
 	for subject, m := range checkpoints {
-		m.longLived = h.longLived
 		m.historyBegan = h.historyBeganLocked(subject, m)
 		prev, known := h.active[subject]
 		_, isResuming := h.resuming[subject]
@@ -129,9 +131,8 @@ func (h *Holder) Leave(subject string, left Checkpoint) {
 		return
 	}
 	left.Subscriptions = 1
-	left.longLived = h.longLived
 	left.historyBegan = h.historyBeganLocked(subject, left)
-	cp := timedCheckpoint{left, time.Now().Add(s.keep(h.longLived))}
+	cp := timedCheckpoint{left, time.Now().Add(lifetime)}
 	s.deleteLocked(h.resuming, subject)
 	if existing, ok := h.inherited[subject]; ok {
 		cp.Lower(existing.Checkpoint)
@@ -152,8 +153,9 @@ func (h *Holder) Heard() {
 	}
 	h.store.mu.Lock()
 	defer h.store.mu.Unlock()
-	if h.reviveLocked() {
+	if h.superseded.Load() && h.reviveLocked() {
 		h.superseded.Store(false)
+		h.leaveRivalsLocked()
 		h.entry.dirty = true
 	}
 }
@@ -182,11 +184,14 @@ func (h *Holder) Close() {
 		return
 	}
 	h.closed = true
+	h.rivals = nil
+	h.probe = nil
 	switch all := h.checkpointsLocked(now); {
 	case h.superseded.Load():
 	case len(all) == 0:
 		s.queueBroadcastLocked(e, h.id)
 	default:
+		s.expireClosedLocked(e, now)
 		s.mergeLocked(e.closedCheckpoints, all)
 		e.closedCount++
 		e.closedIDs = append(e.closedIDs, h.id)
@@ -204,7 +209,7 @@ func (h *Holder) Close() {
 
 // checkpointsLocked returns the checkpoints that a successor of this connection would inherit.
 func (h *Holder) checkpointsLocked(now time.Time) map[string]timedCheckpoint {
-	expiresAt := now.Add(h.store.keep(h.longLived))
+	expiresAt := now.Add(lifetime)
 	all := make(map[string]timedCheckpoint, len(h.active)+len(h.inherited)+len(h.resuming))
 	add := func(subject string, cp timedCheckpoint) {
 		if existing, ok := all[subject]; ok {

@@ -90,7 +90,7 @@ func (k *Keeper) Start(ctx context.Context) error {
 	}
 	k.sendHeartbeat()
 	k.tasks.Go(k.run) // ends with Stop
-	k.tasks.Every(k.opts.RewriteEvery, k.maintain)
+	k.tasks.Every(k.opts.MaintainEvery, k.maintain)
 	return nil
 }
 

@@ -69,8 +69,8 @@ func (s *server) startNode(opts checkpoint.Options) (*checkpoint.Store, *checkpo
 
 func (s *server) startNamedNode(node string, opts checkpoint.Options) (*checkpoint.Store, *checkpoint.Keeper) {
 	s.t.Helper()
-	if opts.RewriteEvery == 0 {
-		opts.RewriteEvery = time.Hour // a periodic rewrite would hide a missed write
+	if opts.MaintainEvery == 0 {
+		opts.MaintainEvery = time.Hour // a periodic rewrite would hide a missed write
 	}
 	if opts.WriteEvery == 0 {
 		opts.WriteEvery = time.Hour // write only on Stop
@@ -167,16 +167,6 @@ func TestCrashLosesOnlyUnwrittenCheckpoints(t *testing.T) {
 	h := mustOpen(t, next, key("alice", "2"))
 	wantResumesFrom(t, h, engineSubject(1), 0)
 	wantResumesFrom(t, h, engineSubject(2), 6)
-}
-
-func TestUnchangedKeysAreRewritten(t *testing.T) {
-	t.Parallel()
-	s := newServer(t)
-	store, k := s.startNode(checkpoint.Options{WriteEvery: 5 * time.Millisecond, RewriteEvery: 20 * time.Millisecond})
-	mustOpen(t, store, key("alice", "nothing to write"))
-	h := mustOpen(t, store, key("alice", "1"))
-	setSequence(h, engineSubject(1), 5)
-	testkit.Eventually(t, "five times", func() bool { return k.Stats().Written >= 5 })
 }
 
 func TestFailedWriteIsRetried(t *testing.T) {

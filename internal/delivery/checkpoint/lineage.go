@@ -10,6 +10,8 @@ import (
 type lineage struct {
 	ids         []string
 	checkpoints map[string]timedCheckpoint
+	// isShared means that it may stand for several tabs, with their lowest positions.
+	isShared bool
 }
 
 // mergeLineages merges lineages that share a connection id. They belong to one client, which
@@ -17,7 +19,7 @@ type lineage struct {
 func mergeLineages(all []lineage) []lineage {
 	for i := 0; i < len(all); i++ {
 		for j := i + 1; j < len(all); j++ {
-			if !slices.ContainsFunc(all[j].ids, func(id string) bool { return slices.Contains(all[i].ids, id) }) {
+			if all[i].isShared || all[j].isShared || !slices.ContainsFunc(all[j].ids, func(id string) bool { return slices.Contains(all[i].ids, id) }) {
 				continue
 			}
 			all[i] = all[i].merge(all[j])
@@ -29,7 +31,7 @@ func mergeLineages(all []lineage) []lineage {
 }
 
 func (l lineage) merge(other lineage) lineage {
-	merged := lineage{slices.Clone(l.ids), maps.Clone(l.checkpoints)}
+	merged := lineage{ids: slices.Clone(l.ids), checkpoints: maps.Clone(l.checkpoints)}
 	for _, id := range other.ids {
 		if !slices.Contains(merged.ids, id) {
 			merged.ids = append(merged.ids, id)

@@ -111,17 +111,12 @@ func (k *Keeper) loadMessage(newest newestRecords, m storedMessage) {
 		return
 	}
 	k.ownLog.add(m.Sequence, m.createdAt, bytes.Count(m.Data, []byte("\n")))
-	if k.isRecent(m) {
+	if time.Since(m.createdAt) <= k.store.settleTime() {
 		k.savedSubjects = append(k.savedSubjects, strings.Fields(m.Header.Get(subjectsHeader))...)
 	}
 }
 
-func (k *Keeper) isRecent(m storedMessage) bool {
-	return time.Since(m.createdAt) <= k.store.shortRecordAge()
-}
-
-// validRecords returns the records in m, without what has expired. Of an old message, only the
-// long-lived checkpoints are valid.
+// validRecords returns the records in m, without what has expired.
 func (k *Keeper) validRecords(m storedMessage) []record {
 	records, err := readRecords(m.Data)
 	if err != nil {
@@ -129,13 +124,10 @@ func (k *Keeper) validRecords(m storedMessage) []record {
 	}
 	adjustForClockSkew(records, m.Header, m.createdAt)
 	now := time.Now()
-	recent := k.isRecent(m)
 	for _, r := range records {
-		maps.DeleteFunc(r.checkpoints, func(_ string, cp timedCheckpoint) bool {
-			return cp.hasExpired(now) || !(recent || cp.longLived)
-		})
+		maps.DeleteFunc(r.checkpoints, func(_ string, cp timedCheckpoint) bool { return cp.hasExpired(now) })
 	}
-	return slices.DeleteFunc(records, func(r record) bool { return r.socket != nil && !recent })
+	return records
 }
 
 func (k *Keeper) restore(newest newestRecords) {

@@ -3,6 +3,7 @@ package checkpoint_test
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
@@ -12,6 +13,9 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// day is the lifetime of a checkpoint.
+const day = 24 * time.Hour
 
 func newStore(t testing.TB, opts checkpoint.Options) *checkpoint.Store {
 	t.Helper()

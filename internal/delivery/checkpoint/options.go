@@ -10,15 +10,12 @@ import (
 
 // Options configures a Store and its Keeper. A zero field selects its default.
 type Options struct {
-	// Keep is how long checkpoints are retained after their connection has closed. Default 2
-	// min.
-	Keep time.Duration
 	// ResubscribeWithin is how soon after its login a client with the history repeats its
 	// subscriptions, not counting a round trip. A later one may be new, and also gets the history.
 	// Default 500 ms.
 	ResubscribeWithin time.Duration
 	// MaxKeys limits the number of keys, over open and closed connections. Above the limit, the
-	// oldest disconnected key is evicted, long-lived ones first. If all keys are connected, a new
+	// oldest disconnected key is evicted. If all keys are connected, a new
 	// connection gets no checkpoints. Default 10,000.
 	MaxKeys int
 	// MaxBytes limits the estimated memory of all checkpoints, with the same eviction rule as
@@ -30,9 +27,9 @@ type Options struct {
 	// WriteEvery is the interval at which changes are written to the stream. After a crash,
 	// statuses from the last interval are delivered again. Default 2 s.
 	WriteEvery time.Duration
-	// RewriteEvery is the interval at which unchanged keys are written again, unless their
-	// checkpoints are long-lived, and at which the stream is checked for compaction. Default 1 min.
-	RewriteEvery time.Duration
+	// MaintainEvery is the interval of the heartbeats, and of the checks whether the stream needs
+	// compaction. Default 1 min.
+	MaintainEvery time.Duration
 	// MaxWriteRate limits the average number of bytes written to the stream per second. Above
 	// it, writes become less frequent. Default 1 MiB.
 	MaxWriteRate int
@@ -45,13 +42,12 @@ type Options struct {
 // DefaultOptions returns the default options.
 func DefaultOptions() Options {
 	return Options{
-		Keep:              2 * time.Minute,
 		ResubscribeWithin: 500 * time.Millisecond,
 		MaxKeys:           10_000,
 		MaxBytes:          32 << 20,
 		MaxAwayPerUser:    64,
 		WriteEvery:        2 * time.Second,
-		RewriteEvery:      time.Minute,
+		MaintainEvery:     time.Minute,
 		MaxWriteRate:      1 << 20,
 		Timeout:           5 * time.Second,
 		Logger:            slog.New(slog.DiscardHandler),
@@ -62,13 +58,12 @@ func DefaultOptions() Options {
 func (o Options) Validate() error {
 	o = options.Fill(o, DefaultOptions())
 	return errors.Join(
-		options.AtLeast("checkpoint: Keep", o.Keep, time.Millisecond),
 		options.AtLeast("checkpoint: ResubscribeWithin", o.ResubscribeWithin, time.Nanosecond),
 		options.AtLeast("checkpoint: MaxKeys", o.MaxKeys, 1),
 		options.AtLeast("checkpoint: MaxBytes", o.MaxBytes, 1),
 		options.AtLeast("checkpoint: MaxAwayPerUser", o.MaxAwayPerUser, 2),
 		options.AtLeast("checkpoint: WriteEvery", o.WriteEvery, time.Millisecond),
-		options.AtLeast("checkpoint: RewriteEvery", o.RewriteEvery, time.Millisecond),
+		options.AtLeast("checkpoint: MaintainEvery", o.MaintainEvery, time.Millisecond),
 		options.AtLeast("checkpoint: MaxWriteRate", o.MaxWriteRate, 1),
 		options.AtLeast("checkpoint: Timeout", o.Timeout, time.Millisecond),
 	)

@@ -39,7 +39,8 @@ type record struct {
 // In a checkpoint, e is Place.Epoch, a is Place.After, s is Place.Seen by category, and n is
 // the number of subscriptions (1 if omitted). t is the expiry in Unix milliseconds, omitted
 // while the connection is open. p and c are the filter's min_priority and conflate_ms, if set.
-// l marks a long-lived checkpoint, h is AtHistoryStart, i is HighestID, and b is where the history began.
+// h is AtHistoryStart, i is HighestID, and b is where the history began. l is always set, because release
+// 0.9 keeps any other checkpoint only for two minutes.
 //
 // In a cluster a record also has v, the version, i, the connection ids, and o, the ids of their
 // predecessors:
@@ -102,7 +103,7 @@ func appendRecord(dst []byte, r record) ([]byte, error) {
 			return nil, err
 		}
 		m := wireCheckpoint{Epoch: cp.Place.Epoch, After: cp.Place.After, MinPriority: string(cp.Filter.MinPriority), Conflate: cp.Filter.Conflate.Milliseconds()}
-		m.LongLived = cp.longLived
+		m.LongLived = true
 		m.AtHistoryStart = cp.AtHistoryStart
 		m.HighestID = cp.HighestID
 		m.HistoryBegan = cp.historyBegan
@@ -168,7 +169,6 @@ func readRecord(line []byte) (record, error) {
 			subscriptions := int32(min(max(1, m.Subscriptions), math.MaxInt32))
 			cp := timedCheckpoint{Checkpoint: Checkpoint{Place: streampos.Position{Epoch: m.Epoch, After: m.After}, Subscriptions: subscriptions}}
 			cp.Filter, _ = filter.Parse(m.MinPriority, m.Conflate) // an unknown filter skips nothing
-			cp.longLived = m.LongLived
 			cp.AtHistoryStart = m.AtHistoryStart
 			cp.HighestID = m.HighestID
 			cp.historyBegan = m.HistoryBegan

@@ -19,7 +19,7 @@ const (
 
 // leavePage closes a page with subscriptions to one subject, whose ids count from 1.
 func leavePage(nodes checkpoint.Nodes, subscriptions int) {
-	h := nodes["n1"].OpenLongLived(tabKey)
+	h := nodes["n1"].Open(tabKey)
 	cp := checkpoint.Checkpoint{Place: streampos.Position{After: 100}, Subscriptions: int32(subscriptions), HighestID: uint32(subscriptions)}
 	h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): cp})
 	h.Close()
@@ -27,7 +27,7 @@ func leavePage(nodes checkpoint.Nodes, subscriptions int) {
 }
 
 func reconnectPage(s *checkpoint.Store, roundTrip time.Duration) *checkpoint.Holder {
-	h := s.OpenLongLived(tabKey)
+	h := s.Open(tabKey)
 	h.ExpectHistory(roundTrip)
 	return h
 }

@@ -16,6 +16,9 @@ type Channel struct {
 	// First is what the page named in its first subscribe_categories, which a join callback repeats.
 	First    []status.Category
 	Position streampos.Position // acknowledged; meaningless without categories
+	// AtStart is true if the channel began without resuming, and the client has not acknowledged the status
+	// that is marked so.
+	AtStart bool
 	// Merged lists the categories of each tab, if Claim has merged several. It is not stored.
 	Merged [][]status.Category
 }

@@ -27,6 +27,8 @@ type Claimed struct {
 	HadLeft bool
 	// MayBeFresh is true if the new socket could as well be that of a freshly loaded page.
 	MayBeFresh bool
+	// IsForgotten is true if no socket fits, although the refs are not those of a freshly loaded page.
+	IsForgotten bool
 }
 
 // Claim returns the channels of the client's previous socket, which must have joined c.
@@ -81,8 +83,11 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Claimed, 
 			wait = left
 		}
 	}
-	if changed != nil || len(fitting) == 0 {
+	if changed != nil {
 		return Claimed{}, changed, wait
+	}
+	if len(fitting) == 0 {
+		return Claimed{IsForgotten: firstRef > maxFreshRef}, nil, 0
 	}
 	return s.claimLocked(fitting, firstRef), nil, 0
 }
@@ -169,6 +174,7 @@ func (ch Channel) merge(c status.ConversationID, other Channel) Channel {
 	}
 	lower := streampos.Lower(ch.Position, other.Position)
 	merged := Channel{Position: streampos.Position{Epoch: lower.Epoch, After: lower.After, Seen: map[string]uint64{}}}
+	merged.AtStart = ch.AtStart || other.AtStart
 	for _, from := range []Channel{ch, other} {
 		for _, name := range from.Categories {
 			subject := status.Subject(c, name)

@@ -29,6 +29,7 @@ type wireChannel struct {
 	Epoch      string                     `json:"e,omitempty"`
 	After      uint64                     `json:"a,omitempty"`
 	Seen       map[status.Category]uint64 `json:"s,omitempty"`
+	AtStart    bool                       `json:"h,omitempty"`
 }
 
 func (st *socketState) wire(probe bool) *wireSocket {
@@ -49,7 +50,7 @@ func (st *socketState) wire(probe bool) *wireSocket {
 				seen[name] = seq
 			}
 		}
-		w.Channels[c] = wireChannel{ch.Categories, ch.Params, ch.First, ch.Position.Epoch, ch.Position.After, seen}
+		w.Channels[c] = wireChannel{ch.Categories, ch.Params, ch.First, ch.Position.Epoch, ch.Position.After, seen, ch.AtStart}
 	}
 	return w
 }
@@ -67,7 +68,7 @@ func (w *wireSocket) state() *socketState {
 		for name, seq := range ch.Seen {
 			p.Seen[status.Subject(c, name)] = seq
 		}
-		st.channels[c] = Channel{Categories: ch.Categories, Params: ch.Params, First: ch.First, Position: p}
+		st.channels[c] = Channel{Categories: ch.Categories, Params: ch.Params, First: ch.First, Position: p, AtStart: ch.AtStart}
 	}
 	return st
 }

@@ -9,10 +9,6 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-// socketKeep is how long a closed socket can be claimed. It is much longer than Options.Keep,
-// because the Phoenix client does not reconnect while its page is hidden.
-const socketKeep = 24 * time.Hour
-
 // socketState is the replicated state of a Phoenix socket. Any node may change it, and the
 // highest version wins.
 type socketState struct {
@@ -30,6 +26,10 @@ type socketState struct {
 func (st *socketState) isOpen() bool    { return st.closedAt.IsZero() }
 func (st *socketState) isDeleted() bool { return len(st.channels) == 0 }
 
+func (st *socketState) hasExpired(now time.Time) bool {
+	return !st.isOpen() && now.Sub(st.closedAt) > lifetime
+}
+
 // socketEntry is this node's copy of a socket's state. It is guarded by Store.mu.
 type socketEntry struct {
 	socketState
@@ -41,6 +41,8 @@ type socketEntry struct {
 	changed    chan struct{} // closed at the next change; nil without waiters
 
 	dirty      bool      // changed here since the last write
+	stored     bool      // this node's last record of it has channels
+	writer     string    // the other node that has last reported its state, if any
 	writtenAt  time.Time // by any node
 	sendProbe  bool      // the next record asks the socket's node to probe it
 	probedAt   time.Time
@@ -48,7 +50,7 @@ type socketEntry struct {
 }
 
 // socketTable holds the Phoenix sockets of all nodes. It has its own budget of Options.MaxBytes,
-// so that its long-lived entries do not displace named connections. It is guarded by Store.mu.
+// so that its entries do not displace named connections. It is guarded by Store.mu.
 type socketTable struct {
 	byKey  map[Key]*socketEntry
 	byUser map[status.UserID][]*socketEntry
@@ -195,34 +197,40 @@ func (e *socketEntry) size() int {
 	return n
 }
 
-// dueSocketsLocked expires entries, and returns the keys to write. Any node rewrites a closed
-// socket, because the one that served it may be gone.
+// dueSocketsLocked expires entries, and returns the keys to write. An open socket is written
+// regularly, which shows that its node is alive. A closed one is adopted if its node has gone.
 func (s *Store) dueSocketsLocked(now time.Time) (keys []Key) {
 	for key, e := range s.sockets.byKey {
 		unwritten := now.Sub(e.writtenAt)
 		switch {
-		case !e.isOpen() && now.Sub(e.closedAt) > socketKeep:
+		case e.hasExpired(now):
 			s.dropSocketLocked(e)
 		case e.dirty:
 			keys = append(keys, key)
 		case e.isDeleted():
-			if unwritten > s.remoteOpenTTL() {
+			if unwritten > s.silenceLimit() {
 				s.dropSocketLocked(e)
 			}
 		case e.isOpen() && e.probe == nil:
-			if unwritten > s.remoteOpenTTL() {
+			if unwritten > s.silenceLimit() {
 				s.closeSocketLocked(e)
 			}
-		case unwritten >= s.opts.RewriteEvery:
+		case e.isOpen():
+			if unwritten >= s.opts.MaintainEvery {
+				keys = append(keys, key)
+			}
+		case !e.stored && unwritten > s.silenceLimit() && s.isSilentLocked(e.writer, now):
 			keys = append(keys, key)
 		}
 	}
 	return keys
 }
 
-// applySocketLocked applies a record of another node or of an earlier process, and returns the
-// entry if the record replaced its state.
-func (s *Store) applySocketLocked(r record) *socketEntry {
+// applySocketLocked applies a record of another node or of an earlier process.
+func (s *Store) applySocketLocked(r record) {
+	if r.socket.hasExpired(time.Now()) {
+		return
+	}
 	e := s.sockets.byKey[r.key]
 	if e == nil {
 		e = &socketEntry{key: r.key, socketState: socketState{answers: r.socket.answers}}
@@ -233,23 +241,37 @@ func (s *Store) applySocketLocked(r record) *socketEntry {
 	if r.socket.version >= e.version {
 		e.writtenAt = time.Now()
 	}
-	if r.socket.version <= e.version {
-		return nil
+	if r.socket.version > e.version {
+		s.putSocketLocked(e, *r.socket)
 	}
-	s.putSocketLocked(e, *r.socket)
-	return e
+}
+
+// applyRemoteSocketLocked applies another node's record.
+func (s *Store) applyRemoteSocketLocked(node string, r record) {
+	s.applySocketLocked(r)
+	e := s.sockets.byKey[r.key]
+	if e == nil || e.version != r.socket.version {
+		return
+	}
+	e.writer = node
+	if e.stored && e.isDeleted() { // this node's record could outlast that of the deletion
+		e.dirty = true
+	}
 }
 
 // restoreSocket loads a record that this node wrote before it restarted.
 func (s *Store) restoreSocket(r record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.socket.isOpen() {
+	wasOpen := r.socket.isOpen()
+	if wasOpen {
 		r.socket.closedAt = time.Now()
 		r.socket.version++ // not the current time, which would undo a claim on another node
 	}
-	if e := s.applySocketLocked(r); e != nil {
-		e.dirty = !e.isDeleted()
+	s.applySocketLocked(r)
+	if e := s.sockets.byKey[r.key]; e != nil && !r.socket.isDeleted() {
+		e.stored = true
+		e.dirty = wasOpen || e.isDeleted()
 	}
 }
 

@@ -149,6 +149,19 @@ func TestClosedSocketOutlivesItsNode(t *testing.T) {
 	})
 }
 
+func TestClaimedSocketDoesNotReturnWithItsFirstNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := checkpoint.Nodes{"a": newStore(t, checkpoint.Options{}), "b": newStore(t, checkpoint.Options{})}.EnableBroadcasts()
+		closedSocket(n["a"], 5, "tool", 10)
+		stream := n.Write("a")
+		wantClaim(t, openSocket(n["b"]), 6, "tool@10")
+		n.Write("b") // a compaction removes this record
+		stream = append(stream, n.Write("a")...)
+		n.Restart("a", newStore(t, checkpoint.Options{}), map[string]checkpoint.WrittenRecords{"a": stream[len(stream)-1:]})
+		wantClaim(t, openSocket(n["a"]), 6)
+	})
+}
+
 func TestSocketMemoryIsBounded(t *testing.T) {
 	t.Parallel()
 	s := newStore(t, checkpoint.Options{MaxBytes: 10_000, MaxAwayPerUser: 4})

@@ -54,7 +54,6 @@ type Checkpoint struct {
 	// acknowledged its first status. The client then still lacks the history that precedes Place.
 	AtHistoryStart bool
 
-	longLived    bool
 	historyBegan uint64 // the sequence that the subscription's history preceded, or 0; see history_start.go
 }
 
@@ -64,7 +63,6 @@ func (c *Checkpoint) Lower(other Checkpoint) {
 	c.Filter = filter.Common(c.Filter, other.Filter)
 	c.AtHistoryStart = c.AtHistoryStart || other.AtHistoryStart
 	c.HighestID = max(c.HighestID, other.HighestID)
-	c.longLived = c.longLived || other.longLived
 	c.historyBegan = max(c.historyBegan, other.historyBegan)
 }
 
@@ -117,8 +115,7 @@ type Store struct {
 
 	mu                 sync.Mutex // guards the fields below and those of each entry and Holder
 	entries            map[Key]*entry
-	shortLived         expiryQueue // entries without an open connection
-	longLived          expiryQueue // the same, with long-lived checkpoints
+	disconnected       expiryQueue // entries without an open connection
 	disconnectedByUser map[status.UserID]map[*entry]struct{}
 	urgent             map[Key]struct{}     // keys with a subject that has never been written
 	pendingBroadcasts  map[Key][]string     // keys to broadcast, with the ids of connections that closed without checkpoints
@@ -142,20 +139,19 @@ type entry struct {
 	// closedCount their number. Each of them may resume once.
 	closedCheckpoints map[string]timedCheckpoint
 	closedCount       int
-	closedIDs         []string // ids of the closed connections, if known
-	predecessors      []string // ids of the latest connections that they took over
+	closedIDs         []string  // ids of the closed connections, if known
+	predecessors      []string  // ids of the latest connections that they took over
+	unclaimedUntil    time.Time // see limitUnclaimedLocked; may be zero
 
 	remote map[string]*remoteState // by node; may be nil
 
 	// These apply while there is no holder.
-	queue      *expiryQueue
+	isQueued   bool // in Store.disconnected
 	expiresAt  time.Time
 	queueIndex int32
 
-	dirty           bool // changed since the last write
-	stored          bool // the stream has checkpoints for this key
-	storedLongLived bool // its last record has only long-lived checkpoints
-	writtenAt       time.Time
+	dirty  bool // changed since the last write
+	stored bool // the stream has checkpoints for this key
 }
 
 // New returns an empty Store.
@@ -185,7 +181,7 @@ func (s *Store) Stats() Stats {
 	s.expireLocked(time.Now())
 	st := s.stats
 	st.Keys = len(s.entries)
-	st.Away = len(s.shortLived) + len(s.longLived)
+	st.Away = len(s.disconnected)
 	st.Bytes += s.sockets.bytes
 	return st
 }
@@ -195,9 +191,7 @@ func (s *Store) Stats() Stats {
 // checkpoints of the key's open connections, because the client may have reconnected before its
 // old connection was seen to close, or two tabs may share a name. Open returns nil if the store
 // is full; the connection is then not resumable.
-func (s *Store) Open(key Key) *Holder { return s.open(key, false) }
-
-func (s *Store) open(key Key, longLived bool) *Holder {
+func (s *Store) Open(key Key) *Holder {
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -207,26 +201,34 @@ func (s *Store) open(key Key, longLived bool) *Holder {
 		e = s.addLocked(key)
 	}
 	h := &Holder{store: s, entry: e, id: newID(), active: map[string]timedCheckpoint{}, inherited: map[string]timedCheckpoint{}, resuming: map[string]timedCheckpoint{}}
-	h.longLived = longLived
+	s.expireClosedLocked(e, now)
 	older := e.holders
 	localIDs := slices.Concat(e.predecessors, e.closedIDs)
-	tabs := e.closedCount
+	var rivals []*Holder
 	for _, other := range older {
 		if other.superseded.Load() {
 			continue // a newer connection, here or on another node, has its checkpoints
 		}
 		s.mergeLocked(h.inherited, other.checkpointsLocked(now))
 		localIDs = append(append(localIDs, other.predecessors...), other.id)
-		tabs++
+		rivals = append(rivals, other)
 	}
-	multipleTabs := tabs > 1
+	multipleTabs := len(rivals)+e.closedCount > 1
 	s.mergeLocked(h.inherited, e.closedCheckpoints)
 	s.removeDisconnectedLocked(e)
-	if !multipleTabs {
-		h.predecessors = latestIDs(localIDs)
+	hasOtherTab := h.inheritRemoteLocked(localIDs, multipleTabs, now)
+	mayLeaveClosed := hasOtherTab && e.closedCount > 0
+	if !multipleTabs && !mayLeaveClosed {
+		h.predecessors = latestIDs(append(localIDs, h.predecessors...))
 	}
-	s.claimClosedLocked(e)
-	h.inheritRemoteLocked(localIDs, multipleTabs, now)
+	switch {
+	case len(rivals) > 0 && e.closedCount > 0:
+		h.rivals = rivals
+	case mayLeaveClosed && e.closedCount == 1:
+		s.limitUnclaimedLocked(e)
+	default:
+		s.claimClosedLocked(e)
+	}
 	e.holders = append(e.holders[:len(older):len(older)], h)
 	if !s.evictToFitLocked() {
 		s.stats.Refused++
@@ -235,8 +237,9 @@ func (s *Store) open(key Key, longLived bool) *Holder {
 		s.retainOrDropLocked(e, now)
 		return nil
 	}
-	for _, other := range older {
+	for _, other := range rivals {
 		other.superseded.Store(true)
+		other.probeLocked()
 	}
 	if len(h.inherited) > 0 {
 		e.dirty = true
@@ -282,8 +285,8 @@ func (s *Store) Places() map[string]streampos.Position {
 	defer s.mu.Unlock()
 	s.expireLocked(now)
 	all := map[string]streampos.Position{}
-	for _, e := range slices.Concat(s.shortLived, s.longLived) {
-		if !s.closedRecentlyLocked(e, now) {
+	for _, e := range s.disconnected {
+		if !e.closedRecently(now) {
 			continue
 		}
 		for subject, cp := range e.closedCheckpoints {
@@ -304,7 +307,6 @@ func (s *Store) addLocked(key Key) *entry {
 	if _, ok := s.evicted[key]; ok { // the new entry's record replaces the old one
 		delete(s.evicted, key)
 		e.stored = true
-		e.storedLongLived = true
 		e.dirty = true
 	}
 	s.entries[key] = e
@@ -318,12 +320,16 @@ func (s *Store) claimClosedLocked(e *entry) {
 	e.closedCount--
 	if e.closedCount <= 0 {
 		s.clearClosedLocked(e)
+		return
 	}
+	e.closedIDs = slices.Clip(e.closedIDs[:min(len(e.closedIDs), e.closedCount)])
+	s.limitUnclaimedLocked(e)
 }
 
 func (s *Store) clearClosedLocked(e *entry) {
 	s.clearLocked(e.closedCheckpoints)
 	e.closedCount = 0
+	e.unclaimedUntil = time.Time{}
 	e.closedIDs = nil
 	e.predecessors = nil
 }

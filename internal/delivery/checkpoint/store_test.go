@@ -117,20 +117,20 @@ func TestCheckpointSurvivesPendingSubscription(t *testing.T) {
 	}
 }
 
-func TestCheckpointExpiresAfterTwoMinutes(t *testing.T) {
+func TestCheckpointExpiresAfterADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, checkpoint.Options{})
 		h := mustOpen(t, s, key("alice", "1"))
 		setSequence(h, engineSubject(1), 5)
 		time.Sleep(time.Hour) // checkpoints of an open connection do not expire
 		h.Close()
-		time.Sleep(2*time.Minute - time.Millisecond)
+		time.Sleep(day - time.Millisecond)
 		next := mustOpen(t, s, key("alice", "1"))
 		time.Sleep(time.Millisecond) // inherited in time, but expires before it is used
 		wantResumesFrom(t, next, engineSubject(1), 0)
 		setSequence(next, engineSubject(2), 6)
 		next.Close()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(day)
 		wantResumesFrom(t, mustOpen(t, s, key("alice", "1")), engineSubject(2), 0)
 		if st := s.Stats(); st.Keys != 1 || st.Away != 0 || st.Forgotten != 0 {
 			t.Fatalf("%+v", st)
@@ -145,7 +145,7 @@ func TestReconnectDoesNotExtendUnusedCheckpoint(t *testing.T) {
 		setSequence(h, engineSubject(1), 5)
 		h.Close()
 		for range 10 { // the page reconnects without subscribing to that subject
-			time.Sleep(15 * time.Second)
+			time.Sleep(day / 8)
 			h := mustOpen(t, s, key("alice", "1"))
 			setSequence(h, engineSubject(2), 6)
 			h.Close()
@@ -212,7 +212,7 @@ func TestServerEndedSubscriptionCanResume(t *testing.T) {
 		h = mustOpen(t, s, key("alice", "1"))
 		wantResumesFrom(t, h, engineSubject(1), 5)
 		h.Leave(engineSubject(1), checkpoint.Checkpoint{Place: streampos.Position{After: 5}})
-		time.Sleep(2 * time.Minute)
+		time.Sleep(day)
 		wantResumesFrom(t, h, engineSubject(1), 0)
 	})
 }
@@ -289,7 +289,7 @@ func TestByteCountIsZeroAfterExpiry(t *testing.T) {
 			}
 			h.Close()
 		}
-		time.Sleep(2 * time.Minute)
+		time.Sleep(day)
 		if st := s.Stats(); st.Keys != 0 || st.Bytes != 0 {
 			t.Fatalf("%+v", st)
 		}
@@ -363,7 +363,7 @@ func TestSubjectsListsResumableSubjects(t *testing.T) {
 		wantResumesFrom(t, next, engineSubject(1), 7)
 		want(key("alice", "1"), engineSubject(1)) // the subscription is still pending
 		next.Close()
-		time.Sleep(checkpoint.DefaultOptions().Keep)
+		time.Sleep(day)
 		want(key("alice", "1"))
 	})
 }

@@ -69,7 +69,7 @@ func (s *Store) applyRemote(node string, r record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.socket != nil {
-		s.applySocketLocked(r)
+		s.applyRemoteSocketLocked(node, r)
 		return
 	}
 	s.expireLocked(now)
@@ -101,11 +101,8 @@ func (s *Store) applyRemote(node string, r record) {
 	if len(r.checkpoints) > 0 && (len(ids) > 0 || len(r.ids) == 0) {
 		other := &remoteState{version: r.version, reportedAt: now, ids: ids, predecessors: r.predecessors, checkpoints: map[string]timedCheckpoint{}}
 		for subject, cp := range r.checkpoints {
-			if cp.expiresAt.IsZero() {
-				cp.expiresAt = now.Add(s.remoteOpenTTL())
-				if cp.longLived { // it may stay open until its next report
-					cp.expiresAt = now.Add(longRewriteInterval + s.keep(true))
-				}
+			if cp.expiresAt.IsZero() { // it may stay open until its next report
+				cp.expiresAt = now.Add(rewriteInterval + lifetime)
 			}
 			s.putLocked(other.checkpoints, subject, cp)
 		}
@@ -118,18 +115,13 @@ func (s *Store) applyRemote(node string, r record) {
 	s.evictToFitLocked()
 }
 
-// remoteOpenTTL returns how long the checkpoints of a connection that is open on another node
-// stay valid. That node reports them again before they expire.
-func (s *Store) remoteOpenTTL() time.Duration {
-	return s.opts.Keep + s.opts.RewriteEvery + s.opts.WriteEvery
-}
-
 // applyTakeoverLocked discards the state of connection id, which a connection on the given node
 // has taken over.
 func (s *Store) applyTakeoverLocked(e *entry, node, id string) {
 	for _, h := range e.holders {
 		if h.id == id && !h.takenOver {
 			h.takenOver = true
+			h.isProbed = false
 			h.takenOverAt = time.Now()
 			h.superseded.Store(true)
 			e.dirty = true
@@ -184,34 +176,38 @@ func (s *Store) deleteRemoteLocked(e *entry, node string) {
 
 // inheritRemoteLocked merges the checkpoints reported by other nodes into those of a new
 // connection. localIDs identifies the connections from which it has already inherited.
-// multipleTabs is true if those may belong to different tabs.
-func (h *Holder) inheritRemoteLocked(localIDs []string, multipleTabs bool, now time.Time) {
+// multipleTabs is true if those may belong to different tabs. It reports whether the connection could
+// continue more than one tab.
+func (h *Holder) inheritRemoteLocked(localIDs []string, multipleTabs bool, now time.Time) (isAmbiguous bool) {
 	s := h.store
 	e := h.entry
 	if len(e.remote) == 0 {
-		return
+		return multipleTabs
 	}
 	var all []lineage
 	if len(h.inherited) > 0 {
-		all = append(all, lineage{localIDs, maps.Clone(h.inherited)})
+		all = append(all, lineage{localIDs, maps.Clone(h.inherited), multipleTabs})
 	}
 	for _, other := range e.remote {
-		all = append(all, lineage{slices.Concat(other.predecessors, other.ids), unexpired(other.checkpoints, now)})
+		all = append(all, lineage{slices.Concat(other.predecessors, other.ids), unexpired(other.checkpoints, now), len(other.ids) > 1})
 	}
 	dropOutdated(all)
-	all = mergeLineages(all)
+	all = slices.DeleteFunc(mergeLineages(all), func(l lineage) bool { return len(l.checkpoints) == 0 })
 	s.clearLocked(h.inherited)
 	for _, t := range all {
 		s.mergeLocked(h.inherited, t.checkpoints)
 	}
-	if len(all) > 1 || multipleTabs {
-		return
+	if len(all) != 1 || all[0].isShared || multipleTabs {
+		return len(all) > 0
 	}
 	h.predecessors = latestIDs(all[0].ids)
-	for node := range e.remote {
-		s.deleteRemoteLocked(e, node)
+	for node, other := range e.remote {
+		if len(other.ids) == 0 || slices.Contains(all[0].ids, other.ids[0]) { // an outdated one may be another tab's
+			s.deleteRemoteLocked(e, node)
+		}
 	}
 	s.queueBroadcastLocked(e)
+	return false
 }
 
 // inheritLateLocked applies checkpoints of h's predecessor that arrive after h was opened. It
@@ -230,7 +226,7 @@ func (h *Holder) inheritLateLocked(checkpoints map[string]timedCheckpoint, now t
 			cp.raise(inherited.Checkpoint)
 		}
 		if cp.expiresAt.IsZero() {
-			cp.expiresAt = now.Add(h.store.keep(cp.longLived))
+			cp.expiresAt = now.Add(lifetime)
 		}
 		h.store.putLocked(h.inherited, subject, cp)
 	}

@@ -348,14 +348,12 @@ func TestRemoteCheckpointsExpireWithoutRewrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := threeNodes(t)
 		setSequence(mustOpen(t, nodes["n1"], tabKey), engineSubject(1), 5)
-		for range 10 { // rewrites without changes
-			time.Sleep(checkpoint.DefaultOptions().RewriteEvery)
-			nodes.Write("n1")
-		}
+		nodes.Write("n1")
+		time.Sleep(day)
 		if n := nodes["n2"].Stats().Keys; n != 1 {
 			t.Fatalf("%d keys", n)
 		}
-		time.Sleep(5 * time.Minute)
+		time.Sleep(day / 2)
 		if s := nodes["n2"].Stats(); s.Keys != 0 || s.Bytes != 0 {
 			t.Errorf("got %+v, want an empty store", s)
 		}

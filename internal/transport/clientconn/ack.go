@@ -88,9 +88,7 @@ func (s *Session) prepareAck() bool {
 		return false
 	}
 	r.pending = pending
-	if s.HasHistory() {
-		s.history.window.Pinged()
-	}
+	s.history.window.Pinged()
 	return true
 }
 
@@ -104,9 +102,7 @@ func (s *Session) HandleAck() bool {
 	}
 	pending := r.pending
 	r.pending = nil
-	if s.HasHistory() {
-		s.history.window.Ponged(0) // a window of fixed size needs no round trip
-	}
+	s.history.window.Ponged(0) // a window of fixed size needs no round trip
 	if !s.confirmAllLocked() {
 		s.confirmLocked(pending)
 	}

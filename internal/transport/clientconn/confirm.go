@@ -6,8 +6,8 @@ import (
 )
 
 // A named client without the history has only its checkpoints to resume from. Those of a partitioned
-// node do not reach the node to which the client may move. Such a node therefore subscribes as usual,
-// but does not confirm that.
+// node do not reach the node to which the client may move. Until such a node notices the partition
+// (history_partition.go), it subscribes as usual, but does not confirm that.
 
 // orderedConfirmWait is how long later operations wait behind a confirmation. After that, the
 // connection is read again, so that its end is noticed.
@@ -15,7 +15,7 @@ const orderedConfirmWait = time.Second
 
 // noteSubscribed makes the next confirmation wait for the subscription's checkpoint.
 func (s *Session) noteSubscribed(sub *Subscription) {
-	if s.resumption == nil || !sub.resumable() || s.HasHistory() {
+	if s.resumption == nil || !sub.resumable() || s.history.statuses > 0 {
 		return
 	}
 	s.mu.Lock()

@@ -12,7 +12,10 @@ import (
 func TestSubscriptionDeliversButIsNotConfirmedDuringPartition(t *testing.T) {
 	r := newFixture(t)
 	healed := make(chan struct{})
-	r.checkpoints.UseCluster(func(ctx context.Context, _ time.Time) error {
+	r.checkpoints.UseCluster(func(ctx context.Context, after time.Time) error {
+		if time.Since(after) >= 3*time.Second { // it has not noticed the partition yet
+			return nil
+		}
 		select {
 		case <-healed:
 			return nil

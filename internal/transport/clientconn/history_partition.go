@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// A partitioned node knows neither the stream's present position nor the other nodes' checkpoints. A page
-// with the history may have received newer statuses elsewhere, and would get older ones here after the
-// repair. Such a page retries without limit, so the node closes its connection instead (ADR 0057).
+// A partitioned node knows neither the stream's present position nor the other nodes' checkpoints. A named
+// page may have received newer statuses elsewhere, and would get older ones here after the
+// repair. The node closes its connection instead (ADR 0057).
 
 const (
 	// recentContact is longer than the interval of the nodes' regular messages, so that a subscription

@@ -22,7 +22,7 @@ func TestPartitionedNodeBeginsNoHistory(t *testing.T) {
 	s := r.connect(true)
 	s.EnableHistory(10, true)
 	testkit.Must(t, s.LogIn(session.Login{Token: "alice", Name: tabName}, ""))
-	s.BeginResumption(func() {})
+	s.BeginResumption(func() {}, func() {})
 
 	if refusal := s.subscribe("status.c1.*", "1"); refusal.IsRefused() {
 		t.Fatalf("the page is refused, and will not try again: %+v", refusal)

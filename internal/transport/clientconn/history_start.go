@@ -25,7 +25,7 @@ type historyOption struct {
 }
 
 // EnableHistory makes each subscription that does not resume begin with this many of its newest
-// statuses, and the session's checkpoints long-lived. Call it before the login.
+// statuses. Call it before the first subscription.
 func (s *Session) EnableHistory(statuses int, withDeltas bool) {
 	s.history = &historyOption{statuses: statuses, withDeltas: withDeltas}
 	s.history.window.Policy = &replayPolicy

@@ -31,24 +31,23 @@ type resumption struct {
 }
 
 // BeginResumption makes a logged-in session resumable if its connection name qualifies. ping
-// must send a PING, and the transport must call HandleAck for the PONG.
-func (s *Session) BeginResumption(ping func()) {
+// must send a PING, and the transport must call HandleAck for the PONG. probe must make the client
+// send any other input.
+func (s *Session) BeginResumption(ping, probe func()) {
 	checkpoints := s.hub.deps.Checkpoints
 	if checkpoints == nil || !checkpoint.Resumable(s.login.Name) {
 		return
 	}
-	open := checkpoints.Open
-	if s.HasHistory() {
-		open = checkpoints.OpenLongLived
+	if !s.HasHistory() { // its mark and its notices tell the client of gaps
+		s.EnableHistory(0, true)
 	}
-	h := open(checkpoint.Key{User: s.Grant().User, Name: s.login.Name})
+	s.SetReconnects()
+	h := checkpoints.Open(checkpoint.Key{User: s.Grant().User, Name: s.login.Name})
 	if h == nil {
 		return // the checkpoint store is full
 	}
-	if s.HasHistory() { // the manual's pages, which retry without limit
-		s.SetReconnects()
-	}
-	if s.HasHistory() && s.history.statuses > 0 {
+	h.SetProbe(probe)
+	if s.history.statuses > 0 {
 		h.ExpectHistory(s.roundTrip)
 	}
 	s.changes.AddRestorable(time.Now(), h.Subjects()) // they may come from another node
@@ -112,7 +111,7 @@ func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from str
 // history, if the client has asked for that, or with new statuses.
 func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (replays bool, err error) {
 	if s.resumption != nil && sub.resumable() {
-		if s.HasHistory() && !s.isWithMajority() {
+		if !s.isWithMajority() {
 			return false, errPartitioned
 		}
 		if from, known := s.takeCheckpoint(sub); known {
@@ -141,7 +140,7 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 // history if the subscription may be a new one.
 func (s *Session) takeCheckpoint(sub *Subscription) (_ checkpoint.Checkpoint, known bool) {
 	r := s.resumption
-	if !s.HasHistory() || !s.mayReadHistory(sub) {
+	if !s.mayReadHistory(sub) {
 		return r.holder.Take(sub.subject)
 	}
 	request := checkpoint.Request{Subject: sub.subject, ID: sub.numericID(), ReceivedAt: r.subReceivedAt}
@@ -165,7 +164,7 @@ func (sub *Subscription) numericID() uint32 {
 // resume continues a subscription from the checkpoint of an earlier connection.
 func (s *Session) resume(sub *Subscription, to fanout.Receiver, from checkpoint.Checkpoint) (err error) {
 	s.chooseFilter(sub, from.Filter)
-	sub.atHistoryStart.Store(from.AtHistoryStart && s.HasHistory())
+	sub.atHistoryStart.Store(from.AtHistoryStart)
 	s.setStart(sub, from.Place, sub.AtHistoryStart())
 	sub.upstream, err = s.hub.deps.Fanout.SubscribeRewound(s.ctx, sub.subject, sub.sid, to, &from.Place, s.historyOf(sub))
 	if err != nil {
@@ -196,11 +195,7 @@ func (s *Session) setStart(sub *Subscription, p streampos.Position, atHistorySta
 
 // confirmedLocked returns the checkpoint of what the client has acknowledged.
 func (sub *Subscription) confirmedLocked() checkpoint.Checkpoint {
-	cp := checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter(), AtHistoryStart: sub.startUnacked}
-	if sub.session.HasHistory() {
-		cp.HighestID = sub.numericID()
-	}
-	return cp
+	return checkpoint.Checkpoint{Place: sub.position, Filter: sub.Filter(), AtHistoryStart: sub.startUnacked, HighestID: sub.numericID()}
 }
 
 // checkpointLocked updates the checkpoints of the given subjects. A subject with several

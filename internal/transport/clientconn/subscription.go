@@ -135,7 +135,7 @@ func (sub *Subscription) Ended(up *fanout.Subscription, reason string) {
 		s.unregisterLocked(sub)
 		s.retainCheckpointLocked(sub)
 	}
-	canResume := (sub.hasPosition || s.HasHistory()) && up.Unread()
+	canResume := s.HasHistory() && up.Unread()
 	s.mu.Unlock()
 	s.out.End(&sub.tally)
 	if canResume {

@@ -112,7 +112,7 @@ func (r *fixture) loginNamed(user, name string) *testSession {
 	r.t.Helper()
 	s := r.connect(true)
 	testkit.Must(r.t, s.LogIn(session.Login{Token: user, Name: name}, ""))
-	s.BeginResumption(func() { s.Outbox().Put([]byte("PING\n")) })
+	s.BeginResumption(func() { s.Outbox().Put([]byte("PING\n")) }, func() {})
 	return s
 }
 

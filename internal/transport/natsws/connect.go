@@ -82,7 +82,7 @@ func (s *Socket) doConnect(raw []byte) error {
 		}
 		return err
 	}
-	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) })
+	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) }, s.ws.Ping)
 	if opts.Lang == ownClientLang { // it keeps its own positions
 		s.SetReconnects()
 	}

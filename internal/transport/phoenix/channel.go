@@ -32,6 +32,7 @@ type channel struct {
 	merged        *mergedTabs         // may be nil
 	undecided     *checkpoint.Channel // may be nil; see undecided.go
 	returning     *returningPage      // may be nil
+	owesMark      bool                // see checkpoint.Channel.AtStart; applies to the next feed
 	firstNamed    []status.Category   // see checkpoint.Channel.First
 	rejoinedAt    time.Time           // zero unless the join continued a channel
 

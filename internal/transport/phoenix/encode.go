@@ -102,7 +102,11 @@ func encodeStatus(dst []byte, m *fanout.Message, joinRef string, variant uint8) 
 }
 
 func encodeStatusBody(_ []byte, m *fanout.Message, _ string, variant uint8) []byte {
-	return format(variant).status(cursor.Stored{ID: cursor.Of(m), Subject: m.Subject, Data: m.Data})
+	return format(variant).status(storedOf(m), false)
+}
+
+func storedOf(m *fanout.Message) cursor.Stored {
+	return cursor.Stored{ID: cursor.Of(m), Subject: m.Subject, Data: m.Data}
 }
 
 // gapBefore returns a gap event if retention has removed statuses before m.
@@ -126,8 +130,9 @@ func (f format) deleted(c status.ConversationID, upTo uint64) pushBody {
 }
 
 // status returns a status_update. It skips a payload that is not a JSON object, which
-// would make the client throw or disconnect. The intake never stores such payloads.
-func (f format) status(st cursor.Stored) pushBody {
+// would make the client throw or disconnect. The intake never stores such payloads. isStart marks the
+// first status of a channel that has not resumed.
+func (f format) status(st cursor.Stored, isStart bool) pushBody {
 	c, category, err := status.ParseSubject(st.Subject)
 	if err != nil {
 		return nil
@@ -141,6 +146,9 @@ func (f format) status(st cursor.Stored) pushBody {
 	}
 	fields["category"] = marshal(category)
 	fields["event_id"] = marshal(string(st.ID.Append(nil)))
+	if isStart {
+		fields["history_start"] = json.RawMessage("true")
+	}
 	if metadata := fields["metadata"]; metadata == nil || string(metadata) == "null" {
 		fields["metadata"] = json.RawMessage("{}")
 	}

@@ -19,13 +19,15 @@ import (
 // by category, so that statuses are in stream order and one event id resumes all categories.
 type statusFeed struct {
 	// The fields used on delivery come first, for cache locality.
-	mu         sync.Mutex  // guards categories, buffering, buffered and final
+	mu         sync.Mutex  // guards categories, buffering, atStart, buffered and final
 	categories []*category // empty once frozen
 	buffering  bool        // the join reply has not been written yet
+	atStart    bool        // it has not resumed, and has yet to write a status
 	format     format
 	joinRef    ref
 	out        *sendqueue.Outbox
 	buffered   []delivery
+	marked     cursor.Stored       // the status with the mark, without its data; zero if there is none
 	final      *streampos.Position // set by freeze
 
 	channel *channel
@@ -136,8 +138,11 @@ func (f *statusFeed) flush() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.buffering = false
-	for _, st := range f.start.Snapshot(f.wantsLocked, f.filter) {
-		f.writeLocked(delivery{to: f.subLocked(st.Subject), frames: f.format.status(st).append(nil, f.joinRef)})
+	for i, st := range f.start.Snapshot(f.wantsLocked, f.filter) {
+		f.writeLocked(delivery{to: f.subLocked(st.Subject), frames: f.format.status(st, i == 0).append(nil, f.joinRef)})
+		if i == 0 {
+			f.noteMarkedLocked(st)
+		}
 	}
 	for _, d := range f.buffered {
 		f.writeLocked(d)
@@ -190,16 +195,39 @@ func (f *statusFeed) deliverLocked(m *fanout.Message) {
 		f.skipLocked(m)
 		return
 	}
+	if f.atStart && len(f.start.Snapshot(f.wantsLocked, f.filter)) == 0 {
+		f.noteMarkedLocked(storedOf(m))
+		frames := f.format.gapBefore(m).append(nil, f.joinRef)
+		f.writeLocked(delivery{to: sub, frames: f.format.status(storedOf(m), true).append(frames, f.joinRef)})
+		f.recordWrittenLocked(m)
+		return
+	}
 	low := m.Low && len(clientconn.GapBefore(m)) == 0 // never drop a gap notice
 	f.writeLocked(delivery{sub, m.Encoded(string(f.joinRef), uint8(f.format), encodeStatus), low})
 	f.recordWrittenLocked(m)
+}
+
+// A page may have expected to resume a channel that the server does not know any more. As with ?history=,
+// the first status of a channel that has not resumed is therefore marked (ADR 0053).
+
+func (f *statusFeed) noteMarkedLocked(st cursor.Stored) {
+	f.atStart = false
+	f.marked = cursor.Stored{ID: st.ID, Subject: st.Subject}
+}
+
+// owesMark reports whether a client at the position has yet to receive the mark.
+func (f *statusFeed) owesMark(p streampos.Position) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	marked := f.marked.ID.Position(f.channel.conversation)
+	return f.atStart || p.Epoch == marked.Epoch && p.At(f.marked.Subject) < marked.At(f.marked.Subject)
 }
 
 // DeliverBatch uses a single write if the channel wants every status of the batch.
 func (f *statusFeed) DeliverBatch(r *fanout.Batch, _ *fanout.Subscription) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if !f.buffering && f.writeRunLocked(r) {
+	if !f.buffering && !f.atStart && f.writeRunLocked(r) {
 		return
 	}
 	for _, m := range r.Messages {

@@ -117,6 +117,7 @@ func (ch *channel) join(f frame) *failure {
 		return s.refuse(subject, clienterr.Refusal{Metric: metrics.RefusalPermission})
 	}
 	op := subscribeOp{request: f, presenceSub: presenceSub, available: available, isRejoin: isRejoin}
+	op.isForgotten = !isRejoin && !ch.params.from.Resumed && s.resumption.isForgotten()
 	switch {
 	case previous.isUndecided:
 		return ch.startUndecided(op, previous.Channel, known)
@@ -150,6 +151,7 @@ func (ch *channel) start(op subscribeOp, previous checkpoint.Channel, known []st
 	}))
 	if len(previous.Categories) > 0 && len(op.categories) > 0 && !ch.params.from.Resumed {
 		ch.params.from = cursor.After(previous.Position)
+		ch.owesMark = previous.AtStart
 	}
 	ch.firstNamed = previous.First
 	failed = ch.add(op)

@@ -24,8 +24,9 @@ const rejoinWindow = time.Minute
 type resumption struct {
 	socket *Socket
 
-	claiming   sync.Mutex // guards claimUntil; held while claiming
+	claiming   sync.Mutex // guards the next two fields; held while claiming
 	claimUntil time.Time  // zero after a successful claim
+	forgotten  bool       // see checkpoint.Claimed.IsForgotten
 
 	mu       sync.Mutex         // guards the fields below
 	saved    *checkpoint.Socket // nil without a checkpoint store; set before the first request
@@ -48,6 +49,15 @@ type resumable struct {
 	isConfirmed bool                // the client has read the reply that started feed
 	isUndecided bool                // see undecided.go
 	hadLeft     bool                // see returning.go
+}
+
+// current returns the state to save.
+func (ch *resumable) current() checkpoint.Channel {
+	saved := ch.Channel
+	if ch.feed != nil {
+		saved.AtStart = ch.feed.owesMark(ch.Position)
+	}
+	return saved
 }
 
 // begin starts saving channels. client identifies the kind of client.
@@ -88,6 +98,7 @@ func (r *resumption) previous(ctx context.Context, c status.ConversationID) (_ r
 	}
 	if ch.feed != nil { // the client has read phx_error, and so everything before it
 		ch.Position = ch.feed.position()
+		ch.Channel = ch.current()
 		ch.feed = nil
 		ch.pending = nil
 	}
@@ -106,6 +117,7 @@ func (r *resumption) claim(ctx context.Context, c status.ConversationID) {
 	firstRef := r.firstRef
 	r.mu.Unlock()
 	claimed := r.saved.Claim(ctx, c, firstRef)
+	r.forgotten = claimed.IsForgotten
 	if claimed.Channels == nil {
 		return
 	}
@@ -125,6 +137,13 @@ func (r *resumption) claim(ctx context.Context, c status.ConversationID) {
 	}
 	r.socket.AddRestorable(subjects)
 	r.saveLocked(true)
+}
+
+// isForgotten reports whether a join may be the rejoin of a page whose previous socket is not known.
+func (r *resumption) isForgotten() bool {
+	r.claiming.Lock()
+	defer r.claiming.Unlock()
+	return r.forgotten && time.Now().Before(r.claimUntil)
 }
 
 // update records a joined channel's categories. Call it with channel.mu held, before the feed
@@ -200,7 +219,7 @@ func (r *resumption) keepIfUnread(c status.ConversationID) (kept bool) {
 	if ch == nil || ch.isConfirmed || !isLagging {
 		return false
 	}
-	r.channels[c] = &resumable{Channel: ch.Channel, expires: time.Now().Add(rejoinWindow)}
+	r.channels[c] = &resumable{Channel: ch.current(), expires: time.Now().Add(rejoinWindow)}
 	return true
 }
 
@@ -255,7 +274,7 @@ func (r *resumption) snapshotLocked() checkpoint.Channels {
 	all := make(checkpoint.Channels, len(r.channels))
 	for c, ch := range r.channels {
 		if ch.expires.IsZero() || time.Now().Before(ch.expires) {
-			all[c] = ch.Channel
+			all[c] = ch.current()
 		} else {
 			delete(r.channels, c)
 		}

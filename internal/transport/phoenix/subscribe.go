@@ -2,6 +2,7 @@ package phoenix
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/statuswire/statuswire/internal/protocol/clienterr"
 	"github.com/statuswire/statuswire/internal/transport/clientconn"
@@ -19,6 +20,7 @@ type subscribeOp struct {
 	available   []status.Category        // non-nil only for a join
 	ignored     []status.Category        // named by the join, but not available
 	isRejoin    bool
+	isForgotten bool              // the page has been here before, but its channel cannot be restored
 	holdsFeed   bool              // the new feed delivers nothing until its release
 	unlisted    []status.Category // subscribed, but left out of the reply
 
@@ -75,6 +77,7 @@ func (ch *channel) connect(a *subscribeOp) *failure {
 		return nil
 	}
 	f := &statusFeed{channel: ch, out: s.Outbox(), format: s.format, joinRef: ch.pushRef(), filter: ch.params.filter, categories: a.added, buffering: true}
+	f.atStart = !ch.params.from.Resumed || ch.owesMark
 	f.gate = a.added[0].sub.Gate()
 	if a.holdsFeed {
 		f.released = make(chan struct{})
@@ -130,6 +133,10 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	if a.request.event != eventRestore {
 		s.replyOK(a.request, ch.responseLocked(a))
 	}
+	if a.isForgotten {
+		first := strconv.FormatUint(s.endpoint.deps.Fanout.Newest()+1, 10)
+		s.Outbox().Put(s.format.gap(ch.conversation, first).append(nil, ch.pushRef()))
+	}
 	switch {
 	case a.presenceSub != nil:
 		ch.presenceSub = a.presenceSub
@@ -142,6 +149,7 @@ func (ch *channel) commit(a subscribeOp, subs []*clientconn.Subscription) *failu
 	switch {
 	case a.feed != nil:
 		ch.changeCounted = false
+		ch.owesMark = false
 		ch.params.from = cursor.Request{} // later categories start when they are subscribed
 		if !a.holdsFeed {
 			a.feed.flush()

@@ -40,6 +40,7 @@ func (ch *channel) decideBySubscription(named []status.Category) {
 	hasOwnStart := ch.params.from.Resumed || ch.params.from.Snapshot
 	if previous != nil && slices.Equal(named, previous.Categories) && !hasOwnStart {
 		ch.params.from = cursor.After(previous.Position)
+		ch.owesMark = previous.AtStart
 	}
 }
 

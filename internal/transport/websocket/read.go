@@ -263,6 +263,9 @@ func (c *Conn) awaitCloseEcho() bool {
 	return c.session.Conn().SetReadDeadline(c.control.deadline) == nil
 }
 
+// Ping sends a ping. It is safe for concurrent use.
+func (c *Conn) Ping() { c.session.Outbox().Put(AppendFrame(nil, ws.OpPing, nil)) }
+
 // handleReadTimeout pings a silent client. It ends the connection if the client has not logged
 // in or has not responded to the previous ping.
 func (c *Conn) handleReadTimeout() error {
@@ -276,7 +279,7 @@ func (c *Conn) handleReadTimeout() error {
 	if c.pingedAt.IsZero() {
 		c.pingedAt = time.Now()
 	}
-	c.session.Outbox().Put(AppendFrame(nil, ws.OpPing, nil))
+	c.Ping()
 	return nil
 }
 

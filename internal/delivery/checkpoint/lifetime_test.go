@@ -1,7 +1,6 @@
 package checkpoint_test
 
 import (
-	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,18 +13,18 @@ func closeAt(h *checkpoint.Holder, sequence uint64) {
 	h.Close()
 }
 
-func TestLongLivedCheckpointLastsADay(t *testing.T) {
+func TestCheckpointLastsADay(t *testing.T) {
 	t.Parallel()
 	for sleep, want := range map[time.Duration]uint64{24*time.Hour - time.Minute: 100, 24*time.Hour + time.Minute: 0} {
 		for _, node := range []string{"n1", "n2"} {
 			synctest.Test(t, func(t *testing.T) {
 				nodes := threeNodes(t)
-				closeAt(nodes["n1"].OpenLongLived(tabKey), 100)
+				closeAt(nodes["n1"].Open(tabKey), 100)
 				time.Sleep(time.Minute)
 				stream := map[string]checkpoint.WrittenRecords{"n1": nodes.Write("n1")}
 				nodes.Restart("n1", newStore(t, checkpoint.Options{}), stream)
 				time.Sleep(sleep - time.Minute)
-				wantResumesFrom(t, nodes[node].OpenLongLived(tabKey), engineSubject(1), want)
+				wantResumesFrom(t, nodes[node].Open(tabKey), engineSubject(1), want)
 				if got := nodes["n3"].Stats(); want == 0 && got != (checkpoint.Stats{}) {
 					t.Errorf("after the expiry, a node still has %+v", got)
 				}
@@ -34,70 +33,35 @@ func TestLongLivedCheckpointLastsADay(t *testing.T) {
 	}
 }
 
-func TestLongLivedCheckpointOutlivesItsNode(t *testing.T) {
+func TestCheckpointOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := threeNodes(t)
-		setSequence(nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 100)
+		setSequence(nodes["n1"].Open(tabKey), engineSubject(1), 100)
 		nodes.Write("n1")
 		delete(nodes, "n1")
 		time.Sleep(time.Hour)
 		stream := map[string]checkpoint.WrittenRecords{"n2": nodes.Write("n2"), "n3": nodes.Write("n3")}
 		nodes.Restart("n4", newStore(t, checkpoint.Options{}), stream)
-		h := nodes["n4"].OpenLongLived(tabKey)
+		h := nodes["n4"].Open(tabKey)
 		wantResumesFrom(t, h, engineSubject(1), 100, 0)
 		closeAt(h, 200)
 		nodes.Broadcast("n4")
-		wantResumesFrom(t, nodes["n2"].OpenLongLived(tabKey), engineSubject(1), 200)
+		wantResumesFrom(t, nodes["n2"].Open(tabKey), engineSubject(1), 200)
 	})
-}
-
-func TestOutdatedLongLivedCheckpointIsNotReplayedAllDay(t *testing.T) {
-	t.Parallel()
-	for _, node := range []string{"n1", "n2", "n3"} {
-		synctest.Test(t, func(t *testing.T) {
-			nodes := threeNodes(t)
-			closeAt(nodes["n1"].OpenLongLived(tabKey), 100)
-			h := nodes["n2"].OpenLongLived(tabKey) // before n1's report arrives
-			setSequence(h, engineSubject(1), 150)
-			nodes.Write("n1")
-			time.Sleep(checkpoint.DefaultOptions().Keep)
-			nodes.Write("n2")
-			closeAt(h, 200)
-			nodes.Broadcast("n2")
-			wantResumesFrom(t, nodes[node].OpenLongLived(tabKey), engineSubject(1), 200)
-		})
-	}
-}
-
-func TestLongLivedCheckpointsDisplaceNoOthers(t *testing.T) {
-	t.Parallel()
-	for _, opts := range []checkpoint.Options{{MaxKeys: 4}, {MaxAwayPerUser: 4}} {
-		synctest.Test(t, func(t *testing.T) {
-			s := newStore(t, opts)
-			closeAt(mustOpen(t, s, tabKey), 100)
-			for i := range 10 {
-				time.Sleep(time.Second)
-				closeAt(s.OpenLongLived(key("alice", fmt.Sprint("load", i))), 200)
-			}
-			wantResumesFrom(t, mustOpen(t, s, tabKey), engineSubject(1), 100)
-			wantResumesFrom(t, s.OpenLongLived(key("alice", "load7")), engineSubject(1), 200)
-			wantResumesFrom(t, s.OpenLongLived(key("alice", "load6")), engineSubject(1), 0)
-		})
-	}
 }
 
 func TestOldPageLoadsRaiseNoAlertAndOpenNoTopics(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newStore(t, checkpoint.Options{MaxKeys: 1})
-		closeAt(s.OpenLongLived(key("alice", "old")), 100)
+		closeAt(s.Open(key("alice", "old")), 100)
 		time.Sleep(time.Hour)
 		if got := s.Places(); len(got) != 0 {
 			t.Errorf("a restart would open %v", got)
 		}
 		for want, name := range []string{"evicts an old one", "evicts a recent one"} {
-			closeAt(s.OpenLongLived(key("alice", name)), 100)
+			closeAt(s.Open(key("alice", name)), 100)
 			if got := s.Stats().Forgotten; got != uint64(want) {
 				t.Errorf("%s: %d forgotten, want %d", name, got, want)
 			}
@@ -108,9 +72,9 @@ func TestOldPageLoadsRaiseNoAlertAndOpenNoTopics(t *testing.T) {
 func TestUnacknowledgedHistoryStartReachesOtherNodes(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
-	nodes["n1"].OpenLongLived(tabKey).Set(map[string]checkpoint.Checkpoint{engineSubject(1): {Subscriptions: 1, AtHistoryStart: true}})
+	nodes["n1"].Open(tabKey).Set(map[string]checkpoint.Checkpoint{engineSubject(1): {Subscriptions: 1, AtHistoryStart: true}})
 	nodes.Write("n1")
-	if got, _ := nodes["n2"].OpenLongLived(tabKey).Take(engineSubject(1)); !got.AtHistoryStart {
+	if got, _ := nodes["n2"].Open(tabKey).Take(engineSubject(1)); !got.AtHistoryStart {
 		t.Errorf("resumes from %+v", got)
 	}
 }
@@ -119,13 +83,13 @@ func TestUnacknowledgedHistoryStartReachesOtherNodes(t *testing.T) {
 func TestPartlyReceivedHistoryContinuesAfterLateReport(t *testing.T) {
 	t.Parallel()
 	nodes := threeNodes(t)
-	first := nodes["n1"].OpenLongLived(tabKey)
+	first := nodes["n1"].Open(tabKey)
 	atStart := checkpoint.Checkpoint{Subscriptions: 1, AtHistoryStart: true}
 	atStart.Place.After = 1000
 	first.Set(map[string]checkpoint.Checkpoint{engineSubject(1): atStart})
 	nodes.Write("n1")
 	closeAt(first, 900)
-	second := nodes["n2"].OpenLongLived(tabKey)
+	second := nodes["n2"].Open(tabKey)
 	nodes.Broadcast("n1")
 	if got, _ := second.Take(engineSubject(1)); got.AtHistoryStart || got.Place.After != 900 {
 		t.Errorf("resumes from %+v, want 900", got)
@@ -136,8 +100,9 @@ func TestUnchangedPagesAreNotWrittenAgain(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := threeNodes(t)
-		closeAt(nodes["n1"].OpenLongLived(key("alice", "closed")), 100)
-		setSequence(nodes["n1"].OpenLongLived(key("alice", "open")), engineSubject(1), 100)
+		closeAt(nodes["n1"].Open(key("alice", "closed")), 100)
+		setSequence(nodes["n1"].Open(key("alice", "open")), engineSubject(1), 100)
+		closedSocket(nodes["n1"], 5, "tool", 10)
 		for minute := range 60 {
 			for name := range nodes {
 				nodes.Heartbeat(name)
@@ -157,7 +122,7 @@ func TestIdlePageResumesADayAfterItsNodeWasKilled(t *testing.T) {
 	for sleep, want := range map[time.Duration]uint64{24*time.Hour - time.Minute: 100, 24*time.Hour + 10*time.Minute: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			nodes := threeNodes(t)
-			setSequence(nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 100)
+			setSequence(nodes["n1"].Open(tabKey), engineSubject(1), 100)
 			nodes.Write("n1")
 			time.Sleep(11 * time.Hour)
 			nodes.Heartbeat("n1")
@@ -165,7 +130,7 @@ func TestIdlePageResumesADayAfterItsNodeWasKilled(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			nodes.Write("n2")
 			time.Sleep(sleep - 5*time.Minute)
-			wantResumesFrom(t, nodes["n2"].OpenLongLived(tabKey), engineSubject(1), want)
+			wantResumesFrom(t, nodes["n2"].Open(tabKey), engineSubject(1), want)
 		})
 	}
 }
@@ -174,7 +139,7 @@ func TestRestartsDoNotProlongCheckpointOfKilledNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := checkpoint.Nodes{"n1": newStore(t, checkpoint.Options{})}
-		setSequence(nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 100)
+		setSequence(nodes["n1"].Open(tabKey), engineSubject(1), 100)
 		for range 2 {
 			nodes.Restart("n1", newStore(t, checkpoint.Options{}), map[string]checkpoint.WrittenRecords{"n1": nodes.Write("n1")})
 			if got := nodes["n1"].Stats().Keys; got != 1 {
@@ -182,6 +147,6 @@ func TestRestartsDoNotProlongCheckpointOfKilledNode(t *testing.T) {
 			}
 			time.Sleep(13 * time.Hour)
 		}
-		wantResumesFrom(t, nodes["n1"].OpenLongLived(tabKey), engineSubject(1), 0)
+		wantResumesFrom(t, nodes["n1"].Open(tabKey), engineSubject(1), 0)
 	})
 }
