@@ -40,7 +40,7 @@ func TestPlainPublishesSurviveFrozenLeader(t *testing.T) {
 	leader.awaitConversation(t, "c1")
 	testkit.Must(t, service.Publish("status.c1.engine", []byte(`{"text":"last"}`)))
 	wantNext(t, "afterwards", page, "last")
-	end := fmt.Appendf(nil, `{"op":"end","run":"r1","state":"completed"}`)
+	end := fmt.Appendf(nil, `{"op":"end","run":"r1","state":"completed","sent_bytes":%d}`, len(answer))
 	testkit.Eventually(t, "the run ends", func() bool {
 		reply, err := service.Request("status.c2._run", end, testkit.WaitLimit)
 		return err == nil && status.ErrorOf(reply.Data) == nil
