@@ -160,7 +160,7 @@ func (a *acceptor) sendNewLocked(valid *ingest.Status, run *run, pending *pendin
 	if isJoined {
 		a.header = natsproto.AppendField(a.header, headerHalf, strconv.FormatInt(int64(pending.Half), 16))
 	}
-	if pending.HasPart() && !pending.hasReplySubject() && !run.text.Received().HasUnanswered {
+	if pending.HasPart() && pending.isPlain() && !run.text.Received().HasUnanswered {
 		pending.Unanswered = true
 		a.header = natsproto.AppendField(a.header, headerUnanswered, "true")
 	}

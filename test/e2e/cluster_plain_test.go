@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -40,6 +41,10 @@ func TestPlainPublishesSurviveFrozenLeader(t *testing.T) {
 	leader.awaitConversation(t, "c1")
 	testkit.Must(t, service.Publish("status.c1.engine", []byte(`{"text":"last"}`)))
 	wantNext(t, "afterwards", page, "last")
+	testkit.Eventually(t, "an end without the count is rejected", func() bool {
+		reply, err := service.Request("status.c2._run", []byte(`{"op":"end","run":"r1","state":"completed"}`), testkit.WaitLimit)
+		return err == nil && bytes.Contains(reply.Data, []byte("sent_bytes"))
+	})
 	end := fmt.Appendf(nil, `{"op":"end","run":"r1","state":"completed","sent_bytes":%d}`, len(answer))
 	testkit.Eventually(t, "the run ends", func() bool {
 		reply, err := service.Request("status.c2._run", end, testkit.WaitLimit)
