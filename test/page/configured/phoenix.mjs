@@ -135,7 +135,7 @@ test("front ends written for a Phoenix Channel", { timeout: 600_000 }, async (t)
       await publish(own, "tool", text);
       await until(async () => (await call("state")).classic.length > 0, "a status");
       const [{ timestamp, event_id: id, ...rest }] = (await call("state")).classic;
-      assert.deepEqual(rest, { category: "tool", text, metadata: {} });
+      assert.deepEqual(rest, { category: "tool", text, metadata: {}, history_start: true });
       assert.match(timestamp, /^\d{4}-.*Z$/);
       assert.match(id, /^\d+-/);
     });
