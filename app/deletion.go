@@ -136,6 +136,7 @@ func (a *App) purgeLeftovers(ctx context.Context) error {
 // newHistoryReader returns a reader that never serves a deleted conversation's statuses.
 func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
 	reader := history.NewReader(conns...)
+	reader.OnUnlistedEpoch(a.engine.SawUnlistedEpoch)
 	reader.BypassSegments(func(c status.ConversationID) bool {
 		return a.directory.Generation(c) != "" || a.earlierPeriods(c) != nil
 	})

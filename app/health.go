@@ -70,8 +70,8 @@ func (a *App) storageChanged(c watchdog.Change) {
 		// Nothing is stored until this function returns, so a status of the new stream cannot
 		// be mistaken for one of the old. The cached epoch must expire first.
 		time.Sleep(history.EpochCacheTTL)
-		a.fanout.CheckEpoch()
 	}
+	a.fanout.CheckEpoch()
 	_ = a.purgeLeftovers(context.Background()) // fails only if the context ends
 	a.runs.Reload()
 	a.awaitReloads()

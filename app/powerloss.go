@@ -6,14 +6,21 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 )
 
-func (a *App) checkPowerLoss(ctx context.Context) error { return a.engine.CheckPowerCut(ctx, a.peers) }
+func (a *App) checkPowerLoss(ctx context.Context) error {
+	key, err := a.keys.Issuer.Seed()
+	if err != nil {
+		return err
+	}
+	return a.engine.CheckPowerCut(ctx, a.peers, key)
+}
 
-// reloadRunsAfterPowerLoss notifies the owner of the runs of a new epoch. The owner may be a
-// node that never went down.
+// reloadRunsAfterPowerLoss notifies the owner of the runs of lost writes, now and when a client reveals
+// them. The owner may be a node that never went down.
 func (a *App) reloadRunsAfterPowerLoss(context.Context) error {
-	if a.engine.Clustered() && a.engine.ChangedEpoch() {
+	if a.engine.Clustered() && a.engine.RecordedLoss() {
 		a.runs.Reload()
 	}
+	a.engine.WatchForCopy(a.runs.Reload)
 	return nil
 }
 

@@ -33,16 +33,24 @@ export function readMissed(
   if (existing) {
     existing.place = lowerOf(existing.place, query.place);
     existing.signal = undefined;
-    return existing.page;
   }
-  const page = Promise.resolve().then(() => {
-    groups.delete(key);
-    return requests.page(wire, { ...query, place: group.place }, group.signal);
-  });
-  const group: Group = { place: query.place, signal, page };
+  const group: Group = existing ?? {
+    place: query.place,
+    signal,
+    page: Promise.resolve().then(() => {
+      groups.delete(key);
+      return requests.page(wire, { ...query, place: group.place }, group.signal);
+    }),
+  };
   groups.set(key, group);
-  return page;
+  return group.page.then((page) => {
+    // The server has judged only the group's place. A higher one may not be valid in a new epoch.
+    const isJudged = page.epoch === (query.place.epoch ?? page.epoch) || highestOf(query.place) <= highestOf(group.place);
+    return isJudged ? page : requests.page(wire, query, signal);
+  });
 }
+
+const highestOf = ({ after, seen }: Place): number => Math.max(after, ...Object.values(seen));
 
 function lowerOf(a: Place, b: Place): Place {
   const at = (place: Place, category: string): number =>

@@ -19,7 +19,7 @@ export interface Welcome {
   readonly members: readonly Member[];
   /** There are more than were named. */
   readonly membersTruncated: boolean;
-  /** The stream that the sequences are of: another one when the server's data was reset. */
+  /** The server's start that the sequences are of. */
   readonly epoch: string | undefined;
   /** `lastSequence` of an earlier deletion of the conversation, if the server reports deletions. */
   readonly deleted?: number;

@@ -17,10 +17,10 @@
 // begins where everything did. A page that is under way counts for those that it is of:
 // else who clicks quickly, of a server that is slow, would never have one.
 //
-// An *epoch* names the stream that the place is of. When the server's data was
-// reset there is another stream, whose sequences begin anew and may well be above
-// the place: so every question for the history says the epoch, the server refuses
-// another one's place, and everything begins from nothing.
+// An *epoch* names the server's start that the place is of. When the server has lost
+// data, it uses sequences again, which may well be above the place: so every question
+// for the history says the epoch. If the server refuses the place, everything begins from
+// nothing. If it answers with another epoch, the place is valid in that one too.
 //
 // A subscription that was up to date when its connection ended offers its place with the
 // next SUBs. If the server resumes all of them, the missed statuses arrive like live ones,
@@ -36,7 +36,7 @@
 
 /** How far everything is known. */
 export interface Place {
-  /** The stream that the sequences are of. Without it, it is not checked. */
+  /** The server's start that the sequences are of. Without it, it is not checked. */
   readonly epoch?: string | undefined;
   /** Everything up to this sequence of the stream. */
   readonly after: number;
@@ -336,7 +336,11 @@ export class Recovery<T> {
     this.#phase = "replaying";
     this.#asked = this.#wanted;
     this.#isMore = false;
-    this.#do({ type: "history", id: ++this.#id, place: this.#place(), limit: Math.min(this.#page, this.#room) });
+    const place = this.#place();
+    // The server judges the highest sequence, and that may be of a category that was left.
+    const highest = Math.max(this.#after, ...this.#seen.values());
+    const seen = { ...place.seen, ...Object.fromEntries([...this.#left].filter(([, position]) => position > highest)) };
+    this.#do({ type: "history", id: ++this.#id, place: { ...place, seen }, limit: Math.min(this.#page, this.#room) });
   }
 
   #resume(): void {
@@ -451,13 +455,8 @@ export class Recovery<T> {
 
   #takePage(event: Extract<Event<T>, { type: "page" }>): void {
     this.#attempt = 0;
-    if (this.#epoch !== undefined && event.epoch !== undefined && event.epoch !== this.#epoch) {
-      this.#forget();
-      this.#ask();
-      return;
-    }
     this.#ahead = 0;
-    if (this.#epoch === undefined && event.epoch !== undefined) this.#throwAway(); // it may be of the stream before
+    if (event.epoch !== undefined && event.epoch !== this.#epoch) this.#throwAway(); // it may be of the stream before
     this.#take(event.epoch);
     this.#takeDeletion(event.deleted);
     this.#reportGap(event.truncated);

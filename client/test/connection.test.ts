@@ -45,7 +45,7 @@ test("a login tells what the server goes by, and the package's own version", () 
   const { version: published } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8")) as { version: string };
   assert.equal(version, published);
   const fields = JSON.parse(connect({ name: "n", token: undefined }).replace(/^CONNECT /, "")) as Record<string, unknown>;
-  assert.deepEqual(fields, { lang: "statuswire", version, name: "n", verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true });
+  assert.deepEqual(fields, { lang: "statuswire", version, name: "n", verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true, epochs: true });
 });
 
 test("a payload is announced with the bytes that go out", () => {

@@ -166,7 +166,7 @@ test("the end of the stream is believed to lie before the place when said three 
   assert.deepEqual(told(machine.handle(ahead(6))), ["truncated reset 1", "history 7 after 0 {} limit 1000"]);
 });
 
-test("every question says which stream the place is of, and another one's page is a reset", () => {
+test("every question says which start the place is of, and a page of a later one is no reset", () => {
   const machine = new Recovery<string>();
   machine.handle({ type: "connected" });
   machine.handle({ type: "subscribed" });
@@ -175,14 +175,10 @@ test("every question says which stream the place is of, and another one's page i
   assert.deepEqual(ask(), { type: "history", id: 2, place: { epoch: "old", after: 10, seen: {} }, limit: 1000 });
   machine.handle(live("a", 11)); // held, and perhaps the old one's
   const page: E = { type: "page", id: 2, epoch: "new", nextAfter: 30, more: false, items: [item("a", 12)] };
-  assert.deepEqual(machine.handle(page), [
-    { type: "truncated", firstSequence: 1, reason: "reset" },
-    { type: "history", id: 3, place: { epoch: undefined, after: 0, seen: {} }, limit: 1000 },
-  ]);
-  const out = machine.handle({ ...page, id: 3, items: [item("a", 1)] });
-  assert.deepEqual(told(out), ["known 0", "a1 replay", "known 30"]);
-  assert.deepEqual(out[0], { type: "known", place: { epoch: "new", after: 0, seen: {} } });
-  assert.deepEqual(ask(), { type: "history", id: 4, place: { epoch: "new", after: 30, seen: {} }, limit: 1000 });
+  const out = machine.handle(page);
+  assert.deepEqual(told(out), ["known 10", "a12 replay", "known 30"]);
+  assert.deepEqual(out[0], { type: "known", place: { epoch: "new", after: 10, seen: {} } });
+  assert.deepEqual(ask(), { type: "history", id: 3, place: { epoch: "new", after: 30, seen: {} }, limit: 1000 });
 });
 
 test("a subscription that ended as the data was reset begins from nothing", () => {

@@ -65,12 +65,11 @@ type commands struct {
 	Why     whyCommand     `cmd:"" group:"Inspect and troubleshoot:" help:"Explain why a subject or a token is allowed or denied."`
 	Health  healthCommand  `cmd:"" group:"Inspect and troubleshoot:" help:"Exit with 0 if the server is ready, and with 1 if not."`
 
-	Check    checkCommand    `cmd:"" group:"Operate the server:" help:"Validate both configuration files."`
-	Backup   backupCommand   `cmd:"" group:"Operate the server:" help:"Back up the running server to a file."`
-	Restore  restoreCommand  `cmd:"" group:"Operate the server:" help:"Restore a backup to the running server."`
-	NewEpoch newEpochCommand `cmd:"" group:"Operate the server:" help:"Make clients start over after you put back a copy of the data directory."`
-	Node     nodeCommand     `cmd:"" group:"Operate the server:" help:"List and remove cluster nodes."`
-	Bench    benchCommand    `cmd:"" group:"Operate the server:" help:"Load the running server and report throughput, latency and losses."`
+	Check   checkCommand   `cmd:"" group:"Operate the server:" help:"Validate both configuration files."`
+	Backup  backupCommand  `cmd:"" group:"Operate the server:" help:"Back up the running server to a file."`
+	Restore restoreCommand `cmd:"" group:"Operate the server:" help:"Restore a backup to the running server."`
+	Node    nodeCommand    `cmd:"" group:"Operate the server:" help:"List and remove cluster nodes."`
+	Bench   benchCommand   `cmd:"" group:"Operate the server:" help:"Load the running server and report throughput, latency and losses."`
 
 	PrintVersion versionCommand    `cmd:"" group:"About this program:" name:"version" help:"Print the version, commit and data format."`
 	Completion   completionCommand `cmd:"" group:"About this program:" help:"Print a shell completion script."`

@@ -7,6 +7,7 @@ import (
 	"github.com/statuswire/statuswire/internal/delivery/presence"
 	"github.com/statuswire/statuswire/internal/protocol/credential"
 	"github.com/statuswire/statuswire/internal/protocol/runscope"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/status"
@@ -24,6 +25,7 @@ type Directory interface {
 
 // History reads stored statuses. *history.Reader implements it.
 type History interface {
+	Starts() *streampos.Starts
 	Snapshot(ctx context.Context, c status.ConversationID) (history.Snapshot, error)
 	Replay(q history.Query) *history.Replay
 }

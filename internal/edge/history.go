@@ -2,6 +2,7 @@ package edge
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,6 +115,7 @@ type historyReply struct {
 	count            int
 	nextAfter        uint64
 	epoch            string // epoch of nextAfter
+	keptEpoch        string // the request's, if the client takes no other
 	truncated        uint64
 	pendingTruncated uint64 // copy of truncated, cleared once sent in a status header
 	more             bool
@@ -176,6 +178,9 @@ func (r *historyReply) sendBatches(ctx context.Context, req historyRequest) erro
 		return err
 	}
 	r.from = heldPosition(query)
+	if req.keepsEpoch {
+		r.keptEpoch = req.epoch
+	}
 	replay := r.service.deps.History.Replay(query)
 	if req.last > 0 {
 		if err := r.seek(ctx, replay); err != nil {
@@ -317,7 +322,10 @@ func (r *historyReply) withinLimits() bool {
 
 // sendBatch sends the batch. It reports whether the byte limit cut it short.
 func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
-	r.epoch = b.Epoch
+	r.epoch = cmp.Or(r.keptEpoch, b.Epoch)
+	if r.from.Epoch != "" {
+		r.from.Epoch = b.Epoch // the replay has accepted it
+	}
 	if b.Truncated > 0 {
 		r.truncated = b.Truncated
 		r.pendingTruncated = b.Truncated
@@ -325,7 +333,7 @@ func (r *historyReply) sendBatch(b history.Batch) (incomplete bool) {
 	for i, m := range b.Messages {
 		msg := r.statusMessage(m)
 		if r.count == 0 { // lets the client continue a reply that breaks off
-			msg.Header.Set(status.HeaderEpoch, b.Epoch)
+			msg.Header.Set(status.HeaderEpoch, r.epoch)
 			r.reportOlder(msg.Header)
 			r.reportDeletion(msg.Header)
 		}
@@ -396,7 +404,7 @@ func (r *historyReply) reportOlder(h nats.Header) {
 
 // reportDeletion adds status.HeaderDeleted if the client may have statuses that were deleted.
 func (r *historyReply) reportDeletion(h nats.Header) {
-	if upTo := r.service.deps.lastDeletion(r.request.conversation).MissedAt(r.from, r.epoch); upTo > 0 {
+	if upTo := r.service.deps.lastDeletion(r.request.conversation).MissedAt(r.from, r.service.deps.History.Starts()); upTo > 0 {
 		h.Set(status.HeaderDeleted, strconv.FormatUint(upTo, 10))
 	}
 }

@@ -22,9 +22,6 @@ const (
 	// categories at a time.
 	maxHistoryCategories = 64
 
-	// maxEpochBytes is more than twice the length of an epoch.
-	maxEpochBytes = 32
-
 	defaultHistoryLimit = 1000
 
 	// maxAgeLimit caps max_age_ms. It exceeds any retention period and fits in a time.Duration.
@@ -39,6 +36,7 @@ const (
 type historyRequest struct {
 	categories  []status.Category
 	epoch       string
+	keepsEpoch  bool // set by the gateway; see streampos.KeepsEpochField
 	after       uint64
 	before      uint64 // 0 means no upper bound
 	seen        map[status.Category]uint64
@@ -105,9 +103,11 @@ func (r *historyRequest) set(name string, value json.RawMessage, maxLimit int) e
 	case "categories":
 		return r.setCategories(value)
 	case "epoch":
-		if json.Unmarshal(value, &r.epoch) != nil || len(r.epoch) > maxEpochBytes {
+		if json.Unmarshal(value, &r.epoch) != nil || len(r.epoch) > streampos.MaxEpochBytes {
 			return status.ErrBadRequest.Withf("epoch is %s: it must be a string from a join or history reply", quoteText(value))
 		}
+	case streampos.KeepsEpochField:
+		r.keepsEpoch = true
 	case "after":
 		return setSequence(&r.after, name, value)
 	case "before":
@@ -236,6 +236,7 @@ func (r historyRequest) query(c status.ConversationID) history.Query {
 		Conversation:  c,
 		Categories:    r.categories,
 		Place:         streampos.Position{Epoch: r.epoch, After: r.after, Seen: make(map[string]uint64, len(r.seen))},
+		KeepsEpoch:    r.keepsEpoch,
 		Before:        r.before,
 		Since:         r.since,
 		MinPriority:   r.minPriority,

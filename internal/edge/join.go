@@ -39,7 +39,7 @@ func (s *Service) handleJoin(ctx context.Context, r request) ([]byte, error) {
 		Presence:          members,
 		PresenceTruncated: len(members) < len(list),
 		Epoch:             snapshot.Epoch,
-		Deleted:           deletion.LastStatus(snapshot.Epoch),
+		Deleted:           deletion.LastStatus(s.deps.History.Starts()),
 		Snapshot:          s.snapshot(snapshot, s.replyCapacity()-size),
 	}.encode()
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/edge"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
 	"github.com/statuswire/statuswire/status"
@@ -29,6 +30,8 @@ type blockingHistory struct {
 func newBlockingHistory() blockingHistory {
 	return blockingHistory{entered: make(chan struct{}, 1000), release: make(chan struct{})}
 }
+
+func (blockingHistory) Starts() *streampos.Starts { return nil }
 
 func (g blockingHistory) Snapshot(ctx context.Context, c status.ConversationID) (history.Snapshot, error) {
 	if c == "c2" {

@@ -161,7 +161,7 @@ func (rd *reader) snapshot(ctx context.Context, run *run, call call, withText bo
 	reply.Progress = run.text.Progress
 	// An ended run may be older than STATUS, if that was re-created.
 	reply.UpToSeq = max(min(seq, rd.table.lastSeq), last)
-	reply.Epoch = rd.stream.Epoch
+	reply.Epoch = rd.stream.ClientEpoch
 	return reply, textView{run.generation, run.rec.Replace, run.textSeq}, err
 }
 

@@ -44,3 +44,6 @@
 
 - step: Check the run's state before you delete it, if open runs must be spared.
   go: [status.ErrRunOpen]
+
+- step: Remove statuswire new-epoch from your restore procedure. The server needs no command.
+  commands: [new-epoch]

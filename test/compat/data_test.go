@@ -74,6 +74,7 @@ func TestReleasedDataDirectoriesStillOpen(t *testing.T) {
 		}
 		t.Run("demo", func(t *testing.T) { checkDemo(t, n) })
 		if r == latest {
+			f.epoch = epochOf(t, n, f.tokens["bob"]) // the release accepts only the current one
 			n.stop(t)
 			t.Run("rollback", func(t *testing.T) { f.checkContents(t, n.start(t, r.Binary(t))) })
 		}
@@ -188,9 +189,7 @@ func (f *fixture) checkContents(t *testing.T, n *node) {
 			t.Errorf("status %d is missing or has changed: %s %v", want.Sequence, want.Data, want.Header)
 		}
 	}
-	if epoch := epochOf(t, n, f.tokens["bob"]); epoch != f.epoch {
-		t.Errorf("the epoch is %q, want %q", epoch, f.epoch)
-	}
+	wantValidPosition(t, n, f.tokens["bob"], f.epoch, f.statuses[len(f.statuses)-1].Sequence)
 	audit := auditRecords(t, operator, 2)
 	for _, record := range f.audit {
 		if !slices.Contains(audit, record) {
@@ -329,6 +328,19 @@ func auditRecords(t *testing.T, operator jetstream.JetStream, format int) []stri
 		records = append(records, fmt.Sprintf("%s %s", m.Subject, m.Data))
 	}
 	return records
+}
+
+// wantValidPosition checks that a history request of c1 may continue from a position.
+func wantValidPosition(t *testing.T, n *node, token, epoch string, after uint64) {
+	t.Helper()
+	nc, err := n.dial(token)
+	testkit.Must(t, err)
+	defer nc.Close()
+	m, err := nc.Request("edge.c1.history", fmt.Appendf(nil, `{"epoch":%q,"after":%d,"limit":1}`, epoch, after), testkit.WaitLimit)
+	testkit.Must(t, err)
+	if m.Header.Get("Nats-Service-Error") != "" {
+		t.Errorf("sequence %d of epoch %s is rejected: %s", after, epoch, m.Data)
+	}
 }
 
 // epochOf returns the epoch from the reply to a join of c1.

@@ -46,8 +46,8 @@ func TestUpgradeDetectsEarlierPowerCut(t *testing.T) {
 				}
 				stream, err := n.start(t, currentBinary(t)).operator(t).Stream(t.Context(), "STATUS")
 				testkit.Must(t, err)
-				if m := stream.CachedInfo().Config.Metadata; (m[history.EpochKey] != "") != lost || history.WritesLostAt(m).IsZero() == lost {
-					t.Errorf("the metadata is %v, want a new epoch: %t", m, lost)
+				if m := stream.CachedInfo().Config.Metadata; history.WritesLostAt(m).IsZero() == lost {
+					t.Errorf("the metadata is %v, want lost writes: %t", m, lost)
 				}
 			})
 		}
@@ -62,23 +62,4 @@ func changeBootID(t *testing.T, n *node) {
 	testkit.Must(t, err)
 	writeFile(t, marker, strings.Replace(readFile(t, marker), `"boot_id":"`, `"boot_id":"earlier-`, 1))
 	testkit.Must(t, os.Chtimes(marker, info.ModTime(), info.ModTime()))
-}
-
-// Since 0.9, new-epoch leaves a marker for the next start, and so does a clean stop.
-func TestReleasedMarkOfRestoredCopyBeginsNewEpoch(t *testing.T) {
-	t.Parallel()
-	forEachChangeSince(t, "0.9", func(t *testing.T, before, after string) {
-		n := newNode(t).start(t, before)
-		n.cli(t, "conversation", "create", "c1", "--owner", "alice")
-		publishText(t, n.connect(t, "service"), "status.c1.engine", "kept")
-		token := n.token(t, "alice")
-		epoch := epochOf(t, n, token)
-		n.stop(t)
-		n.cli(t, "new-epoch")
-
-		n.start(t, after).awaitStored(t, "kept")
-		if epochOf(t, n, token) == epoch {
-			t.Error("the epoch is unchanged")
-		}
-	})
 }

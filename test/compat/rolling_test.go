@@ -107,9 +107,7 @@ func TestFormat1ClusterMigratesThroughBackup(t *testing.T) {
 	if stored := storedMessages(t, single.operator(t), "STATUS"); len(stored) != len(acked) {
 		t.Errorf("%d statuses were acknowledged, %d are stored", len(acked), len(stored))
 	}
-	if got := epochOf(t, single, token); got != epoch {
-		t.Errorf("the epoch is %q, want %q", got, epoch)
-	}
+	wantValidPosition(t, single, token, epoch, uint64(len(acked)))
 }
 
 // awaitConversation waits until the node lets the user join c1. Any node may have handled its

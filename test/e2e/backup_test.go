@@ -139,7 +139,7 @@ func checkResumeAfterRestore(t *testing.T, s *statuswire, token, seen, ahead str
 	}
 	missed := 0
 	for e = behind.next(); e.text() != text; e = behind.next() {
-		if e["event"] != "status" || epochOf(e["id"]) != epochOf(seen) {
+		if e["event"] != "status" {
 			t.Fatalf("client behind the backup got %v", e)
 		}
 		missed++

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,10 +19,7 @@ import (
 func prepareTruncation(t *testing.T, dataDir string) (cut func()) {
 	t.Helper()
 	blocks, _ := filepath.Glob(filepath.Join(dataDir, "streams/jetstream/STATUS/streams/STATUS/msgs/*.blk"))
-	if len(blocks) != 1 {
-		t.Fatalf("the stream has the blocks %q, want one", blocks)
-	}
-	block := blocks[0]
+	block := slices.MaxFunc(blocks, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
 	info, err := os.Stat(block)
 	testkit.Must(t, err)
 	return func() { testkit.Must(t, os.Truncate(block, info.Size())) }
@@ -39,6 +37,16 @@ func simulateReboot(t *testing.T, dataDir string) {
 	testkit.Must(t, err)
 	testkit.Must(t, os.WriteFile(path, regexp.MustCompile(`"boot_id":"[^"]+"`).ReplaceAll(text, []byte(`"boot_id":"earlier"`)), 0o600))
 	testkit.Must(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
+}
+
+// wantValidPosition checks whether the server accepts a position in the conversation.
+func (p httpPublisher) wantValidPosition(t *testing.T, epoch string, seq uint64, want bool) {
+	t.Helper()
+	path := fmt.Sprintf("/v1/conversations/%s/history?epoch=%s&after=%d", p.conversation, epoch, seq)
+	wantCode := map[bool]int{true: 200, false: 409}[want]
+	if code, body := p.s.get(t, path, p.s.run(t, "token", "--user", "alice")); code != wantCode {
+		t.Fatalf("%s: got %d %s, want %d", path, code, body, wantCode)
+	}
 }
 
 func syncIntervalFlags(t *testing.T, interval string) []string {
@@ -101,29 +109,28 @@ func TestAllTransportsReportResetAfterPowerCut(t *testing.T) {
 	}
 }
 
-func TestOnlyPossibleDataLossChangesEpochAndFailsRuns(t *testing.T) {
+func TestOnlyPossibleLossOfAcknowledgedWritesFailsRuns(t *testing.T) {
 	t.Parallel()
 	type damage func(t *testing.T, dataDir string) (apply func())
 	reboot := func(t *testing.T, dir string) func() { return func() { simulateReboot(t, dir) } }
+	empty := func(t *testing.T, dir string) func() {
+		return func() { testkit.Must(t, os.WriteFile(filepath.Join(dir, "streams/running.seq"), nil, 0o600)) }
+	}
 	for name, c := range map[string]struct {
-		damage             damage
-		always, stop, lost bool
+		damage                    damage
+		always, speed, stop, lost bool
 	}{
-		"kill":                    {damage: func(*testing.T, string) func() { return func() {} }},
-		"stop and reboot":         {damage: reboot, stop: true},
-		"reboot with sync always": {damage: reboot, always: true},
-		"reboot":                  {damage: reboot, lost: true},
-		"block cut":               {damage: prepareTruncation, lost: true},
-		"unsynced files emptied": {lost: true, damage: func(t *testing.T, dir string) func() {
-			return func() { testkit.Must(t, os.WriteFile(filepath.Join(dir, "streams/running.seq"), nil, 0o600)) }
-		}},
+		"kill":                              {damage: func(*testing.T, string) func() { return func() {} }},
+		"stop and reboot":                   {damage: reboot, stop: true},
+		"reboot with sync always":           {damage: reboot, always: true},
+		"reboot":                            {damage: reboot},
+		"reboot with speed":                 {damage: reboot, speed: true, lost: true},
+		"block cut":                         {damage: prepareTruncation, lost: true},
+		"unsynced files emptied":            {damage: empty},
+		"unsynced files emptied with speed": {damage: empty, speed: true, lost: true},
 		"all files rolled back": {lost: true, damage: func(t *testing.T, dir string) func() {
-			streams, saved := filepath.Join(dir, "streams"), t.TempDir()
-			testkit.Must(t, os.CopyFS(saved, os.DirFS(streams)))
-			return func() {
-				testkit.Must(t, os.RemoveAll(streams))
-				testkit.Must(t, os.CopyFS(streams, os.DirFS(saved)))
-			}
+			saved := copyStreams(t, dir)
+			return func() { putCopyBack(t, dir, saved) }
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -131,10 +138,13 @@ func TestOnlyPossibleDataLossChangesEpochAndFailsRuns(t *testing.T) {
 			if c.always {
 				flags = syncIntervalFlags(t, "always")
 			}
+			if c.always || c.speed {
+				flags = append(flags, "--config", settingsFile(t, "sync_before_reply: false\n"))
+			}
 			p := newHTTPPublisher(t, startStatuswire(t, flags...), "c1")
 			p.mustRun(t, "PUT", "r", "")
 			p.post(t, deltaOf("r", "Do "))
-			_, _, before := p.texts(t)
+			_, kept, epoch := p.texts(t)
 			apply := c.damage(t, p.s.DataDir)
 			p.post(t, deltaOf("r", "NOT "))
 			if c.stop {
@@ -144,10 +154,7 @@ func TestOnlyPossibleDataLossChangesEpochAndFailsRuns(t *testing.T) {
 			apply()
 
 			p.s = startStatuswireIn(t, p.s.DataDir)
-			_, _, after := p.texts(t)
-			if (after != before) != c.lost {
-				t.Fatalf("the epoch went from %s to %s", before, after)
-			}
+			p.wantValidPosition(t, epoch, kept, true)
 			if run := p.mustRun(t, "GET", "r", ""); c.lost && run.State != status.RunFailed {
 				t.Errorf("the run is %s, want failed", run.State)
 			} else if !c.lost {
@@ -156,11 +163,10 @@ func TestOnlyPossibleDataLossChangesEpochAndFailsRuns(t *testing.T) {
 			}
 
 			p.mustRun(t, "PUT", "next", "")
+			_, kept, epoch = p.texts(t)
 			p.s.Kill()
 			p.s = startStatuswireIn(t, p.s.DataDir, "--config", settingsFile(t, "retention { max_per_subject: 20000 }\n"))
-			if _, _, again := p.texts(t); again != after {
-				t.Errorf("a kill and a new setting changed the epoch from %s to %s", after, again)
-			}
+			p.wantValidPosition(t, epoch, kept, true)
 			if run := p.mustRun(t, "GET", "next", ""); run.State != status.RunRunning {
 				t.Errorf("a later run is %s after a kill", run.State)
 			}

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -11,34 +12,30 @@ import (
 	"github.com/statuswire/statuswire/status"
 )
 
-func TestClusterEpochChangesWhenMajorityLosesPower(t *testing.T) {
+func TestClusterFailsRunsWhenMajorityLosesPower(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
 	p := newHTTPPublisher(t, c.Nodes[2].statuswire, "c1")
 	for i, step := range []struct {
-		killed, rebooted, restored int
-		lost                       bool
+		killed, rebooted int
+		lost, reset      bool
 	}{
 		{killed: 1, rebooted: 1},
 		{killed: 3},
 		{killed: 3, rebooted: 1},
 		{killed: 3, rebooted: 3, lost: true},
 		{killed: 3, rebooted: 3, lost: true},
-		{killed: 2, rebooted: 2, lost: true},
-		{killed: 3, restored: 3, lost: true},
+		{killed: 2, rebooted: 2, lost: true, reset: true},
 		{killed: 3},
 	} {
 		run := fmt.Sprint("r", i)
 		p.mustRun(t, "PUT", run, `{"timeout":"10m"}`)
-		_, _, before := p.texts(t)
+		_, seq, before := p.texts(t)
 		for _, n := range c.Nodes[:step.killed] {
 			n.Kill()
 		}
 		for _, n := range c.Nodes[:step.rebooted] {
 			simulateReboot(t, n.DataDir)
-		}
-		for _, n := range c.Nodes[:step.restored] {
-			n.run(t, "new-epoch")
 		}
 		for _, n := range c.Nodes[:step.killed] {
 			n.start(t)
@@ -49,10 +46,60 @@ func TestClusterEpochChangesWhenMajorityLosesPower(t *testing.T) {
 			if got := p.mustRun(t, "GET", run, "").State; (got == status.RunFailed) != step.lost {
 				t.Errorf("%+v: the run is %s on %s", step, got, n.Name)
 			}
-			if _, _, after := p.texts(t); (after != before) != step.lost {
+			if _, _, after := p.texts(t); (after != before) != (step.killed == 3 || step.reset) {
 				t.Fatalf("%+v: the epoch went from %s to %s on %s", step, before, after, n.Name)
 			}
+			p.wantValidPosition(t, before, seq, !step.reset)
 		}
+	}
+}
+
+func TestClusterRefusesOldCopyOfOneNodeButNotOfAll(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	p := newHTTPPublisher(t, c.Nodes[2].statuswire, "c1")
+	publishTexts(t, p.s, "status.c1.engine", "kept")
+	_, kept, keptEpoch := p.texts(t)
+	var copies []string // from different moments
+	for _, n := range c.Nodes {
+		testkit.Must(t, n.Stop())
+		copies = append(copies, copyStreams(t, n.DataDir))
+		n.start(t)
+		c.awaitReady(t)
+	}
+	p.s = c.Nodes[2].statuswire
+	publishTexts(t, p.s, "status.c1.engine", "undone")
+	_, undone, undoneEpoch := p.texts(t)
+
+	old := c.Nodes[0]
+	testkit.Must(t, old.Stop())
+	putCopyBack(t, old.DataDir, copies[0])
+	for range 2 {
+		old.start(t)
+		if err := old.waitReady(); err == nil {
+			t.Fatal("the old copy has started")
+		}
+		wantContains(t, "the log", old.Log(), "is an old copy", "Delete the directory "+filepath.Join(old.DataDir, "streams"))
+	}
+	testkit.Must(t, os.RemoveAll(filepath.Join(old.DataDir, "streams")))
+	old.start(t)
+	c.awaitReady(t)
+	p.s = old.statuswire
+	p.wantTexts(t, "kept", "undone")
+
+	for i, n := range c.Nodes {
+		n.Kill()
+		putCopyBack(t, n.DataDir, copies[i])
+	}
+	for _, n := range c.Nodes {
+		n.start(t)
+	}
+	c.awaitReady(t)
+	publishTexts(t, old.statuswire, "status.c1.engine", "new", "newer")
+	for _, n := range c.Nodes {
+		p.s = n.statuswire
+		p.wantValidPosition(t, keptEpoch, kept, true)
+		p.wantValidPosition(t, undoneEpoch, undone, false)
 	}
 }
 
@@ -90,13 +137,13 @@ func TestClusterSyncsAccessRemovalOnMajority(t *testing.T) {
 	}
 }
 
-func TestRemovedStatusesDoNotChangeEpoch(t *testing.T) {
+func TestRemovedStatusesKeepPositions(t *testing.T) {
 	t.Parallel()
 	config := settingsFile(t, "retention { max_age: \"1m\" }\n")
 	p := newHTTPPublisher(t, startStatuswire(t, "--config", config), "c1")
 	backup := filepath.Join(t.TempDir(), "backup")
 	p.s.run(t, "backup", backup)
-	for name, remove := range map[string]func(){
+	for _, remove := range map[string]func(){
 		"restore": func() { p.s.run(t, "restore", "--replace", backup) },
 		"deletion": func() {
 			p.s.run(t, "conversation", "delete", "c1")
@@ -107,12 +154,10 @@ func TestRemovedStatusesDoNotChangeEpoch(t *testing.T) {
 		},
 	} {
 		publishTexts(t, p.s, "status.c1.engine", "one", "two")
-		_, _, before := p.texts(t)
+		_, seq, before := p.texts(t)
 		remove()
 		p.s.Kill()
 		p.s = startStatuswireIn(t, p.s.DataDir, "--config", config)
-		if _, _, after := p.texts(t); after != before {
-			t.Errorf("a kill after %s changed the epoch", name)
-		}
+		p.wantValidPosition(t, before, seq, true)
 	}
 }

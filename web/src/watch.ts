@@ -38,6 +38,8 @@ export class Watch {
   #runs: RunsWatch | undefined;
   /** Where it began, and how far each category has come since. */
   #place: Place | undefined;
+  /** The latest that has begun. It learns the epoch of each start of the server. */
+  #subscription: Subscription | undefined;
   /**
    * Category that is off → what has come of it all the same, as a switch takes a while to reach
    * the server. The subscription brings nothing twice, so it waits here until the category is on.
@@ -61,7 +63,7 @@ export class Watch {
   }
 
   get place(): Place | undefined {
-    return this.#place;
+    return this.#place && { ...this.#place, epoch: this.#subscription?.place.epoch ?? this.#place.epoch };
   }
 
   switch(name: string, on: boolean): void {
@@ -177,7 +179,7 @@ export class Watch {
   #subscribe(categories: readonly string[]): Feed {
     const leaving = new AbortController();
     const begun = this.#conversation.subscribe(categories, {
-      from: this.#place ?? null,
+      from: this.place ?? null,
       onStatus: (status) => this.#take(status),
       onTruncated: ({ reason }) => {
         if (reason === "reset") {
@@ -195,7 +197,7 @@ export class Watch {
       onEnd: (error) => error && this.#failed(error),
       signal: leaving.signal,
     });
-    begun.catch(() => {});
+    begun.then((subscription) => (this.#subscription = subscription)).catch(() => {});
     return { begun, end: () => leaving.abort() };
   }
 
@@ -244,7 +246,7 @@ export class Watch {
   #failed(error: unknown): void {
     if (isLoss(this.#client, error)) {
       this.#feed?.end();
-      this.#place = undefined;
+      this.#place = this.#subscription = undefined;
       this.#forget();
     }
     this.#feed = undefined;

@@ -8,6 +8,8 @@ const badRequest = 20101;
 const maxCharacters = 8 << 20;
 
 export interface HistoryQuery {
+  readonly epoch?: string;
+  readonly after?: number;
   readonly seen?: Readonly<Record<string, number>>;
   readonly categories?: readonly string[];
   readonly limit?: number;
@@ -37,6 +39,7 @@ export async function* historyOf(
   const parameters = new URLSearchParams(Object.entries(others).map(([name, value]) => [name, `${value}`]));
   if (categories.length > 0) parameters.set("categories", categories.join());
   const size = new PageSize(memory.hasBrokenOff);
+  const highest = Math.max(0, ...Object.values(seen));
   let count = 0;
   let characters = 0;
   let gap: number | undefined;
@@ -50,6 +53,13 @@ export async function* historyOf(
     memory.hasBrokenOff = end === undefined;
     if (end === undefined) throw new Error("the history broke off");
     size.end(end);
+    const epoch = parameters.get("epoch") ?? end.epoch;
+    if (epoch !== end.epoch && highest > (others.after ?? 0)) {
+      // HTTP has no `seen`, so the server has not judged that yet.
+      const judged = parsePage(await read(new URLSearchParams({ epoch, after: `${highest}`, limit: "1" })));
+      if (judged.error !== undefined) return yield refusalOf(judged.error);
+      if (judged.end === undefined) throw new Error("the history broke off");
+    }
     gap = end.truncated ?? gap;
     if (end.deleted !== undefined) notices["Status-Deleted"] = `${end.deleted}`;
     if (end.older) notices["Status-Older"] = "true";

@@ -58,6 +58,12 @@ export class Polls implements Following {
     const query = new URLSearchParams({ ...this.#place, limit: `${this.#size.begin()}`, ...(this.#categories === undefined ? {} : { categories: this.#categories.join() }) });
     const { lines, end } = (await this.#ask(signal, `/history?${query}`, parsePage)) ?? {};
     if (signal.aborted) return;
+    if (end !== undefined && end.epoch !== this.#place?.epoch) {
+      // Live statuses do not name their epoch, so the client has to learn it from the history.
+      this.stop();
+      this.#takers.lost();
+      return;
+    }
     // One that broke off is asked for again as a whole.
     if (end !== undefined) {
       this.#size.end(end);

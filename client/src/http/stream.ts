@@ -21,7 +21,7 @@ export interface StreamTakers {
   /** More of a reply has arrived, which the answer to a ping may be waiting for. */
   progress(): void;
   refused(why: Refused): void;
-  /** It has ended without a word, or is of other data than before. */
+  /** It has ended without a word, or the server has started again. */
   lost(): void;
 }
 

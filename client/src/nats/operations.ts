@@ -21,7 +21,7 @@ export const version = "0.10.0";
 
 // Release 0.9 sends the notice of a deletion only with `deletions`.
 export function connect({ name, token }: Login): string {
-  const fields = { lang: "statuswire", version, name, auth_token: token, verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true };
+  const fields = { lang: "statuswire", version, name, auth_token: token, verbose: false, pedantic: false, protocol: 1, headers: true, no_responders: true, split_replies: true, deletions: true, epochs: true };
   return `CONNECT ${JSON.stringify(fields)}${end}`;
 }
 

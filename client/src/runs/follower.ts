@@ -454,7 +454,7 @@ export class RunFollower extends Tracker {
     const { signal } = this.#beginLoading();
     let isComplete = true;
     const after = {
-      ...this.#place,
+      epoch: this.epoch ?? this.#place.epoch,
       after: this.#appended.size > 0 ? Math.min(...this.#appended.values()) : this.#place.after,
       seen: Object.fromEntries(this.#appended),
     };

@@ -153,6 +153,11 @@ export abstract class Tracker implements Standing {
     return this.#following !== undefined;
   }
 
+  /** The epoch of the statuses that the subscription delivers. */
+  protected get epoch(): string | undefined {
+    return this.#following?.place?.epoch;
+  }
+
   /** Subscribes after a place, or with the last status of each category. */
   protected subscribe(categories: readonly string[] | undefined, from?: Place): void {
     const changed = (): void => {

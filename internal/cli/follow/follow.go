@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/worker/apiclient"
 	"github.com/statuswire/statuswire/status"
 )
@@ -153,7 +154,7 @@ func (f *follower) readPage(ctx context.Context) (more bool, err error) {
 	}
 	p, err := f.Source.history(ctx, q)
 	if errors.Is(err, status.ErrAheadOfStream) && f.epoch != "" {
-		f.reset("")
+		f.reset()
 		return true, nil
 	}
 	if err != nil {
@@ -176,6 +177,11 @@ func (f *follower) readPage(ctx context.Context) (more bool, err error) {
 // position returns the sequence up to which a category is printed.
 func (f *follower) position(category string) uint64 { return max(f.after, f.seen[category]) }
 
+// highest returns the highest sequence of any category.
+func (f *follower) highest() uint64 {
+	return streampos.Position{After: f.after, Seen: f.seen}.Highest()
+}
+
 func (f *follower) printOnce(ctx context.Context, e entry) error {
 	category := parseFields(e.Status).text("category")
 	if e.Seq <= f.position(category) {
@@ -193,9 +199,9 @@ func (f *follower) gap() {
 	f.Warn(errors.New("statuses may be missing: the server no longer stores them"))
 }
 
-func (f *follower) reset(epoch string) {
+func (f *follower) reset() {
 	f.after = 0
-	f.epoch = epoch
+	f.epoch = ""
 	clear(f.seen)
 	f.Printer.gap(true)
 	f.Warn(errors.New("the server's data was reset: continuing from its beginning"))

@@ -86,7 +86,11 @@ func readHistory(body io.Reader) (page, error) {
 }
 
 func (s *httpSource) live(ctx context.Context, f *follower) error {
-	header := http.Header{"Last-Event-Id": {cmp.Or(s.lastEventID, fmt.Sprintf("%d-%s", f.after, f.epoch))}}
+	id := cmp.Or(s.lastEventID, fmt.Sprintf("%d-%s", f.after, f.epoch))
+	if f.epoch == "" { // after a reset
+		id = "0"
+	}
+	header := http.Header{"Last-Event-Id": {id}}
 	return s.get(ctx, "/events", header, func(body io.Reader) error {
 		f.offline = false
 		return s.readEvents(ctx, body, f)
@@ -100,7 +104,9 @@ func (s *httpSource) readEvents(ctx context.Context, body io.Reader, f *follower
 		}
 		switch event.Type {
 		case "truncated":
-			f.gap()
+			if err := s.reportLoss(ctx, f); err != nil {
+				return err
+			}
 		case "error":
 			// A grant can expire before its token does. The next login decides.
 			if refusal := status.ErrorOf([]byte(event.Data)); refusal != nil && !errors.Is(refusal, status.ErrExpired) {
@@ -116,14 +122,28 @@ func (s *httpSource) readEvents(ctx context.Context, body io.Reader, f *follower
 	return errClosed
 }
 
+// reportLoss asks whether a gap is a reset, because the event is the same for both.
+func (s *httpSource) reportLoss(ctx context.Context, f *follower) error {
+	_, err := s.history(ctx, query{Epoch: f.epoch, After: f.highest(), Last: 1})
+	switch {
+	case errors.Is(err, status.ErrAheadOfStream):
+		f.reset()
+	case err != nil:
+		return err
+	default:
+		f.gap()
+	}
+	return nil
+}
+
 func (s *httpSource) deliver(ctx context.Context, event sse.Event, f *follower) error {
 	number, rest, _ := strings.Cut(event.LastEventID, "-")
 	seq, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {
 		return fmt.Errorf("invalid event id %s", status.Quote(event.LastEventID))
 	}
-	if epoch, _, _ := strings.Cut(rest, "-"); epoch != "" && epoch != f.epoch {
-		f.reset(epoch)
+	if epoch, _, _ := strings.Cut(rest, "-"); epoch != "" {
+		f.epoch = epoch // the server has reported a reset, if there was one
 	}
 	return f.printOnce(ctx, entry{seq, json.RawMessage(event.Data)})
 }

@@ -11,6 +11,9 @@ import (
 // topics of the old stream are therefore ended. A client that reconnects has a position from
 // the old epoch and is notified of the gap.
 //
+// A new start ends them too, because their clients must learn its epoch. That happens to a node that
+// keeps running while those with the stream restart. The clients' positions are judged when they resume.
+//
 // A restored backup may keep the epoch. The topics then go on, because the sequences do, but their
 // replay caches have statuses that the restore has undone.
 
@@ -25,28 +28,33 @@ func (f *Fanout) checkEpoch() recovery.StreamState {
 	if err != nil || state.Epoch == "" {
 		return recovery.StreamState{} // the periodic checks log a stream that is unavailable
 	}
-	epoch := state.Epoch
 	if f.set.stream.replaced.Load() {
 		f.set.suspendCaches("")
 		f.set.stream.replaced.Store(false)
 	}
 	f.set.resumeCaches(purged, state.Last)
-	topics, changed := f.set.checks.takeUnverified(epoch)
+	topics, changed := f.set.checks.takeUnverified(state.Epoch)
 	if changed {
 		topics = f.set.storedUpstreams()
 	}
 	var old []*upstream
 	for _, t := range topics {
-		if t.IsFromOtherEpoch(epoch) && f.set.detach(t) {
+		if t.IsFromOtherEpoch(state) && f.set.detach(t) {
 			old = append(old, t)
 		}
 	}
 	if len(old) == 0 {
 		return state
 	}
-	f.opts.Logger.Error("status stream was re-created; ending its subscriptions", "topics", len(old))
+	reason := "what was stored on %q meanwhile could not be read: subscribe again and read the history"
+	if state.Starts.Lists(old[0].Epoch()) {
+		f.opts.Logger.Info("a new epoch has begun; ending the subscriptions, so that they resume in it", "topics", len(old))
+	} else {
+		f.opts.Logger.Error("status stream was re-created; ending its subscriptions", "topics", len(old))
+		reason = "statuses of %q are missing, as the server's data was reset: subscribe again and read the history"
+	}
 	for _, t := range old {
-		t.Retire(fmt.Sprintf("statuses of %q are missing, as the server's data was reset: subscribe again and read the history", t.Subject()))
+		t.Retire(fmt.Sprintf(reason, t.Subject()))
 	}
 	return state
 }

@@ -88,7 +88,7 @@ func (s *upstreamSet) startRestored(ctx context.Context, all []*pendingRestore) 
 			return err
 		}
 	}
-	from, to := missedRange(all, state.Epoch)
+	from, to := missedRange(all, state)
 	stored, err := s.readRange(ctx, from, to)
 	if err != nil {
 		return err
@@ -129,9 +129,9 @@ func (s *upstreamSet) readLastSequences(state recovery.StreamState, batch []*pen
 
 // missedRange returns the range of stream sequences that contains the missed statuses, limited
 // to the newest maxRestored. It returns zeros if nothing was missed.
-func missedRange(all []*pendingRestore, epoch string) (from, to uint64) {
+func missedRange(all []*pendingRestore, state recovery.StreamState) (from, to uint64) {
 	for _, r := range all {
-		if r.pos.Epoch != epoch {
+		if state.Starts.Renew(r.pos).Epoch != state.Epoch {
 			continue // replayed from the stream, with a truncation notice
 		}
 		for subject, seq := range r.Last {

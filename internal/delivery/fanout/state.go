@@ -123,7 +123,7 @@ func (s *upstreamSet) lastState() (last recovery.StreamState, fresh bool, err er
 // assumedState returns a conservative state for a stream that was read up to upTo since it last
 // reported one. It treats the stream as empty, because what retention has removed is unknown.
 func assumedState(lastValid recovery.StreamState, upTo uint64) recovery.StreamState {
-	return recovery.StreamState{Epoch: lastValid.Epoch, First: upTo + 1, Last: upTo, PerSubject: lastValid.PerSubject}
+	return recovery.StreamState{Epoch: lastValid.Epoch, Starts: lastValid.Starts, First: upTo + 1, Last: upTo, PerSubject: lastValid.PerSubject}
 }
 
 // errStreamRecreated means that the epoch changed between two reads.

@@ -73,9 +73,10 @@ type Search interface {
 
 // StreamState is the state that the stream reports.
 type StreamState struct {
-	Epoch       string // identifies the instance of the stream; empty if unknown
-	First, Last uint64 // first retained and last assigned sequence
-	PerSubject  int    // maximum statuses retained per subject; ≤ 0 means unlimited
+	Epoch       string            // names the current start; empty if unknown
+	Starts      *streampos.Starts // nil if unknown
+	First, Last uint64            // first retained and last assigned sequence
+	PerSubject  int               // maximum statuses retained per subject; ≤ 0 means unlimited
 
 	// Created changes with every restore from a backup, even one that keeps the epoch.
 	Created time.Time
@@ -115,7 +116,7 @@ type Span struct {
 }
 
 // ErrAheadOfStream is returned by a Replay whose position is above the stream's last sequence
-// or from another epoch.
+// or is rejected by the list of starts.
 var ErrAheadOfStream = errors.New("position does not belong to the current stream")
 
 // ErrReplicaBehind means that a read was served by a replica that lacks statuses which this

@@ -193,7 +193,7 @@ func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosit
 	if h.page.Epoch, err = a.history.Epoch(ctx); err != nil {
 		return 0, err
 	}
-	if known := cmp.Or(from.Epoch, h.query.Place.Epoch); known != "" && known != h.page.Epoch {
+	if known := cmp.Or(from.Epoch, h.query.Place.Epoch); known != "" && !a.history.Starts().Accepts(known, max(from.Seq, h.query.Place.After+1)-1) {
 		return 0, history.ErrAheadOfStream
 	}
 	subject := status.ConversationSubjects(h.query.Conversation)

@@ -110,8 +110,8 @@ func TestRestoreIntoNewInstallation(t *testing.T) {
 		t.Errorf("the %d restored statuses differ from the %d saved", len(got), len(statuses))
 	}
 	state := current.state(t)
-	if state.Epoch != epoch || state.First != 1 || state.Last <= 5000 {
-		t.Errorf("want epoch %s and a last sequence above 5000, got %+v", epoch, state)
+	if !state.Starts.Accepts(epoch, state.Last) || state.Starts.Accepts(epoch, state.Last+1) || state.First != 1 || state.Last <= 5000 {
+		t.Errorf("want epoch %s to be valid up to a last sequence above 5000, got %+v", epoch, state)
 	}
 	current.publish(t, 1)
 	if all := current.messages(t, engine.StreamStatus); all[len(all)-1].Sequence != state.Last+1 {
@@ -155,7 +155,7 @@ func TestRestoreOverwritesDataOnlyWithReplace(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "would replace 150 statuses and 2 conversations on this server") {
 		t.Fatalf("restore without replace: %v", err)
 	}
-	if current := i.state(t); current != before {
+	if current := i.state(t); !reflect.DeepEqual(current, before) {
 		t.Errorf("the rejected restore changed the stream from %+v to %+v", before, current)
 	}
 	if err := i.restore(t, file, true); err != nil {
@@ -186,7 +186,7 @@ func TestRestoredEpochSurvivesRestart(t *testing.T) {
 	}
 	before := current.state(t)
 	enginetest.Stop(t, e)
-	if again := serve(t, enginetest.Start(t, opts), set).state(t); again != before || again.Epoch != old.state(t).Epoch {
+	if again := serve(t, enginetest.Start(t, opts), set).state(t); !reflect.DeepEqual(again, before) || again.Starts.Stream() != old.state(t).Epoch {
 		t.Errorf("%+v before, %+v after", before, again)
 	}
 }

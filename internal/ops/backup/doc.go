@@ -8,7 +8,7 @@
 // accepts only files that this installation signed, so audit records cannot be forged, and
 // restores each stream by a fixed rule:
 //
-//	STATUS               as in the file, with its epoch; new sequences continue after the
+//	STATUS               as in the file, with its starts; new sequences continue after the
 //	                     highest one ever issued (sequence.go)
 //	AUDIT, AUDIT_ADMIN   the file's records, followed by those written since
 //	RUNS, directory      as in the file

@@ -110,7 +110,9 @@ func (d *download) addStream(ctx context.Context, w *writer, name string) error 
 		if err != nil {
 			return err
 		}
-		entry.Epoch = history.EpochOf(info.Created, info.Config.Metadata)
+		starts := history.StartsOf(info.Created, info.Config.Metadata)
+		entry.Epoch = starts.Current()
+		entry.Starts = starts.String()
 	}
 	return w.addStream(entry, func(to io.Writer) (snapshot.State, error) { return d.takeSnapshot(ctx, nc, name, to) })
 }

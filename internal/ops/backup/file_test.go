@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
@@ -131,7 +132,7 @@ func TestRestoreRejectsInvalidFileWithoutChanges(t *testing.T) {
 			if !errors.Is(err, status.ErrBadRequest) || !strings.Contains(err.Error(), c.want.Error()) {
 				t.Errorf("%v, want %v", err, c.want)
 			}
-			if current := i.state(t); current != before {
+			if current := i.state(t); !reflect.DeepEqual(current, before) {
 				t.Errorf("the stream changed from %+v to %+v", before, current)
 			}
 		})
@@ -154,7 +155,7 @@ func TestFailedRestoreRollsBackStream(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "AUDIT_ADMIN restored, STATUS and later streams are unchanged") {
 		t.Errorf("%v", err)
 	}
-	if current := i.state(t); current != before {
+	if current := i.state(t); !reflect.DeepEqual(current, before) {
 		t.Errorf("the stream changed from %+v to %+v", before, current)
 	}
 	i.store(t, natsconf.ComponentBroadcaster, &nats.Msg{Subject: "ingest.c1.engine"})

@@ -37,7 +37,8 @@ type Manifest struct {
 // Stream is the manifest entry of one stream.
 type Stream struct {
 	Name     string    `json:"name"`
-	Epoch    string    `json:"epoch,omitempty"` // only for STATUS; see internal/store/history
+	Epoch    string    `json:"epoch,omitempty"`  // only for STATUS: the current one
+	Starts   string    `json:"starts,omitempty"` // only for STATUS; see streampos.Starts
 	Messages uint64    `json:"messages"`
 	First    uint64    `json:"first_seq"`
 	Last     uint64    `json:"last_seq"`

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	runjournal "github.com/statuswire/statuswire/internal/runs/journal"
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
@@ -44,10 +45,11 @@ func backupStreams() []streamSpec {
 
 // restorer restores the streams of a backup file.
 type restorer struct {
-	conns  conns
-	dir    string // for copies of replaced streams
-	file   *File
-	report func(stream string)
+	conns    conns
+	dir      string // for copies of replaced streams
+	file     *File
+	epochKey []byte // signs a new epoch
+	report   func(stream string)
 	// onReplacing is Deps.OnReplacing.
 	onReplacing func(stream string)
 
@@ -224,18 +226,22 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 		if err := r.readDeletions(ctx); err != nil {
 			return errors.Join(err, sw.reopen(ctx))
 		}
-		epoch := s.Epoch
+		savedLast := state.Last
+		starts := streampos.ParseStarts(s.Starts, s.Epoch)
 		live := uint64(0)
-		if epoch == sw.Epoch() {
+		if sw.Starts.Accepts(s.Epoch, savedLast) && savedLast <= sw.State.Last { // the old stream continues the file
+			starts = sw.Starts
 			live = sw.State.Last
 		}
-		last, keepEpoch := lastSequenceAfterRestore(state, live, time.Since(r.file.Manifest.Time))
-		if !keepEpoch {
-			epoch = ""
+		last, skips := lastSequenceAfterRestore(state, live, time.Since(r.file.Manifest.Time))
+		if !skips {
+			last = savedLast
 		}
-		savedLast := state.Last
+		if live == 0 || !skips { // clients may have later sequences than last
+			starts = starts.Append(last, !skips, time.Now(), r.epochKey)
+		}
 		var events []snapshot.Message
-		if live > savedLast && keepEpoch {
+		if live > savedLast && skips {
 			var err error
 			if events, err = r.deletionEvents(sw, savedLast); err != nil {
 				return errors.Join(err, sw.reopen(ctx))
@@ -247,7 +253,7 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 			state.First = last + 1
 		}
 		sourceHeader := []byte("\n" + ingest.HeaderSource + ":")
-		return sw.Put(ctx, epoch, state, func(w *snapshot.Writer) error {
+		return sw.Put(ctx, starts, state, func(w *snapshot.Writer) error {
 			return each(func(m snapshot.Message) error {
 				r.hasExternalStatuses = r.hasExternalStatuses || bytes.Contains(m.Header, sourceHeader)
 				if m.Sequence <= savedLast && r.filter.OmitsStatus(m) {

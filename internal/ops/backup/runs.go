@@ -89,7 +89,7 @@ func (r *restorer) putRuns(ctx context.Context, sw *swap, s Stream) error {
 	if err != nil {
 		return errors.Join(err, sw.reopen(ctx))
 	}
-	return sw.Put(ctx, "", state, func(w *snapshot.Writer) error { return runjournal.Restore(each, r.keepRunsOpen, w.Write) })
+	return sw.Put(ctx, nil, state, func(w *snapshot.Writer) error { return runjournal.Restore(each, r.keepRunsOpen, w.Write) })
 }
 
 // withBookmark adds an empty bookmark to a backup of release 0.7, which has none. It tells the reader of the

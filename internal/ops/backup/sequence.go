@@ -18,14 +18,14 @@ const (
 )
 
 // lastSequenceAfterRestore returns the sequence after which a restored stream continues, and
-// whether it keeps its epoch.
+// whether it can skip the sequences that clients may have.
 //
 // Statuses stored after the backup are lost, but clients still hold their sequences. If those
 // were reused, a reconnecting client would silently miss the new statuses, so they are skipped.
 // If the original stream still exists, live is its last sequence. Otherwise the gap is twice
-// the number estimated from the stream's earlier rate. If the gap would be too large, the
-// stream gets a new epoch, and clients are told that the data was reset.
-func lastSequenceAfterRestore(s snapshot.State, live uint64, age time.Duration) (last uint64, keepEpoch bool) {
+// the number estimated from the stream's earlier rate. If the gap would be too large, there
+// is none, and the clients that have those sequences are told that the data was reset.
+func lastSequenceAfterRestore(s snapshot.State, live uint64, age time.Duration) (last uint64, skips bool) {
 	if live > 0 {
 		return max(s.Last, live), max(s.Last, live)-s.Last <= maxSkippedSequences
 	}

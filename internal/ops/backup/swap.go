@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
 	"os"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
@@ -32,7 +32,8 @@ const (
 // stream to writes and copies it to a file, Put writes a journal and replaces the stream, and
 // End removes both files. After a crash, resumeSwaps restores each copy that has a journal.
 type swap struct {
-	State snapshot.State // of the old stream
+	State  snapshot.State    // of the old stream
+	Starts *streampos.Starts // of the old stream
 
 	nc             *nats.Conn
 	js             jetstream.JetStream
@@ -52,8 +53,8 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	if err != nil {
 		return nil, err
 	}
-	s := &swap{nc: nc, js: js, config: info.Config}
-	s.config.Metadata = withEpoch(info.Config.Metadata, history.EpochOf(info.Created, info.Config.Metadata))
+	s := &swap{nc: nc, js: js, config: info.Config, Starts: history.StartsOf(info.Created, info.Config.Metadata)}
+	s.config.Metadata = history.WithStarts(info.Config.Metadata, s.Starts)
 	if err := s.closeStream(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("close the stream %s: %w", name, err), s.reopen(ctx))
 	}
@@ -90,29 +91,13 @@ func (s *swap) eachOldAfter(after time.Time, f func(snapshot.Message) error) err
 	})
 }
 
-// Epoch returns the epoch of the old stream.
-func (s *swap) Epoch() string { return s.config.Metadata[history.EpochKey] }
-
-// withEpoch returns a copy of metadata with the given epoch, or with none if epoch is "".
-func withEpoch(metadata map[string]string, epoch string) map[string]string {
-	metadata = maps.Clone(metadata)
-	delete(metadata, history.EpochKey)
-	if epoch != "" {
-		if metadata == nil {
-			metadata = map[string]string{}
-		}
-		metadata[history.EpochKey] = epoch
-	}
-	return metadata
-}
-
-// Put creates the new stream. On failure the old stream is restored, unless the error is
-// errRollbackFailed.
-func (s *swap) Put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
+// Put creates the new stream. Without starts, it accepts no earlier position. On failure the old
+// stream is restored, unless the error is errRollbackFailed.
+func (s *swap) Put(ctx context.Context, starts *streampos.Starts, state snapshot.State, write func(*snapshot.Writer) error) error {
 	if err := s.writeJournal(); err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
-	return s.put(ctx, epoch, state, write)
+	return s.put(ctx, starts, state, write)
 }
 
 // PutBefore is like Put, but appends the old stream's messages that were stored after since.
@@ -121,7 +106,7 @@ func (s *swap) PutBefore(ctx context.Context, since time.Time, state snapshot.St
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
-	return s.Put(ctx, "", state, write)
+	return s.Put(ctx, nil, state, write)
 }
 
 // appendNewer extends state and write with the old stream's messages that were stored after
@@ -151,9 +136,9 @@ func (s *swap) appendNewer(since time.Time, state snapshot.State, write func(*sn
 	}, err
 }
 
-func (s *swap) put(ctx context.Context, epoch string, state snapshot.State, write func(*snapshot.Writer) error) error {
+func (s *swap) put(ctx context.Context, starts *streampos.Starts, state snapshot.State, write func(*snapshot.Writer) error) error {
 	config := s.config
-	config.Metadata = withEpoch(config.Metadata, epoch)
+	config.Metadata = history.WithStarts(config.Metadata, starts)
 	err := s.replace(ctx, config, state, write)
 	if err == nil {
 		return nil

@@ -22,7 +22,7 @@ func TestNodeWithEmptyDataDirJoinsAfterRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Put(t.Context(), "", snapshot.State{First: 1}, func(*snapshot.Writer) error { return nil }); err != nil {
+	if err := s.Put(t.Context(), nil, snapshot.State{First: 1}, func(*snapshot.Writer) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.End(); err != nil {

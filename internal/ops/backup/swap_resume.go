@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/snapshot"
 )
@@ -25,13 +26,14 @@ const journalSuffix = ".note"
 type journal struct {
 	Stream string    `json:"stream"`
 	Epoch  string    `json:"epoch"`
+	Starts string    `json:"starts,omitempty"`
 	Time   time.Time `json:"time"` // messages stored later are not in the copy
 }
 
 // writeJournal writes the journal and syncs it and the copy to disk. It must be called before
 // the stream is deleted.
 func (s *swap) writeJournal() error {
-	text, err := json.Marshal(journal{s.config.Name, s.Epoch(), time.Now()})
+	text, err := json.Marshal(journal{s.config.Name, s.Starts.Current(), s.Starts.String(), time.Now()})
 	if err != nil {
 		return err
 	}
@@ -107,11 +109,11 @@ func (j journal) rollBack(ctx context.Context, nc *nats.Conn, copyPath string) (
 	if err != nil {
 		return errors.Join(err, s.reopen(ctx))
 	}
-	epoch := j.Epoch
+	starts := streampos.ParseStarts(j.Starts, j.Epoch)
 	if state.Last > original.Last {
-		epoch = "" // the appended messages were renumbered
+		starts = nil // the appended messages were renumbered
 	}
-	if err := s.put(ctx, epoch, state, write); err != nil {
+	if err := s.put(ctx, starts, state, write); err != nil {
 		return fmt.Errorf("roll back the stream %s: %w", j.Stream, err)
 	}
 	return nil

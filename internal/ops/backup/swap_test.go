@@ -78,7 +78,7 @@ func putAndCrash(t *testing.T, s *backup.Swap, e *engine.Engine) error {
 	t.Helper()
 	const messageBytes = 64 << 10
 	n := uint64(runtime.GOMAXPROCS(0)+2) * (2 << 20) / messageBytes // more than the compressor buffers
-	return s.Put(t.Context(), "", snapshot.State{Messages: n, First: 1, Last: n}, func(w *snapshot.Writer) error {
+	return s.Put(t.Context(), nil, snapshot.State{Messages: n, First: 1, Last: n}, func(w *snapshot.Writer) error {
 		data, old := make([]byte, messageBytes), time.Now().Add(-time.Hour)
 		for sequence := range n {
 			rand.Read(data) // incompressible

@@ -128,6 +128,9 @@ func (u *upload) run(ctx context.Context) error {
 		unloadRuns: s.deps.UnloadRuns, keepRunsOpen: u.opts.KeepRunsOpen,
 	}
 	if err == nil {
+		r.epochKey, err = s.deps.Issuer.Seed()
+	}
+	if err == nil {
 		err = r.prepare(ctx, u.opts.BringBack)
 	}
 	if err == nil && u.authorize != nil {

@@ -39,7 +39,7 @@ x-anchors:
   - &category {$ref: "#/components/schemas/Category"}
   - &categories {type: array, items: *category}
   - &users {type: array, items: *userID}
-  - &epoch {type: string, description: Changes when the data is reset. Sequences of different epochs are unrelated.}
+  - &epoch {type: string, description: Names the server's current start. Send it back with a sequence. A change is not a reset.}
   - &text {text/plain: {schema: *string}}
   - &error {application/json: {schema: {$ref: "#/components/schemas/ErrorReply"}}}
   - &retryAfter {Retry-After: {description: Seconds to wait before a retry., schema: *count}}

@@ -1,6 +1,6 @@
 // Package streampos defines a subscriber's position in the STATUS stream. History queries,
 // the fan-out and checkpoints share it; checkpoint and sse each have their own encoding. It also
-// has the limits on reading from a position.
+// has the list of starts, which decides whether a position is valid (starts.go).
 package streampos
 
 import "maps"
@@ -8,7 +8,7 @@ import "maps"
 // Position is the point up to which a subscriber has every status. Copies share Seen, so it
 // must not be modified once the Position has been passed on.
 type Position struct {
-	// Epoch identifies the incarnation of the stream. Empty means unknown: it is not checked.
+	// Epoch names the start under which the sequences were read. Empty means unknown: it is not checked.
 	Epoch string
 	// After is the stream sequence up to which every subject is complete.
 	After uint64
@@ -36,20 +36,32 @@ func (p Position) Highest() uint64 {
 // noEpoch matches no stream.
 const noEpoch = "-"
 
-// Lower returns the position that both p and q have reached on each subject. If their
-// epochs differ there is none, and the result is a position that no stream accepts.
+// Lower returns the position that both p and q have reached on each subject. It has the earlier of
+// their epochs, whose limit it must keep. If they are of different streams, no stream accepts it.
 func Lower(p, q Position) Position {
 	if p.Equal(q) {
 		return p
 	}
-	if p.Epoch != q.Epoch {
+	if !mayShareStream(p, q) {
 		return Position{Epoch: noEpoch}
+	}
+	if isEarlier(q, p) {
+		p.Epoch = q.Epoch
 	}
 	return combine(p, q, func(a, b uint64) uint64 { return min(a, b) })
 }
 
-// combine returns the position whose sequence on each subject is pick of those of p and q, which
-// must have the same epoch.
+// mayShareStream is false for the first epochs of two streams, and if only one epoch is known.
+func mayShareStream(p, q Position) bool {
+	return p.Epoch == q.Epoch || p.Epoch != "" && q.Epoch != "" && (hasFields(p.Epoch) || hasFields(q.Epoch))
+}
+
+func isEarlier(p, q Position) bool {
+	return p.Epoch != q.Epoch && Began(p.Epoch).Before(Began(q.Epoch))
+}
+
+// combine returns the position whose sequence on each subject is pick of those of p and q. It has the
+// epoch of p.
 func combine(p, q Position, pick func(a, b uint64) uint64) Position {
 	result := Position{Epoch: p.Epoch, After: pick(p.After, q.After)}
 	for _, seen := range []map[string]uint64{p.Seen, q.Seen} {
@@ -66,10 +78,15 @@ func combine(p, q Position, pick func(a, b uint64) uint64) Position {
 }
 
 // Higher returns the position that at least one of p and q has reached on each subject.
-// It treats different epochs as Lower does.
+// If their epochs differ, it is the later one. It treats different streams as Lower does.
 func Higher(p, q Position) Position {
-	if p.Epoch != q.Epoch {
+	switch {
+	case !mayShareStream(p, q):
 		return Lower(p, q)
+	case isEarlier(p, q):
+		return q
+	case p.Epoch != q.Epoch:
+		return p
 	}
 	return combine(p, q, func(a, b uint64) uint64 { return max(a, b) })
 }

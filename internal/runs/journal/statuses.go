@@ -23,7 +23,9 @@ func (s *Store) Publish(m *nats.Msg) error { return s.ingest.PublishMsg(m) }
 type StatusInfo struct {
 	LastSeq uint64
 	MaxAge  time.Duration
-	Epoch   string
+	Epoch   string // the lasting identity
+	// ClientEpoch is the epoch that clients are given with a sequence.
+	ClientEpoch string
 	// WritesLostAt is the last time that a node found at startup that unsynced writes were lost.
 	WritesLostAt time.Time
 	// HasQuorum is false if the node that replied may have been replaced as the leader.
@@ -41,6 +43,7 @@ func (s *Store) StatusInfo(ctx context.Context) (StatusInfo, error) {
 		LastSeq:      info.State.LastSeq,
 		MaxAge:       info.Config.MaxAge,
 		Epoch:        history.EpochOf(info.Created, metadata),
+		ClientEpoch:  history.CurrentEpoch(info.Created, metadata),
 		WritesLostAt: history.WritesLostAt(metadata),
 		HasQuorum:    quorum.BacksReply(info.Cluster),
 	}, nil

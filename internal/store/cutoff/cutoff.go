@@ -85,24 +85,21 @@ func (c Cutoff) Covers(s Stream, seq uint64, stored time.Time) bool {
 	return c.Earlier.hides(func(p Period) bool { return p.End.Covers(s, seq, stored) })
 }
 
-// LastStatus returns the sequence up to which the conversation's statuses are deleted, or 0 if the cutoff
-// is older than the epoch, whose sequences are unrelated. An epoch is the time at which it began.
-func (c Cutoff) LastStatus(epoch string) uint64 {
-	if began, err := strconv.ParseInt(epoch, 36, 64); err == nil && time.Unix(0, began).After(c.Time) {
-		return 0
-	}
-	return c.Statuses
+// LastStatus returns the sequence up to which the conversation's statuses are deleted. It leaves out the
+// sequences that the stream has used again since.
+func (c Cutoff) LastStatus(starts *streampos.Starts) uint64 {
+	return starts.Surviving(c.Statuses, c.Time)
 }
 
 // MissedAt returns LastStatus if a client that resumes at p may not know of the deletion, and otherwise
 // 0. A client that has received a later status knows, and one without a position has nothing to drop.
-func (c Cutoff) MissedAt(p streampos.Position, epoch string) uint64 {
+func (c Cutoff) MissedAt(p streampos.Position, starts *streampos.Starts) uint64 {
 	hasPosition := p.Epoch != "" || p.Highest() > 0
-	isOtherEpoch := p.Epoch != "" && p.Epoch != epoch
-	if !hasPosition || isOtherEpoch || p.Highest() > c.Statuses {
+	isReset := p.Epoch != "" && starts != nil && !starts.Accepts(p.Epoch, p.Highest())
+	if !hasPosition || isReset || p.Highest() > c.Statuses {
 		return 0
 	}
-	return c.LastStatus(epoch)
+	return c.LastStatus(starts)
 }
 
 // Lookup returns the cutoff of an id without blocking. A nil Lookup knows none.

@@ -26,9 +26,9 @@ func TestMissedAt(t *testing.T) {
 		{"a later status", streampos.Position{After: 11}, own, 0},
 		{"a later status of one category", streampos.Position{After: 3, Seen: map[string]uint64{"status.c.tool": 11}}, own, 0},
 		{"a position of another epoch", streampos.Position{Epoch: later, After: 3}, own, 0},
-		{"sequences that recur after a power cut", streampos.Position{Epoch: later, After: 3}, later, 0},
+		{"sequences that recur in a re-created stream", streampos.Position{Epoch: later, After: 3}, later, 0},
 	} {
-		if got := deletion.MissedAt(tt.position, tt.epoch); got != tt.want {
+		if got := deletion.MissedAt(tt.position, streampos.NewStarts(tt.epoch)); got != tt.want {
 			t.Errorf("%s: got %d, want %d", tt.name, got, tt.want)
 		}
 	}

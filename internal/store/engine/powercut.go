@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/store/powercut"
@@ -20,6 +21,7 @@ func (e *Engine) newPowerGuard() *powercut.Guard {
 	return powercut.New(powercut.Options{
 		Stream: guardedStream{e}, DataDir: cmp.Or(f.DataDir, f.Dir), StoreDir: f.Dir, StreamDir: f.streamDir(f.Status, StreamStatus),
 		Node: e.Node(), Clustered: e.Clustered(), SyncAlways: e.conf.Server.SyncAlways, Logger: e.logger,
+		SyncsBeforeReply: e.SyncsBeforeReply(), Linked: e.Linked,
 	})
 }
 
@@ -27,26 +29,39 @@ func (e *Engine) newPowerGuard() *powercut.Guard {
 // p starts.
 func (e *Engine) AnswerPowerCut(p *peers.Peers) { e.power.HandleRequests(p) }
 
-// CheckPowerCut gives the status stream a new epoch if acknowledged writes may have been lost
-// since the previous run. Call it once, after Start and before anything uses the stream.
-func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers) error {
+// CheckPowerCut records this start in the status stream, and whether acknowledged writes may have been lost
+// since the previous run. key signs the epoch. Call it once, after Start and before anything uses the stream.
+func (e *Engine) CheckPowerCut(ctx context.Context, p *peers.Peers, key []byte) error {
 	if !e.Stores() {
-		return nil
+		return e.power.AwaitStart(ctx, p, key)
 	}
 	if !e.Clustered() {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, e.opts.ReadyTimeout)
 		defer cancel()
 	}
-	if err := e.power.Check(ctx, p); err != nil {
+	if err := e.power.Check(ctx, p, key); err != nil {
 		return err
 	}
 	e.tasks.Go(func() { e.power.Run(e.tasks.Context()) })
+	if e.Clustered() {
+		e.tasks.Go(func() { e.power.KeepStamping(e.tasks.Context(), p) })
+	}
 	return nil
 }
 
-// ChangedEpoch reports whether this process has changed the epoch because of lost writes.
-func (e *Engine) ChangedEpoch() bool { return e.power.ChangedEpoch() }
+// RecordedLoss reports whether this process has found at a start that acknowledged writes may be lost.
+func (e *Engine) RecordedLoss() bool { return e.power.RecordedLoss() }
+
+// SawUnlistedEpoch takes a client's epoch that the list of starts lacks.
+func (e *Engine) SawUnlistedEpoch(epoch string, starts *streampos.Starts) {
+	e.power.ObserveUnlisted(epoch, starts)
+}
+
+// WatchForCopy calls onLoss when SawUnlistedEpoch has revealed that the data is an older copy.
+func (e *Engine) WatchForCopy(onLoss func()) {
+	e.tasks.Go(func() { e.power.WatchForCopy(e.tasks.Context(), onLoss) })
+}
 
 // SawSequence records a sequence of the status stream that is about to be sent to a client.
 func (e *Engine) SawSequence(sequence uint64) { e.power.Observe(sequence) }
@@ -76,7 +91,8 @@ func (g guardedStream) Current(ctx context.Context) (s powercut.State, err error
 		}
 		s = powercut.State{Created: info.Created, Metadata: info.Config.Metadata, Last: info.State.LastSeq, LastTime: info.State.LastTime}
 		if info.Cluster != nil {
-			s.Replicas = []string{status.SafeToken(info.Cluster.Leader)}
+			s.Leader = status.SafeToken(info.Cluster.Leader)
+			s.Replicas = []string{s.Leader}
 			for _, peer := range info.Cluster.Replicas {
 				s.Replicas = append(s.Replicas, status.SafeToken(peer.Name))
 			}
@@ -89,7 +105,7 @@ func (g guardedStream) Current(ctx context.Context) (s powercut.State, err error
 func (g guardedStream) Annotate(ctx context.Context, epoch string, metadata map[string]string) error {
 	return g.e.manageStreams(func(js jetstream.JetStream) error {
 		return streams.Annotate(ctx, js, StreamStatus, metadata, func(info *jetstream.StreamInfo) bool {
-			return history.EpochOf(info.Created, info.Config.Metadata) == epoch
+			return history.CurrentEpoch(info.Created, info.Config.Metadata) == epoch
 		})
 	})
 }

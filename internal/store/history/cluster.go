@@ -48,7 +48,7 @@ func (r *Reader) streamState(ctx context.Context, subjects string) (streamState,
 			break
 		}
 		if !state.leaderless || !r.cluster.HasLeader() {
-			r.epoch.set(state.epoch)
+			r.epoch.set(state.starts)
 			r.segments.observeState(state)
 			r.onSequence(state.last)
 			return state, nil

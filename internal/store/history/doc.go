@@ -2,7 +2,7 @@
 // messages that a subscriber missed, the last sequence of each subject, and replays from a stream
 // position, including what retention has removed.
 //
-// Sequences are valid within one epoch, which changes when the stream is re-created (epoch.go).
+// A position is judged by the stream's list of starts (epoch.go).
 //
 // It uses direct get (ADR-31) instead of consumers, so a read leaves no state on the server. Its
 // callers, the edge and the fan-out, are responsible for authorization.

@@ -16,13 +16,14 @@ var (
 	// ErrReadFailed means that the server found a message but could not load it, for example
 	// because retention dropped it at that moment. The read can be retried.
 	ErrReadFailed = errors.New("a stored status could not be read: try again")
-	// ErrAheadOfStream means that the position is beyond the stream's last sequence, or belongs
-	// to another epoch. The stream was re-created or the position was never valid, so the
-	// caller must start again without one.
+	// ErrAheadOfStream means that the position is beyond the stream's last sequence, or beyond
+	// what the stream has kept of its epoch. The caller must start again without one.
 	ErrAheadOfStream = errors.New("the position is beyond the stream's last sequence: start again without a position")
-	// ErrEpochMismatch means that the stream was re-created, regardless of its sequences. It
+	// ErrEpochMismatch means that the list of starts rejects the position. It
 	// also matches ErrAheadOfStream.
 	ErrEpochMismatch error = epochMismatchError{}
+	// errEpochRenewed means that a read must be repeated, because another start has begun.
+	errEpochRenewed = errors.New("the epoch has changed")
 	// ErrInvalidReply means that a reply does not conform to ADR-31.
 	ErrInvalidReply = directget.ErrBadReply
 )

@@ -2,7 +2,6 @@ package history
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -138,7 +137,7 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		checked.after = max(p.after, min(start, s.kept.before()))
 	}
 	lost, err := checked.truncationOfSearch(ctx)
-	if errors.Is(err, ErrEpochMismatch) && !p.epochFixed {
+	if p.mayRepeatAfter(err) {
 		p.epoch = checked.epoch
 		return p.restartSearch()
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/platform/pause"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/cutoff"
 	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/status"
@@ -39,6 +40,7 @@ type Reader struct {
 	cutoffs      cutoff.Lookup                    // may be nil
 	cluster      Cluster
 	onSequence   func(uint64)
+	onUnlisted   func(string, *streampos.Starts) // may be nil
 
 	sharedUpdates *coalescer[updatesQuery, Snapshot]
 	sharedState   *coalescer[struct{}, streamState]

@@ -19,6 +19,8 @@ type Query struct {
 	// Categories lists the categories to include. Empty means all.
 	Categories []status.Category
 	Place      streampos.Position
+	// KeepsEpoch is true if the client never replaces its epoch. See streampos.Starts.AcceptsKept.
+	KeepsEpoch bool
 	// Since excludes statuses stored earlier. Zero excludes none.
 	Since time.Time
 	// MinPriority excludes statuses of lower priority. Empty excludes none.
@@ -44,8 +46,7 @@ type Batch struct {
 	// UpTo is the sequence up to which all selected messages have been returned or reported as
 	// truncated.
 	UpTo uint64
-	// Epoch is the stream epoch that UpTo belongs to. Sequences from different epochs are
-	// unrelated.
+	// Epoch is the epoch that UpTo belongs to. It is later than the query's if the server has started since.
 	Epoch string
 	// Truncated is the first available sequence if retention has dropped selected messages
 	// before Messages, and otherwise 0. A subject at its message limit counts as truncated
@@ -65,6 +66,7 @@ type Replay struct {
 
 	epoch      string // of the position and all returned batches; "" while unknown
 	epochFixed bool   // the caller knows the epoch, from its query or a batch
+	keepsEpoch bool
 
 	after uint64            // all selected messages up to here were returned
 	seen  map[string]uint64 // as in Query.Place.Seen
@@ -115,6 +117,7 @@ func (r *Reader) Replay(q Query) *Replay {
 	if p.seen == nil {
 		p.seen = map[string]uint64{}
 	}
+	p.keepsEpoch = q.KeepsEpoch
 	p.end = math.MaxUint64
 	if q.Before > 0 {
 		p.end = q.Before - 1
@@ -126,7 +129,7 @@ func (r *Reader) Replay(q Query) *Replay {
 }
 
 // Next returns the next batch, with at most min(limit, MaxBatch) messages. It returns
-// ErrAheadOfStream if the position is beyond the stream's last sequence or in another epoch.
+// ErrAheadOfStream if the position is beyond the stream's last sequence or no longer valid.
 // After an error, the call can be repeated.
 func (p *Replay) Next(ctx context.Context, limit int) (Batch, error) {
 	for p.search != nil {
@@ -139,11 +142,16 @@ func (p *Replay) Next(ctx context.Context, limit int) (Batch, error) {
 	}
 	for {
 		b, err := p.next(ctx, limit)
-		if !errors.Is(err, ErrEpochMismatch) || p.epochFixed {
+		if !p.mayRepeatAfter(err) {
 			return b, err
 		}
-		// The data may be from either epoch, but none was returned yet, so retry.
 	}
+}
+
+// mayRepeatAfter reports whether err is a change of epoch that does not concern the caller, who has no
+// position yet, or one that is still valid.
+func (p *Replay) mayRepeatAfter(err error) bool {
+	return errors.Is(err, errEpochRenewed) || errors.Is(err, ErrEpochMismatch) && !p.epochFixed
 }
 
 func (p *Replay) next(ctx context.Context, limit int) (Batch, error) {
@@ -192,6 +200,7 @@ func (p *Replay) beginPass(ctx context.Context) error {
 		}
 		p.epoch = epoch
 	}
+	p.renewEpoch(p.r.Starts())
 	s, err := p.r.updates(ctx, p.filter.subjects, p.lowestPosition()+1)
 	if err != nil {
 		return err

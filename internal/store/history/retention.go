@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // streamInfoSubject is the STREAM.INFO subject of the STATUS stream.
@@ -18,6 +19,7 @@ const streamInfoSubject = "$JS.API.STREAM.INFO.STATUS"
 // streamState is the stream's state at one moment.
 type streamState struct {
 	epoch         string
+	starts        *streampos.Starts
 	created       time.Time
 	messages      uint64
 	bytes         uint64
@@ -62,8 +64,9 @@ type infoReply struct {
 
 // State is the stream's state at one moment.
 type State struct {
-	// Epoch is the stream's epoch. See EpochOf.
-	Epoch string
+	// Epoch is the current epoch of Starts.
+	Epoch  string
+	Starts *streampos.Starts
 	// Created changes with every restore, even one that keeps the epoch.
 	Created time.Time
 	// First is the first stored sequence, or Last+1 if the stream is empty. Last is the last
@@ -76,7 +79,7 @@ type State struct {
 // State returns the stream's current state.
 func (r *Reader) State(ctx context.Context) (State, error) {
 	state, err := r.streamState(ctx, "")
-	return State{Epoch: state.epoch, Created: state.created, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
+	return State{Epoch: state.epoch, Starts: state.starts, Created: state.created, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
 }
 
 // requestState makes one request, to which any replica may reply.
@@ -99,7 +102,8 @@ func (r *Reader) requestState(ctx context.Context, subjects string) (streamState
 		return streamState{}, fmt.Errorf("read the stream's state: %w: %s", ErrUnavailable, a.Error.Description)
 	}
 	return streamState{
-		epoch:    EpochOf(a.Created, a.Config.Metadata),
+		epoch:    CurrentEpoch(a.Created, a.Config.Metadata),
+		starts:   StartsOf(a.Created, a.Config.Metadata),
 		created:  a.Created,
 		messages: a.State.Messages, bytes: a.State.Bytes,
 		first: max(a.State.FirstSeq, 1), firstTime: a.State.FirstTime,

@@ -64,6 +64,8 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		p.pass = nil
 		if !p.epochFixed {
 			p.epoch = state.epoch
+		} else if p.renewEpoch(state.starts) {
+			return truncation{}, errEpochRenewed
 		}
 		return truncation{}, ErrEpochMismatch
 	}

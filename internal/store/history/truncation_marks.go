@@ -32,12 +32,14 @@ func AddTruncationMarks(metadata map[string]string, created time.Time, first uin
 	}
 }
 
-// markScope changes with a restore or a power cut, after which a mark's sequence may mean something else.
+// markScope changes with a restore, after which a mark's sequence may mean something else.
 func markScope(metadata map[string]string, created time.Time) string {
 	return fmt.Sprintf("%s/%d", EpochOf(created, metadata), created.Unix())
 }
 
 func readTruncationMarks(metadata map[string]string, created time.Time) (marks map[string]TruncationMark) {
+	starts := StartsOf(created, metadata)
+	currentScope := markScope(metadata, created)
 	for key, value := range metadata {
 		subject, ok := strings.CutPrefix(key, markPrefix)
 		if !ok {
@@ -46,13 +48,14 @@ func readTruncationMarks(metadata map[string]string, created time.Time) (marks m
 		var scope string
 		var oldest uint64
 		var nanos int64
-		if _, err := fmt.Sscan(value, &scope, &oldest, &nanos); err != nil || scope != markScope(metadata, created) {
+		if _, err := fmt.Sscan(value, &scope, &oldest, &nanos); err != nil || scope != currentScope {
 			continue
 		}
 		if marks == nil {
 			marks = map[string]TruncationMark{}
 		}
-		marks[subject] = TruncationMark{oldest, time.Unix(0, nanos)}
+		at := time.Unix(0, nanos)
+		marks[subject] = TruncationMark{min(oldest, starts.Surviving(oldest, at)+1), at}
 	}
 	return marks
 }

@@ -2,8 +2,8 @@ package history
 
 import "time"
 
-// MetadataWritesLostAt is the stream metadata key for the last time that a node found at
-// startup that acknowledged writes may have been lost, as in a power cut. The value is in RFC
+// MetadataWritesLostAt is the stream metadata key for the latest start before which acknowledged
+// writes may have been lost, as when a copy of the data was put back. The value is a time in RFC
 // 3339 format.
 const MetadataWritesLostAt = "statuswire.writes_lost_at"
 

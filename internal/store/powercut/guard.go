@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/statuswire/statuswire/internal/cluster/peers"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/history"
 )
@@ -20,6 +21,8 @@ import (
 const (
 	reasonReboot          = "the machine stopped while the server was running"
 	reasonStreamTruncated = "the stream ends before a status that was stored"
+	reasonCopy            = "the data is a copy from a server that had not stopped cleanly"
+	reasonFilesMissing    = "unsynced files are missing"
 )
 
 // State describes the status stream.
@@ -28,10 +31,14 @@ type State struct {
 	Metadata map[string]string
 	Last     uint64
 	LastTime time.Time
-	Replicas []string // names of nodes; only from Stream.Current in a cluster
+	// Leader and Replicas are names of nodes. Only Stream.Current in a cluster sets them.
+	Leader   string
+	Replicas []string
 }
 
-func (s State) epoch() string { return history.EpochOf(s.Created, s.Metadata) }
+func (s State) epoch() string { return history.CurrentEpoch(s.Created, s.Metadata) }
+
+func (s State) starts() *streampos.Starts { return history.StartsOf(s.Created, s.Metadata) }
 
 // Stream is the status stream.
 type Stream interface {
@@ -52,7 +59,10 @@ type Options struct {
 	DataDir, StoreDir, StreamDir string
 	Node                         string
 	Clustered, SyncAlways        bool
-	Logger                       *slog.Logger
+	SyncsBeforeReply             bool
+	// Linked returns the nodes that have a route to this one.
+	Linked func() map[string]time.Time
+	Logger *slog.Logger
 }
 
 // Guard covers one run of the server: Inspect before nats-server opens the streams, Check before
@@ -62,28 +72,32 @@ type Guard struct {
 	watermark watermark
 	writing   chan struct{}
 	suspect   atomic.Bool // suspicion is set and Check has not finished
+	serving   atomic.Bool // Check has finished
+	stamps    stamps
+
+	key          []byte       // signs epochs; set by Check
+	unlisted     chan string  // see ObserveUnlisted
+	recordedCopy atomic.Int64 // time of the latest start that is known to be of a copy, in Unix nanoseconds
 
 	mu sync.Mutex // guards the fields below
 	// Results of Inspect.
-	suspicion string // why this node may have lost writes
+	suspicion string // why this node may have lost acknowledged writes
 	lastSeen  position
 	blocks    blockTimes
-	copied    bool // see isStoppedCopy
+	doubtful  bool // see verdict
 
 	handledLossAt time.Time // see marker.Handled
 	checked       bool      // no loss is waiting to be recorded
 	markerCurrent bool      // the marker is up to date
 	change        epochChange
-}
-
-// epochChange is a change of epoch that this process made.
-type epochChange struct {
-	from     State
-	metadata map[string]string
+	owesEpoch     bool // the start could not be recorded yet
+	recordedLoss  bool
 }
 
 // New returns a Guard that has touched no file yet.
-func New(opts Options) *Guard { return &Guard{opts: opts, writing: make(chan struct{}, 1)} }
+func New(opts Options) *Guard {
+	return &Guard{opts: opts, writing: make(chan struct{}, 1), unlisted: make(chan string, 1)}
+}
 
 func (g *Guard) path(name string) string { return filepath.Join(g.opts.StoreDir, name) }
 
@@ -93,56 +107,111 @@ func (g *Guard) leftoverPath() string { return filepath.Join(g.opts.DataDir, lef
 func (g *Guard) Inspect() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	m, suspicion, err := readMarker(g.path(markerFile))
+	m, err := readMarker(g.path(markerFile))
 	if m != nil {
-		g.handledLossAt = m.Handled
-		g.lastSeen, err = readWatermark(g.path(watermarkFile))
-		if suspicion == "" && !m.SyncAlways && g.lastSeen == (position{}) {
-			suspicion = "unsynced files are missing"
-		}
+		err = g.inspectUncleanStop(*m)
 	} else {
 		g.blocks = readBlockTimes(g.opts.StreamDir)
-		g.copied = g.isStoppedCopy()
+		g.doubtful = g.isStoppedCopy()
 		if at := modTime(g.leftoverPath()); !at.IsZero() && !g.opts.SyncAlways {
 			g.handledLossAt = at
-			suspicion = reasonReboot
+			g.suspicion = reasonReboot
 		}
 	}
-	restored, _, restoredErr := readMarker(g.restoredPath())
-	if restored != nil {
-		g.handledLossAt = restored.Handled
-		suspicion = reasonRestored
-	}
-	if err := errors.Join(err, restoredErr); err != nil {
+	if err != nil {
 		return fmt.Errorf("cannot tell whether the server stopped cleanly: %w", err)
 	}
-	g.suspicion = suspicion
-	g.suspect.Store(suspicion != "")
+	g.suspect.Store(g.suspicion != "")
 	return nil
 }
 
-// Check changes the epoch if writes may have been lost. The evidence is replaced only when the new
-// epoch is on disk, so a start that is interrupted leaves the decision to the next one.
-func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
+func (g *Guard) inspectUncleanStop(m marker) (err error) {
+	g.handledLossAt = m.Handled
+	g.lastSeen, err = readWatermark(g.path(watermarkFile))
+	var cut string // why unsynced writes may be gone
+	if !m.isOfThisBoot() {
+		cut = reasonReboot
+	} else if g.lastSeen == (position{}) {
+		cut = reasonFilesMissing
+	}
+	g.doubtful = cut != "" && !m.SyncAlways
+	switch {
+	case cut != "" && !m.keptAcknowledged():
+		g.suspicion = cut
+	case m.isCopy(g.path(markerFile)):
+		g.suspicion = reasonCopy
+	case cut != "" && !m.SyncAlways:
+		g.lastSeen = position{} // viewers may have been ahead of the disk
+	}
+	return err
+}
+
+// Check records this start, and whether acknowledged writes may have been lost. It fails on a node whose
+// disk is an old copy. key signs the epoch; it must be secret, and the same on all nodes.
+func (g *Guard) Check(ctx context.Context, p *peers.Peers, key []byte) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.key = key
+	if !g.opts.Clustered {
+		v, s, err := g.judgeAlone(ctx)
+		if err != nil {
+			return err
+		}
+		return g.record(ctx, s, v)
+	}
+	v, s, err := g.judgeInCluster(ctx, p)
+	if err == nil {
+		err = g.record(ctx, s, v)
+	}
+	if err == nil {
+		g.stampDisk(ctx, p)
+	}
+	return err
+}
+
+// Recheck is Check for a standalone server whose nats-server was restarted within the process. The process
+// knows every sequence that a client has, so the epoch goes on unless the stream lacks one.
+func (g *Guard) Recheck(ctx context.Context) error {
+	seen := g.watermark.position()
+	if seen.epochHash == 0 { // Check has not run
+		return nil
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.checked = false
-	reason, s, err := g.lossReason(ctx, p)
-	if err == nil && reason != "" {
-		s, err = g.changeEpoch(ctx, s, reason)
-	}
+	g.lastSeen = seen
+	v, s, err := g.judgeAlone(ctx)
 	if err != nil {
 		return err
 	}
-	if g.copied && reason == "" {
-		g.opts.Logger.Warn("the data directory was copied or moved; if it replaces newer data, stop the server and run `statuswire new-epoch`, or clients can miss statuses")
+	v.begins = v.loss != ""
+	return g.record(ctx, s, v)
+}
+
+// record replaces the evidence only when the verdict is on disk, so a start that is interrupted leaves the
+// decision to the next one.
+func (g *Guard) record(ctx context.Context, s State, v verdict) error {
+	if v.begins {
+		err := g.beginEpoch(ctx, s, v)
+		switch {
+		case err == nil:
+			if s, err = g.opts.Stream.Current(ctx); err != nil {
+				return err
+			}
+		case v.loss != "" || v.doubtful || ctx.Err() != nil:
+			return err
+		default: // a full disk must not prevent serving
+			g.owesEpoch = true
+			g.opts.Logger.Warn("cannot record this start yet", "error", err)
+		}
 	}
-	g.copied = false
+	g.doubtful = false
 	g.suspicion = ""
 	g.blocks = blockTimes{}
 	g.handledLossAt = history.WritesLostAt(s.Metadata)
 	g.checked = true
 	g.suspect.Store(false)
+	g.serving.Store(true)
 	g.watermark.advanceTo(s)
 	if err := g.writeMarker(); err != nil { // a full disk must not prevent serving
 		g.opts.Logger.Warn("cannot record that the server is running; a power cut may go unnoticed until this succeeds", "error", err)
@@ -150,58 +219,11 @@ func (g *Guard) Check(ctx context.Context, p *peers.Peers) error {
 	return nil
 }
 
-// Recheck is Check for a standalone server whose nats-server was restarted within the process.
-func (g *Guard) Recheck(ctx context.Context) error {
-	seen := g.watermark.position()
-	if seen.epochHash == 0 { // Check has not run
-		return nil
-	}
-	g.mu.Lock()
-	g.lastSeen = seen
-	g.mu.Unlock()
-	return g.Check(ctx, nil)
-}
-
-// ChangedEpoch reports whether Check has changed the epoch.
-func (g *Guard) ChangedEpoch() bool {
+// RecordedLoss reports whether this process has found at a start that acknowledged writes may be lost.
+func (g *Guard) RecordedLoss() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.change.metadata != nil
-}
-
-// lossReason returns why writes may have been lost, or "".
-func (g *Guard) lossReason(ctx context.Context, p *peers.Peers) (reason string, s State, err error) {
-	if g.opts.Clustered {
-		return g.clusterLossReason(ctx, p)
-	}
-	s, ok := g.opts.Stream.Local()
-	if !ok {
-		s, err = g.opts.Stream.Current(ctx)
-	}
-	if g.lastSeen.isAheadOf(s) || g.blocks.isAheadOf(s) {
-		return reasonStreamTruncated, s, err
-	}
-	return g.suspicion, s, err
-}
-
-func (g *Guard) changeEpoch(ctx context.Context, s State, reason string) (State, error) {
-	now := time.Now().UTC()
-	if before := history.WritesLostAt(s.Metadata); !now.After(before) { // the clock went back
-		now = before.Add(1)
-	}
-	g.change = epochChange{s, map[string]string{
-		history.EpochKey:             history.EpochOf(now, nil),
-		history.MetadataWritesLostAt: now.Format(time.RFC3339Nano),
-	}}
-	err := g.opts.Stream.Annotate(ctx, s.epoch(), g.change.metadata)
-	if err == nil {
-		err = g.opts.Stream.SyncStore()
-	}
-	if err != nil {
-		return s, fmt.Errorf("cannot start a new epoch, which is needed because %s: %w", reason, err)
-	}
-	g.opts.Logger.Warn("acknowledged writes may have been lost; started a new epoch, so clients start over and open runs fail", "reason", reason, "last_sequence", s.Last)
-	return g.opts.Stream.Current(ctx)
+	return g.recordedLoss
 }
 
 // writeMarker syncs the data of earlier runs, and writes this run's marker and watermark files.
@@ -210,13 +232,13 @@ func (g *Guard) writeMarker() error {
 	if err := errors.Join(g.opts.Stream.SyncStore(), g.watermark.open(g.path(watermarkFile))); err != nil {
 		return err
 	}
-	if err := (marker{Boot: bootID(), SyncAlways: g.opts.SyncAlways, Handled: g.handledLossAt}).write(g.path(markerFile)); err != nil {
+	m := marker{Boot: bootID(), SyncAlways: g.opts.SyncAlways, Handled: g.handledLossAt}
+	m.SyncsBeforeReply = g.opts.SyncsBeforeReply && !g.opts.Clustered // a cluster does not sync statuses
+	if err := m.write(g.path(markerFile)); err != nil {
 		return err
 	}
 	g.markerCurrent = true
-	// These usually do not exist.
-	_ = os.Remove(g.leftoverPath())
-	_ = os.Remove(g.restoredPath())
+	_ = os.Remove(g.leftoverPath()) // it usually does not exist
 	return nil
 }
 
@@ -238,6 +260,6 @@ func (g *Guard) Close(stopped bool) {
 		err = errors.Join(durable.SyncPath(g.opts.StoreDir), os.Remove(g.path(watermarkFile)))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		g.opts.Logger.Warn("cannot record a clean stop; the next start may begin a new epoch", "error", err)
+		g.opts.Logger.Warn("cannot record a clean stop; the next start may fail open runs", "error", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
 	"testing"
 	"time"
@@ -22,7 +23,10 @@ func (f *fakeStream) Current(context.Context) (State, error) { return f.state, n
 func (f *fakeStream) SyncStore() error                       { return f.syncErr }
 
 func (f *fakeStream) Annotate(_ context.Context, _ string, metadata map[string]string) error {
-	f.state.Metadata = metadata
+	merged := map[string]string{}
+	maps.Copy(merged, f.state.Metadata)
+	maps.Copy(merged, metadata)
+	f.state.Metadata = merged
 	return nil
 }
 
@@ -33,7 +37,7 @@ func newStore(t *testing.T) (*fakeStream, func() (*Guard, error)) {
 		g := New(Options{Stream: stream, DataDir: dir, StoreDir: dir, StreamDir: dir, Logger: slog.New(slog.DiscardHandler)})
 		t.Cleanup(func() { g.Close(false) })
 		testkit.Must(t, g.Inspect())
-		return g, g.Check(t.Context(), nil)
+		return g, g.Check(t.Context(), nil, nil)
 	}
 }
 
@@ -42,14 +46,15 @@ func TestLossIsDetectedAgainAfterFailedStart(t *testing.T) {
 	g, err := start()
 	testkit.Must(t, err)
 	g.Observe(6)
+	synced := stream.state.Metadata
 	stream.syncErr = errors.New("disk failure")
 	if g, err = start(); err == nil {
 		t.Fatal("started with an epoch that is not on disk")
 	}
-	stream.syncErr, stream.state.Metadata = nil, nil
+	stream.syncErr, stream.state.Metadata = nil, synced
 	g.Close(true)
-	if g, err = start(); err != nil || !g.ChangedEpoch() {
-		t.Fatalf("the next start kept the epoch: %v", err)
+	if g, err = start(); err != nil || !g.RecordedLoss() {
+		t.Fatalf("the next start recorded no loss: %v", err)
 	}
 }
 
@@ -58,13 +63,25 @@ func TestRevertedEpochIsReapplied(t *testing.T) {
 	g, err := start()
 	testkit.Must(t, err)
 	old := stream.state.epoch()
+	oldMetadata := stream.state.Metadata
 	g.Observe(6)
 	testkit.Must(t, g.Recheck(t.Context()))
 	want := stream.state.epoch()
-	stream.state.Metadata = nil
+	stream.state.Metadata = oldMetadata
 	g.sample(t.Context())
 	if got := stream.state.epoch(); got != want || got == old {
 		t.Errorf("the epoch went from %s to %s to %s", old, want, got)
+	}
+}
+
+func TestRestartWithinProcessKeepsEpochOfCompleteStream(t *testing.T) {
+	stream, start := newStore(t)
+	g, err := start()
+	testkit.Must(t, err)
+	want := stream.state.epoch()
+	testkit.Must(t, g.Recheck(t.Context()))
+	if got := stream.state.epoch(); got != want || g.RecordedLoss() {
+		t.Errorf("the epoch went from %s to %s; loss: %t", want, got, g.RecordedLoss())
 	}
 }
 

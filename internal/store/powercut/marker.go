@@ -17,7 +17,9 @@ type marker struct {
 	Boot string `json:"boot_id"`
 	// SyncAlways is true if every write was synced before its acknowledgement.
 	SyncAlways bool `json:"sync_always,omitempty"`
-	// Handled is the latest history.WritesLostAt that the server saw, or the time of MarkRestored.
+	// SyncsBeforeReply is true if a standalone server acknowledged only what it had synced.
+	SyncsBeforeReply bool `json:"syncs_before_reply,omitempty"`
+	// Handled is the latest history.WritesLostAt that the server saw.
 	// An epoch that began later accounts for what this node has lost.
 	Handled time.Time `json:"writes_lost_at,omitzero"`
 	// File and Modified describe the marker's own file. They differ in a copy of the directory,
@@ -26,30 +28,25 @@ type marker struct {
 	Modified time.Time `json:"modified"`
 }
 
-// readMarker returns nil if there is no marker. suspicion is the reason why writes may have
-// been lost, or "".
-func readMarker(path string) (m *marker, suspicion string, err error) {
-	info, err := os.Stat(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, "", nil
-	} else if err != nil {
-		return nil, "", err
-	}
+// readMarker returns nil if there is no marker. A damaged one is of an unknown boot.
+func readMarker(path string) (*marker, error) {
 	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, "", err
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
 	}
-	m = &marker{}
-	switch {
-	case json.Unmarshal(text, m) != nil:
-		return &marker{Handled: info.ModTime()}, markerFile + " is damaged", nil
-	case !m.SyncAlways && (m.Boot == "" || m.Boot != bootID()):
-		return m, reasonReboot, nil
-	case m.isCopy(path):
-		return m, "the data is a copy from a server that had not stopped cleanly", nil
+	m := &marker{}
+	if json.Unmarshal(text, m) != nil {
+		return &marker{Handled: modTime(path)}, nil
 	}
-	return m, "", nil
+	return m, nil
 }
+
+// keptAcknowledged reports whether everything that the server acknowledged was on disk.
+func (m marker) keptAcknowledged() bool { return m.SyncAlways || m.SyncsBeforeReply }
+
+func (m marker) isOfThisBoot() bool { return m.Boot != "" && m.Boot == bootID() }
 
 // isCopy reports whether the file at path is not the one that the marker was written to.
 func (m marker) isCopy(path string) bool {

@@ -59,13 +59,7 @@ func (g *Guard) sample(ctx context.Context) {
 		return
 	}
 	g.watermark.advanceTo(s)
-	// Stream updates are not conditional, so a node that was starting at the same time may have
-	// written the old metadata back. A restore of the old epoch has another creation time.
-	if old := g.change.from; s.Created.Equal(old.Created) && s.epoch() == old.epoch() {
-		ctx, cancel := context.WithTimeout(ctx, annotateTimeout)
-		defer cancel()
-		_ = g.opts.Stream.Annotate(ctx, old.epoch(), g.change.metadata) // retried with the next sample
-	}
+	g.keepEpoch(ctx, s)
 	if at := history.WritesLostAt(s.Metadata); at.After(g.handledLossAt) {
 		g.handledLossAt = at
 		g.markerCurrent = false

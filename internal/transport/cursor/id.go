@@ -76,9 +76,6 @@ func (id ID) Append(b []byte) []byte {
 	return b
 }
 
-// maxEpochBytes is more than twice the length of a real epoch.
-const maxEpochBytes = 32
-
 // maxIDCategories is more than the number of categories a conversation can have.
 const maxIDCategories = 128
 
@@ -130,5 +127,5 @@ func isEpoch(s string) bool {
 			return false
 		}
 	}
-	return s != "" && len(s) <= maxEpochBytes
+	return s != "" && len(s) <= streampos.MaxEpochBytes
 }

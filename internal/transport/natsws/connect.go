@@ -25,6 +25,7 @@ type connectOptions struct {
 	Headers      bool   `json:"headers"`
 	NoResponders bool   `json:"no_responders"`
 	SplitReplies bool   `json:"split_replies"`
+	Epochs       bool   `json:"epochs"` // see keepsEpoch
 }
 
 // ownClientLang is the language that @statuswire/client reports.
@@ -85,6 +86,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	s.BeginResumption(func() { s.send([]byte(natsproto.PingLine)) }, s.ws.Ping)
 	if opts.Lang == ownClientLang { // it keeps its own positions
 		s.SetReconnects()
+		s.keepsEpoch = !opts.Epochs
 	}
 	s.connected = true
 	s.parser.ConnectOnly = false

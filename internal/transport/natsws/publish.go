@@ -56,6 +56,9 @@ func (s *Socket) forwardRequest(subject, reply string, body []byte) {
 	if reply != "" {
 		to = &inboxReply{socket: s, subject: subject, reply: reply}
 	}
+	if s.keepsEpoch {
+		body = withKeptEpoch(subject, body)
+	}
 	if err := s.Forward(subject, body, to); err != nil {
 		s.refusePub(subject, clienterr.Refusal{Metric: metrics.RefusalUnavailable, Reason: clienterr.ReasonUnavailable})
 	}

@@ -1,7 +1,9 @@
 package natsws
 
 import (
+	"bytes"
 	"encoding/json"
+	"slices"
 
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
@@ -38,6 +40,16 @@ func (s *Socket) sendNotResumed(subject, sid string) {
 		m.Header = []byte("NATS/1.0 409 Not Resumed\r\n\r\n")
 	}
 	s.Outbox().Put(s.unsharedFrame(m))
+}
+
+// withKeptEpoch adds streampos.KeepsEpochField to a history request that has an epoch.
+func withKeptEpoch(subject string, body []byte) []byte {
+	c, _ := status.ConversationOf(subject)
+	fields, isObject := bytes.CutPrefix(body, []byte("{"))
+	if subject != status.EdgeSubject(c, status.EdgeHistory) || !isObject || !bytes.Contains(fields, []byte(`"epoch":`)) {
+		return body
+	}
+	return slices.Concat([]byte(`{"`+streampos.KeepsEpochField+`":true,`), fields)
 }
 
 // maxSeen limits the categories of a position, as in a history request.

@@ -114,6 +114,7 @@ type Socket struct {
 	variant                         uint8
 	verbose, pedantic, noResponders bool
 	splitsReplies                   bool
+	keepsEpoch                      bool // the client would take a new epoch for a reset
 
 	// Used only by the socket's goroutine.
 	hasBadHistory bool // the URL has an invalid value for history

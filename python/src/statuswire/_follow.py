@@ -68,7 +68,7 @@ class Follower:
         self._path = f"{conversation_path(conversation)}/events"
         self._query = query
         self._token = token
-        self._newest: dict[tuple[str, str], int] = {}  # the sequence, by epoch and category
+        self._newest: dict[str, int] = {}  # the sequence, by category
         self._truncated = False
         self._subscribed = self.background.loop.create_future()
         self._arrived = asyncio.Event()
@@ -157,6 +157,7 @@ class Follower:
         if event.name == "truncated":
             log.warning("some statuses of %s are no longer stored", self._path)
             self._truncated = True
+            self._newest.clear()  # after a reset, sequences recur
         elif event.name == "status":
             self._take_status(event.id, fields_of(decode(event.data)))
         if event.id:
@@ -165,10 +166,10 @@ class Follower:
             self._subscribed.set_result(None)
 
     def _take_status(self, position: str, raw: Object) -> None:
-        sequence, epoch, *_ = f"{position}-".split("-")
-        if int(sequence) <= self._newest.get((epoch, raw["category"]), 0):
+        sequence = position.partition("-")[0]
+        if int(sequence) <= self._newest.get(raw["category"], 0):
             return  # it was in transit at a cut
-        self._newest[epoch, raw["category"]] = int(sequence)
+        self._newest[raw["category"]] = int(sequence)
         run, part = (None if raw.get(name) is None else str(raw[name]) for name in ("run", "append"))
         status = Status(
             category=raw["category"],

@@ -40,6 +40,8 @@ test("a power cut is reported, and a kill is not", { timeout: 180_000 }, async (
   await restart(cut);
   await deliver(later);
   await restart();
+  await deliver(["next"]);
+  await restart();
   await deliver(["last"]);
-  assert.deepEqual(story, ["synced", ...lost, "reset", "synced", ...later, "last"]);
+  assert.deepEqual(story, ["synced", ...lost, "reset", "synced", ...later, "next", "last"]);
 });

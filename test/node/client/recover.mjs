@@ -358,7 +358,7 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     assert.deepEqual(await history(place), ["live"]);
   });
 
-  test("a restored copy of the data is a reset after new-epoch, and a restart or a move is none", MAY_HANG, async (t) => {
+  test("a restored copy of the data is a reset, and a restart or a move is none", MAY_HANG, async (t) => {
     const server = await Server.start(t);
     const proxy = await Proxy.start(t, server.port);
     const { user, token } = await server.newUser();
@@ -393,20 +393,16 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
       await takeCopy();
       await putCopyBack();
     }
-    async function restore() {
-      await putCopyBack();
-      await server.run("new-epoch");
-    }
 
-    await assert.rejects(server.run("new-epoch"), { code: 1, stderr: /another server is using the data directory/ });
     assert.deepEqual(await restart(move, [[c, "moved"]]), ["moved"]);
     const lost = ["lost 1", "lost 2", "lost 3", "lost 4"];
     assert.deepEqual(await restart(takeCopy, lost.map((text) => [c, text])), lost);
     // Only the last has a sequence beyond the page's position.
     const seven = [[c, "a"], [other, "-"], [c, "b"], [other, "-"], [other, "-"], [other, "-"], [c, "c"]];
-    assert.deepEqual(await restart(restore, seven), ["reset", "moved", "a", "b", "c"]);
-    assert.deepEqual(await restart(restore, [...seven, [c, "again"]]), ["reset", "moved", "a", "b", "c", "again"]);
+    assert.deepEqual(await restart(putCopyBack, seven), ["reset", "moved", "a", "b", "c"]);
+    assert.deepEqual(await restart(putCopyBack, [...seven, [c, "again"]]), ["reset", "moved", "a", "b", "c", "again"]);
     assert.deepEqual(await restart(() => {}, [[c, "restarted"]]), ["restarted"]);
+    assert.deepEqual(await restart(() => {}, [[c, "twice"]]), ["twice"]);
   });
 
   test("forty subscriptions come back without breaking the limit on operations", MAY_HANG, async (t) => {

@@ -25,7 +25,7 @@ type StreamReader struct {
 // State implements fanout.StreamReader.
 func (r StreamReader) State(ctx context.Context) (fanout.StreamState, error) {
 	s, err := r.Reader.State(ctx)
-	return fanout.StreamState{Epoch: s.Epoch, First: s.First, Last: s.Last, PerSubject: s.PerSubject, Created: s.Created}, err
+	return fanout.StreamState{Epoch: s.Epoch, Starts: s.Starts, First: s.First, Last: s.Last, PerSubject: s.PerSubject, Created: s.Created}, err
 }
 
 // LastSequences implements fanout.StreamReader.

@@ -10,7 +10,14 @@ import (
 
 // AddFromCache is like AddAfter, but adds s only if the replay cache can deliver all statuses
 // after pos immediately. Otherwise it delivers nothing, and s must not be used again.
+//
+// It never resumes from an earlier epoch. Live statuses do not name theirs, so the client has to learn
+// it from the history.
 func (t *Topic) AddFromCache(s *Subscription, pos streampos.Position) bool {
+	if starts := t.starts.Load(); starts != nil && pos.Epoch != starts.Current() {
+		t.shared.Counters.Misses.Add(1)
+		return false
+	}
 	added, catchUp, _ := t.AddAfter(s, pos, Start{Resumes: true}) // after an error, s is not added
 	if catchUp == nil {
 		return added

@@ -84,6 +84,7 @@ func (t *Topic) AddAfter(s *Subscription, pos streampos.Position, start Start) (
 	case !t.IsResumable():
 		return false, nil, ErrNotResumable
 	}
+	pos = t.starts.Load().Renew(pos)
 	s.start = pos
 	s.hasStart = true
 	c := newCatchUp(s, pos)

@@ -84,7 +84,7 @@ func (t *Topic) reportDeletionLocked() {
 	}
 	t.deletion = deletion{limit, t.shared.Deletions.Generation(c)}
 	isRepeat := t.deletion.generation == before.generation && t.tracker.Newest() <= before.cutoff.Statuses
-	upTo := limit.LastStatus(t.tracker.Epoch())
+	upTo := limit.LastStatus(t.starts.Load())
 	if isRepeat || upTo == 0 {
 		return
 	}
@@ -123,7 +123,7 @@ func (s *Subscription) ReportDeletion(newest uint64) {
 // be held.
 func (c *catchUp) reportMissedDeletionLocked() {
 	t := c.topic
-	if upTo := t.deletion.cutoff.MissedAt(c.start, t.tracker.Epoch()); upTo > 0 {
+	if upTo := t.deletion.cutoff.MissedAt(c.start, t.starts.Load()); upTo > 0 {
 		c.Deleted(upTo)
 	}
 }

@@ -28,6 +28,7 @@ type InitialState struct {
 func (t *Topic) Start(b InitialState) {
 	t.order.Lock()
 	t.tracker.SetEpoch(b.State.Epoch)
+	t.starts.Store(b.State.Starts)
 	t.closeGapLocked(&recovery.Gap{Last: b.Last, UpTo: b.UpTo})
 	t.startCacheLocked(b)
 	waiting := len(t.waiting) > 0 || t.needsCheck
@@ -38,9 +39,10 @@ func (t *Topic) Start(b InitialState) {
 	}
 }
 
-// IsFromOtherEpoch reports whether the topic's positions belong to another epoch than the given
-// one. A topic that did not read the stream when it started adopts the given epoch.
-func (t *Topic) IsFromOtherEpoch(epoch string) bool {
+// IsFromOtherEpoch reports whether the topic's positions belong to another epoch than the
+// state's. A topic that did not read the stream when it started adopts that epoch.
+func (t *Topic) IsFromOtherEpoch(state recovery.StreamState) bool {
+	epoch := state.Epoch
 	if t.tracker.IsResumable() {
 		return t.tracker.Epoch() != "" && t.tracker.Epoch() != epoch
 	}
@@ -48,6 +50,7 @@ func (t *Topic) IsFromOtherEpoch(epoch string) bool {
 	defer t.order.Unlock()
 	if t.tracker.Epoch() == "" {
 		t.tracker.SetEpoch(epoch)
+		t.starts.Store(state.Starts)
 	}
 	return t.tracker.Epoch() != epoch
 }

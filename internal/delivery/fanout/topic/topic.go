@@ -2,9 +2,11 @@ package topic
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
 	"github.com/statuswire/statuswire/internal/delivery/replaycache"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -15,6 +17,8 @@ import (
 // only while the members are read or changed, so that subscribing does not wait for a delivery
 // to thousands of sockets.
 type Topic struct {
+	starts atomic.Pointer[streampos.Starts] // as of the tracker's epoch; nil if unknown
+
 	shared   *Shared
 	upstream Upstream
 	subject  string
