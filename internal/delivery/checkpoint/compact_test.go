@@ -160,7 +160,10 @@ func TestRecordsAreWrittenAgainAfterStreamHasLostThem(t *testing.T) {
 	closeAt(store.Open(tabKey), 100)
 	awaitWritten(t, k, 1)
 
-	testkit.Must(t, streamOf(t, s).Purge(t.Context()))
+	stream := s.keeperStream()
+	for seq := range stream.CachedInfo().State.LastSeq {
+		testkit.Must(t, stream.DeleteMsg(t.Context(), seq+1))
+	}
 	testkit.Eventually(t, "a new process has the checkpoint", func() bool {
 		_, next := s.startNamedNode("reader", checkpoint.Options{})
 		stop(t, next)
