@@ -97,7 +97,10 @@ test("writes are coalesced, stay in order with statuses, and are retried with th
     ["a b", "a b", "a b", "a b", "status", "c"],
   );
   assert.equal(new Set(sent.map(({ id }) => id)).size, 3);
-  assert.deepEqual([await run.end({ error: "late" }), ends], ["completed", [{ state: "completed", result: 1, sent_bytes: 4 }]]);
+  assert.deepEqual(
+    [await run.end({ error: "late" }), ends],
+    ["completed", [{ state: "completed", result: 1, sent_bytes: 4 }]],
+  );
   assert.throws(() => run.part("answer").write("d"), { kind: "closed" });
 });
 
