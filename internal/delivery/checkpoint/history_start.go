@@ -1,5 +1,7 @@
 package checkpoint
 
+import "github.com/statuswire/statuswire/internal/protocol/streampos"
+
 // A page that reconnects to a node without its checkpoint begins again with the marked history. The
 // checkpoint may still arrive, for example after a partition. Its lower position must not win: the page
 // would receive old statuses after newer ones, although the mark has already reported that gap.
@@ -15,7 +17,7 @@ func (h *Holder) historyBeganLocked(subject string, cp Checkpoint) uint64 {
 		previous = h.resuming[subject]
 	}
 	var began uint64
-	if previous.Place.Epoch == cp.Place.Epoch {
+	if previous.Place.Epoch == cp.Place.Epoch || cp.Place.Highest() >= previous.historyBegan { // otherwise it was reset
 		began = previous.historyBegan
 	}
 	if cp.AtHistoryStart {
@@ -27,7 +29,7 @@ func (h *Holder) historyBeganLocked(subject string, cp Checkpoint) uint64 {
 // isOutdatedBy reports whether other began with a history after everything that c has acknowledged.
 func (c Checkpoint) isOutdatedBy(other Checkpoint) bool {
 	reached := max(c.historyBegan, c.Place.Highest()) // the position may lie within c's own history
-	return c.Place.Epoch == other.Place.Epoch && reached < other.historyBegan
+	return !streampos.IsEarlier(other.Place, c.Place) && reached < other.historyBegan
 }
 
 // dropOutdated removes each checkpoint that is outdated by that of another lineage.

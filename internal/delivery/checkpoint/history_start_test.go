@@ -79,3 +79,20 @@ func TestOutdatedCheckpointOfLostNodeIsNotAdopted(t *testing.T) {
 		wantResumesFrom(t, nodes["n2"].Open(tabKey), engineSubject(1), 600)
 	})
 }
+
+// Each start has its own epoch, and keeps the positions of the earlier ones valid.
+func TestCheckpointIsOutdatedAcrossStarts(t *testing.T) {
+	t.Parallel()
+	nodes := threeNodes(t)
+	set := func(h *checkpoint.Holder, epoch string, after uint64, atStart bool) {
+		place := streampos.Position{Epoch: epoch, After: after}
+		h.Set(map[string]checkpoint.Checkpoint{engineSubject(1): {Place: place, Subscriptions: 1, AtHistoryStart: atStart}})
+	}
+	set(nodes["n1"].Open(tabKey), "a", 100, true)
+	moved := nodes["n2"].Open(tabKey)
+	set(moved, "a", 500, true)
+	set(moved, "b", 600, false)
+	nodes.Write("n1")
+	nodes.Write("n2")
+	wantResumesFrom(t, nodes["n3"].Open(tabKey), engineSubject(1), 600)
+}

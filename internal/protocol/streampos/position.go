@@ -45,7 +45,7 @@ func Lower(p, q Position) Position {
 	if !mayShareStream(p, q) {
 		return Position{Epoch: noEpoch}
 	}
-	if isEarlier(q, p) {
+	if IsEarlier(q, p) {
 		p.Epoch = q.Epoch
 	}
 	return combine(p, q, func(a, b uint64) uint64 { return min(a, b) })
@@ -56,7 +56,8 @@ func mayShareStream(p, q Position) bool {
 	return p.Epoch == q.Epoch || p.Epoch != "" && q.Epoch != "" && (hasFields(p.Epoch) || hasFields(q.Epoch))
 }
 
-func isEarlier(p, q Position) bool {
+// IsEarlier reports whether the epoch of p began before that of q.
+func IsEarlier(p, q Position) bool {
 	return p.Epoch != q.Epoch && Began(p.Epoch).Before(Began(q.Epoch))
 }
 
@@ -83,7 +84,7 @@ func Higher(p, q Position) Position {
 	switch {
 	case !mayShareStream(p, q):
 		return Lower(p, q)
-	case isEarlier(p, q):
+	case IsEarlier(p, q):
 		return q
 	case p.Epoch != q.Epoch:
 		return p

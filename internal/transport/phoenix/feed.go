@@ -220,7 +220,10 @@ func (f *statusFeed) owesMark(p streampos.Position) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	marked := f.marked.ID.Position(f.channel.conversation)
-	return f.atStart || p.Epoch == marked.Epoch && p.At(f.marked.Subject) < marked.At(f.marked.Subject)
+	if p.Epoch != marked.Epoch {
+		return f.atStart || streampos.IsEarlier(p, marked)
+	}
+	return f.atStart || p.At(f.marked.Subject) < marked.At(f.marked.Subject)
 }
 
 // DeliverBatch uses a single write if the channel wants every status of the batch.
