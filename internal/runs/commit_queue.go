@@ -10,28 +10,30 @@ import (
 
 // commitQueue holds items until the writes that precede them are on disk. It is safe for concurrent use.
 type commitQueue[T any] struct {
+	ctx    context.Context // when it ends, the items that still wait are dropped
 	commit func(context.Context) error
 	// release gets the items of one commit, and its result. It must not keep the slice. It returns the
 	// shortest time from the beginning of that commit to the next.
 	release func(items []T, err error) (window time.Duration)
-	wake    chan struct{}
 
-	mu    sync.Mutex
-	items []T
+	mu           sync.Mutex
+	items, spare []T
+	isRunning    bool
 }
 
-func newCommitQueue[T any](commit func(context.Context) error, release func([]T, error) time.Duration) *commitQueue[T] {
-	return &commitQueue[T]{commit: commit, release: release, wake: make(chan struct{}, 1)}
+func newCommitQueue[T any](ctx context.Context, commit func(context.Context) error, release func([]T, error) time.Duration) *commitQueue[T] {
+	return &commitQueue[T]{ctx: ctx, commit: commit, release: release}
 }
 
 // add does not block.
 func (q *commitQueue[T]) add(items ...T) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.items) == 0 {
-		pause.Wake(q.wake)
-	}
 	q.items = append(q.items, items...)
+	if !q.isRunning {
+		q.isRunning = true
+		go q.run()
+	}
 }
 
 // length does not count the items of the commit in progress.
@@ -41,26 +43,28 @@ func (q *commitQueue[T]) length() int {
 	return len(q.items)
 }
 
-// run returns when ctx ends. It drops the items that still wait.
-func (q *commitQueue[T]) run(ctx context.Context) {
-	var taken []T
-	for {
-		select {
-		case <-q.wake:
-		case <-ctx.Done():
-			return
-		}
-		q.mu.Lock()
-		taken, q.items = q.items, taken[:0]
-		q.mu.Unlock()
-		if len(taken) == 0 {
-			continue
-		}
+// run returns when no item waits.
+func (q *commitQueue[T]) run() {
+	for taken := q.take(); taken != nil; taken = q.take() {
 		startedAt := time.Now()
-		window := q.release(taken, q.commit(ctx))
+		window := q.release(taken, q.commit(q.ctx))
 		clear(taken)
 		if left := window - time.Since(startedAt); left > 0 {
-			pause.For(ctx.Done(), left)
+			pause.For(q.ctx.Done(), left)
 		}
 	}
+}
+
+// take returns the waiting items, or nil. They are valid until the next call.
+func (q *commitQueue[T]) take() []T {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.isRunning = len(q.items) > 0 && q.ctx.Err() == nil
+	if !q.isRunning {
+		return nil
+	}
+	taken := q.items
+	q.items = q.spare[:0]
+	q.spare = taken
+	return taken
 }

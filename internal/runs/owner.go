@@ -3,7 +3,6 @@ package runs
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -27,7 +26,6 @@ type owner struct {
 	sweeper   *sweeper
 	marker    *watermarker
 	leftovers *leftovers
-	commits   sync.WaitGroup // the goroutines of the commit queues
 
 	savesManually bool // see ManualSaves
 }
@@ -37,7 +35,7 @@ func newOwner(s *Service) *owner {
 	t := newTable(tm)
 	o := &owner{term: tm, table: t, savesManually: s.savesManually}
 	o.storage = &storage{term: tm, table: t, textReads: semaphore.NewWeighted(maxTextReads)}
-	o.storage.replaced = newCommitQueue(o.store.CommitRuns, o.storage.removeRecords)
+	o.storage.replaced = newCommitQueue(o.ctx, o.store.CommitRuns, o.storage.removeRecords)
 	o.pipeline = newPipeline(t, func(r *run) { o.writer.scheduleMaintenanceLocked(r) })
 	o.batcher = &batcher{term: tm, table: t, storage: o.storage, pipeline: o.pipeline}
 	o.writer = newWriter(t, o.storage, o.pipeline)
@@ -55,14 +53,12 @@ func (o *owner) recover(first bool) error {
 	if err := o.pipeline.start(); err != nil {
 		return err
 	}
-	o.commits.Go(func() { o.pipeline.uncommitted.run(o.ctx) })
 	rc := &recovery{term: o.term, table: o.table, storage: o.storage, writer: o.writer}
 	journaled, err := rc.recover(first)
 	if err != nil {
 		return err
 	}
 	o.batcher.start(journaled)
-	o.commits.Go(func() { o.storage.replaced.run(o.ctx) })
 	deleted := o.leftovers.start(rc.tombstones, o.stream.LastSeq)
 	if first && !o.deps.Clustered { // no client reads yet, and no worker waits
 		pause.For(deleted, leftoversWait)
@@ -75,7 +71,6 @@ func (o *owner) close() {
 	for _, sub := range o.subs {
 		_ = sub.Unsubscribe()
 	}
-	o.commits.Wait()
 	o.batcher.running.Wait()
 	o.marker.running.Wait()
 	o.leftovers.running.Wait()

@@ -115,7 +115,7 @@ func newPipeline(t *table, onFullChunk func(*run)) *pipeline {
 		pending:     map[string]*pendingStatus{},
 		pace:        newPace(runtime.GOMAXPROCS(0)),
 	}
-	p.uncommitted = newCommitQueue(p.store.CommitStatuses, p.applyCommitted)
+	p.uncommitted = newCommitQueue(p.ctx, p.store.CommitStatuses, p.applyCommitted)
 	return p
 }
 

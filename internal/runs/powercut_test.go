@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/fstest"
 
@@ -218,4 +219,30 @@ func TestAcknowledgedTextSurvivesPowerCutThatOutlastsRetention(t *testing.T) {
 		}
 		s.wantText("r", "a", "onetwo")
 	})
+}
+
+func TestDeltaWithoutRunIsAcknowledgedAfterCommitEvenIfServiceStops(t *testing.T) {
+	s := newServer(t, streams.Retention{}, runs.Options{})
+	var isSlow atomic.Bool
+	syncing := make(chan struct{})
+	s.deps.Commit = func(ctx context.Context, _ string) error {
+		if isSlow.Load() {
+			syncing <- struct{}{}
+			<-syncing
+		}
+		return ctx.Err()
+	}
+	s.restart()
+	isSlow.Store(true)
+	replies := s.inbox()
+	s.check("the delta", s.submit("engine", delta("unknown", "a", "1", "text"), replies.Subject), nil)
+	<-syncing
+	s.Crash()
+	if early, _, _ := replies.Pending(); early != 0 {
+		t.Error("the reply precedes the sync")
+	}
+	syncing <- struct{}{}
+	reply, err := replies.NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
+	s.check("the reply", status.ErrorOf(reply.Data), nil)
 }

@@ -75,7 +75,7 @@ func New(deps Deps, o Options) *Service {
 	disk := journal.Disk{Commit: deps.Commit, CommitsStatuses: deps.CommitsStatuses, CheckPurge: deps.CheckPurge}
 	s.store = journal.New(deps.Ingest, deps.Reads, deps.State, disk, deps.Logger)
 	s.store.UseCutoffs(deps.Cutoffs)
-	s.bookmarks = newCommitQueue(s.store.CommitRuns, s.removeBookmarks)
+	s.bookmarks = newCommitQueue(s.tasks.Context(), s.store.CommitRuns, s.removeBookmarks)
 	s.forwardedReads = semaphore.NewWeighted(maxForwardedReads)
 	s.losses.added = make(chan struct{}, 1)
 	s.counts.ended = map[status.RunState]uint64{}
@@ -92,7 +92,7 @@ func (s *Service) Start(ctx context.Context) error {
 		return err
 	}
 	s.passthrough = passthrough{nc: s.deps.Ingest, store: s.store, strays: &s.strays, inbox: replysubject.Inbox(s.deps.Ingest.NewInbox())}
-	s.passthrough.acks = newCommitQueue(s.store.CommitStatuses, s.passthrough.reply)
+	s.passthrough.acks = newCommitQueue(context.Background(), s.store.CommitStatuses, s.passthrough.reply) // also after Stop
 	if _, err := inproc.Subscribe(s.deps.Ingest, s.passthrough.inbox.All(), "", inproc.Handler{Message: s.passthrough.handleAck}); err != nil {
 		return err
 	}
@@ -100,8 +100,6 @@ func (s *Service) Start(ctx context.Context) error {
 		s.takeOver()
 	}
 	s.tasks.Go(s.loop)
-	s.tasks.Go(func() { s.bookmarks.run(s.tasks.Context()) })
-	s.tasks.Go(func() { s.passthrough.acks.run(s.tasks.Context()) })
 	s.tasks.Go(s.deliverLosses)
 	return nil
 }
