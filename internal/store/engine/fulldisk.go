@@ -18,9 +18,10 @@ import (
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
-// No purge may reach a full disk: see diskspace.Reserve. Only the deletion of a conversation purges. A
-// standalone server checks the disk before it, and the streams stay readable. A node of a cluster also
-// applies the purges of other nodes, so it shuts its JetStream down, and uses theirs.
+// No purge may reach a full disk: see diskspace.Reserve. Only the deletion of a conversation and the
+// expiry of delete markers purge. A standalone server checks the disk first, and the streams stay
+// readable. A node of a cluster also applies the purges of other nodes, so it shuts its JetStream down,
+// and uses theirs.
 
 const (
 	// stepDownTimeout limits the wait for this node's own reply.

@@ -153,7 +153,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		publish: []permissionCase{
 			{"$KV.keys.>", "$KV.keys.ci"},
 			{"$JS.API.STREAM.INFO.KV_keys", "$JS.API.STREAM.INFO.KV_keys"},
-			{"$JS.API.STREAM.MSG.DELETE.KV_keys", "$JS.API.STREAM.MSG.DELETE.KV_keys"},
+			{"$JS.API.STREAM.PURGE.KV_keys", "$JS.API.STREAM.PURGE.KV_keys"},
 			{"$JS.API.STREAM.MSG.GET.KV_keys", "$JS.API.STREAM.MSG.GET.KV_keys"},
 			{"$JS.API.CONSUMER.CREATE.KV_keys.>", "$JS.API.CONSUMER.CREATE.KV_keys.w.$KV.keys.ci"},
 			{"$JS.API.CONSUMER.MSG.NEXT.KV_keys.*", "$JS.API.CONSUMER.MSG.NEXT.KV_keys.w"},
@@ -165,7 +165,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		publish: []permissionCase{
 			{"$KV.revocations.>", "$KV.revocations.block.alice"},
 			{"$JS.API.STREAM.INFO.KV_revocations", "$JS.API.STREAM.INFO.KV_revocations"},
-			{"$JS.API.STREAM.MSG.DELETE.KV_revocations", "$JS.API.STREAM.MSG.DELETE.KV_revocations"},
+			{"$JS.API.STREAM.PURGE.KV_revocations", "$JS.API.STREAM.PURGE.KV_revocations"},
 			{"$JS.API.STREAM.MSG.GET.KV_revocations", "$JS.API.STREAM.MSG.GET.KV_revocations"},
 			{"$JS.API.CONSUMER.CREATE.KV_revocations.>", "$JS.API.CONSUMER.CREATE.KV_revocations.w.$KV.revocations.block.alice"},
 			{"$JS.API.CONSUMER.MSG.NEXT.KV_revocations.*", "$JS.API.CONSUMER.MSG.NEXT.KV_revocations.w"},
@@ -246,7 +246,7 @@ var permissionCases = map[string]struct{ publish, subscribe []permissionCase }{
 		publish: []permissionCase{
 			{"$KV.directory.>", "$KV.directory.c1"},
 			{"$JS.API.STREAM.INFO.KV_directory", "$JS.API.STREAM.INFO.KV_directory"},
-			{"$JS.API.STREAM.MSG.DELETE.KV_directory", "$JS.API.STREAM.MSG.DELETE.KV_directory"},
+			{"$JS.API.STREAM.PURGE.KV_directory", "$JS.API.STREAM.PURGE.KV_directory"},
 			{"$JS.API.STREAM.MSG.GET.KV_directory", "$JS.API.STREAM.MSG.GET.KV_directory"},
 			{"$JS.API.CONSUMER.CREATE.KV_directory.>", "$JS.API.CONSUMER.CREATE.KV_directory.w.$KV.directory.c1"},
 			{"$JS.API.CONSUMER.MSG.NEXT.KV_directory.*", "$JS.API.CONSUMER.MSG.NEXT.KV_directory.w"},

@@ -2,9 +2,12 @@ package kvcache
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
@@ -38,19 +41,27 @@ func (b *Bucket[T]) MarkersBefore(limit time.Time) (old []Marker) {
 }
 
 // RemoveMarker removes a marker from the stream and the view, without calling the listeners. A later
-// write of its key stays.
+// write of its key stays. It needs a purge, because a bucket forbids the deletion of a message.
 func (b *Bucket[T]) RemoveMarker(ctx context.Context, m Marker) error {
 	if err := b.checkWritable(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.opts.WriteTimeout)
 	defer cancel()
-	stored, err := newLeaderReader(b.nc, b.stream).last(ctx, b.prefix+m.Key)
-	if err == nil && stored.Sequence == m.Revision { // in a stream that was created again, it may name another key
-		_, err = leader.DeleteMessage(ctx, b.nc, b.stream, m.Revision)
-	}
+	request, err := json.Marshal(jetstream.StreamPurgeRequest{Subject: b.prefix + m.Key, Sequence: m.Revision + 1})
 	if err != nil {
-		return fmt.Errorf("delete a marker of bucket %s: %w", b.name, err)
+		return err
+	}
+	// leader.Request would allocate a subscription's queue for each marker.
+	_, err = leader.RetryDuringElection(ctx, ackTimeout, func(ctx context.Context) (storedMessage, error) {
+		reply, err := b.nc.RequestWithContext(ctx, "$JS.API.STREAM.PURGE."+b.stream, request)
+		if err != nil {
+			return storedMessage{}, err
+		}
+		return parseStoredMessage(reply.Data) // only its error matters
+	})
+	if err != nil {
+		return fmt.Errorf("purge a marker of bucket %s: %w", b.name, err)
 	}
 	b.view.forget(m)
 	return nil
