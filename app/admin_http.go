@@ -41,7 +41,7 @@ func (a *App) startAdminHTTP(ctx context.Context) error {
 		return err
 	}
 	a.adminAPI = adminhttp.New(adminhttp.Deps{
-		Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern, Cutoffs: a.directoryBucket.Cutoff,
+		Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern, Cutoffs: a.directoryBucket.Cutoff, Beginnings: a.beginningOf,
 		DirectoryKind: string(a.directoryKind()),
 		Import: func(ctx context.Context, key string, file io.Reader) (any, error) {
 			summary, err := adminclient.New(nc, key).Import(ctx, file, nil)
@@ -78,7 +78,7 @@ func (a *App) newConversationsAPI() (*adminhttp.Public, error) {
 	if err != nil {
 		return nil, err
 	}
-	return adminhttp.NewPublic(adminhttp.Deps{Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern, Cutoffs: a.directoryBucket.Cutoff}, adminhttp.Options{Logger: a.log}), nil
+	return adminhttp.NewPublic(adminhttp.Deps{Conn: nc, Auth: a.bearer, Pattern: a.engine.Pattern, Cutoffs: a.directoryBucket.Cutoff, Beginnings: a.beginningOf}, adminhttp.Options{Logger: a.log}), nil
 }
 
 // adminRoutes returns the handler of the admin listener. It uses no http.ServeMux, which would

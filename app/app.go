@@ -62,6 +62,7 @@ import (
 	"github.com/statuswire/statuswire/internal/store/engine"
 	"github.com/statuswire/statuswire/internal/store/history"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/streams"
 	"github.com/statuswire/statuswire/internal/store/watchdog"
 	"github.com/statuswire/statuswire/internal/transport/publishapi"
 )
@@ -134,6 +135,7 @@ type App struct {
 	calloutConns      *calloutconn.Dialer
 	fanout            *fanout.Fanout
 	pressure          *flow.Pressure
+	trimmer           *streams.Trimmer
 	latest            *latest.Hub
 	awaitAccessData   func(context.Context) (uint64, error) // provided by the fence; nil without a cluster
 	verifier          *identity.Verifier                    // nil with Options.ExternalCallout

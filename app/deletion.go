@@ -141,6 +141,7 @@ func (a *App) newHistoryReader(conns ...*nats.Conn) *history.Reader {
 		return a.directory.Generation(c) != "" || a.earlierPeriods(c) != nil
 	})
 	reader.UseCutoffs(a.readCutoff)
+	reader.UseBeginnings(a.beginningOf)
 	reader.UseCluster(a.lease.Load())
 	return reader
 }

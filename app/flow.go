@@ -22,6 +22,7 @@ const (
 // startFlowControl connects the intake's overload handling (ADR 0037) to the other components.
 func (a *App) startFlowControl(opts *intake.Options) {
 	var tasks lifecycle.Group
+	opts.LacksSpace = a.startTrimmer()
 	a.followDelivery(&tasks, opts)
 	a.logDiscards(&tasks, opts)
 	a.steps.add("stop flow control", func(context.Context) error {

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -69,11 +70,13 @@ func (a *App) sharedSettings() map[string]string {
 		receivers = append(receivers, r.String())
 	}
 	slices.Sort(receivers)
+	retention := a.engine.Retention()
+	retention.MaxPerSubject = cmp.Or(retention.MaxPerSubject, 10_000) // keeps the digest of release 0.9's default
 	return peers.Digests(map[string]any{
 		"limits":         digestibleLimits(limits),
 		"token":          issuers,
 		"directory":      o.Directory.Answers(),
-		"retention":      a.engine.Retention(),
+		"retention":      retention,
 		"grant_lifetime": o.Callout.GrantLifetime,
 		"callout":        o.ExternalCallout,
 		"webhooks":       receivers,

@@ -79,7 +79,7 @@ func settings() []setting {
 
 		{"retention.max_age", duration(time.Minute, 365*day, func(o *o) *time.Duration { return &o.Engine.Retention.MaxAge })},
 		{"retention.max_bytes", size(mb, 1024*1024*gb, func(o *o) *int64 { return &o.Engine.Retention.MaxBytes })},
-		{"retention.max_per_subject", number(1, 1_000_000, func(o *o) *int64 { return &o.Engine.Retention.MaxPerSubject })},
+		{"retention.max_per_subject", number(0, 1_000_000, func(o *o) *int64 { return &o.Engine.Retention.MaxPerSubject })},
 		{"retention.removals", duration(time.Minute, 3650*day, func(o *o) *time.Duration { return &o.RemovalsMaxAge })},
 
 		{"runs.open", number(1, 100_000, func(o *o) *int { return &o.Runs.Open })},

@@ -32,6 +32,8 @@ type Options struct {
 	// Undelivered returns how many stored statuses wait for delivery. The heaviest publishers wait
 	// while there are hundreds. It must not block. Default: always 0.
 	Undelivered func() int
+	// LacksSpace, if set, makes the heaviest publishers wait while it returns true. It must not block.
+	LacksSpace func() bool
 	// Submissions is a second connection with the same permissions, on which statuses are
 	// received. Without it, a flood delays the stream's replies. The caller closes it. Default:
 	// the first connection.

@@ -71,7 +71,7 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		counts:      newCounters(),
 		acks:        newAckRouter(nc),
 		recent:      newRecentSends(),
-		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered),
+		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered).HeldWhile(opts.LacksSpace),
 		overload:    flow.NewMonitor(opts.Logger),
 		lookupSlots: make(chan struct{}, maxConcurrentLookups),
 		workers:     make([]*worker, opts.Workers),

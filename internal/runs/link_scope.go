@@ -87,3 +87,8 @@ func narrowList(c call, data []byte) ([]byte, *status.Error) {
 	}
 	return data, nil
 }
+
+// EarliestStart is journal.Store.EarliestStart.
+func (s *Service) EarliestStart(ctx context.Context, c status.ConversationID, run string) (time.Time, error) {
+	return s.store.EarliestStart(ctx, c, run)
+}

@@ -191,7 +191,7 @@ func (f *Fanout) checkRetention(interrupted map[*upstream]interruptionCount, upT
 	}
 	for t, count := range interrupted {
 		if t.Err() == nil && t.Epoch() == state.Epoch {
-			t.ReportExpired(state.First)
+			t.ReportExpired(state.FirstOf(t.Subject()))
 		}
 		t.markChecked(count)
 	}

@@ -24,13 +24,15 @@ const (
 // Window limits the statuses between admission and delivery. All amounts are in units of Cost.
 // It is safe for concurrent use.
 type Window struct {
-	size     int64
-	delivery func() int
+	size       int64
+	delivery   func() int
+	lacksSpace func() bool
 
 	queued          atomic.Int64 // admitted, but not yet sent
 	sent, confirmed atomic.Int64 // totals; written under mu
 	undelivered     atomic.Int64 // the last result of delivery
 	storageOnly     atomic.Bool
+	isHeld          atomic.Bool // the last result of lacksSpace
 
 	turn      chan struct{} // held by the first waiter; the others queue in order
 	yieldedAt int64         // a value of sent; guarded by turn
@@ -44,7 +46,21 @@ type Window struct {
 // NewWindow returns a window of the given size. delivery returns the number of stored statuses
 // that wait for the fan-out, and must not block.
 func NewWindow(size int, delivery func() int) *Window {
-	return &Window{size: int64(size), delivery: delivery, turn: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
+	return &Window{size: int64(size), delivery: delivery, lacksSpace: func() bool { return false }, turn: make(chan struct{}, 1), changed: make(chan struct{}, 1)}
+}
+
+// HeldWhile makes heavy senders wait while lacksSpace returns true. It is asked at least once per Turn, and must
+// not block. Call HeldWhile before any other method. It returns w.
+func (w *Window) HeldWhile(lacksSpace func() bool) *Window {
+	if lacksSpace != nil {
+		w.lacksSpace = lacksSpace
+	}
+	return w
+}
+
+func (w *Window) observe() {
+	w.undelivered.Store(int64(w.delivery()))
+	w.isHeld.Store(w.lacksSpace())
 }
 
 func (w *Window) inFlight() int64 { return w.sent.Load() - w.confirmed.Load() }
@@ -53,7 +69,8 @@ func (w *Window) inFlight() int64 { return w.sent.Load() - w.confirmed.Load() }
 func (w *Window) Open() bool { return len(w.turn) == 0 && w.hasSpace() }
 
 func (w *Window) hasSpace() bool {
-	return w.inFlight()+w.queued.Load() < w.size && (w.undelivered.Load() < deliveryLimit || w.storageOnly.Load())
+	isDelivered := w.undelivered.Load() < deliveryLimit || w.storageOnly.Load()
+	return w.inFlight()+w.queued.Load() < w.size && isDelivered && !w.isHeld.Load()
 }
 
 // OpenForLight reports whether a light sender may go ahead of those that wait.
@@ -89,7 +106,7 @@ func (w *Window) Sent(cost int) (marker int64) {
 
 // Confirm records that the stream has processed everything up to the marker.
 func (w *Window) Confirm(marker int64) {
-	w.undelivered.Store(int64(w.delivery()))
+	w.observe()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if marker > w.confirmed.Load() && marker <= w.marked {
@@ -132,7 +149,7 @@ func (w *Window) Wait(done <-chan struct{}, timeout <-chan time.Time, send func(
 }
 
 func (w *Window) refresh() {
-	w.undelivered.Store(int64(w.delivery()))
+	w.observe()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if time.Since(w.progressAt) >= lossTimeout {

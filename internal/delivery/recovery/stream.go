@@ -80,6 +80,17 @@ type StreamState struct {
 
 	// Created changes with every restore from a backup, even one that keeps the epoch.
 	Created time.Time
+	// Trimmed has the first sequence of each conversation that has lost statuses out of turn.
+	Trimmed map[status.ConversationID]uint64
+}
+
+// FirstOf returns the sequence from which the stream retains the conversation of a subject.
+func (s StreamState) FirstOf(subject string) uint64 {
+	if len(s.Trimmed) == 0 {
+		return s.First
+	}
+	c, _ := status.ConversationOf(subject)
+	return max(s.First, s.Trimmed[c])
 }
 
 // Replay reads a range of the stream page by page. It is not safe for concurrent use.

@@ -98,6 +98,12 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 			to.directory(directory)
 		}
 	}
+	if s.RemovedEarly != nil {
+		oldest, trimmed := s.RemovedEarly()
+		removed := to.counter("statuswire_statuses_removed_early_total", "Statuses removed before retention.max_age while this node led the stream, by reason: max_bytes or share.", "reason")
+		removed.set(float64(oldest), "max_bytes")
+		removed.set(float64(trimmed), "share")
+	}
 	if s.Polling != nil {
 		if polling, ok := s.Polling(); ok {
 			to.gauge("statuswire_directory_polling", "1 while only periodic checks find changes, because PostgreSQL notifications fail or queries use a replica, else 0; absent without directory.listen.").set(boolToFloat(polling))

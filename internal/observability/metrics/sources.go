@@ -32,6 +32,8 @@ type Sources struct {
 	MissingDataNodes func() (int, bool)
 	// Directory returns false unless an external directory is configured.
 	Directory func() (DirectoryStats, bool)
+	// RemovedEarly counts the statuses that retention.max_bytes has removed, and those that were trimmed.
+	RemovedEarly func() (oldest, trimmed uint64)
 	// Polling reports whether only periodic checks find the changes of a PostgreSQL directory. ok is false unless
 	// notifications are configured.
 	Polling func() (polling, ok bool)

@@ -45,6 +45,8 @@ type Deps struct {
 	Pattern func(role string) (account string, p jwt.Permissions, err error)
 	// Cutoffs keeps the statuses of deleted conversations out of every read.
 	Cutoffs cutoff.Lookup
+	// Beginnings is the evidence for a gap at the start of a history.
+	Beginnings history.Beginnings
 	// DirectoryKind is the setting directory.kind.
 	DirectoryKind string
 	// Import imports a file of conversations under the key's name and returns the summary.
@@ -84,6 +86,7 @@ func New(deps Deps, opts Options) *API {
 		reads: audit.NewReads(opts.Audit), pending: make(chan struct{}, maxPending),
 	}
 	a.history.UseCutoffs(deps.Cutoffs)
+	a.history.UseBeginnings(deps.Beginnings)
 	a.history.BypassSegments(func(c status.ConversationID) bool { return deps.Cutoffs != nil && deps.Cutoffs(c) != cutoff.Cutoff{} })
 	a.router.Authenticate = func(r *httpapi.Request) error { return (&call{api: a, r: r}).authenticate() }
 	for _, rt := range routes() {

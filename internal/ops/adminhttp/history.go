@@ -204,8 +204,14 @@ func (h *historyRead) newestFirst(ctx context.Context, a *API, from historyPosit
 	if from.Seq == 0 {
 		h.page.UpTo = &highest
 	}
-	return scan{a.deps.Conn, "STATUS", subject, h.period, maxScanned, a.deps.Cutoffs}.backward(ctx, from.Seq, func(m message) bool {
+	next, err = scan{a.deps.Conn, "STATUS", subject, h.period, maxScanned, a.deps.Cutoffs}.backward(ctx, from.Seq, func(m message) bool {
 		highest = max(highest, m.seq)
 		return h.add(m)
 	})
+	if err != nil || next > 0 {
+		return next, err
+	}
+	oldest, err := a.history.Replay(h.query).Next(ctx, 1)
+	h.page.Truncated = oldest.Truncated
+	return 0, err
 }

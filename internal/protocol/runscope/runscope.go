@@ -87,3 +87,11 @@ func (s *Scope) Has(o Origin, storedAt func() time.Time) bool {
 	at := storedAt()
 	return !at.Before(startedAt) && !at.After(s.steps.ListedAt)
 }
+
+// Run returns the id of the scope's run, or "" for the whole conversation.
+func (s *Scope) Run() string {
+	if s == nil {
+		return ""
+	}
+	return s.run
+}

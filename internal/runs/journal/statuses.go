@@ -103,6 +103,9 @@ func (s *Store) MayHaveExpired(
 	if err != nil || info.State.FirstSeq > after+1 {
 		return true, err
 	}
+	if history.MayLackAfter(info.Created, info.Config.Metadata, c, after, matters) {
+		return true, nil
+	}
 	for subject := range info.State.Subjects {
 		if !isFull(info, subject) || !matters(subject) {
 			continue

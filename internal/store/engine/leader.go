@@ -1,11 +1,25 @@
 package engine
 
-import "github.com/statuswire/statuswire/internal/store/natsconf"
+import (
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/statuswire/statuswire/internal/store/filestore"
+	"github.com/statuswire/statuswire/internal/store/natsconf"
+)
 
 // LeadsStatus reports whether this node leads the stream STATUS. A single node always does.
 func (e *Engine) LeadsStatus() bool {
 	srv := e.running()
 	return srv != nil && (!e.conf.Clustered() || srv.JetStreamIsStreamLeader(natsconf.AccountStatus, StreamStatus))
+}
+
+// LedStatusStore returns this node's copy of STATUS if LeadsStatus is true, and otherwise nil.
+func (e *Engine) LedStatusStore() server.StreamStore {
+	srv := e.running()
+	if srv == nil || !e.LeadsStatus() {
+		return nil
+	}
+	return filestore.Find(srv, natsconf.AccountStatus, StreamStatus)
 }
 
 // HasSubscriber reports whether any node subscribes to the subject in account STATUS.

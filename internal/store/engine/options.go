@@ -78,7 +78,7 @@ func DefaultOptions() Options {
 	return Options{
 		Config:          statuswire.DefaultNATSConfig(),
 		ConfigName:      "nats.conf",
-		Retention:       streams.Retention{MaxAge: 24 * time.Hour, MaxBytes: 1 << 30, MaxPerSubject: 10_000},
+		Retention:       streams.Retention{MaxAge: 24 * time.Hour, MaxBytes: 1 << 30},
 		ReadyTimeout:    30 * time.Second,
 		OnBoot:          func() {},
 		OnPublishDenied: func(string) {},

@@ -1,6 +1,6 @@
 // Package filestore reaches this node's copy of each stream inside the embedded nats-server, which
 // has no API for that. It reads stored messages, and chooses the size of new blocks (blocksize.go).
-// Package engine is its only user.
+// Packages engine and streams are its only users.
 package filestore
 
 import (

@@ -56,10 +56,10 @@ func newFilter(q Query) filter {
 	return f
 }
 
-// selects reports whether any subject is one of the wanted ones.
+// selects reports whether any subject, or a conversation's wildcard, has wanted statuses.
 func (f filter) selects(subject string) bool {
 	c, _ := status.ConversationOf(subject)
-	return c == f.conversation && (f.categories == nil || f.categories[subject])
+	return c == f.conversation && (f.categories == nil || f.categories[subject] || isWildcard(subject))
 }
 
 // matches reports whether a message of the conversation passes the filter, ignoring its

@@ -62,7 +62,7 @@ func (p *Replay) Start() streampos.Position {
 }
 
 // HasOlder reports whether a completed search has found selected statuses before the last Query.Last.
-// It is also true if retention may have removed such statuses, and only the next page would say so.
+// It is also true if retention has removed such statuses, and only the next page would say so.
 func (p *Replay) HasOlder() bool { return p.hasOlder }
 
 // missing returns the number of statuses that are still to be found.
@@ -127,9 +127,9 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		start = result[0] - 1
 	}
 	hasOlder := len(s.selected) > len(result)
-	checksEarlier := !hasOlder && !s.query.IgnoreEarlierLoss
+	checksEarlier := !hasOlder
 	isFull := len(result) == s.query.Last && s.query.Before == 0 // a reader that pages backward must learn of a loss
-	skipsToStart := isFull || !checksEarlier
+	skipsToStart := isFull || hasOlder || s.query.IgnoreEarlierLoss
 
 	// Check from the oldest status that was read, because the cache gets all of them.
 	checked := *p

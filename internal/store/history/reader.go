@@ -38,6 +38,7 @@ type Reader struct {
 	seenSequence func() uint64                    // may be nil
 	wasPurged    func(status.ConversationID) bool // may be nil
 	cutoffs      cutoff.Lookup                    // may be nil
+	beginnings   Beginnings                       // may be nil
 	cluster      Cluster
 	onSequence   func(uint64)
 	onUnlisted   func(string, *streampos.Starts) // may be nil

@@ -21,6 +21,9 @@ type Query struct {
 	Place      streampos.Position
 	// KeepsEpoch is true if the client never replaces its epoch. See streampos.Starts.AcceptsKept.
 	KeepsEpoch bool
+	// HoldsPosition is true if a zero Place is the reader's position, and not a request for all that is stored.
+	// A Place with an epoch implies that, unless the query has Last or Before.
+	HoldsPosition bool
 	// Since excludes statuses stored earlier. Zero excludes none.
 	Since time.Time
 	// MinPriority excludes statuses of lower priority. Empty excludes none.
@@ -34,7 +37,7 @@ type Query struct {
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
 	// IgnoreEarlierLoss makes a query with Last begin at its oldest status in any case. Otherwise one
-	// that finds too few reports what retention may have removed before them.
+	// that finds too few reports what retention has removed before them. HasOlder is then true instead.
 	IgnoreEarlierLoss bool
 }
 
@@ -67,6 +70,8 @@ type Replay struct {
 	epoch      string // of the position and all returned batches; "" while unknown
 	epochFixed bool   // the caller knows the epoch, from its query or a batch
 	keepsEpoch bool
+
+	holdsPosition bool // see Query.HoldsPosition
 
 	after uint64            // all selected messages up to here were returned
 	seen  map[string]uint64 // as in Query.Place.Seen
@@ -118,6 +123,7 @@ func (r *Reader) Replay(q Query) *Replay {
 		p.seen = map[string]uint64{}
 	}
 	p.keepsEpoch = q.KeepsEpoch
+	p.holdsPosition = q.HoldsPosition || q.Place.Epoch != "" && q.Last == 0 && q.Before == 0
 	p.end = math.MaxUint64
 	if q.Before > 0 {
 		p.end = q.Before - 1

@@ -11,6 +11,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/protocol/streampos"
+	"github.com/statuswire/statuswire/status"
 )
 
 // streamInfoSubject is the STREAM.INFO subject of the STATUS stream.
@@ -18,19 +19,23 @@ const streamInfoSubject = "$JS.API.STREAM.INFO.STATUS"
 
 // streamState is the stream's state at one moment.
 type streamState struct {
-	epoch         string
-	starts        *streampos.Starts
-	created       time.Time
-	messages      uint64
-	bytes         uint64
-	first         uint64 // last+1 if the stream is empty
-	firstTime     time.Time
-	last          uint64
-	lastTime      time.Time
-	maxPerSubject int64                     // ≤ 0: no limit
-	counts        map[string]uint64         // messages per requested subject
-	marks         map[string]TruncationMark // by subject
-	leaderless    bool                      // reported by a follower, which may be behind the last leader
+	epoch             string
+	starts            *streampos.Starts
+	created           time.Time
+	messages          uint64
+	bytes             uint64
+	first             uint64 // last+1 if the stream is empty
+	firstTime         time.Time
+	last              uint64
+	lastTime          time.Time
+	maxAge            time.Duration // 0: no limit
+	isFilling         bool          // see IsFilling
+	isAtLimit         bool          // the next status may remove the oldest
+	earlyRemovalUntil time.Time
+	maxPerSubject     int64                     // ≤ 0: no limit
+	counts            map[string]uint64         // messages per requested subject
+	marks             map[string]TruncationMark // by subject
+	leaderless        bool                      // reported by a follower, which may be behind the last leader
 }
 
 // infoRequest is a STREAM.INFO request.
@@ -48,6 +53,8 @@ type infoReply struct {
 	Created time.Time              `json:"created"`
 	Cluster *jetstream.ClusterInfo `json:"cluster"` // nil on a standalone server
 	Config  struct {
+		MaxAge        time.Duration     `json:"max_age"`
+		MaxBytes      int64             `json:"max_bytes"`
 		MaxPerSubject int64             `json:"max_msgs_per_subject"`
 		Metadata      map[string]string `json:"metadata"`
 	} `json:"config"`
@@ -74,12 +81,14 @@ type State struct {
 	First, Last uint64
 	// PerSubject is the message limit per subject. Zero or less means no limit.
 	PerSubject int
+	// Trims has the first sequence of each conversation that was trimmed.
+	Trims map[status.ConversationID]TruncationMark
 }
 
 // State returns the stream's current state.
 func (r *Reader) State(ctx context.Context) (State, error) {
 	state, err := r.streamState(ctx, "")
-	return State{Epoch: state.epoch, Starts: state.starts, Created: state.created, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject)}, err
+	return State{Epoch: state.epoch, Starts: state.starts, Created: state.created, First: state.first, Last: state.last, PerSubject: int(state.maxPerSubject), Trims: trimsAmong(state.marks)}, err
 }
 
 // requestState makes one request, to which any replica may reply.
@@ -108,10 +117,14 @@ func (r *Reader) requestState(ctx context.Context, subjects string) (streamState
 		messages: a.State.Messages, bytes: a.State.Bytes,
 		first: max(a.State.FirstSeq, 1), firstTime: a.State.FirstTime,
 		last: a.State.LastSeq, lastTime: a.State.LastTime,
-		maxPerSubject: a.Config.MaxPerSubject,
-		counts:        a.State.Subjects,
-		marks:         readTruncationMarks(a.Config.Metadata, a.Created),
-		leaderless:    !leader.Replied(a.Cluster),
+		maxAge:            a.Config.MaxAge,
+		isFilling:         IsFilling(a.State.Bytes, a.Config.MaxBytes),
+		isAtLimit:         IsAtLimit(a.State.Bytes, a.Config.MaxBytes),
+		earlyRemovalUntil: EarlyRemovalUntil(a.Config.Metadata),
+		maxPerSubject:     a.Config.MaxPerSubject,
+		counts:            a.State.Subjects,
+		marks:             readTruncationMarks(a.Config.Metadata, a.Created),
+		leaderless:        !leader.Replied(a.Cluster),
 	}, nil
 }
 

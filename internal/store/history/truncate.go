@@ -4,12 +4,14 @@ import (
 	"context"
 	"maps"
 	"time"
+
+	"github.com/statuswire/statuswire/status"
 )
 
 // truncation describes the messages of a replay that retention has dropped.
 type truncation struct {
-	// streamFirst is the stream's first sequence if that is beyond the position of some
-	// subject, and otherwise 0.
+	// streamFirst is the first sequence of the stream, or of the conversation if that was trimmed.
+	// It is 0 unless it is beyond the position of some subject.
 	streamFirst uint64
 	// subjects holds the oldest remaining sequence of each subject that was truncated by the
 	// per-subject limit.
@@ -96,7 +98,18 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 	var l truncation
 	// Messages dropped before Since were not selected anyway.
 	if p.lowestPosition()+1 < first && !p.filter.since.After(dropped) {
-		l.streamFirst = first
+		isLost, err := p.reachesBefore(ctx, first, state)
+		if err != nil {
+			return truncation{}, err
+		}
+		if isLost {
+			l.streamFirst = first
+		}
+	}
+	// A trim counts from its mark on, although the statuses are deleted later and in any order.
+	trim := state.marks[status.ConversationSubjects(p.filter.conversation)]
+	if p.lowestPosition()+1 < trim.Oldest && !p.filter.since.After(trim.Time) && !p.isDeletedUpTo(trim) {
+		l.streamFirst = max(l.streamFirst, trim.Oldest)
 	}
 	note := func(subject string, oldest uint64, stored time.Time) {
 		if oldest > max(p.positionOf(subject)+1, l.streamFirst) && !p.filter.since.After(stored) {
@@ -111,7 +124,7 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		note(subject, m.Sequence, m.Time)
 	}
 	for subject, m := range state.marks {
-		if p.filter.selects(subject) {
+		if p.filter.selects(subject) && !isWildcard(subject) && !p.isDeletedUpTo(m) {
 			note(subject, m.Oldest, m.Time)
 		}
 	}

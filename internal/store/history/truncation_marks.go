@@ -5,10 +5,13 @@ import (
 	"maps"
 	"strings"
 	"time"
+
+	"github.com/statuswire/statuswire/status"
 )
 
 // A replay infers that the per-subject limit has dropped statuses from the subject being full.
 // Deleting some of its statuses would hide that, so a mark in the stream's metadata records it first.
+// So would a higher limit. A trimmed conversation has a mark under its wildcard.
 
 const markPrefix = "statuswire.truncated."
 
@@ -25,7 +28,7 @@ func AddTruncationMarks(metadata map[string]string, created time.Time, first uin
 	maps.DeleteFunc(metadata, func(key, _ string) bool { return strings.HasPrefix(key, markPrefix) })
 	for _, some := range []map[string]TruncationMark{all, marks} {
 		for subject, m := range some {
-			if m.Oldest > first {
+			if m.Oldest > first && m.Oldest >= all[subject].Oldest {
 				metadata[markPrefix+subject] = fmt.Sprintf("%s %d %d", markScope(metadata, created), m.Oldest, m.Time.UnixNano())
 			}
 		}
@@ -59,3 +62,35 @@ func readTruncationMarks(metadata map[string]string, created time.Time) (marks m
 	}
 	return marks
 }
+
+// MayLackAfter reports whether the marks of a stream record a loss after a sequence, in a conversation as a whole
+// or in one of its subjects that matter.
+func MayLackAfter(created time.Time, metadata map[string]string, c status.ConversationID, after uint64, matters func(subject string) bool) bool {
+	for subject, m := range readTruncationMarks(metadata, created) {
+		if of, _ := status.ConversationOf(subject); of == c && m.Oldest > after+1 && (isWildcard(subject) || matters(subject)) {
+			return true
+		}
+	}
+	return false
+}
+
+// TrimsOf returns the marks of a stream's trimmed conversations.
+func TrimsOf(created time.Time, metadata map[string]string) map[status.ConversationID]TruncationMark {
+	return trimsAmong(readTruncationMarks(metadata, created))
+}
+
+func trimsAmong(marks map[string]TruncationMark) (trims map[status.ConversationID]TruncationMark) {
+	for subject, m := range marks {
+		c, ok := status.ConversationOf(subject)
+		if !ok || !isWildcard(subject) {
+			continue
+		}
+		if trims == nil {
+			trims = map[status.ConversationID]TruncationMark{}
+		}
+		trims[c] = m
+	}
+	return trims
+}
+
+func isWildcard(subject string) bool { return strings.HasSuffix(subject, ".*") }

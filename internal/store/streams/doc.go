@@ -6,4 +6,6 @@
 //	cluster      The last node to start may have an outdated file, so neither limits nor
 //	             replicas are lowered unless shrinking is allowed. A value that cannot be
 //	             raised yet does not prevent the node from starting.
+//
+// It also keeps one conversation from pushing the others out of the stream STATUS (trimmer.go).
 package streams

@@ -10,13 +10,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/store/directget"
+	"github.com/statuswire/statuswire/internal/store/history"
 )
 
-// Retention limits the status stream. The oldest messages are dropped first.
+// Retention limits the status stream. The oldest messages are dropped first, unless the Trimmer has made space.
 type Retention struct {
 	MaxAge        time.Duration // at least 1 s
 	MaxBytes      int64         // for the whole stream on disk; at least 1 MiB
-	MaxPerSubject int64         // messages per conversation and category
+	MaxPerSubject int64         // messages per conversation and category; 0 for no limit
 }
 
 // String formats the limits with their names in statuswire.conf.
@@ -43,11 +44,16 @@ func (p *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 		return Result{}, fmt.Errorf("cannot get info for stream %s: %w", config.Name, err)
 	}
 	var lost loss
+	var marks map[string]history.TruncationMark
 	if existing != nil {
 		if p.Clustered && !p.AllowShrink {
 			next = p.keepHigherLimits(config.Name, limitsOf(existing.Config), next)
 		}
-		if lost, err = p.losses(ctx, js, reads, existing, next); err != nil {
+		lost, err = p.losses(ctx, js, reads, existing, next)
+		if err == nil && isLower(existing.Config.MaxMsgsPerSubject, next.MaxPerSubject) {
+			marks, err = marksOfFullSubjects(ctx, js, reads, existing.Config)
+		}
+		if err != nil {
 			return Result{}, fmt.Errorf("stream %s: %w", config.Name, err)
 		}
 	}
@@ -65,7 +71,7 @@ func (p *Provisioner) EnsureStatusStream(ctx context.Context, js jetstream.JetSt
 		}
 		config.Replicas = replicas
 		if current != nil {
-			config.Metadata = current.Config.Metadata
+			config.Metadata = keepEvidence(current, next, marks)
 		}
 		_, err = js.CreateOrUpdateStream(ctx, config)
 		return err
@@ -104,15 +110,11 @@ func (p *Provisioner) losses(ctx context.Context, js jetstream.JetStream, reads 
 		lost.add(lossOfBytes(existing.State, next.MaxBytes))
 	}
 	if isLower(next.MaxPerSubject, old.MaxPerSubject) {
-		var all *jetstream.StreamInfo
-		stream, err := js.Stream(ctx, existing.Config.Name)
-		if err == nil {
-			all, err = stream.Info(ctx, jetstream.WithSubjectFilter(">")) // a million subjects take seconds
-		}
+		all, err := countSubjects(ctx, js, existing.Config.Name)
 		if err != nil {
 			return loss{}, err
 		}
-		lost.add(lossPerSubject(all.State, next.MaxPerSubject))
+		lost.add(lossPerSubject(all, next.MaxPerSubject))
 	}
 	if cutoff := time.Now().Add(-next.MaxAge); isLower(next.MaxAge, old.MaxAge) && tooOld(existing.State, cutoff) {
 		var kept uint64
@@ -138,7 +140,7 @@ func (l *loss) add(text string) {
 }
 
 func limitsOf(c jetstream.StreamConfig) Retention {
-	return Retention{MaxAge: c.MaxAge, MaxBytes: c.MaxBytes, MaxPerSubject: c.MaxMsgsPerSubject}
+	return Retention{MaxAge: c.MaxAge, MaxBytes: c.MaxBytes, MaxPerSubject: max(c.MaxMsgsPerSubject, 0)}
 }
 
 // isLower reports whether next is a stricter limit than old. Zero or less means no limit.

@@ -25,7 +25,11 @@ type StreamReader struct {
 // State implements fanout.StreamReader.
 func (r StreamReader) State(ctx context.Context) (fanout.StreamState, error) {
 	s, err := r.Reader.State(ctx)
-	return fanout.StreamState{Epoch: s.Epoch, Starts: s.Starts, First: s.First, Last: s.Last, PerSubject: s.PerSubject, Created: s.Created}, err
+	trimmed := make(map[status.ConversationID]uint64, len(s.Trims))
+	for c, mark := range s.Trims {
+		trimmed[c] = mark.Oldest
+	}
+	return fanout.StreamState{Epoch: s.Epoch, Starts: s.Starts, First: s.First, Last: s.Last, PerSubject: s.PerSubject, Created: s.Created, Trimmed: trimmed}, err
 }
 
 // LastSequences implements fanout.StreamReader.
@@ -46,7 +50,9 @@ func (r StreamReader) Replay(subject string, pos streampos.Position) fanout.Repl
 
 // RecoverGap implements fanout.StreamReader.
 func (r StreamReader) RecoverGap(subject string, pos streampos.Position) fanout.Replay {
-	return replay{r.Reader.Replay(newQuery(subject, pos))}
+	q := newQuery(subject, pos)
+	q.HoldsPosition = true
+	return replay{r.Reader.Replay(q)}
 }
 
 // Search implements fanout.StreamReader.

@@ -46,7 +46,7 @@ func (t *Topic) startCacheLocked(b InitialState) {
 			floors[subject] = min(seq, b.From-1)
 		}
 	}
-	t.cache.Reset(b.State.First-1, floors)
+	t.cache.Reset(b.State.FirstOf(t.subject)-1, floors)
 	for _, st := range b.Stored {
 		if st.Sequence <= b.UpTo { // later statuses arrive live
 			t.addToCacheLocked(replayedMessage(st, 0))
@@ -85,7 +85,7 @@ func (t *Topic) missedLocked(p streampos.Position, state recovery.StreamState) (
 	if p.Epoch != t.tracker.Epoch() || state.Epoch != t.tracker.Epoch() || p.Highest() > max(state.Last, t.tracker.Newest()) {
 		return nil, false
 	}
-	return t.cache.After(replaycache.Query{After: p.After, Seen: p.Seen, First: state.First, PerSubject: state.PerSubject})
+	return t.cache.After(replaycache.Query{After: p.After, Seen: p.Seen, First: state.FirstOf(t.subject), PerSubject: state.PerSubject})
 }
 
 // ReadCache returns the cached statuses after pos, in order. It returns false unless the cache

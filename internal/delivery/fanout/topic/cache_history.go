@@ -54,7 +54,7 @@ func (t *Topic) newestCachedLocked(epoch string, state recovery.StreamState) (ca
 	if epoch != t.tracker.Epoch() || state.Epoch != epoch {
 		return nil, false
 	}
-	cached, isAll = t.cache.Newest(state.First, state.PerSubject)
+	cached, isAll = t.cache.Newest(state.FirstOf(t.subject), state.PerSubject)
 	c, _ := status.ConversationOf(t.subject)
 	deleted := t.deletion.cutoff.Statuses
 	if t.shared.Cutoffs != nil {
