@@ -21,7 +21,7 @@ type CapacityOptions struct {
 	Log        io.Writer     // receives progress and the server logs; may be nil
 
 	Centrifugo, Redis string        // paths of the binaries; "" omits their rows
-	Full              int           // conversations that are filled to retention.max_per_subject first
+	Full              int           // conversations that are filled with 10,000 statuses first
 	Confirm           time.Duration // measurement time of the trial that confirms a search; 0 omits it
 	Before            string        // path of an older binary to compare with; "" omits its row
 	Only              string        // if set, only the rows whose "<server> <worker>" contains it

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	fullSubject     = 10_000 // the default of retention.max_per_subject
+	fullSubject     = 10_000 // retention.max_per_subject
 	fullStatusBytes = 600
 )
 
@@ -32,7 +32,7 @@ func fillSubjects(ctx context.Context, s server, conversations, each int) (err e
 // fullSubjects compares subjects in which each new status removes an old one with subjects that have room.
 func (r *costRow) fullSubjects(ctx context.Context) error {
 	for _, stored := range []int{fullSubject / 20, fullSubject} {
-		s, err := r.startWithConversations(ctx, "", fullLoad.conversations)
+		s, err := r.startWithConversations(ctx, fmt.Sprintf("retention { max_per_subject: %d }\n", fullSubject), fullLoad.conversations)
 		if err != nil {
 			return err
 		}

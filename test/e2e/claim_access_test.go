@@ -139,15 +139,14 @@ func TestConversationWithOnlyARunIsListed(t *testing.T) {
 	nodes[0].wantReply(t, service, "PUT /v1/conversations/alice-1/runs/r1", `{}`, 200)
 	nodes[0].wantReply(t, service, "PUT /v1/conversations/alice-1/runs/r1/questions/q", `{"text":"Go?"}`, 200)
 	publishTexts(t, nodes[0], "status.alice-2.info", "expires")
-	displacing := slices.Repeat([]string{strings.Repeat("x", 8000)}, 200)
-	publishTexts(t, nodes[0], "status.bob-1.info", displacing...)
+	displaceStatuses(t, nodes[0], func(string) {})
 	var feeds []latestFeed
 	for _, s := range nodes { // one of them owns the runs
 		feed := connectWithClaim(t, s, claimToken(t, s, "alice-*")).followLatest(t)
 		feed.expect("empty alice-1", "ready")
 		feeds = append(feeds, feed)
 		listed := s.run(t, "conversation", "list", "--json")
-		if wantContains(t, "the list", listed, "alice-1", "bob-1"); strings.Contains(listed, "alice-2") {
+		if wantContains(t, "the list", listed, "alice-1", "bob-11"); strings.Contains(listed, "alice-2") {
 			t.Errorf("the list is %s", listed)
 		}
 	}

@@ -38,7 +38,8 @@ func jsonArrayOf(lines string) string {
 
 func TestRunTextSurvivesKill(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t)
+	config := writeConfig(t, "retention { max_per_subject: 10000 }")
+	s := startStatuswire(t, "--config", config)
 	p := newHTTPPublisher(t, s, "c1")
 	p.mustRun(t, "PUT", "long", "")
 	p.mustRun(t, "PUT", "forms", "")
@@ -61,7 +62,7 @@ func TestRunTextSurvivesKill(t *testing.T) {
 	longLines, longText := deltaLines("long", 25_000)
 	p.post(t, longLines, ndjsonType, "Idempotency-Key: long").want(t, "200 stored 25000 duplicates 0 false")
 	s.Kill()
-	p.s = startStatuswireIn(t, s.DataDir)
+	p.s = startStatuswireIn(t, s.DataDir, "--config", config)
 	p.wantRunText(t, "long", longText)
 	if _, reply := p.runCall(t.Context(), "GET", "long", ""); len(reply) > 2*len(longText)+4000 {
 		t.Errorf("the reply has %d bytes, for %d of text", len(reply), len(longText))

@@ -127,12 +127,12 @@ func TestCancelEndsWaitingRunWithoutWorker(t *testing.T) {
 func TestRunCanBeFollowedAfterRetentionDropsEvents(t *testing.T) {
 	t.Parallel()
 	s := startWithSettings(t, `retention { max_bytes: 1MB }`)
-	p, other := newHTTPPublisher(t, s, "c1"), newHTTPPublisher(t, s, "c2")
+	p := newHTTPPublisher(t, s, "c1")
 	alice := p.asUser(t, "alice")
 	p.mustRun(t, "PUT", "r", "")
 	p.mustRun(t, "PUT", "r/questions/q", `{"text":"Go?"}`)
 	asked := p.mustRun(t, "GET", "r", "").UpToSeq
-	other.wantPostCode(t, 200, strings.Repeat(`{"category":"tool","text":"`+strings.Repeat("x", 50_000)+`"}`+"\n", 25), ndjsonType)
+	displaceStatuses(t, s, func(id string) { s.run(t, "conversation", "create", id, "--owner", "bob") })
 	truncated := func(after uint64) bool {
 		code, body := (&clusterNode{statuswire: s}).get(t, fmt.Sprint("/v1/conversations/c1/history?after=", after), alice.token)
 		if code != 200 {

@@ -47,7 +47,6 @@ func publishUntil(t *testing.T, s *statuswire, total int, onThousandAcks func())
 	var settled sync.WaitGroup
 	for i := range total {
 		text := fmt.Sprintf("status %d", i)
-		// Use several subjects, because the stream keeps only 10,000 statuses per subject.
 		subject, payload := "status.c1."+categories[i%len(categories)], fmt.Appendf(nil, `{"text":%q}`, text)
 		future, err := js.PublishAsync(subject, payload)
 		for errors.Is(err, jetstream.ErrTooManyStalledMsgs) && !nc.IsClosed() { // returned after 200 ms without an acknowledgement

@@ -56,6 +56,8 @@ func (w *world) startNodes() {
 	}
 	if w.plan.smallRetention {
 		settings += "retention { max_bytes: 1MB }\n"
+	} else {
+		settings += floodedRetention
 	}
 	names := []string{"n1"}
 	if w.plan.cluster {

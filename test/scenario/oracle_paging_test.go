@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +27,7 @@ type olderPage struct {
 // checkPaging requires each status once and in order, unless the page that lacks it marks a gap.
 func (r *record) checkPaging(p *paging) (problem string) {
 	seen := map[*published]bool{}
-	var newest uint64
+	var oldest, newest uint64
 	for _, page := range slices.Backward(p.pages) {
 		for _, a := range page.arrivals {
 			switch s := a.status; {
@@ -41,6 +42,7 @@ func (r *record) checkPaging(p *paging) (problem string) {
 				return fmt.Sprintf("shows %s, which the restore has undone", s.text)
 			}
 			seen[a.status] = true
+			oldest = cmp.Or(oldest, a.seq)
 			newest = a.seq
 		}
 	}
@@ -49,7 +51,8 @@ func (r *record) checkPaging(p *paging) (problem string) {
 		if s.seq == 0 || seen[s] || !isDue || r.restore.mayHaveUndone(s, p.opened) {
 			continue
 		}
-		if !r.expires || !p.pageFor(s.seq).truncated {
+		lacksEvidence := r.undated && (oldest == 0 || s.seq < oldest) // the server cannot know that it existed
+		if !r.expires || !lacksEvidence && !p.pageFor(s.seq).truncated {
 			return fmt.Sprintf("lacks %s with sequence %d", s.text, s.seq)
 		}
 	}

@@ -22,6 +22,7 @@ func format(m moment) string { return fmt.Sprintf("%.3fs", m.Seconds()) }
 // record is all that the oracle knows.
 type record struct {
 	expires    bool                  // retention removes statuses
+	undated    bool                  // the directory does not know when a conversation began
 	replicated bool                  // the streams have replicas
 	statuses   map[string]*published // by text
 	watches    []*watch

@@ -48,7 +48,7 @@ func play(t *testing.T, p plan, binary, logs string) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	w := &world{t: t, ctx: ctx, plan: p, started: time.Now(), binary: binary, dir: t.TempDir(), logs: logs, operationCounts: map[string]int{}}
-	w.record = record{expires: p.smallRetention, replicated: p.cluster, statuses: map[string]*published{}, end: never}
+	w.record = record{expires: p.smallRetention, replicated: p.cluster, undated: p.accessInToken, statuses: map[string]*published{}, end: never}
 	w.traceFile = w.openLog("scenario")
 	defer w.killNodes()
 	defer w.report()
@@ -59,6 +59,7 @@ func play(t *testing.T, p plan, binary, logs string) {
 	var actors sync.WaitGroup
 	actors.Go(func() { w.operate(acting) })
 	actors.Go(func() { w.breakConnections(acting) })
+	actors.Go(func() { w.flood(acting) })
 	w.breakNodes()
 	stopActing()
 	actors.Wait()

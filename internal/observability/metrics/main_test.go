@@ -63,8 +63,9 @@ func allSources() metrics.Sources {
 		Storage: func() metrics.StorageStats {
 			return metrics.StorageStats{Healthy: map[string]bool{"STATUS": false, "AUDIT": true}, Restarts: 57}
 		},
-		Polling:   func() (bool, bool) { return true, true },
-		Directory: func() (metrics.DirectoryStats, bool) { return metrics.DirectoryStats{Answered: 64, Failed: 65}, true },
+		RemovedEarly: func() (uint64, uint64) { return 901, 902 },
+		Polling:      func() (bool, bool) { return true, true },
+		Directory:    func() (metrics.DirectoryStats, bool) { return metrics.DirectoryStats{Answered: 64, Failed: 65}, true },
 		Nodes: func() metrics.NodeStats {
 			return metrics.NodeStats{Self: "n1", Others: map[string]bool{"n2": true, "n3": false}}
 		},

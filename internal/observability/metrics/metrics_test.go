@@ -130,6 +130,7 @@ func TestScrapeReadsEverySource(t *testing.T) {
 		`statuswire_node_up{node="n1",self="true"} 1`,
 		`statuswire_node_up{node="n2",self="false"} 1`,
 		`statuswire_node_up{node="n3",self="false"} 0`,
+		`statuswire_statuses_removed_early_total{reason="max_bytes"} 901`, `statuswire_statuses_removed_early_total{reason="share"} 902`,
 		`statuswire_directory_up 1`, `statuswire_directory_polling 1`, `statuswire_directory_questions_total{result="answered"} 64`, `statuswire_directory_questions_total{result="failed"} 65`,
 		`statuswire_audit_admin_acts_total 58`, `statuswire_audit_admin_records_total 59`, `statuswire_audit_admin_lost_total 60`,
 		`statuswire_audit_admin_retries_total 61`, `statuswire_audit_admin_waiting 62`,

@@ -35,7 +35,7 @@ type Options struct {
 	// Keys holds the installation's keys. Required.
 	Keys *keys.Set
 	// Retention limits the STATUS stream; the oldest messages are dropped first. Default: 24 h,
-	// 1 GiB, and 10,000 messages per conversation and category.
+	// 1 GiB, and no limit per conversation and category.
 	Retention streams.Retention
 	// AllowShrink lets lower Retention limits drop stored statuses. By default Start fails with
 	// a *streams.ShrinkError. In a cluster, where nodes may have different settings, it instead

@@ -21,8 +21,8 @@ const (
 	// deletesInFlight is small enough not to delay the statuses that are stored meanwhile.
 	deletesInFlight = 64
 	deleteTimeout   = 2 * time.Second
-	// markTimeout outlasts an election.
-	markTimeout = 10 * time.Second
+	// markTimeout outlasts several elections, during which a flood waits.
+	markTimeout = time.Minute
 )
 
 var errStreamReplaced = errors.New("this node no longer leads the stream")

@@ -27,8 +27,8 @@ const (
 	// idleInterval and busyInterval are the pauses between two looks at the stream.
 	idleInterval = 100 * time.Millisecond
 	busyInterval = 5 * time.Millisecond
-	// failurePause is how long the oldest statuses go first after trimming has failed.
-	failurePause = time.Second
+	// failureInterval is the least time between two attempts that fail.
+	failureInterval = time.Second
 	// warningInterval limits each kind of warning.
 	warningInterval = 10 * time.Minute
 	// turnBytes is about the most that the intake stores between two calls of IsBehind.
@@ -108,12 +108,13 @@ func (t *Trimmer) run(ctx context.Context) {
 			t.allowTurns(t.opts.MaxBytes - int64(state.Bytes))
 			continue
 		}
+		began := time.Now()
 		err := t.watch(ctx, store)
 		t.isBehind.Store(false)
 		if err != nil && ctx.Err() == nil && t.opts.LedStore() == store {
 			t.warn("cannot trim large conversations, so the oldest statuses go first; retrying", "error", err)
 			t.turnsLeft.Store(unlimitedTurns)
-			pause.For(ctx.Done(), failurePause)
+			pause.For(ctx.Done(), failureInterval-time.Since(began))
 		}
 	}
 	t.turnsLeft.Store(unlimitedTurns)
