@@ -12,7 +12,7 @@ import (
 
 // With this many runs, recovery is slow enough for plain statuses to fill the category first.
 func TestDeltaSurvivesFloodDuringFailover(t *testing.T) {
-	c := startCluster(t, 3)
+	c := startCluster(t, 3, "--config", writeConfig(t, "retention { max_per_subject: 10000 }"))
 	leader := c.leader(t, "STATUS")
 	var conversations []httpPublisher
 	for i := range 30 {

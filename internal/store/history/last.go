@@ -129,7 +129,8 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 	hasOlder := len(s.selected) > len(result)
 	checksEarlier := !hasOlder
 	isFull := len(result) == s.query.Last && s.query.Before == 0 // a reader that pages backward must learn of a loss
-	skipsToStart := isFull || hasOlder || s.query.IgnoreEarlierLoss
+	isEmptied := len(result) == 0 && p.filter.categories == nil // no status could tell of older ones
+	skipsToStart := isFull || hasOlder || s.query.IgnoreEarlierLoss && !isEmptied
 
 	// Check from the oldest status that was read, because the cache gets all of them.
 	checked := *p
