@@ -88,6 +88,15 @@ func (p *Replay) reachesBefore(ctx context.Context, first uint64, state streamSt
 	return c == p.filter.conversation, err
 }
 
+// trimOf returns the mark of the conversation, or a zero mark if it was not trimmed.
+func (p *Replay) trimOf(state streamState) TruncationMark {
+	m, isTrimmed := state.marks[status.ConversationSubjects(p.filter.conversation)]
+	if !isTrimmed || p.isDeletedUpTo(m) {
+		return TruncationMark{}
+	}
+	return m
+}
+
 // isDeletedUpTo reports whether a mark belongs to a deleted conversation with the same id.
 func (p *Replay) isDeletedUpTo(m TruncationMark) bool {
 	return p.r.isHidden(Message{Subject: status.ConversationSubjects(p.filter.conversation), Sequence: m.Oldest - 1, Time: m.Time})

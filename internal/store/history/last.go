@@ -116,8 +116,7 @@ func (p *Replay) examine(m Message) {
 	s.kept.add(m, isSelected)
 }
 
-// finishSearch moves the position to the first status of the result. It reads the stream's state last,
-// so that a status that retention has removed during the search is reported.
+// finishSearch moves the position to the first status of the result.
 func (p *Replay) finishSearch(ctx context.Context) error {
 	s := p.search
 	slices.Sort(s.selected)
@@ -127,17 +126,25 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		start = result[0] - 1
 	}
 	hasOlder := len(s.selected) > len(result)
-	checksEarlier := !hasOlder
+	isEmptied := s.kept.examined == 0 && p.filter.categories == nil
+	checksEarlier := !hasOlder && (!s.query.IgnoreEarlierLoss || isEmptied)
 	isFull := len(result) == s.query.Last && s.query.Before == 0 // a reader that pages backward must learn of a loss
-	isEmptied := len(result) == 0 && p.filter.categories == nil // no status could tell of older ones
-	skipsToStart := isFull || hasOlder || s.query.IgnoreEarlierLoss && !isEmptied
 
 	// Check from the oldest status that was read, because the cache gets all of them.
 	checked := *p
 	if !checksEarlier {
 		checked.after = max(p.after, min(start, s.kept.before()))
 	}
-	lost, err := checked.truncationOfSearch(ctx)
+	// The state is read last, so that a status that retention has removed during the search is reported.
+	state, err := checked.stateWithFollowing(ctx, s.kept.examined)
+	if err != nil {
+		return err
+	}
+	if !hasOlder && p.trimOf(state).Oldest > 0 {
+		checksEarlier = true
+		checked.after = p.after
+	}
+	lost, err := checked.detectTruncation(ctx, &readResult{}, state)
 	if p.mayRepeatAfter(err) {
 		p.epoch = checked.epoch
 		return p.restartSearch()
@@ -151,7 +158,7 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 	p.search = nil
 	p.epochFixed = true
 	p.start = start
-	if skipsToStart {
+	if isFull || !checksEarlier {
 		p.after = max(p.after, start)
 		p.pass.next = max(p.pass.next, start+1)
 	}
@@ -162,13 +169,4 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		p.found = &found{messages: messages, lost: reported}
 	}
 	return nil
-}
-
-// truncationOfSearch returns what retention has removed after the position.
-func (p *Replay) truncationOfSearch(ctx context.Context) (truncation, error) {
-	state, err := p.stateWithFollowing(ctx, p.search.kept.examined)
-	if err != nil {
-		return truncation{}, err
-	}
-	return p.detectTruncation(ctx, &readResult{}, state)
 }

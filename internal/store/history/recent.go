@@ -53,7 +53,7 @@ func (p *Replay) fillCache(lost truncation) {
 	oldest := min(s.kept.before(), p.pass.upTo)
 	after := max(oldest, lost.lastRemoved())
 	if messages, ok := s.kept.allAfter(after); ok {
-		isAll := p.isSearchExhausted() && lost.first() == 0
+		isAll := p.isSearchExhausted() && after == oldest
 		p.r.cache.Add(p.filter.coveringSubject, Span{Epoch: p.epoch, After: after, UpTo: p.pass.upTo, Messages: messages, IsAll: isAll})
 	}
 }

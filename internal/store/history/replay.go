@@ -36,8 +36,8 @@ type Query struct {
 	Before uint64
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
-	// IgnoreEarlierLoss makes a query with Last that finds too few leave it to HasOlder that retention
-	// has removed statuses before them, unless the whole conversation has none.
+	// IgnoreEarlierLoss makes a query with Last that finds too few not report what has expired before them,
+	// unless the conversation was trimmed or has no status left.
 	IgnoreEarlierLoss bool
 }
 

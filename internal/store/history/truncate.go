@@ -4,8 +4,6 @@ import (
 	"context"
 	"maps"
 	"time"
-
-	"github.com/statuswire/statuswire/status"
 )
 
 // truncation describes the messages of a replay that retention has dropped.
@@ -107,8 +105,7 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		}
 	}
 	// A trim counts from its mark on, although the statuses are deleted later and in any order.
-	trim := state.marks[status.ConversationSubjects(p.filter.conversation)]
-	if p.lowestPosition()+1 < trim.Oldest && !p.filter.since.After(trim.Time) && !p.isDeletedUpTo(trim) {
+	if trim := p.trimOf(state); p.lowestPosition()+1 < trim.Oldest && !p.filter.since.After(trim.Time) {
 		l.streamFirst = max(l.streamFirst, trim.Oldest)
 	}
 	note := func(subject string, oldest uint64, stored time.Time) {

@@ -70,7 +70,8 @@ func (c *catchUp) findStartInCache() (start streampos.Position, hasOlder, ok boo
 		start.After = st.Sequence - 1
 	}
 	start.After = min(start.After, c.start.After) // a status that the topic has lost may follow that
-	return start, false, isAll
+	mayHaveGap := state.FirstOf(t.subject) > state.First || len(cached) == 0 && state.First > 1 // only a search can tell
+	return start, false, isAll && !mayHaveGap
 }
 
 // rewindCandidate converts a cache entry for Rewind.Selects. Only a scope needs its time.
