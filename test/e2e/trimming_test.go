@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
+	"github.com/statuswire/statuswire/status"
 )
 
 const (
@@ -18,8 +19,8 @@ const (
 	shortenedLog = "retention.max_bytes is shortening the history"
 )
 
-// flood publishes as fast as the server acknowledges, to the subjects in turn.
-func flood(t *testing.T, s *statuswire, statuses, size int, subjects ...string) {
+// publishMany publishes as fast as the server acknowledges, to the subjects in turn.
+func publishMany(t *testing.T, s *statuswire, statuses, size int, subjects ...string) {
 	t.Helper()
 	js := serviceJetStream(t, s)
 	payload := fmt.Appendf(nil, `{"text":%q}`, strings.Repeat("x", size))
@@ -62,6 +63,18 @@ func wantHistoryOf(t *testing.T, s *statuswire, conversation, query string, hasG
 	}
 }
 
+// wantPageToldOfGap opens a page that asks for more statuses than are left.
+func wantPageToldOfGap(t *testing.T, s *statuswire, conversation string) {
+	t.Helper()
+	page := connectWithClaim(t, s, claimToken(t, s, "*"), nats.ProxyPath("/ws?history=10000"))
+	defer page.Close()
+	m, err := page.follow(t, "status."+conversation+".*").NextMsg(testkit.WaitLimit)
+	testkit.Must(t, err)
+	if m.Header.Get(status.HeaderTruncated) == "" {
+		t.Errorf("the page of %s begins with %v", conversation, m.Header)
+	}
+}
+
 func TestFloodLeavesOtherConversationsTheirHistory(t *testing.T) {
 	t.Parallel()
 	for name, f := range map[string]struct {
@@ -69,7 +82,7 @@ func TestFloodLeavesOtherConversationsTheirHistory(t *testing.T) {
 		subjects       []string
 	}{
 		"large statuses":     {600, 60_000, []string{"status.loud.tool"}},
-		"small statuses":     {20_000, 1000, []string{"status.loud.engine", "status.loud.tool"}},
+		"small statuses":     {10_000, 2000, []string{"status.loud.engine", "status.loud.tool"}},
 		"five conversations": {1200, 30_000, []string{"status.loud.tool", "status.b.tool", "status.c.tool", "status.d.tool", "status.e.tool"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,18 +91,19 @@ func TestFloodLeavesOtherConversationsTheirHistory(t *testing.T) {
 			s := startStatuswire(t, "--config", config)
 			publishTexts(t, s, "status.loud.tool", "first")
 			publishTexts(t, s, "status.quiet.engine", "kept")
-			flood(t, s, f.statuses, f.size, f.subjects...)
+			publishMany(t, s, f.statuses, f.size, f.subjects...)
 			wantContains(t, "the log", s.Log(), trimmedLog)
 			s.Kill()
 
 			s = startStatuswireIn(t, s.DataDir, "--config", config)
 			wantHistoryOf(t, s, "loud", "limit=1", true)
-			flood(t, s, f.statuses/3, f.size, f.subjects...)
+			publishMany(t, s, f.statuses/3, f.size, f.subjects...)
 			publishTexts(t, s, "status.loud.tool", "newest")
 			wantHistoryOf(t, s, "quiet", "last=5", false, "kept")
 			wantHistoryOf(t, s, "quiet", "after=1", false, "kept")
 			wantHistoryOf(t, s, "loud", "after=2&limit=1", true)
 			wantHistoryOf(t, s, "loud", "last=1", false, "newest")
+			wantPageToldOfGap(t, s, "loud")
 		})
 	}
 }
@@ -105,10 +119,10 @@ func TestTrimmingContinuesAfterAnElection(t *testing.T) {
 		}
 	}
 	publishTexts(t, followers[0], "status.quiet.engine", "kept")
-	flood(t, followers[0], 400, 60_000, "status.loud.tool")
+	publishMany(t, followers[0], 400, 60_000, "status.loud.tool")
 	testkit.Must(t, leader.Stop())
 	publishTexts(t, followers[0], "status.quiet.engine", "also kept")
-	flood(t, followers[0], 300, 60_000, "status.loud.tool")
+	publishMany(t, followers[0], 300, 60_000, "status.loud.tool")
 	for _, s := range followers {
 		wantHistoryOf(t, s, "quiet", "last=5", false, `"kept"`, "also kept")
 		wantHistoryOf(t, s, "loud", "after=1&limit=1", true)
@@ -132,6 +146,7 @@ func TestFullStoreReportsGapsOnEvidence(t *testing.T) {
 			displaceStatuses(t, s, create)
 			create("new")
 			publishTexts(t, s, "status.new.engine", "today")
+			wantPageToldOfGap(t, s, "old")
 			publishTexts(t, s, "status.old.engine", "today")
 
 			wantHistoryOf(t, s, "new", "last=5", false, "today")
@@ -153,7 +168,7 @@ func displaceStatuses(t *testing.T, s *statuswire, create func(id string)) {
 	for i := range 12 {
 		id := fmt.Sprint("bob-", i)
 		create(id)
-		flood(t, s, 2, 55_000, "status."+id+".tool")
+		publishMany(t, s, 2, 55_000, "status."+id+".tool")
 	}
 }
 
@@ -165,7 +180,7 @@ func TestUpgradeLiftsTheLimitPerSubjectAndKeepsItsGaps(t *testing.T) {
 	testkit.Must(t, s.Stop())
 
 	s = startStatuswireIn(t, s.DataDir, "--config", writeConfig(t, accessInToken))
-	flood(t, s, 10_010, 1, "status.c1.engine")
+	publishMany(t, s, 10_010, 1, "status.c1.engine")
 	wantHistoryOf(t, s, "c1", "limit=2", true, `"b"`, `"c"`)
 	wantHistoryOf(t, s, "c1", "after=2&limit=2", false, `"b"`, `"c"`)
 }
