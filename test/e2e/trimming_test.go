@@ -50,7 +50,7 @@ func wantHistoryOf(t *testing.T, s *statuswire, conversation, query string, hasG
 	var body string
 	testkit.Eventually(t, request+" succeeds", func() bool {
 		var code int
-		code, body = s.send(t, claimToken(t, s, "*"), request, "")
+		code, body = s.send(t, claimToken(t, s, conversation), request, "")
 		return code == 200
 	})
 	if strings.Contains(body, `"truncated"`) != hasGap {
@@ -66,7 +66,7 @@ func wantHistoryOf(t *testing.T, s *statuswire, conversation, query string, hasG
 // wantPageToldOfGap opens a page that asks for more statuses than are left.
 func wantPageToldOfGap(t *testing.T, s *statuswire, conversation string) {
 	t.Helper()
-	page := connectWithClaim(t, s, claimToken(t, s, "*"), nats.ProxyPath("/ws?history=10000"))
+	page := connectWithClaim(t, s, claimToken(t, s, conversation), nats.ProxyPath("/ws?history=10000"))
 	defer page.Close()
 	m, err := page.follow(t, "status."+conversation+".*").NextMsg(testkit.WaitLimit)
 	testkit.Must(t, err)
