@@ -19,6 +19,8 @@ const (
 	// kindTrimming is the broadcast of a leader whose trimming is behind. It counts for trimmingLifetime.
 	kindTrimming     = "trimming"
 	trimmingLifetime = 50 * time.Millisecond
+	// kindTurns is the broadcast of streams.TrimmerOptions.OnTurns.
+	kindTurns = "turns"
 )
 
 // startTrimmer returns intake.Options.LacksSpace.
@@ -29,12 +31,14 @@ func (a *App) startTrimmer() (lacksSpace func() bool) {
 		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams) },
 		ConnectReader:  func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentEdge) },
 		OnBehind:       func() { a.peers.Tell(kindTrimming, struct{}{}) },
+		OnTurns:        func() { a.peers.Tell(kindTurns, struct{}{}) },
 		Logger:         a.log,
 	})
 	a.steps.add("stop trimming conversations", func(context.Context) error {
 		a.trimmer.Stop()
 		return nil
 	})
+	peers.Subscribe(a.peers, kindTurns, func(string, struct{}) { a.trimmer.CountRemoteTurns() })
 	var toldAt atomic.Pointer[time.Time]
 	toldAt.Store(new(time.Time))
 	peers.Subscribe(a.peers, kindTrimming, func(string, struct{}) { toldAt.Store(new(time.Now())) })

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -106,6 +107,18 @@ func TestFloodLeavesOtherConversationsTheirHistory(t *testing.T) {
 			wantPageToldOfGap(t, s, "loud")
 		})
 	}
+}
+
+func TestBackupKeepsTheGapOfATrimmedConversation(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t, "--config", writeConfig(t, accessInToken+"retention { max_bytes: 4MB }\n"))
+	publishTexts(t, s, "status.quiet.engine", "kept")
+	publishMany(t, s, 100, 60_000, "status.loud.tool")
+	file := filepath.Join(t.TempDir(), "backup")
+	s.run(t, "backup", file)
+	s.run(t, "restore", "--replace", file)
+	wantHistoryOf(t, s, "quiet", "last=5", false, "kept")
+	wantHistoryOf(t, s, "loud", "after=1&limit=1", true)
 }
 
 func TestTrimmingContinuesAfterAnElection(t *testing.T) {

@@ -113,6 +113,7 @@ func (d *download) addStream(ctx context.Context, w *writer, name string) error 
 		starts := history.StartsOf(info.Created, info.Config.Metadata)
 		entry.Epoch = starts.Current()
 		entry.Starts = starts.String()
+		entry.Gaps = history.TruncationMarksOf(info.Config.Metadata, info.Created)
 	}
 	return w.addStream(entry, func(to io.Writer) (snapshot.State, error) { return d.takeSnapshot(ctx, nc, name, to) })
 }

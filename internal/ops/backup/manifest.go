@@ -10,6 +10,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/store/datadir"
 	"github.com/statuswire/statuswire/internal/store/engine"
+	"github.com/statuswire/statuswire/internal/store/history"
 )
 
 // format is the version of the backup file format. Files with a higher number cannot be read.
@@ -36,16 +37,18 @@ type Manifest struct {
 
 // Stream is the manifest entry of one stream.
 type Stream struct {
-	Name     string    `json:"name"`
-	Epoch    string    `json:"epoch,omitempty"`  // only for STATUS: the current one
-	Starts   string    `json:"starts,omitempty"` // only for STATUS; see streampos.Starts
-	Messages uint64    `json:"messages"`
-	First    uint64    `json:"first_seq"`
-	Last     uint64    `json:"last_seq"`
-	LastTime time.Time `json:"last_time,omitzero"`
-	Stored   uint64    `json:"stored_bytes"`
-	Bytes    int64     `json:"bytes"`  // size in the file
-	SHA256   string    `json:"sha256"` // hex-encoded
+	Name   string `json:"name"`
+	Epoch  string `json:"epoch,omitempty"`  // only for STATUS: the current one
+	Starts string `json:"starts,omitempty"` // only for STATUS; see streampos.Starts
+	// Gaps says where STATUS has lost statuses after its first, by subject.
+	Gaps     map[string]history.TruncationMark `json:"gaps,omitempty"`
+	Messages uint64                            `json:"messages"`
+	First    uint64                            `json:"first_seq"`
+	Last     uint64                            `json:"last_seq"`
+	LastTime time.Time                         `json:"last_time,omitzero"`
+	Stored   uint64                            `json:"stored_bytes"`
+	Bytes    int64                             `json:"bytes"`  // size in the file
+	SHA256   string                            `json:"sha256"` // hex-encoded
 }
 
 // String returns a one-line summary.

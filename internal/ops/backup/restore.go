@@ -252,6 +252,7 @@ func (r *restorer) replaceStatusStream(ctx context.Context, s Stream) error {
 		if state.Messages == 0 {
 			state.First = last + 1
 		}
+		sw.Gaps = s.Gaps
 		sourceHeader := []byte("\n" + ingest.HeaderSource + ":")
 		return sw.Put(ctx, starts, state, func(w *snapshot.Writer) error {
 			return each(func(m snapshot.Message) error {

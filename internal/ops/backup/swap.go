@@ -32,8 +32,9 @@ const (
 // stream to writes and copies it to a file, Put writes a journal and replaces the stream, and
 // End removes both files. After a crash, resumeSwaps restores each copy that has a journal.
 type swap struct {
-	State  snapshot.State    // of the old stream
-	Starts *streampos.Starts // of the old stream
+	State  snapshot.State                    // of the old stream
+	Starts *streampos.Starts                 // of the old stream
+	Gaps   map[string]history.TruncationMark // of the new stream; set it before Put
 
 	nc             *nats.Conn
 	js             jetstream.JetStream
@@ -55,6 +56,7 @@ func beginSwap(ctx context.Context, nc *nats.Conn, name, dir string) (*swap, err
 	}
 	s := &swap{nc: nc, js: js, config: info.Config, Starts: history.StartsOf(info.Created, info.Config.Metadata)}
 	s.config.Metadata = history.WithStarts(info.Config.Metadata, s.Starts)
+	history.RestoreTruncationMarks(s.config.Metadata, history.TruncationMarksOf(info.Config.Metadata, info.Created)) // for a rollback
 	if err := s.closeStream(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("close the stream %s: %w", name, err), s.reopen(ctx))
 	}
@@ -139,6 +141,10 @@ func (s *swap) appendNewer(since time.Time, state snapshot.State, write func(*sn
 func (s *swap) put(ctx context.Context, starts *streampos.Starts, state snapshot.State, write func(*snapshot.Writer) error) error {
 	config := s.config
 	config.Metadata = history.WithStarts(config.Metadata, starts)
+	history.RestoreTruncationMarks(config.Metadata, s.Gaps)
+	if starts != nil && state.First > 1 { // the backup may have had other limits
+		history.NoteEarlyRemoval(config.Metadata, time.Now())
+	}
 	err := s.replace(ctx, config, state, write)
 	if err == nil {
 		return nil

@@ -123,7 +123,7 @@ func (r *Reader) requestState(ctx context.Context, subjects string) (streamState
 		earlyRemovalUntil: EarlyRemovalUntil(a.Config.Metadata),
 		maxPerSubject:     a.Config.MaxPerSubject,
 		counts:            a.State.Subjects,
-		marks:             readTruncationMarks(a.Config.Metadata, a.Created),
+		marks:             TruncationMarksOf(a.Config.Metadata, a.Created),
 		leaderless:        !leader.Replied(a.Cluster),
 	}, nil
 }

@@ -47,7 +47,10 @@ type TrimmerOptions struct {
 	ConnectManager, ConnectReader func() (*nats.Conn, error)
 	// OnBehind is called every few milliseconds while IsBehind is true, to tell the other nodes.
 	OnBehind func()
-	Logger   *slog.Logger
+	// OnTurns is called whenever this node may have stored a tenth of the headroom. It must reach
+	// CountRemoteTurns on the other nodes, and must not block.
+	OnTurns func()
+	Logger  *slog.Logger
 }
 
 // Trimmer is safe for concurrent use.
@@ -57,6 +60,8 @@ type Trimmer struct {
 	wake  chan struct{}
 
 	isBehind        atomic.Bool
+	isLeading       atomic.Bool
+	turns           atomic.Int64 // calls of IsBehind
 	turnsLeft       atomic.Int64 // calls of IsBehind until the Trimmer must have looked at the stream again
 	oldest, trimmed atomic.Uint64
 
@@ -81,8 +86,23 @@ func (t *Trimmer) Removed() (oldest, trimmed uint64) { return t.oldest.Load(), t
 // IsBehind reports whether heavy publishers must wait. The intake calls it as it stores statuses, which makes the
 // Trimmer look at the stream in time, however fast that fills. It does not block.
 func (t *Trimmer) IsBehind() bool {
-	left := t.turnsLeft.Add(-1)
-	if left < 0 {
+	if t.turns.Add(1)%turnsPerLook(t.opts.MaxBytes) == 0 {
+		t.opts.OnTurns()
+	}
+	return t.spend(1)
+}
+
+// CountRemoteTurns takes another node's OnTurns. It does not block.
+func (t *Trimmer) CountRemoteTurns() {
+	if t.spend(turnsPerLook(t.opts.MaxBytes)) && t.isLeading.Load() {
+		t.opts.OnBehind()
+	}
+}
+
+// spend reports whether the Trimmer is behind with its deletions, or with its looks at the stream.
+func (t *Trimmer) spend(turns int64) (isBehind bool) {
+	left := t.turnsLeft.Add(-turns)
+	if left <= 0 {
 		pause.Wake(t.wake)
 	}
 	return t.isBehind.Load() || left < -turnsPerLook(t.opts.MaxBytes)
@@ -98,6 +118,7 @@ func (t *Trimmer) allowTurns(freeBytes int64) {
 func (t *Trimmer) run(ctx context.Context) {
 	for isDone := false; !isDone; isDone = !t.sleep(idleInterval) {
 		store := t.opts.LedStore()
+		t.isLeading.Store(store != nil)
 		if store == nil {
 			t.allowTurns(t.opts.MaxBytes)
 			continue

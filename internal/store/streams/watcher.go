@@ -114,6 +114,9 @@ func (w *watcher) look(ctx context.Context) error {
 		return err
 	}
 	w.readState()
+	if w.job != nil && w.shares.share == noShare && int64(w.state.Bytes) > w.budget().nearlyFull() {
+		w.shares.share = w.budget().minShare() // the plan has to wait for the job, but a flood must not run ahead
+	}
 	sampled, err := w.sample(ctx)
 	if err != nil {
 		return err
@@ -157,7 +160,6 @@ func (w *watcher) readConfig(ctx context.Context) error {
 	isNoteDue := time.Until(history.EarlyRemovalUntil(info.Config.Metadata)) < fillingPeriod/2
 	switch {
 	case lacksMark || len(inherited) > 0:
-		w.shares.share = w.budget().minShare() // until the next plan
 		w.startCuts(ctx, inherited)
 	case isNoteDue && history.IsFilling(info.State.Bytes, info.Config.MaxBytes):
 		w.startJob(func() error {
