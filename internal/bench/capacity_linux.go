@@ -213,14 +213,14 @@ func largestMemory(nodes []server) (largest int, err error) {
 	return largest, nil
 }
 
-// endRuns keeps a trial's late text and timeouts out of the next trial.
+// endRuns keeps a trial's late text and timeouts out of the next trial. Completing them would need a count of the text.
 func (c *capacityTarget) endRuns(ctx context.Context, run string, answers int) error {
 	if c.statuswire == nil {
 		return nil
 	}
 	return loadtest.ForEach(ctx, answers, setUpWorkers, func(ctx context.Context, i int) error {
 		return untilAccepted(ctx, requestTimeout, func(ctx context.Context) error {
-			return c.statuswire[0].requestOnRun(ctx, i, run, `"op":"end","state":"completed"`)
+			return c.statuswire[0].requestOnRun(ctx, i, run, `"op":"end","state":"cancelled"`)
 		})
 	})
 }
