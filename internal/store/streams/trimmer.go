@@ -65,12 +65,12 @@ type Trimmer struct {
 	turnsLeft       atomic.Int64 // calls of IsBehind until the Trimmer must have looked at the stream again
 	oldest, trimmed atomic.Uint64
 
-	warnedAt map[string]time.Time // by message; used only by run
+	failureLoggedAt, limitLoggedAt time.Time // used only by run
 }
 
 // StartTrimmer starts a Trimmer.
 func StartTrimmer(opts TrimmerOptions) *Trimmer {
-	t := &Trimmer{opts: opts, wake: make(chan struct{}, 1), warnedAt: map[string]time.Time{}}
+	t := &Trimmer{opts: opts, wake: make(chan struct{}, 1)}
 	t.allowTurns(opts.MaxBytes)
 	t.tasks.Go(func() { t.run(t.tasks.Context()) })
 	return t
@@ -133,7 +133,9 @@ func (t *Trimmer) run(ctx context.Context) {
 		err := t.watch(ctx, store)
 		t.isBehind.Store(false)
 		if err != nil && ctx.Err() == nil && t.opts.LedStore() == store {
-			t.warn("cannot trim large conversations, so the oldest statuses go first; retrying", "error", err)
+			if isWarningDue(&t.failureLoggedAt) {
+				t.opts.Logger.Warn("cannot trim large conversations, so the oldest statuses go first; retrying", "error", err)
+			}
 			t.turnsLeft.Store(unlimitedTurns)
 			pause.For(ctx.Done(), failureInterval-time.Since(began))
 		}
@@ -154,9 +156,11 @@ func (t *Trimmer) sleep(interval time.Duration) bool {
 	return true
 }
 
-func (t *Trimmer) warn(message string, args ...any) {
-	if time.Since(t.warnedAt[message]) >= warningInterval {
-		t.warnedAt[message] = time.Now()
-		t.opts.Logger.Warn(message, args...)
+// isWarningDue reports whether a warning may be logged again, and notes that it is.
+func isWarningDue(last *time.Time) bool {
+	if time.Since(*last) < warningInterval {
+		return false
 	}
+	*last = time.Now()
+	return true
 }

@@ -180,9 +180,12 @@ func (w *watcher) readState() {
 	isAtLimit := history.IsAtLimit(max(before.Bytes, w.state.Bytes), w.config.MaxBytes)
 	isEarly := time.Since(w.state.FirstTime) < w.config.MaxAge-w.config.MaxAge/100
 	removed := min(w.state.FirstSeq-before.FirstSeq, before.Msgs+w.state.LastSeq-before.LastSeq-w.state.Msgs)
-	if isAtLimit && isEarly && removed > 0 {
-		w.oldest.Add(removed)
-		w.warn("retention.max_bytes is shortening the history; raise it to keep statuses for retention.max_age",
+	if !isAtLimit || !isEarly || removed == 0 {
+		return
+	}
+	w.oldest.Add(removed)
+	if isWarningDue(&w.limitLoggedAt) {
+		w.opts.Logger.Warn("retention.max_bytes is shortening the history; raise it to keep statuses for retention.max_age",
 			"max_bytes", w.config.MaxBytes, "max_age", w.config.MaxAge, "kept_for", time.Since(w.state.FirstTime).Round(time.Second))
 	}
 }
