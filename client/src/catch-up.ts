@@ -2,7 +2,7 @@
 
 import type { Wire } from "./nats/wire.ts";
 import type { Page } from "./page.ts";
-import type { Place } from "./recovery.ts";
+import { highestOf, type Place } from "./recovery.ts";
 import type { PageQuery, Requests } from "./request.ts";
 
 interface Group {
@@ -49,8 +49,6 @@ export function readMissed(
     return isJudged ? page : requests.page(wire, query, signal);
   });
 }
-
-const highestOf = ({ after, seen }: Place): number => Math.max(after, ...Object.values(seen));
 
 function lowerOf(a: Place, b: Place): Place {
   const at = (place: Place, category: string): number =>

@@ -25,8 +25,8 @@ import { fieldsOf } from "./status.ts";
 export interface Listener {
   /** The place from which a new SUB should resume, if any. */
   readonly resumeFrom?: Place | undefined;
-  /** The SUB has taken effect: everything that is published from now on arrives. If `resumed`, so does everything after `resumeFrom`. */
-  ready(subject: string, resumed?: boolean): void;
+  /** The SUB has taken effect: everything that is published from now on arrives. If `resumed`, so does everything after `resumeFrom`, which is valid in `epoch` too. */
+  ready(subject: string, resumed?: boolean, epoch?: string): void;
   message(message: Message): void;
   /** The server has refused or ended it; nobody listens any more. */
   refused(subject: string, error: StatuswireError): void;
@@ -40,6 +40,8 @@ interface Feed {
   ready: boolean;
   /** The listeners whose place the last SUB carried, unless the server has declined it. */
   resumed?: readonly Listener[];
+  /** The later epoch in which the server has resumed them. */
+  epoch?: string | undefined;
   /** For a refusal of its SUB. Each new listener brings another, and so does a reconnect after it was heard. */
   remedy?: Remedy | undefined;
   /** Its SUB waits for a new token. */
@@ -60,6 +62,8 @@ const keepMillis = 10_000;
 
 /** The status code with which the server declines the position of a SUB. */
 const notResumed = 409;
+/** The status code with which it resumes a position of an earlier epoch. */
+const newEpoch = 205;
 
 const conversationOf = (subject: string): string | undefined => subject.split(".")[1];
 
@@ -169,12 +173,17 @@ export class Feeds {
     const resuming = [...feed.listeners].filter((listener) => wire.canResume && listener.resumeFrom);
     const after = commonPosition(subject, resuming.map((listener) => listener.resumeFrom as Place));
     feed.resumed = after ? resuming : [];
+    feed.epoch = undefined;
     return wire.subscribe(
       subject,
       (message) => {
         if (!isCurrent()) return;
         if (message.headers?.code === notResumed) {
           feed.resumed = [];
+          return;
+        }
+        if (message.headers?.code === newEpoch) {
+          feed.epoch = message.headers.get("Status-Epoch");
           return;
         }
         for (const listener of [...feed.listeners]) listener.message(message);
@@ -197,8 +206,8 @@ export class Feeds {
     const begun = [...sent].filter(([subject, feed]) => this.#feeds.get(subject) === feed && feed.unsubscribe); // not refused or left meanwhile
     const heard = begun.filter(([subject]) => !this.#isHeard(subject)).flatMap((one) => [one, ...this.#servedBy(one[0])]);
     for (const [, feed] of begun) feed.ready = true;
-    for (const [subject, { listeners, unsubscribe, resumed }] of heard) {
-      for (const listener of [...listeners]) listener.ready(subject, unsubscribe && resumed?.includes(listener));
+    for (const [subject, { listeners, unsubscribe, resumed, epoch }] of heard) {
+      for (const listener of [...listeners]) listener.ready(subject, unsubscribe && resumed?.includes(listener), epoch);
     }
   }
 

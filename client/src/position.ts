@@ -1,6 +1,6 @@
 // The position that a SUB carries after a reconnect.
 
-import type { Place } from "./recovery.ts";
+import { highestOf, type Place } from "./recovery.ts";
 
 /** Of a subject and its position together. The lowest `limits.control_line` is 512. */
 const maxLength = 480;
@@ -13,7 +13,9 @@ export function commonPosition(subject: string, places: readonly Place[]): strin
   const seen = Object.fromEntries(
     categories.map((name) => [name, lowest((place) => Number(place.seen[name]) || place.after)]),
   );
-  const text = JSON.stringify({ epoch, after: lowest((place) => place.after), seen });
+  const common = { epoch, after: lowest((place) => place.after), seen };
+  const highest = Math.max(...places.map(highestOf)); // decides whether all are valid in a later epoch
+  const text = JSON.stringify({ ...common, highest: highest > highestOf(common) ? highest : undefined });
   return epoch && places.every((place) => place.epoch === epoch) && subject.length + text.length <= maxLength
     ? text
     : undefined;

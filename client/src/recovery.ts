@@ -44,6 +44,8 @@ export interface Place {
   readonly seen: Readonly<Record<string, number>>;
 }
 
+export const highestOf = ({ after, seen }: Place): number => Math.max(after, ...Object.values(seen));
+
 /** One status; the machine does not look into the value. */
 export interface Item<T> {
   readonly category: string;
@@ -81,8 +83,8 @@ export interface Failure {
 export type Event<T> =
   | { readonly type: "connected" }
   | { readonly type: "disconnected" }
-  /** All of the subjects are subscribed to: from here on everything arrives live. If `resumed`, from `resumeFrom` on. */
-  | { readonly type: "subscribed"; readonly resumed?: boolean }
+  /** All of the subjects are subscribed to: from here on everything arrives live. If `resumed`, from `resumeFrom` on, which is valid in `epoch` too. */
+  | { readonly type: "subscribed"; readonly resumed?: boolean; readonly epoch?: string | undefined }
   /** The server has refused or ended a subject. */
   | ({ readonly type: "refused" } & Failure)
   | { readonly type: "live"; readonly live: Live<T> }
@@ -233,7 +235,7 @@ export class Recovery<T> {
 
   /** The place to send with the SUBs; undefined if the history must be read anyway. */
   get resumeFrom(): Place | undefined {
-    return this.#canResume && this.#phase === "subscribing" ? this.#place() : undefined;
+    return this.#canResume && this.#phase === "subscribing" ? this.#placeToJudge() : undefined;
   }
 
   /** Takes an event; answers what is to be done, in this order. */
@@ -253,7 +255,7 @@ export class Recovery<T> {
         this.#interrupt("offline");
         break;
       case "subscribed":
-        if (event.resumed && this.resumeFrom) this.#resume();
+        if (event.resumed && this.resumeFrom) this.#resume(event.epoch);
         else if (this.#phase === "subscribing") this.#ask();
         break;
       case "refused":
@@ -336,14 +338,11 @@ export class Recovery<T> {
     this.#phase = "replaying";
     this.#asked = this.#wanted;
     this.#isMore = false;
-    const place = this.#place();
-    // The server judges the highest sequence, and that may be of a category that was left.
-    const highest = Math.max(this.#after, ...this.#seen.values());
-    const seen = { ...place.seen, ...Object.fromEntries([...this.#left].filter(([, position]) => position > highest)) };
-    this.#do({ type: "history", id: ++this.#id, place: { ...place, seen }, limit: Math.min(this.#page, this.#room) });
+    this.#do({ type: "history", id: ++this.#id, place: this.#placeToJudge(), limit: Math.min(this.#page, this.#room) });
   }
 
-  #resume(): void {
+  #resume(epoch = this.#epoch): void {
+    this.#take(epoch);
     this.#held.sort((a, b) => a.sequence - b.sequence); // each subject was replayed separately
     this.#settle("replay");
   }
@@ -573,6 +572,12 @@ export class Recovery<T> {
 
   #place(): Place {
     return { epoch: this.#epoch, after: this.#after, seen: Object.fromEntries(this.#seen) };
+  }
+
+  /** The server judges the highest sequence, and that may be of a category that was left. */
+  #placeToJudge(): Place {
+    const place = this.#place();
+    return { ...place, seen: { ...place.seen, ...Object.fromEntries([...this.#left].filter(([, position]) => position > highestOf(place))) } };
   }
 
   #move(after: number, seen: Readonly<Record<string, number>>): void {

@@ -275,12 +275,12 @@ export class StatusSubscription implements Participant, Listener, Changing {
     return this.#recovery.resumeFrom;
   }
 
-  ready(subject: string, resumed = false): void {
+  ready(subject: string, resumed = false, epoch?: string): void {
     if (!this.#awaited.delete(subject)) return;
     this.#isResumed &&= resumed;
     if (this.#awaited.size > 0) return;
     this.#wasLive = this.resumeFrom !== undefined;
-    this.#handle({ type: "subscribed", resumed: this.#isResumed });
+    this.#handle({ type: "subscribed", resumed: this.#isResumed, epoch });
     this.#wasLive = false;
   }
 

@@ -9,7 +9,7 @@ test("listeners of one subject resume from the lowest position in each category"
     { epoch: "e", after: 3, seen: { engine: 9, constructor: 8 } },
     { epoch: "e", after: 5, seen: { engine: 7, tool: 6 } },
   ]);
-  assert.equal(position, '{"epoch":"e","after":3,"seen":{"engine":7,"constructor":5,"tool":3}}');
+  assert.equal(position, '{"epoch":"e","after":3,"seen":{"engine":7,"constructor":5,"tool":3},"highest":9}');
 });
 
 test("there is no position without one common epoch, or if it could exceed the server's line limit", () => {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/statuswire/statuswire/internal/delivery/recovery"
+	"github.com/statuswire/statuswire/internal/protocol/streampos"
 )
 
 // The stream can be deleted and re-created while the fan-out runs, by another node or by an
@@ -20,6 +21,12 @@ import (
 // CheckEpoch ends the topics that belong to an earlier instance of the stream. It runs once per
 // second by default; a caller that knows that the stream was re-created can call it directly.
 func (f *Fanout) CheckEpoch() { f.checkEpoch() }
+
+// Starts returns the stream's list of starts, or nil if it is unknown.
+func (f *Fanout) Starts() *streampos.Starts {
+	state, _, _ := f.set.lastState()
+	return state.Starts
+}
 
 // checkEpoch returns the state that it has read, which is zero if it is unavailable.
 func (f *Fanout) checkEpoch() recovery.StreamState {

@@ -106,6 +106,9 @@ func (s *Session) SubscribeAfter(sub *Subscription, to fanout.Receiver, from str
 	return r, ok, resumed
 }
 
+// Starts returns the stream's list of starts, or nil if it is unknown.
+func (s *Session) Starts() *streampos.Starts { return s.hub.deps.Fanout.Starts() }
+
 // subscribeUpstream connects an admitted subscription to the fan-out, which delivers to to. It
 // resumes from an earlier connection's position if one is known. Otherwise it starts with the
 // history, if the client has asked for that, or with new statuses.

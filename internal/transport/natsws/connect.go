@@ -25,7 +25,7 @@ type connectOptions struct {
 	Headers      bool   `json:"headers"`
 	NoResponders bool   `json:"no_responders"`
 	SplitReplies bool   `json:"split_replies"`
-	Epochs       bool   `json:"epochs"` // see keepsEpoch
+	Epochs       bool   `json:"epochs"`
 }
 
 // ownClientLang is the language that @statuswire/client reports.
@@ -69,6 +69,7 @@ func (s *Socket) doConnect(raw []byte) error {
 	s.verbose = opts.Verbose
 	s.pedantic = opts.Pedantic
 	s.splitsReplies = opts.SplitReplies
+	s.takesEpochs = opts.Epochs && opts.Headers
 	if opts.Headers {
 		s.variant = variantHeaders
 		s.noResponders = opts.NoResponders

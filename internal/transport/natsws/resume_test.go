@@ -12,7 +12,7 @@ func FuzzParsePosition(f *testing.F) {
 		f.Add("status.c1.engine", []byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, subject string, text []byte) {
-		p, valid := parsePosition(subject, text)
+		p, _, valid := parsePosition(subject, text)
 		if valid != (p.Epoch != "") || len(p.Seen) > maxSeen {
 			t.Fatalf("got %+v, valid: %v", p, valid)
 		}

@@ -114,6 +114,7 @@ type Socket struct {
 	variant                         uint8
 	verbose, pedantic, noResponders bool
 	splitsReplies                   bool
+	takesEpochs                     bool // the client understands the notice of a new epoch
 	keepsEpoch                      bool // the client would take a new epoch for a reset
 
 	// Used only by the socket's goroutine.

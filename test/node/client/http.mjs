@@ -79,6 +79,28 @@ describe("where no WebSocket passes", () => {
     assert.equal((await subscription.closed)?.name, "AccessError");
   });
 
+  for (const holdsBack of [false, true]) {
+    test(`restarts of the server are no reset, ${holdsBack ? "with polls" : "with a stream"}`, MAY_HANG, async (t) => {
+      const own = await Server.start(t);
+      const { user, token } = await own.newUser();
+      const c = await own.newConversation(user);
+      const proxy = await startProxy(t, own.port, { holdsBack });
+      const { client } = await open(t, token, { servers: proxy.ws, patienceMillis: holdsBack ? 500 : 60_000 });
+      const story = [];
+      await client.conversation(c).subscribe({ onStatus: ({ text }) => void story.push(text), onTruncated: ({ reason }) => void story.push(reason) });
+      const texts = ["one", "two", "three"];
+      for (const text of texts) {
+        if (story.length > 0) {
+          await own.kill("SIGTERM");
+          await own.launch();
+        }
+        await own.run("publish", c, "engine", text);
+        await until(() => story.includes(text), () => `${text}; there is ${story}`);
+      }
+      assert.deepEqual(story, texts);
+    });
+  }
+
   test("the latest feed is polled where responses are buffered", MAY_HANG, async (t) => {
     const [kept, deleted] = await server.newConversations("dan", 2);
     const { client } = await open(t, server.tokensOf("dan"), { holdsBack: true, patienceMillis: 500 });

@@ -203,6 +203,12 @@ describe("nothing lost, nothing twice", { concurrency: false }, () => {
     await until(() => statuses.length === 2, "the missed status");
     assert.deepEqual(statuses.map(({ text }) => text), ["before", "missed"]);
     await until(async () => /^statuswire_resumed_subscriptions_total 1$/m.test(await server.metrics()), "the server to have resumed the subscription");
+
+    await server.kill("SIGTERM"); // the position now has a sequence of the second start
+    await server.launch();
+    await publish("again");
+    await until(() => statuses.length >= 3, "the next status");
+    assert.deepEqual(statuses.map(({ text }) => text), ["before", "missed", "again"]);
   });
 
   test("for a consumer that takes its time, in bounded memory", MAY_HANG, async (t) => {

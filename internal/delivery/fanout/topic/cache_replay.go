@@ -11,8 +11,8 @@ import (
 // AddFromCache is like AddAfter, but adds s only if the replay cache can deliver all statuses
 // after pos immediately. Otherwise it delivers nothing, and s must not be used again.
 //
-// It never resumes from an earlier epoch. Live statuses do not name theirs, so the client has to learn
-// it from the history.
+// It never resumes from an earlier epoch. Live statuses do not name theirs, so the caller has to renew the
+// position, and tell the client.
 func (t *Topic) AddFromCache(s *Subscription, pos streampos.Position) bool {
 	if starts := t.starts.Load(); starts != nil && pos.Epoch != starts.Current() {
 		t.shared.Counters.Misses.Add(1)
