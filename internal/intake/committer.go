@@ -4,15 +4,21 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"github.com/statuswire/statuswire/internal/delivery/flow"
 	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/platform/textenc"
 	"github.com/statuswire/statuswire/internal/protocol/inproc"
 	"github.com/statuswire/statuswire/status"
 )
 
-// maxKeptReplyBytes limits the buffer that the committer keeps for the next replies.
-const maxKeptReplyBytes = 256 << 10
+const (
+	// maxKeptReplyBytes limits the buffer that the committer keeps for the next replies.
+	maxKeptReplyBytes = 256 << 10
+	// commitPause lets more replies share a sync at thousands of statuses a second, unless that lowers the rate.
+	commitPause = 4 * time.Millisecond
+)
 
 var errUncommitted = status.ErrUnavailable.Withf("the status may not be stored, because it could not be synced to disk: publish again with the same id")
 
@@ -80,7 +86,9 @@ func (c *committer) pending() int { return int(c.unsent.Load()) }
 // run returns when ctx ends.
 func (c *committer) run(ctx context.Context) {
 	out := inproc.NewWriter(c.service.nc)
+	commit := c.service.opts.Commit
 	var taken replyList
+	var linger flow.Linger
 	for {
 		select {
 		case <-c.ready:
@@ -90,8 +98,13 @@ func (c *committer) run(ctx context.Context) {
 		c.mu.Lock()
 		taken, c.waiting = c.waiting, taken.emptied()
 		c.mu.Unlock()
-		if len(taken.ends) > 0 {
-			c.send(out, &taken, c.service.opts.Commit(ctx))
+		if commit == nil || len(taken.ends) == 0 {
+			c.send(out, &taken, nil)
+			continue
+		}
+		c.send(out, &taken, commit(ctx))
+		if linger.After(len(taken.ends), time.Now()) {
+			time.Sleep(commitPause)
 		}
 	}
 }

@@ -75,7 +75,7 @@ type Options struct {
 	// Default: it returns at once.
 	AwaitStored func(context.Context) error
 	// Commit returns when the statuses that the stream has acknowledged are on disk. It precedes their
-	// acknowledgements, and is not called concurrently. Default: it returns at once.
+	// acknowledgements, and is not called concurrently. Default: they do not wait.
 	Commit func(context.Context) error
 	// Clustered means that the stream's leader can change, so that a status may reach the stream twice.
 	Clustered bool
@@ -107,7 +107,6 @@ func DefaultOptions() Options {
 		IsOfOtherUsers:  func(status.ConversationID, time.Time) bool { return false },
 		StaysDeleted:    func(status.ConversationID) bool { return false },
 		AwaitStored:     func(context.Context) error { return nil },
-		Commit:          func(context.Context) error { return nil },
 		BatchSubject:    func(string) string { return "" },
 		Logger:          slog.New(slog.DiscardHandler),
 	}

@@ -27,8 +27,11 @@ func (in Inbox) Detour(d Detour) string {
 // ParseDetour reports false if the subject is not in the inbox. An invalid number is 0.
 func (in Inbox) ParseDetour(subject string) (_ Detour, ok bool) {
 	rest, ok := in.cut(subject)
+	if !ok {
+		return Detour{}, false
+	}
 	_, rest, _ = strings.Cut(rest, ".")
 	digits, publisher, _ := strings.Cut(rest, ".")
 	number, _ := strconv.ParseUint(digits, 10, 64)
-	return Detour{Number: number, Publisher: publisher}, ok
+	return Detour{Number: number, Publisher: publisher}, true
 }
