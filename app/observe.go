@@ -68,7 +68,7 @@ func (a *App) newMetrics() *metrics.Metrics {
 			Nodes:            func() metrics.NodeStats { return metrics.NodeStats(a.peers.Stats()) },
 			MissingDataNodes: a.missingDataNodes,
 			Directory:        a.directoryStats,
-			RemovedEarly:     a.trimmer.Removed,
+			RemovedEarly:     func() (oldest, trimmed uint64) { return a.trimmer.Removed() },
 			Polling:          func() (polling, ok bool) { return a.externalDirectory.Polling() },
 			Server:           func() (metrics.ServerStats, error) { return serverFigures(a.engine) },
 		},
