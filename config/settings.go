@@ -38,7 +38,6 @@ func settings() []setting {
 			func(o *o) *bool { return &o.Engine.NativeWebSocket },
 			func(o *o) *bool { return &o.Callout.NativeWebSocket })},
 		{"native_inbox", choice("user", "token", func(o *o) *bool { return &o.Callout.NativeInboxPerToken })},
-		{"sync_before_reply", negated(func(o *o) *bool { return &o.Engine.RepliesBeforeSync })},
 
 		{"tls.cert_file", path(func(o *o) *string { return &o.TLS.Cert })},
 		{"tls.key_file", path(func(o *o) *string { return &o.TLS.Key })},
@@ -81,6 +80,8 @@ func settings() []setting {
 		{"retention.max_bytes", size(mb, 1024*1024*gb, func(o *o) *int64 { return &o.Engine.Retention.MaxBytes })},
 		{"retention.max_per_subject", number(0, 1_000_000, func(o *o) *int64 { return &o.Engine.Retention.MaxPerSubject })},
 		{"retention.removals", duration(time.Minute, 3650*day, func(o *o) *time.Duration { return &o.RemovalsMaxAge })},
+
+		{"sync_before_reply", negated(func(o *o) *bool { return &o.Engine.RepliesBeforeSync })},
 
 		{"runs.open", number(1, 100_000, func(o *o) *int { return &o.Runs.Open })},
 		{"runs.queued", number(0, 1_000_000, func(o *o) *int { return &o.Runs.Queued })},
