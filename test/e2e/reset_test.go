@@ -97,8 +97,7 @@ func TestRecreatedStreamIsReportedAsReset(t *testing.T) {
 			t.Errorf("first status of the new stream is %+v", received[0])
 		}
 	}
-	_, epoch, _ := strings.Cut(id, "-")
-	wantHTTPError(t, s, "c1/history?after=5&epoch="+epoch, token, 409, 20121)
+	wantHTTPError(t, s, "c1/history?after=5&epoch="+epochOf(id), token, 409, 20121)
 }
 
 // An operator deletes and re-creates the stream while the server is running.

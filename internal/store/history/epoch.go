@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -18,17 +19,22 @@ const (
 	EpochKey = "statuswire_epoch"
 	// startsKey has the list of starts. It counts only if it ends with the current epoch.
 	startsKey = "statuswire.starts"
+	// CreatedKey has the epoch that derived from the creation time when the list began. A stream that is
+	// re-created from a copy of its configuration has another, and ignores the other two keys. A restore
+	// drops this key, because it changes the creation time.
+	CreatedKey = "statuswire.starts_created"
 )
 
 // CurrentEpoch returns the epoch that clients are given with a stream's sequences, or "" if it is unknown.
 func CurrentEpoch(created time.Time, metadata map[string]string) string {
-	if epoch := metadata[EpochKey]; epoch != "" {
-		return epoch
+	var ofCreation string
+	if !created.IsZero() {
+		ofCreation = strconv.FormatInt(created.UnixNano(), 36)
 	}
-	if created.IsZero() {
-		return ""
+	if recorded := metadata[CreatedKey]; recorded != "" && recorded != ofCreation {
+		return ofCreation
 	}
-	return strconv.FormatInt(created.UnixNano(), 36)
+	return cmp.Or(metadata[EpochKey], ofCreation)
 }
 
 // StartsOf returns a stream's list of starts.
@@ -42,6 +48,7 @@ func WithStarts(metadata map[string]string, s *streampos.Starts) map[string]stri
 	maps.Copy(result, metadata)
 	delete(result, EpochKey)
 	delete(result, startsKey)
+	delete(result, CreatedKey)
 	if s != nil {
 		result[EpochKey] = s.Current()
 		result[startsKey] = s.String()

@@ -50,6 +50,9 @@ func (g *Guard) beginEpoch(ctx context.Context, s State, v verdict) error {
 	if v.unrelated {
 		metadata = map[string]string{history.EpochKey: history.CurrentEpoch(now, nil)}
 	}
+	if s.epoch() == history.CurrentEpoch(s.Created, nil) {
+		metadata[history.CreatedKey] = s.epoch()
+	}
 	if v.loss != "" {
 		metadata[history.MetadataWritesLostAt] = now.Format(time.RFC3339Nano)
 	}
