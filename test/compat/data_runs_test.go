@@ -38,6 +38,7 @@ func (w worker) get(run string) map[string]any {
 	w.t.Helper()
 	fields := flattenJSON(w.t, w.do("GET", run, ""))
 	delete(fields, ".up_to_seq") // depends on other statuses
+	delete(fields, ".epoch")     // changes at every start
 	return fields
 }
 
