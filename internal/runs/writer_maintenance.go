@@ -93,7 +93,7 @@ func (w *writer) planNextEventLocked(r *run) (e *state.Event, isTimeout bool) {
 func (w *writer) scheduleMaintenanceLocked(r *run) {
 	if !r.maintenanceQueued {
 		r.maintenanceQueued = true
-		inTurn(w.maintenance, r.Job(), func() { w.maintain(r, &r.maintenanceQueued) })
+		inTurn(w.maintenance, r.Job(), func() { w.maintain(r, false) })
 	}
 }
 
@@ -104,7 +104,7 @@ func (w *writer) scheduleTimeoutLocked(r *run) {
 		r.timeoutQueued = true
 		inTurn(w.timeouts, r.Conversation, func() {
 			_ = w.timeoutRate.Wait(w.ctx) // maintain checks the term
-			w.maintain(r, &r.timeoutQueued)
+			w.maintain(r, true)
 		})
 	}
 }
@@ -121,16 +121,16 @@ func inTurn[K comparable](q *fairqueue.Queue[K], key K, work func()) {
 	})
 }
 
-// maintain saves the run's text, and applies its interruption and the events that are due. It first
-// clears queued, which is the run's maintenanceQueued or timeoutQueued.
-func (w *writer) maintain(run *run, queued *bool) {
+// maintain saves the run's text, and applies its interruption and the events that are due. A timeout counts
+// as queued until it is stored, so that another check does not take a second slot for it.
+func (w *writer) maintain(run *run, isTimeout bool) {
 	if !w.awaitSpace() {
 		return
 	}
 	run.writeMu.Lock()
 	defer run.writeMu.Unlock()
 	w.table.mu.Lock()
-	*queued = false
+	run.maintenanceQueued = run.maintenanceQueued && isTimeout
 	current := w.table.loaded[run.Entry] == run
 	w.table.mu.Unlock()
 	if !current {
@@ -146,6 +146,9 @@ func (w *writer) maintain(run *run, queued *bool) {
 	for err == nil { // a failure has ended the term
 		w.table.mu.Lock()
 		e, _ := w.planNextEventLocked(run)
+		if e == nil && isTimeout {
+			run.timeoutQueued = false
+		}
 		w.table.archiveIfAbandonedLocked(run)
 		w.table.mu.Unlock()
 		if e == nil {

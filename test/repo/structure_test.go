@@ -30,7 +30,7 @@ var areas = map[string][]string{
 	"store":         {"cluster", "protocol", "observability", "platform"},
 	"auth":          {"store", "protocol", "observability", "platform"},
 	"runs":          {"auth", "store", "cluster", "protocol", "observability", "platform"},
-	"delivery":      {"runs", "store", "protocol", "platform"},
+	"delivery":      {"runs", "store", "cluster", "protocol", "platform"},
 	"intake":        {"auth", "delivery", "protocol", "observability", "platform"},
 	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
 	"ops":           {"runs", "auth", "store", "cluster", "protocol", "observability", "platform"},

@@ -13,6 +13,7 @@ func (s *Streams) Commit(ctx context.Context, stream string) error {
 		return nil
 	}
 	r := s.roundsOf(stream).join()
+	defer r.leave()
 	select {
 	case <-r.done:
 		return r.err
@@ -28,9 +29,9 @@ func (s *Streams) roundsOf(stream string) *rounds {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.rounds[stream] == nil {
-		s.rounds[stream] = &rounds{sync: func() error {
+		s.rounds[stream] = &rounds{sync: func(ctx context.Context) error {
 			if s.node.Clustered() {
-				return s.Sync(context.Background(), stream)
+				return s.Sync(ctx, stream)
 			}
 			return s.node.SyncAppended(stream)
 		}}
@@ -40,7 +41,7 @@ func (s *Streams) roundsOf(stream string) *rounds {
 
 // rounds runs one sync at a time, for all who have joined before it begins.
 type rounds struct {
-	sync func() error
+	sync func(context.Context) error
 
 	mu        sync.Mutex
 	next      *round // nil if nobody waits for it
@@ -48,16 +49,23 @@ type rounds struct {
 }
 
 type round struct {
-	done chan struct{}
-	err  error
+	of      *rounds
+	waiters int             // guarded by of.mu
+	ctx     context.Context // ends when the last waiter has left
+	cancel  context.CancelFunc
+	done    chan struct{}
+	err     error
 }
 
+// join returns the next round. The caller must leave it.
 func (r *rounds) join() *round {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.next == nil {
-		r.next = &round{done: make(chan struct{})}
+		ctx, cancel := context.WithCancel(context.Background())
+		r.next = &round{of: r, ctx: ctx, cancel: cancel, done: make(chan struct{})}
 	}
+	r.next.waiters++
 	if !r.isRunning {
 		r.isRunning = true
 		go r.run()
@@ -65,10 +73,23 @@ func (r *rounds) join() *round {
 	return r.next
 }
 
+func (r *round) leave() {
+	r.of.mu.Lock()
+	defer r.of.mu.Unlock()
+	r.waiters--
+	if r.waiters > 0 {
+		return
+	}
+	r.cancel()
+	if r.of.next == r {
+		r.of.next = nil
+	}
+}
+
 // run returns when nobody waits.
 func (r *rounds) run() {
 	for current := r.take(); current != nil; current = r.take() {
-		current.err = r.sync()
+		current.err = r.sync(current.ctx)
 		close(current.done)
 	}
 }

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -24,7 +25,7 @@ func isDone(r *round) bool {
 func TestCallersDuringSyncShareTheNextOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		results := make(chan error)
-		r := rounds{sync: func() error { return <-results }}
+		r := rounds{sync: func(context.Context) error { return <-results }}
 		first := r.join()
 		synctest.Wait()
 		second := r.join()
@@ -39,6 +40,26 @@ func TestCallersDuringSyncShareTheNextOne(t *testing.T) {
 		if !isDone(second) || !isDone(third) || first.err != nil || !errors.Is(third.err, failure) {
 			t.Errorf("the results are %v, %v and %v", first.err, second.err, third.err)
 		}
+	})
+}
+
+func TestSyncEndsWhenItsLastCallerHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rounds{sync: func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}}
+		running := r.join()
+		synctest.Wait()
+		r.join().leave()
+		first := r.join()
+		second := r.join()
+		running.leave()
+		first.leave()
+		if !isDone(running) || isDone(second) {
+			t.Fatal("a sync must go on exactly while somebody waits for it")
+		}
+		second.leave()
 	})
 }
 
