@@ -75,6 +75,7 @@ type endCommand struct {
 	State        string         `enum:"completed,failed,cancelled" default:"completed" placeholder:"STATE" help:"completed, failed or cancelled. Default: ${default}."`
 	Reason       string         `placeholder:"TEXT" help:"The run's error, which its users can see."`
 	Result       string         `placeholder:"JSON" help:"The run's result."`
+	SentBytes    *int           `placeholder:"N" help:"The length of the text in all deltas. Required after a delta without a reply subject."`
 }
 
 // Run ends a run that no worker holds.
@@ -86,6 +87,7 @@ func (c *endCommand) Run(ctx context.Context, std streams) error {
 	secrets := target.secrets(std)
 	request := status.RunRequest{
 		Op: runop.End, Run: target.credentials().ID(string(c.RunID)), State: status.RunState(c.State), Result: json.RawMessage(secrets.JSON(c.Result)),
+		SentBytes: c.SentBytes,
 	}
 	if c.Reason != "" {
 		request.Error, _ = json.Marshal(secrets.Text(c.Reason)) // strings always encode

@@ -128,7 +128,7 @@ func (r *fixture) storeDelta(text string) {
 	testkit.Must(r.t, err)
 }
 
-func TestEmptiedHistoryIsReported(t *testing.T) {
+func TestEmptyHistoryIsNoGap(t *testing.T) {
 	t.Parallel()
 	for _, firstKept := range []uint64{2, 3} {
 		r := newHistoryFixture(t, 5)
@@ -136,10 +136,7 @@ func TestEmptiedHistoryIsReported(t *testing.T) {
 		r.store("c2", "engine", "another conversation")
 		r.purge(firstKept)
 		b := r.loginNamed("alice", tabName)
-		b.send("SUB status.c1.* 1")
-		if line := b.nextNonPing(); !strings.Contains(line, fmt.Sprint("Status-Truncated: ", firstKept)) {
-			t.Fatalf("got %q, want a notice of the gap", line)
-		}
+		b.sub("status.c1.*", "1")
 		r.storeAll("engine", "live")
 		b.expectStatus("live", historyMark)
 	}

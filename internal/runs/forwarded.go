@@ -13,6 +13,7 @@ import (
 	"github.com/statuswire/statuswire/internal/protocol/ingest"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/internal/protocol/replysubject"
+	"github.com/statuswire/statuswire/internal/protocol/runop"
 	"github.com/statuswire/statuswire/internal/runs/text"
 	"github.com/statuswire/statuswire/status"
 )
@@ -69,6 +70,9 @@ func (f *forwarded) handleRequest(m *nats.Msg) {
 		var c call
 		if err := json.Unmarshal(m.Data, &c); err != nil {
 			return nil, errUnavailable
+		}
+		if c.Request.Op == runop.End && !c.TakesCount {
+			c.Request.SentBytes = new(0)
 		}
 		return f.service.executeLocally(f.service.tasks.Context(), c)
 	})

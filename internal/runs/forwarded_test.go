@@ -150,6 +150,16 @@ func TestOwnerTakesRequestsOfPreviousRelease(t *testing.T) {
 			t.Errorf("%s: got %s", subject, reply.Data)
 		}
 	}
+
+	s.appendUnanswered("r", "text")
+	for _, c := range []struct{ fields, want string }{{`"takes_count":true,`, "sent_bytes"}, {"", `"state":"completed"`}} {
+		end := `{"conversation":"` + string(s.c) + `","role":"service",` + c.fields + `"request":{"op":"end","run":"r","state":"completed"}}`
+		reply, err := node.Request("runs.request", []byte(end), testkit.WaitLimit)
+		testkit.Must(t, err)
+		if !strings.Contains(string(reply.Data), c.want) {
+			t.Errorf("%s: got %s", end, reply.Data)
+		}
+	}
 }
 
 func TestPartitionedOwnerDeniesNoRunOfItsSuccessor(t *testing.T) {

@@ -218,6 +218,7 @@ func (s *Service) executeRemotely(ctx context.Context, c call) ([]byte, *status.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(remoteCtx, cancel)()
+	c.TakesCount = c.Request.Op == runop.End
 	body, err := strictjson.Encode(c)
 	if err != nil {
 		return nil, errUnavailable

@@ -57,6 +57,8 @@ type call struct {
 	StartsOnly bool `json:"starts_only,omitempty"`
 	// TextDigest identifies the whole text of a question that Request holds only the beginning of.
 	TextDigest string `json:"text_digest,omitempty"`
+	// TakesCount is set on a forwarded end, except by a node of release 0.9, which rejects sent_bytes.
+	TakesCount bool `json:"takes_count,omitempty"`
 	// Losses are deltas of the request's run that the calling node has rejected.
 	Losses []loss `json:"losses,omitempty"`
 	// Conversations replaces Conversation for roleFeed.

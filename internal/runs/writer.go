@@ -114,6 +114,9 @@ func (w *writer) write(ctx context.Context, r *run, c call) (status.Run, error) 
 	}
 	defer w.releaseLabel(r)
 	out, err := w.decide(r, rec, c, w.factsOf(r))
+	if errors.Is(err, status.ErrBadRequest) && state.LacksCount(c.Request, w.factsOf(r).Received) { // its worker may not listen
+		w.deps.Logger.Warn("refused to complete a run without sent_bytes", "conversation", string(r.Conversation), "run", r.ID)
+	}
 	if err == nil && out.Changed {
 		err = w.commit(r, out.Record, w.permitFor(ctx, c))
 	}

@@ -62,11 +62,14 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Claimed, 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
-	fitting := filterSockets(s.sockets.byUser[k.entry.key.User], func(e *socketEntry) bool {
-		_, joined := e.channels[c]
+	continued := filterSockets(s.sockets.byUser[k.entry.key.User], func(e *socketEntry) bool {
 		refsContinue := e.lastRef < firstRef && firstRef-e.lastRef-1 <= maxSkippedRefs
 		mayBeGone := !e.isOpen() || e.answeredAt.Before(k.openedAt)
-		return joined && e.hasClient(k.client) && refsContinue && mayBeGone
+		return e.hasClient(k.client) && refsContinue && mayBeGone
+	})
+	fitting := filterSockets(continued, func(e *socketEntry) bool {
+		_, joined := e.channels[c]
+		return joined
 	})
 	for _, e := range fitting {
 		if !e.isOpen() {
@@ -87,7 +90,8 @@ func (k *Socket) tryClaim(c status.ConversationID, firstRef uint64) (_ Claimed, 
 		return Claimed{}, changed, wait
 	}
 	if len(fitting) == 0 {
-		return Claimed{IsForgotten: firstRef > maxFreshRef}, nil, 0
+		isKnown := slices.ContainsFunc(continued, func(e *socketEntry) bool { return e.lastRef+1 == firstRef })
+		return Claimed{IsForgotten: firstRef > maxFreshRef && !isKnown}, nil, 0
 	}
 	return s.claimLocked(fitting, firstRef), nil, 0
 }

@@ -44,6 +44,16 @@ func wantClaim(t *testing.T, k *checkpoint.Socket, firstRef uint64, want ...stri
 	}
 }
 
+func TestKnownPageIsNotForgottenInAnotherConversation(t *testing.T) {
+	s := newStore(t, checkpoint.Options{})
+	closedSocket(s, 100, "tool", 10)
+	for firstRef, want := range map[uint64]bool{101: false, 900: true} {
+		if got := openSocket(s).Claim(t.Context(), "c2", firstRef).IsForgotten; got != want {
+			t.Errorf("with ref %d, IsForgotten is %t", firstRef, got)
+		}
+	}
+}
+
 func TestSocketIsRecognizedByRefs(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *checkpoint.Store){
 		"other pages": func(t *testing.T, s *checkpoint.Store) {

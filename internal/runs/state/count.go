@@ -21,11 +21,16 @@ func (r Record) LacksBytes(req status.RunRequest, received text.Received) bool {
 	return req.SentBytes != nil && *req.SentBytes > received.Bytes-r.InheritedBytes
 }
 
+// LacksCount reports whether a request would complete a run whose text may have a hole.
+func LacksCount(req status.RunRequest, received text.Received) bool {
+	return req.State == status.RunCompleted && received.HasUnanswered && req.SentBytes == nil
+}
+
 // checkCount corrects next, the result of an end or a release, if text is missing.
 func (r Record) checkCount(next Record, req status.RunRequest, facts Facts) (Outcome, error) {
 	completes := next.State == status.RunCompleted
 	switch {
-	case completes && facts.Received.HasUnanswered && req.SentBytes == nil:
+	case completes && LacksCount(req, facts.Received):
 		return Outcome{}, status.ErrBadRequest.Withf(
 			`run %q has had a delta without a reply subject, which can be lost unnoticed: end it again with "sent_bytes", `+
 				`the sum of the UTF-8 lengths of "text" in all deltas of this attempt, counting a repeated delta once`,

@@ -58,6 +58,9 @@ func (s streamState) expiredBefore() time.Time {
 	return byAge
 }
 
+// isCutShort reports whether statuses were removed well before their maximum age.
+func (s streamState) isCutShort() bool { return time.Since(s.expiredBefore()) < s.maxAge*9/10 }
+
 // reachesBefore reports whether there is evidence that the query had statuses before first, where the stream
 // begins.
 func (p *Replay) reachesBefore(ctx context.Context, first uint64, state streamState) (bool, error) {

@@ -126,8 +126,7 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		start = result[0] - 1
 	}
 	hasOlder := len(s.selected) > len(result)
-	isEmptied := s.kept.examined == 0 && p.filter.categories == nil
-	checksEarlier := !hasOlder && (!s.query.IgnoreEarlierLoss || isEmptied)
+	checksEarlier := !hasOlder && !s.query.IgnoreEarlierLoss
 	isFull := len(result) == s.query.Last && s.query.Before == 0 // a reader that pages backward must learn of a loss
 
 	// Check from the oldest status that was read, because the cache gets all of them.
@@ -140,7 +139,8 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !hasOlder && p.trimOf(state).Oldest > 0 {
+	isDisplaced := s.kept.examined == 0 && p.filter.categories == nil && state.isCutShort()
+	if !hasOlder && (isDisplaced || p.trimOf(state).Oldest > 0) {
 		checksEarlier = true
 		checked.after = p.after
 	}

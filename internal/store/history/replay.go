@@ -37,7 +37,7 @@ type Query struct {
 	// Last keeps only this many of the newest selected statuses. Zero keeps all.
 	Last int
 	// IgnoreEarlierLoss makes a query with Last that finds too few not report what has expired before them,
-	// unless the conversation was trimmed or has no status left.
+	// unless the conversation was trimmed, or has no status left in a store that is too small for the maximum age.
 	IgnoreEarlierLoss bool
 }
 
