@@ -109,6 +109,15 @@ func TestFloodLeavesOtherConversationsTheirHistory(t *testing.T) {
 	}
 }
 
+func TestTrimmingShowsNoOutdatedStatusAsCurrent(t *testing.T) {
+	t.Parallel()
+	s := startStatuswire(t, "--config", writeConfig(t, accessInToken+"retention { max_bytes: 4MB }\n"))
+	publishTexts(t, s, "status.loud.info", "Deploy running", "Deploy tested", "Deploy failed")
+	publishMany(t, s, 100, 60_000, "status.loud.tool")
+	wantContains(t, "the log", s.Log(), trimmedLog)
+	s.wantReply(t, claimToken(t, s, "loud"), "GET /v1/conversations/loud", "", 200, "Deploy failed")
+}
+
 func TestBackupKeepsTheGapOfATrimmedConversation(t *testing.T) {
 	t.Parallel()
 	s := startStatuswire(t, "--config", writeConfig(t, accessInToken+"retention { max_bytes: 4MB }\n"))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -66,7 +67,8 @@ func (r *remover) updateMetadata(ctx context.Context, change func(*jetstream.Str
 func (r *remover) isReplaced() bool { return r.trimmer.opts.LedStore() != r.store }
 
 // remove deletes the statuses before the marks. It leaves the stream's first status, which the mark hides.
-// Otherwise the stream would begin later, and readers of other conversations would suspect a gap.
+// Otherwise the stream would begin later, and readers of other conversations would suspect a gap. The
+// last status of that subject stays too, or a snapshot would show the first one as current.
 func (r *remover) remove(ctx context.Context, cuts []cut) error {
 	nc := r.manager.Conn()
 	replies, err := nc.SubscribeSync(nc.NewInbox())
@@ -77,16 +79,34 @@ func (r *remover) remove(ctx context.Context, cuts []cut) error {
 	for _, c := range cuts {
 		var state server.StreamState
 		r.store.FastState(&state)
-		if err := r.removeFrom(ctx, replies, c, state.FirstSeq+1); err != nil {
+		if err := r.removeAfter(ctx, replies, c, state.FirstSeq); err != nil {
 			return fmt.Errorf("conversation %s: %w", c.conversation, err)
 		}
 	}
 	return nil
 }
 
-func (r *remover) removeFrom(ctx context.Context, replies *nats.Subscription, c cut, from uint64) error {
+// lastOfSubject returns the last sequence in the subject of a status, or 0 if that status is gone.
+func (r *remover) lastOfSubject(seq uint64) uint64 {
+	subject, err := r.store.SubjectForSeq(seq)
+	if err != nil {
+		return 0
+	}
+	last, _ := r.store.MultiLastSeqs([]string{subject}, 0, 1)
+	return slices.Max(append(last, 0))
+}
+
+func (r *remover) removeAfter(ctx context.Context, replies *nats.Subscription, c cut, first uint64) error {
 	subjects := status.ConversationSubjects(c.conversation)
-	next, _, err := filestore.Next(r.store, subjects, from)
+	spared := r.lastOfSubject(first)
+	following := func(seq uint64) (uint64, error) {
+		next, _, err := filestore.Next(r.store, subjects, seq+1)
+		if err == nil && next == spared && next > 0 {
+			next, _, err = filestore.Next(r.store, subjects, spared+1)
+		}
+		return next, err
+	}
+	next, err := following(first)
 	isDue := func() bool { return err == nil && next > 0 && next < c.mark.Oldest }
 	for isDue() {
 		if r.isReplaced() {
@@ -95,7 +115,7 @@ func (r *remover) removeFrom(ctx context.Context, replies *nats.Subscription, c 
 		sent := 0
 		for ; sent < deletesInFlight && isDue(); sent++ {
 			seq := next
-			next, _, err = filestore.Next(r.store, subjects, seq+1)
+			next, err = following(seq)
 			scope := history.DeletionContinues
 			if !isDue() {
 				scope = subjects
