@@ -47,7 +47,7 @@ func TestRevocationKeepsWhatKeyCannotHaveSent(t *testing.T) {
 				testkit.Must(t, old.FlushTimeout(testkit.WaitLimit))
 			}
 			publishMany(t, nc, 3, "status.c.engine", "", `{"run":"r","append":"a","text":"x"}`)
-			end := sendRequest(t, nc, "status.c._run", `{"op":"end","run":"r","state":"completed"}`)
+			end := sendRequest(t, nc, "status.c._run", `{"op":"end","run":"r","state":"completed","sent_bytes":3}`)
 			if tt.closes {
 				old.Close()
 			}

@@ -229,7 +229,7 @@ func TestEndDoesNotOvertakeQueuedDeltas(t *testing.T) {
 			path := fmt.Sprint("/c/runs/r", i)
 			s.service.want(t, "PUT "+path, "", 200, "")
 			publishMany(t, nc, 500, "status.c.engine", "", fmt.Sprintf(`{"run":"r%d","append":"a","text":"x"}`, i))
-			wantPart(t, sendRequest(t, nc, "status.c._run", fmt.Sprintf(`{"op":"end","run":"r%d","state":"completed"}`, i))(), `"completed"`)
+			wantPart(t, sendRequest(t, nc, "status.c._run", fmt.Sprintf(`{"op":"end","run":"r%d","state":"completed","sent_bytes":0}`, i))(), `"completed"`)
 			if got := len(decodedReply[status.Run](t, s.service, path).Parts["a"]); got != 500 {
 				t.Fatalf("run %d has completed with %d of 500 deltas", i, got)
 			}

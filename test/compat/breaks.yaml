@@ -47,3 +47,6 @@
 
 - step: Remove statuswire new-epoch from your restore procedure. The server needs no command.
   commands: [new-epoch]
+
+- step: Remove the metric from your dashboards and alerts. The statuses that it counted are no longer lost.
+  metrics: [counter statuswire_publishes_unconfirmed_total]

@@ -172,13 +172,9 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 		t.Errorf("a blocked user got %d %s", code, body)
 	}
 	page := startNumberReceiverAt(t, token, survivor.WS+"/?history=10")
-	var mayGiveUp []*nats.Conn
-	for _, name := range []string{"", nuid.Next()} {
-		nc, err := nats.Connect(survivor.WS, nats.Token(token), nats.Name(name), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
-		testkit.Must(t, err)
-		defer nc.Close()
-		mayGiveUp = append(mayGiveUp, nc)
-	}
+	mayGiveUp, err := nats.Connect(survivor.WS, nats.Token(token), nats.NoReconnect(), nats.Timeout(testkit.WaitLimit))
+	testkit.Must(t, err)
+	defer mayGiveUp.Close()
 	service := connectAs(t, survivor.statuswire, "service")
 	publish := func(text string) {
 		testkit.Must(t, service.Publish("status.c1.engine", fmt.Appendf(nil, `{"text":%q}`, text)))
@@ -227,8 +223,8 @@ func TestClientsSurviveSilentLossOfQuorum(t *testing.T) {
 		thaw()
 	}
 	testkit.Eventually(t, "the page has every status that waited", func() bool { return page.missing(0, count) == 0 })
-	if slices.ContainsFunc(mayGiveUp, (*nats.Conn).IsClosed) {
-		t.Error("a client that may give up was disconnected")
+	if mayGiveUp.IsClosed() {
+		t.Error("a client that cannot resume was disconnected")
 	}
 	if parseMetrics(t, metricsText(t, survivor.statuswire))["statuswire_publishes_repeated_total"] == 0 {
 		t.Error("no repeat is counted")

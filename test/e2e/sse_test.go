@@ -80,7 +80,7 @@ func TestSSEResumesAcrossRestarts(t *testing.T) {
 	}
 	s = startStatuswireIn(t, s.DataDir)
 	publishTexts(t, s, "status.c1.tool", "6")
-	startCurl(t, s, "c1/events?categories=tool,info", token, "-H", "Last-Event-ID: "+id).expect("6")
+	id = startCurl(t, s, "c1/events?categories=tool,info", token, "-H", "Last-Event-ID: "+id).expect("6")
 
 	out, err := exec.Command("curl", "-sS", "-H", "Authorization: Bearer "+token, s.HTTP+"/v1/conversations/c1/history?categories=tool").Output()
 	if err != nil {

@@ -111,18 +111,19 @@ func TestFloodLeavesOtherConversationsTheirHistory(t *testing.T) {
 
 func TestTrimmingShowsNoOutdatedStatusAsCurrent(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t, "--config", writeConfig(t, accessInToken+"retention { max_bytes: 4MB }\n"))
+	s := startStatuswire(t, "--config", writeConfig(t, trimmedStore))
 	publishTexts(t, s, "status.loud.info", "Deploy running", "Deploy tested", "Deploy failed")
-	publishMany(t, s, 100, 60_000, "status.loud.tool")
+	publishTexts(t, s, "status.quiet.engine", "kept")
+	publishMany(t, s, 400, 60_000, "status.loud.tool")
 	wantContains(t, "the log", s.Log(), trimmedLog)
 	s.wantReply(t, claimToken(t, s, "loud"), "GET /v1/conversations/loud", "", 200, "Deploy failed")
 }
 
 func TestBackupKeepsTheGapOfATrimmedConversation(t *testing.T) {
 	t.Parallel()
-	s := startStatuswire(t, "--config", writeConfig(t, accessInToken+"retention { max_bytes: 4MB }\n"))
+	s := startStatuswire(t, "--config", writeConfig(t, trimmedStore))
 	publishTexts(t, s, "status.quiet.engine", "kept")
-	publishMany(t, s, 100, 60_000, "status.loud.tool")
+	publishMany(t, s, 400, 60_000, "status.loud.tool")
 	file := filepath.Join(t.TempDir(), "backup")
 	s.run(t, "backup", file)
 	s.run(t, "restore", "--replace", file)

@@ -53,15 +53,21 @@ func (f *Fanout) checkEpoch() recovery.StreamState {
 	if len(old) == 0 {
 		return state
 	}
-	reason := "what was stored on %q meanwhile could not be read: subscribe again and read the history"
-	if state.Starts.Lists(old[0].Epoch()) {
-		f.opts.Logger.Info("a new epoch has begun; ending the subscriptions, so that they resume in it", "topics", len(old))
-	} else {
+	isReset := !state.Starts.Lists(old[0].Epoch())
+	if isReset {
 		f.opts.Logger.Error("status stream was re-created; ending its subscriptions", "topics", len(old))
-		reason = "statuses of %q are missing, as the server's data was reset: subscribe again and read the history"
+	} else {
+		f.opts.Logger.Info("a new epoch has begun; ending the subscriptions, so that they resume in it", "topics", len(old))
 	}
 	for _, t := range old {
-		t.Retire(fmt.Sprintf(reason, t.Subject()))
+		t.Retire(reasonToRetire(t.Subject(), isReset))
 	}
 	return state
+}
+
+func reasonToRetire(subject string, isReset bool) string {
+	if isReset {
+		return fmt.Sprintf("statuses of %q are missing, as the server's data was reset: subscribe again and read the history", subject)
+	}
+	return fmt.Sprintf("what was stored on %q meanwhile could not be read: subscribe again and read the history", subject)
 }

@@ -454,7 +454,7 @@ paths:
                 retry_in: {<<: *duration, description: "When the next worker is expected. The queue timeout begins then. More than `30d` counts as `30d`."}
                 resume: {type: boolean, description: "The next start with `job` acts as if it had `resume`."}
                 with_parent: {type: boolean, description: "Only the parent's worker continues this step. It fails if the parent completes or fails first."}
-                sent_bytes: {type: integer, minimum: 0, description: "As in endRun."}
+                sent_bytes: {type: integer, minimum: 0, maximum: 9007199254740991, description: "As in endRun."}
               dependentRequired: {worker: [attempt]}
       responses:
         <<: *errors
@@ -1682,7 +1682,7 @@ components:
         attempt: *attempt
         result: {<<: *anyValue, description: At most 32 KiB.}
         typed_result: {<<: *anyValue, description: "The result of a completed run, in a form that keeps its types. At most 128 KiB."}
-        sent_bytes: {type: integer, minimum: 0, description: "The sum of the UTF-8 lengths of `text` in all deltas of this attempt. If fewer bytes have arrived, the run fails instead of completing."}
+        sent_bytes: {type: integer, minimum: 0, maximum: 9007199254740991, description: "The sum of the UTF-8 lengths of `text` in all deltas of this attempt. If fewer bytes have arrived, the run fails instead of completing."}
     NewQuestion:
       type: object
       required: [text]

@@ -89,30 +89,24 @@ func syncAll(paths map[string]bool) (err error) {
 // SyncPath syncs one file, or one directory where the file system can do that.
 func SyncPath(path string) error {
 	info, err := os.Stat(path)
-	if err != nil || info.IsDir() && runtime.GOOS == "windows" {
+	if err != nil {
 		return err
 	}
-	_, err = syncFile(path)
-	if info.IsDir() && (errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)) {
-		return nil
-	}
-	return err
-}
-
-// syncFile describes the file as it was before the sync.
-func syncFile(path string) (fs.FileInfo, error) {
 	mode := os.O_RDONLY
 	if runtime.GOOS == "windows" {
+		if info.IsDir() {
+			return nil
+		}
 		mode = os.O_RDWR
 	}
 	file, err := os.OpenFile(path, mode, 0)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer file.Close()
-	info, err := file.Stat()
-	if err != nil {
-		return nil, err
+	err = file.Sync()
+	if info.IsDir() && (errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported)) {
+		return nil
 	}
-	return info, file.Sync()
+	return err
 }

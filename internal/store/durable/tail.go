@@ -1,9 +1,7 @@
 package durable
 
 import (
-	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -17,8 +15,8 @@ const WritebackAge = 10 * time.Minute
 // the cost does not depend on the stream's size. The zero value is ready, and safe for concurrent use.
 type Tail struct {
 	mu       sync.Mutex
-	dir      *blockDir   // nil before the first sync and after an error
-	settled  fs.FileInfo // the last block, once its name and its key are on disk
+	dir      *blockDir  // nil before the first sync and after an error
+	settled  *openBlock // the last block, once its name and its key are on disk
 	isClosed bool
 }
 
@@ -36,7 +34,7 @@ func (t *Tail) Sync(streamDir string) error {
 	return err
 }
 
-// Close releases the Tail's descriptor. Sync then fails.
+// Close releases the Tail's descriptors. Sync then fails.
 func (t *Tail) Close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,6 +47,13 @@ func (t *Tail) forgetLocked() {
 		t.dir.close()
 	}
 	t.dir = nil
+	t.unsettleLocked()
+}
+
+func (t *Tail) unsettleLocked() {
+	if t.settled != nil {
+		t.settled.close()
+	}
 	t.settled = nil
 }
 
@@ -64,11 +69,10 @@ func (t *Tail) syncLocked(streamDir string) error {
 	case len(added) > 0:
 		return t.settleLocked(append(added, previous))
 	}
-	info, err := syncFile(t.dir.file(previous, blockSuffix))
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, t.settled) {
+	if t.settled == nil || !t.settled.isCurrent() {
 		return t.settleLocked([]int{previous})
 	}
-	return err
+	return t.settled.sync()
 }
 
 // syncWholeLocked begins with a stream that is new to the Tail, or was re-created, restored or purged.
@@ -83,11 +87,8 @@ func (t *Tail) syncWholeLocked(streamDir string) (err error) {
 
 // settleLocked syncs blocks that are new or were rewritten, with their names and their keys.
 func (t *Tail) settleLocked(blocks []int) error {
-	t.settled = nil
-	// An empty block may still get its key.
-	if info, err := os.Stat(t.dir.file(t.dir.last, blockSuffix)); err == nil && info.Size() > 0 {
-		t.settled = info
-	}
+	t.unsettleLocked()
+	t.settled = openWrittenBlock(t.dir.file(t.dir.last, blockSuffix))
 	paths := map[string]bool{t.dir.path: true}
 	for _, block := range blocks {
 		paths[t.dir.file(block, blockSuffix)] = true

@@ -126,6 +126,9 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 	f := s.hub.deps.Fanout
 	if withHistory {
 		sub.atHistoryStart.Store(true)
+	}
+	replays = withHistory && s.history.statuses > 0
+	if replays {
 		sub.upstream, err = f.SubscribeRewound(s.ctx, sub.subject, sub.sid, to, nil, s.historyOf(sub))
 	} else {
 		sub.upstream, err = f.Subscribe(s.ctx, sub.subject, sub.queue, sub.sid, to)
@@ -136,7 +139,7 @@ func (s *Session) subscribeUpstream(sub *Subscription, to fanout.Receiver) (repl
 	if start, ok := f.Began(sub.upstream); ok {
 		s.setStart(sub, start, withHistory)
 	}
-	return withHistory, nil
+	return replays, nil
 }
 
 // takeCheckpoint returns the checkpoint from which the subscription resumes. That includes the

@@ -24,7 +24,7 @@ let service; // the options of a publisher
 let publisher;
 let publish;
 before(async () => {
-  server = await Server.start();
+  server = await Server.start(undefined, "retention { max_per_subject: 10000 }\n");
   service = { url: server.http, token: await readFile(join(server.data, "keys", "service.token"), "utf8") };
   publisher = createPublisher(service);
   publish = await server.publisher(MAY_HANG.timeout);
@@ -364,7 +364,7 @@ describe("a chat without runs", { concurrency: true }, () => {
     assert.ok(later < 1.5 * alone, `${later} bytes after ${alone}`);
   });
 
-  test("after more than 10,000 chunks, a reload shows the rest and an error", MAY_HANG, async (t) => {
+  test("after more chunks than retention keeps, a reload shows the rest and an error", MAY_HANG, async (t) => {
     const place = await newChat();
     await asStatuses(place.id, ...opening(), ...Array(10_100).fill(delta("x")));
     const { chat, text } = await open(t, place);
