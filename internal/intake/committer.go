@@ -2,8 +2,10 @@ package intake
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/statuswire/statuswire/internal/delivery/flow"
@@ -20,7 +22,14 @@ const (
 	commitPause = 4 * time.Millisecond
 )
 
-var errUncommitted = status.ErrUnavailable.Withf("the status may not be stored, because it could not be synced to disk: publish again with the same id")
+// uncommittedError names only the kind of failure, because the whole error has paths.
+func uncommittedError(err error) *status.Error {
+	cause := "no reply"
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		cause = errno.Error()
+	}
+	return status.ErrUnavailable.Withf("the status may not be stored, because it could not be synced to disk (%s): publish again with the same id", cause)
+}
 
 // committer sends acknowledgements after Options.Commit. Those that arrive during one call share the next. It
 // is safe for concurrent use.
@@ -114,7 +123,7 @@ func (c *committer) send(out *inproc.Writer, replies *replyList, commitErr error
 	var refusal []byte
 	if commitErr != nil {
 		c.service.opts.Logger.Warn("failed to sync statuses to disk", "error", commitErr)
-		refusal = errUncommitted.Response()
+		refusal = uncommittedError(commitErr).Response()
 	}
 	for subject, reply := range replies.all {
 		if refusal != nil {

@@ -73,7 +73,7 @@ func (e *Engine) Inspect() (faults []watchdog.Fault) {
 	for _, s := range e.streams() {
 		fault := watchdog.Fault{Cause: "the NATS server is not running", Stays: true}
 		if srv != nil {
-			fault = withLoggedError(inspect(srv, s), log, s.name)
+			fault = e.withSyncFailure(withLoggedError(inspect(srv, s), log, s.name), s.name)
 		}
 		if diskErr != nil && e.stopsOnFullDisk(s.name) {
 			fault = fullDiskFault(diskErr)

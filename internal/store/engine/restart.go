@@ -62,6 +62,7 @@ func (e *Engine) Restart(ctx context.Context) (recreated []string, err error) {
 		e.shutdownServer()
 		return nil, fmt.Errorf("cannot restart the NATS server: %w", err)
 	}
+	e.clearSyncFailures()
 	e.writeMarkers() // the directory may have been emptied
 	e.awaitReconnects(ctx, e.trackedConns())
 	if !e.setState(stateRunning) {

@@ -1,14 +1,19 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/statuswire/statuswire/internal/platform/pause"
 	"github.com/statuswire/statuswire/internal/store/durable"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
+	"github.com/statuswire/statuswire/internal/store/watchdog"
 )
 
 // streamFiles tracks this node's files of one stream.
@@ -16,6 +21,8 @@ type streamFiles struct {
 	account     string
 	log, blocks durable.Files
 	tail        durable.Tail
+	// syncFailure is the error of a sync that a reply has waited for. Only a restart clears it.
+	syncFailure atomic.Pointer[error]
 }
 
 // newStreamFiles returns the files of every stream, by its name.
@@ -72,7 +79,32 @@ func (e *Engine) SyncAppended(name string) error {
 	if files == nil {
 		return fmt.Errorf("unknown stream %q", name)
 	}
-	return files.tail.Sync(e.storeDir().streamDir(files.account, name))
+	err := files.tail.Sync(e.storeDir().streamDir(files.account, name))
+	// A missing stream has a fault of its own, unless a restore is replacing it.
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fs.ErrClosed) {
+		files.syncFailure.Store(new(err))
+		pause.Wake(e.errorLogged)
+	}
+	return err
+}
+
+// withSyncFailure makes a stream count as failed whose writes cannot be acknowledged.
+func (e *Engine) withSyncFailure(fault watchdog.Fault, name string) watchdog.Fault {
+	files := e.files[name]
+	if fault.Cause != "" || files == nil {
+		return fault
+	}
+	if err := files.syncFailure.Load(); err != nil {
+		detail := (*err).Error()
+		return watchdog.Fault{Cause: watchdog.Cause(detail), Detail: detail, Stays: true}
+	}
+	return fault
+}
+
+func (e *Engine) clearSyncFailures() {
+	for _, files := range e.files {
+		files.syncFailure.Store(nil)
+	}
 }
 
 func (e *Engine) closeStreamFiles() {
