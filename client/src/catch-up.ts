@@ -45,7 +45,8 @@ export function readMissed(
   groups.set(key, group);
   return group.page.then((page) => {
     // The server has judged only the group's place. A higher one may not be valid in a new epoch.
-    const isJudged = page.epoch === (query.place.epoch ?? page.epoch) || highestOf(query.place) <= highestOf(group.place);
+    const isJudged =
+      page.epoch === (query.place.epoch ?? page.epoch) || highestOf(query.place) <= highestOf(group.place);
     return isJudged ? page : requests.page(wire, query, signal);
   });
 }

@@ -69,7 +69,7 @@ func (c *catchUp) findStartInCache() (start streampos.Position, hasOlder, ok boo
 		missing--
 		start.After = st.Sequence - 1
 	}
-	start.After = min(start.After, c.start.After) // a status that the topic has lost may follow that
+	start.After = min(start.After, c.start.After)                                               // a status that the topic has lost may follow that
 	mayHaveGap := state.FirstOf(t.subject) > state.First || len(cached) == 0 && state.First > 1 // only a search can tell
 	return start, false, isAll && !mayHaveGap
 }
