@@ -31,7 +31,7 @@ func (b budget) nearlyFull() int64 { return int64(b) - b.headroom() }
 func (b budget) relieved() int64   { return b.nearlyFull() - int64(b)/20 }
 
 // minShare is what a conversation may always keep.
-func (b budget) minShare() int64 { return max(int64(b)/50, 128<<10) }
+func (b budget) minShare() int64 { return max(int64(b)/50, 320<<10) }
 
 // maxDebt is how far the trimmed conversations may write ahead of their trimming.
 func (b budget) maxDebt() int64 { return b.headroom() / 5 }
