@@ -25,7 +25,7 @@ const (
 type storedSearch struct {
 	nc          *nats.Conn
 	isClustered bool
-	after       uint64 // statuses up to this sequence are known to be others
+	taken       []uint64 // the sequences of other statuses of the same write
 
 	wanted      map[status.Category][]*passage // in order
 	from, until time.Time                      // when they were sent
@@ -64,7 +64,7 @@ func (s *storedSearch) run(ctx context.Context, found func(p *passage, sequence 
 			if stored == nil || stored.Time.After(s.until) {
 				break
 			}
-			if i := slices.IndexFunc(wanted, stored.isOf); i >= 0 && stored.Sequence > s.after {
+			if i := slices.IndexFunc(wanted, stored.isOf); i >= 0 && s.mayBe(wanted[i], stored.Sequence) {
 				found(wanted[i], stored.Sequence)
 				wanted = slices.Delete(wanted, i, i+1)
 			}
@@ -72,6 +72,11 @@ func (s *storedSearch) run(ctx context.Context, found func(p *passage, sequence 
 		}
 	}
 	return nil
+}
+
+// mayBe rules out the equal statuses that have had a reply. In a cluster, ids do that.
+func (s *storedSearch) mayBe(p *passage, sequence uint64) bool {
+	return s.isClustered || sequence > p.sentAfter && !slices.Contains(s.taken, sequence)
 }
 
 // getRequest asks for the first status of a subject, from a time or a sequence on.

@@ -171,6 +171,9 @@ func (t *transit) noteSentLocked(p *passage, now time.Time) {
 	}
 	if !p.mayBeStored {
 		p.firstSentAt = now
+		if p.isKept {
+			p.sentAfter = p.lane.lastSequence
+		}
 	}
 	p.sentAt = now
 	p.tries++

@@ -33,10 +33,12 @@ type passage struct {
 	token               uint64 // in its reply subject; 0 before the first try
 	tries               int
 	firstSentAt, sentAt time.Time
-	isOut               bool // its last try has no reply yet
-	mayBeStored         bool // an earlier try, at firstSentAt or later, has had no reply
-	isDiscarded         bool // its conversation was deleted
-	isSettled           bool // nothing is left to do
+	sentAfter           uint64 // the lane's last sequence at firstSentAt
+	sequence            uint64 // once it is stored
+	isOut               bool   // its last try has no reply yet
+	mayBeStored         bool   // an earlier try, at firstSentAt or later, has had no reply
+	isDiscarded         bool   // its conversation was deleted
+	isSettled           bool   // nothing is left to do
 }
 
 func (p *passage) isRequest() bool { return p.replyEnd > 0 }

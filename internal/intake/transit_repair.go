@@ -136,10 +136,10 @@ func (t *transit) probe(ctx context.Context) error {
 func (t *transit) settleStored(ctx context.Context, l *lane) error {
 	search := storedSearch{nc: t.service.nc, isClustered: t.service.opts.Clustered}
 	t.mu.Lock()
-	if !search.isClustered {
-		search.after = l.lastSequence
-	}
 	for p := range l.all {
+		if p.sequence > 0 { // a reply can arrive although those before it were lost
+			search.taken = append(search.taken, p.sequence)
+		}
 		isUnknown := p.isKept && !p.isSettled && (p.isOut || p.mayBeStored)
 		if isUnknown && (!search.isClustered || time.Since(p.firstSentAt) > idLifetime) {
 			search.add(p)

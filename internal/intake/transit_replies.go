@@ -62,6 +62,7 @@ func (t *transit) answerLocked(p *passage, outcome ingest.Outcome, reply []byte)
 func (t *transit) storedLocked(p *passage, ack ingest.Ack) {
 	l := p.lane
 	l.refusedSince = time.Time{}
+	p.sequence = ack.Sequence
 	l.lastSequence = max(l.lastSequence, ack.Sequence)
 	t.settleLocked(p, ingest.Outcome{Ack: ack})
 }

@@ -53,7 +53,7 @@ func (b *busyCluster) awaitProgress(t *testing.T) {
 	testkit.Eventually(t, "runs and statuses are stored", func() bool { return b.completed.Load() > completed && b.flooded.Load() > flooded })
 }
 
-func startLoad(t *testing.T, s *statuswire) *busyCluster {
+func startRunChanges(t *testing.T, s *statuswire) *busyCluster {
 	b := &busyCluster{}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -98,7 +98,7 @@ func TestFollowerSurvivesDiskThatFillsAtOnce(t *testing.T) {
 	testkit.Must(t, follower.Stop())
 	follower.wrapper = smallDisk(t, follower.DataDir, 1024)
 	follower.restart(t)
-	load := startLoad(t, leaders[0].statuswire)
+	load := startRunChanges(t, leaders[0].statuswire)
 	viaFollower := newHTTPPublisher(t, follower.statuswire, "checks")
 
 	for trial := range *fullDiskTrials {
