@@ -156,7 +156,10 @@ func (r *record) checkSubject(w *watch, category string, arrivals []arrival, due
 		hasBegun := s.sent > w.ready || len(arrivals) > 0 && s.seq > arrivals[0].status.seq
 		isSkipped := newest.status != nil && s.seq < newest.status.seq
 		isDue := w.released == never && s.sent < due
-		if hasBegun && (isSkipped || isDue) && !r.wasToldOfGap(w, s) {
+		// The server cannot know of a status that expired before a page without a position asked.
+		precedesAll := len(w.arrivals) == 0 || s.seq < w.arrivals[0].status.seq
+		lacksEvidence := r.expires && r.undated && w.page.kind.fromStart && s.sent < w.page.opened && precedesAll
+		if hasBegun && (isSkipped || isDue) && !lacksEvidence && !r.wasToldOfGap(w, s) {
 			missing = append(missing, s)
 		}
 	}
