@@ -55,7 +55,8 @@ func (w *world) startNodes() {
 		settings += "directory { kind: token }\n"
 	}
 	if w.plan.smallRetention {
-		settings += "retention { max_bytes: 1MB }\n"
+		// It must outlast an election, or open runs fail.
+		settings += "retention { max_bytes: 2MB }\n"
 	} else {
 		settings += floodedRetention
 	}
