@@ -3,6 +3,7 @@ package durable
 import (
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -78,7 +79,7 @@ func (d *blockDir) list() ([]int, error) {
 }
 
 func (d *blockDir) file(block int, suffix string) string {
-	return d.path + string(os.PathSeparator) + strconv.Itoa(block) + suffix
+	return filepath.Join(d.path, strconv.Itoa(block)+suffix)
 }
 
 func blockNumbers(names []string) (blocks []int) {

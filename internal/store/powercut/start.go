@@ -17,7 +17,7 @@ type verdict struct {
 	// loss says why acknowledged writes may be lost, or is "".
 	loss string
 	// unrelated is true if another node may have used lost sequences again, so that no position can be
-	// judged. The list of starts then begins anew.
+	// judged. The list of starts is then re-created.
 	unrelated bool
 }
 
