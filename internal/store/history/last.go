@@ -20,6 +20,7 @@ type search struct {
 
 	counts     map[string]uint64 // stored statuses of each subject; nil until the stream is read
 	selected   []uint64          // sequences, in no order
+	newest     uint64            // the highest sequence that was read, also beyond a window
 	kept       kept
 	emptyReads int // consecutive ones, although statuses were expected
 	restarts   int
@@ -144,7 +145,7 @@ func (p *Replay) finishSearch(ctx context.Context) error {
 		checksEarlier = true
 		checked.after = p.after
 	}
-	lost, err := checked.detectTruncation(ctx, &readResult{}, state)
+	lost, err := checked.detectTruncation(ctx, &readResult{newest: s.newest}, state)
 	if p.mayRepeatAfter(err) {
 		p.epoch = checked.epoch
 		return p.restartSearch()

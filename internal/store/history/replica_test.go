@@ -26,6 +26,8 @@ type fakeReplica struct {
 	leaderSeq              uint64 // last sequence in STREAM.INFO; 0 means reportedSeq
 	isLeaderless           bool   // a follower replies to STREAM.INFO
 	firstSeq               uint64 // retention has removed the earlier ones, which STREAM.INFO does not show
+	laggingBatches         int    // how many more batches come from a replica that still has those
+	isFull                 bool   // the stream is at its limit of bytes
 }
 
 type directGetRequest struct {
@@ -44,7 +46,12 @@ func (r *fakeReplica) serve(t *testing.T, nc *nats.Conn) {
 			if r.isLeaderless {
 				cluster = "{}"
 			}
-			m.Respond(fmt.Appendf(nil, `{"config":{},"cluster":%s,"state":{"messages":%d,"first_seq":1,"last_seq":%d}}`, cluster, r.reportedSeq, cmp.Or(r.leaderSeq, r.reportedSeq)))
+			bytes := 0
+			if r.isFull {
+				bytes = 1 << 20
+			}
+			const info = `{"config":{"max_bytes":1048576},"cluster":%s,"state":{"messages":%d,"bytes":%d,"first_seq":1,"last_seq":%d}}`
+			m.Respond(fmt.Appendf(nil, info, cluster, r.reportedSeq, bytes, cmp.Or(r.leaderSeq, r.reportedSeq)))
 		},
 	} {
 		sub, err := nc.Subscribe(subject, answer)
@@ -91,14 +98,19 @@ func (r *fakeReplica) sendBatch(m *nats.Msg) {
 	end := nats.Header{"Status": {"204"}, "Description": {"EOB"}, "Nats-Num-Pending": {"0"}}
 	r.sizes = append(r.sizes, a.Batch)
 	time.Sleep(r.batchDelay)
+	from := max(a.Seq, r.firstSeq)
+	if r.laggingBatches > 0 {
+		r.laggingBatches--
+		from = a.Seq
+	}
 	sent := 0
-	for seq := max(a.Seq, r.firstSeq); seq <= r.storedSeq && sent < a.Batch; seq++ {
+	for seq := from; seq <= r.storedSeq && sent < a.Batch; seq++ {
 		r.send(m, seq)
 		sent++
 	}
 	if sent == 0 {
 		end = nats.Header{"Status": {"404"}, "Description": {"Message Not Found"}}
-	} else if left := r.storedSeq + 1 - max(a.Seq, r.firstSeq) - uint64(sent); left > 0 {
+	} else if left := r.storedSeq + 1 - from - uint64(sent); left > 0 {
 		end.Set("Nats-Num-Pending", fmt.Sprint(left))
 	}
 	m.RespondMsg(&nats.Msg{Header: end})
@@ -276,6 +288,40 @@ func TestOutdatedStateHidesNoGapAndNoDeletion(t *testing.T) {
 			b, err := reader.Replay(history.Query{Conversation: "c1"}).Next(t.Context(), 200)
 			if !errors.Is(err, c.want) {
 				t.Errorf("got %d messages and %v, want %v", len(b.Messages), err, c.want)
+			}
+		})
+	}
+}
+
+// During an election, a lagging follower plans the read and reports the state. Some batches come from a replica
+// that is ahead, where retention has removed statuses that the follower still has.
+func TestHistoryHasNoSilentGapDuringElection(t *testing.T) {
+	t.Parallel()
+	last := history.Query{Conversation: "c1", Last: 200, IgnoreEarlierLoss: true}
+	resume := history.Query{Conversation: "c1", Place: position(1)}
+	for _, c := range []struct {
+		name    string
+		query   history.Query
+		replica fakeReplica
+		want    error
+	}{
+		{"a search reads beyond the follower", last, fakeReplica{laggingBatches: 1, firstSeq: 7, storedSeq: 12}, history.ErrUnavailable},
+		{"a search in a full store", last, fakeReplica{laggingBatches: 1, firstSeq: 7, storedSeq: 9, isFull: true}, history.ErrUnavailable},
+		{"a resume in a full store", resume, fakeReplica{firstSeq: 7, storedSeq: 9, isFull: true}, history.ErrUnavailable},
+		{"a search in replicas that agree", last, fakeReplica{storedSeq: 9}, nil},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			nc, _ := startServerWith(t, false)
+			c.replica.reportedSeq = 9
+			c.replica.isLeaderless = true
+			c.replica.serve(t, nc)
+			b, err := history.NewReader(nc).Replay(c.query).Next(t.Context(), 200)
+			if !errors.Is(err, c.want) {
+				var got []uint64
+				for _, m := range b.Messages {
+					got = append(got, m.Sequence)
+				}
+				t.Errorf("got sequences %v, truncated %d and error %v, want %v", got, b.Truncated, err, c.want)
 			}
 		})
 	}

@@ -131,6 +131,13 @@ func (r *Reader) requestState(ctx context.Context, subjects string) (streamState
 // instance identifies the stream's contents. Unlike the epoch, it changes with every restore.
 func (s streamState) instance() string { return s.epoch + " " + EpochOf(s.created, nil) }
 
+// mayMissRemovals reports whether the replicas that served a read up to newest may have removed more than s shows.
+// A follower's state may be behind theirs, and a read does not always reveal that. In a filling store, any status
+// that the follower lacks can have removed older ones.
+func (s streamState) mayMissRemovals(newest uint64) bool {
+	return s.leaderless && (newest > s.last || s.isFilling)
+}
+
 // droppedBefore returns an upper bound for the storage time of messages dropped from the start
 // of the stream.
 func (s streamState) droppedBefore() time.Time {

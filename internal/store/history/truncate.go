@@ -69,8 +69,7 @@ func (p *Replay) detectTruncation(ctx context.Context, read *readResult, state s
 		}
 		return truncation{}, ErrEpochMismatch
 	}
-	// A follower that is behind the read cannot tell what retention had removed by then.
-	if state.leaderless && max(p.highestPosition(), p.pass.upTo, read.newest) > state.last {
+	if state.mayMissRemovals(max(p.highestPosition(), p.pass.upTo, read.newest)) {
 		p.pass = nil
 		return truncation{}, ErrUnavailable
 	}

@@ -155,6 +155,7 @@ func (p *Replay) readWindow(ctx context.Context) error {
 	}
 	s.emptyReads = 0
 	for _, m := range pg.messages {
+		s.newest = max(s.newest, m.Sequence)
 		if m.Sequence <= c.last {
 			p.examine(m)
 		}
