@@ -12,6 +12,7 @@ import (
 
 	"github.com/statuswire/statuswire/internal/auth/directory"
 	"github.com/statuswire/statuswire/internal/intake"
+	"github.com/statuswire/statuswire/internal/protocol/replysubject"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 	"github.com/statuswire/statuswire/internal/testutil/enginetest"
 	"github.com/statuswire/statuswire/internal/testutil/testkit"
@@ -63,21 +64,53 @@ func TestClusterStoresStatusesInOrderViaLocalNode(t *testing.T) {
 	}
 }
 
-// A leader that steps down is replaced within milliseconds, long before a reply is overdue.
-func TestPlainStatusesKeepTheirOrderThroughElections(t *testing.T) {
-	t.Parallel()
+// startClustered starts a cluster, and a Service on one node.
+func startClustered(t *testing.T) (service, operator, broadcaster *nats.Conn) {
+	t.Helper()
 	engines, options := enginetest.StartCluster(t)
 	e := engines[0]
 	dir := &fakeDirectory{conversations: map[status.ConversationID]directory.Conversation{"c1": {ID: "c1", Owner: "ann"}}}
-	s, err := intake.New(enginetest.Connect(t, e, natsconf.ComponentBroadcaster), e.Node(), complete(intake.Deps{}, dir), intake.Options{Clustered: true})
+	broadcaster = enginetest.Connect(t, e, natsconf.ComponentBroadcaster)
+	s, err := intake.New(broadcaster, e.Node(), complete(intake.Deps{}, dir), intake.Options{Clustered: true})
 	testkit.Must(t, err)
 	testkit.Must(t, s.Start(waitContext(t)))
-	defer func() { testkit.Must(t, s.Stop(waitContext(t))) }()
-	operator := enginetest.Dial(t, e, options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
+	t.Cleanup(func() { testkit.Must(t, s.Stop(waitContext(t))) })
+	operator = enginetest.Dial(t, e, options[0].Keys.Operator, nats.CustomInboxPrefix(status.InboxOperator))
+	return enginetest.Dial(t, e, options[0].Keys.Service), operator, broadcaster
+}
+
+// A leader that steps down is replaced within milliseconds, long before a reply is overdue.
+func TestPlainStatusesKeepTheirOrderThroughElections(t *testing.T) {
+	t.Parallel()
+	service, operator, _ := startClustered(t)
 	replies, err := operator.SubscribeSync(operator.NewInbox())
 	testkit.Must(t, err)
-	publishNumbered(t, enginetest.Dial(t, e, options[0].Keys.Service), statusStream(t, operator), func() {
+	publishNumbered(t, service, statusStream(t, operator), func() {
 		testkit.Must(t, operator.PublishRequest("$JS.API.STREAM.LEADER.STEPDOWN.STATUS", replies.Subject, nil))
 	})
 	wantNext(t, replies, `"success":true`)
+}
+
+// A leader that is elected in the middle of a write gets only its end.
+func TestStreamStoresNoLinkWithoutThoseBeforeIt(t *testing.T) {
+	t.Parallel()
+	_, _, nc := startClustered(t)
+	inbox := replysubject.Inbox(nc.NewInbox())
+	replies, err := nc.SubscribeSync(inbox.All())
+	testkit.Must(t, err)
+	send := func(token uint64, indexes ...int) {
+		for _, index := range indexes {
+			reply := inbox.AppendLink(nil, replysubject.Chain{Sender: "test", Token: token, Length: 3}, index)
+			testkit.Must(t, nc.PublishRequest(status.IngestSubject("c1", "engine"), string(reply), []byte("{}")))
+		}
+	}
+	send(1, 2)
+	wantNext(t, replies, `"error"`)
+	send(2, 0, 1, 2)
+	wantNext(t, replies, `"type":"ack"`)
+	wantNext(t, replies, `"seq":3,"batch":"test2","count":3`)
+	send(3, 0, 2)
+	wantNext(t, replies, `"type":"ack"`)
+	wantNext(t, replies, `"type":"gap"`)
+	wantNext(t, replies, `"seq":4,"batch":"test3","count":1`)
 }

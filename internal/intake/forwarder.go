@@ -18,7 +18,8 @@ type forwarder struct {
 	out  *inproc.Writer
 	runs ingest.RunBatch // nil if the caller has ruled out that the runs want a status
 
-	lanes []*lane // to which it has added since the last flush
+	lanes []*lane    // to which it has added since the last flush
+	links []*passage // of the chain that it is collecting
 
 	valid          ingest.Status // the NATS status in progress
 	subject, reply []byte        // buffers

@@ -121,6 +121,7 @@ func (t *transit) keepSent(f *forwarder, o *offer) *passage {
 	l := t.laneLocked(f, o.valid.Conversation)
 	p := t.keepLocked(l, o)
 	l.flight = append(l.flight, p)
+	l.isOpen = !t.isLink(p) // a chain's length must be known when it is sent
 	t.noteSentLocked(p, p.arrivedAt)
 	return p
 }

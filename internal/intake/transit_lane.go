@@ -17,6 +17,7 @@ const maxWrite = 1024
 type lane struct {
 	conversation status.ConversationID
 	flight       []*passage // the write under way
+	chain        []*passage // those of flight that were sent as a chain, until its last reply
 	queue        []*passage // those behind it
 	unanswered   int        // kept passages of flight that are out
 	runStatuses  int        // passages that name a run
@@ -26,6 +27,9 @@ type lane struct {
 	isOpen    bool       // the write under way is that of writer, which may extend it
 	isTaken   bool       // by sendReady or repair, which read its passages without the lock
 	isInDoubt bool       // it stands still until repair has seen it
+	// isRepeating rules out a chain, because the stream may have the next status already. In a chain, it would
+	// count as stored even if the leader has only proposed it.
+	isRepeating bool
 
 	write        uint64    // identifies the write under way, if it is from the queue
 	writeLimit   int       // is small after a rejection by the runs, which extends to the rest of the write
@@ -42,6 +46,18 @@ type laneWaiter struct {
 }
 
 func (l *lane) isOpenFor(f *forwarder) bool { return l.isOpen && l.writer == f && !l.isInDoubt }
+
+// giveUpReplies ends the tries of the kept passages that are out, so that they are repeated.
+func (l *lane) giveUpReplies() {
+	for _, p := range l.flight {
+		if p.isKept && p.isOut {
+			p.mayBeStored = true
+			p.endTry()
+			l.isRepeating = true
+		}
+	}
+	l.endChain()
+}
 
 // all yields the passages in order.
 func (l *lane) all(yield func(*passage) bool) {
@@ -120,6 +136,7 @@ func (t *transit) endWriteLocked(l *lane) {
 	l.queue = slices.Insert(l.queue, 0, again...)
 	clear(l.flight)
 	l.flight = l.flight[:0]
+	l.endChain()
 	for len(l.queue) > 0 && l.queue[0].isSettled {
 		t.leaveLocked(l.pop())
 	}
@@ -153,8 +170,8 @@ func (t *transit) leaveLocked(p *passage) {
 
 func (t *transit) removeLocked(l *lane) {
 	delete(t.lanes, l.conversation)
-	if len(t.spareLanes) < maxSpare && cap(l.flight)+cap(l.queue) <= maxSpareBytes/8 {
-		*l = lane{flight: l.flight, queue: l.queue}
+	if len(t.spareLanes) < maxSpare && cap(l.flight)+cap(l.chain)+cap(l.queue) <= maxSpareBytes/8 {
+		*l = lane{flight: l.flight, chain: l.chain, queue: l.queue}
 		t.spareLanes = append(t.spareLanes, l)
 	}
 }

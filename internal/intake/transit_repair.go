@@ -159,12 +159,7 @@ func (t *transit) settleStored(ctx context.Context, l *lane) error {
 func (t *transit) resume(l *lane) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, p := range l.flight {
-		if p.isKept && p.isOut {
-			p.mayBeStored = true
-			p.endTry()
-		}
-	}
+	l.giveUpReplies()
 	l.isInDoubt = false
 	l.repairedAt = time.Now()
 }

@@ -16,7 +16,12 @@ const maxRefusalTime = 30 * time.Second
 
 // handleReply takes a reply of the stream or the runs. It runs in the connection's read loop.
 func (t *transit) handleReply(m *inproc.Msg) {
-	token, write := t.inbox.ParseTransit(textenc.BorrowString(m.Subject))
+	subject := textenc.BorrowString(m.Subject)
+	if token, isLink := t.inbox.ParseLink(subject); isLink {
+		t.handleChainReply(token, m.Data)
+		return
+	}
+	token, write := t.inbox.ParseTransit(subject)
 	outcome := parseOutcome(m.Data)
 	t.mu.Lock()
 	defer t.unlock()
@@ -35,6 +40,7 @@ func (t *transit) handleReply(m *inproc.Msg) {
 		t.answerLocked(p, outcome, m.Data)
 		return
 	case outcome.Err == nil:
+		l.isRepeating = l.isRepeating && outcome.Ack.Duplicate // earlier tries have stored nothing behind a new status
 		t.storedLocked(p, outcome.Ack)
 	case p.isOut && (write == 0 || write == l.write): // otherwise an earlier try has failed
 		t.refusedLocked(p, outcome.Err, write != 0)
@@ -90,6 +96,7 @@ func (t *transit) refusedLocked(p *passage, refusal *status.Error, isFromRuns bo
 		return
 	}
 	p.mayBeStored = true // a run rejects what it has sent when its owner's term ends
+	l.isRepeating = true
 	l.isInDoubt = true
 }
 

@@ -58,6 +58,9 @@ func (t *transit) sendWrite(f *forwarder, l *lane) {
 			t.send(f, p)
 		}
 	}
+	t.sendChain(f, l, f.links)
+	clear(f.links)
+	f.links = f.links[:0]
 }
 
 func (t *transit) beginWrite(l *lane) {
@@ -80,7 +83,7 @@ func (t *transit) next(l *lane) *passage {
 	t.mu.Lock()
 	defer t.unlock()
 	for len(l.queue) > 0 && len(l.flight) < l.writeLimit && !l.isInDoubt && !l.hasRefusal {
-		if len(l.flight) > 0 && !t.mayFollow(l.flight[len(l.flight)-1], l.queue[0]) {
+		if len(l.flight) > 0 && !t.mayFollow(l, l.queue[0]) {
 			break
 		}
 		p := l.pop()
@@ -95,13 +98,18 @@ func (t *transit) next(l *lane) *passage {
 	return nil
 }
 
-// mayFollow reports whether two passages can share a write. In a cluster, the second could be stored without the
-// first if it took another way.
-func (t *transit) mayFollow(first, second *passage) bool {
-	if !t.service.opts.Clustered || !first.isKept {
+// mayFollow reports whether a passage can join the write under way. In a cluster, it could be stored without the
+// one before it if it took another way.
+func (t *transit) mayFollow(l *lane, p *passage) bool {
+	before := l.flight[len(l.flight)-1]
+	switch {
+	case !t.service.opts.Clustered || !before.isKept:
 		return true
+	case t.isLink(before):
+		return t.isLink(p) && !l.isRepeating
+	default:
+		return p.isKept && p.isForRuns
 	}
-	return first.isForRuns == second.isForRuns && (second.isKept || !second.isForRuns)
 }
 
 // recheck returns an error, and the way to report it, if a passage may no longer be stored after its wait.
@@ -121,6 +129,10 @@ func (t *transit) send(f *forwarder, p *passage) {
 	}
 	mayOffer := p.isForRuns && p.isKept
 	if !t.beginTry(p) || mayOffer && t.offerKept(f, p) {
+		return
+	}
+	if t.isLink(p) {
+		f.links = append(f.links, p)
 		return
 	}
 	f.publishPassage(p)

@@ -83,15 +83,55 @@ func TestPlainStatusIsRepeatedWithItsIDBeforeLaterOnes(t *testing.T) {
 			l.publish(t, "", "second")
 			fail(l, lost)
 			repeat := wantNext(t, l.stream, "first")
+			testkit.Must(t, repeat.Respond(ackOf(1)))
 			second := wantNext(t, l.stream, "second")
 			id := lost.Header.Get(status.HeaderMsgID)
 			if id == "" || repeat.Header.Get(status.HeaderMsgID) != id || second.Header.Get(status.HeaderMsgID) == id {
 				t.Errorf("the headers are %v, %v and %v", lost.Header, repeat.Header, second.Header)
 			}
-			testkit.Must(t, errors.Join(repeat.Respond(ackOf(1)), second.Respond(ackOf(2))))
+			testkit.Must(t, second.Respond(ackOf(2)))
 			if n := l.Stats().Repeated; n != 1 {
 				t.Errorf("%d repeats are counted, want 1", n)
 			}
+		})
+	}
+}
+
+func TestBrokenChainIsRepeatedOneByOneUntilAStatusIsNew(t *testing.T) {
+	t.Parallel()
+	for name, failure := range map[string]string{
+		"unknown batch":  `{"error":{"code":400,"err_code":10208},"stream":"STATUS","seq":0}`,
+		"gap":            `{"type":"gap","last_seq":2,"seq":4}`,
+		"stored in part": `{"stream":"STATUS","seq":2,"batch":"b","count":1}`,
+		"no responders":  ``,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLeaderless(t, intake.Deps{})
+			wantWrite := func(texts ...string) (last *nats.Msg) {
+				t.Helper()
+				for _, text := range texts {
+					last = wantNext(t, l.stream, `"`+text+`"`)
+					if isLink := strings.HasSuffix(last.Reply, ".$FI"); isLink != (len(texts) > 1) {
+						t.Fatalf("%s of %v has the reply subject %s", text, texts, last.Reply)
+					}
+				}
+				return last
+			}
+			for _, text := range []string{"a", "b", "c", "d", "e"} {
+				l.publish(t, "", text)
+			}
+			testkit.Must(t, wantWrite("a").Respond(ackOf(1)))
+			broken := wantWrite("b", "c", "d", "e")
+			testkit.Must(t, broken.Respond([]byte(failure)))
+			testkit.Must(t, wantWrite("b").Respond([]byte(`{"stream":"STATUS","seq":2,"duplicate":true}`)))
+			testkit.Must(t, wantWrite("c").Respond(ackOf(3)))
+			whole := wantWrite("d", "e")
+			testkit.Must(t, broken.Respond([]byte(failure)))
+			testkit.Must(t, whole.Respond([]byte(`{"type":"ack","seq":0,"msgs":500}`)))
+			testkit.Must(t, whole.Respond([]byte(`{"stream":"STATUS","seq":5,"batch":"b","count":2}`)))
+			l.publish(t, "", "f")
+			testkit.Must(t, wantWrite("f").Respond(ackOf(6)))
 		})
 	}
 }

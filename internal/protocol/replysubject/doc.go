@@ -8,6 +8,7 @@
 //	<inbox>.<call>.replies                  several replies to a batch
 //	<inbox>.marker.<number>[.<publisher>]   a Detour, to observe the reply
 //	<inbox>.<token>                         a status that the intake sends to the stream
+//	<inbox>.<token>.<fast batch>.$FI        a status of a Chain
 //	<inbox>.<write>.plain<token>            a plain status that it passes to the runs, as one of a burst
 //	<inbox>.r<token> or <inbox>.u<token>    a status that the runs store outside any run
 //

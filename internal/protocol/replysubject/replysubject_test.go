@@ -72,6 +72,7 @@ func FuzzPublisherSurvivesRedirection(f *testing.F) {
 		}
 		replysubject.IsPlain(publisher)
 		inbox.ParseTransit(publisher)
+		inbox.ParseLink(publisher)
 		outside := replysubject.Outside{Publisher: publisher, Unjoined: len(publisher)%2 == 0}
 		if got, ok := inbox.ParseOutside(inbox.Outside(outside)); replysubject.FitsOutside(publisher) && (!ok || got != outside) {
 			t.Errorf("got %+v", got)

@@ -137,7 +137,7 @@ func (e *Engine) streamSetups(c clients, m *streams.Provisioner) (all []streamSe
 		return awaitAll(c)
 	}
 	all = append(all, streamSetup{natsconf.AccountStatus, func(ctx context.Context) (streams.Result, error) {
-		return m.EnsureStatusStream(ctx, c.status, c.reads.Conn(), statusStream(), e.opts.Retention)
+		return m.EnsureStatusStream(ctx, c.status, c.reads.Conn(), statusStream(e.conf.Clustered()), e.opts.Retention)
 	}})
 	configs := []jetstream.StreamConfig{auditStream(), auditAdminStream(), checkpointsStream(), runsStream()}
 	if e.opts.Webhooks {

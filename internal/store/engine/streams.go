@@ -50,7 +50,7 @@ const (
 
 // statusStream returns the configuration of STATUS without limits, which come from
 // Options.Retention.
-func statusStream() jetstream.StreamConfig {
+func statusStream(isClustered bool) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:        StreamStatus,
 		Description: "validated statuses, by conversation and category",
@@ -63,6 +63,8 @@ func statusStream() jetstream.StreamConfig {
 		MaxMsgSize:       maxStoredBytes,
 		Duplicates:       duplicateWindow,
 		AllowDirect:      true,
+		// Fast batches keep the order of plain statuses through an election. See ADR 0066.
+		AllowBatchPublish: isClustered,
 	}
 }
 
