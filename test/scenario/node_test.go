@@ -55,8 +55,9 @@ func (w *world) startNodes() {
 		settings += "directory { kind: token }\n"
 	}
 	if w.plan.smallRetention {
-		// It must outlast an election, or open runs fail.
-		settings += "retention { max_bytes: 2MB }\n"
+		// It must outlast a short fault and an election. A run fails if retention passes its last saved
+		// status while a later one is in flight (ADR 0068), and a fault can stall its worker for that long.
+		settings += "retention { max_bytes: 4MB }\n"
 	} else {
 		settings += floodedRetention
 	}
