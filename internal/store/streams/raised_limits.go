@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/store/directget"
 	"github.com/statuswire/statuswire/internal/store/history"
 )
 
@@ -75,4 +76,12 @@ func countSubjects(ctx context.Context, js jetstream.JetStream, name string) (je
 		return jetstream.StreamState{}, err
 	}
 	return info.State, nil
+}
+
+// firstFrom returns the first status of a subject at or after a sequence. Its sequence is 0 if there is none.
+func firstFrom(ctx context.Context, reads *nats.Conn, subject string, seq uint64) (first directget.Message, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	_, err = directget.Get(ctx, reads, statusStream, directget.Request{Seq: seq, NextFor: subject}, func(m directget.Message) { first = m })
+	return first, err
 }

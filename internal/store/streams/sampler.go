@@ -1,13 +1,13 @@
 package streams
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
-	"time"
 
-	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/statuswire/statuswire/internal/store/directget"
+	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -16,7 +16,6 @@ const (
 	samplesPerStep = 128
 	// recordOverheadBytes is what the stream counts for a status besides its subject, header and data.
 	recordOverheadBytes = 34
-	sampleTimeout       = 2 * time.Second
 )
 
 // strideFor returns how many statuses one sample stands for: 64 at the default limit. A sample of the largest
@@ -27,8 +26,11 @@ func strideFor(limit, meanBytes int64) uint64 {
 }
 
 // sampler reads one status of each stride, at a random place so that publishers who take turns are all seen.
+//
+// It reads this node's copy, because publishers wait for it. A request could go to any replica, and a busy one
+// replies more slowly than statuses arrive.
 type sampler struct {
-	reads *nats.Conn
+	store server.StreamStore
 	after uint64 // the end of the last stride
 }
 
@@ -39,8 +41,8 @@ func (s *sampler) isDone(stride, last uint64) bool { return s.after+stride > las
 func (s *sampler) step(ctx context.Context, stride, last uint64, visit func(status.ConversationID, sample)) error {
 	for i := 0; i < samplesPerStep && !s.isDone(stride, last); i++ {
 		seq := s.after + 1 + rand.Uint64N(stride)
-		m, err := firstFrom(ctx, s.reads, ">", seq)
-		if err != nil {
+		m, err := filestore.Summarize(s.store, seq)
+		if err := cmp.Or(ctx.Err(), err); err != nil {
 			return err
 		}
 		s.after += stride
@@ -48,17 +50,9 @@ func (s *sampler) step(ctx context.Context, stride, last uint64, visit func(stat
 			s.after = max(s.after, min(m.Sequence-1, last))
 		}
 		if c, ok := status.ConversationOf(m.Subject); ok && m.Sequence == seq {
-			size := int64(len(m.Subject) + len(m.Header) + len(m.Data) + recordOverheadBytes)
-			visit(c, sample{seq: seq, stored: m.Time, weight: int64(stride), bytes: size * int64(stride)})
+			size := int64(m.Bytes + recordOverheadBytes)
+			visit(c, sample{seq: seq, stored: m.Stored, weight: int64(stride), bytes: size * int64(stride)})
 		}
 	}
 	return nil
-}
-
-// firstFrom returns the first status of a subject at or after a sequence. Its sequence is 0 if there is none.
-func firstFrom(ctx context.Context, reads *nats.Conn, subject string, seq uint64) (first directget.Message, err error) {
-	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
-	defer cancel()
-	_, err = directget.Get(ctx, reads, statusStream, directget.Request{Seq: seq, NextFor: subject}, func(m directget.Message) { first = m })
-	return first, err
 }

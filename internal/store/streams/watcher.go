@@ -18,6 +18,8 @@ import (
 const (
 	// configInterval is how often the stream's limits are read again.
 	configInterval = 10 * time.Second
+	// readTimeout limits a request for those limits, or for one status.
+	readTimeout = 2 * time.Second
 	// backfillPause leaves most of a core to other work while the stored statuses are sampled.
 	backfillPause = 20 * time.Millisecond
 	// fillingPeriod is how far ahead history.NoteEarlyRemoval is set while the store is filling.
@@ -56,11 +58,6 @@ type backfill struct {
 
 // watch returns when the stream has emptied, or when this node no longer leads it.
 func (t *Trimmer) watch(ctx context.Context, store server.StreamStore) error {
-	reads, err := t.opts.ConnectReader()
-	if err != nil {
-		return err
-	}
-	defer reads.Close()
 	manager, err := t.opts.ConnectManager()
 	if err != nil {
 		return err
@@ -77,8 +74,8 @@ func (t *Trimmer) watch(ctx context.Context, store server.StreamStore) error {
 		cuts:    map[status.ConversationID]cut{},
 	}
 	store.FastState(&w.state)
-	w.newest = sampler{reads, w.state.LastSeq}
-	w.backfill = &backfill{sampler: sampler{reads, max(w.state.FirstSeq, 1) - 1}, ledger: ledger{}, last: w.state.LastSeq}
+	w.newest = sampler{store, w.state.LastSeq}
+	w.backfill = &backfill{sampler: sampler{store, max(w.state.FirstSeq, 1) - 1}, ledger: ledger{}, last: w.state.LastSeq}
 	ctx, cancel := context.WithCancel(ctx)
 	defer w.jobs.Wait()
 	defer cancel()
@@ -138,7 +135,7 @@ func (w *watcher) readConfig(ctx context.Context) error {
 	if w.job != nil || time.Since(w.configAt) < configInterval {
 		return nil
 	}
-	limited, cancel := context.WithTimeout(ctx, sampleTimeout)
+	limited, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	info, err := Current(limited, w.remover.manager, statusStream)
 	if err != nil {
