@@ -103,6 +103,24 @@ func TestStopStoresAndAcknowledgesBacklog(t *testing.T) {
 	}
 }
 
+func TestStopStoresBacklogThatWaitsForTrimming(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{LacksSpace: func() bool { return true }})
+	testkit.Must(t, c.intake.Stop(waitContext(t)))
+	c.wantAllStored(t)
+}
+
+func TestFinishRequestsAcknowledgesBacklogThatWaitsForTrimming(t *testing.T) {
+	t.Parallel()
+	c := newCongestion(t, intake.Options{LacksSpace: func() bool { return true }})
+	acks := c.inbox(t)
+	c.publish(t, 1, acks.Subject)
+	c.intake.FinishRequests(waitContext(t))
+	if m, err := acks.NextMsg(testkit.WaitLimit); err != nil || status.ErrorOf(m.Data) != nil {
+		t.Fatalf("reply: %v, %v", m, err)
+	}
+}
+
 func TestSlowDeliveryDoesNotCostStatusesWithoutReplySubject(t *testing.T) {
 	t.Parallel()
 	c := newCongestion(t, intake.Options{MaxPendingBytes: 128 << 10}) // for about 640 statuses

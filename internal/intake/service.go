@@ -36,6 +36,7 @@ type Service struct {
 	window   *flow.Window
 	rejecter *rejecter
 	overload *flow.Monitor
+	holdEnd  atomic.Pointer[time.Time] // see limitHold
 
 	lookupSlots chan struct{} // semaphore for directory lookups
 
@@ -71,12 +72,13 @@ func New(nc *nats.Conn, node string, deps Deps, opts Options) (*Service, error) 
 		counts:      newCounters(),
 		acks:        newAckRouter(nc),
 		recent:      newRecentSends(),
-		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered).HeldWhile(opts.LacksSpace),
+		window:      flow.NewWindow(opts.MaxInFlight, opts.Undelivered),
 		overload:    flow.NewMonitor(opts.Logger),
 		lookupSlots: make(chan struct{}, maxConcurrentLookups),
 		workers:     make([]*worker, opts.Workers),
 		done:        make(chan struct{}),
 	}
+	s.window.HeldWhile(s.waitsForSpace)
 	s.transit = newTransit(s)
 	s.rejecter = &rejecter{service: s, queue: newQueue()}
 	s.acks.observe = s.endDetour
@@ -163,6 +165,7 @@ func (s *Service) Stop(ctx context.Context) error {
 }
 
 func (s *Service) drain(ctx context.Context) error {
+	s.limitHold()
 	stopDirectory := context.AfterFunc(ctx, func() { s.tasks.Cancel() })
 	if err := s.entrance.sub.Drain(); err != nil { // the connection is closed
 		_ = s.entrance.sub.Unsubscribe()

@@ -18,6 +18,8 @@ const (
 	maxDelayedReplies = 64 << 10
 	// lastRepeatTimeout lets a stopping node repeat its plain statuses after an election.
 	lastRepeatTimeout = 10 * time.Second
+	// lastHoldTimeout limits a stopping node's wait for Options.LacksSpace, which can last a minute.
+	lastHoldTimeout = 2 * time.Second
 )
 
 var errStopping = unavailable("this server is stopping")
@@ -53,9 +55,21 @@ func (in *receiver) sendNoRespondersLocked() {
 	in.stop.replies = nil
 }
 
+// limitHold lets the backlog be stored before the node exits, even if that displaces the oldest statuses.
+func (s *Service) limitHold() { s.holdEnd.CompareAndSwap(nil, new(time.Now().Add(lastHoldTimeout))) }
+
+// waitsForSpace reports whether heavy publishers must wait for Options.LacksSpace.
+func (s *Service) waitsForSpace() bool {
+	if end := s.holdEnd.Load(); end != nil && time.Now().After(*end) {
+		return false
+	}
+	return s.opts.LacksSpace != nil && s.opts.LacksSpace()
+}
+
 // FinishRequests replies to the NATS requests in progress, and leaves later ones to RejectRequests.
 // Statuses without a reply subject are accepted until Stop.
 func (s *Service) FinishRequests(ctx context.Context) {
+	s.limitHold()
 	in := &s.receiver
 	in.mu.Lock()
 	in.stop.hasBegun = true
