@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// slowStepTime is when the log names a step that has not finished.
+const slowStepTime = 5 * time.Second
+
 // step is a named cleanup action registered during Start.
 type step struct {
 	name string
@@ -44,7 +47,9 @@ func (s *steps) run(ctx context.Context, timeout time.Duration, log *slog.Logger
 		*s = (*s)[:len(*s)-1]
 		stepCtx, cancel := context.WithTimeout(ctx, timeout)
 		startedAt := time.Now()
+		slow := time.AfterFunc(slowStepTime, func() { log.Info("still stopping", "step", last.name) })
 		err := last.stop(stepCtx)
+		slow.Stop()
 		cancel()
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", last.name, err))

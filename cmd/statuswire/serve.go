@@ -174,10 +174,25 @@ func stop(a *app.App, opts app.Options, std streams) error {
 	if drain == 0 {
 		drain = app.DefaultDrainTimeout
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*drain+max(opts.Gateway.CloseSpread, 2*time.Second))
-	defer cancel()
-	if err := a.Stop(ctx); err != nil {
+	if err := stopWithin(2*drain+max(opts.Gateway.CloseSpread, 2*time.Second), a.Stop); err != nil {
 		return fmt.Errorf("the shutdown was not clean: %w", err)
 	}
 	return nil
+}
+
+// cleanupTime is the end of a shutdown's limit, in which the steps that have timed out report their losses.
+const cleanupTime = 500 * time.Millisecond
+
+// stopWithin returns at the limit even if stop does not, so the process must exit afterwards.
+func stopWithin(limit time.Duration, stop func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), limit-cleanupTime)
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- stop(ctx) }()
+	select {
+	case err := <-result:
+		return err
+	case <-time.After(limit):
+		return fmt.Errorf("it did not finish within %v", limit)
+	}
 }
