@@ -33,9 +33,9 @@ const (
 // Reserve tells when a disk counts as full, which is a little before it is.
 //
 // nats-server 2.15.4 deadlocks if a purge can write only a part of its tombstones: PurgeEx
-// takes the store's lock again. Any other write fails cleanly. So writes stop while a reserve is
-// still free, and a purge is sent only if its tombstones fit. Package engine applies these rules: see
-// ADR 0013.
+// takes the store's lock again. So does the compaction of a Raft log. Any other write fails cleanly. So
+// writes stop while a reserve is still free, and a purge is sent only if its tombstones fit. Package
+// engine applies these rules: see ADR 0013.
 //
 // It is safe for concurrent use.
 type Reserve struct {

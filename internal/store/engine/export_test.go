@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nkeys"
 
+	"github.com/statuswire/statuswire/internal/platform/diskspace"
 	"github.com/statuswire/statuswire/internal/store/filestore"
 	"github.com/statuswire/statuswire/internal/store/natsconf"
 )
@@ -83,3 +84,8 @@ func (e *Engine) SetBlockSize() {
 
 // WatchCertificates reloads certificates without a server, until Stop.
 func (e *Engine) WatchCertificates() { e.watchCertificates() }
+
+// PretendFullDisk makes the disk count as full or not. Nothing else may measure it meanwhile.
+func (e *Engine) PretendFullDisk(isFull bool) {
+	e.disk = diskspace.NewReserve(func() (diskspace.Space, bool) { return diskspace.Space{}, isFull })
+}

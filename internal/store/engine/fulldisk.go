@@ -21,7 +21,7 @@ import (
 // No purge may reach a full disk: see diskspace.Reserve. Only the deletion of a conversation and the
 // expiry of delete markers purge. A standalone server checks the disk first, and the streams stay
 // readable. A node of a cluster also applies the purges of other nodes, so it shuts its JetStream down,
-// and uses theirs.
+// and uses theirs. The compaction of a Raft log is as dangerous as a purge.
 
 const (
 	// stepDownTimeout limits the wait for this node's own reply.
@@ -122,4 +122,20 @@ func (e *Engine) shutDownJetStream(srv *server.Server) {
 	}
 	_ = srv.ShutdownJetStream() // it never fails
 	e.logger.Error("the disk of the streams is full; this node stores nothing until there is space", "folder", e.StoreDir())
+}
+
+// skipSnapshotsOnFullDisk runs before JetStream shuts down, whether this package or nats-server has asked for
+// that. Each Raft group would take a last snapshot and compact its log, which deadlocks like a purge. A group
+// that has stopped takes none, and replays its log at the next start.
+func (e *Engine) skipSnapshotsOnFullDisk(srv *server.Server) {
+	if !e.conf.Clustered() || e.disk.Check() == nil {
+		return
+	}
+	nodes := filestore.RaftNodes(srv)
+	for _, node := range nodes {
+		_ = node.StepDown() // fails on a follower
+	}
+	for _, node := range nodes {
+		node.Stop()
+	}
 }

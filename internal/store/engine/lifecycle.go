@@ -109,6 +109,7 @@ func (e *Engine) boot(ctx context.Context, prepare func()) (*server.Server, erro
 	}
 	e.certificates.showInVarz(options)
 	load.srv = srv
+	log.onJetStreamStop = func() { e.skipSnapshotsOnFullDisk(srv) }
 	log.gate = newGate(srv, options, prepare)
 	srv.SetLoggerV2(log, e.conf.Server.Debug, false, false)
 	booted, ok := e.launch(srv, log)

@@ -21,6 +21,7 @@ type serverLog struct {
 	load            *loadWatch
 	gate            *gate
 	onPublishDenied func(subject string)
+	onJetStreamStop func() // the server waits for it
 
 	mu              sync.Mutex // guards the fields below
 	firstFatal      error
@@ -99,7 +100,13 @@ func (l *serverLog) Warnf(format string, args ...any) {
 	l.log(slog.LevelWarn, format, args)
 }
 
+// jetStreamStopLine begins every shutdown of JetStream in nats-server 2.15.4, which holds no lock then.
+const jetStreamStopLine = "Initiating JetStream Shutdown..."
+
 func (l *serverLog) Noticef(format string, args ...any) {
+	if format == jetStreamStopLine {
+		l.onJetStreamStop()
+	}
 	l.load.onNotice(format)
 	l.gate.onNotice(format)
 	l.log(slog.LevelDebug, format, args)
