@@ -21,6 +21,9 @@ import (
 
 var fullDiskTrials = flag.Int("fulldisk.trials", 20, "how often TestFollowerSurvivesDiskThatFillsAtOnce fills the disk")
 
+// trialsPerProcess keeps the trials short. The watchdog waits twice as long after each recovery, up to a minute.
+const trialsPerProcess = 4
+
 // busyCluster has workers that change runs, and a publisher that floods one conversation.
 type busyCluster struct {
 	completed, flooded atomic.Int64
@@ -90,7 +93,8 @@ func (s *statuswire) shrinkDisk(t *testing.T, marginKiB int) (free func()) {
 	return func() { s.inNamespace(t, "mount", "--options-mode", "ignore", "-o", "remount,size=1g", disk) }
 }
 
-// A follower applies whatever its leader has accepted. A purge would deadlock it, and it would exit.
+// A follower applies whatever its leader has accepted. A purge would deadlock it, and so would the
+// compaction of a Raft log. It would then exit.
 func TestFollowerSurvivesDiskThatFillsAtOnce(t *testing.T) {
 	c := startCluster(t, 3, "--config", writeConfig(t, "retention { max_bytes: 4MB }\nruns { max_age: 1s }\n"))
 	leaders := []*clusterNode{c.leader(t, "STATUS"), c.leader(t, "RUNS")}
@@ -102,6 +106,11 @@ func TestFollowerSurvivesDiskThatFillsAtOnce(t *testing.T) {
 	viaFollower := newHTTPPublisher(t, follower.statuswire, "checks")
 
 	for trial := range *fullDiskTrials {
+		if trial > 0 && trial%trialsPerProcess == 0 {
+			testkit.Must(t, follower.Stop())
+			follower.restart(t)
+		}
+		began := time.Now()
 		load.awaitProgress(t)
 		free := follower.shrinkDisk(t, 16*(trial%8+1))
 		follower.waitForBody(t, "/readyz", "is not writable")
@@ -115,5 +124,6 @@ func TestFollowerSurvivesDiskThatFillsAtOnce(t *testing.T) {
 		if wrong := load.wrong.Load(); wrong != nil {
 			t.Fatalf("trial %d: %s", trial, *wrong)
 		}
+		t.Logf("trial %d took %v; %d runs and %d statuses so far", trial, time.Since(began).Round(time.Millisecond), load.completed.Load(), load.flooded.Load())
 	}
 }
