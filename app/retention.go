@@ -29,6 +29,7 @@ func (a *App) startTrimmer() (lacksSpace func() bool) {
 		MaxBytes:       a.engine.Retention().MaxBytes,
 		LedStore:       a.engine.LedStatusStore,
 		ConnectManager: func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentStreams) },
+		ConnectReader:  func() (*nats.Conn, error) { return a.engine.Connect(natsconf.ComponentBroadcaster) },
 		OnBehind:       func() { a.peers.Tell(kindTrimming, struct{}{}) },
 		OnTurns:        func() { a.peers.Tell(kindTurns, struct{}{}) },
 		Logger:         a.log,

@@ -3,23 +3,18 @@ package intake
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/protocol/natsproto"
 	"github.com/statuswire/statuswire/status"
 )
 
-const (
-	// getSubject is answered by the stream's leader. A direct get could reach a replica that is behind.
-	getSubject = "$JS.API.STREAM.MSG.GET.STATUS"
-	// clockMargin allows for the way to another node's stream, and for the difference of their clocks.
-	clockMargin = 10 * time.Second
-)
+// clockMargin allows for the way to another node's stream, and for the difference of their clocks.
+const clockMargin = 10 * time.Second
 
 // storedSearch looks in the stream for statuses of one conversation that were sent without getting a reply.
 type storedSearch struct {
@@ -55,7 +50,7 @@ func (s *storedSearch) run(ctx context.Context, found func(p *passage, sequence 
 		s.until = time.Now()
 	}
 	for category, wanted := range s.wanted {
-		request := getRequest{Subject: status.Subject(wanted[0].Conversation, category), From: s.from}
+		request := leader.Next{Subject: status.Subject(wanted[0].Conversation, category), From: s.from}
 		for len(wanted) > 0 {
 			stored, err := s.get(ctx, request)
 			if err != nil {
@@ -64,11 +59,12 @@ func (s *storedSearch) run(ctx context.Context, found func(p *passage, sequence 
 			if stored == nil || stored.Time.After(s.until) {
 				break
 			}
-			if i := slices.IndexFunc(wanted, stored.isOf); i >= 0 && s.mayBe(wanted[i], stored.Sequence) {
+			isStored := func(p *passage) bool { return p.isStoredAs(stored) }
+			if i := slices.IndexFunc(wanted, isStored); i >= 0 && s.mayBe(wanted[i], stored.Sequence) {
 				found(wanted[i], stored.Sequence)
 				wanted = slices.Delete(wanted, i, i+1)
 			}
-			request = getRequest{Subject: request.Subject, Sequence: stored.Sequence + 1}
+			request = leader.Next{Subject: request.Subject, Sequence: stored.Sequence + 1}
 		}
 	}
 	return nil
@@ -79,47 +75,15 @@ func (s *storedSearch) mayBe(p *passage, sequence uint64) bool {
 	return s.isClustered || sequence > p.sentAfter && !slices.Contains(s.taken, sequence)
 }
 
-// getRequest asks for the first status of a subject, from a time or a sequence on.
-type getRequest struct {
-	Subject  string    `json:"next_by_subj"`
-	From     time.Time `json:"start_time,omitzero"`
-	Sequence uint64    `json:"seq,omitzero"`
-}
-
-type storedStatus struct {
-	Sequence uint64    `json:"seq"`
-	Time     time.Time `json:"time"`
-	Header   []byte    `json:"hdrs"`
-	Data     []byte    `json:"data"`
-}
-
-// get returns nil if there is no such status.
-func (s *storedSearch) get(ctx context.Context, request getRequest) (*storedStatus, error) {
+// get returns nil if there is no such status. It asks the leader, because a replica may be behind.
+func (s *storedSearch) get(ctx context.Context, request leader.Next) (*leader.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
-	body, err := json.Marshal(request)
-	if err != nil {
-		return nil, err
-	}
-	m, err := s.nc.RequestWithContext(ctx, getSubject, body)
-	if err != nil {
-		return nil, err
-	}
-	var reply struct {
-		Message *storedStatus       `json:"message"`
-		Error   *jetstream.APIError `json:"error"`
-	}
-	if err := json.Unmarshal(m.Data, &reply); err != nil {
-		return nil, err
-	}
-	if reply.Error != nil && reply.Error.ErrorCode != jetstream.JSErrCodeMessageNotFound {
-		return nil, reply.Error
-	}
-	return reply.Message, nil
+	return leader.GetMessage(ctx, s.nc, "STATUS", request)
 }
 
-// isOf compares the ids if the passage has one, and otherwise all bytes.
-func (s *storedStatus) isOf(p *passage) bool {
+// isStoredAs compares the ids if the passage has one, and otherwise all bytes.
+func (p *passage) isStoredAs(s *leader.Message) bool {
 	header, _ := natsproto.ParseHeader(s.Header)
 	if id := p.header.Value(status.HeaderMsgID); id != nil {
 		storedID := header.Value(status.HeaderMsgID)

@@ -125,17 +125,18 @@ func (e *Engine) shutDownJetStream(srv *server.Server) {
 }
 
 // skipSnapshotsOnFullDisk runs before JetStream shuts down, whether this package or nats-server has asked for
-// that. Each Raft group would take a last snapshot and compact its log, which deadlocks like a purge. A group
-// that has stopped takes none, and replays its log at the next start.
+// that. Each Raft group would take a last snapshot and compact its log, which deadlocks like a purge. The groups
+// of a disabled account stop without one, and replay their logs at the next start.
 func (e *Engine) skipSnapshotsOnFullDisk(srv *server.Server) {
 	if !e.conf.Clustered() || e.disk.Check() == nil {
 		return
 	}
-	nodes := filestore.RaftNodes(srv)
-	for _, node := range nodes {
-		_ = node.StepDown() // fails on a follower
+	for name, files := range e.files {
+		_ = srv.JetStreamStepdownStream(files.account, name) // fails if this node has no such stream
 	}
-	for _, node := range nodes {
-		node.Stop()
+	for _, name := range []string{natsconf.AccountStatus, natsconf.AccountState} {
+		if account, err := srv.LookupAccount(name); err == nil {
+			_ = account.DisableJetStream() // fails if it is disabled already
+		}
 	}
 }

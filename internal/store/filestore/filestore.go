@@ -1,12 +1,11 @@
 // Package filestore reaches this node's copy of each stream inside the embedded nats-server, which
-// has no API for that. It reads stored messages, chooses the size of new blocks (blocksize.go), and
-// lists the Raft groups (raft.go). Packages engine and streams are its only users.
+// has no API for that. It reads stored messages, and chooses the size of new blocks (blocksize.go).
+// Packages engine and streams are its only users.
 package filestore
 
 import (
 	"errors"
 	"reflect"
-	"strings"
 	"sync"
 	"time"
 
@@ -71,38 +70,6 @@ func fieldAs[T any](owner reflect.Value, name string) *T {
 	}
 	p, _ := f.Addr().Interface().(*T)
 	return p
-}
-
-// Summary describes a stored message.
-type Summary struct {
-	Sequence uint64
-	Subject  string
-	Stored   time.Time
-	Bytes    int // of its subject, header and data
-}
-
-// Summarize describes the first message at or after from. The sequence is 0 if there is none.
-func Summarize(store server.StreamStore, from uint64) (Summary, error) {
-	m, seq, err := store.LoadNextMsg(">", true, from, new(server.StoreMsg))
-	if errors.Is(err, server.ErrStoreEOF) {
-		return Summary{}, nil
-	} else if err != nil {
-		return Summary{}, err
-	}
-	fields := reflect.ValueOf(m)
-	subject := fieldAs[string](fields, "subj")
-	header := fieldAs[[]byte](fields, "hdr")
-	data := fieldAs[[]byte](fields, "msg")
-	nanos := fieldAs[int64](fields, "ts")
-	if subject == nil || header == nil || data == nil || nanos == nil {
-		return Summary{}, errors.New("this version of nats-server does not show its stored messages")
-	}
-	return Summary{
-		Sequence: seq,
-		Subject:  strings.Clone(*subject), // it may share the message's buffer
-		Stored:   time.Unix(0, *nanos),
-		Bytes:    len(*subject) + len(*header) + len(*data),
-	}, nil
 }
 
 // Next returns the sequence and storage time of a wildcard's first message at or after from. The

@@ -21,10 +21,6 @@ func Unsupported(store server.StreamStore) (off []string) {
 	if !canFind || !has[int64](reflect.TypeFor[server.StoreMsg](), "ts") {
 		off = append(off, "the purge of deleted conversations after a crash")
 	}
-	srv := reflect.TypeFor[server.Server]()
-	if !has[sync.RWMutex](srv, "rnMu") || !has[map[string]server.RaftNode](srv, "raftNodes") {
-		off = append(off, "stopping Raft without snapshots on a full disk")
-	}
 	return off
 }
 

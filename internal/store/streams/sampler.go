@@ -1,13 +1,12 @@
 package streams
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
 
-	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 
-	"github.com/statuswire/statuswire/internal/store/filestore"
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/status"
 )
 
@@ -27,10 +26,10 @@ func strideFor(limit, meanBytes int64) uint64 {
 
 // sampler reads one status of each stride, at a random place so that publishers who take turns are all seen.
 //
-// It reads this node's copy, because publishers wait for it. A request could go to any replica, and a busy one
-// replies more slowly than statuses arrive.
+// It asks the leader, which is this node, because publishers wait for it. A direct get could go to any replica, and
+// a busy one replies more slowly than statuses arrive.
 type sampler struct {
-	store server.StreamStore
+	reads *nats.Conn
 	after uint64 // the end of the last stride
 }
 
@@ -41,8 +40,8 @@ func (s *sampler) isDone(stride, last uint64) bool { return s.after+stride > las
 func (s *sampler) step(ctx context.Context, stride, last uint64, visit func(status.ConversationID, sample)) error {
 	for i := 0; i < samplesPerStep && !s.isDone(stride, last); i++ {
 		seq := s.after + 1 + rand.Uint64N(stride)
-		m, err := filestore.Summarize(s.store, seq)
-		if err := cmp.Or(ctx.Err(), err); err != nil {
+		m, err := s.firstFrom(ctx, seq)
+		if err != nil {
 			return err
 		}
 		s.after += stride
@@ -50,9 +49,20 @@ func (s *sampler) step(ctx context.Context, stride, last uint64, visit func(stat
 			s.after = max(s.after, min(m.Sequence-1, last))
 		}
 		if c, ok := status.ConversationOf(m.Subject); ok && m.Sequence == seq {
-			size := int64(m.Bytes + recordOverheadBytes)
-			visit(c, sample{seq: seq, stored: m.Stored, weight: int64(stride), bytes: size * int64(stride)})
+			size := int64(len(m.Subject) + len(m.Header) + len(m.Data) + recordOverheadBytes)
+			visit(c, sample{seq: seq, stored: m.Time, weight: int64(stride), bytes: size * int64(stride)})
 		}
 	}
 	return nil
+}
+
+// firstFrom returns the first status at or after a sequence. Its sequence is 0 if there is none.
+func (s *sampler) firstFrom(ctx context.Context, seq uint64) (leader.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	m, err := leader.GetMessage(ctx, s.reads, statusStream, leader.Next{Subject: ">", Sequence: seq})
+	if m == nil {
+		return leader.Message{}, err
+	}
+	return *m, nil
 }

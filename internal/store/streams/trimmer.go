@@ -42,8 +42,9 @@ type TrimmerOptions struct {
 	MaxBytes int64
 	// LedStore returns this node's copy of STATUS while the node leads that stream, and otherwise nil.
 	LedStore func() server.StreamStore
-	// ConnectManager opens a connection that may update STATUS and delete its messages.
-	ConnectManager func() (*nats.Conn, error)
+	// ConnectManager opens a connection that may update STATUS and delete its messages, and ConnectReader
+	// one that may get them from the leader.
+	ConnectManager, ConnectReader func() (*nats.Conn, error)
 	// OnBehind is called every few milliseconds while IsBehind is true, to tell the other nodes.
 	OnBehind func()
 	// OnTurns is called whenever this node may have stored a tenth of the headroom. It must reach

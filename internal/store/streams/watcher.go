@@ -58,6 +58,11 @@ type backfill struct {
 
 // watch returns when the stream has emptied, or when this node no longer leads it.
 func (t *Trimmer) watch(ctx context.Context, store server.StreamStore) error {
+	reads, err := t.opts.ConnectReader()
+	if err != nil {
+		return err
+	}
+	defer reads.Close()
 	manager, err := t.opts.ConnectManager()
 	if err != nil {
 		return err
@@ -74,8 +79,8 @@ func (t *Trimmer) watch(ctx context.Context, store server.StreamStore) error {
 		cuts:    map[status.ConversationID]cut{},
 	}
 	store.FastState(&w.state)
-	w.newest = sampler{store, w.state.LastSeq}
-	w.backfill = &backfill{sampler: sampler{store, max(w.state.FirstSeq, 1) - 1}, ledger: ledger{}, last: w.state.LastSeq}
+	w.newest = sampler{reads, w.state.LastSeq}
+	w.backfill = &backfill{sampler: sampler{reads, max(w.state.FirstSeq, 1) - 1}, ledger: ledger{}, last: w.state.LastSeq}
 	ctx, cancel := context.WithCancel(ctx)
 	defer w.jobs.Wait()
 	defer cancel()
