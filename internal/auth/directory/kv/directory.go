@@ -78,10 +78,12 @@ func (d *Directory) Conversation(ctx context.Context, id status.ConversationID) 
 	switch {
 	case err != nil:
 		return directory.Conversation{}, err
-	case e.State != kvcache.Live:
-		return directory.Conversation{}, notFound(id)
+	case e.State == kvcache.Live:
+		return e.Value, nil
+	case d.bucket.IsCutOff(): // a replaced leader may have replied, and a worker takes "not found" as final
+		return directory.Conversation{}, fmt.Errorf("%w: this node cannot tell whether the conversation has been created", directory.ErrUnavailable)
 	}
-	return e.Value, nil
+	return directory.Conversation{}, notFound(id)
 }
 
 // Mirror returns the cache.

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -89,6 +90,22 @@ func TestCorruptEntriesAreIgnoredAndLoggedByKey(t *testing.T) {
 		var log logtest.Log
 		check(t, &log, startDirectory(t, e, kv.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}))
 	})
+}
+
+func TestNodeThatIsCutOffDoesNotCallConversationUnknown(t *testing.T) {
+	t.Parallel()
+	var isCutOff atomic.Bool
+	d := startDirectory(t, startEngine(t), kv.Options{IsCutOff: isCutOff.Load})
+	create(t, d, "known")
+	for cutOff, want := range map[bool]error{false: directory.ErrNotFound, true: directory.ErrUnavailable} {
+		isCutOff.Store(cutOff)
+		if _, err := d.Categories(t.Context(), "created-elsewhere"); !errors.Is(err, want) {
+			t.Errorf("cut off: %v; got %v, want %v", cutOff, err, want)
+		}
+		if !hasConversation(d, "known") {
+			t.Errorf("cut off: %v; a known conversation is not found", cutOff)
+		}
+	}
 }
 
 func TestDeleteClearsCorruptEntry(t *testing.T) {
