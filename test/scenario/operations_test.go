@@ -6,6 +6,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -115,10 +116,15 @@ func (a *actor) inBackground(rest func(a *actor)) {
 // It reports whether a reply has confirmed it. A repeated DELETE may only find that nothing is left.
 func (a *actor) change(about, method, path string, body any) (confirmed bool) {
 	mayBeApplied := false
+	var n *node
+	isQueued := false
 	for deadline := a.now() + operationLimit; a.now() < deadline; {
-		n := pick(a.random, a.nodes)
+		if !isQueued || a.isVictim(n) {
+			n = pick(a.random, a.nodes)
+		}
 		wasVictim := a.isVictim(n)
 		code, reply, err := request(a.ctx, method, "http://"+n.adminAddress()+"/v1/admin"+path, a.operatorToken, body)
+		isQueued = os.IsTimeout(err) // a node handles such requests in order, so only its next reply shows that this one is over
 		if err == nil && code < http.StatusMultipleChoices {
 			a.log(about, "%s %s through %s: confirmed", method, path, n)
 			return true
