@@ -143,6 +143,9 @@ func readElement(r *bufio.Reader) (element []byte, last bool, err error) {
 	inString := false
 	escaped := false
 	for depth <= status.MaxDepth {
+		if inString && !escaped {
+			element = appendPlainText(element, r)
+		}
 		c, err := r.ReadByte()
 		switch {
 		case err != nil:
@@ -166,6 +169,20 @@ func readElement(r *bufio.Reader) (element []byte, last bool, err error) {
 		element = append(element, c)
 	}
 	return element, false, nil
+}
+
+// appendPlainText moves buffered bytes of a string to element, up to a quote or a backslash.
+func appendPlainText(element []byte, r *bufio.Reader) []byte {
+	const maxBytes = 512 // each escape would otherwise search the whole buffer for the quote
+	text, _ := r.Peek(min(r.Buffered(), maxBytes))
+	for _, special := range [...]byte{'"', '\\'} {
+		if i := bytes.IndexByte(text, special); i >= 0 {
+			text = text[:i]
+		}
+	}
+	element = append(element, text...)
+	_, _ = r.Discard(len(text))
+	return element
 }
 
 // peekToken skips white space and returns the next byte without consuming it.
