@@ -31,7 +31,7 @@ var areas = map[string][]string{
 	"auth":          {"store", "protocol", "observability", "platform"},
 	"runs":          {"auth", "store", "cluster", "protocol", "observability", "platform"},
 	"delivery":      {"runs", "store", "cluster", "protocol", "platform"},
-	"intake":        {"auth", "delivery", "protocol", "observability", "platform"},
+	"intake":        {"auth", "delivery", "cluster", "protocol", "observability", "platform"},
 	"transport":     {"auth", "delivery", "protocol", "observability", "platform"},
 	"ops":           {"runs", "auth", "store", "cluster", "protocol", "observability", "platform"},
 	"gateway":       {"transport", "delivery", "auth", "cluster", "protocol", "observability", "platform"},
