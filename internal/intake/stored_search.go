@@ -50,13 +50,13 @@ func (s *storedSearch) run(ctx context.Context, found func(p *passage, sequence 
 		s.until = time.Now()
 	}
 	for category, wanted := range s.wanted {
-		request := leader.Next{Subject: status.Subject(wanted[0].Conversation, category), From: s.from}
+		request := leader.Query{NextOf: status.Subject(wanted[0].Conversation, category), From: s.from}
 		for len(wanted) > 0 {
 			stored, err := s.get(ctx, request)
 			if err != nil {
 				return err
 			}
-			if stored == nil || stored.Time.After(s.until) {
+			if stored.Sequence == 0 || stored.Time.After(s.until) {
 				break
 			}
 			isStored := func(p *passage) bool { return p.isStoredAs(stored) }
@@ -64,7 +64,7 @@ func (s *storedSearch) run(ctx context.Context, found func(p *passage, sequence 
 				found(wanted[i], stored.Sequence)
 				wanted = slices.Delete(wanted, i, i+1)
 			}
-			request = leader.Next{Subject: request.Subject, Sequence: stored.Sequence + 1}
+			request = leader.Query{NextOf: request.NextOf, Sequence: stored.Sequence + 1}
 		}
 	}
 	return nil
@@ -75,15 +75,15 @@ func (s *storedSearch) mayBe(p *passage, sequence uint64) bool {
 	return s.isClustered || sequence > p.sentAfter && !slices.Contains(s.taken, sequence)
 }
 
-// get returns nil if there is no such status. It asks the leader, because a replica may be behind.
-func (s *storedSearch) get(ctx context.Context, request leader.Next) (*leader.Message, error) {
+// get returns the sequence 0 if there is no such status. It asks the leader, because a replica may be behind.
+func (s *storedSearch) get(ctx context.Context, request leader.Query) (leader.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
 	return leader.GetMessage(ctx, s.nc, "STATUS", request)
 }
 
 // isStoredAs compares the ids if the passage has one, and otherwise all bytes.
-func (p *passage) isStoredAs(s *leader.Message) bool {
+func (p *passage) isStoredAs(s leader.Message) bool {
 	header, _ := natsproto.ParseHeader(s.Header)
 	if id := p.header.Value(status.HeaderMsgID); id != nil {
 		storedID := header.Value(status.HeaderMsgID)

@@ -9,9 +9,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Next asks for the first message of a subject, from a time or a sequence on.
-type Next struct {
-	Subject  string    `json:"next_by_subj"`
+// Query asks for the last message of a subject, or for its first from a time or a sequence on.
+type Query struct {
+	LastOf   string    `json:"last_by_subj,omitzero"`
+	NextOf   string    `json:"next_by_subj,omitzero"`
 	From     time.Time `json:"start_time,omitzero"`
 	Sequence uint64    `json:"seq,omitzero"`
 }
@@ -25,26 +26,32 @@ type Message struct {
 	Data     []byte    `json:"data"`
 }
 
-// GetMessage asks the stream's leader once, whereas a direct get can reach any replica. It returns nil if there
+// GetMessage asks the stream's leader once, whereas a direct get can reach any replica. The sequence is 0 if there
 // is no such message.
-func GetMessage(ctx context.Context, nc *nats.Conn, stream string, request Next) (*Message, error) {
-	body, err := json.Marshal(request)
+func GetMessage(ctx context.Context, nc *nats.Conn, stream string, query Query) (Message, error) {
+	body, err := json.Marshal(query)
 	if err != nil {
-		return nil, err
+		return Message{}, err
 	}
 	m, err := nc.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET."+stream, body)
 	if err != nil {
-		return nil, err
+		return Message{}, err
 	}
+	return ParseMessage(m.Data)
+}
+
+// ParseMessage parses a reply of the JetStream API, as GetMessage does. Its error is a *jetstream.APIError, unless
+// the reply is not JSON.
+func ParseMessage(data []byte) (Message, error) {
 	var reply struct {
-		Message *Message            `json:"message"`
+		Message Message             `json:"message"`
 		Error   *jetstream.APIError `json:"error"`
 	}
-	if err := json.Unmarshal(m.Data, &reply); err != nil {
-		return nil, err
+	if err := json.Unmarshal(data, &reply); err != nil {
+		return Message{}, err
 	}
 	if reply.Error != nil && reply.Error.ErrorCode != jetstream.JSErrCodeMessageNotFound {
-		return nil, reply.Error
+		return Message{}, reply.Error
 	}
 	return reply.Message, nil
 }

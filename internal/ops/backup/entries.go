@@ -180,18 +180,12 @@ func (b *bucket) reload(ctx context.Context, subject string) error {
 	if err != nil {
 		return err
 	}
-	var stored struct {
-		Message struct {
-			Seq        uint64
-			Time       time.Time
-			Hdrs, Data []byte
-		}
-	}
+	var stored struct{ Message leader.Message }
 	if err := json.Unmarshal(reply, &stored); err != nil {
 		return err
 	}
 	m := stored.Message
-	b.current[subject] = entryOf(snapshot.Message{Sequence: m.Seq, Time: m.Time, Header: m.Hdrs, Data: m.Data})
+	b.current[subject] = entryOf(snapshot.Message{Sequence: m.Sequence, Time: m.Time, Header: m.Header, Data: m.Data})
 	return nil
 }
 

@@ -108,7 +108,7 @@ func (b *Bucket[T]) committedRevision(ctx context.Context) (uint64, error) {
 			return 0, errNoQuorumContact
 		}
 		q.sentAt = sentAt
-		q.result = storedMessage{Sequence: info.State.LastSeq}
+		q.result = leader.Message{Sequence: info.State.LastSeq}
 		return info.State.LastSeq, nil
 	})
 	if noQuorum != nil {

@@ -2,13 +2,11 @@ package kvcache
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/statuswire/statuswire/internal/cluster/leader"
 	"github.com/statuswire/statuswire/internal/platform/limit"
@@ -29,10 +27,10 @@ var errTooManyLookups = errors.New("too many lookups of unknown keys")
 // leaderReader reads from the bucket's leader, which has the newest data. It is safe for
 // concurrent use.
 type leaderReader struct {
-	nc      *nats.Conn
-	subject string
-	rate    *limit.Rate
-	slots   chan struct{}
+	nc     *nats.Conn
+	stream string
+	rate   *limit.Rate
+	slots  chan struct{}
 
 	mu     sync.Mutex              // guards groups and their waiting counts
 	groups map[string]*lookupGroup // by requested subject
@@ -45,29 +43,21 @@ type lookupGroup struct {
 	waiting int
 	lock    chan struct{} // semaphore that guards the fields below
 	sentAt  time.Time
-	result  storedMessage
+	result  leader.Message
 }
 
 func newLeaderReader(nc *nats.Conn, stream string) *leaderReader {
 	return &leaderReader{
-		nc: nc, subject: "$JS.API.STREAM.MSG.GET." + stream,
+		nc: nc, stream: stream,
 		rate:   limit.NewRate("looks", limit.Rule{Value: maxLookupsPerSecond}),
 		slots:  make(chan struct{}, maxConcurrentLookups),
 		groups: map[string]*lookupGroup{},
 	}
 }
 
-// storedMessage is a message of the stream. Sequence is 0 if there is none.
-type storedMessage struct {
-	Subject  string `json:"subject"`
-	Sequence uint64 `json:"seq"`
-	Header   []byte `json:"hdrs"`
-	Data     []byte `json:"data"`
-}
-
 // lookup is like last, but coalesced and rate-limited, because unauthenticated clients can
 // trigger it.
-func (l *leaderReader) lookup(ctx context.Context, subject string) (storedMessage, error) {
+func (l *leaderReader) lookup(ctx context.Context, subject string) (leader.Message, error) {
 	arrived := time.Now()
 	q := l.joinGroup(subject)
 	defer l.leaveGroup(subject, q)
@@ -75,19 +65,19 @@ func (l *leaderReader) lookup(ctx context.Context, subject string) (storedMessag
 	case q.lock <- struct{}{}:
 		defer func() { <-q.lock }()
 	case <-ctx.Done():
-		return storedMessage{}, ctx.Err()
+		return leader.Message{}, ctx.Err()
 	}
 	if q.sentAt.After(arrived) {
 		return q.result, nil
 	}
 	if l.rate.Take(time.Now()).Refused() {
-		return storedMessage{}, errTooManyLookups
+		return leader.Message{}, errTooManyLookups
 	}
 	select {
 	case l.slots <- struct{}{}:
 		defer func() { <-l.slots }()
 	case <-ctx.Done():
-		return storedMessage{}, errTooManyLookups
+		return leader.Message{}, errTooManyLookups
 	}
 	sentAt := time.Now()
 	reply, err := l.last(ctx, subject)
@@ -120,43 +110,18 @@ func (l *leaderReader) leaveGroup(subject string, q *lookupGroup) {
 }
 
 // last returns the last message of the subject, which may have wildcards.
-func (l *leaderReader) last(ctx context.Context, subject string) (storedMessage, error) {
-	return l.get(ctx, map[string]any{"last_by_subj": subject})
+func (l *leaderReader) last(ctx context.Context, subject string) (leader.Message, error) {
+	return l.get(ctx, leader.Query{LastOf: subject})
 }
 
 // next returns the subject's first message after a sequence.
-func (l *leaderReader) next(ctx context.Context, subject string, after uint64) (storedMessage, error) {
-	return l.get(ctx, map[string]any{"next_by_subj": subject, "seq": after + 1})
+func (l *leaderReader) next(ctx context.Context, subject string, after uint64) (leader.Message, error) {
+	return l.get(ctx, leader.Query{NextOf: subject, Sequence: after + 1})
 }
 
 // get retries until it gets a reply or ctx ends.
-func (l *leaderReader) get(ctx context.Context, query map[string]any) (storedMessage, error) {
-	request, err := json.Marshal(query)
-	if err != nil {
-		return storedMessage{}, err
-	}
-	return leader.RetryDuringElection(ctx, lookupTimeout, func(ctx context.Context) (storedMessage, error) {
-		reply, err := l.nc.RequestWithContext(ctx, l.subject, request)
-		if err != nil {
-			return storedMessage{}, err
-		}
-		return parseStoredMessage(reply.Data)
+func (l *leaderReader) get(ctx context.Context, query leader.Query) (leader.Message, error) {
+	return leader.RetryDuringElection(ctx, lookupTimeout, func(ctx context.Context) (leader.Message, error) {
+		return leader.GetMessage(ctx, l.nc, l.stream, query)
 	})
-}
-
-func parseStoredMessage(reply []byte) (storedMessage, error) {
-	var a struct {
-		Message storedMessage       `json:"message"`
-		Error   *jetstream.APIError `json:"error"`
-	}
-	err := json.Unmarshal(reply, &a)
-	switch {
-	case err != nil:
-		return storedMessage{}, err
-	case a.Error != nil && a.Error.ErrorCode == jetstream.JSErrCodeMessageNotFound:
-		return storedMessage{}, nil
-	case a.Error != nil:
-		return storedMessage{}, a.Error
-	}
-	return a.Message, nil
 }

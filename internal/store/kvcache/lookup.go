@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/statuswire/statuswire/internal/cluster/leader"
 )
 
 // A cluster node sees other nodes' writes after a short delay. A key that is missing from its
@@ -35,7 +37,7 @@ func (b *Bucket[T]) latest(ctx context.Context, key string) (*Entry[T], error) {
 }
 
 // fetchEntry reads the key from the leader and updates the view.
-func (b *Bucket[T]) fetchEntry(ctx context.Context, key string, fetch func(ctx context.Context, subject string) (storedMessage, error)) (*Entry[T], error) {
+func (b *Bucket[T]) fetchEntry(ctx context.Context, key string, fetch func(ctx context.Context, subject string) (leader.Message, error)) (*Entry[T], error) {
 	m, err := fetch(ctx, b.prefix+key)
 	if err != nil {
 		return nil, unavailable(fmt.Errorf("read from the leader of bucket %s: %w", b.name, err))
@@ -47,7 +49,7 @@ func (b *Bucket[T]) fetchEntry(ctx context.Context, key string, fetch func(ctx c
 }
 
 // applyFetched updates the view with a message from the leader, unless the view is newer.
-func (b *Bucket[T]) applyFetched(key string, m storedMessage) error {
+func (b *Bucket[T]) applyFetched(key string, m leader.Message) error {
 	if m.Sequence <= b.Get(key).Revision {
 		return nil
 	}

@@ -53,12 +53,12 @@ func (b *Bucket[T]) RemoveMarker(ctx context.Context, m Marker) error {
 		return err
 	}
 	// leader.Request would allocate a subscription's queue for each marker.
-	_, err = leader.RetryDuringElection(ctx, ackTimeout, func(ctx context.Context) (storedMessage, error) {
+	_, err = leader.RetryDuringElection(ctx, ackTimeout, func(ctx context.Context) (leader.Message, error) {
 		reply, err := b.nc.RequestWithContext(ctx, "$JS.API.STREAM.PURGE."+b.stream, request)
 		if err != nil {
-			return storedMessage{}, err
+			return leader.Message{}, err
 		}
-		return parseStoredMessage(reply.Data) // only its error matters
+		return leader.ParseMessage(reply.Data) // only its error matters
 	})
 	if err != nil {
 		return fmt.Errorf("purge a marker of bucket %s: %w", b.name, err)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -56,15 +55,7 @@ func readAfter(ctx context.Context, nc *nats.Conn, stream string, after uint64) 
 		if e, ok := errors.AsType[*status.Error](err); ok && e.ErrCode == int(jetstream.JSErrCodeMessageNotFound) {
 			return all, nil
 		}
-		var reply struct {
-			Message struct {
-				Subject  string
-				Sequence uint64 `json:"seq"`
-				Time     time.Time
-				Header   []byte `json:"hdrs"`
-				Data     []byte
-			}
-		}
+		var reply struct{ Message leader.Message }
 		if err == nil {
 			err = json.Unmarshal(data, &reply)
 		}

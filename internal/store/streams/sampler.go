@@ -60,9 +60,5 @@ func (s *sampler) step(ctx context.Context, stride, last uint64, visit func(stat
 func (s *sampler) firstFrom(ctx context.Context, seq uint64) (leader.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	m, err := leader.GetMessage(ctx, s.reads, statusStream, leader.Next{Subject: ">", Sequence: seq})
-	if m == nil {
-		return leader.Message{}, err
-	}
-	return *m, nil
+	return leader.GetMessage(ctx, s.reads, statusStream, leader.Query{NextOf: ">", Sequence: seq})
 }
