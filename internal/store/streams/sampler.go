@@ -3,6 +3,7 @@ package streams
 import (
 	"context"
 	"math/rand/v2"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -15,6 +16,9 @@ const (
 	samplesPerStep = 128
 	// recordOverheadBytes is what the stream counts for a status besides its subject, header and data.
 	recordOverheadBytes = 34
+	// electionTimeout outlasts the election of a meta leader, without which the JetStream API refuses requests.
+	// A flood waits meanwhile, but not after a failure.
+	electionTimeout = 15 * time.Second
 )
 
 // strideFor returns how many statuses one sample stands for: 64 at the default limit. A sample of the largest
@@ -58,7 +62,9 @@ func (s *sampler) step(ctx context.Context, stride, last uint64, visit func(stat
 
 // firstFrom returns the first status at or after a sequence. Its sequence is 0 if there is none.
 func (s *sampler) firstFrom(ctx context.Context, seq uint64) (leader.Message, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
-	return leader.GetMessage(ctx, s.reads, statusStream, leader.Query{NextOf: ">", Sequence: seq})
+	return leader.RetryDuringElection(ctx, readTimeout, func(ctx context.Context) (leader.Message, error) {
+		return leader.GetMessage(ctx, s.reads, statusStream, leader.Query{NextOf: ">", Sequence: seq})
+	})
 }
