@@ -155,6 +155,27 @@ def test_only_the_hard_time_limit_keeps_a_terminated_task_from_returning():
         assert CeleryQueue(task).retry_for(SystemExit(1)).follows is follows
 
 
+@pytest.mark.parametrize(
+    "options, limit, retries, follows",
+    [
+        ({"acks_late": True, "acks_on_timeout": False}, 0.1, 0, True),
+        ({"acks_late": True, "acks_on_failure_or_timeout": False}, 0.1, 0, True),
+        ({"acks_late": True, "acks_on_failure_or_timeout": False, "acks_on_timeout": True}, 0.1, 0, False),
+        ({"acks_on_timeout": False}, 0.1, 0, False),
+        ({"retry_on_worker_lost": True}, None, 2, True),
+        ({"retry_on_worker_lost": True}, None, 3, False),
+        ({"retry_on_worker_lost": True}, 0.1, 0, False),
+    ],
+)
+def test_a_terminated_task_returns_as_its_options_say(options, limit, retries, follows):
+    @Celery(set_as_current=False).task(shared=False, **options)
+    def task():
+        pass
+
+    task.push_request(called_directly=False, timelimit=(limit, None), retries=retries)
+    assert CeleryQueue(task).retry_for(SystemExit(1)).follows is follows
+
+
 def test_a_cold_shutdown_queues_the_job_for_the_next_worker(site):
     with site.worker("deploy") as worker:
         site.send("once", "deploy", "hold", queue="deploy")
@@ -294,6 +315,37 @@ def test_a_chord_continues_after_its_results_would_have_expired(site):
         "nested": [["nested", "nested 1"], "nested 2"],
         "grouped": [ANY, ["grouped 2", "3"]],  # Celery gives None for a task beside a group, also without a wait
     }
+
+
+@pytest.mark.parametrize(
+    "expires, chord_expires, seconds, chord_ttl, result_ttl",
+    [
+        (86_400, 3, 1, 86_400, 86_400),
+        (0, 3, 1, 3_600, -1),
+        (3, 604_800, 1, 604_800, 604_800),
+        (86_400, 0, 2, -1, 86_400),
+        (0, 0, 2, -1, -1),
+    ],
+)
+def test_a_waiting_task_respects_result_chord_expires(site, expires, chord_expires, seconds, chord_ttl, result_ttl):
+    app = Celery(broker="memory://", backend=site.env["CELERY_RESULT_BACKEND"], set_as_current=False)
+    app.conf.update(result_expires=expires, result_chord_expires=chord_expires)
+    backend = app.backend
+    if not hasattr(backend, "chord_expires"):  # before Celery 5.7
+        backend.chord_expires = chord_expires
+    chord_keys = [backend.get_key_for_group("g", suffix) for suffix in ("", ".j", ".s", ".d")]
+    result_key = backend.get_key_for_task("sibling")
+    saved = backend.encode({"result": [["g", None], [[["sibling", None], None]]]})
+    site.redis.mset(dict.fromkeys([*chord_keys, result_key], saved))
+
+    @app.task(shared=False)
+    def task():
+        pass
+
+    task.push_request(id="t", called_directly=False, args=[], kwargs={}, group="g", chord=task.s())
+    assert CeleryQueue(task).postpone_look(2).when == seconds
+    ttls = [site.redis.ttl(key) for key in [*chord_keys, result_key]]
+    assert ttls == pytest.approx([chord_ttl] * len(chord_keys) + [result_ttl], rel=0.05)
 
 
 @pytest.mark.parametrize(

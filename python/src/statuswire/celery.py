@@ -11,7 +11,7 @@ from celery.utils.time import rate  # type: ignore[import-untyped]
 from ._errors import BadRequestError, log
 from ._job.celery_chords import keep_chords, warn_of_expiry
 from ._job.celery_copies import NUMBER_HEADER, MessageNumbers
-from ._job.celery_drops import cancel_successors, end_dropped_runs, signatures_in, successors_of
+from ._job.celery_drops import cancel_successors, end_dropped_runs, returns_after_timeout, signatures_in, successors_of
 from ._job.celery_visibility import visibility_timeout_of
 from ._job.queue import ChainingQueue, Retry
 
@@ -165,9 +165,11 @@ class CeleryQueue(ChainingQueue):
         task = self._task
         limit = (self._request.timelimit or [None])[0] or task.time_limit or task.app.conf.task_time_limit
         if limit and time.monotonic() - self._started >= limit - _CLOCK_SLACK_SECONDS:
-            follows = self._is_unacknowledged and not task.acks_on_failure_or_timeout
+            follows = returns_after_timeout(task) and not self._request.is_eager
             return Retry(follows=follows, cause=TimeoutError(f"the task exceeded its time limit of {limit:g} s"))
-        return Retry(follows=self._is_unacknowledged)
+        has_retry = task.max_retries is None or self._request.retries < task.max_retries
+        is_retried = getattr(task, "retry_on_worker_lost", False) and has_retry and not self._request.is_eager
+        return Retry(follows=self._is_unacknowledged or bool(is_retried))
 
     def _autoretry(self, error: Exception) -> Retry:
         task, retries = self._task, self._request.retries

@@ -1,6 +1,6 @@
-"""Keeps the records of a postponed task's chords. They expire after `result_expires`, and an answer may take longer."""
+"""Keeps the records of a postponed task's chords. They expire, and an answer may take longer."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from functools import cache
 from typing import Any
 
@@ -16,15 +16,18 @@ _DELIVERIES_PER_EXPIRY = 3
 def keep_chords(backend: Any, request: Any, seconds: float) -> float:
     """Renews the records. Returns `seconds`, or less if they could expire before a delivery that comes so late."""
     groups = _groups_of(request)
-    if not groups or not _can_renew(backend) or not backend.expires:
+    if not groups or not _can_renew(backend):
+        return seconds
+    expiries = _expiries_of(backend)
+    if not expiries:
         return seconds
     try:
-        keys = [key for group in groups for key in _keys_of(backend, group)]
-        _renew(backend, keys, max(int(backend.expires), _MIN_KEEP_SECONDS))
+        keys = [key for group in groups for keys_of in expiries for key in keys_of(backend, group)]
+        _renew(backend, keys, int(max(*expiries.values(), _MIN_KEEP_SECONDS)))
     except Exception as error:  # each backend has its own
         log.warning("could not renew the chord of the task %s: %s", request.id, error)
-    # Each task of the chord that returns sets the expiry back to `result_expires`.
-    return min(seconds, float(backend.expires) / _DELIVERIES_PER_EXPIRY)
+    # Each task of the chord that returns sets the expiry back to the configured one.
+    return min(seconds, min(expiries.values()) / _DELIVERIES_PER_EXPIRY)
 
 
 def warn_of_expiry(backend: Any, request: Any) -> None:
@@ -52,10 +55,20 @@ def _groups_of(request: Any) -> set[str]:
     return {group for group in groups if group}
 
 
-def _keys_of(backend: Any, group: str) -> Iterator[bytes]:
-    for suffix in ("", ".j", ".t", ".s"):  # the saved group, and Redis's results and counts
+def _expiries_of(backend: Any) -> dict[Callable[[Any, str], Iterator[bytes]], float]:
+    """Returns the lifetime in seconds of each kind of key that expires."""
+    of_chord = getattr(backend, "chord_expires", backend.expires)  # `result_chord_expires`, since Celery 5.7
+    expiries = {_chord_keys_of: of_chord, _result_keys_of: backend.expires}
+    return {keys_of: float(seconds) for keys_of, seconds in expiries.items() if seconds}
+
+
+def _chord_keys_of(backend: Any, group: str) -> Iterator[bytes]:
+    for suffix in ("", ".j", ".t", ".s", ".d"):  # the saved group, and Redis's results, counts and returned tasks
         yield backend.get_key_for_group(group, suffix)
     yield backend.get_key_for_chord(group)
+
+
+def _result_keys_of(backend: Any, group: str) -> Iterator[bytes]:
     # With a saved group, Celery reads each task's own result. `GroupResult.restore` would subscribe to them all.
     if saved := backend.get(backend.get_key_for_group(group)):
         yield from map(backend.get_key_for_task, _ids_in(backend.decode(saved)["result"]))

@@ -6,7 +6,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from celery import signals  # type: ignore[import-untyped]
+from celery import exceptions, signals  # type: ignore[import-untyped]
 
 from .._arguments import Id, check_callback
 from .._background import submit
@@ -54,6 +54,12 @@ def successors_of(request: Any) -> list[Any]:
     return _listed(request.chain) + _listed(request.callbacks) + _listed(request.chord)
 
 
+def returns_after_timeout(task: Any) -> bool:
+    """Whether the broker delivers the task again after its hard time limit."""
+    acknowledges = getattr(task, "acks_on_timeout", task.acks_on_failure_or_timeout)  # since Celery 5.7
+    return bool(task.acks_late) and not acknowledges
+
+
 def cancel_successors(request: Any) -> None:
     concurrent.futures.wait(_end_successors(request, _Drop("cancelled")), _REPORT_SECONDS)
 
@@ -65,7 +71,9 @@ def _on_revoked(sender: Any, request: Any, terminated: bool, expired: bool, **_:
     _end_with_successors(sender.name, request.args, request.kwargs, request, drop)
 
 
-def _on_failure(sender: Any, args: Any, kwargs: Any, **_: object) -> None:
+def _on_failure(sender: Any, args: Any, kwargs: Any, exception: BaseException, **_: object) -> None:
+    if isinstance(exception, exceptions.TimeLimitExceeded) and returns_after_timeout(sender):
+        return
     drop = _Drop("failed", "The queue has dropped the job, because its task has failed.")
     concurrent.futures.wait(_end_with_successors(sender.name, args, kwargs, sender.request, drop), _REPORT_SECONDS)
 
