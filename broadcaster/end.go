@@ -3,6 +3,7 @@ package broadcaster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -57,7 +58,15 @@ func (r *Run) PointOfNoReturn(ctx context.Context) error {
 //
 // End works even if ctx has already ended, as Context has after a cancel request;
 // PublisherOptions.Timeout then limits it. Heartbeats stop even if End fails. A deleted run is no error.
+//
+// As in "defer run.End(…)", End fails the run after a panic, which then continues. Go lets only the deferred
+// function itself see a panic, so a function literal around End must recover and pass a cause.
+// Publisher.Job needs neither.
 func (r *Run) End(ctx context.Context, result any, cause error) error {
+	if value := recover(); value != nil {
+		defer panic(value) // with the stack of the work
+		cause = fmt.Errorf("panic: %v", value)
+	}
 	defer r.stop(status.ErrRunEnded)
 	r.hasLeft.Store(true)
 	r.abandoned.Store(nil)

@@ -22,24 +22,20 @@ func Example() {
 	publisher, stop := connect() // broadcaster.Connect, with a server for this example
 	defer stop()
 	ctx := context.Background()
-	run, err := publisher.StartRun(ctx, "c1", "export-7", broadcaster.RunOptions{Title: "Export"})
-	if err != nil {
-		log.Fatal(err)
-	}
 
-	export := func(ctx context.Context, tables []string) error {
-		logger := slog.New(run.LogHandler(nil))
+	export := func(ctx context.Context, job *broadcaster.Job) (any, error) {
+		logger := slog.New(job.LogHandler(nil))
+		tables := []string{"orders", "customers"}
 		for i, table := range tables {
 			if err := ctx.Err(); err != nil {
-				return err
+				return nil, err
 			}
 			logger.Info("exported", "table", table)
-			run.Progress("Tables", i+1, len(tables))
+			job.Progress("Tables", i+1, len(tables))
 		}
-		return nil
+		return map[string]string{"url": "/exports/7.zip"}, nil
 	}
-	err = export(run.Context(), []string{"orders", "customers"})
-	if err := run.End(ctx, map[string]string{"url": "/exports/7.zip"}, err); err != nil {
+	if err := publisher.Job(ctx, "c1", "export-7", export, broadcaster.JobOptions{Title: "Export"}); err != nil {
 		log.Fatal(err)
 	}
 

@@ -47,6 +47,17 @@ func TestRuns(t *testing.T) {
 				s.Errorf("with a rejected result, the run is %s", got.State)
 			}
 		},
+		"a deferred End fails the run after a panic": func(s scenario) {
+			var value any
+			func() {
+				defer func() { value = recover() }()
+				defer s.start("", nextAttempt).End(s.ctx, "ok", nil)
+				panic("boom")
+			}()
+			if got := s.stored(""); value != "boom" || got.State != status.RunFailed || string(got.Error) != `"panic: boom"` {
+				s.Errorf("the panic is %v, and the run is %s with the error %s", value, got.State, got.Error)
+			}
+		},
 		"typed answers": func(s scenario) {
 			if answer := s.answer("option", `"no" <é>`, "yes", `"no" <é>`); answer.Text() != `"no" <é>` || answer.User != "ann" {
 				s.Errorf("got %q from %s", answer.Text(), answer.User)

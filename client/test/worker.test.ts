@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createPublisher, type Outcome, type RunOptions } from "../src/server.ts";
+import { createPublisher, type Outcome, type RunOptions, type WorkerRun } from "../src/server.ts";
 import { until } from "./until.ts";
 
 const mayHang = { timeout: 120_000 };
@@ -17,6 +17,7 @@ function scripted(replies: Record<string, () => Response> = {}, stored: Fields =
   let run: Fields = { id: "r", state: "running", rev: 1, attempt: 1, timeout: "1h0m0s", ...stored };
   let wake: (() => void) | undefined;
   const sent: [string, Fields][] = [];
+  const polls: (string | null)[] = []; // the revisions that the worker has known
   const change = (fields: Fields): void => {
     run = { ...run, ...fields, rev: Number(run.rev) + 1 };
     wake?.();
@@ -27,6 +28,7 @@ function scripted(replies: Record<string, () => Response> = {}, stored: Fields =
     retryMillis: 0,
     async fetch(address, { method, body, signal }) {
       const { pathname, search, searchParams } = new URL(address);
+      polls.push(searchParams.get("rev"));
       if (searchParams.get("rev") === `${run.rev}`) {
         await new Promise<void>((resolve) => signal?.addEventListener("abort", (wake = () => resolve())));
       }
@@ -41,6 +43,7 @@ function scripted(replies: Record<string, () => Response> = {}, stored: Fields =
   return {
     publisher,
     sent,
+    polls,
     change,
     names: () => sent.map(([name]) => name),
     start: (options: RunOptions = {}) => publisher.startRun("c", { id: "r", ...options }),
@@ -63,8 +66,6 @@ test("the end after a cancel says what happened to the work", mayHang, async () 
       { state: "cancelled", error: "An error occurred.", internal_error: "the rollback failed" },
     ],
     [{}, {}, () => ({ state: "completed" }), { state: "completed", sent_bytes: 0 }],
-    [{ stopsByThrowing: true }, {}, () => ({ result: 1 }), { state: "completed", result: 1, sent_bytes: 0 }],
-    [{ stopsByThrowing: true }, {}, (error) => ({ error }), { state: "cancelled" }],
     [{}, retry, (error) => ({ error }), { state: "failed", error: mayBeCommitted }],
     [{}, retry, () => ({ state: "cancelled" }), { state: "cancelled" }],
   ];
@@ -75,6 +76,29 @@ test("the end after a cancel says what happened to the work", mayHang, async () 
     await until(() => run.signal.aborted);
     assert.equal(await run.end(outcomeOf(run.signal.reason)), want.state);
     assert.deepEqual(sent.at(-1), ["POST /end", want], `case ${index + 1}`);
+  }
+});
+
+test("an end without an error goes by what the work knew of the cancel", mayHang, async () => {
+  type Work = (run: WorkerRun, cancel: () => Promise<void>) => Promise<unknown>;
+  const cases: [string, Work, string][] = [
+    ["never looked", (_run, cancel) => cancel(), "completed"],
+    ["saw the abort", (run, cancel) => cancel().then(() => run.signal.aborted), "cancelled"],
+    ["caught the abort", (run, cancel) => cancel().then(() => run.signal.throwIfAborted()), "cancelled"],
+    ["caught a refused commit", (run, cancel) => cancel().then(() => run.pointOfNoReturn()), "cancelled"],
+    ["read the run", (run, cancel) => cancel().then(() => run.get()), "cancelled"],
+    ["passed the signal on", (run, cancel) => Promise.all([AbortSignal.any([run.signal]), cancel()]), "failed"],
+  ];
+  for (const [name, work, want] of cases) {
+    const { start, change, sent, polls } = scripted();
+    const run = await start();
+    const cancel = async (): Promise<void> => {
+      change({ cancel_requested: true });
+      await until(() => polls.includes("2"));
+    };
+    await work(run, cancel).catch((error: Error) => assert.equal(error.name, "AbortError"));
+    assert.equal(await run.end(), want, name);
+    if (want === "failed") assert.match(String(sent.at(-1)?.[1].internal_error), /pass `state`/);
   }
 });
 

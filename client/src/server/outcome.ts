@@ -16,8 +16,8 @@ export type EndState = "completed" | "failed" | "cancelled" | "timed_out";
 
 export interface Outcome {
   /**
-   * Default: `cancelled` after a user's cancel, `failed` with an `error`, and otherwise `completed`.
-   * Pass `completed` for work that finished despite a cancel, or see the option `stopsByThrowing`.
+   * Default: `failed` with an `error`, and otherwise `completed`. After a user's cancel, it is `cancelled` if there is
+   * an error or the work has learned of the cancel, and `failed` if the work has only passed `signal` on.
    * If an attempt has passed the point of no return, the default is `failed` instead of `cancelled`.
    */
   readonly state?: Exclude<EndState, "timed_out">;
@@ -32,10 +32,18 @@ export interface Outcome {
   readonly result?: unknown;
 }
 
+/** With `unknown`, the work has read the signal, which may have cut it short. */
+export type Awareness = "told" | "unknown" | "unaware";
+
+const unknownOutcome =
+  "the run was cancelled after its work had read run.signal, so nobody knows whether the work finished: " +
+  "pass `state` to end, or await pointOfNoReturn before the work's last step";
+
 export interface Circumstances {
   /** The reason with which a user's cancel aborted the signal. */
   readonly cancel?: Error | undefined;
-  readonly stopsByThrowing?: boolean | undefined;
+  /** What the work knew of that cancel when it ended. */
+  readonly awareness?: Awareness;
   readonly noReturnAttempt?: unknown;
 }
 
@@ -60,14 +68,14 @@ function deliberate(
 export function endRequestOf(
   outcome: Outcome,
   explain: (exception: unknown) => Failure,
-  { cancel, stopsByThrowing, noReturnAttempt }: Circumstances = {},
+  { cancel, awareness, noReturnAttempt }: Circumstances = {},
 ): object {
   checkObject("the outcome", outcome, `{ state: "failed" }`);
   let { state } = outcome;
   const result = resultForUsers(outcome.result);
   const error = outcome.error ?? (outcome.internalError == null ? undefined : hiddenError);
   const hasError = error !== undefined;
-  const wasStopped = cancel !== undefined && (hasError || !stopsByThrowing);
+  const wasStopped = cancel !== undefined && (hasError || awareness === "told");
   const otherError = isAbort(outcome.error ?? outcome.internalError, cancel) ? undefined : error;
   const fieldsFor = (given: unknown): object => {
     if (given === undefined) return {};
@@ -80,6 +88,9 @@ export function endRequestOf(
       `the run was cancelled, but attempt ${noReturnAttempt} had passed its point of no return ` +
       `and may have committed its work`;
     return { state: "failed", result, ...fieldsFor(otherError ?? reason) };
+  }
+  if (state === undefined && !wasStopped && cancel !== undefined && awareness === "unknown") {
+    return { state: "failed", result, ...fieldsFor(new Error(unknownOutcome)) };
   }
   if (wasStopped) state ??= "cancelled";
   else state ??= hasError ? "failed" : "completed";

@@ -176,6 +176,12 @@ export async function startRun(
     .catch((error: unknown) => (hasCode(error, "run_deleted") ? deletedRunOf(options, job) : Promise.reject(error)));
   const worker = new Worker(api, conversation, id, started, claim, options, job);
   const partOf = (name: string | number, category = "engine") => worker.outbox.part(checkId("part", name), category);
+  /** Work that catches a call's rejection after a stop has still learned of the stop. */
+  const telling = <T>(call: Promise<T>): Promise<T> =>
+    call.catch((error: unknown) => {
+      worker.stopSignal.tell();
+      throw error;
+    });
   return {
     id,
     conversation,
@@ -184,7 +190,9 @@ export async function startRun(
     alreadyEnded: worker.alreadyEnded,
     noReturnAttempt: isSequence(started.no_return_attempt) ? started.no_return_attempt : undefined,
     metadata: fieldsOf(started.metadata),
-    signal: worker.aborted.signal,
+    get signal() {
+      return worker.stopSignal.read();
+    },
     part: (name, { category } = {}) => partOf(name, category).writer,
     replace(name, text, { category } = {}) {
       // The server would append the text.
@@ -197,17 +205,17 @@ export async function startRun(
       partOf(name, category).replace(text);
     },
     ready: () => worker.outbox.ready(),
-    publish: (status) => worker.outbox.publish(status),
-    ask: (text, askOptions = {}) => worker.ask(text, askOptions),
-    askWithoutWaiting: (text, askOptions = {}) => worker.openQuestion(text, askOptions),
+    publish: (status) => telling(worker.outbox.publish(status)),
+    ask: (text, askOptions = {}) => telling(worker.ask(text, askOptions)),
+    askWithoutWaiting: (text, askOptions = {}) => telling(worker.openQuestion(text, askOptions)),
     async get({ parts = true } = {}) {
       await worker.outbox.flush();
       return readStoredRun(await worker.get(parts));
     },
     withdraw: (question) => worker.withdraw(question),
-    pointOfNoReturn: () => worker.pointOfNoReturn(),
+    pointOfNoReturn: () => telling(worker.pointOfNoReturn()),
     step: (stepOptions) =>
-      startRun(api, conversation, { onError: options.onError, ...stepOptions, parent: id }, worker),
+      telling(startRun(api, conversation, { onError: options.onError, ...stepOptions, parent: id }, worker)),
     end: (outcome = {}) => worker.end(outcome),
     release: () => worker.release(),
   };

@@ -167,7 +167,7 @@ export async function endTurn(
   }
   const all = { ...result, ...asked };
   await run
-    .end({ error, internalError, result: Object.keys(all).length > 0 ? all : undefined })
+    .end({ error: error ?? run.signal.reason, internalError, result: Object.keys(all).length > 0 ? all : undefined })
     .catch((failure: unknown) => hasCode(failure, "stale_attempt") || onError(failure));
 }
 

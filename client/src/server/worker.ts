@@ -13,7 +13,7 @@ import { type Calls, isTemporary, questionPath, type Reply, runPath } from "./ap
 import { type Failure, failureOf, hiddenError, type OnError, textOf } from "./failure.ts";
 import { cancelReason, deletionReason, heartbeatsOf, named, nextChange, takeoverReason } from "./liveness.ts";
 import { type BufferOptions, Outbox } from "./outbox.ts";
-import { endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
+import { type Awareness, endRequestOf, type EndState, isFinal, type Outcome } from "./outcome.ts";
 import {
   type Answer,
   answerOf,
@@ -23,15 +23,10 @@ import {
   questionWithdrawn,
 } from "./questions.ts";
 import { SentBytes } from "./sent-bytes.ts";
+import { StopSignal } from "./stop-signal.ts";
 import { shortenedQuestion } from "./text.ts";
 
 export interface WorkerOptions extends BufferOptions {
-  /**
-   * Declares that the work stops early only by throwing, and that you pass the error to `end`.
-   * Then `end` without an error reports `completed` also after a cancel, because the work has finished.
-   * Default false: it reports `cancelled`.
-   */
-  readonly stopsByThrowing?: boolean | undefined;
   /**
    * Receives the error that ends the run or its attempt, and returns the text for users. By default they learn only
    * that it failed. Services and operators get the whole message. Steps inherit it.
@@ -41,6 +36,7 @@ export interface WorkerOptions extends BufferOptions {
 
 export class Worker {
   readonly aborted = new AbortController();
+  readonly stopSignal: StopSignal;
   readonly outbox: Outbox;
   readonly attempt: number;
   /** Set if the start found nothing to do. */
@@ -50,7 +46,6 @@ export class Worker {
   readonly #fence: { readonly attempt?: number };
   /** The token with which the start claimed its attempt. */
   readonly #claim: string | undefined;
-  readonly #stopsByThrowing: boolean | undefined;
   readonly #explain: (exception: unknown) => Failure;
   readonly #path: string;
   /** The worker of this step's run, if it has started the step. */
@@ -81,7 +76,7 @@ export class Worker {
     this.#path = path;
     this.#claim = claim;
     this.#job = job;
-    this.#stopsByThrowing = options.stopsByThrowing;
+    this.stopSignal = new StopSignal(this.aborted.signal, job?.stopSignal);
     this.#explain = (exception) => failureOf(exception, { conversation, id }, options.onError);
     this.attempt = attemptOf(started.attempt);
     this.#fence = hasAttempt ? { attempt: this.attempt } : {};
@@ -102,6 +97,7 @@ export class Worker {
     );
     if (started.deleted === true) this.#noteDeletion();
     this.#update(started);
+    this.stopSignal.tell();
     this.alreadyEnded = endStateAtStart(started, hasAttempt);
     if (this.alreadyEnded) {
       this.#ending = Promise.resolve(this.alreadyEnded);
@@ -127,7 +123,10 @@ export class Worker {
   /** Gets the stored run. If it shows a cancel, the signal is aborted before the caller sees it. */
   async get(withParts: boolean): Promise<Reply> {
     const run = await this.#send(() => this.#api.call("GET", withParts ? this.#path : `${this.#path}?parts=false`));
-    if (run.cancel_requested === true) this.#update({ ...run, parts: undefined });
+    if (run.cancel_requested === true) {
+      this.#update({ ...run, parts: undefined });
+      this.stopSignal.tell();
+    }
     return run;
   }
 
@@ -226,11 +225,12 @@ export class Worker {
 
   async #end(outcome: Outcome): Promise<EndState> {
     this.outbox.close(new ClosedError("the run has ended"));
+    const awareness = this.#awareness(); // a cancel during the flush finds the work finished
     try {
       await this.outbox.flush();
       const request = endRequestOf(outcome, this.#explain, {
         cancel: this.#cancel,
-        stopsByThrowing: this.#stopsByThrowing,
+        awareness,
         noReturnAttempt: this.#run.no_return_attempt,
       });
       return await this.#sendEnd(request).catch((error: unknown) => {
@@ -248,6 +248,11 @@ export class Worker {
       }
       throw failure;
     }
+  }
+
+  #awareness(): Awareness {
+    if (this.stopSignal.wasTold) return "told";
+    return this.stopSignal.wasRead && this.aborted.signal.aborted ? "unknown" : "unaware";
   }
 
   async #sendEnd(body: object): Promise<EndState> {

@@ -90,10 +90,10 @@ describe("jobs", { concurrency: true }, () => {
   test("a cancel stops the steps before they commit, and keeps their errors", MAY_HANG, async (t) => {
     const { c, held, alice } = await begin(t);
     const job = await held(publisher.startRun(c, { id: "job" }));
-    const [stopped, finished] = [await held(job.step({ id: "stopped" })), await held(job.step({ id: "finished", stopsByThrowing: true }))];
+    const [stopped, finished] = [await held(job.step({ id: "stopped" })), await held(job.step({ id: "finished" }))];
     await alice.cancel("job");
     await assert.rejects(stopped.pointOfNoReturn(), { name: "AbortError" });
-    await until(() => finished.signal.aborted && job.signal.aborted, "the cancel");
+    await until(() => job.signal.aborted, "the cancel");
     assert.deepEqual([await stopped.end({ error: new Error("the rollback failed") }), await finished.end()], ["cancelled", "completed"]);
     assert.equal((await alice.get("stopped")).error, "An error occurred.");
     assert.equal((await publisher.getRun(job.conversation, "stopped")).error, "the rollback failed");
