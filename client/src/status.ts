@@ -104,9 +104,23 @@ export function isObject(value: unknown): value is Record<string, unknown> {
 /** The fields of a JSON object; none for any other value. */
 export const fieldsOf = (value: unknown): Record<string, unknown> => (isObject(value) ? value : {});
 
+/** JSON's strings and numbers. A fraction that a progress bar needs counts with its name, so that it stays a number. */
+const tokens = /"(?:step|total_steps)":\s*\d+\.[\de+-]+|"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.e+-]*/gi;
+
+const significantDigits = (number: string): string => number.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "");
+
+/** Quotes a JSON number that a double would change. A fraction of up to 17 digits is how some languages print a double. */
+function quotedIfInexact(token: string): string {
+  if (token[0] === '"') return token;
+  const digits = significantDigits(token);
+  return digits.length > (/[.e]/i.test(token) ? 17 : 15) && digits !== significantDigits(`${+token}`) ? `"${token}"` : token;
+}
+
+/** Undefined for invalid JSON. A number that would lose digits, such as a 64-bit id, becomes a string. */
 export function parseJson(text: string): unknown {
   try {
-    return JSON.parse(text);
+    const value: unknown = JSON.parse(text);
+    return /[\d.]{16}/.test(text) ? JSON.parse(text.replace(tokens, quotedIfInexact)) : value;
   } catch {
     return undefined;
   }

@@ -266,3 +266,24 @@ def test_ag_ui_takes_models_and_their_plain_dumps(sw, c):
         {"type": "CUSTOM", "value": {"own_name": None}},
         FINISHED,
     ]
+
+
+@pytest.mark.parametrize(
+    ("asked", "sent", "expected"),
+    [
+        (1234567890123456789, 1234567890123456789, "started"),
+        (1234567890123456789, "1234567890123456789", "started"),  # as a page sends it back
+        (1234567890123456789, 1234567890123456800, "turn_outdated"),
+        (1234567890123456789, 1234567890123456788, "turn_outdated"),
+        (1234567890123456800, 1234567890123456789, "turn_outdated"),
+        (1.2345678901234568e18, 1234567890123456800, "started"),
+    ],
+)
+def test_an_approval_counts_only_for_the_same_digits(sw, c, asked, sent, expected):
+    with sw.chat(c, message("1", None), controllers=["alice"]) as turn:
+        turn.write({"type": "tool-input-available", "toolCallId": "t", "toolName": "pay", "input": {"order": asked}})
+        turn.write({"type": "tool-approval-request", "toolCallId": "t", "approvalId": "q"})
+    sw.answer_run(c, sw.get_run(c, "1").result["approval_run"], question="q", value="yes", user="alice")
+    request = decision("2", "1", True)
+    request["messages"][0]["parts"][0]["input"] = {"order": sent}
+    assert outcome(sw.chat, c, request, controllers=["alice"]) == expected

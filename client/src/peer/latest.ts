@@ -1,6 +1,8 @@
 // The latest feed for transports that read its whole state again and again (HTTP and the
 // in-memory server): the client's one subscription gets only the differences.
 
+import { parseJson } from "../status.ts";
+
 /** The part of a feed event that matters here: docs/reference/latest.md. */
 interface FeedEvent {
   readonly type: string;
@@ -34,7 +36,7 @@ export class FeedChanges {
   }
 
   take(payload: string): void {
-    const { title, preview, runs, ...event } = JSON.parse(payload) as FeedEvent;
+    const { title, preview, runs, ...event } = parseJson(payload) as FeedEvent;
     const { type, conversation = null } = event;
     this.#unconfirmed.delete(conversation);
     if (type === "ready") {

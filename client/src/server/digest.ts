@@ -1,7 +1,7 @@
 // The digest of a JSON value, which stays the same on its way through pages and other languages:
 // docs/reference/chat-approvals.md.
 
-import { isObject } from "../status.ts";
+import { isObject, parseJson } from "../status.ts";
 import { utf8 } from "./hmac.ts";
 
 const hexOf = (bytes: ArrayBuffer): string =>
@@ -26,4 +26,4 @@ export const sha256Of = async (text: string): Promise<string> =>
   hexOf(await crypto.subtle.digest("SHA-256", utf8(text)));
 
 export const digestOf = async (value: unknown): Promise<string> =>
-  sha256Of(canonical(JSON.parse(JSON.stringify(value ?? null))));
+  sha256Of(canonical(parseJson(JSON.stringify(value ?? null))));

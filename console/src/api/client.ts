@@ -1,5 +1,6 @@
 // Requests to the admin HTTP API. The token travels only in the Authorization header.
 
+import { parseJson } from "../../../client/src/status.ts";
 import { base, type Params, queryString } from "../router.ts";
 import type { ErrorReply } from "./types.ts";
 
@@ -27,6 +28,13 @@ export function path(parts: TemplateStringsArray, ...ids: readonly string[]): st
 /** Ends a request that has no reply, so that a view which refreshes does not wait for ever. */
 const replyTimeoutMillis = 60_000;
 
+/** Unlike `response.json()`, it keeps the digits of long numbers. */
+async function bodyOf<T>(response: Response): Promise<T> {
+  const body = parseJson(await response.text());
+  if (body === undefined) throw new ApiError(0, "the server's reply is not JSON");
+  return body as T;
+}
+
 export class Client {
   #token: Promise<string>;
   readonly #onRejected: () => void;
@@ -45,11 +53,11 @@ export class Client {
 
   async get<T>(url: string, signal?: AbortSignal): Promise<T> {
     const timeout = AbortSignal.timeout(replyTimeoutMillis);
-    return (await this.#open(url, { signal: signal ? AbortSignal.any([signal, timeout]) : timeout })).json();
+    return bodyOf<T>(await this.#open(url, { signal: signal ? AbortSignal.any([signal, timeout]) : timeout }));
   }
 
   async send<T>(method: "POST" | "PUT" | "DELETE", url: string, body?: object): Promise<T> {
-    return (await this.#open(url, { method, body: body ? JSON.stringify(body) : null, signal: AbortSignal.timeout(replyTimeoutMillis) })).json();
+    return bodyOf<T>(await this.#open(url, { method, body: body ? JSON.stringify(body) : null, signal: AbortSignal.timeout(replyTimeoutMillis) }));
   }
 
   /** Returns a successful response, or throws an ApiError. */

@@ -106,9 +106,13 @@ function Status({ conversation, stored: { seq, time, category, status }, joined,
   );
 }
 
+/** Makes `JSON.stringify` write each number as it was typed. */
+const asTyped = (_name: string, value: unknown, context?: { source: string }): unknown =>
+  typeof value === "number" && context ? (JSON as JSON & { rawJSON(text: string): unknown }).rawJSON(context.source) : value;
+
 function parseMetadata(text: string): unknown {
   try {
-    return text ? JSON.parse(text) : undefined;
+    return text ? JSON.parse(text, asTyped) : undefined;
   } catch {
     throw new ApiError(400, 'the metadata is not valid JSON; write an object such as {"step": 1}');
   }

@@ -196,10 +196,12 @@ test("an operator pages, finds a conversation, watches a status arrive and publi
   await field("Metadata").fill("{");
   await button("Publish").click();
   await sees("not valid JSON");
-  await field("Metadata").fill("");
+  await field("Metadata").fill('{"order": 1234567890123456789}');
   await button("Publish").click();
   await until(() => alice.heard.includes("Hello from the console"), "alice to receive the status", patience);
   await shows(page.locator(".statuses li").first(), /Hello from the console/, patience);
+  await page.locator(".statuses li .seq").first().click();
+  await shows(page.locator(".statuses li").first(), /1234567890123456789/, patience);
   assert.equal(await page.locator(".statuses li").filter({ hasText: "Refund prepared" }).count(), 1);
 
   await link("History").click();

@@ -46,6 +46,18 @@ describe("the element", { concurrency: 2 }, () => {
     assert.equal(await missing(page).count(), 0);
   });
 
+  test("an approval shows every digit of an id, live and after a reload", async (t) => {
+    const { tag, member, start } = await host.team();
+    const job = await start("r");
+    const page = await open(t, tag('run="r"', member));
+    await shows(stateOf(page.locator("article")), /Running/);
+    const order = JSON.rawJSON("1234567890123456789");
+    await job.ask("q", "Refund?", ["Yes"], { metadata: { statuswire_details: { Order: order } } });
+    await shows(page.locator(".details"), /^Order1234567890123456789$/);
+    await page.reload();
+    await shows(page.locator(".details"), /^Order1234567890123456789$/);
+  });
+
   test("statuses are bounded, and a busy conversation does not hide those of an old run", async (t) => {
     const { tag, start } = await host.team();
     const old = await start("old");

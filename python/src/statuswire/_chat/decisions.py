@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from .._json import Object, fields_of
 from .._models import Question, StoredRun
 from .approvals import is_current
-from .digest import digest_of
+from .digest import as_pages_read, digest_of
 
 
 class Decision(NamedTuple):
@@ -51,8 +51,8 @@ class Records(NamedTuple):
 
 
 def same(a: Any, b: Any) -> bool:
-    """Compares JSON values. In Python, True equals 1."""
-    return json.dumps(a, sort_keys=True) == json.dumps(b, sort_keys=True)
+    """Compares JSON values, as pages read them. In Python, True equals 1."""
+    return json.dumps(as_pages_read(a), sort_keys=True) == json.dumps(as_pages_read(b), sort_keys=True)
 
 
 def is_controlled(claims: Claims, records: Records) -> bool:

@@ -4,6 +4,19 @@ import hashlib
 import json
 import struct
 import sys
+from decimal import Decimal
+
+_DOUBLE_DIGITS = 15  # a double keeps so many
+
+
+def as_pages_read(value: object) -> object:
+    """Returns a copy of a JSON value. As in a page, an integer that a double would change is a string."""
+    return json.loads(json.dumps(value), parse_int=_integer_or_digits)
+
+
+def _integer_or_digits(text: str) -> int | str:
+    is_kept = len(text.strip("-0")) <= _DOUBLE_DIGITS or Decimal(repr(float(text))) == Decimal(text)
+    return int(text) if is_kept else text
 
 
 def _canonical(value: object) -> str:
@@ -19,4 +32,4 @@ def _canonical(value: object) -> str:
 
 
 def digest_of(value: object) -> str:
-    return hashlib.sha256(_canonical(json.loads(json.dumps(value))).encode(errors="backslashreplace")).hexdigest()
+    return hashlib.sha256(_canonical(as_pages_read(value)).encode(errors="backslashreplace")).hexdigest()
