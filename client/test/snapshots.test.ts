@@ -60,6 +60,40 @@ test("a reader has the latest versions whenever it reads, and they take bounded 
   await fc.assert(property, { seed: 1, numRuns: 40 });
 });
 
+test("a reader gets every transient chunk in its place, and they take bounded space", async () => {
+  const step = fc.record({
+    type: fc.constantFrom("data-a", "data-b", "text-delta"),
+    change: fc.constantFrom("grow", "wrap", "piece", "large"),
+    text: fc.string({ unit: "binary" }),
+  });
+  const property = fc.property(fc.array(step, { maxLength: 100, size: "max" }), (steps) => {
+    const parts: Record<string, string> = {};
+    const run = {
+      part: (name: string) => ({
+        write: (text: string) => (parts[name] = (parts[name] ?? "") + text),
+        flush: async () => {},
+      }),
+      replace: (name: string, text: string) => (parts[name] = text),
+    };
+    const writer = new ChunkWriter(run as unknown as WorkerRun, undefined);
+    const reader = new ChunkReader();
+    const [written, read]: [Chunk[], Chunk[]] = [[], []];
+    let draft = "";
+    for (const [index, { type, change, text }] of steps.entries()) {
+      draft += text;
+      const data = { grow: draft, wrap: { draft }, piece: text, large: `${index % 10}`.repeat(200_000) }[change];
+      // With U+001E, a delta is one record, and so one chunk for the reader.
+      const chunk = type === "text-delta" ? { type, id: "0", delta: `\u001e${text}` } : { type, data, transient: true };
+      written.push(chunk);
+      writer.write(chunk);
+      if (index % 4 === 0) read.push(...reader.read(runOf(parts)));
+    }
+    assert.deepEqual([...read, ...reader.read(runOf(parts))], written);
+    assert.ok(Object.values(parts).join("").length < 2_200_000);
+  });
+  await fc.assert(property, { seed: 1, numRuns: 15 });
+});
+
 test("any input or snapshot is read without an exception", async () => {
   const message = fc.record({
     id: fc.jsonValue(),

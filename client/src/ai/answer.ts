@@ -12,7 +12,7 @@ import { beginningOf, isTelling, messageIdOf, type Previous, sentMessageOf } fro
 const mark = "data-statuswire-mark";
 
 export class Answer {
-  readonly #reader = new ChunkReader();
+  readonly #reader = new ChunkReader({ isForMessage: true });
   readonly #previous: Previous;
   #held: UIMessageChunk[] = []; // until it is known which message they belong to
   #reducer:

@@ -6,6 +6,7 @@ import type { Run } from "../runs/run.ts";
 import { fieldsOf } from "../status.ts";
 import { approvalRunOf, continuationIdOf, inputOf } from "../turns/turn.ts";
 import { ChunkReader } from "./reader.ts";
+import { isTransient } from "./transient.ts";
 
 /** The chat run before another one. Its text is needed only with `parts`. */
 export type Previous = (run: Run, parts: boolean) => Promise<Run | undefined>;
@@ -60,12 +61,12 @@ export async function beginningOf(
   const foreign = foreignCallsOf(chunks);
   const before = await continuedRun(run, named, foreign, previous);
   if (before === undefined) return undefined;
-  const own = new ChunkReader().read(before);
+  const own = new ChunkReader({ isForMessage: true }).read(before);
   const earlier = await beginningOf(before, own, previous);
   const all = [...(earlier?.chunks ?? []), ...own.filter(({ type }) => type !== "error" && type !== "abort")];
   const denied = new Set(chunks.flatMap((chunk) => (chunk.type === "tool-output-denied" ? [chunk.toolCallId] : [])));
   const restored = all.flatMap((chunk): UIMessageChunk[] => {
-    if (chunk.type.startsWith("data-") && fieldsOf(chunk).transient === true) return [];
+    if (isTransient(chunk)) return [];
     if (chunk.type !== "tool-approval-request" || !foreign.has(chunk.toolCallId)) return [chunk];
     return [
       chunk,
@@ -90,7 +91,7 @@ async function continuedRun(
     return summary && isLinked(summary) ? previous(run, true) : undefined;
   }
   const hasCall = (other: Run): boolean =>
-    [...(sentMessageOf(other)?.parts ?? []), ...new ChunkReader().read(other)].some((one) =>
+    [...(sentMessageOf(other)?.parts ?? []), ...new ChunkReader({ isForMessage: true }).read(other)].some((one) =>
       foreign.has(fieldsOf(one).toolCallId),
     );
   let before = await previous(run, true);

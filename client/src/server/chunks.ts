@@ -3,13 +3,16 @@
 // A tool may yield its whole output again and again, and a data part may be sent again with the
 // same id. The first versions are appended like any chunk. Once they have used up a budget,
 // each subject gets a part of its own that is replaced, and only its last version is appended.
+// Transient data has a budget too, and then goes to a log of its own.
 
 import { type Chunk, ChunkEncoder, isFinalOutput, snapshotPrefix, subjectOf } from "../ai/format.ts";
+import { isTransient } from "../ai/transient.ts";
 import { recordOf } from "../turns/records.ts";
 import { chatPart } from "../turns/turn.ts";
 import type { WorkerRun } from "./run.ts";
+import { TransientLog } from "./transient.ts";
 
-/** The characters of later versions that are appended. */
+/** The characters of later versions that are appended, and also those of transient data. */
 const appendedBudget = 65_536;
 /** A part is replaced no more often, because every version goes to every viewer whole. */
 const replaceMillis = 100;
@@ -31,15 +34,20 @@ export class ChunkWriter {
   readonly #seen = new Set<string>();
   readonly #snapshots = new Map<string, Snapshot>(); // by subject
   readonly #freeParts: string[] = [];
+  readonly #log: TransientLog;
   #budget = appendedBudget;
+  #transientBudget = appendedBudget;
+  #length = 0; // of the part `chat`
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(run: WorkerRun, category: string | undefined) {
     this.#run = run;
     this.#options = { category };
+    this.#log = new TransientLog(run, category);
   }
 
   write(chunk: Chunk): void {
+    if (isTransient(chunk)) return this.#writeTransient(chunk);
     if (boundaries.has(chunk.type)) this.flush();
     if (chunk.type === "reset-step") this.#seen.clear();
     const subject = subjectOf(chunk);
@@ -56,6 +64,7 @@ export class ChunkWriter {
 
   /** Appends the last version of each snapshot. Call it before the run ends. */
   flush(): void {
+    this.#log.seal();
     clearTimeout(this.#timer);
     this.#timer = undefined;
     for (const [subject, { record }] of this.#snapshots) {
@@ -65,7 +74,15 @@ export class ChunkWriter {
   }
 
   #append(chunk: Chunk): void {
-    this.#run.part(chatPart, this.#options).write(this.#encoder.encode(chunk));
+    const text = this.#encoder.encode(chunk);
+    this.#run.part(chatPart, this.#options).write(text);
+    this.#length += text.length;
+  }
+
+  #writeTransient(chunk: Chunk): void {
+    if (this.#transientBudget >= 0) this.#transientBudget -= recordOf(chunk).length;
+    if (this.#transientBudget >= 0) this.#append(chunk);
+    else this.#log.write(chunk, this.#length);
   }
 
   /** False if the version is to be appended. */

@@ -135,7 +135,9 @@ export class Outbox {
     return promise;
   }
 
+  /** Later text is not merged with what it waits for. */
   async flush(): Promise<void> {
+    this.#unsent.clear();
     this.#window.end();
     await this.#last;
     if (this.#failure) throw this.#failure.error;

@@ -8,7 +8,7 @@ export interface Message {
   text: string;
 }
 
-export const isChatPart = (name: string): boolean => /^(input|chat|preview|snapshot-\d+)$/.test(name);
+export const isChatPart = (name: string): boolean => /^(input|chat|preview|(snapshot|transient)-\d+)$/.test(name);
 
 const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
 const show = (value: unknown): string => (typeof value === "string" ? value : (JSON.stringify(value) ?? ""));

@@ -149,6 +149,11 @@ class Outbox:
                 self._add(entry := _Text(part, category, replace, on_loss))
                 self.size += entry.text.write(text)
 
+    def seal(self) -> None:
+        """Keeps later text from joining or superseding what is queued. For any thread."""
+        with self._lock:
+            self._open.clear()
+
     def discard(self, part: str) -> None:
         """Removes the queued text of a part. For any thread."""
         with self._lock:

@@ -102,6 +102,13 @@ const turns = {
     ...versions((data) => ({ type: "data-draft", id: "e", data })),
     { type: "finish" },
   ]],
+  transient: ["chat", chatRequest, [
+    ...awkward.map((delta) => ({ type: "text-delta", id: "0", delta })),
+    ...versions((data) => ({ type: "data-draft", data, transient: true })),
+    ...["😀", "😁", "😁😁", "", { a: [1] }, { a: [1, 2] }, null].map((data) => ({ type: "data-draft", id: "d", data, transient: true })),
+    ...[..."abcdefgh"].map((letter) => ({ type: "data-image", data: letter.repeat(300_000), transient: true })),
+    { type: "finish" },
+  ]],
   approvals: ["chat", chatRequest, [
     ...["a", "b", "c"].flatMap((id) => [{ type: "tool-input-available", toolCallId: id, toolName: "pay", input: {} }, { type: "tool-approval-request", toolCallId: id, approvalId: `q${id}` }]),
     { type: "tool-approval-response", approvalId: "qb", approved: true },

@@ -124,10 +124,10 @@ export class Room {
     return this.#tab(client, shared.chat, { shared, loaded: () => eventually(() => !shared.current.isLoading) });
   }
 
-  async plain(name = "alice", { messages, onToolCall, wrap = (transport) => transport, ...options } = {}) {
+  async plain(name = "alice", { messages, onToolCall, onData, wrap = (transport) => transport, ...options } = {}) {
     const client = await this.#connect(name);
     const transport = chatTransport({ client, send: this.send, ...options });
-    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, transport: wrap(transport) }), { transport });
+    return this.#tab(client, new Chat({ id: this.id, messages: structuredClone(messages), onToolCall, onData, transport: wrap(transport) }), { transport });
   }
 
   #tab(client, chat, more) {

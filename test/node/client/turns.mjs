@@ -660,6 +660,36 @@ test("with the serverless advice, an answer stays within its requests", MAY_HANG
   await tab.shows(["earlier", "earlier.", "go", "a".repeat(250)]);
 });
 
+describe("transient data", () => {
+  const kinds = {
+    "a growing draft": Array.from({ length: 2_000 }, (_, n) => ({ data: "let a;".repeat(n) })),
+    "pieces with one id": Array.from({ length: 60 }, () => ({ id: "p", data: { piece: randomBytes(50_000).toString("hex") } })),
+  };
+  for (const [name, versions] of Object.entries(kinds)) {
+    for (const kind of ["plain", "shared"]) {
+      test(`beyond the run's limit arrives whole in a ${kind} chat: ${name}`, MAY_HANG, async (t) => {
+        const room = await Room.create(t);
+        const chunks = versions.map((version) => ({ type: "data-draft", ...version, transient: true }));
+        const heard = [];
+        let stream;
+        const send = ({ chatId, runId, messages }) => streamChat(publisher, { chatId, runId, messages }, () => new ReadableStream({ start: (controller) => (stream = controller) }));
+        const tab = await room[kind]("alice", { send, onData: (chunk) => heard.push(chunk) });
+        const answered = tab.chat.sendMessage({ text: "go" });
+        await eventually(() => stream);
+        stream.enqueue(chunks[0]);
+        await eventually(() => heard.length === 1);
+        for (const chunk of [...chunks.slice(1), { type: "text-start", id: "0" }, { type: "text-delta", id: "0", delta: "done" }, { type: "text-end", id: "0" }]) stream.enqueue(chunk);
+        stream.close();
+        await answered;
+        await tab.shows(["go", "done"]);
+        assert.equal(heard.length, chunks.length);
+        assert.ok(isDeepStrictEqual(heard, chunks));
+        assert.deepEqual(await room.states(), ["completed"]);
+      });
+    }
+  }
+});
+
 describe("snapshots that replace each other", { concurrency: true }, () => {
   const call = { toolCallId: "t" };
   const kinds = {

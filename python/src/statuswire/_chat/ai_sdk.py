@@ -13,6 +13,7 @@ from .admission import TurnRequest, start_turn
 from .approvals import Approval
 from .decisions import Decision
 from .records import APPENDED_BUDGET, MAX_SNAPSHOTS, json_form, line_of, record_of
+from .transient import TransientLog, is_transient
 from .turn import Answer
 
 _DELTA_FIELDS = {"text-delta": "delta", "reasoning-delta": "delta", "tool-input-delta": "inputTextDelta"}
@@ -116,7 +117,7 @@ def _subject_of(chunk: Object) -> str | None:
     if chunk["type"].startswith("tool-output-"):
         return repr(chunk.get("toolCallId"))
     if chunk["type"].startswith("data-") and "id" in chunk:
-        return repr((chunk["type"], chunk["id"], chunk.get("transient") is True))
+        return repr((chunk["type"], chunk["id"]))
     return None
 
 
@@ -125,6 +126,8 @@ class _Chunks(Answer):
         super().__init__(worker, controllers, _DELTA_FIELDS)
         self._hide_errors = hide_errors
         self._budget = APPENDED_BUDGET
+        self._transient_budget = APPENDED_BUDGET
+        self._log = TransientLog(worker)
         self._seen: set[str] = set()
         self._snapshots: dict[str, tuple[str, Object]] = {}  # the part and the last version, by subject
         self._free_parts: list[str] = []
@@ -192,7 +195,11 @@ class _Chunks(Answer):
             self._open.pop(call, None)
 
     def _store(self, chunk: Object) -> None:
+        if is_transient(chunk):
+            self._store_transient(chunk)
+            return
         if chunk["type"] in _BOUNDARIES:
+            self._log.seal()
             self._append_last_versions()
         if chunk["type"] == "reset-step":
             self._seen.clear()
@@ -205,6 +212,14 @@ class _Chunks(Answer):
             elif self._replace(subject, chunk):
                 return
         self.parts.append(chunk)
+
+    def _store_transient(self, chunk: Object) -> None:
+        if self._transient_budget >= 0:
+            self._transient_budget -= len(record_of(chunk))
+        if self._transient_budget >= 0:
+            self.parts.append(chunk)
+        else:
+            self._log.write(chunk, self.parts.length)
 
     def _replace(self, subject: str, chunk: Object) -> bool:
         """Returns False if the version is to be appended."""

@@ -45,6 +45,10 @@ def record_of(event: Object) -> str:
     return f"\x1e{encode_exactly(event).decode()}\n"
 
 
+def utf16_of(text: str) -> bytes:
+    return text.encode("utf-16-le", "surrogatepass")
+
+
 def read_record(text: str) -> Object:
     return fields_of(decode(text[1:].encode()))
 
@@ -64,16 +68,20 @@ class Parts:
         self._unsent: dict[str, str] = {}  # snapshots, by part
         self._throttle = Throttle(worker, _REPLACE_SECONDS, self._queue_snapshots)
         self._preview = ""
+        self.length = 0
+        """Of the part `chat`, in UTF-16 code units, as pages count."""
 
     def append(self, event: Object) -> None:
         field = self._delta_fields.get(event["type"])
         text = event.get(field) if field else None
         if field and isinstance(text, str) and not _NEEDS_ESCAPE.search(text):
             before, self._current = self._current, event | {field: ""}
-            self._worker.write(text if self._current == before else record_of(self._current) + text, "chat")
+            stored = text if self._current == before else record_of(self._current) + text
         else:
             self._current = None
-            self._worker.write(record_of(event), "chat")
+            stored = record_of(event)
+        self._worker.write(stored, "chat")
+        self.length += len(utf16_of(stored)) // 2
 
     def replace(self, part: str, record: str) -> None:
         with self._throttle.lock:
